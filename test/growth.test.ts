@@ -7,8 +7,8 @@ import { collectFindings } from '../src/catalog/compile.ts'
 import { products } from '../src/catalog/index.ts'
 import { loadStepTools } from '../src/steps/language/interpreters.ts'
 import type { ValidPlaybook } from '../src/workflow/reach/load.ts'
-import { surveyOffline } from '../src/workflow/reach/survey.ts'
-import { createSimulatedHosts, surveySimulated } from '../src/workflow/review/rehearsal.ts'
+import { compilePlanOffline } from '../src/workflow/reach/survey.ts'
+import { createSimulatedHosts, planAgainstSimulatedHosts } from '../src/workflow/review/rehearsal.ts'
 import { canonicalJson } from '../src/plan/canonical.ts'
 import type { Fact } from '../src/plan/fact.ts'
 import { forecastPlan } from '../src/plan/preview.ts'
@@ -86,7 +86,7 @@ it('a playbook on more hosts is checked, compiled and previewed with work that g
     )
     const { topology } = readPlaybook(text, 'x.yml', () => 'missing')
     if (topology === undefined) throw new Error('not a good playbook')
-    const { plan, facts } = surveyOffline(topology, 'd', products)
+    const { plan, facts } = compilePlanOffline(topology, 'd', products)
     expect(plan.steps).toHaveLength(2 * hosts)
     forecastPlan(plan, facts)
   }
@@ -118,7 +118,7 @@ const clusterOf = (workers: number): string => {
 const reportOf = (workers: number): PlanReport => {
   const { topology, diagnostics } = readPlaybook(clusterOf(workers), 'x.yml', () => 'missing')
   if (topology === undefined) throw new Error(JSON.stringify(diagnostics))
-  const { plan, facts } = surveyOffline(topology, 'd', products)
+  const { plan, facts } = compilePlanOffline(topology, 'd', products)
   return {
     plan,
     digest: 'd',
@@ -165,7 +165,7 @@ it('more simulated hosts are asked without writing out all of them for each', as
     const playbook = { topology, digest: 'd', folder: '/', without: [] } as unknown as ValidPlaybook
     const { simulation } = await createSimulatedHosts(playbook)
     const spy = vi.spyOn(JSON, 'stringify')
-    await surveySimulated(playbook, simulation)
+    await planAgainstSimulatedHosts(playbook, simulation)
     const texts = spy.mock.results.map(({ value }) => String(value).length)
     spy.mockRestore()
     return texts.reduce((sum, length) => sum + length, 0)

@@ -2,7 +2,7 @@ import type { Finding, RulePage } from '../plan/finding.ts'
 import type { Topology } from '../playbook/topology.ts'
 
 /** Downgrades findings to notes if the playbook lists their code under `accept` and their rule allows that. */
-export function applyAcceptances(
+export function downgradeAcceptedFindings(
   topology: Topology,
   pages: readonly RulePage[],
   findings: readonly Finding[],

@@ -2,7 +2,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { createFindingFactory } from '../plan/finder.ts'
 import type { Finding, RulePage } from '../plan/finding.ts'
 import type { Topology } from '../playbook/topology.ts'
-import { applyAcceptances } from './accept.ts'
+import { downgradeAcceptedFindings } from './accept.ts'
 import { isIpAddress } from './ucp/address.ts'
 
 interface SuppliedCertificate {
@@ -44,7 +44,7 @@ export function checkCertificates(
       ...checkValidityDates(supplied.path, [...chain, ...authorities], nowMs),
     ]
   })
-  return applyAcceptances(topology, certificateRulePages, findings)
+  return downgradeAcceptedFindings(topology, certificateRulePages, findings)
 }
 
 function listSuppliedCertificates(

@@ -38,7 +38,7 @@ export function findEndOfSupport(
 }
 
 /** Lists the product's newer release series (such as '3.7') that are still supported after `day` ('YYYY-MM-DD'), oldest first. */
-export function listLinesSupportedAfter(
+export function listNewerReleaseLinesSupportedAfter(
   product: SupportedProduct,
   version: string,
   day: string,

@@ -15,7 +15,7 @@ import { dirname, join } from 'node:path'
 import { getRawAsset, isSea } from 'node:sea'
 import { pathToFileURL } from 'node:url'
 import { Script } from 'node:vm'
-import { userFolder } from '../hosts/login/home.ts'
+import { getXdgUserFolder } from '../hosts/login/home.ts'
 
 /** Loads runbook's bundled JavaScript files (chunks) on demand, using a cache of V8's compiled code. */
 export interface ChunkLoader {
@@ -131,6 +131,6 @@ function readCodeCache(cacheFile: string, hash: (bytes: Uint8Array) => Buffer): 
 /** Returns the file that caches V8's compiled code for a runbook command, or undefined if no cache is used. */
 export function getV8CodeCachePath(command: string | undefined, env: NodeJS.ProcessEnv): string | undefined {
   if (command === undefined || command === 'demo' || !/^[a-z][a-z-]{0,30}$/.test(command)) return undefined
-  const folder = userFolder('cache', env)
+  const folder = getXdgUserFolder('cache', env)
   return folder && join(folder, 'runbook', `${command}.code`)
 }

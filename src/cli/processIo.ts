@@ -4,7 +4,7 @@ import { noPaint, type Paint } from '../views/layout.ts'
 import { escapeControlsExceptColours } from '../views/escapeControls.ts'
 import { formatWorkflowCommand } from '../views/workflowCommand.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
-import { addSetFlags } from '../workflow/terminal/setValues.ts'
+import { appendSetFlagsToSuggestedCommands } from '../workflow/terminal/setValues.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 import { isInputDisabled, canPrompt } from '../workflow/terminal/interactive.ts'
 import { choosePager, showInPager } from '../workflow/terminal/pager.ts'
@@ -32,8 +32,8 @@ export function createProcessIo(colour: boolean | undefined, noInput = false): I
   const canRedraw = stderr.isTTY && !isDumb && !isCi
   const interactive = canPrompt(env)
   return {
-    out: text => void stdout.write(escapeControlsExceptColours(addSetFlags(text))),
-    err: text => void stderr.write(escapeControlsExceptColours(addSetFlags(text))),
+    out: text => void stdout.write(escapeControlsExceptColours(appendSetFlagsToSuggestedCommands(text))),
+    err: text => void stderr.write(escapeControlsExceptColours(appendSetFlagsToSuggestedCommands(text))),
     page(text) {
       const pager = choosePager(env, stdout.isTTY && interactive)
       const safe = escapeControlsExceptColours(text)

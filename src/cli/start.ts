@@ -1,6 +1,6 @@
 import { handleSignalsAsPid1 } from '../hosts/signals.ts'
 import { exits, Quit } from '../workflow/terminal/exit.ts'
-import { addSetFlags } from '../workflow/terminal/setValues.ts'
+import { appendSetFlagsToSuggestedCommands } from '../workflow/terminal/setValues.ts'
 import { describeVersion, readPrebuiltHelp } from '../workflow/terminal/package.ts'
 import { extractSetOptions } from './setOptions.ts'
 import { parseSimpleArgs } from './plainArgs.ts'
@@ -46,7 +46,7 @@ async function reportFatalError(thrown: unknown, argv: readonly string[]): Promi
   ])
   const error = thrown instanceof Unreachable ? new Quit('unreachable', thrown.message, thrown.help) : thrown
   const printMasked = (text: string): void =>
-    void process.stderr.write(escapeForDisplay(maskKnownSecrets(addSetFlags(text))))
+    void process.stderr.write(escapeForDisplay(maskKnownSecrets(appendSetFlagsToSuggestedCommands(text))))
   const debug = argv.includes('--debug')
   if (error instanceof Quit) {
     printMasked(`runbook: ${error.message}\n${error.help === undefined ? '' : `  = help: ${error.help}\n`}`)

@@ -89,7 +89,7 @@ export const verbTable: readonly VerbEntry[] = [
       format: { describe: 'The output format; md is for a pull request', choices: ['text', 'md', 'json'] },
     },
     requiredArguments: 'a playbook or a drill',
-    load: async () => (await import('./verbs/rehearse.ts')).rehearseFile,
+    load: async () => (await import('./verbs/rehearse.ts')).rehearsePlaybookOrDrill,
   },
   {
     usage: 'show <plan>',

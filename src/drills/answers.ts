@@ -6,7 +6,7 @@ import type { AnswerType, Drill, Phase } from '../plan/drill.ts'
 import { decodeText } from '../plan/encoding.ts'
 import type { Json } from '../plan/step.ts'
 import { escapeForDisplay, escapeToOneLine } from '../plan/visible.ts'
-import { parseForeignYaml } from '../playbook/yaml.ts'
+import { parseNonPlaybookYaml } from '../playbook/yaml.ts'
 import { type Answer, Unanswered } from './engine/context.ts'
 import { parseDurationSeconds } from './file/resolve.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
@@ -25,7 +25,7 @@ export function readAnswers(file: string | undefined, io: Io): Answers {
   } catch (error) {
     throw invalidFile((error as Error).message)
   }
-  const parsed = parseForeignYaml(text)
+  const parsed = parseNonPlaybookYaml(text)
   if ('message' in parsed) throw invalidFile(`line ${parsed.line}: ${parsed.message}`)
   const prepared = parsed.root?.value as Json | undefined
   if (!isObject(prepared)) throw invalidFile('expected a map from phase ids to answers')

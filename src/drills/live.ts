@@ -7,7 +7,7 @@ import { readHosts } from '../workflow/reach/readHosts.ts'
 import { parseDurationFlag } from '../workflow/terminal/seconds.ts'
 import { compilePlan } from '../catalog/compile.ts'
 import { recipes } from '../catalog/recover/index.ts'
-import { requireLockForChanges } from '../run/lease.ts'
+import { wrapSessionsWithLockCheck } from '../run/lease.ts'
 import type { DrillOutcome } from '../run/drillEvent.ts'
 import { indexFactDefinitions } from '../workflow/reach/connect.ts'
 import { type DrillSegment, runDrillSegment } from './runSegment.ts'
@@ -76,7 +76,7 @@ export async function runDrillWithLocks(
       const outcome = await runDrillSegment(
         { ...job, signal, continued: lock.lease.continued },
         world,
-        requireLockForChanges(sessions, lock.lease),
+        wrapSessionsWithLockCheck(sessions, lock.lease),
       )
       code = outcome === 'done' ? exits.ok : exits.failed
       return outcome

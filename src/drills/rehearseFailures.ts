@@ -128,11 +128,11 @@ async function simulateDrill(
   const activeFaults =
     computeDrillState(events).faults.length === 0 && outcome === 'done'
       ? []
-      : await listFaultsActiveAfterUndoTimers(world)
+      : await listFaultsRemainingAfterAutoUndo(world)
   return { events, outcome, calls, activeFaults }
 }
 
-export async function listFaultsActiveAfterUndoTimers(world: World): Promise<readonly string[]> {
+export async function listFaultsRemainingAfterAutoUndo(world: World): Promise<readonly string[]> {
   await world.clock.sleep(LONGEST_TIMER_MS)
   const hosts = Object.keys(world.hosts)
   const { facts } = await readHostFaults(hosts, world, openSessions(world.hosts, world.connect))

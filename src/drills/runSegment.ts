@@ -19,7 +19,7 @@ import { connectTwin } from '../twin/connect.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 import type { ValidPlaybook } from '../workflow/reach/load.ts'
-import { createSimulatedHosts, createSimulationStage } from '../workflow/review/rehearsal.ts'
+import { createSimulatedHosts, createSimulationSetup } from '../workflow/review/rehearsal.ts'
 import { type Answers, getAnswer } from './answers.ts'
 import type { ValidDrill } from './load.ts'
 import { buildPhasePlan, buildUndoFaultsPlan } from './phasePlan.ts'
@@ -107,7 +107,7 @@ function isBusinessHours(now: Date): boolean {
 
 /** Builds the environment for a drill on simulated hosts, in virtual time. */
 export function createSimulatedWorld(playbook: ValidPlaybook, simulation: Simulation): World {
-  const { models, facts, secret, file } = createSimulationStage(playbook, simulation)
+  const { models, facts, secret, file } = createSimulationSetup(playbook, simulation)
   const clock = createVirtualClock(simulation.clockMs)
   const connect = connectTwin(simulation, models, clock)
   const ask = (question: string): Promise<never> =>

@@ -1,6 +1,6 @@
 import { createHash, createPrivateKey, createPublicKey, type KeyObject, sign } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { pickDrillRecords } from '../plan/drill.ts'
+import { pickDrillComplianceFields } from '../plan/drill.ts'
 import { toUtf8 } from '../plan/encoding.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import type { DrillReport } from './report/report.ts'
@@ -15,7 +15,7 @@ export function buildInTotoStatement(report: DrillReport, json: string): object 
   const objectivesWith = (met: boolean | null): readonly string[] =>
     report.objectives.filter(result => result.met === met).map(result => result.objective)
   const result = report.passed === null ? 'WARNED' : report.passed ? 'PASSED' : 'FAILED'
-  const records = pickDrillRecords(report)
+  const records = pickDrillComplianceFields(report)
   return {
     _type: STATEMENT,
     subject: [

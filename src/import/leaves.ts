@@ -1,6 +1,6 @@
 import { findLineStarts, offsetToPosition } from '../playbook/lines.ts'
 import type { LocatedNode } from '../playbook/placed.ts'
-import { parseForeignYaml } from '../playbook/yaml.ts'
+import { parseNonPlaybookYaml } from '../playbook/yaml.ts'
 
 /** One value of an imported YAML file, with its path and line. */
 export interface Leaf {
@@ -19,7 +19,7 @@ export interface ParseError {
 
 /** Lists every value of a YAML document with its line, in file order. */
 export function flattenYaml(text: string, opaqueSections: RegExp): Leaf[] | ParseError {
-  const parsed = parseForeignYaml(text)
+  const parsed = parseNonPlaybookYaml(text)
   if ('message' in parsed) return parsed
   const lines = findLineStarts(text)
   const lineAt = (offset: number): number => offsetToPosition(lines, offset).line

@@ -7,7 +7,7 @@ import type { Check, Step } from './step.ts'
 export type ChangeType = 'create' | 'update' | 'delete'
 
 /** Classifies a step as 'create' if what it sets up does not exist yet, 'delete' if it only removes things, else 'update'. */
-export function classifyStepChange(step: Step, facts: Facts): ChangeType {
+export function classifyAsCreateUpdateOrDelete(step: Step, facts: Facts): ChangeType {
   const unmetChecks = step.goal.filter(check => !checkHolds(check, facts))
   if (unmetChecks.length === 0) return 'update'
   const wantsAbsence = (check: Check): boolean => check.is === null && check.fact !== PENDING_MARKERS_FACT

@@ -154,7 +154,7 @@ const INTERPRETER = /^(?:\.|source|eval|sh|bash|dash|python[\d.]*|perl|ruby|node
 const COMMAND_SEPARATOR = /&&|\|\||[;|&\n(){}`!]|\b(?:if|then|elif|else|while|until|do|exec|sudo|env|nohup)\s/
 
 /** True for a script or custom program, whose effects cannot be inferred from the command line. */
-export function runsUnknownCode(argv: readonly Value[]): boolean {
+export function runsUnrecognizedProgram(argv: readonly Value[]): boolean {
   const [program = '', flag, script = ''] = unwrapCommand(argv).map(word =>
     typeof word === 'string' ? word : '$',
   )

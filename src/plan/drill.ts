@@ -131,7 +131,7 @@ export interface DrillRecords {
   readonly shortcomings?: readonly Shortcoming[]
 }
 
-export function pickDrillRecords({ analysis, suppliers, shortcomings }: DrillRecords): DrillRecords {
+export function pickDrillComplianceFields({ analysis, suppliers, shortcomings }: DrillRecords): DrillRecords {
   return {
     ...(analysis !== undefined && { analysis }),
     ...(suppliers !== undefined && { suppliers }),

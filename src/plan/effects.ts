@@ -1,5 +1,5 @@
 import { isObject } from './check.ts'
-import { unwrapFromMarkerScripts } from './markers.ts'
+import { stripHandlerBookkeeping } from './markers.ts'
 import { normalizePath, findAccessedPaths } from './commandPaths.ts'
 import type { Check, Command, HostName, Json, Step, Touches } from './step.ts'
 
@@ -30,7 +30,7 @@ export function computeEffects(step: Step): readonly (readonly [HostName, Effect
   const touches = step.touches ?? (isPlaybookAction(step) ? undefined : PRODUCT_TOUCHES)
   if (touches !== undefined && Object.keys(touches).length === 0) return []
   const changes = step.run.filter(
-    op => !('await' in op || 'ask' in op || ('exec' in op && unwrapFromMarkerScripts(op.exec) === undefined)),
+    op => !('await' in op || 'ask' in op || ('exec' in op && stripHandlerBookkeeping(op.exec) === undefined)),
   )
   const commands = touches?.commands ? listStepCommands(step) : []
   const writtenPaths = [
@@ -59,7 +59,7 @@ export function computeEffects(step: Step): readonly (readonly [HostName, Effect
 
 /** Returns a step's commands, without those that only maintain the marker files for `onChange`. */
 export function listStepCommands({ run }: Pick<Step, 'run'>): readonly Command[] {
-  return run.flatMap(op => ('exec' in op ? (unwrapFromMarkerScripts(op.exec) ?? []) : []))
+  return run.flatMap(op => ('exec' in op ? (stripHandlerBookkeeping(op.exec) ?? []) : []))
 }
 
 export function commandText({ argv, env, stdin }: Command): string {

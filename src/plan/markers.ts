@@ -75,7 +75,7 @@ export function clearPendingMarkOnSuccess(command: Command, marker: MarkerName):
 }
 
 /** Removes the wrapper script that tracks pending `onChange` steps. Returns undefined if the command does nothing but that tracking. */
-export function unwrapFromMarkerScripts(command: Command): Command | undefined {
+export function stripHandlerBookkeeping(command: Command): Command | undefined {
   const [, , , scriptName, , ...wrappedArgv] = command.argv
   if (scriptName === WRITE_MARKERS_SCRIPT_NAME || scriptName === CLEAR_MARKERS_SCRIPT_NAME) return undefined
   return scriptName === RUN_AND_CLEAR_SCRIPT_NAME ? { ...command, argv: wrappedArgv } : command

@@ -11,7 +11,7 @@ export function listInvolvedHosts(plan: Pick<Plan, 'hosts' | 'steps' | 'quorums'
 }
 
 /** Returns the hosts on which a run of this plan may have left a lock: all hosts except those used only as SSH jump hosts. */
-export function listLockableHosts(plan: Plan): readonly HostName[] {
+export function listHostsExceptPureJumpHosts(plan: Plan): readonly HostName[] {
   const involved = new Set(listInvolvedHosts(plan))
   const jumpHosts = new Set(Object.values(plan.hosts).flatMap(({ jump }) => jump ?? []))
   return Object.keys(plan.hosts).filter(host => involved.has(host) || !jumpHosts.has(host))

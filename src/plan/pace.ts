@@ -19,7 +19,7 @@ export interface DurationSample {
 
 const MIN_SAMPLES = 3
 
-export function computeDurationPercentilesByKind(samples: readonly DurationSample[]): Paces {
+export function computeActualToEstimateRatiosByKind(samples: readonly DurationSample[]): Paces {
   return Object.fromEntries(
     [...groupByKey(samples, sample => sample.kind)]
       .filter(([, samplesOfKind]) => samplesOfKind.length >= MIN_SAMPLES)

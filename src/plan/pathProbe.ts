@@ -28,7 +28,7 @@ export function buildPathProbe(probeType: PathProbeType, path: string): readonly
 }
 
 /** Recognizes a command line from `buildPathProbe`. Returns undefined for any other command. */
-export function parsePathProbe(
+export function parsePathQueryCommand(
   argv: readonly string[],
 ): { readonly asks: PathProbeType; readonly path: string } | undefined {
   const path = argv[4]

@@ -19,7 +19,7 @@ export type ShellVerdict = 'holds' | 'lacks' | 'unknown'
 const TIMEOUT_EXIT_CODES = [124, 137]
 
 /** Evaluates the shell patterns against a command's result, as the host would. A timeout is inconclusive. */
-export function evaluateShellCheck(
+export function classifyCommandResultByGlobs(
   { holds: passPattern, known: conclusivePatterns }: ShellCheck,
   { code, stdout, stderr, timedOut }: Exit,
 ): ShellVerdict {

@@ -79,14 +79,14 @@ function describeImageCopy({
 }
 
 function describeBackupTransfer(op: Transfer): string {
-  const location = showStore(op.store)
+  const location = formatBackupLocation(op.store)
   if ('keep' in op) return `keep ${op.keep} as ${op.as} in ${location}`
   if ('fetch' in op)
     return `fetch ${op.fetch} from ${location} to ${op.to} (mode ${op.mode}, sha256 ${op.sha256.slice(0, 12)})`
   return `prove ${op.prove.map(({ name }) => name).join(', ')} in ${location}: read back whole, digests and contents looked at`
 }
 
-export function showStore(store: StoreAddress): string {
+export function formatBackupLocation(store: StoreAddress): string {
   const encryptionSuffix = store.age === undefined ? '' : ' (age)'
   if ('directory' in store) return `${store.directory}${encryptionSuffix}`
   if ('host' in store) return `${store.host}:${store.path}${encryptionSuffix}`

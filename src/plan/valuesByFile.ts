@@ -28,11 +28,14 @@ export function getFileChoice(value: unknown): FileChoice | undefined {
 
 /** Merges variables over those of lower precedence. The merge is shallow: nested maps are replaced, not combined. */
 export function overlayValues(lower: NamedValues, upper: NamedValues): NamedValues {
-  return { ...lower, ...addFallbacksToFileChoices(upper, lower) }
+  return { ...lower, ...addFallbacksToHostDependentVariables(upper, lower) }
 }
 
 /** Gives each variable from a host-dependent file a fallback, for hosts whose file does not define that variable. */
-export function addFallbacksToFileChoices(values: NamedValues, fallbacks: NamedValues): NamedValues {
+export function addFallbacksToHostDependentVariables(
+  values: NamedValues,
+  fallbacks: NamedValues,
+): NamedValues {
   return mapValues(values, (value, name) =>
     Object.hasOwn(fallbacks, name) ? addFallbackToPerHostValue(value, fallbacks[name] ?? null) : value,
   )

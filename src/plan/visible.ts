@@ -16,7 +16,10 @@ const LETTER_JOINERS = ['\u200C', '\u200D']
 const EMOJI_JOINERS = ['\u200D', '\uFE0F']
 
 /** Replaces invisible characters and CI log commands, except the invisible characters that Arabic or emoji need. */
-export function replaceInvisibleAndCiCommands(text: string, replace: (character: string) => string): string {
+export function replaceInvisibleCharsAndCiLogCommands(
+  text: string,
+  replace: (character: string) => string,
+): string {
   const withoutCiCommands = /::|##/.test(text) ? text.replace(CI_COMMAND_START, replace) : text
   if (PRINTABLE_ASCII.test(withoutCiCommands)) return withoutCiCommands
   return withoutCiCommands.replace(INVISIBLE, (character: string, index: number) => {
@@ -32,7 +35,7 @@ function isNeededAfter(text: string, invisibleCharacter: string): boolean {
 
 /** Shows invisible characters as `\x1b` or `<U+202E>`. For display only: never run or write the result. */
 export function escapeForDisplay(text: string): string {
-  return replaceInvisibleAndCiCommands(text, escapeCharacter)
+  return replaceInvisibleCharsAndCiLogCommands(text, escapeCharacter)
 }
 
 export function escapeToOneLine(text: string): string {
@@ -56,7 +59,7 @@ export function escapeStringsDeep<T>(value: T): T {
 
 /** Escapes invisible characters as `\uXXXX`, which keeps JSON valid and equivalent. */
 export function escapeInvisibleInJson(json: string): string {
-  return replaceInvisibleAndCiCommands(json, character =>
+  return replaceInvisibleCharsAndCiLogCommands(json, character =>
     Array.from({ length: character.length }, (_, i) => `\\u${toHex(character.charCodeAt(i), 4)}`).join(''),
   )
 }

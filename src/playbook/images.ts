@@ -9,7 +9,7 @@ const FIRST_MIRANTIS_VERSIONS = {
 } as const
 const MIRANTIS_ONLY_SINCE = { ucp: '3.4.0', dtr: '2.9.0' }
 
-export function getPublicRepository(
+export function getVendorImageRepository(
   product: 'ucp' | 'dtr',
   version: string,
 ): 'docker' | 'mirantis' | 'registry.mirantis.com/msr' {

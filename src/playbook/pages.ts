@@ -242,7 +242,7 @@ export const playbookPages: readonly RulePage[] = [
   },
 ]
 
-export function getSeverityOfCode(code: string): RulePage['severity'] {
+export function getSeverityOfErrorCode(code: string): RulePage['severity'] {
   const page = playbookPages.find(candidate => candidate.code === code)
   if (page === undefined) throw new Error(`problem ${code} has no help page`)
   return page.severity

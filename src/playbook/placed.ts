@@ -24,7 +24,7 @@ export function getNodeAt(root: LocatedNode, path: Path): LocatedNode | undefine
 }
 
 /** Returns the text range to highlight for a key path. If the key is missing, uses its closest existing parent. */
-export function findSourceRange(root: LocatedNode, path: Path): Range {
+export function findHighlightRangeForKeyPath(root: LocatedNode, path: Path): Range {
   let node = root
   let range = getFirstKeyRange(root)
   for (const segment of path) {
@@ -39,7 +39,7 @@ export function findSourceRange(root: LocatedNode, path: Path): Range {
 }
 
 export function findKeyRange(root: LocatedNode, path: Path, key: string): Range {
-  return getNodeAt(root, path)?.members?.get(key)?.key ?? findSourceRange(root, path)
+  return getNodeAt(root, path)?.members?.get(key)?.key ?? findHighlightRangeForKeyPath(root, path)
 }
 
 function getFirstKeyRange(node: LocatedNode): Range {

@@ -26,8 +26,8 @@ import {
 } from './diagnostic.ts'
 import { findLineStarts } from './lines.ts'
 import type { ReadLocal, TreeEntry } from './localFile.ts'
-import { getSeverityOfCode } from './pages.ts'
-import { type LocatedNode, findSourceRange } from './placed.ts'
+import { getSeverityOfErrorCode } from './pages.ts'
+import { type LocatedNode, findHighlightRangeForKeyPath } from './placed.ts'
 import type { UnlocatedProblem } from './problem.ts'
 import { resolvePlaybook } from './resolve.ts'
 import { validatePlaybookAgainstSchema } from './shape.ts'
@@ -79,7 +79,7 @@ export function loadPlaybook(
     }
     return loaded
   }
-  return readPlaybook(text, path, createLocalReader(dirname(path)), rules, setOptions)
+  return readPlaybook(text, path, createLocalFileReader(dirname(path)), rules, setOptions)
 }
 
 /** Like `loadPlaybook`, but takes the playbook text instead of reading a file. */
@@ -100,7 +100,7 @@ export function readPlaybook(
     ({ code, range }) => !isAmbiguousScalar(code) || !schemaErrorOffsets.has(range.start),
   )
   const placed = [...fromText, ...shape.problems].map(problem =>
-    createDiagnostic(origin, problem.range, { ...problem, severity: getSeverityOfCode(problem.code) }),
+    createDiagnostic(origin, problem.range, { ...problem, severity: getSeverityOfErrorCode(problem.code) }),
   )
   const mainSource = { ...origin, root: root ?? EMPTY_NODE }
   if (shape.playbook === undefined) {
@@ -163,12 +163,12 @@ function toFinding({ code, severity, message, help, file, line }: Diagnostic): F
 }
 
 function locateFinding(finding: Finding, source: Source): Diagnostic {
-  return createDiagnostic(source, findSourceRange(source.root, finding.path), finding)
+  return createDiagnostic(source, findHighlightRangeForKeyPath(source.root, finding.path), finding)
 }
 
 const EMPTY_NODE: LocatedNode = { value: null, range: { start: 0, end: 0 } }
 
-export function createLocalReader(directory: string): ReadLocal {
+export function createLocalFileReader(directory: string): ReadLocal {
   const resolvePath = (name: string): string => (isAbsolute(name) ? name : join(directory, name))
   const read = (name: string): ReturnType<ReadLocal> => {
     if (isInsideGitFolder(resolvePath(name))) return 'inside .git'

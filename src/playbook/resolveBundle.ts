@@ -25,7 +25,7 @@ export function resolveBundle(folder: string, read: ReadLocal, store?: StoreAddr
       ...emptyBundle,
       unusable: `${name} ${content === 'missing' ? 'is not there' : 'cannot be read'}`,
     }
-  const list = parseBundleList(decodeText(content))
+  const list = parseBundleManifest(decodeText(content))
   if (list === undefined) return { ...emptyBundle, unusable: `${name} is no list of \`runbook bundle\`` }
   const checkSize = <Entry extends BundledFile>(entry: Entry): Entry => {
     const file = `${folder.replace(/\/+$/, '')}/${entry.file}`
@@ -38,7 +38,7 @@ export function resolveBundle(folder: string, read: ReadLocal, store?: StoreAddr
   return { ...location, archives: list.archives.map(checkSize), packages: list.packages.map(checkSize) }
 }
 
-export function parseBundleList(text: string): BundleList | undefined {
+export function parseBundleManifest(text: string): BundleList | undefined {
   let list: unknown
   try {
     list = JSON.parse(text)

@@ -1,7 +1,7 @@
 import type { ReportFinding } from './problem.ts'
 import type { DtrFrontendSpec, LoadBalancerSection, Playbook, StorageSection } from './schema.gen.ts'
 import type { Frontend, LoadBalancerSpec, StorageSpec } from './topology.ts'
-import { resolveVirtualAddress } from './virtualAddress.ts'
+import { buildVirtualIpSpec } from './virtualAddress.ts'
 
 /** Applies defaults to the storage section. Reports an S3 access key without a secret key, or the reverse. */
 export function resolveStorage(section: StorageSection, report: ReportFinding): StorageSpec {
@@ -50,7 +50,7 @@ export function buildLoadBalancerSpec(
   const address =
     section.kind === 'external' || section.address === undefined
       ? undefined
-      : resolveVirtualAddress(section.address, section.hosts, hosts)
+      : buildVirtualIpSpec(section.address, section.hosts, hosts)
   // Listen on `::` if the virtual IP is IPv6, because the load balancer's default wildcard covers only IPv4.
   const wildcardBind = address?.ip.includes(':') ? '::' : '*'
   const frontends = {

@@ -1,6 +1,6 @@
 import type { HostName } from '../plan/step.ts'
 import { compareVersions } from '../plan/version.ts'
-import { isVendorImageRepository, getPublicRepository } from './images.ts'
+import { isVendorImageRepository, getVendorImageRepository } from './images.ts'
 import type { LocalFileKind } from './localFile.ts'
 import type { Path } from './placed.ts'
 import type { ReportFinding } from './problem.ts'
@@ -157,7 +157,7 @@ function chooseImageRepository(
   report: ReportFinding,
 ): string {
   const { version, repository } = section
-  const expected = getPublicRepository(product, version)
+  const expected = getVendorImageRepository(product, version)
   if (repository === undefined) return expected
   if (isVendorImageRepository(repository) && repository.replace(/^(index\.)?docker\.io\//, '') !== expected) {
     const help = `${product} ${version} is in '${expected}'; delete 'repository' to use that default`

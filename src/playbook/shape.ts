@@ -8,7 +8,7 @@ import {
   getNodeAt,
   type Path,
   type LocatedNode,
-  findSourceRange,
+  findHighlightRangeForKeyPath,
   type Range,
   isRecord,
 } from './placed.ts'
@@ -206,7 +206,7 @@ function describeSchemaError(
         code: 'RB0124',
         message: `'${formatKeyPath(tagPath)}' cannot be '${actual}'`,
         help: suggestStateForAnsibleWord(actual, choices) ?? suggestName(actual, choices, 'it may be'),
-        range: findSourceRange(root, tagPath),
+        range: findHighlightRangeForKeyPath(root, tagPath),
       }
     }
     case 'const':
@@ -243,7 +243,7 @@ function collectSchemaErrorDetails(
   const schema = findSchemaAt(path, root.value, fileKind.schema)
   const subject = path.length === 0 ? `the ${fileKind.name}` : `'${formatKeyPath(path)}'`
   const value = getNodeAt(root, path)?.value
-  const range = findSourceRange(root, path)
+  const range = findHighlightRangeForKeyPath(root, path)
   const sourceText = source.slice(range.start, range.end)
   const example = schema?.examples?.[0]
   const exampleText = typeof example === 'string' ? `'${example}'` : JSON.stringify(example)
@@ -298,7 +298,7 @@ function describeConstraintError(
         code: 'RB0127',
         message: `${subject} says the same twice`,
         help: 'the list has the same entry twice: delete one of them',
-        range: findSourceRange(root, [...path, Number(error.params['i'])]),
+        range: findHighlightRangeForKeyPath(root, [...path, Number(error.params['i'])]),
       }
     case 'maxProperties':
       return {

@@ -5,7 +5,7 @@ import { type Diagnostic, createDiagnostic } from './diagnostic.ts'
 import { type Lines, findLineStarts } from './lines.ts'
 import { type ReadLocal, inspectLocalFile } from './localFile.ts'
 import { findFilesMatchingPathTemplate } from './matchingFiles.ts'
-import { getSeverityOfCode } from './pages.ts'
+import { getSeverityOfErrorCode } from './pages.ts'
 import type { Path, LocatedNode } from './placed.ts'
 import type { ReportFinding, UnlocatedProblem } from './problem.ts'
 import { type GitSource, locateCheckout } from './stepLock.ts'
@@ -104,7 +104,7 @@ export class Sources {
     const { root, problems } = parseYaml(source)
     for (const problem of problems.filter(({ code }) => code !== EMPTY_FILE_CODE))
       this.diagnostics.push(
-        createDiagnostic(at, problem.range, { ...problem, severity: getSeverityOfCode(problem.code) }),
+        createDiagnostic(at, problem.range, { ...problem, severity: getSeverityOfErrorCode(problem.code) }),
       )
     return root && { ...at, root }
   }

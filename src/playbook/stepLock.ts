@@ -52,7 +52,7 @@ export function formatLockFile(pins: readonly Pin[]): string {
   return `${JSON.stringify({ format: LOCK_FORMAT, steps }, null, 2)}\n`
 }
 
-export function digestCheckout(folder: string, { tree, hash: hashFile }: ReadLocal): string | undefined {
+export function hashFolderContents(folder: string, { tree, hash: hashFile }: ReadLocal): string | undefined {
   const filesAndLinks = tree?.(folder)?.filter(({ kind }) => kind !== 'folder')
   const fingerprints = filesAndLinks?.map(({ name, runs: isExecutable = false, target: linkTarget }) => {
     const contentHash = linkTarget === undefined ? (hashFile?.(`${folder}/${name}`)?.sha256 ?? '') : null
@@ -85,7 +85,7 @@ export function locateCheckout(
   const help = "fetch the pinned commit, in the playbook's folder: runbook update --locked"
   for (const parent of [CHECKOUTS_FOLDER, posix.join(bundle, BUNDLED_CHECKOUTS_FOLDER)]) {
     const folder = `${parent}/${pin.commit}`
-    const sha256 = digestCheckout(folder, read)
+    const sha256 = hashFolderContents(folder, read)
     if (sha256 === pin.sha256) return folder
     if (sha256 !== undefined)
       return {

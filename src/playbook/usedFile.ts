@@ -1,7 +1,7 @@
 import { basename, dirname, join } from 'node:path'
 import { suggestName } from '../plan/nearest.ts'
 import { createDiagnostic } from './diagnostic.ts'
-import { getSeverityOfCode } from './pages.ts'
+import { getSeverityOfErrorCode } from './pages.ts'
 import { findKeyRange, type Path } from './placed.ts'
 import type { LocalFileAccess } from './resolveActions.ts'
 import type { OwnStep } from './schema.gen.ts'
@@ -76,7 +76,7 @@ function validateStepFile(
   const value = root.value as VariableSection & { readonly steps?: readonly OwnStep[] }
   const report = (code: string, message: string, help: string, range = { start: 0, end: 1 }): void => {
     sources.diagnostics.push(
-      createDiagnostic(source, range, { code, severity: getSeverityOfCode(code), message, help }),
+      createDiagnostic(source, range, { code, severity: getSeverityOfErrorCode(code), message, help }),
     )
   }
   if (root.members === undefined || !Array.isArray(value.steps)) {

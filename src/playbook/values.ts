@@ -3,7 +3,11 @@ import type { HostName, Json } from '../plan/step.ts'
 import { suggestName } from '../plan/nearest.ts'
 import type { Path } from './placed.ts'
 import type { Playbook } from './schema.gen.ts'
-import { type NamedValues, overlayValues, addFallbacksToFileChoices } from '../plan/valuesByFile.ts'
+import {
+  type NamedValues,
+  overlayValues,
+  addFallbacksToHostDependentVariables,
+} from '../plan/valuesByFile.ts'
 import {
   type Layer,
   loadSectionLayers,
@@ -66,7 +70,8 @@ export function resolveValues(playbook: Playbook, context: VariableContext): Val
     checkRoleConflicts(host, { ...overrides, ...hostValues }, ofRoles, context)
     const all = overlayValues(mergeLayers(ofRoles.map(({ values }) => ({ values, path: [] }))), hostValues)
     const remaining = Object.entries(all).filter(([name]) => !Object.hasOwn(overrides, name))
-    if (remaining.length > 0) hostVars[host] = addFallbacksToFileChoices(Object.fromEntries(remaining), vars)
+    if (remaining.length > 0)
+      hostVars[host] = addFallbacksToHostDependentVariables(Object.fromEntries(remaining), vars)
   }
   const missing = checkMissingValues(vars, hostVars, playbook, context)
   const hasNone = layers.common.length === 0 && Object.keys(overrides).length === 0

@@ -2,7 +2,7 @@ import { normalizeIp, deriveRouterId } from '../plan/ip.ts'
 import type { VirtualAddress } from './schema.gen.ts'
 import type { AddressSpec } from './topology.ts'
 
-export function resolveVirtualAddress(
+export function buildVirtualIpSpec(
   address: VirtualAddress,
   balancers: readonly string[],
   hosts: { readonly [name: string]: { readonly address: string } },

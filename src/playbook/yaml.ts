@@ -26,7 +26,7 @@ export function parseYaml(text: string): Parsed {
 const PLAYBOOK_ONLY_CODES = new Set(['RB0110', 'RB0114', 'RB0115'])
 
 /** Parses YAML written for another tool, with a playbook's size and depth limits but without its style rules. */
-export function parseForeignYaml(
+export function parseNonPlaybookYaml(
   text: string,
 ): { readonly root?: LocatedNode } | { readonly line: number; readonly message: string } {
   // Comment out a leading directive such as `%YAML 1.1`. Replacing just the `%` keeps all text offsets valid.

@@ -34,8 +34,8 @@ export async function runCopyOp(
     )
   const request = {
     ...op,
-    copy: await resolveRegistryAccess(op.copy, world, readFact),
-    into: await resolveRegistryAccess(op.into, world, readFact),
+    copy: await resolveRegistryCredentials(op.copy, world, readFact),
+    into: await resolveRegistryCredentials(op.into, world, readFact),
   }
   const shown = showOp(op)
   record({ kind: 'op-started', step: step.id, op: index, host, shown })
@@ -76,7 +76,7 @@ export async function runCopyOp(
   record({ kind: 'op-ended', step: step.id, op: index, code: 0 })
 }
 
-export async function resolveRegistryAccess(
+export async function resolveRegistryCredentials(
   { ca, login, token, ...rest }: ImageRegistry,
   world: World,
   readFact: LateFactReader,

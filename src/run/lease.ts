@@ -8,7 +8,7 @@ import {
   type LeaseEnding,
   type Holder,
   type HostLease,
-  interpretLease,
+  deriveLeaseStateFromStatus,
   readLeases,
 } from './leaseState.ts'
 import { type Clock, monotonicMs, type Sessions } from './world.ts'
@@ -118,7 +118,7 @@ function getCachedLeasesIfAllCanBeTaken(hosts: readonly HostName[], options: Tak
   const cachedStatusByHost = options.before?.leases
   const leases = hosts.flatMap(host => {
     const status = cachedStatusByHost?.get(host)
-    return status === undefined ? [] : [interpretLease(host, status)]
+    return status === undefined ? [] : [deriveLeaseStateFromStatus(host, status)]
   })
   const areAllAvailable =
     leases.length === hosts.length && leases.every(lease => canTakeLease(lease, options))
@@ -179,7 +179,7 @@ async function tryTakeAll(
     if (status.nonce !== nonce || status.ended !== undefined) {
       untouched = false
       // Another process took the host's lock first. Try again if that process has already released the lock.
-      const now = interpretLease(host, status)
+      const now = deriveLeaseStateFromStatus(host, status)
       return now.epoch !== epoch && canTakeLease(now, options) ? take(now) : now
     }
     fences.set(host, { epoch: status.epoch, nonce })
@@ -335,7 +335,7 @@ export async function endLease(
   await sendLeaseRequest(host, sessions, { verb: 'end', epoch, record, audit: JSON.stringify(audit) })
 }
 
-export function requireLockForChanges(sessions: Sessions, { fences }: Pick<Lease, 'fences'>): Sessions {
+export function wrapSessionsWithLockCheck(sessions: Sessions, { fences }: Pick<Lease, 'fences'>): Sessions {
   return {
     async to(name) {
       const session = await sessions.to(name)

@@ -59,7 +59,7 @@ export interface HostLease {
 /** A lock counts as abandoned after this long without a heartbeat, measured by the host's clock. */
 export const STALE_SECONDS = 90
 
-export function interpretLease(host: HostName, status: LeaseStatus): HostLease {
+export function deriveLeaseStateFromStatus(host: HostName, status: LeaseStatus): HostLease {
   const { epoch, ageSeconds } = status
   // The host is free if it was never locked, or if a power loss left its lock record empty.
   if (epoch === 0 || status.record === '') return { host, state: 'free', epoch }
@@ -95,7 +95,7 @@ export async function readLeases(
   const seen = await Promise.all(
     hosts.map(async host => {
       try {
-        return [interpretLease(host, await sendLeaseRequest(host, sessions, { verb: 'look' }))]
+        return [deriveLeaseStateFromStatus(host, await sendLeaseRequest(host, sessions, { verb: 'look' }))]
       } catch (error) {
         if (!(error instanceof Unreachable)) throw error
         unreachable.push(error)

@@ -27,7 +27,7 @@ export interface OpPosition {
  * @returns a failure if the outcome is unknown
  * @throws StepFailed, or another error that `toFailure` converts
  */
-export async function runOp(
+export async function runStepOperation(
   step: Step,
   op: Op,
   position: OpPosition,

@@ -6,7 +6,7 @@ import type { Check, Op, Step } from '../plan/step.ts'
 import { SHORT_COMMAND_SECONDS } from './batchable.ts'
 import type { Failure } from './event.ts'
 import type { StepRun } from './fold.ts'
-import { type InDoubtFailure, runOp } from './runOp.ts'
+import { type InDoubtFailure, runStepOperation } from './runOp.ts'
 import { toFailure, type StepContext, StepFailed } from './stepContext.ts'
 import {
   readChecks,
@@ -266,7 +266,12 @@ async function runOps(
     const wasInterrupted = index === open
     const mayResend =
       wasInterrupted && progress.mayResend === true && (await doAllChecksPass(awaited, context))
-    const inDoubtFailure = await runOp(step, op, { attempt, op: index, wasInterrupted, mayResend }, context)
+    const inDoubtFailure = await runStepOperation(
+      step,
+      op,
+      { attempt, op: index, wasInterrupted, mayResend },
+      context,
+    )
     if (inDoubtFailure) return inDoubtFailure
   }
   return undefined

@@ -12,7 +12,7 @@ export function areNeedsDone(needs: readonly StepId[], run: Run): boolean {
   return needs.every(need => run.steps.get(need)?.state === 'done')
 }
 
-export function areHostsAndLockFree(step: Step, activeSteps: readonly Step[]): boolean {
+export function hasNoHostOrLockConflict(step: Step, activeSteps: readonly Step[]): boolean {
   const hosts = listStepHosts(step)
   const sharesLock = (other: Step): boolean => other.lane !== undefined && other.lane === step.lane
   const competesForHost = (other: Step): boolean =>
@@ -177,7 +177,7 @@ export function listChecksOfQuorumsAtRisk(
  * Returns the first quorum (majority of a cluster) that this step would break, or undefined if the step may start.
  * A healthy cluster of one or two members has no spare, so it may lose one member at a time (the plan warns).
  */
-export function findQuorumThatBlocksStep(
+export function findQuorumThatStepWouldBreak(
   step: Step,
   activeSteps: readonly Step[],
   plan: Plan,

@@ -10,8 +10,8 @@ import { isGoalKnownToHold, runStep } from './runStep.ts'
 import {
   type InDoubtTracker,
   trackStepsInDoubt,
-  areHostsAndLockFree,
-  findQuorumThatBlocksStep,
+  hasNoHostOrLockConflict,
+  findQuorumThatStepWouldBreak,
   areNeedsDone,
   sortByCriticalPath,
   findLaterBatchStepsSafeToRestart,
@@ -118,8 +118,8 @@ export class Scheduler {
         ...[...running.values()].map(entry => entry.step),
         ...this.inDoubt.listPossibleConflicts(step),
       ]
-      if (!areHostsAndLockFree(step, active)) continue
-      const hold = findQuorumThatBlocksStep(step, active, this.plan, this.context.cache)
+      if (!hasNoHostOrLockConflict(step, active)) continue
+      const hold = findQuorumThatStepWouldBreak(step, active, this.plan, this.context.cache)
       if (hold) held.push(hold)
       else this.start(step, before)
     }

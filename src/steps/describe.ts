@@ -1,7 +1,7 @@
 import { checkHolds, isObject, matchesSubset } from '../plan/check.ts'
 import { factKey, type Facts } from '../plan/fact.ts'
 import type { StepDescriber } from '../plan/kind.ts'
-import { inferHandlerVerb, PENDING_MARKERS_FACT, unwrapFromMarkerScripts } from '../plan/markers.ts'
+import { inferHandlerVerb, PENDING_MARKERS_FACT, stripHandlerBookkeeping } from '../plan/markers.ts'
 import type { Check, Command, Json, Step } from '../plan/step.ts'
 import { hideUrlPasswords } from '../plan/urlPasswords.ts'
 import { formatJsonValue } from '../catalog/os/text.ts'
@@ -30,10 +30,10 @@ export function listPlaybookStepCommands(step: Step): LabelledCommands {
 function listUserWrittenCommands(step: Step, commands: readonly Command[]): readonly Command[] {
   if (step.kind === 'steps.drain') return listUserDrainCommands(step)
   if (step.kind !== 'step.command') return []
-  const withoutBookkeeping = commands.filter(command => unwrapFromMarkerScripts(command) !== undefined)
+  const withoutBookkeeping = commands.filter(command => stripHandlerBookkeeping(command) !== undefined)
   if (withoutBookkeeping.length === 0) return commands
   return isTriggeredByChange(step)
-    ? withoutBookkeeping.flatMap(command => unwrapFromMarkerScripts(command) ?? [])
+    ? withoutBookkeeping.flatMap(command => stripHandlerBookkeeping(command) ?? [])
     : withoutBookkeeping
 }
 

@@ -13,12 +13,12 @@ export class StepError extends Error {
   readonly help: string | undefined
   /** The position of the faulty variable in the playbook, if the error comes from a variable that the step uses. */
   readonly variablePath: KeyPath | undefined
-  constructor(code: string, path: KeyPath, message: string, help?: string, where?: KeyPath) {
+  constructor(code: string, path: KeyPath, message: string, help?: string, variablePath?: KeyPath) {
     super(message)
     this.code = code
     this.path = path
     this.help = help
-    this.variablePath = where
+    this.variablePath = variablePath
   }
 }
 

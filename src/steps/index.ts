@@ -9,7 +9,7 @@ import type { Facts } from '../plan/fact.ts'
 import type { Finding } from '../plan/finding.ts'
 import type { Quorum, Step } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
-import { applyAcceptances } from '../catalog/accept.ts'
+import { downgradeAcceptedFindings } from '../catalog/accept.ts'
 import { buildProductSteps } from '../catalog/compile.ts'
 import type { Product, ProductSteps } from '../catalog/product.ts'
 import { playbookStepFacts, playbookStepKindPages, simulatePlaybookCommand } from './kindTable.ts'
@@ -44,7 +44,7 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
     healthy: () => [],
     status: () => [],
     rules: topology =>
-      applyAcceptances(topology, playbookStepPages, [
+      downgradeAcceptedFindings(topology, playbookStepPages, [
         ...validatePlaybookSteps(topology),
         ...(hasStepTools() ? findStepOrderingErrors(topology, placeSteps) : []),
       ]),

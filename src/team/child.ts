@@ -34,7 +34,10 @@ const MAX_TRIES = 5
  * Runs runbook as a child process. During worker shutdown the promise stays pending on purpose, so that the work counts
  * as unfinished and another worker takes it over.
  */
-export async function spawnRunbook(args: readonly string[], cwd: string): Promise<ChildResult> {
+export async function spawnRunbookRetryingReadOnly(
+  args: readonly string[],
+  cwd: string,
+): Promise<ChildResult> {
   const isSingleExecutable = isSea()
   const nodeArgs = isSingleExecutable ? args : [...process.execArgv, process.argv[1] ?? '', ...args]
   const isReadOnly = READ_ONLY_COMMANDS.some(command => command.every((word, i) => args[i] === word))

@@ -6,7 +6,7 @@ import { computeQuorumMargins, type Margin } from '../plan/quorum.ts'
 import { readSavedPlan } from '../plan/saved.ts'
 import { exits, Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
-import { type ChildResult, formatOutputTail, spawnRunbook } from './child.ts'
+import { type ChildResult, formatOutputTail, spawnRunbookRetryingReadOnly } from './child.ts'
 import { renderShortPlan } from './noticeTexts.ts'
 import type { Schedule } from './settings.ts'
 import { runOrResume, toPathArgument, ensureWorkflowFolder } from './stages.ts'
@@ -57,7 +57,10 @@ async function runTask(
   switch (task) {
     case 'drift': {
       const path = join(folder, 'plan.json')
-      const child = await spawnRunbook(['plan', target, '--detailed-exitcode', `--out=${path}`], io.cwd)
+      const child = await spawnRunbookRetryingReadOnly(
+        ['plan', target, '--detailed-exitcode', `--out=${path}`],
+        io.cwd,
+      )
       if (!existsSync(path)) return toScheduleResult(child)
       const plan = readFileSync(path, 'utf8')
       return {
@@ -70,12 +73,18 @@ async function runTask(
     }
     case 'readiness': {
       const dirFlag = `--drills-dir=${folder}`
-      const child = await spawnRunbook(['drill', 'run', target, '--mode=readiness', '--yes', dirFlag], io.cwd)
-      const { out } = await spawnRunbook(['drill', 'report', '--format=json', dirFlag], io.cwd)
+      const child = await spawnRunbookRetryingReadOnly(
+        ['drill', 'run', target, '--mode=readiness', '--yes', dirFlag],
+        io.cwd,
+      )
+      const { out } = await spawnRunbookRetryingReadOnly(
+        ['drill', 'report', '--format=json', dirFlag],
+        io.cwd,
+      )
       return toScheduleResult(child, listUnmetDrillPreconditions(out))
     }
     case 'drills': {
-      const child = await spawnRunbook(['drill', 'check', target], io.cwd)
+      const child = await spawnRunbookRetryingReadOnly(['drill', 'check', target], io.cwd)
       const overdueLines = [...child.out.matchAll(/^(\S+): .*OVERDUE$/gm)]
       const problems = overdueLines.map(([, drill = '']) => `${drill} is overdue`)
       return toScheduleResult(child, problems)

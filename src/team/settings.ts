@@ -5,7 +5,7 @@ import schema from '../../schemas/team.schema.json' with { type: 'json' }
 import { createDiagnostic, sortDiagnostics } from '../playbook/diagnostic.ts'
 import { formatDiagnosticCounts, renderDiagnostics } from '../playbook/renderDiagnostics.ts'
 import { findLineStarts } from '../playbook/lines.ts'
-import { getSeverityOfCode } from '../playbook/pages.ts'
+import { getSeverityOfErrorCode } from '../playbook/pages.ts'
 import { readText } from '../playbook/read.ts'
 import type { Schema } from '../playbook/schemaAt.ts'
 import { describeSchemaErrors } from '../playbook/shape.ts'
@@ -114,7 +114,7 @@ function parseTeamFile(source: string, file: string, io: SettingsIo): Omit<TeamS
     const at = { file, source, lines: findLineStarts(source) }
     const diagnostics = sortDiagnostics(
       all.map(problem =>
-        createDiagnostic(at, problem.range, { ...problem, severity: getSeverityOfCode(problem.code) }),
+        createDiagnostic(at, problem.range, { ...problem, severity: getSeverityOfErrorCode(problem.code) }),
       ),
     )
     io.err(`${renderDiagnostics(diagnostics, io.coloured.err)}\n`)

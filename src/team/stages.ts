@@ -8,7 +8,7 @@ import { approvalsPath, countApprovals, describeUnapprovedPlan } from '../workfl
 import { exits, Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 import type { Approval, StageResult, ChangeStages, ChangeRequest } from './change.ts'
-import { type ChildResult, formatOutputTail, spawnRunbook } from './child.ts'
+import { type ChildResult, formatOutputTail, spawnRunbookRetryingReadOnly } from './child.ts'
 
 export const TEAM_DIR = '.runbook/team'
 
@@ -46,7 +46,7 @@ export function createChangeStages(io: Io, rulesBranch: string): ChangeStages {
       }
       const path = join(folderOf(id), 'planned.json')
       rmSync(path, { force: true })
-      const result = await spawnRunbook(
+      const result = await spawnRunbookRetryingReadOnly(
         ['plan', file, ...buildPlanFlags(request), '--detailed-exitcode', `--out=${path}`],
         io.cwd,
       )
@@ -121,10 +121,10 @@ function quitToResult(error: unknown): StageResult {
 
 /** Rejects playbook paths outside the worker's folder, because they come from the database and are untrusted. */
 export function toPathArgument(file: string, cwd: string): string {
-  return `./${requirePathInside(file, cwd)}`
+  return `./${toRelativePathInsideFolder(file, cwd)}`
 }
 
-export function requirePathInside(file: string, cwd: string): string {
+export function toRelativePathInsideFolder(file: string, cwd: string): string {
   const relativePath = relative(cwd, resolve(cwd, file))
   if (relativePath.split(sep)[0] === '..' || isAbsolute(relativePath))
     throw new Quit(
@@ -166,7 +166,7 @@ export async function runOrResume(command: ResumableCommand, io: Pick<Io, 'cwd'>
     if (failure !== undefined) return failure
     const isBegun = run !== undefined || host !== undefined
     const args = buildStartResumeOrAbandonArgs(command, run, host)
-    const result = await spawnRunbook([...args, dir], io.cwd)
+    const result = await spawnRunbookRetryingReadOnly([...args, dir], io.cwd)
     const isAbandoned = args[0] === 'abandon' && result.code === exits.ok
     const isWaiting =
       result.code === exits.locked && performance.now() - startMs < (isBegun ? OWN_RUN_WAIT_MS : LOCK_WAIT_MS)
@@ -221,7 +221,7 @@ async function findHostLockedByPlan(
   cwd: string,
 ): Promise<{ readonly host?: string | undefined; readonly failure?: ChildResult }> {
   if (digest === undefined) return {}
-  const status = await spawnRunbook(['lock', 'status', file, '--json'], cwd)
+  const status = await spawnRunbookRetryingReadOnly(['lock', 'status', file, '--json'], cwd)
   const leases = parseLockStatus(status.out)
   if (leases.length === 0 && status.code !== exits.ok) return { failure: { ...status, out: '' } }
   const locked = leases.find(

@@ -3,7 +3,7 @@ import { CHECK_TIMEOUT_SECONDS } from '../hosts/protocol/batch.ts'
 import type { BatchCall, BatchEventWord } from '../hosts/protocol/batchCalls.ts'
 import type { Session } from '../hosts/session.ts'
 import { buildPathProbe } from '../plan/pathProbe.ts'
-import { evaluateShellCheck } from '../plan/shellCheck.ts'
+import { classifyCommandResultByGlobs } from '../plan/shellCheck.ts'
 import type { Exit } from '../plan/fact.ts'
 
 export interface BatchShell {
@@ -49,7 +49,7 @@ export function createBatchInterpreter(): (
         const check = call.call === 'there' ? PATH_EXISTS_CHECK : call
         const [exit] = await session.probe([line], { timeoutMs: CHECK_TIMEOUT_SECONDS * 1000 })
         if (exit === undefined) throw new Error('no answer')
-        const verdict = evaluateShellCheck(check, exit)
+        const verdict = classifyCommandResultByGlobs(check, exit)
         if (verdict === 'holds') {
           if (role === 'needs') return
           writeEvent('seen', String(exit.code))

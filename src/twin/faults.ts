@@ -117,7 +117,7 @@ export function injectFault(connect: Connect, calls: CallCounter, fault?: Fault)
 }
 
 /** Maps equivalent faults to one, to avoid duplicate tests. For a read-only query, a lost reply equals a refusal. */
-export function normalizeEquivalentFault(fault: Fault, calls: Pick<CallCounter, 'probes'>): Fault {
+export function canonicalizeFaultOnReadOnlyCall(fault: Fault, calls: Pick<CallCounter, 'probes'>): Fault {
   const hitsReadOnlyCall = calls.probes.has(fault.at)
   if (!hitsReadOnlyCall) return fault
   if (fault.kind === 'reply-lost') return { at: fault.at, kind: 'refused' }

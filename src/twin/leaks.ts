@@ -2,7 +2,7 @@ import type { Event } from '../run/event.ts'
 import type { Redact } from '../run/redact.ts'
 
 /** Wraps the secret masker to record every registered secret, so that the output can be searched for leaks. */
-export function recordSecrets(redact: Redact): {
+export function wrapRedactorToCollectSecrets(redact: Redact): {
   readonly redact: Redact
   readonly secrets: ReadonlySet<string>
 } {

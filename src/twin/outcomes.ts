@@ -13,9 +13,13 @@ export type CaseOutcome =
   /** The run got stuck and resuming did not help. */
   | { readonly kind: 'stuck'; readonly step: StepId; readonly why: string }
 
-export function classifyOutcome(plan: Plan, expectedState: string, result: SimulatedRun): CaseOutcome {
+export function classifySimulatedRunOutcome(
+  plan: Plan,
+  expectedState: string,
+  result: SimulatedRun,
+): CaseOutcome {
   if (result.run.outcome === 'done') {
-    const actualState = normalizeSimulation(result.simulation)
+    const actualState = serializeSimulationWithoutJobsAndTimestamps(result.simulation)
     return actualState === expectedState
       ? { kind: 'recovered' }
       : { kind: 'diverged', where: describeFirstDifference(expectedState, actualState) }
@@ -45,7 +49,7 @@ export function findWhereAndWhyRunStopped({ run, events }: SimulatedRun): {
   }
 }
 
-export function normalizeSimulation(simulation: Simulation): string {
+export function serializeSimulationWithoutJobsAndTimestamps(simulation: Simulation): string {
   const hosts = Object.fromEntries(
     Object.entries(simulation.hosts).map(([name, host]) => [name, { ...host, jobs: {} }]),
   )

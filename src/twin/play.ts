@@ -15,7 +15,7 @@ import { simulateImageCopy, createSimulatedStore } from './store.ts'
 import type { Simulation, CommandModel } from './simulation.ts'
 import { type CallCounter, type Fault, ControllerKilled, injectFault } from './faults.ts'
 import { type TimeoutFault, injectTimeout } from './timeouts.ts'
-import { findSecretLeaks, recordSecrets } from './leaks.ts'
+import { findSecretLeaks, wrapRedactorToCollectSecrets } from './leaks.ts'
 import type { IdleState, Checkpoint } from './checkpoints.ts'
 
 export interface SimulationSetup {
@@ -95,7 +95,7 @@ export async function simulateFromCheckpoint(
     },
   }
   const connect = connectTwin(simulation, setup.models, clock, twinOptions)
-  const { redact, secrets } = recordSecrets(createRedact())
+  const { redact, secrets } = wrapRedactorToCollectSecrets(createRedact())
   for (const secret of from?.secrets ?? []) redact.add(secret)
   const world: World = {
     hosts: plan.hosts,

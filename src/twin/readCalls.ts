@@ -7,7 +7,7 @@ import { type AgentCall, unescapeBytes } from '../hosts/protocol/calls.ts'
  * Creates a streaming parser for the output of `encodeCall`. Each chunk of text returns the calls that it completes.
  * @throws SyntaxError on any other input
  */
-export function createCallParser(): (text: string) => AgentCall[] {
+export function createStreamingRemoteCallParser(): (text: string) => AgentCall[] {
   let unparsed = ''
   return text => {
     unparsed += text

@@ -11,7 +11,7 @@ import { openSessions, type World } from '../run/world.ts'
 import { createVirtualClock } from './clock.ts'
 import { connectTwin } from './connect.ts'
 import type { Simulation } from './simulation.ts'
-import { type Fault, faultKinds, normalizeEquivalentFault } from './faults.ts'
+import { type Fault, faultKinds, canonicalizeFaultOnReadOnlyCall } from './faults.ts'
 import { findSecretLeaks } from './leaks.ts'
 import type { SimulatedRun, SimulationSetup } from './play.ts'
 import { createTrials } from './trials.ts'
@@ -60,8 +60,8 @@ export async function rehearse(
       cases += 1
       onCase?.()
       if (
-        normalizeEquivalentFault(fault, whole.calls) !== fault &&
-        isWanted(normalizeEquivalentFault(fault, whole.calls))
+        canonicalizeFaultOnReadOnlyCall(fault, whole.calls) !== fault &&
+        isWanted(canonicalizeFaultOnReadOnlyCall(fault, whole.calls))
       )
         continue
       played += 1

@@ -33,7 +33,7 @@ export async function serveTwin(
   options: ServeOptions = {},
 ): Promise<TwinServers> {
   const { default: ssh2Module } = await import('ssh2')
-  const client = generateKeyPair(ssh2Module)
+  const client = generateParsableSshKeyPair(ssh2Module)
   const allowed = parseKeyOrThrow(ssh2Module, client.public)
   const ports: { [name: HostName]: number } = {}
   const listeners: Server[] = []
@@ -42,7 +42,7 @@ export async function serveTwin(
   const addressOf = options.address ?? (() => '127.0.0.1')
 
   for (const host of hosts) {
-    const key = generateKeyPair(ssh2Module)
+    const key = generateParsableSshKeyPair(ssh2Module)
     const jobs = new Map<string, Job>()
     const open = new Set<Socket>()
     sockets.set(host.name, open)
@@ -99,7 +99,7 @@ export async function serveTwin(
 }
 
 /** Generates keys until one parses, because ssh2 occasionally generates a key that its own parser rejects. */
-export function generateKeyPair(ssh2Module: typeof ssh2): {
+export function generateParsableSshKeyPair(ssh2Module: typeof ssh2): {
   readonly private: string
   readonly public: string
 } {

@@ -7,7 +7,7 @@ import { formatMarker } from '../hosts/protocol/scan.ts'
 import type { CommandLine, Session } from '../hosts/session.ts'
 import { SUDO_MARKERS } from '../hosts/login/sudo.ts'
 import { buildPathProbe } from '../plan/pathProbe.ts'
-import { createCallParser } from './readCalls.ts'
+import { createStreamingRemoteCallParser } from './readCalls.ts'
 import type { AgentCall } from '../hosts/protocol/calls.ts'
 import { createBatchInterpreter } from './batch.ts'
 import { errorMessage, toError } from '../hosts/errors.ts'
@@ -37,7 +37,7 @@ export function serveShell(
   drop: () => void,
 ): void {
   const decoder = new TextDecoder()
-  const parseCalls = createCallParser()
+  const parseCalls = createStreamingRemoteCallParser()
   const batch = createBatchInterpreter()
   let expected = typeof host.sudo === 'object' ? undefined : BASE_SCRIPT
   let text = ''

@@ -4,8 +4,8 @@ import type { TwinOptions } from './connect.ts'
 import {
   type CaseOutcome,
   findWhereAndWhyRunStopped,
-  classifyOutcome,
-  normalizeSimulation,
+  classifySimulatedRunOutcome,
+  serializeSimulationWithoutJobsAndTimestamps,
 } from './outcomes.ts'
 import type { Fault } from './faults.ts'
 import type { TimeoutFault } from './timeouts.ts'
@@ -52,7 +52,7 @@ export async function createTrials(plan: Plan, setup: SimulationSetup, twin: Twi
     const { step, why } = findWhereAndWhyRunStopped(whole)
     throw new Error(`the undisturbed run ended ${String(whole.run.outcome)} at ${step}: ${why}`)
   }
-  const expectedState = normalizeSimulation(whole.simulation)
+  const expectedState = serializeSimulationWithoutJobsAndTimestamps(whole.simulation)
   const outcomes = new Map<string, KnownOutcome>(
     faultFreeHashes.map(stateHash => [stateHash, { end: { kind: 'recovered' }, secrets: whole.secrets }]),
   )
@@ -79,7 +79,7 @@ export async function createTrials(plan: Plan, setup: SimulationSetup, twin: Twi
         },
       })
       const { known } = found
-      const end = known?.end ?? classifyOutcome(plan, expectedState, result)
+      const end = known?.end ?? classifySimulatedRunOutcome(plan, expectedState, result)
       const secrets = new Set([...result.secrets, ...(known?.secrets ?? [])])
       for (const { stateHash, part } of visited)
         if (part === result.part) outcomes.set(stateHash, { end, secrets })

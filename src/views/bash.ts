@@ -2,7 +2,7 @@ import { factKey } from '../plan/fact.ts'
 import { quote } from '../plan/quote.ts'
 import { showCheck, showOp } from '../plan/show.ts'
 import type { Check, Command, FactRef, Host, Op, Step, Value } from '../plan/step.ts'
-import { replaceInvisibleAndCiCommands, escapeForDisplay, escapeToOneLine } from '../plan/visible.ts'
+import { replaceInvisibleCharsAndCiLogCommands, escapeForDisplay, escapeToOneLine } from '../plan/visible.ts'
 import { BASH_HEAD } from './bashHead.ts'
 import * as overview from './overview.ts'
 import { getManualChecks, type FactDefinitions } from './printableRunbook.ts'
@@ -228,7 +228,7 @@ function renderValueAsBashWord(value: Value, script: ScriptScope): string {
 /** Quotes text for bash. Invisible characters become hex escapes, so that a reader sees what the script really does. */
 function quoteForBash(text: string): string {
   if (escapeForDisplay(text) === text) return quote(text)
-  const escaped = replaceInvisibleAndCiCommands(text.replace(/[\\']/g, '\\$&'), character =>
+  const escaped = replaceInvisibleCharsAndCiLogCommands(text.replace(/[\\']/g, '\\$&'), character =>
     [...Buffer.from(character)].map(byte => `\\x${byte.toString(16).padStart(2, '0')}`).join(''),
   )
   return `$'${escaped}'`

@@ -74,7 +74,7 @@ export function measureCriticalPath(
   return { path: path.reverse(), betweenSeconds: betweenMs / 1000 }
 }
 
-export function describeTimeSpent(plan: Plan, run: Run, tookSeconds: number): string | undefined {
+export function describeWhereRunSpentMostTime(plan: Plan, run: Run, tookSeconds: number): string | undefined {
   const criticalPath = tookSeconds < MIN_RUN_SECONDS ? undefined : measureCriticalPath(plan, run, tookSeconds)
   if (criticalPath === undefined) return undefined
   const idleNote =

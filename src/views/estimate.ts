@@ -23,7 +23,7 @@ interface ScheduledStep extends CriticalStep {
  * Estimates how long the steps will take by simulating their schedule, using durations from earlier runs where available.
  * The result is a lower bound, because waits for cluster quorums are ignored.
  */
-export function estimateDuration(steps: readonly Step[], durations?: Paces): DurationEstimate {
+export function estimateTotalDurationOfSteps(steps: readonly Step[], durations?: Paces): DurationEstimate {
   return {
     p50Seconds: scheduleSteps(steps, step => estimateStepDuration(step, durations).p50Seconds)?.end ?? 0,
     p90Seconds: scheduleSteps(steps, step => estimateStepDuration(step, durations).p90Seconds)?.end ?? 0,

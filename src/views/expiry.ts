@@ -4,7 +4,7 @@ export const DAY_MS = 86_400_000
 /** Warn this many days ahead, which leaves enough time to get a new certificate signed or to buy a licence. */
 const EXPIRY_WARNING_DAYS = 30
 
-export function flagUpcomingExpiry(row: StatusRow, nowMs: number): StatusRow {
+export function degradeStatusRowIfExpiringSoon(row: StatusRow, nowMs: number): StatusRow {
   if (row.endsAt === undefined) return row
   const days = daysUntil(row.endsAt, nowMs)
   if (days >= EXPIRY_WARNING_DAYS) return row

@@ -1,7 +1,13 @@
 import { pluralize } from './layout.ts'
 import type { Fidelity } from '../run/fidelity.ts'
 
-export function formatPlanFidelity({ planned, asPlanned, unplanned, ifNeeded, repeated }: Fidelity): string {
+export function formatStepsRunVersusPlanned({
+  planned,
+  asPlanned,
+  unplanned,
+  ifNeeded,
+  repeated,
+}: Fidelity): string {
   const parts = [
     ...(planned > asPlanned ? [`${planned - asPlanned} not run`] : []),
     ...(unplanned.length > 0 ? [`${unplanned.length} not in the plan`] : []),

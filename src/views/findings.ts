@@ -46,7 +46,7 @@ export function summarizePreexistingFindings({ findings }: PlanReport): string {
   return counts.length === 0 ? '' : `Not caused by this change: ${counts.join(', ')}.`
 }
 
-export function markInheritedFindings(
+export function markPreexistingFindings(
   findings: readonly PlacedFinding[],
   earlier: readonly Finding[],
 ): readonly PlacedFinding[] {

@@ -1,10 +1,10 @@
 import type { PlanReport } from './text.ts'
 import { listPendingSteps } from './overview.ts'
-import { classifyStepChange } from '../plan/action.ts'
+import { classifyAsCreateUpdateOrDelete } from '../plan/action.ts'
 
 /** Renders the `artifacts:reports:terraform` file, from which GitLab shows change counts in a merge request. */
-export function renderPlanGitlab(report: PlanReport): string {
+export function renderChangeCountsForGitlab(report: PlanReport): string {
   const counts = { create: 0, update: 0, delete: 0 }
-  for (const step of listPendingSteps(report)) counts[classifyStepChange(step, report.facts)] += 1
+  for (const step of listPendingSteps(report)) counts[classifyAsCreateUpdateOrDelete(step, report.facts)] += 1
   return `${JSON.stringify(counts)}\n`
 }

@@ -9,7 +9,7 @@ import { escapeMarkup, renderHtmlTable } from './markup.ts'
 import { getPlanOutline, type OutlineEntry } from './outline.ts'
 import * as overview from './overview.ts'
 import { describeDeferredHandlers } from './pendingHandlers.ts'
-import { formatQuorumCell } from './quorumText.ts'
+import { formatQuorumTableCell } from './quorumText.ts'
 import { type Detail, listCommandsAndDiffs, listChangeDetails, ShellPrograms } from './stepDetails.ts'
 import type { PlanReport } from './text.ts'
 import { formatRuntimeValueName, listRuntimeValues, describeWhenKnown } from './unknowns.ts'
@@ -147,7 +147,7 @@ function renderQuorumTimeline(report: PlanReport): string {
     escapeHtml(row.label),
     ...names.map(name => {
       const after = row.after[name]
-      const cell = escapeHtml(formatQuorumCell(row.low[name], after))
+      const cell = escapeHtml(formatQuorumTableCell(row.low[name], after))
       const isAtRisk = after !== undefined && after.members > 1 && after.spare <= 0
       return isAtRisk
         ? `<strong class="${isMajorityLost(after) ? 'error' : 'warning'}">${cell}</strong>`

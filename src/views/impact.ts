@@ -12,7 +12,7 @@ import {
   estimatePlanDuration,
   listPendingSteps,
 } from './overview.ts'
-import { describeSpareMembers } from './quorumText.ts'
+import { describeQuorumFailureTolerance } from './quorumText.ts'
 import type { PlanReport } from './text.ts'
 import { groupBy } from './lists.ts'
 
@@ -159,7 +159,7 @@ function listQuorumChanges(report: PlanReport): readonly ImpactLine[] {
 function describeQuorumState(quorum: Margin): string {
   if (quorum.members === 0) return 'gone'
   const members = pluralize(quorum.members, 'member')
-  return `${quorum.up === quorum.members ? members : `${quorum.up} of ${members} up`}, ${describeSpareMembers(quorum)}`
+  return `${quorum.up === quorum.members ? members : `${quorum.up} of ${members} up`}, ${describeQuorumFailureTolerance(quorum)}`
 }
 
 const MAX_REHEARSAL_PROBLEMS = 20

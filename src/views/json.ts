@@ -8,7 +8,7 @@ import {
   countStepsWithHistory,
   listPendingSteps,
 } from './overview.ts'
-import { countForecasts, type PlanReport } from './text.ts'
+import { countStepsByForecast, type PlanReport } from './text.ts'
 import { listRuntimeValues } from './unknowns.ts'
 
 /**
@@ -31,7 +31,7 @@ export function renderPlanJson(report: PlanReport): string {
     after: report.after,
     rehearsed: report.rehearsed,
     counts: {
-      ...countForecasts(report.outlooks),
+      ...countStepsByForecast(report.outlooks),
       opaque: listPendingSteps(report).filter(step => step.opaque === true).length,
       ...(ifNeeded > 0 && { ifNeeded }),
     },

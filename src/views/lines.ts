@@ -5,7 +5,7 @@ import { describeFailure } from './failure.ts'
 import { collapseMultilineArguments, pluralize, formatDuration } from './layout.ts'
 import { escapePlanForDisplay } from './escapedPlan.ts'
 import type { View } from './view.ts'
-import { type FactDescriptions, describeWait } from './waiting.ts'
+import { type FactDescriptions, describeWhatStepWaitsFor } from './waiting.ts'
 
 /** A step that is silent for this long gets a heartbeat line, because CI systems kill silent jobs. */
 const HEARTBEAT_MS = 30_000
@@ -67,7 +67,7 @@ export function createLogView(
           if (active === undefined) return
           const before = active.awaited
           active.awaited = factKey(event.for)
-          active.waitsFor = describeWait(event.for, event.seen, subjects)
+          active.waitsFor = describeWhatStepWaitsFor(event.for, event.seen, subjects)
           // Do not log a 'waiting' event if the step is still waiting for the same condition as before.
           return before === active.awaited ? undefined : logEvent(event, active.waitsFor)
         }

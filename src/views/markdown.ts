@@ -17,7 +17,7 @@ import { renderMarkdownTable } from './markup.ts'
 import { getPlanOutline } from './outline.ts'
 import * as overview from './overview.ts'
 import { describeDeferredHandlers } from './pendingHandlers.ts'
-import { formatQuorumCell } from './quorumText.ts'
+import { formatQuorumTableCell } from './quorumText.ts'
 import { type Detail, listCommandsAndDiffs, listChangeDetails, ShellPrograms } from './stepDetails.ts'
 import type { PlanReport } from './text.ts'
 import { describeWhenKnown, formatRuntimeValueName, listRuntimeValues } from './unknowns.ts'
@@ -188,7 +188,7 @@ function renderQuorumTimeline(report: PlanReport): readonly string[] {
       ['after step', ...names.map(escapeMarkdown)],
       rows.map(row => [
         row.label === 'now' ? 'now' : `\`${row.label}\``,
-        ...names.map(name => formatQuorumCell(row.low[name], row.after[name])),
+        ...names.map(name => formatQuorumTableCell(row.low[name], row.after[name])),
       ]),
     ),
     '',

@@ -1,4 +1,4 @@
-import { classifyStepChange } from '../plan/action.ts'
+import { classifyAsCreateUpdateOrDelete } from '../plan/action.ts'
 import { isPlaybookAction } from '../plan/effects.ts'
 import { estimateStepDuration } from '../plan/pace.ts'
 import type { Step } from '../plan/step.ts'
@@ -90,7 +90,7 @@ function describePace(steps: number, turns: number): string {
 function chooseStepSymbol(report: PlanReport, [step]: StepGroup['steps']): OutlineEntry['marker'] {
   if (getForecast(report, step) === 'depend') return '?'
   const isRemoval = !isPlaybookAction(step) && /^(Remove|Delete|Uninstall) /.test(step.title)
-  if (isRemoval || classifyStepChange(step, report.facts) === 'delete') return '-'
+  if (isRemoval || classifyAsCreateUpdateOrDelete(step, report.facts) === 'delete') return '-'
   const editsFile = listFileChanges(step, report.present ?? new Map()).some(
     file => !file.isNew && file.diff !== '',
   )

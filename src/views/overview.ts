@@ -1,6 +1,6 @@
 import { isObject } from '../plan/check.ts'
 import { factKey, type Facts } from '../plan/fact.ts'
-import { unwrapFromMarkerScripts, PENDING_MARKERS_FACT } from '../plan/markers.ts'
+import { stripHandlerBookkeeping, PENDING_MARKERS_FACT } from '../plan/markers.ts'
 import { listMissingHosts } from '../plan/only.ts'
 import { quote } from '../plan/quote.ts'
 import { isMajorityLost, type Margin, computeQuorumMargins } from '../plan/quorum.ts'
@@ -10,7 +10,7 @@ import type { StepForecast } from '../plan/preview.ts'
 import {
   estimateCriticalPath,
   type DurationEstimate,
-  estimateDuration,
+  estimateTotalDurationOfSteps,
   type CriticalStep,
 } from './estimate.ts'
 import { summarizePath } from './criticalPath.ts'
@@ -56,7 +56,7 @@ export function countStepsWithHistory(report: PlanReport): number {
 }
 
 export function estimatePlanDuration(report: PlanReport): DurationEstimate {
-  return estimateDuration(listStepsToSchedule(report), report.paces)
+  return estimateTotalDurationOfSteps(listStepsToSchedule(report), report.paces)
 }
 
 export function getPlanCriticalPath(report: PlanReport): readonly CriticalStep[] {
@@ -149,7 +149,7 @@ function explainWhichStepsTriggerThisStep(
 
 /** If an earlier run triggered this onChange handler but did not execute it, returns that run's id ('' if unknown). */
 function findIdOfRunThatLeftHandlerPending({ goal, run: ops }: Step, facts: Facts): string | undefined {
-  const isOnlyBookkeeping = ops.every(op => 'exec' in op && unwrapFromMarkerScripts(op.exec) === undefined)
+  const isOnlyBookkeeping = ops.every(op => 'exec' in op && stripHandlerBookkeeping(op.exec) === undefined)
   if (isOnlyBookkeeping) return undefined
   const runIds = goal.flatMap(check => {
     const pendingMarkers = check.fact === PENDING_MARKERS_FACT ? facts.get(factKey(check)) : undefined

@@ -8,13 +8,13 @@ import {
 } from 'listr2'
 import type { Plan, Step, StepId } from '../plan/step.ts'
 import type { Event, StepResult } from '../run/event.ts'
-import { estimateDuration } from './estimate.ts'
+import { estimateTotalDurationOfSteps } from './estimate.ts'
 import { describeFailure } from './failure.ts'
 import { asciiGlyphs, renderProgressFrame, type ProgressRow, unicodeGlyphs } from './frame.ts'
 import type { Paint } from './layout.ts'
 import { escapePlanForDisplay } from './escapedPlan.ts'
 import type { View } from './view.ts'
-import { type FactDescriptions, describeWait } from './waiting.ts'
+import { type FactDescriptions, describeWhatStepWaitsFor } from './waiting.ts'
 
 export interface Terminal {
   readonly stream: NodeJS.WriteStream
@@ -181,12 +181,14 @@ function estimateTimeLeft(
     const p50Seconds = Math.max(1, step.takes.p50Seconds - (nowMs - startedMs) / 1000)
     return { ...step, takes: { ...step.takes, p50Seconds } }
   })
-  return unfinished.length === 0 ? {} : { remainingSeconds: estimateDuration(remainingWork).p50Seconds }
+  return unfinished.length === 0
+    ? {}
+    : { remainingSeconds: estimateTotalDurationOfSteps(remainingWork).p50Seconds }
 }
 
 function updateStepProgressFromEvent(progress: StepProgress, event: Event, subjects: FactDescriptions): void {
   if (event.kind === 'step-started') progress.startedMs ??= Date.parse(event.at)
-  if (event.kind === 'waiting') progress.note = describeWait(event.for, event.seen, subjects)
+  if (event.kind === 'waiting') progress.note = describeWhatStepWaitsFor(event.for, event.seen, subjects)
   if (event.kind === 'step-failed') progress.note = describeFailure(event.failure)
   if (event.kind === 'step-done') progress.result = event.how
   if (event.kind === 'output') {

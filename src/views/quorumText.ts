@@ -1,7 +1,7 @@
 import { isMajorityLost, type Margin } from '../plan/quorum.ts'
 
 /** Formats a table cell with the number of cluster members that are up after a step, and how many of them may fail. */
-export function formatQuorumCell(duringStep: Margin | undefined, afterStep: Margin | undefined): string {
+export function formatQuorumTableCell(duringStep: Margin | undefined, afterStep: Margin | undefined): string {
   if (afterStep === undefined || afterStep.members === 0) return '-'
   const cell = `${formatMembersUp(afterStep)} (${isMajorityUnknown(afterStep) ? '?' : afterStep.spare})`
   // True if the step temporarily takes a cluster member down. A step that adds members does not count.
@@ -11,7 +11,7 @@ export function formatQuorumCell(duringStep: Margin | undefined, afterStep: Marg
 }
 
 export function formatQuorumRow([name, margin]: readonly [string, Margin]): readonly string[] {
-  return ['', name, `${formatMembersUp(margin)} up`, describeSpareMembers(margin)]
+  return ['', name, `${formatMembersUp(margin)} up`, describeQuorumFailureTolerance(margin)]
 }
 
 export function formatMembersUp(margin: Margin): string {
@@ -22,7 +22,7 @@ export function isMajorityUnknown(margin: Margin): boolean {
   return margin.spare < 0 && !isMajorityLost(margin)
 }
 
-export function describeSpareMembers(quorum: Margin): string {
+export function describeQuorumFailureTolerance(quorum: Margin): string {
   if (quorum.members === 0) return 'does not exist'
   if (isMajorityUnknown(quorum)) return `state unknown for ${quorum.untold ?? 0}`
   return isMajorityLost(quorum) ? 'majority is lost' : `can lose ${quorum.spare}`

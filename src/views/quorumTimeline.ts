@@ -1,6 +1,6 @@
 import { alignColumns, type Paint, truncate, wrapText } from './layout.ts'
 import { buildQuorumTimeline } from './overview.ts'
-import { formatQuorumCell } from './quorumText.ts'
+import { formatQuorumTableCell } from './quorumText.ts'
 import type { PlanReport } from './text.ts'
 
 /** Shows one row per quorum change. Splits the columns into several tables if the terminal is too narrow. */
@@ -13,7 +13,8 @@ export function renderQuorumTimeline(report: PlanReport, paint: Paint): readonly
   let widthLeft = 0
   for (const name of names) {
     const columnWidth =
-      2 + Math.max(name.length, ...rows.map(row => formatQuorumCell(row.low[name], row.after[name]).length))
+      2 +
+      Math.max(name.length, ...rows.map(row => formatQuorumTableCell(row.low[name], row.after[name]).length))
     if (tables.length === 0 || columnWidth > widthLeft) {
       tables.push([])
       widthLeft = paint.columns - 2 - labelWidth
@@ -27,7 +28,7 @@ export function renderQuorumTimeline(report: PlanReport, paint: Paint): readonly
       ['  after step'.padEnd(labelWidth + 2), ...columns],
       ...rows.map(row => [
         `  ${truncate(row.label, labelWidth)}`,
-        ...columns.map(name => formatQuorumCell(row.low[name], row.after[name])),
+        ...columns.map(name => formatQuorumTableCell(row.low[name], row.after[name])),
       ]),
     ])
     blocks.push(...(i === 0 ? [] : ['']), ...lines)

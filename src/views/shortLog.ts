@@ -6,7 +6,7 @@ import { describeGroup, groupSteps, type StepGroup } from './groupSteps.ts'
 import { formatDuration } from './layout.ts'
 import { isCheck } from './outline.ts'
 import type { View } from './view.ts'
-import { describeWait, type FactDescriptions } from './waiting.ts'
+import { describeWhatStepWaitsFor, type FactDescriptions } from './waiting.ts'
 
 /** CI systems kill jobs that print nothing, so a "still running" line is logged after this much silence. */
 const FIRST_HEARTBEAT_MS = 120_000
@@ -87,7 +87,8 @@ export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): Vie
       } else if (event.kind === 'waiting' || event.kind === 'op-started') {
         const active = running.get(event.step)
         if (active)
-          active.waitsFor = event.kind === 'waiting' ? describeWait(event.for, event.seen, subjects) : ''
+          active.waitsFor =
+            event.kind === 'waiting' ? describeWhatStepWaitsFor(event.for, event.seen, subjects) : ''
       } else if (event.kind === 'step-done' || event.kind === 'step-failed') endStep(event)
       else if (event.kind === 'run-ended')
         for (const { progress } of progressByStep.values())

@@ -4,8 +4,8 @@ import type { Plan, Step } from '../plan/step.ts'
 import type { Failure, StepResult } from '../run/event.ts'
 import type { Fidelity } from '../run/fidelity.ts'
 import type { Run } from '../run/fold.ts'
-import { describeTimeSpent } from './criticalPath.ts'
-import { formatPlanFidelity } from './fidelity.ts'
+import { describeWhereRunSpentMostTime } from './criticalPath.ts'
+import { formatStepsRunVersusPlanned } from './fidelity.ts'
 import { listFailureDetails, describeFailure, getFailureOutputTail } from './failure.ts'
 import { pluralize, formatDuration, noPaint, type Paint, alignColumns, wrapText } from './layout.ts'
 import { isMajorityUnknown, formatQuorumRow } from './quorumText.ts'
@@ -39,7 +39,10 @@ export function renderRunSummary(rawReport: RunReport, paint: Paint = noPaint): 
   const { run, plan, fidelity } = report
   // Report how closely the run followed its plan. After a failure, report it only if unplanned commands were run.
   const showsFidelity = fidelity !== undefined && (run.outcome === 'done' || fidelity.unplanned.length > 0)
-  const outcome = [...renderHeadline(report, paint), ...(showsFidelity ? [formatPlanFidelity(fidelity)] : [])]
+  const outcome = [
+    ...renderHeadline(report, paint),
+    ...(showsFidelity ? [formatStepsRunVersusPlanned(fidelity)] : []),
+  ]
   const remarks = [
     ...(run.held ?? []).map(
       ({ step, quorum, up, members }) =>
@@ -90,7 +93,7 @@ export function buildFailureAnnotations(report: RunReport): readonly WorkflowCom
 }
 
 function renderTimeSpent({ plan, run, tookSeconds }: RunReport, paint: Paint): readonly string[] {
-  const line = describeTimeSpent(plan, run, tookSeconds)
+  const line = describeWhereRunSpentMostTime(plan, run, tookSeconds)
   return line === undefined ? [] : wrapText(line, paint.columns, '  ').map(paint.dim)
 }
 

@@ -122,7 +122,9 @@ export function renderPlanSummary(report: PlanReport, paint: Paint = noPaint): s
 }
 
 /** Counts the steps that will run, are already satisfied (`hold`), or may run (`depend`). */
-export function countForecasts(outlooks: readonly StepForecast[]): Record<StepForecast['will'], number> {
+export function countStepsByForecast(
+  outlooks: readonly StepForecast[],
+): Record<StepForecast['will'], number> {
   const countWith = (will: StepForecast['will']): number =>
     outlooks.filter(outlook => outlook.will === will).length
   return { run: countWith('run'), hold: countWith('hold'), depend: countWith('depend') }

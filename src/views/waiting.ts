@@ -8,7 +8,7 @@ export type FactDescriptions = ReadonlyMap<string, Pick<Fact, 'subject' | 'reaso
 const MAX_MISMATCHES = 2
 
 /** Describes the awaited and the current state, as in 'waits for UCP on m2: nothing seen yet'. */
-export function describeWait(check: Check, actual: Json, descriptions: FactDescriptions): string {
+export function describeWhatStepWaitsFor(check: Check, actual: Json, descriptions: FactDescriptions): string {
   const subject =
     descriptions.get(check.fact)?.subject?.(check.args, check.host) ?? `${check.fact} on ${check.host}`
   // Prefer the host's own explanation of why it is not ready, which is more useful than a list of differing fields.

@@ -11,7 +11,7 @@ import { products } from '../catalog/index.ts'
 import type { Product } from '../catalog/product.ts'
 import { getClusterSpec } from '../catalog/swarm/clusterSpec.ts'
 import { quote } from '../plan/quote.ts'
-import { showStore } from '../plan/show.ts'
+import { formatBackupLocation } from '../plan/show.ts'
 import type { BackupSpec } from '../playbook/topology.ts'
 import { readRecord, type Store, StoreError } from '../run/store.ts'
 import { verifyArchive } from '../run/verifyArchive.ts'
@@ -131,7 +131,7 @@ export async function verifyBackupForRestore(
 ): Promise<RestoreSource> {
   const { spec } = opened
   const { file } = opened.playbook
-  const summary = await quitOnStoreError(chooseBackupSet(opened, name))
+  const summary = await quitOnStoreError(findNamedOrNewestBackupSet(opened, name))
   const problems = await quitOnStoreError(findBackupProblems(opened, summary, log))
   const { set } = summary
   if (set === undefined || problems.length > 0)
@@ -155,7 +155,7 @@ export async function verifyBackupForRestore(
 }
 
 /** Returns the backup with the given name. The default is this cluster's newest complete backup, or else the newest backup. */
-export async function chooseBackupSet(
+export async function findNamedOrNewestBackupSet(
   { store, playbook: { file, topology } }: Pick<OpenBackups, 'store' | 'playbook'>,
   name: string | undefined,
 ): Promise<SetSummary> {
@@ -191,7 +191,7 @@ export async function requireBackupInStore(set: string, playbook: ValidPlaybook,
   if (missing.length === 0) return
   throw new Quit(
     'refused',
-    `the plan has irreversible steps, and backup ${set}, which the managers have on record, is incomplete in ${showStore(store)}: ${missing.join('; ')}`,
+    `the plan has irreversible steps, and backup ${set}, which the managers have on record, is incomplete in ${formatBackupLocation(store)}: ${missing.join('; ')}`,
     `runbook backup create ${quote(playbook.file)}, then run this command again; or accept the finding that names this backup, with the reason why no backup is needed; nothing was changed`,
   )
 }
@@ -205,7 +205,7 @@ async function findMissingBackupParts(
   try {
     const names = await store.folders()
     if (names.length === 0 && 'directory' in spec.store)
-      return { unreadable: `${showStore(spec.store)} contains no backup set` }
+      return { unreadable: `${formatBackupLocation(spec.store)} contains no backup set` }
     return names.includes(setName)
       ? (await readBackupSummary(store, setName)).missing
       : ['it is not in the backup store']

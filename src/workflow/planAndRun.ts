@@ -11,7 +11,7 @@ import { excludeUnneededUnreachable } from './reach/excludeHosts.ts'
 import type { ValidPlaybook } from './reach/load.ts'
 import { excludeTolerableUnreachable, listSkippedUnreachable } from './reach/mayFail.ts'
 import { type HostsRead, readHosts, requireNoErrorFindings, requireReachable } from './reach/readHosts.ts'
-import { checkForRestorableData } from './reach/restorable.ts'
+import { addFindingIfLostDataIsInBackup } from './reach/restorable.ts'
 import { fetchSecrets } from './reach/secrets.ts'
 import { requireWorkingDecryptionKey } from './reach/store/tryIdentity.ts'
 import type { Survey } from './reach/survey.ts'
@@ -21,7 +21,7 @@ import { readCurrentFiles } from './review/currentFiles.ts'
 import { createFreezeExemption, requireUnlocked, requireUnlockedInLeaseSnapshot } from './runs/lock.ts'
 import { requireNoRunningCommands } from './runs/mayResume.ts'
 import { type DisplayFlags, renderPlanBeforeRun } from './runs/display.ts'
-import { createFailureAdvisor, listPinnedBranches } from './runs/outdated.ts'
+import { createNextCommandSuggesterForFailedRun, listPinnedBranches } from './runs/outdated.ts'
 import { rollBackIfRequested } from './runs/rollback.ts'
 import {
   type StoredRun,
@@ -38,7 +38,7 @@ import { exits, Quit, withPlaybookPath } from './terminal/exit.ts'
 import type { Io } from './terminal/io.ts'
 import type { OnFailure } from './terminal/options.ts'
 import { parseDurationFlag } from './terminal/seconds.ts'
-import { requireTrustedJob } from './terminal/trusted.ts'
+import { refusePullRequestTargetJob } from './terminal/trusted.ts'
 import { listPendingSteps } from '../views/overview.ts'
 
 /** Options shared by all commands that show a plan and run it. */
@@ -82,10 +82,10 @@ export interface PlanRequest {
   readonly requireApproval: (report: PlanReport, current: SavedPlan) => Promise<void> | void
 }
 
-export function requireValidArgs({ dryRun, parallel }: RunArgs, io: Io): void {
+export function requireValidParallelFlagAndSafeCiJob({ dryRun, parallel }: RunArgs, io: Io): void {
   if (!Number.isInteger(parallel) || parallel < 1)
     throw new Quit('usage', '--parallel takes a whole number of 1 or more')
-  if (!dryRun) requireTrustedJob(io.env)
+  if (!dryRun) refusePullRequestTargetJob(io.env)
 }
 
 function hasLockTimeout({ lockTimeout }: RunArgs): boolean {
@@ -134,7 +134,7 @@ async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): P
     // Before a recovery, garbage collection or backup, check whether the hosts have lost data that a backup still has. These
     // commands would hide such a loss.
     const surveyed = ['recover', 'collect', 'backup'].includes(request.by?.verb ?? '')
-      ? await checkForRestorableData(playbook, hosts.seen, hosts, io)
+      ? await addFindingIfLostDataIsInBackup(playbook, hosts.seen, hosts, io)
       : hosts.seen
     const reachable =
       request.skipsUnneededHosts === true
@@ -287,7 +287,7 @@ async function runPlan(
     next: {
       done: suggestCommandAfterRun(origin),
       resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
-      failed: createFailureAdvisor({ at, plan, origin }, io.cwd),
+      failed: createNextCommandSuggesterForFailedRun({ at, plan, origin }, io.cwd),
     },
     io,
   }

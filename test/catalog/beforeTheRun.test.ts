@@ -4,7 +4,7 @@ import { findHintForErrorOutput } from '../../src/catalog/errorHints.ts'
 import { listCgroupQueries, checkCgroupSupport } from '../../src/catalog/os/cgroups.ts'
 import { listStorageRuleFindings } from '../../src/catalog/storage/rules.ts'
 import { ucpNodeQuery } from '../../src/catalog/ucp/facts.ts'
-import { checkOverlayOverlap } from '../../src/catalog/ucp/networkRules.ts'
+import { checkHostAddressesInOverlayRanges } from '../../src/catalog/ucp/networkRules.ts'
 import { checkUpgrades } from '../../src/catalog/upgrades/findings.ts'
 import { factKey } from '../../src/plan/fact.ts'
 import type { Json } from '../../src/plan/step.ts'
@@ -45,7 +45,7 @@ it.each([
       name === spec.managers[0] ? { ...host, address } : host,
     ]),
   )
-  expect(checkOverlayOverlap({ ...swarm, swarm: spec, hosts })).toHaveLength(count)
+  expect(checkHostAddressesInOverlayRanges({ ...swarm, swarm: spec, hosts })).toHaveLength(count)
 })
 
 it('refuses an engine before 20.10 on cgroup v2, unless it runs', () => {

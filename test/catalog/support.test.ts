@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import { findEndOfSupport, listLinesSupportedAfter, supportLines } from '../../src/catalog/support.ts'
+import {
+  findEndOfSupport,
+  listNewerReleaseLinesSupportedAfter,
+  supportLines,
+} from '../../src/catalog/support.ts'
 import { compareVersions } from '../../src/plan/version.ts'
 import type { SupportOverride } from '../../src/playbook/topology.ts'
 
@@ -48,11 +52,11 @@ describe('endOfSupport', () => {
   })
 
   it('says which later lines live on', () => {
-    expect(listLinesSupportedAfter('ucp', '3.2', '2026-12-20')).toEqual(['3.8', '3.9'])
-    expect(listLinesSupportedAfter('dtr', '2.7', '2026-12-20')).toEqual(['2.9', '2.10'])
-    expect(listLinesSupportedAfter('dtr', '2.7', '2027-06-01')).toEqual(['2.10'])
-    expect(listLinesSupportedAfter('docker', '23', '2026-12-20')).toEqual(['29'])
-    expect(listLinesSupportedAfter('docker', '23', '2026-12-20', own)).toEqual(['25.0', '29'])
-    expect(listLinesSupportedAfter('dtr', '2.10', '2026-12-20')).toEqual([])
+    expect(listNewerReleaseLinesSupportedAfter('ucp', '3.2', '2026-12-20')).toEqual(['3.8', '3.9'])
+    expect(listNewerReleaseLinesSupportedAfter('dtr', '2.7', '2026-12-20')).toEqual(['2.9', '2.10'])
+    expect(listNewerReleaseLinesSupportedAfter('dtr', '2.7', '2027-06-01')).toEqual(['2.10'])
+    expect(listNewerReleaseLinesSupportedAfter('docker', '23', '2026-12-20')).toEqual(['29'])
+    expect(listNewerReleaseLinesSupportedAfter('docker', '23', '2026-12-20', own)).toEqual(['25.0', '29'])
+    expect(listNewerReleaseLinesSupportedAfter('dtr', '2.10', '2026-12-20')).toEqual([])
   })
 })

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { products } from '../../src/catalog/index.ts'
 import type { Io } from '../../src/workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { surveyOffline } from '../../src/workflow/reach/survey.ts'
+import { compilePlanOffline } from '../../src/workflow/reach/survey.ts'
 import type { Step } from '../../src/plan/step.ts'
 import { changes, planOf } from '../changes/changes.ts'
 
@@ -54,7 +54,7 @@ async function planAll(): Promise<readonly Step[]> {
   const named = ['change-url', 'shrink-5-to-3', 'upgrade-dtr', 'upgrade-ucp', 'upgrade-engines']
   const plans = await Promise.all(changes.filter(one => named.includes(one.name)).map(one => planOf(one)))
   return [
-    ...surveyOffline(bare.topology, bare.digest, products).plan.steps,
+    ...compilePlanOffline(bare.topology, bare.digest, products).plan.steps,
     ...plans.flatMap(saved => saved.plan.steps),
   ]
 }

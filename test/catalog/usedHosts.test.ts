@@ -6,7 +6,7 @@ import { checkOperatingSystems } from '../../src/catalog/os/preflight.ts'
 import { checkPlaybookRules } from '../../src/catalog/rules.ts'
 import { loadPlaybook, readPlaybook } from '../../src/playbook/read.ts'
 import type { Topology } from '../../src/playbook/topology.ts'
-import { surveyOffline } from '../../src/workflow/reach/survey.ts'
+import { compilePlanOffline } from '../../src/workflow/reach/survey.ts'
 import { listHostsToLock } from '../../src/workflow/runs/runLocked.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 
@@ -16,13 +16,13 @@ function read(text: string): Topology {
   return topology
 }
 const asked = (topology: Topology): readonly string[] =>
-  [...new Set(surveyOffline(topology, 'x', products).refs.map(({ host }) => host))].sort()
+  [...new Set(compilePlanOffline(topology, 'x', products).refs.map(({ host }) => host))].sort()
 
 it('neither asks nor locks a host that others are only reached through', () => {
   const { topology } = loadPlaybook(join(findPackageRoot(), 'playbooks/dtr-5-s3.yml'))
   if (topology === undefined) throw new Error('the example has errors')
   expect(topology.hosts['m1']?.jump).toBe('bastion')
-  const { plan } = surveyOffline(topology, 'x', products)
+  const { plan } = compilePlanOffline(topology, 'x', products)
   expect(asked(topology)).not.toContain('bastion')
   expect(listHostsToLock(plan)).not.toContain('bastion')
   expect(listHostsToLock(plan)).toHaveLength(Object.keys(topology.hosts).length - 1)

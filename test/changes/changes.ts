@@ -9,8 +9,8 @@ import {
   rehearsePlan,
   type SimulatedHosts,
   createSimulatedHosts,
-  createSimulatedWorld,
-  surveySimulated,
+  createSimulatedPlanningEnvironment,
+  planAgainstSimulatedHosts,
 } from '../../src/workflow/review/rehearsal.ts'
 import { buildSavedPlan } from '../../src/workflow/review/planFile.ts'
 import { readCurrentFiles } from '../../src/workflow/review/currentFiles.ts'
@@ -18,7 +18,7 @@ import { openSessions } from '../../src/run/world.ts'
 import type { RehearsalResult } from '../../src/plan/rehearsed.ts'
 import type { SavedPlan } from '../../src/plan/saved.ts'
 import type { Simulation } from '../../src/twin/simulation.ts'
-import { simulateReadOnlyImageCopy } from '../../src/catalog/dtr/simulatedState.ts'
+import { simulateSetReadOnlyAndCopyImages } from '../../src/catalog/dtr/simulatedState.ts'
 import { createBareSimulation } from '../../src/catalog/os/bareHost.ts'
 import { canonicalJson } from '../../src/plan/canonical.ts'
 
@@ -182,7 +182,7 @@ export const changes: readonly Change[] = [
     name: 'move-storage',
     after: all(set('storage.url', 'nfs://198.51.100.41/export/images'), copied),
     meanwhile: simulation => {
-      simulateReadOnlyImageCopy(simulation, { kind: 'nfs', url: 'nfs://198.51.100.41/export/images' })
+      simulateSetReadOnlyAndCopyImages(simulation, { kind: 'nfs', url: 'nfs://198.51.100.41/export/images' })
     },
   },
   {
@@ -203,7 +203,7 @@ export const changes: readonly Change[] = [
       copied,
     ),
     meanwhile: simulation => {
-      simulateReadOnlyImageCopy(simulation, { kind: 's3', bucket: 'images' })
+      simulateSetReadOnlyAndCopyImages(simulation, { kind: 's3', bucket: 'images' })
     },
   },
   {
@@ -253,8 +253,8 @@ export const changes: readonly Change[] = [
 /** What `plan after.yml --offline --after before.yml` saves. `turned`: hosts stand in the file the other way round. */
 export async function planOf(change: Change, turned = false): Promise<SavedPlan> {
   return staged(change, turned, async (after, before, simulation) => {
-    const seen = await surveySimulated(after, simulation)
-    const world = createSimulatedWorld(after, simulation)
+    const seen = await planAgainstSimulatedHosts(after, simulation)
+    const world = createSimulatedPlanningEnvironment(after, simulation)
     const present = await readCurrentFiles(seen, world, openSessions(after.topology.hosts, world.connect))
     return buildSavedPlan(after, seen, 'offline', { after: before.file, present })
   })
@@ -263,7 +263,7 @@ export async function planOf(change: Change, turned = false): Promise<SavedPlan>
 /** The change on pretended hosts, with so many failures. */
 export async function rehearsed(change: Change, most: number): Promise<RehearsalResult> {
   return staged(change, false, async (after, before, simulation) => {
-    const seen = await surveySimulated(after, simulation)
+    const seen = await planAgainstSimulatedHosts(after, simulation)
     return rehearsePlan(
       after,
       { ...seen, level: 'offline' },

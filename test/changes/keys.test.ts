@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { Quit } from '../../src/workflow/terminal/exit.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { createSimulatedHosts, surveySimulated } from '../../src/workflow/review/rehearsal.ts'
+import { createSimulatedHosts, planAgainstSimulatedHosts } from '../../src/workflow/review/rehearsal.ts'
 import { forecastPlan } from '../../src/plan/preview.ts'
 import { resolveSchemaRef, playbookSchema, type SchemaNode } from '../../src/playbook/schemaAt.ts'
 import type { Simulation } from '../../src/twin/simulation.ts'
@@ -57,7 +57,7 @@ describe.each(Object.entries(clusters))('on a cluster that stands, %s', (_, { as
     })
     write('after.yml', all(as, edit))
     try {
-      const { plan, facts, findings } = await surveySimulated(
+      const { plan, facts, findings } = await planAgainstSimulatedHosts(
         await loadValidPlaybook('after.yml', io),
         simulation,
       )

@@ -12,12 +12,12 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
-import { simulateCluster, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
+import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
 import { apply, type ApplyArgs } from '../../src/cli/verbs/apply.ts'
 import { lock } from '../../src/cli/verbs/lock.ts'
 import { resume, type ResumeArgs } from '../../src/cli/verbs/resume.ts'
 import { rollback } from '../../src/cli/verbs/rollback.ts'
-import { normalizeSimulation } from '../../src/twin/outcomes.ts'
+import { serializeSimulationWithoutJobsAndTimestamps } from '../../src/twin/outcomes.ts'
 import type { Connect } from '../../src/hosts/session.ts'
 import { heard } from './heard.ts'
 import { hideEarlierSigintListeners } from '../ownSignals.ts'
@@ -64,7 +64,7 @@ beforeAll(async () => {
     out: text => void (out += text),
     err: text => void (err += text),
   }).io
-  cluster = await simulateCluster((await loadValidPlaybook('three.yml', io)).topology, io, {
+  cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook('three.yml', io)).topology, io, {
     speedFactor: 2000,
     spoil,
   })
@@ -133,7 +133,7 @@ it('--on-failure rollback undoes at once: exit 16, the cluster as it was, nobody
     `${workers('w1, w2, w3')}\nsteps:\n${own('First', 'first-do', 'first-undo')}${own('Second', 'second-do', 'second-undo')}`,
   )
   spoilt = (_, words) => (words.startsWith('second-do') ? 3 : /^(first|second)-/.test(words) ? 0 : undefined)
-  const before = normalizeSimulation({ ...cluster.simulation, hosts: timeless() })
+  const before = serializeSimulationWithoutJobsAndTimestamps({ ...cluster.simulation, hosts: timeless() })
   expect(await applying('own.yml', { onFailure: 'rollback' })).toBe(16)
   expect(ran.filter(words => /^w1 (first|second)-/.test(words))).toEqual([
     'w1 first-do',
@@ -141,7 +141,9 @@ it('--on-failure rollback undoes at once: exit 16, the cluster as it was, nobody
     'w1 second-undo',
     'w1 first-undo',
   ])
-  expect(normalizeSimulation({ ...cluster.simulation, hosts: timeless() })).toBe(before)
+  expect(serializeSimulationWithoutJobsAndTimestamps({ ...cluster.simulation, hosts: timeless() })).toBe(
+    before,
+  )
   // Nobody could come in between the failure and the way back.
   expect(endings('w1').slice(-2)).toEqual(['left', 'released'])
   out = ''

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { simulateReplicaCrash, getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
-import { simulateCluster, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
+import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
 import { apply } from '../../src/cli/verbs/apply.ts'
 import { rollback } from '../../src/cli/verbs/rollback.ts'
 import type { Connect } from '../../src/hosts/session.ts'
@@ -40,10 +40,14 @@ beforeAll(async () => {
     join(folder, 'one.yml'),
     three.replace(/\n( +)- host: d2\n[^]*?- host: d3[^\n]*(\n\1 +\S[^\n]*)*/, ''),
   )
-  cluster = await simulateCluster((await loadValidPlaybook('dtr-ha.yml', said.io)).topology, said.io, {
-    speedFactor: 2000,
-    spoil,
-  })
+  cluster = await serveSimulatedClusterOverSsh(
+    (await loadValidPlaybook('dtr-ha.yml', said.io)).topology,
+    said.io,
+    {
+      speedFactor: 2000,
+      spoil,
+    },
+  )
 })
 afterAll(async () => {
   await cluster.close()

@@ -24,7 +24,7 @@ import { resume } from '../../src/cli/verbs/resume.ts'
 import { status } from '../../src/cli/verbs/status.ts'
 import { restore, type RestoreArgs } from '../../src/cli/verbs/restore.ts'
 import { loadPlaybook } from '../../src/playbook/read.ts'
-import { normalizeSimulation } from '../../src/twin/outcomes.ts'
+import { serializeSimulationWithoutJobsAndTimestamps } from '../../src/twin/outcomes.ts'
 import { bucket } from '../workflow/reach/store/bucket.ts'
 import { type Standing, standing } from './standing.ts'
 
@@ -78,13 +78,13 @@ afterAll(async () => {
 })
 
 it('shows the plan and changes nothing where nobody agrees', async () => {
-  const before = normalizeSimulation(cluster.simulation)
+  const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
   const shown = await cluster.run(io => backup({ ...create, dryRun: true }, io))
   expect(shown.out).toMatch(/Archive the swarm's state, with its engine stopped \[interrupts\] +m1/)
   await expect(cluster.run(io => backup({ ...create, yes: false }, io))).rejects.toMatchObject({
     exit: 'unanswered',
   })
-  expect(normalizeSimulation(cluster.simulation) === before).toBe(true)
+  expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation) === before).toBe(true)
   const none = await cluster.run(io => backup(list, io))
   expect(none.out).toContain('no set in backups')
   const seen = await cluster.run(io => status({ file: 'minimal.yml', json: false }, io))
@@ -276,7 +276,7 @@ it.each([
 ])(
   'refuses a set that is %s by the name of its file, before anything is touched',
   async (_, file, change, says) => {
-    const before = normalizeSimulation(cluster.simulation)
+    const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
     const whole = readFileSync(kept(file))
     change(kept(file))
     try {
@@ -288,12 +288,12 @@ it.each([
     } finally {
       writeFileSync(kept(file), whole, { mode: 0o600 })
     }
-    expect(normalizeSimulation(cluster.simulation) === before).toBe(true)
+    expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation) === before).toBe(true)
   },
 )
 
 it('refuses a restore onto what is alive, of another version, or of another address', async () => {
-  const before = normalizeSimulation(cluster.simulation)
+  const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
   const shared = structuredClone(cluster.simulation.shared)
   const swarms = Object.entries(cluster.simulation.shared['swarms'] as { [id: string]: never })
   const [id = '', swarm] = swarms[0] ?? []
@@ -307,7 +307,7 @@ it('refuses a restore onto what is alive, of another version, or of another addr
   })
   m1.swarm = id
   Object.assign(cluster.simulation.shared, shared)
-  expect(normalizeSimulation(cluster.simulation) === before).toBe(true)
+  expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation) === before).toBe(true)
   const path = join(cluster.folder, 'minimal.yml')
   const playbook = readFileSync(path, 'utf8')
   for (const [from, to, code] of [

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { apply } from '../../src/cli/verbs/apply.ts'
 import { bundle } from '../../src/cli/verbs/bundle.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { simulateCluster, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
+import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { bucket } from '../workflow/reach/store/bucket.ts'
 import { heard } from './heard.ts'
@@ -55,7 +55,7 @@ beforeAll(async () => {
     err: text => void (err += text),
     env: { UCP_ADMIN_PASSWORD: 'Pa55-phrase', BUCKET_KEY: 'access', BUCKET_SECRET: 'geheim/+=' },
   })
-  cluster = await simulateCluster((await loadValidPlaybook('site.yml', io)).topology, io, {
+  cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook('site.yml', io)).topology, io, {
     speedFactor: 2000,
   })
 })

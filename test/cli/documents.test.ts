@@ -11,7 +11,7 @@ import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { renderPlan, buildSavedPlan } from '../../src/workflow/review/planFile.ts'
 import { serializeSnapshot } from '../../src/workflow/review/snapshot.ts'
-import { surveyOffline } from '../../src/workflow/reach/survey.ts'
+import { compilePlanOffline } from '../../src/workflow/reach/survey.ts'
 import { canonicalJson } from '../../src/plan/canonical.ts'
 import { serializeSavedPlan, type SavedPlan } from '../../src/plan/saved.ts'
 import { diagnosticsToJson } from '../../src/playbook/diagnostic.ts'
@@ -35,7 +35,7 @@ const io = { cwd: process.cwd(), env: {}, err: () => undefined } as unknown as I
 
 async function saved(path: string): Promise<SavedPlan> {
   const playbook = await loadValidPlaybook(path, io)
-  return buildSavedPlan(playbook, surveyOffline(playbook.topology, playbook.digest, products), 'offline')
+  return buildSavedPlan(playbook, compilePlanOffline(playbook.topology, playbook.digest, products), 'offline')
 }
 
 describe.each(examples)('playbooks/%s', name => {
@@ -53,7 +53,7 @@ describe.each(examples)('playbooks/%s', name => {
 
   it('makes a plan, facts and findings as their schemas say', async () => {
     const playbook = await loadValidPlaybook(join('playbooks', name), io)
-    const seen = surveyOffline(playbook.topology, playbook.digest, products)
+    const seen = compilePlanOffline(playbook.topology, playbook.digest, products)
     const plan = JSON.parse(serializeSavedPlan(buildSavedPlan(playbook, seen, 'offline'))) as SavedPlan
     expect(problems('plan', plan)).toEqual([])
     expect(problems('facts', JSON.parse(serializeSnapshot(seen, '2026-01-01T00:00:00.000Z')))).toEqual([])

@@ -7,7 +7,7 @@ import { afterAll, describe, expect, it } from 'vitest'
 import { createHostKeyStore } from '../../src/hosts/login/trust.ts'
 import { decodeText, decodeIfDigestMatches } from '../../src/plan/encoding.ts'
 import { readApprovalRules } from '../../src/workflow/review/approvalRules.ts'
-import { loadSavedPlan, readIfSavedPlan } from '../../src/workflow/review/planFile.ts'
+import { loadSavedPlan, readFileTextIfSavedPlan } from '../../src/workflow/review/planFile.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { heard } from './heard.ts'
 import { typed } from './readLine.ts'
@@ -48,7 +48,7 @@ describe.each<[string, (text: string) => Buffer]>([
     await plannedSteps('everyday/people.yml')
     const clean = loadSavedPlan('plan.json', said.io)
     convert('plan.json')
-    expect(readIfSavedPlan(join(folder, 'plan.json'))).toBeDefined()
+    expect(readFileTextIfSavedPlan(join(folder, 'plan.json'))).toBeDefined()
     expect(loadSavedPlan('plan.json', said.io)).toEqual(clean)
   })
 

@@ -5,7 +5,7 @@ import { expect, it } from 'vitest'
 import { codePages, factPages, kindPages } from '../../src/cli/explainPages.ts'
 import { heard } from './heard.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
-import { surveyOffline } from '../../src/workflow/reach/survey.ts'
+import { compilePlanOffline } from '../../src/workflow/reach/survey.ts'
 import { explain } from '../../src/cli/verbs/explain.ts'
 import { products } from '../../src/catalog/index.ts'
 import { checkPlaybookRules } from '../../src/catalog/rules.ts'
@@ -79,7 +79,7 @@ it('has a page for every kind that the shipped playbooks plan', () => {
     const { topology, digest } = loadPlaybook(join(folder, name))
     return topology === undefined || digest === undefined
       ? []
-      : surveyOffline(topology, digest, products).plan.steps.map(step => step.kind)
+      : compilePlanOffline(topology, digest, products).plan.steps.map(step => step.kind)
   })
   expect(kinds.length).toBeGreaterThan(100)
   expect(kinds.filter(kind => !kindPages.some(page => page.kind === kind))).toEqual([])

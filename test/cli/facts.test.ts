@@ -6,7 +6,7 @@ import { checkStepsAgainstFacts } from '../../src/steps/rules.ts'
 import { apply } from '../../src/cli/verbs/apply.ts'
 import { plan } from '../../src/cli/verbs/plan.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { simulateCluster, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
+import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
 import { heard } from './heard.ts'
 
 /** One story on two pretend hosts. Each test goes on where the one before ended. */
@@ -32,7 +32,7 @@ beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-facts-'))
   writeFileSync(join(folder, 'site.yml'), playbook)
   const { io } = heard(folder, { out: text => void (said += text), err: text => void (said += text) })
-  cluster = await simulateCluster((await loadValidPlaybook('site.yml', io)).topology, io, {
+  cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook('site.yml', io)).topology, io, {
     speedFactor: 2000,
   })
 })

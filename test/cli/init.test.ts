@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { init, type InitArgs } from '../../src/cli/verbs/init.ts'
 import { plan } from '../../src/cli/verbs/plan.ts'
 import { status } from '../../src/cli/verbs/status.ts'
-import { normalizeSimulation } from '../../src/twin/outcomes.ts'
+import { serializeSimulationWithoutJobsAndTimestamps } from '../../src/twin/outcomes.ts'
 import { type Standing, standing } from './standing.ts'
 
 /** Over real SSH: what init writes is a playbook that plan, status and editors take. */
@@ -28,14 +28,14 @@ afterAll(() => cluster.close())
 it('writes a playbook whose plan is empty, and changes nothing', async () => {
   for (const host of Object.values(cluster.simulation.hosts))
     host.custody ??= { leases: [], audit: [], kept: {} }
-  const before = normalizeSimulation(cluster.simulation)
+  const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
   const said = await cluster.run(io => init(args, io))
   expect(said.out).toMatch(
     /^found\.yml: 2 hosts, 1 TODO to review\n {2}TODO loadBalancer: [^]*its plan is empty/,
   )
   expect(said.err).toBe('next: runbook status found.yml\n')
   expect(said.code).toBe(0)
-  expect(normalizeSimulation(cluster.simulation) === before).toBe(true)
+  expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation) === before).toBe(true)
   const text = readFileSync(join(cluster.folder, 'found.yml'), 'utf8')
   expect(text).toMatch(
     /^# yaml-language-server: \$schema=\.runbook\/playbook\.schema\.json\n# Read from ssh:\/\/root@198\.51\.100\.11 /,

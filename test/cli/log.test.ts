@@ -7,7 +7,7 @@ import { resume } from '../../src/cli/verbs/resume.ts'
 import type { Connect } from '../../src/hosts/session.ts'
 import { formatWorkflowCommand } from '../../src/views/workflowCommand.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { simulateCluster } from '../../src/workflow/review/simulated.ts'
+import { serveSimulatedClusterOverSsh } from '../../src/workflow/review/simulated.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { heard } from './heard.ts'
 
@@ -42,7 +42,10 @@ it('logs 46 steps, one of them failing, in 40 lines that end with the reason', a
     env: { UCP_ADMIN_PASSWORD: 'Pa55-phrase', GITHUB_ACTIONS: 'true' },
   })
   const { topology } = await loadValidPlaybook('dtr-ha.yml', base)
-  const cluster = await simulateCluster(topology, base, { speedFactor: 2000, spoil: failFirstJoin })
+  const cluster = await serveSimulatedClusterOverSsh(topology, base, {
+    speedFactor: 2000,
+    spoil: failFirstJoin,
+  })
   onTestFinished(cluster.close)
   const running = { output: 'auto', parallel: 10, runsDir: 'runs' } as const
   const args = { ...running, file: 'dtr-ha.yml', dryRun: false, yes: true }

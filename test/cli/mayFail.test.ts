@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { apply } from '../../src/cli/verbs/apply.ts'
 import { resume } from '../../src/cli/verbs/resume.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { simulateCluster, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
+import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
 import { heard } from './heard.ts'
 
 /** One story on three pretend hosts. Each test goes on where the one before ended. */
@@ -31,7 +31,9 @@ beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-may-fail-'))
   writeFileSync(join(folder, file), playbook)
   const { io } = heard(folder, { out: text => void (said += text), err: text => void (said += text) })
-  cluster = await simulateCluster((await loadValidPlaybook(file, io)).topology, io, { speedFactor: 2000 })
+  cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook(file, io)).topology, io, {
+    speedFactor: 2000,
+  })
 })
 afterAll(async () => {
   await cluster.close()
@@ -99,7 +101,7 @@ steps:
   writeFileSync(join(folder, 'fifty.yml'), many)
   const { io } = heard(folder, { out: text => void (said += text), err: text => void (said += text) })
   const { topology } = await loadValidPlaybook('fifty.yml', io)
-  const fifty = await simulateCluster(topology, io, { speedFactor: 2000 })
+  const fifty = await serveSimulatedClusterOverSsh(topology, io, { speedFactor: 2000 })
   try {
     const lost = fifty.simulation.hosts['h17']
     if (lost === undefined) throw new Error('there is no h17')

@@ -10,7 +10,7 @@ import { getOsState } from '../../src/catalog/os/bareHost.ts'
 import { readSimulatedHostState } from '../../src/steps/kinds/simulatedState.ts'
 import { parseOnlyFlag } from '../../src/workflow/reach/onlyFlag.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { simulateCluster, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
+import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
 import { heard } from './heard.ts'
 
 /** One story on four pretend hosts. Each test goes on where the one before ended. */
@@ -48,7 +48,9 @@ beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-only-'))
   writeFileSync(join(folder, file), playbook)
   const { io } = heard(folder, { out: text => void (out += text), err: text => void (err += text) })
-  cluster = await simulateCluster((await loadValidPlaybook(file, io)).topology, io, { speedFactor: 2000 })
+  cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook(file, io)).topology, io, {
+    speedFactor: 2000,
+  })
 })
 afterAll(async () => {
   await cluster.close()

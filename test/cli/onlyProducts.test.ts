@@ -6,7 +6,7 @@ import { apply } from '../../src/cli/verbs/apply.ts'
 import { plan } from '../../src/cli/verbs/plan.ts'
 import { readSimulatedHostState } from '../../src/steps/kinds/simulatedState.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { simulateCluster, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
+import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { heard } from './heard.ts'
 
@@ -32,7 +32,9 @@ steps:
 `
   writeFileSync(join(folder, file), readFileSync(join(folder, 'dtr-ha.yml'), 'utf8') + own)
   const { io } = heard(folder, { out: text => void (out += text), err: text => void (out += text) })
-  cluster = await simulateCluster((await loadValidPlaybook(file, io)).topology, io, { speedFactor: 2000 })
+  cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook(file, io)).topology, io, {
+    speedFactor: 2000,
+  })
 })
 afterAll(async () => {
   await cluster.close()

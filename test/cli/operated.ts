@@ -5,7 +5,7 @@ import { createBareSimulation } from '../../src/catalog/os/bareHost.ts'
 import type { Topology } from '../../src/playbook/topology.ts'
 import type { Simulation } from '../../src/twin/simulation.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { simulateCluster, type SimulationOptions } from '../../src/workflow/review/simulated.ts'
+import { serveSimulatedClusterOverSsh, type SimulationOptions } from '../../src/workflow/review/simulated.ts'
 import { exits, Quit } from '../../src/workflow/terminal/exit.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { heard } from './heard.ts'
@@ -56,7 +56,7 @@ export async function operate(
     question: text => Promise.resolve(text.includes('[y/N]') ? 'y' : name),
   })
   const { topology } = await loadValidPlaybook(`${name}.yml`, said.io)
-  const { io, simulation, close } = await simulateCluster(topology, said.io, {
+  const { io, simulation, close } = await serveSimulatedClusterOverSsh(topology, said.io, {
     speedFactor: 5000,
     ...(spoil && { spoil }),
   })

@@ -6,7 +6,7 @@ import { simulateReplicaCrash, getSimulatedDtr } from '../../src/catalog/dtr/sim
 import { recover, type RecoverArgs } from '../../src/cli/verbs/recover.ts'
 import { resume } from '../../src/cli/verbs/resume.ts'
 import type { Connect } from '../../src/hosts/session.ts'
-import { normalizeSimulation } from '../../src/twin/outcomes.ts'
+import { serializeSimulationWithoutJobsAndTimestamps } from '../../src/twin/outcomes.ts'
 import { type Standing, standing } from './standing.ts'
 
 /** Over real SSH, one story: whole, a replica lost, looked at, refused, saved, brought back. */
@@ -61,7 +61,7 @@ it('refuses what makes no sense with exit 64, and names the nearest recipe', asy
 })
 
 it('refuses a whole cluster with exit 12 and lists the recipes, none of which fits', async () => {
-  const before = normalizeSimulation(cluster.simulation)
+  const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
   await expect(cluster.run(io => recover({ ...args, dryRun: true }, io))).rejects.toMatchObject({
     exit: 'refused',
     message: expect.stringMatching(/^a rule says no: RB0862\n/) as string,
@@ -71,13 +71,13 @@ it('refuses a whole cluster with exit 12 and lists the recipes, none of which fi
   expect(shown.code).toBe(0)
   expect(shown.out).toMatch(/the hosts point to no recipe[^]*dtr-replica-loss[^]*ucp-manager-loss/)
   expect(shown.out).not.toContain('->')
-  expect(normalizeSimulation(cluster.simulation) === before).toBe(true)
+  expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation) === before).toBe(true)
 })
 
 it('marks the recipe that fits, shows its plan, and saves it without changing anything', async () => {
   const members = getSimulatedDtr(cluster.simulation)?.members ?? {}
   simulateReplicaCrash(cluster.simulation, Object.keys(members).find(id => members[id]?.host === 'd2') ?? '')
-  const before = normalizeSimulation(cluster.simulation)
+  const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
   const { file: _file, ...rest } = args
   const shown = await cluster.run(io => recover({ ...rest, scenario: 'dtr-ha.yml' }, io))
   expect(shown.out).toMatch(/-> dtr-replica-loss[^]*1\. its containers are there and have stopped/)
@@ -86,7 +86,7 @@ it('marks the recipe that fits, shows its plan, and saves it without changing an
   expect(plan.code).toBe(0)
   expect(plan.out).toMatch(/\+ Start replica \S+ +d2,/)
   expect(readFileSync(join(cluster.folder, 'back.json'), 'utf8')).toContain('"dtr.start@d2"')
-  expect(normalizeSimulation(cluster.simulation) === before).toBe(true)
+  expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation) === before).toBe(true)
 })
 
 it('brings it back when somebody agrees, exactly as saved; then that plan is stale', async () => {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { createProcessIo } from '../../src/cli/processIo.ts'
-import { rehearseFile } from '../../src/cli/verbs/rehearse.ts'
+import { rehearsePlaybookOrDrill } from '../../src/cli/verbs/rehearse.ts'
 import { rehearseDrillFaults } from '../../src/drills/rehearseFailures.ts'
 import { loadValidDrill } from '../../src/drills/load.ts'
 import type { Phase } from '../../src/plan/drill.ts'
@@ -27,11 +27,13 @@ describe('rehearse', () => {
   it('plays a playbook with failures and pairs of them, the same for the same seed, for a pull request too', async () => {
     const saved = join(folder, 'plan.json')
     out = ''
-    expect(await rehearseFile({ ...few, file: 'minimal.yml', format: 'md', out: saved }, io)).toBe(0)
+    expect(await rehearsePlaybookOrDrill({ ...few, file: 'minimal.yml', format: 'md', out: saved }, io)).toBe(
+      0,
+    )
     expect(out).toMatch(/6 of \d+ failures injected \(seed 2\), 3 double failures, 0 stuck/)
     const text = readFileSync(saved, 'utf8')
     expect(readSavedPlan(text).rehearsed).toMatchObject({ injected: 6, pairs: 3, seed: 2 })
-    await rehearseFile({ ...few, file: 'minimal.yml', format: 'md', out: saved }, io)
+    await rehearsePlaybookOrDrill({ ...few, file: 'minimal.yml', format: 'md', out: saved }, io)
     expect(readFileSync(saved, 'utf8')).toBe(text)
   })
 
@@ -42,7 +44,7 @@ describe('rehearse', () => {
   )('finds nothing stuck in the shipped everyday playbook %s', async name => {
     out = ''
     const here = { ...io, cwd: join(io.cwd, 'everyday'), env: { ...io.env, VRRP: 'lab-pass' } }
-    expect(await rehearseFile({ ...few, file: name, format: 'text' }, here)).toBe(0)
+    expect(await rehearsePlaybookOrDrill({ ...few, file: name, format: 'text' }, here)).toBe(0)
     expect(out.replaceAll(/\s+/g, ' ')).toMatch(/failures injected \(seed 2\), 3 double failures, 0 stuck/)
   })
 
@@ -54,13 +56,15 @@ describe('rehearse', () => {
         cwd: join(io.cwd, 'library/examples'),
         env: { ...io.env, SHOP_PASSWORD: 'lab-pass' },
       }
-      expect(await rehearseFile({ ...few, file: name, format: 'text' }, here)).toBe(0)
+      expect(await rehearsePlaybookOrDrill({ ...few, file: name, format: 'text' }, here)).toBe(0)
     },
   )
 
   it('plays a drill with failures: it is gone on with, and no fault stays on', async () => {
     out = ''
-    expect(await rehearseFile({ ...few, file: 'drills/storage-loss.yml', format: 'md' }, io)).toBe(0)
+    expect(await rehearsePlaybookOrDrill({ ...few, file: 'drills/storage-loss.yml', format: 'md' }, io)).toBe(
+      0,
+    )
     expect(out).toMatch(
       /every objective met[^]*## With failures\n\n.*6 of \d+ failures.*3 double failures, 0 stuck/,
     )
@@ -84,11 +88,11 @@ describe('rehearse', () => {
 
   it('takes no flag of plans with a drill, and names a playbook where there is no file', async () => {
     const drill = { ...few, file: 'drills/storage-loss.yml', format: 'text' as const }
-    await expect(rehearseFile({ ...drill, after: 'minimal.yml' }, io)).rejects.toMatchObject({
+    await expect(rehearsePlaybookOrDrill({ ...drill, after: 'minimal.yml' }, io)).rejects.toMatchObject({
       exit: 'usage',
     })
     err = ''
-    await expect(rehearseFile({ ...drill, file: 'nothing.yml' }, io)).rejects.toMatchObject({
+    await expect(rehearsePlaybookOrDrill({ ...drill, file: 'nothing.yml' }, io)).rejects.toMatchObject({
       exit: 'invalid',
     })
     expect(err).toContain('there is no file')

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import type { SimulatedSwarm } from '../../src/catalog/docker/simulatedState.ts'
 import { loadRun } from '../../src/workflow/runs/runFolder.ts'
 import { reset, type ResetArgs } from '../../src/cli/verbs/reset.ts'
-import { normalizeSimulation } from '../../src/twin/outcomes.ts'
+import { serializeSimulationWithoutJobsAndTimestamps } from '../../src/twin/outcomes.ts'
 import { type Standing, standing } from './standing.ts'
 
 /** Over real SSH, one story: refused until the name is said, then all goes, and a second one does nothing. */
@@ -17,7 +17,7 @@ beforeAll(async () => {
 afterAll(() => cluster.close())
 
 it('shows the plan and changes nothing without the name', async () => {
-  const before = normalizeSimulation(cluster.simulation)
+  const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
   const shown = await cluster.run(io => reset({ ...args, dryRun: true }, io))
   expect(shown.code).toBe(0)
   expect(shown.out).toMatch(
@@ -32,7 +32,7 @@ it('shows the plan and changes nothing without the name', async () => {
     exit: 'unanswered',
     message: expect.stringContaining("the playbook's cluster is named minimal") as string,
   })
-  expect(normalizeSimulation(cluster.simulation) === before).toBe(true)
+  expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation) === before).toBe(true)
 })
 
 it('names the services of others that end with the swarm', async () => {

@@ -5,7 +5,7 @@ import { afterAll, expect, it } from 'vitest'
 import { stringify } from 'yaml'
 import type { Io } from '../../src/workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { simulateCluster } from '../../src/workflow/review/simulated.ts'
+import { serveSimulatedClusterOverSsh } from '../../src/workflow/review/simulated.ts'
 import { apply } from '../../src/cli/verbs/apply.ts'
 import { noPaint } from '../../src/views/layout.ts'
 import { slowLine } from '../hosts/flights.ts'
@@ -43,7 +43,7 @@ async function roundTrips(steps: readonly object[], runs: number): Promise<reado
     question: () => Promise.reject(new Error('nobody is there')),
   }
   const { topology } = await loadValidPlaybook('site.yml', io)
-  const { io: there, close } = await simulateCluster(topology, io, { speedFactor: 1 })
+  const { io: there, close } = await serveSimulatedClusterOverSsh(topology, io, { speedFactor: 1 })
   const { detour } = there
   const { h1 } = topology.hosts
   if (detour === undefined || h1 === undefined) throw new Error('no way to the pretended host')

@@ -7,7 +7,11 @@ import { extractSetOptions } from '../../src/cli/setOptions.ts'
 import { drillVerb } from '../../src/cli/drillVerb.ts'
 import { getCommandName, verbTable } from '../../src/cli/verbTable.ts'
 import type { SavedPlan } from '../../src/plan/saved.ts'
-import { COMMANDS_WITH_SET, rememberSetValues, addSetFlags } from '../../src/workflow/terminal/setValues.ts'
+import {
+  COMMANDS_WITH_SET,
+  rememberSetValues,
+  appendSetFlagsToSuggestedCommands,
+} from '../../src/workflow/terminal/setValues.ts'
 import { shipped } from '../shipped.ts'
 
 describe('--set', () => {
@@ -44,7 +48,11 @@ describe('--set', () => {
 
   it('is repeated in the commands that are advised', () => {
     rememberSetValues('/srv/my site.yml', 'my site.yml', ['release=r 4'])
-    expect(addSetFlags("next: runbook apply 'my site.yml' --yes, or `runbook plan 'my site.yml'`")).toBe(
+    expect(
+      appendSetFlagsToSuggestedCommands(
+        "next: runbook apply 'my site.yml' --yes, or `runbook plan 'my site.yml'`",
+      ),
+    ).toBe(
       "next: runbook apply 'my site.yml' --set 'release=r 4' --yes, or `runbook plan 'my site.yml' --set 'release=r 4'`",
     )
     for (const other of [
@@ -52,10 +60,12 @@ describe('--set', () => {
       'next: runbook apply plan.json',
       'my site.yml',
     ])
-      expect(addSetFlags(other)).toBe(other)
+      expect(appendSetFlagsToSuggestedCommands(other)).toBe(other)
     rememberSetValues('/srv/quoted.yml', 'quoted.yml', ['a="'])
     const next = JSON.stringify({ next: ['runbook apply quoted.yml'] })
-    expect(JSON.parse(addSetFlags(next))).toEqual({ next: [`runbook apply quoted.yml --set 'a="'`] })
+    expect(JSON.parse(appendSetFlagsToSuggestedCommands(next))).toEqual({
+      next: [`runbook apply quoted.yml --set 'a="'`],
+    })
   })
 })
 

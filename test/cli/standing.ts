@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { Io } from '../../src/workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
-import { simulateCluster, type SimulationOptions } from '../../src/workflow/review/simulated.ts'
+import { serveSimulatedClusterOverSsh, type SimulationOptions } from '../../src/workflow/review/simulated.ts'
 import type { Simulation } from '../../src/twin/simulation.ts'
 import { simulateRun } from '../../src/twin/play.ts'
 import { example } from '../sweep/examples.ts'
@@ -45,7 +45,10 @@ export async function standing(name: string, spoil?: SimulationOptions['spoil'])
   }).io
   const { topology } = await loadValidPlaybook(`${name}.yml`, base)
   const built = (await simulateRun(plan, stage, {})).simulation
-  const cluster = await simulateCluster(topology, base, { speedFactor: 2000, ...(spoil && { spoil }) })
+  const cluster = await serveSimulatedClusterOverSsh(topology, base, {
+    speedFactor: 2000,
+    ...(spoil && { spoil }),
+  })
   Object.assign(cluster.simulation.hosts, built.hosts)
   Object.assign(cluster.simulation.shared, built.shared)
   for (const host of Object.values(cluster.simulation.hosts)) host.jobs = {}

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import type { Io } from '../../src/workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
-import { simulateCluster, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
+import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
 import { abandon } from '../../src/cli/verbs/abandon.ts'
 import { apply } from '../../src/cli/verbs/apply.ts'
 import { history } from '../../src/cli/verbs/history.ts'
@@ -58,7 +58,7 @@ beforeAll(async () => {
     question: () => Promise.resolve('n'),
   }).io
   const { topology } = await loadValidPlaybook(file, io)
-  cluster = await simulateCluster(topology, io, { speedFactor: 2000, spoil })
+  cluster = await serveSimulatedClusterOverSsh(topology, io, { speedFactor: 2000, spoil })
 })
 afterAll(async () => {
   await cluster.close()

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { apply } from '../../src/cli/verbs/apply.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { simulateCluster } from '../../src/workflow/review/simulated.ts'
+import { serveSimulatedClusterOverSsh } from '../../src/workflow/review/simulated.ts'
 import { heard } from './heard.ts'
 import { typed } from './readLine.ts'
 
@@ -38,14 +38,18 @@ it('warns of each step with a password in a URL, and shows the password in no vi
 
 it('keeps the password out of the log and the journal of a failed download', async () => {
   const said = heard(folder)
-  const cluster = await simulateCluster((await loadValidPlaybook(site, said.io)).topology, said.io, {
-    speedFactor: 2000,
-    spoil: connect => async host => ({
-      ...(await connect(host)),
-      exec: ({ argv }) =>
-        Promise.resolve({ code: 1, stdout: '', stderr: `${argv[4]} could not be fetched\n` }),
-    }),
-  })
+  const cluster = await serveSimulatedClusterOverSsh(
+    (await loadValidPlaybook(site, said.io)).topology,
+    said.io,
+    {
+      speedFactor: 2000,
+      spoil: connect => async host => ({
+        ...(await connect(host)),
+        exec: ({ argv }) =>
+          Promise.resolve({ code: 1, stdout: '', stderr: `${argv[4]} could not be fetched\n` }),
+      }),
+    },
+  )
   const args = {
     file: site,
     output: 'plain',

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Io } from '../../src/workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
-import { simulateCluster, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
+import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
 import { apply, type ApplyArgs } from '../../src/cli/verbs/apply.ts'
 import { explain } from '../../src/cli/verbs/explain.ts'
 import { inspect } from '../../src/cli/verbs/inspect.ts'
@@ -15,7 +15,7 @@ import { resume } from '../../src/cli/verbs/resume.ts'
 import { show } from '../../src/cli/verbs/show.ts'
 import { status } from '../../src/cli/verbs/status.ts'
 import type { Connect } from '../../src/hosts/session.ts'
-import { normalizeSimulation } from '../../src/twin/outcomes.ts'
+import { serializeSimulationWithoutJobsAndTimestamps } from '../../src/twin/outcomes.ts'
 import { heard } from './heard.ts'
 import { hideEarlierSigintListeners } from '../ownSignals.ts'
 
@@ -61,7 +61,7 @@ beforeAll(async () => {
       return Promise.resolve(answers.shift() ?? '')
     },
   }).io
-  cluster = await simulateCluster((await loadValidPlaybook(file, io)).topology, io, {
+  cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook(file, io)).topology, io, {
     speedFactor: 2000,
     spoil,
   })
@@ -105,36 +105,36 @@ describe('on bare hosts', () => {
   })
 
   it('plan shows the same bytes twice and changes nothing', async () => {
-    const before = normalizeSimulation(cluster.simulation)
+    const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
     const first = await run(io => plan({ ...planArgs, format: 'json', out: 'saved.json' }, io))
     const second = await run(io => plan({ ...planArgs, format: 'json' }, io))
     expect(first).toMatchObject({ code: 2, err: 'next: runbook apply saved.json\n' })
     expect(second.out).toBe(first.out)
-    expect(normalizeSimulation(cluster.simulation)).toBe(before)
+    expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)).toBe(before)
   })
 
   it('apply --dry-run lists commands, asks nothing, changes nothing', async () => {
-    const before = normalizeSimulation(cluster.simulation)
+    const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
     const seen = await run(io => apply({ ...applyArgs, dryRun: true, commands: true }, io))
     expect(seen.code).toBe(0)
     expect(seen.out).toMatch(/7 changes[^]*docker\/ucp:3\.2\.6[^]*docker\/dtr:2\.7\.6/)
-    expect(normalizeSimulation(cluster.simulation)).toBe(before)
+    expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)).toBe(before)
     expect(readdirSync(folder)).not.toContain('runs')
   })
 
   it('apply does nothing without a yes', async () => {
-    const before = normalizeSimulation(cluster.simulation)
+    const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
     await expect(run(io => apply(applyArgs, io), ['n'])).rejects.toMatchObject({ exit: 'unanswered' })
-    expect(normalizeSimulation(cluster.simulation)).toBe(before)
+    expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)).toBe(before)
   })
 
   it('apply names a missing secret before anything is done', async () => {
-    const before = normalizeSimulation(cluster.simulation)
+    const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
     await expect(run(io => apply({ ...applyArgs, yes: true }, { ...io, env: {} }))).rejects.toMatchObject({
       exit: 'unanswered',
       message: expect.stringContaining('UCP_ADMIN_PASSWORD is not set') as string,
     })
-    expect(normalizeSimulation(cluster.simulation)).toBe(before)
+    expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)).toBe(before)
   })
 })
 
@@ -192,11 +192,11 @@ describe('on the way', () => {
 
 describe('on what was built', () => {
   it('a second apply asks nothing and changes nothing', async () => {
-    const before = normalizeSimulation(cluster.simulation)
+    const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
     const seen = await run(io => apply(applyArgs, io))
     expect(seen.code).toBe(0)
     expect(seen.out).toMatch(/no changes, all \d+ steps already hold[^]*done, 0 changes/)
-    expect(normalizeSimulation(cluster.simulation)).toBe(before)
+    expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)).toBe(before)
   })
 
   it('plan has nothing left to do', async () => {
@@ -207,22 +207,22 @@ describe('on what was built', () => {
   })
 
   it('a stale plan is refused with what moved on which host, before anything is done', async () => {
-    const before = normalizeSimulation(cluster.simulation)
+    const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
     for (const args of [{ plan: 'saved.json' }, { file: 'saved.json' }]) {
       await expect(run(io => apply({ ...applyArgs, yes: true, ...args }, io))).rejects.toMatchObject({
         exit: 'stale',
         message: expect.stringMatching(/hosts that changed: d1, m1\n {2}\S+@d1.* was .*, is /) as string,
       })
     }
-    expect(normalizeSimulation(cluster.simulation)).toBe(before)
+    expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)).toBe(before)
   })
 
   it('--replan shows the difference and asks, whatever --yes says', async () => {
-    const before = normalizeSimulation(cluster.simulation)
+    const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
     const args = { ...applyArgs, file: 'saved.json', yes: true, replan: true }
     await expect(run(io => apply(args, io), ['no'])).rejects.toMatchObject({ exit: 'unanswered' })
     expect(out).toMatch(/hosts that changed: d1, m1/)
-    expect(normalizeSimulation(cluster.simulation)).toBe(before)
+    expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)).toBe(before)
   })
 
   it('a tampered plan is refused before any host is asked', async () => {

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
-import { simulateCluster, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
+import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
 import { apply } from '../../src/cli/verbs/apply.ts'
 import { history } from '../../src/cli/verbs/history.ts'
 import { plan } from '../../src/cli/verbs/plan.ts'
@@ -25,7 +25,9 @@ beforeAll(async () => {
     out: text => void (out += text),
     err: text => void (err += text),
   }).io
-  cluster = await simulateCluster((await loadValidPlaybook(file, io)).topology, io, { speedFactor: 2000 })
+  cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook(file, io)).topology, io, {
+    speedFactor: 2000,
+  })
   up('w2', false)
 })
 afterAll(async () => {

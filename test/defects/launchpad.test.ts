@@ -11,10 +11,10 @@ import { products as allProducts } from '../../src/catalog/index.ts'
 import { createBareSimulation } from '../../src/catalog/os/bareHost.ts'
 import { checkPlaybookRules } from '../../src/catalog/rules.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
-import { surveyOffline } from '../../src/workflow/reach/survey.ts'
+import { compilePlanOffline } from '../../src/workflow/reach/survey.ts'
 import { canonicalJson } from '../../src/plan/canonical.ts'
 import { forecastPlan } from '../../src/plan/preview.ts'
-import { getPublicRepository } from '../../src/playbook/images.ts'
+import { getVendorImageRepository } from '../../src/playbook/images.ts'
 import { loadPlaybook } from '../../src/playbook/read.ts'
 import { playbookSchema } from '../../src/playbook/schemaAt.ts'
 import type { Topology } from '../../src/playbook/topology.ts'
@@ -45,7 +45,7 @@ const shippedPlans = (): readonly string[] => {
     .map(name => {
       const { topology, digest } = loadPlaybook(join(folder, name))
       if (!topology || digest === undefined) throw new Error(`${name} is broken`)
-      return canonicalJson(surveyOffline(topology, digest, allProducts).plan)
+      return canonicalJson(compilePlanOffline(topology, digest, allProducts).plan)
     })
 }
 
@@ -81,7 +81,7 @@ describe('defects of another installer', () => {
       const text = `apiVersion: launchpad.mirantis.com/mke/${version}\nkind: mke\nmetadata:\n  name: my\nspec:\n  hosts:\n    - role: manager\n      ssh: {address: 10.0.0.1}\n  mke:\n    version: 3.3.4\n`
       const made = importLaunchpad(text, {
         env: () => undefined,
-        publicRepository: getPublicRepository,
+        publicRepository: getVendorImageRepository,
         head: [],
       })
       expect('message' in made ? made.message : Object.keys(made.draft.playbook.hosts), version).toEqual([

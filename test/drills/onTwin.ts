@@ -11,7 +11,7 @@ import { createVirtualClock } from '../../src/twin/clock.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
 import type { Simulation } from '../../src/twin/simulation.ts'
 import { createSimulatedStore } from '../../src/twin/store.ts'
-import { createSimulatedHosts, createSimulationStage } from '../../src/workflow/review/rehearsal.ts'
+import { createSimulatedHosts, createSimulationSetup } from '../../src/workflow/review/rehearsal.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 
 export const drills = join(findPackageRoot(), 'playbooks', 'drills')
@@ -44,7 +44,7 @@ export async function rehearse(
     made.get(playbook.path) ?? createSimulatedHosts(playbook, playbook).then(one => one.simulation)
   made.set(playbook.path, before)
   const simulation = left ?? structuredClone(await before)
-  const stage = createSimulationStage(playbook, simulation)
+  const stage = createSimulationSetup(playbook, simulation)
   const clock = createVirtualClock(simulation.clockMs)
   const connect = connectTwin(simulation, stage.models, clock)
   const { hosts } = playbook.topology

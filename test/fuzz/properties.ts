@@ -6,19 +6,23 @@ import { products } from '../../src/catalog/index.ts'
 import { listRequiredFacts } from '../../src/catalog/compile.ts'
 import { checkPlaybookRules } from '../../src/catalog/rules.ts'
 import { loadStepTools } from '../../src/steps/language/interpreters.ts'
-import { surveyOffline } from '../../src/workflow/reach/survey.ts'
+import { compilePlanOffline } from '../../src/workflow/reach/survey.ts'
 import { parseLease } from '../../src/hosts/agent/lease.ts'
-import { knownKeyAlgorithms, verifyHostKey, parseKnownHosts } from '../../src/hosts/login/knownHosts.ts'
+import {
+  listKnownHostKeyAlgorithms,
+  verifyHostKey,
+  parseKnownHosts,
+} from '../../src/hosts/login/knownHosts.ts'
 import { parseHostKeyFromLog } from '../../src/hosts/login/master.ts'
 import { explainMasterFailure } from '../../src/hosts/login/masterFailure.ts'
 import { createMarkerScanner } from '../../src/hosts/protocol/scan.ts'
 import { expandTokens, parseSshConfig } from '../../src/hosts/login/sshConfig.ts'
-import { createCallParser } from '../../src/twin/readCalls.ts'
+import { createStreamingRemoteCallParser } from '../../src/twin/readCalls.ts'
 import { parseJumpHop } from '../../src/hosts/login/route.ts'
 import { canonicalJson } from '../../src/plan/canonical.ts'
 import type { Fact } from '../../src/plan/fact.ts'
 import type { Json } from '../../src/plan/step.ts'
-import { createLocalReader, readPlaybook } from '../../src/playbook/read.ts'
+import { createLocalFileReader, readPlaybook } from '../../src/playbook/read.ts'
 import type { Event } from '../../src/run/event.ts'
 import { openJournal, readJournal } from '../../src/run/journal.ts'
 import { mutated } from './mutated.ts'
@@ -85,7 +89,7 @@ export const laws: readonly Law[] = [
         const known = parseKnownHosts(text, 'file')
         verifyHostKey(known, host, port, Buffer.from(key, 'base64'))
         verifyHostKey(known, 'm1', 22, Buffer.from(text.slice(0, 40)))
-        knownKeyAlgorithms(known, host, port)
+        listKnownHostKeyAlgorithms(known, host, port)
       }),
     }),
   },
@@ -137,14 +141,14 @@ export const laws: readonly Law[] = [
     name: 'playbooks',
     make() {
       const samples = [...texts('playbooks', '.yml'), ...corpus().map(({ loaded }) => loaded.source)]
-      const read = createLocalReader(join(root, 'playbooks'))
+      const read = createLocalFileReader(join(root, 'playbooks'))
       return {
         property: fc.property(mutated(samples), text => {
           const { diagnostics, topology } = readPlaybook(text, 'fuzz.yml', read, checkPlaybookRules)
           for (const { code, line, message } of diagnostics)
             if (!/^RB\d{4}$/.test(code) || !(line >= 1) || message === '')
               throw new Error(`a diagnostic without place or code: ${code} ${String(line)} ${message}`)
-          if (topology !== undefined) canonicalJson(surveyOffline(topology, 'd', products).plan)
+          if (topology !== undefined) canonicalJson(compilePlanOffline(topology, 'd', products).plan)
         }),
       }
     },
@@ -153,9 +157,9 @@ export const laws: readonly Law[] = [
     name: 'answers of the products',
     make() {
       const source = readFileSync(join(root, 'playbooks', 'dtr-ha.yml'), 'utf8')
-      const { topology } = readPlaybook(source, 'dtr-ha.yml', createLocalReader(join(root, 'playbooks')))
+      const { topology } = readPlaybook(source, 'dtr-ha.yml', createLocalFileReader(join(root, 'playbooks')))
       if (topology === undefined) throw new Error('the example playbook is broken')
-      const { plan } = surveyOffline(topology, 'd', products)
+      const { plan } = compilePlanOffline(topology, 'd', products)
       const facts = new Map<string, Fact>(
         products.flatMap(product => product.facts.map(fact => [fact.name, fact])),
       )
@@ -187,7 +191,7 @@ export const laws: readonly Law[] = [
         fc.integer({ min: 1, max: 9 }),
         (text, size) => {
           const scan = createMarkerScanner('nonce')
-          const read = createCallParser()
+          const read = createStreamingRemoteCallParser()
           for (let from = 0; from < text.length; from += size) {
             const chunk = text.slice(from, from + size)
             onlySays([SyntaxError], () => scan(Buffer.from(chunk)))

@@ -9,7 +9,7 @@ import { fingerprint } from '../../src/hosts/login/knownHosts.ts'
 import type { Unreachable } from '../../src/hosts/session.ts'
 import { connectSsh } from '../../src/hosts/login/ssh.ts'
 import type { Host } from '../../src/plan/step.ts'
-import { generateKeyPair } from '../../src/twin/server.ts'
+import { generateParsableSshKeyPair } from '../../src/twin/server.ts'
 import { freePort } from './sshd.ts'
 import { toy, toyHost } from './toySession.ts'
 import { failure, optionsFor, twinServers } from './twinServers.ts'
@@ -18,7 +18,7 @@ const { open, serve, session } = twinServers()
 
 test('a changed host key stops everything and shows both fingerprints', async () => {
   const served = await serve(toyHost())
-  const other = generateKeyPair(ssh2)
+  const other = generateParsableSshKeyPair(ssh2)
   const parsed = ssh2.utils.parseKey(other.public)
   if (parsed instanceof Error) throw parsed
   const line = `[127.0.0.1]:${String(served.ports['toy'])} ssh-ed25519 ${parsed.getPublicSSH().toString('base64')}\n`
@@ -36,7 +36,7 @@ test('a changed host key stops everything and shows both fingerprints', async ()
 
 test('a refused login names what was tried and what the server takes', async () => {
   const served = await serve(toyHost())
-  const key = generateKeyPair(ssh2).private
+  const key = generateParsableSshKeyPair(ssh2).private
   const error = await failure(session(served, { privateKeys: [key] }, { ...toy }))
   expect(error.reason).toBe('auth')
   expect(error.message).toMatch(/tried given key \(SHA256:.*the server accepts publickey/)

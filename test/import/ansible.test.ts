@@ -6,7 +6,7 @@ import { expandHostPattern } from '../../src/import/ansible/inventory.ts'
 import { parseAnsibleYaml, UNSAFE } from '../../src/import/ansible/yamlValues.ts'
 import type { ImportResult } from '../../src/import/launchpad.ts'
 import { checkPlaybookRules } from '../../src/catalog/rules.ts'
-import { importInventoryFile, isInventory } from '../../src/cli/verbs/importInventory.ts'
+import { importAnsibleInventoryFile, isInventory } from '../../src/cli/verbs/importInventory.ts'
 import type { Json } from '../../src/plan/step.ts'
 import { renderDraft } from '../../src/playbook/draft.ts'
 import { readPlaybook } from '../../src/playbook/read.ts'
@@ -40,7 +40,7 @@ function asWritten(value: Json): Json {
 }
 
 describe.each(['inventory.ini', 'exported.yml'])('the inventory %s', name => {
-  const made = importInventoryFile(textOf(name), `${folder}${name}`, 'From a test.')
+  const made = importAnsibleInventoryFile(textOf(name), `${folder}${name}`, 'From a test.')
   const { topology, text } = topologyOf(made)
 
   it('gives each host the values that Ansible gives it', () => {

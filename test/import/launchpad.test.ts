@@ -6,7 +6,7 @@ import { importLaunchpad } from '../../src/import/launchpad.ts'
 import type { ImportReportEntry } from '../../src/import/outcome.ts'
 import { checkPlaybookRules } from '../../src/catalog/rules.ts'
 import { type Draft, renderDraft } from '../../src/playbook/draft.ts'
-import { getPublicRepository } from '../../src/playbook/images.ts'
+import { getVendorImageRepository } from '../../src/playbook/images.ts'
 import { readPlaybook } from '../../src/playbook/read.ts'
 
 const folder = fileURLToPath(new URL('../fixtures/launchpad/', import.meta.url))
@@ -18,7 +18,7 @@ function imported(
 ): { readonly draft: Draft; readonly said: readonly ImportReportEntry[] } {
   const made = importLaunchpad(text, {
     env: name => env[name],
-    publicRepository: getPublicRepository,
+    publicRepository: getVendorImageRepository,
     head: ['From a test.'],
   })
   if ('message' in made) throw new Error(`${made.line}: ${made.message}`)
@@ -279,7 +279,7 @@ spec:
   ])('refuses %j at its line', (text, line, message) => {
     const made = importLaunchpad(text, {
       env: () => undefined,
-      publicRepository: getPublicRepository,
+      publicRepository: getVendorImageRepository,
       head: [],
     })
     expect(made).toMatchObject({ line, message: expect.stringMatching(message) as string })

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { markersFact } from '../../src/catalog/storage/facts.ts'
 import {
-  listMarkersCommand,
+  listMarkerFilesCommand,
   type DirectStorage,
-  writeMarkerCommand,
+  writeMarkerFileCommand,
 } from '../../src/catalog/storage/target.ts'
 import { quote } from '../../src/plan/quote.ts'
 import type { Command } from '../../src/plan/step.ts'
@@ -58,10 +58,10 @@ EXPORT { Export_Id = 1; Path = /var/lib/docker/export; Pseudo = /export; Access_
   })
 
   test('where the host cannot mount, the proof says so in its words, and never that there is nothing', async () => {
-    const written = await lab.host('d1').exec(line(writeMarkerCommand(target, 'lab', 'd1')))
+    const written = await lab.host('d1').exec(line(writeMarkerFileCommand(target, 'lab', 'd1')))
     expect(written.code).toBe(32)
     expect(written.out).toContain('/var/lib/docker/export')
-    const read = await lab.host('d1').exec(line(listMarkersCommand(target, 'lab', ['d1'])))
+    const read = await lab.host('d1').exec(line(listMarkerFilesCommand(target, 'lab', ['d1'])))
     const exit = { code: read.code, stdout: read.out, stderr: read.err }
     const answer = markersFact.parse(exit, undefined)
     expect(answer).toMatchObject({ unreadable: expect.stringMatching(/mount|nfs/i) as string })

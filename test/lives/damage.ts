@@ -5,8 +5,8 @@ import {
   simulateEngineStop,
 } from '../../src/catalog/docker/simulatedState.ts'
 import { simulateReplicaCrash, getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
-import { markHostUnresponsive, simulateContainerRestart } from '../../src/catalog/faults/model.ts'
-import { updateAddressHeldSince } from '../../src/catalog/loadBalancer/address/state.ts'
+import { recordWhenHostStoppedResponding, simulateContainerRestart } from '../../src/catalog/faults/model.ts'
+import { updateSharedIpHeldSinceTimes } from '../../src/catalog/loadBalancer/address/state.ts'
 import { getSimulatedBalancer } from '../../src/catalog/loadBalancer/state.ts'
 import { createBareHost, getOsState } from '../../src/catalog/os/bareHost.ts'
 import { FILLER, simulateRegistryLoadingFiles } from '../../src/catalog/registry/state.ts'
@@ -23,8 +23,8 @@ export function powerOff({ simulation, poweredOffMs }: Site, name: string): void
   if (isEngineUp(simulation, name)) simulateEngineStop(simulation, name)
   host.up = false
   poweredOffMs[name] = simulation.clockMs
-  markHostUnresponsive(simulation, name)
-  updateAddressHeldSince(simulation)
+  recordWhenHostStoppedResponding(simulation, name)
+  updateSharedIpHeldSinceTimes(simulation)
 }
 
 function powerOn({ simulation }: Site, name: string): void {
@@ -35,7 +35,7 @@ function powerOn({ simulation }: Site, name: string): void {
   for (const service of Object.values(services)) service.active = service.enabled
   if (isEngineUp(simulation, name)) simulateContainerRestart(simulation, name)
   if (services['docker-registry']?.active) simulateRegistryLoadingFiles(simulation, name)
-  updateAddressHeldSince(simulation)
+  updateSharedIpHeldSinceTimes(simulation)
 }
 
 function stopService({ simulation }: Site, host: string, unit: string): void {
@@ -43,8 +43,8 @@ function stopService({ simulation }: Site, host: string, unit: string): void {
   if (!service?.active) return
   if (unit === 'docker') simulateEngineStop(simulation, host)
   service.active = false
-  if (unit === 'docker') markHostUnresponsive(simulation, host)
-  updateAddressHeldSince(simulation)
+  if (unit === 'docker') recordWhenHostStoppedResponding(simulation, host)
+  updateSharedIpHeldSinceTimes(simulation)
 }
 
 /** Puts a freshly installed machine in the place of a host, with the same name and address. */

@@ -8,7 +8,7 @@ const cachedFunctions = {
   'src/plan/preview.ts': { forecastPlan: ['identity', 'identity'] },
   'src/playbook/yaml.ts': { parseYaml: ['value'] },
   'src/steps/rules.ts': { validatePlaybookSteps: ['value'] },
-  'src/workflow/reach/survey.ts': { surveyOffline: ['value', 'value', 'identity', 'facts'] },
+  'src/workflow/reach/survey.ts': { compilePlanOffline: ['value', 'value', 'identity', 'facts'] },
 }
 
 export function rewrite(path, source) {

@@ -8,7 +8,7 @@ import {
 } from '../../src/catalog/docker/simulatedState.ts'
 import { hasMajority, isReplicaRunning, getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
 import { registryPaths } from '../../src/catalog/registry/paths.ts'
-import { getFilesLoadedByRegistry, simulateHttpStatus } from '../../src/catalog/registry/state.ts'
+import { getFilesLoadedByRegistry, simulateRegistryHttpStatus } from '../../src/catalog/registry/state.ts'
 import { getSimulatedUcp } from '../../src/catalog/ucp/simulatedState.ts'
 import type { Step } from '../../src/plan/step.ts'
 import { findSecretLeaks } from '../../src/twin/leaks.ts'
@@ -175,7 +175,7 @@ function* listDifferences({ simulation, playbook, env }: Site): Iterable<string>
     if (!members.some(([id, member]) => member.host === host && isReplicaRunning(simulation, id, host)))
       yield `${host} runs no replica`
   for (const host of registry?.hosts ?? []) {
-    if (simulateHttpStatus(simulation, host, registry?.port ?? 5000) !== 401)
+    if (simulateRegistryHttpStatus(simulation, host, registry?.port ?? 5000) !== 401)
       yield `the member on ${host} does not serve`
     if (
       !getFilesLoadedByRegistry(simulation, host)?.[registryPaths.secrets]?.includes(

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { classifyStepChange } from '../../src/plan/action.ts'
+import { classifyAsCreateUpdateOrDelete } from '../../src/plan/action.ts'
 import type { Check, Step } from '../../src/plan/step.ts'
 import { join } from '../toy.ts'
 
@@ -34,6 +34,6 @@ describe('actionOf', () => {
     ],
     ['no goal tells', goal(), [], 'update'],
   ] as const)('%s', (_, step, facts, action) => {
-    expect(classifyStepChange(step, new Map<string, Check['is']>(facts as never))).toBe(action)
+    expect(classifyAsCreateUpdateOrDelete(step, new Map<string, Check['is']>(facts as never))).toBe(action)
   })
 })

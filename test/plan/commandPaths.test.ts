@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { normalizePath, findAccessedPaths, runsUnknownCode } from '../../src/plan/commandPaths.ts'
+import { normalizePath, findAccessedPaths, runsUnrecognizedProgram } from '../../src/plan/commandPaths.ts'
 
 const line = (text: string): unknown => findAccessedPaths(['sh', '-c', text])
 
@@ -65,14 +65,12 @@ describe('a program that no distribution brings', () => {
     ['$RUN now', true],
     ['ls $(/srv/which)', true],
   ])('%s', (text, expected) => {
-    expect(runsUnknownCode(['sh', '-c', text])).toBe(expected)
+    expect(runsUnrecognizedProgram(['sh', '-c', text])).toBe(expected)
   })
 
   it('is told from a list of words too', () => {
-    expect([['/srv/setup'], ['sh', '/srv/setup'], ['systemctl', 'stop', 'a']].map(runsUnknownCode)).toEqual([
-      true,
-      true,
-      false,
-    ])
+    expect(
+      [['/srv/setup'], ['sh', '/srv/setup'], ['systemctl', 'stop', 'a']].map(runsUnrecognizedProgram),
+    ).toEqual([true, true, false])
   })
 })

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest'
-import { computeDurationPercentilesByKind, estimateStepDuration } from '../../src/plan/pace.ts'
+import { computeActualToEstimateRatiosByKind, estimateStepDuration } from '../../src/plan/pace.ts'
 
 const many = (kind: string, ...shares: number[]) => shares.map(share => ({ kind, share }))
 
 describe('paces', () => {
   it('are the nearest ranks of what was seen, for kinds that were seen often enough', () => {
     const seen = [...many('join', 3, 1, 2, 10, 1), ...many('install', 1, 1)]
-    expect(computeDurationPercentilesByKind(seen)).toEqual({ join: { p50: 2, p90: 10, steps: 5 } })
-    expect(computeDurationPercentilesByKind([])).toEqual({})
+    expect(computeActualToEstimateRatiosByKind(seen)).toEqual({ join: { p50: 2, p90: 10, steps: 5 } })
+    expect(computeActualToEstimateRatiosByKind([])).toEqual({})
   })
 
   it('are shares, so that a step over more hosts takes longer', () => {

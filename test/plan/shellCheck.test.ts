@@ -1,27 +1,27 @@
 import { spawnSync } from 'node:child_process'
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { evaluateShellCheck, escapeGlob } from '../../src/plan/shellCheck.ts'
+import { classifyCommandResultByGlobs, escapeGlob } from '../../src/plan/shellCheck.ts'
 
 const exit = (code: number | undefined, stdout = '', stderr = '') => ({ code, stdout, stderr })
 
 it('reads code, output without its line ends, and the first line of what went wrong', () => {
   const telling = { holds: '0|yes|', known: ['[1-3]|*|not there*', '0|no|'] } as const
-  expect(evaluateShellCheck(telling, exit(0, 'yes\n\n'))).toBe('holds')
-  expect(evaluateShellCheck(telling, exit(0, 'yes\n', 'a warning\n'))).toBe('unknown')
-  expect(evaluateShellCheck(telling, exit(0, 'no'))).toBe('lacks')
-  expect(evaluateShellCheck(telling, exit(2, '', 'not there: x\nmore\n'))).toBe('lacks')
-  expect(evaluateShellCheck(telling, exit(2, '', 'more\nnot there: x\n'))).toBe('unknown')
-  expect(evaluateShellCheck(telling, exit(5, '', 'not there'))).toBe('unknown')
+  expect(classifyCommandResultByGlobs(telling, exit(0, 'yes\n\n'))).toBe('holds')
+  expect(classifyCommandResultByGlobs(telling, exit(0, 'yes\n', 'a warning\n'))).toBe('unknown')
+  expect(classifyCommandResultByGlobs(telling, exit(0, 'no'))).toBe('lacks')
+  expect(classifyCommandResultByGlobs(telling, exit(2, '', 'not there: x\nmore\n'))).toBe('lacks')
+  expect(classifyCommandResultByGlobs(telling, exit(2, '', 'more\nnot there: x\n'))).toBe('unknown')
+  expect(classifyCommandResultByGlobs(telling, exit(5, '', 'not there'))).toBe('unknown')
 })
 
 it('makes nothing of an end that nobody saw, or that a time limit made', () => {
   const any = { holds: '*', known: ['*', '*'] } as const
-  expect([undefined, 124, 137].map(code => evaluateShellCheck(any, exit(code)))).toEqual(
+  expect([undefined, 124, 137].map(code => classifyCommandResultByGlobs(any, exit(code)))).toEqual(
     Array(3).fill('unknown'),
   )
-  expect(evaluateShellCheck(any, { ...exit(0), timedOut: true })).toBe('unknown')
-  expect(evaluateShellCheck(any, exit(0))).toBe('holds')
+  expect(classifyCommandResultByGlobs(any, { ...exit(0), timedOut: true })).toBe('unknown')
+  expect(classifyCommandResultByGlobs(any, exit(0))).toBe('holds')
 })
 
 it('takes text for itself, and refuses what shells do not agree on', () => {
@@ -29,7 +29,7 @@ it('takes text for itself, and refuses what shells do not agree on', () => {
     fc.property(fc.string(), fc.string(), (text, other) => {
       const pattern = escapeGlob(text)
       if (pattern === undefined) return /[\\\0]/.test(text)
-      const told = evaluateShellCheck({ holds: `0|${pattern}|`, known: ['', ''] }, exit(0, other))
+      const told = classifyCommandResultByGlobs({ holds: `0|${pattern}|`, known: ['', ''] }, exit(0, other))
       return (told === 'holds') === (other.replace(/\n+$/, '') === text)
     }),
   )
@@ -75,7 +75,8 @@ it('finds what the shell finds', () => {
     env: { LC_ALL: 'C' },
   })
   const found = cases.map(({ pattern, text }) =>
-    evaluateShellCheck({ holds: `0|${pattern}x|`, known: ['', ''] }, exit(0, text.slice(2, -1))) === 'holds'
+    classifyCommandResultByGlobs({ holds: `0|${pattern}x|`, known: ['', ''] }, exit(0, text.slice(2, -1))) ===
+    'holds'
       ? 'y'
       : 'n',
   )

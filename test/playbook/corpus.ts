@@ -4,7 +4,7 @@ import { checkPlaybookRules } from '../../src/catalog/rules.ts'
 import {
   type LoadedPlaybook,
   loadPlaybook,
-  createLocalReader,
+  createLocalFileReader,
   readPlaybook,
 } from '../../src/playbook/read.ts'
 
@@ -38,7 +38,7 @@ export function corpus(): readonly Case[] {
         ? readPlaybook(
             withBase(text),
             folder + name,
-            createLocalReader(folder),
+            createLocalFileReader(folder),
             checkPlaybookRules,
             given(text),
           )

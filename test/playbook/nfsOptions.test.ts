@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { needsStickyClients } from '../../src/catalog/storage/lookupCache.ts'
+import { storageNeedsStickySessions } from '../../src/catalog/storage/lookupCache.ts'
 import { withoutNfsNegativeCache } from '../../src/playbook/nfsOptions.ts'
 import type { StorageSpec } from '../../src/playbook/topology.ts'
 import { example } from '../catalog/dtr/onTwin.ts'
@@ -26,5 +26,5 @@ it.each<[StorageSpec, boolean]>([
   [nfs('nfsvers=4,lookupcache=positive'), false],
   [{ kind: 'path', path: '/mnt/images' }, true],
 ])('clients of replicas on %j stay on one replica: %s', (storage, expected) => {
-  expect(needsStickyClients({ ...example('dtr-ha'), storage })).toBe(expected)
+  expect(storageNeedsStickySessions({ ...example('dtr-ha'), storage })).toBe(expected)
 })

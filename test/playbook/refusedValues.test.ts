@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { checkPlaybookRules } from '../../src/catalog/rules.ts'
-import { createLocalReader, readPlaybook } from '../../src/playbook/read.ts'
+import { createLocalFileReader, readPlaybook } from '../../src/playbook/read.ts'
 
 const folder = new URL('../../playbooks/', import.meta.url).pathname
 const source = readFileSync(`${folder}registry-ha.yml`, 'utf8')
 const check = (text: string) =>
-  readPlaybook(text, 'site.yml', createLocalReader(folder), checkPlaybookRules).diagnostics
+  readPlaybook(text, 'site.yml', createLocalFileReader(folder), checkPlaybookRules).diagnostics
 
 it.each([
   ['registry:\n', 'registry:\n  externalUrl: registry.example.com\n', 'RB0125'],

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { products } from '../../src/catalog/index.ts'
 import { checkPlaybookRules } from '../../src/catalog/rules.ts'
 import { loadStepTools } from '../../src/steps/language/interpreters.ts'
-import { surveyOffline } from '../../src/workflow/reach/survey.ts'
+import { compilePlanOffline } from '../../src/workflow/reach/survey.ts'
 import { readPlaybook } from '../../src/playbook/read.ts'
 
 const hosts = `runbook: 1
@@ -22,7 +22,7 @@ test('a playbook of steps alone needs no engine and gets none', async () => {
   const { topology, diagnostics } = read(hosts + steps)
   expect(diagnostics).toEqual([])
   if (topology === undefined) throw new Error('no topology')
-  const { plan } = surveyOffline(topology, 'd', products)
+  const { plan } = compilePlanOffline(topology, 'd', products)
   expect(plan.steps.map(({ id }) => id)).toEqual(['step.file@h1:have-a-folder', 'step.file@h2:have-a-folder'])
 })
 

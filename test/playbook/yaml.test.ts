@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { checkPlaybookRules } from '../../src/catalog/rules.ts'
 import { renderDiagnostics } from '../../src/playbook/renderDiagnostics.ts'
 import { readPlaybook } from '../../src/playbook/read.ts'
-import { parseForeignYaml, parseYaml } from '../../src/playbook/yaml.ts'
+import { parseNonPlaybookYaml, parseYaml } from '../../src/playbook/yaml.ts'
 
 const valueOf = (text: string): unknown => {
   const { root, problems } = parseYaml(text)
@@ -75,7 +75,7 @@ describe('an expression without quotes', () => {
       { code: 'RB0106', message: `invalid YAML: '${words}' needs quotes, as it stands in brackets` },
     ])
     expect(problems[0]?.help).toBe(`write "${words}"`)
-    expect(parseForeignYaml(text)).toMatchObject({ line: 1, message: problems[0]?.message })
+    expect(parseNonPlaybookYaml(text)).toMatchObject({ line: 1, message: problems[0]?.message })
     expect(parseYaml(text.replace(words, `"${words}"`)).problems).toEqual([])
   })
 })

@@ -6,7 +6,7 @@ import { runCommand } from '../../src/cli/commands.ts'
 import type { Io } from '../../src/workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
-import { createSimulatedHosts, surveySimulated } from '../../src/workflow/review/rehearsal.ts'
+import { createSimulatedHosts, planAgainstSimulatedHosts } from '../../src/workflow/review/rehearsal.ts'
 import { renderPlan, getPlanReport } from '../../src/workflow/review/planFile.ts'
 import { plan as planVerb } from '../../src/cli/verbs/plan.ts'
 import { connectReadOnly } from '../../src/hosts/readonly.ts'
@@ -14,7 +14,7 @@ import { showOp } from '../../src/plan/show.ts'
 import type { SavedPlan } from '../../src/plan/saved.ts'
 import { createVirtualClock } from '../../src/twin/clock.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
-import { normalizeSimulation } from '../../src/twin/outcomes.ts'
+import { serializeSimulationWithoutJobsAndTimestamps } from '../../src/twin/outcomes.ts'
 import { noPaint } from '../../src/views/layout.ts'
 import { renderMarkdownWithinBudget } from '../../src/views/markdown.ts'
 import { listPendingSteps } from '../../src/views/overview.ts'
@@ -130,7 +130,7 @@ const rows: readonly (() => Promise<Row>)[] = [
   async () => {
     const playbook = await loadValidPlaybook(minimal, silent)
     const { simulation } = await createSimulatedHosts(playbook, playbook)
-    const { facts, plan } = await surveySimulated(playbook, simulation)
+    const { facts, plan } = await planAgainstSimulatedHosts(playbook, simulation)
     const known = plan.steps.flatMap(one => one.requires).length
     return {
       number: 5,
@@ -143,9 +143,13 @@ const rows: readonly (() => Promise<Row>)[] = [
   async () => {
     const playbook = await loadValidPlaybook(minimal, silent)
     const { simulation } = await createSimulatedHosts(playbook, playbook)
-    const before = createHash('sha256').update(normalizeSimulation(simulation)).digest('hex')
-    await surveySimulated(playbook, simulation)
-    const same = createHash('sha256').update(normalizeSimulation(simulation)).digest('hex') === before
+    const before = createHash('sha256')
+      .update(serializeSimulationWithoutJobsAndTimestamps(simulation))
+      .digest('hex')
+    await planAgainstSimulatedHosts(playbook, simulation)
+    const same =
+      createHash('sha256').update(serializeSimulationWithoutJobsAndTimestamps(simulation)).digest('hex') ===
+      before
     const models = products.map(product => product.model)
     const host = Object.values(playbook.topology.hosts)[0]
     if (host === undefined) throw new Error('no host')

@@ -8,7 +8,7 @@ import type { Io } from '../../src/workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { renderPlan, buildSavedPlan } from '../../src/workflow/review/planFile.ts'
-import { surveyOffline } from '../../src/workflow/reach/survey.ts'
+import { compilePlanOffline } from '../../src/workflow/reach/survey.ts'
 import type { SavedPlan } from '../../src/plan/saved.ts'
 import { noPaint } from '../../src/views/layout.ts'
 import { changes, planOf } from '../changes/changes.ts'
@@ -48,7 +48,7 @@ async function here(): Promise<number> {
     const playbook = await loadValidPlaybook(join('playbooks', file), { ...io, cwd: process.cwd() })
     const saved = buildSavedPlan(
       playbook,
-      surveyOffline(playbook.topology, playbook.digest, products),
+      compilePlanOffline(playbook.topology, playbook.digest, products),
       'offline',
     )
     await compare(saved, 'plans', file.replace(/\.yml$/, ''))

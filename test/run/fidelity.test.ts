@@ -3,7 +3,7 @@ import type { StepForecast } from '../../src/plan/preview.ts'
 import { showOp } from '../../src/plan/show.ts'
 import type { Event } from '../../src/run/event.ts'
 import { compareRunWithPlan } from '../../src/run/fidelity.ts'
-import { formatPlanFidelity } from '../../src/views/fidelity.ts'
+import { formatStepsRunVersusPlanned } from '../../src/views/fidelity.ts'
 import { toyPlan } from '../toy.ts'
 
 const plan = toyPlan(['a', 'b'])
@@ -20,7 +20,7 @@ const all: Event[] = plan.steps.flatMap(step =>
 const will = (one: StepForecast['will']): StepForecast[] =>
   plan.steps.map(step => ({ step: step.id, will: one, lowest: {}, margins: {} }))
 const line = (events: readonly Event[], outlooks?: readonly StepForecast[]): string =>
-  formatPlanFidelity(compareRunWithPlan(plan, events, outlooks))
+  formatStepsRunVersusPlanned(compareRunWithPlan(plan, events, outlooks))
 
 describe('fidelity', () => {
   it('is whole when every command was run as it was planned', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Step, StepId } from '../../src/plan/step.ts'
-import { trackStepsInDoubt, areHostsAndLockFree, sortByCriticalPath } from '../../src/run/schedule.ts'
+import { trackStepsInDoubt, hasNoHostOrLockConflict, sortByCriticalPath } from '../../src/run/schedule.ts'
 import { join } from '../toy.ts'
 
 const on = (host: string, id: StepId, beside?: readonly StepId[]): Step => ({
@@ -15,11 +15,14 @@ describe('a host has one step at a time', () => {
   const other = on('a', 'other')
 
   it('but for those that a step names, whichever of them came first', () => {
-    expect([areHostsAndLockFree(enter, [fetch]), areHostsAndLockFree(fetch, [enter])]).toEqual([true, true])
+    expect([hasNoHostOrLockConflict(enter, [fetch]), hasNoHostOrLockConflict(fetch, [enter])]).toEqual([
+      true,
+      true,
+    ])
     expect([
-      areHostsAndLockFree(other, [fetch]),
-      areHostsAndLockFree(fetch, [other]),
-      areHostsAndLockFree(enter, [fetch, other]),
+      hasNoHostOrLockConflict(other, [fetch]),
+      hasNoHostOrLockConflict(fetch, [other]),
+      hasNoHostOrLockConflict(enter, [fetch, other]),
     ]).toEqual([false, false, false])
   })
 

@@ -3,7 +3,7 @@ import { digest } from '../../src/plan/canonical.ts'
 import type { Plan, Step } from '../../src/plan/step.ts'
 import type { Event } from '../../src/run/event.ts'
 import { applyEvent, createRunState } from '../../src/run/fold.ts'
-import { findQuorumThatBlocksStep } from '../../src/run/schedule.ts'
+import { findQuorumThatStepWouldBreak } from '../../src/run/schedule.ts'
 import { planRollback } from '../../src/run/undo.ts'
 import { toyPlan } from '../toy.ts'
 
@@ -88,7 +88,7 @@ describe('the way back', () => {
       )
       const [step] = plan.steps
       return (
-        step && findQuorumThatBlocksStep(step, [], plan, { latest: () => believed, isFresh: () => false })
+        step && findQuorumThatStepWouldBreak(step, [], plan, { latest: () => believed, isFresh: () => false })
       )
     }
     expect(held([true, true, true])).toBeUndefined()

@@ -14,7 +14,7 @@ import { renderPlanBash } from '../../src/views/bash.ts'
 import { hasSecret } from '../../src/views/fileChange.ts'
 import { checkPlaybook, loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { buildSavedPlan } from '../../src/workflow/review/planFile.ts'
-import { surveySimulated } from '../../src/workflow/review/rehearsal.ts'
+import { planAgainstSimulatedHosts } from '../../src/workflow/review/rehearsal.ts'
 import { requireSamePlan } from '../../src/workflow/review/stale.ts'
 import type { Io } from '../../src/workflow/terminal/io.ts'
 import { facts as questions, products, stageOf } from './toy.ts'
@@ -93,7 +93,7 @@ describe('facts of a playbook', () => {
       const simulation = createBareSimulation(topology)
       const on = simulation.hosts['a']
       if (on) on.files['/srv/release'] = { content: text, mode: '0644' }
-      return buildSavedPlan(good, await surveySimulated(good, simulation), 'live', {
+      return buildSavedPlan(good, await planAgainstSimulatedHosts(good, simulation), 'live', {
         at: '2026-01-01T00:00:00.000Z',
       })
     }

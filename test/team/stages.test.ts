@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest'
-import { spawnRunbook } from '../../src/team/child.ts'
+import { spawnRunbookRetryingReadOnly } from '../../src/team/child.ts'
 import { resolveDatabaseUrl } from '../../src/team/database.ts'
-import { requirePathInside, runOrResume } from '../../src/team/stages.ts'
+import { toRelativePathInsideFolder, runOrResume } from '../../src/team/stages.ts'
 import { heard } from '../cli/heard.ts'
 
 vi.mock('../../src/team/child.ts')
@@ -16,9 +16,9 @@ it.each(['u:x@h/db', 'u@h/db?password=x', 'u@h/db?sslmode=require&sslpassword=x'
 )
 
 it('takes a name that begins with two dots for a file inside the folder', () => {
-  expect(requirePathInside('..x.yml', '/srv/team')).toBe('..x.yml')
+  expect(toRelativePathInsideFolder('..x.yml', '/srv/team')).toBe('..x.yml')
   for (const outside of ['..', '../x.yml'])
-    expect(() => requirePathInside(outside, '/srv/team')).toThrow('is not in')
+    expect(() => toRelativePathInsideFolder(outside, '/srv/team')).toThrow('is not in')
 })
 
 it.each([
@@ -27,7 +27,7 @@ it.each([
   [11, '{"hosts":[{"host":"h1","state":"free"}]}', 'lock apply'],
 ])('starts a run only if a host told its lock: exit %i with %j', async (code, out, commands) => {
   const spawn = vi
-    .mocked(spawnRunbook)
+    .mocked(spawnRunbookRetryingReadOnly)
     .mockReset()
     .mockResolvedValue({ code, out, err: 'why', isKilled: false })
   const command = { runsDir: '/nowhere', file: 'site.yml', digest: 'd', startArgs: ['apply'] }

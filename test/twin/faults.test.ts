@@ -5,7 +5,7 @@ import {
   type CallCounter,
   faultKinds,
   ControllerKilled,
-  normalizeEquivalentFault,
+  canonicalizeFaultOnReadOnlyCall,
   injectFault,
 } from '../../src/twin/faults.ts'
 import { toyHost } from '../toy.ts'
@@ -81,6 +81,6 @@ it.each([
   [1, faultKinds],
 ] as const)('call %i: faults on a probe that cannot be told apart are one', (at, same) => {
   expect(
-    faultKinds.map(kind => normalizeEquivalentFault({ at, kind }, { probes: new Set([0]) }).kind),
+    faultKinds.map(kind => canonicalizeFaultOnReadOnlyCall({ at, kind }, { probes: new Set([0]) }).kind),
   ).toEqual(same)
 })

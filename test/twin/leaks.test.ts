@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { createRedact } from '../../src/run/redact.ts'
-import { findSecretLeaks, recordSecrets } from '../../src/twin/leaks.ts'
+import { findSecretLeaks, wrapRedactorToCollectSecrets } from '../../src/twin/leaks.ts'
 import type { Event } from '../../src/run/event.ts'
 
 const secret = 'hush "&/+ä hush'
@@ -34,7 +34,7 @@ describe('leaks', () => {
 })
 
 it('what is masked is remembered', () => {
-  const { redact, secrets } = recordSecrets(createRedact())
+  const { redact, secrets } = wrapRedactorToCollectSecrets(createRedact())
   redact.add(secret)
   expect([...secrets]).toEqual([secret])
   expect(redact.text(`a ${secret}`)).toBe('a ‹masked›')

@@ -5,9 +5,12 @@ import { createRedact } from '../../src/run/redact.ts'
 import { openSessions } from '../../src/run/world.ts'
 import { createVirtualClock } from '../../src/twin/clock.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
-import { classifyOutcome, normalizeSimulation } from '../../src/twin/outcomes.ts'
+import {
+  classifySimulatedRunOutcome,
+  serializeSimulationWithoutJobsAndTimestamps,
+} from '../../src/twin/outcomes.ts'
 import { type Simulation, type CommandModel, SETTLED_MS } from '../../src/twin/simulation.ts'
-import { type Fault, faultKinds, normalizeEquivalentFault } from '../../src/twin/faults.ts'
+import { type Fault, faultKinds, canonicalizeFaultOnReadOnlyCall } from '../../src/twin/faults.ts'
 import { simulateRun, simulateFromCheckpoint, type SimulationSetup } from '../../src/twin/play.ts'
 import { createTrials } from '../../src/twin/trials.ts'
 import type { Plan } from '../../src/plan/step.ts'
@@ -23,10 +26,10 @@ async function compared(
   isWanted: (fault: Fault) => boolean = () => true,
 ) {
   const trials = await createTrials(plan, stage, {})
-  const final = normalizeSimulation(trials.whole.simulation)
+  const final = serializeSimulationWithoutJobsAndTimestamps(trials.whole.simulation)
   const faults = Array.from({ length: trials.whole.calls.count }, (_, at) => at)
     .flatMap(at => faultKinds.map((kind): Fault => ({ at, kind })))
-    .filter(fault => isWanted(fault) && normalizeEquivalentFault(fault, trials.whole.calls) === fault)
+    .filter(fault => isWanted(fault) && canonicalizeFaultOnReadOnlyCall(fault, trials.whole.calls) === fault)
   const ends: { [kind: string]: number } = {}
   /** A leak is told once: what follows from a rest was looked through when it was played. */
   const told = new Set(trials.whole.leaks)
@@ -34,7 +37,7 @@ async function compared(
   for (const fault of faults) {
     const short = await trials.play([fault])
     const long = await simulateRun(plan, stage, {}, fault)
-    const end = classifyOutcome(plan, final, long)
+    const end = classifySimulatedRunOutcome(plan, final, long)
     ends[end.kind] = (ends[end.kind] ?? 0) + 1
     for (const leak of short.leaks) told.add(leak)
     const isTold =

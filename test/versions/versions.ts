@@ -14,7 +14,7 @@ import { testKeepalivedScript } from '../../src/catalog/loadBalancer/address/scr
 import {
   renderHaproxyConfig,
   haproxyPaths,
-  renderStatusFrontend,
+  renderHaproxyStatusFrontend,
 } from '../../src/catalog/loadBalancer/haproxyConfig.ts'
 import { renderNginxConfig } from '../../src/catalog/loadBalancer/nginxConfig.ts'
 import { listPools } from '../../src/catalog/loadBalancer/pools.ts'
@@ -24,7 +24,7 @@ import { etcdHealthFact } from '../../src/catalog/ucp/repair.ts'
 import { parseSshConfig } from '../../src/hosts/login/sshConfig.ts'
 import type { Fact } from '../../src/plan/fact.ts'
 import type { Json } from '../../src/plan/step.ts'
-import { resolveVirtualAddress } from '../../src/playbook/virtualAddress.ts'
+import { buildVirtualIpSpec } from '../../src/playbook/virtualAddress.ts'
 import { example } from '../catalog/dtr/onTwin.ts'
 import { command } from '../lab/command.ts'
 import { whyNoLab } from '../lab/machine.ts'
@@ -79,7 +79,11 @@ const trials: readonly Trial[] = [
       put(root, '/etc/nsswitch.conf', 'hosts: files\n')
       put(root, '/etc/hosts', '127.0.0.1 localhost\n')
       put(root, haproxyPaths.state, '1\n')
-      put(root, '/tmp/haproxy.cfg', renderHaproxyConfig('dtr-ha', free, renderStatusFrontend(free)).text)
+      put(
+        root,
+        '/tmp/haproxy.cfg',
+        renderHaproxyConfig('dtr-ha', free, renderHaproxyStatusFrontend(free)).text,
+      )
       return good(inRoot(root, ['haproxy', '-c', '-f', '/tmp/haproxy.cfg']), /WARNING|ALERT/)
     },
   },
@@ -100,7 +104,7 @@ const trials: readonly Trial[] = [
       const hosts = { lb1: { address: '192.0.2.11' }, lb2: { address: '192.0.2.12' } }
       // It looks whether there is such an interface.
       const name = Object.keys(networkInterfaces()).find(one => one !== 'lo') ?? 'eth0'
-      const address = resolveVirtualAddress({ ip: '192.0.2.10', interface: name }, ['lb1', 'lb2'], hosts)
+      const address = buildVirtualIpSpec({ ip: '192.0.2.10', interface: name }, ['lb1', 'lb2'], hosts)
       put(root, keepalivedPaths.check, renderKeepalivedCheckScript('haproxy'), 0o755)
       put(
         root,

@@ -5,7 +5,7 @@ import { loadStepTools } from '../../src/steps/language/interpreters.ts'
 import { planDigest } from '../../src/plan/canonical.ts'
 import { forecastPlan } from '../../src/plan/preview.ts'
 import { renderPlanBash } from '../../src/views/bash.ts'
-import { renderPlanGitlab } from '../../src/views/gitlab.ts'
+import { renderChangeCountsForGitlab } from '../../src/views/gitlab.ts'
 import { renderPlanHtml } from '../../src/views/html.ts'
 import { renderPlanJson } from '../../src/views/json.ts'
 import { renderPlanJunit } from '../../src/views/junit.ts'
@@ -44,7 +44,7 @@ it('a step that holds until an earlier one has run is in every form, with that s
     expect(form).toContain(said)
   expect(renderPlanBash(report(), questions)).toContain('step_2() {')
   expect(renderPlanSarif(report(), origin)).toContain('risk.irreversible')
-  expect(JSON.parse(renderPlanGitlab(report()))).toEqual({ create: 0, update: 2, delete: 0 })
+  expect(JSON.parse(renderChangeCountsForGitlab(report()))).toEqual({ create: 0, update: 2, delete: 0 })
   const document = JSON.parse(renderPlanJson(report())) as { readonly outlook: readonly object[] }
   expect(document.outlook[1]).toMatchObject({
     will: 'depend',

@@ -1,7 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import type { Plan, Step } from '../../src/plan/step.ts'
 import { createRunState, type Run, type StepRun } from '../../src/run/fold.ts'
-import { summarizePath, describeTimeSpent, measureCriticalPath } from '../../src/views/criticalPath.ts'
+import {
+  summarizePath,
+  describeWhereRunSpentMostTime,
+  measureCriticalPath,
+} from '../../src/views/criticalPath.ts'
 import { estimateCriticalPath } from '../../src/views/estimate.ts'
 import { plan } from './sample.ts'
 
@@ -71,7 +75,7 @@ describe('where the time of a run went', () => {
     const spent = measureCriticalPath(whole, run, 200)
     expect(ids(spent?.path ?? [])).toEqual(['b', 'c'])
     expect(spent?.betweenSeconds).toBe(30)
-    expect(describeTimeSpent(whole, run, 200)).toBe(
+    expect(describeWhereRunSpentMostTime(whole, run, 200)).toBe(
       'most time spent on: Do b 1m 40s, Do c 1m 10s, between steps 30s',
     )
   })
@@ -85,7 +89,7 @@ describe('where the time of a run went', () => {
   it('says nothing of a run that went on after a pause, of a short one, and of one without steps', () => {
     const paused = ranAt(steps, { a: [0, 20], b: [0, 100], c: [9000, 9100] })
     expect(measureCriticalPath(whole, paused, 110)).toBeUndefined()
-    expect(describeTimeSpent(whole, ranAt(steps, { a: [0, 20] }), 20)).toBeUndefined()
+    expect(describeWhereRunSpentMostTime(whole, ranAt(steps, { a: [0, 20] }), 20)).toBeUndefined()
     expect(measureCriticalPath(whole, ranAt(steps, {}), 100)).toBeUndefined()
   })
 })

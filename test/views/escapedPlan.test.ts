@@ -14,7 +14,7 @@ import { noPaint } from '../../src/views/layout.ts'
 import { renderStatusLine, type StatusReport, renderStatusText } from '../../src/views/status.ts'
 import { renderRunSummary } from '../../src/views/summary.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
-import { surveyOffline } from '../../src/workflow/reach/survey.ts'
+import { compilePlanOffline } from '../../src/workflow/reach/survey.ts'
 import { renderPlan, buildSavedPlan } from '../../src/workflow/review/planFile.ts'
 import { planFormats } from '../../src/views/planFormats.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
@@ -54,7 +54,7 @@ const playbook = {
 writeFileSync(join(folder, 'demo.yml'), JSON.stringify(playbook))
 
 const site = await loadValidPlaybook('demo.yml', io)
-const saved = buildSavedPlan(site, surveyOffline(site.topology, site.digest, products), 'offline', {
+const saved = buildSavedPlan(site, compilePlanOffline(site.topology, site.digest, products), 'offline', {
   present: { 'm1:/etc/x': '\u001B[31mfirst\u001B[8m hidden \u202Ertl\r\n::warning::z\nline3\n' },
 })
 

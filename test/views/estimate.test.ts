@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { estimateDuration } from '../../src/views/estimate.ts'
+import { estimateTotalDurationOfSteps } from '../../src/views/estimate.ts'
 import { plan } from './sample.ts'
 
 const [first, second] = plan.steps.slice(1, 3)
@@ -7,24 +7,24 @@ const free = { needs: [], takes: { p50Seconds: 10, p90Seconds: 20 } }
 
 describe('estimate', () => {
   it('adds up what waits for each other', () =>
-    expect(estimateDuration(plan.steps)).toEqual({ p50Seconds: 205, p90Seconds: 520 }))
+    expect(estimateTotalDurationOfSteps(plan.steps)).toEqual({ p50Seconds: 205, p90Seconds: 520 }))
 
   it('counts what goes side by side once, unless host or lane is shared', () => {
     if (!first || !second) throw new Error('the sample has lost its steps')
     expect(
-      estimateDuration([
+      estimateTotalDurationOfSteps([
         { ...first, ...free },
         { ...second, ...free },
       ]).p50Seconds,
     ).toBe(10)
     expect(
-      estimateDuration([
+      estimateTotalDurationOfSteps([
         { ...first, ...free },
         { ...second, ...free, host: first.host },
       ]).p50Seconds,
     ).toBe(20)
     expect(
-      estimateDuration([
+      estimateTotalDurationOfSteps([
         { ...first, ...free, lane: 'x' },
         { ...second, ...free, lane: 'x' },
       ]).p90Seconds,
@@ -38,16 +38,19 @@ describe('estimate', () => {
       { ...first, ...free },
       { ...second, ...free, host: 'another', run: [elsewhere] },
     ]
-    expect(estimateDuration(steps).p50Seconds).toBe(20)
+    expect(estimateTotalDurationOfSteps(steps).p50Seconds).toBe(20)
   })
 
   it('lets steps of one host go side by side that may, and what follows waits for both', () => {
     if (!first || !second) throw new Error('the sample has lost its steps')
     const long = { ...first, ...free, takes: { p50Seconds: 30, p90Seconds: 30 } }
     const beside = { ...second, ...free, host: first.host, beside: [first.id] }
-    expect(estimateDuration([long, beside]).p50Seconds).toBe(30)
-    expect(estimateDuration([long, beside, { ...beside, id: 'next', beside: [] }]).p50Seconds).toBe(40)
+    expect(estimateTotalDurationOfSteps([long, beside]).p50Seconds).toBe(30)
+    expect(
+      estimateTotalDurationOfSteps([long, beside, { ...beside, id: 'next', beside: [] }]).p50Seconds,
+    ).toBe(40)
   })
 
-  it('is nothing for no steps', () => expect(estimateDuration([])).toEqual({ p50Seconds: 0, p90Seconds: 0 }))
+  it('is nothing for no steps', () =>
+    expect(estimateTotalDurationOfSteps([])).toEqual({ p50Seconds: 0, p90Seconds: 0 }))
 })

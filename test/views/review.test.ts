@@ -6,7 +6,7 @@ import type { Plan } from '../../src/plan/step.ts'
 import { renderPlanBash } from '../../src/views/bash.ts'
 import { renderPlanDiffJson, renderPlanDiffMarkdown, renderPlanDiffText } from '../../src/views/difference.ts'
 import { listFileChanges } from '../../src/views/fileChange.ts'
-import { renderPlanGitlab } from '../../src/views/gitlab.ts'
+import { renderChangeCountsForGitlab } from '../../src/views/gitlab.ts'
 import { renderPlanHtml } from '../../src/views/html.ts'
 import { renderPlanJunit } from '../../src/views/junit.ts'
 import { renderMarkdownWithinBudget, renderPlanMarkdown } from '../../src/views/markdown.ts'
@@ -123,8 +123,8 @@ describe('fileChanges', () => {
 
 describe('reports for machines', () => {
   it('GitLab counts creations, updates and deletions', () => {
-    expect(JSON.parse(renderPlanGitlab(report(half)))).toEqual({ create: 0, update: 2, delete: 0 })
-    expect(JSON.parse(renderPlanGitlab(report(bare)))).toEqual({ create: 4, update: 1, delete: 0 })
+    expect(JSON.parse(renderChangeCountsForGitlab(report(half)))).toEqual({ create: 0, update: 2, delete: 0 })
+    expect(JSON.parse(renderChangeCountsForGitlab(report(bare)))).toEqual({ create: 4, update: 1, delete: 0 })
   })
 
   it('SARIF has a result at the line of each finding and risk', () => {

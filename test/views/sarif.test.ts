@@ -6,7 +6,7 @@ import { products } from '../../src/catalog/index.ts'
 import type { Io } from '../../src/workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { getPlanReport, buildSavedPlan } from '../../src/workflow/review/planFile.ts'
-import { surveyOffline } from '../../src/workflow/reach/survey.ts'
+import { compilePlanOffline } from '../../src/workflow/reach/survey.ts'
 import { renderPlanSarif } from '../../src/views/sarif.ts'
 import { bare, built, half, report } from './sample.ts'
 
@@ -34,7 +34,7 @@ describe('SARIF is what the schema of SARIF 2.1.0 allows', () => {
       const playbook = await loadValidPlaybook(`playbooks/${name}.yml`, io)
       const saved = buildSavedPlan(
         playbook,
-        surveyOffline(playbook.topology, playbook.digest, products),
+        compilePlanOffline(playbook.topology, playbook.digest, products),
         'offline',
       )
       const origin = { playbook: saved.playbook, places: saved.places, tool: saved.tool }

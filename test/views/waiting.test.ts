@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { products } from '../../src/catalog/index.ts'
 import { indexFactDefinitions } from '../../src/workflow/reach/connect.ts'
 import type { Json } from '../../src/plan/step.ts'
-import { describeWait } from '../../src/views/waiting.ts'
+import { describeWhatStepWaitsFor } from '../../src/views/waiting.ts'
 
 const facts = indexFactDefinitions(products)
 const node = { role: 'manager', state: 'ready', reachability: 'reachable' }
@@ -70,5 +70,5 @@ it.each<readonly [string, string, Json | undefined, Json, Json, string]>([
   ['some.thing', 'a', undefined, true, false, 'some.thing on a: no, not yet yes'],
 ])('%s at %s is put in words', (fact, host, args, is, seen, words) => {
   const check = { fact, host, is, ...(args !== undefined && { args }) }
-  expect(describeWait(check, seen, facts)).toBe(`waits for ${words}`)
+  expect(describeWhatStepWaitsFor(check, seen, facts)).toBe(`waits for ${words}`)
 })

@@ -3,7 +3,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { engineQuery } from '../docker/preflight.ts'
 import { buildCurlLoginFromArgs } from '../dtr/facts.ts'
 import { dtrSettingsQuery, chooseContactReplica, asDtrTopology } from '../dtr/queries.ts'
-import { findReplicasWithoutStorage } from '../dtr/withoutStorage.ts'
+import { findReplicasWithStorageErrors } from '../dtr/withoutStorage.ts'
 import { noMasking, isProgramMissing, requireStringArg } from '../os/text.ts'
 import type { StatusRow } from '../product.ts'
 import { hasOrWillGetLicense, pickClientHost, buildTestImageQueryArgs } from './converge.ts'
@@ -102,7 +102,8 @@ export function explainClientPushFailure(topology: Topology, facts: Facts): stri
     facts,
   )
   if (settings?.readOnly) return 'the registry is read-only'
-  const isStorageLost = findReplicasWithoutStorage(topology, facts).length === dtrTopology.dtr.replicas.length
+  const isStorageLost =
+    findReplicasWithStorageErrors(topology, facts).length === dtrTopology.dtr.replicas.length
   return isStorageLost ? 'no replica reaches the storage' : undefined
 }
 

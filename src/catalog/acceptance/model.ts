@@ -6,7 +6,7 @@ import { isAdminLogin, connectionRefusedExit } from '../dtr/modelApi.ts'
 import { dtrCanReachUcp } from '../dtr/modelTrust.ts'
 import { normalizeHostName } from '../dtr/settings.ts'
 import {
-  simulatePing,
+  simulateDtrHealthCheck,
   findRunningReplicaIdOnPort,
   getBlobStoreId,
   type SimulatedDtr,
@@ -40,7 +40,7 @@ function simulateCreateRepository(
   curlConfig: string,
 ): Exit {
   const dtr = getSimulatedDtr(simulation)
-  const ping = simulatePing(simulation, host, Number(port))
+  const ping = simulateDtrHealthCheck(simulation, host, Number(port))
   if (!dtr || !ping) return connectionRefusedExit(Number(port))
   if (ping.code !== 200) return exit(22, '', `internal server error\n${ping.code}\n`)
   if (!isAdminLogin(simulation, curlConfig))
@@ -58,7 +58,7 @@ function findReplicaIdThatServesClients(simulation: Simulation, dtr: SimulatedDt
   const replicas = Object.entries(dtr.members)
   if (balancers.length === 0)
     return replicas.find(
-      ([, { host, httpsPort }]) => simulatePing(simulation, host, httpsPort)?.code === 200,
+      ([, { host, httpsPort }]) => simulateDtrHealthCheck(simulation, host, httpsPort)?.code === 200,
     )?.[0]
   for (const balancer of balancers.filter(host => findRunningBalancer(simulation, host))) {
     const upHosts = listUpServers(simulation, balancer, 'dtr_https')
@@ -107,7 +107,7 @@ function simulatePull(
 ): Exit {
   const dtr = getSimulatedDtr(simulation)
   const id = findRunningReplicaIdOnPort(simulation, host, Number(port))
-  const ping = simulatePing(simulation, host, Number(port))
+  const ping = simulateDtrHealthCheck(simulation, host, Number(port))
   if (!dtr || id === undefined || !ping) {
     const isReplicaDown = Object.keys(readEngineState(simulation, host).containers).some(name =>
       name.startsWith('dtr-nginx-'),

@@ -23,7 +23,7 @@ export function listSwarmNodes(host: HostName, facts: Facts): readonly MemberNod
   return nodes && nodes.length > 0 ? nodes : undefined
 }
 
-export function listNodeQueries(hosts: readonly HostName[]): readonly FactRef[] {
+export function listNodeDiscoveryQueries(hosts: readonly HostName[]): readonly FactRef[] {
   return hosts.flatMap(host => [
     machineQuery(host),
     factQuery(engineFact, host),

@@ -3,7 +3,7 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import { forecastPlan } from '../../plan/preview.ts'
 import type { FactRef, Plan } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { applyAcceptances } from '../accept.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { planInterleavedUpgrade } from '../upgrades/interleaved.ts'
 import { listBackupRecordQueries, rateNewestBackup, type BackupFreshness } from './freshness.ts'
@@ -71,7 +71,7 @@ function describeBackupAge(freshness: BackupFreshness, maxAgeSeconds: number, ho
 }
 
 /** Turns a "backup required" error into a note if a recent backup exists. Otherwise adds advice on how to create one. */
-export function downgradeIfBackedUp(finding: Finding, topology: Topology, facts: Facts): Finding {
+export function adjustFindingToBackupState(finding: Finding, topology: Topology, facts: Facts): Finding {
   const { help, ...withoutHelp } = finding
   if (topology.backup !== undefined && planInterleavedUpgrade(topology, facts))
     return {
@@ -129,5 +129,7 @@ export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts
         ? 'make and verify a backup, then accept RB0869 with its location as the reason; or add a `backup:` section and let runbook make one'
         : 'accept RB0869 with the reason why no backup is needed',
   }
-  return applyAcceptances(topology, backupRequiredPages, [downgradeIfBackedUp(finding, topology, facts)])
+  return downgradeAcceptedFindings(topology, backupRequiredPages, [
+    adjustFindingToBackupState(finding, topology, facts),
+  ])
 }

@@ -48,7 +48,7 @@ export function listSwarmIds(topology: Topology, facts: Facts): readonly string[
 }
 
 /** Returns the name of the newest complete backup that includes DTR and was made of the swarm that runs now. */
-export function findDtrBackup(topology: Topology, facts: Facts): string | undefined {
+export function findNewestDtrBackupOfThisSwarm(topology: Topology, facts: Facts): string | undefined {
   const swarmIds = listSwarmIds(topology, facts)
   return listBackupRecords(topology, facts)?.find(
     record =>

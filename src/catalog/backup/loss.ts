@@ -10,7 +10,7 @@ import { objectOrEmpty } from '../os/text.ts'
 import type { RecipeName } from '../recover/recipe.ts'
 import { registryMemberQuery, buildSeesTestImageCheck } from '../registry/facts.ts'
 import { storageMarkersQuery } from '../storage/facts.ts'
-import { findDirectStorageAccess } from '../storage/target.ts'
+import { toDirectlyAccessibleStorage } from '../storage/target.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { ucpNodeQuery } from '../ucp/facts.ts'
 import { listSwarmIds } from './freshness.ts'
@@ -34,7 +34,7 @@ interface PlanWithFacts {
 }
 
 /** Returns the missing components that the plan would reinstall without their data, in the order in which to restore them. */
-export function findLostComponents(
+export function findComponentsNeedingRestore(
   topology: Topology,
   planWithFacts: PlanWithFacts,
   excludedHosts: readonly HostName[],
@@ -172,7 +172,7 @@ function classifyStorage(
     return registry.hosts.every(lacksTestImage) ? 'refilled' : undefined
   }
 
-  const target = findDirectStorageAccess(topology.storage)
+  const target = toDirectlyAccessibleStorage(topology.storage)
   const views = target
     ? registry.hosts.map(host => lookUpAnswer(storageMarkersQuery(topology, target, host), facts))
     : []

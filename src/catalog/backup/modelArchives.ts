@@ -2,7 +2,7 @@ import type { Exit } from '../../plan/fact.ts'
 import type { Simulation } from '../../twin/simulation.ts'
 import { findNodeOfHost, findSwarmOfHost, type SimulatedSwarm } from '../docker/simulatedState.ts'
 import { NO_NODES_ERROR } from '../dtr/messages.ts'
-import { fatalExit, validateExistingReplica } from '../dtr/modelReplica.ts'
+import { fatalExit, findReasonReplicaIsUnusable } from '../dtr/modelReplica.ts'
 import { type SimulatedDtr, getSimulatedDtr } from '../dtr/simulatedState.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
@@ -77,7 +77,7 @@ export function buildDtrArchive(
   const dtr = getSimulatedDtr(simulation)
   const ucp = getSimulatedUcp(simulation)
   if (!dtr) return fatalExit(`Replica ${id} was not found`)
-  const refusal = validateExistingReplica(simulation, dtr, id, image)
+  const refusal = findReasonReplicaIsUnusable(simulation, dtr, id, image)
   if (refusal !== undefined) return fatalExit(refusal)
   if (
     env['UCP_USERNAME'] !== ucp?.adminUsername ||

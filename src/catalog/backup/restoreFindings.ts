@@ -3,7 +3,7 @@ import type { Finding } from '../../plan/finding.ts'
 import { createFindingFactory } from '../../plan/finder.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { engineQuery, getSwarmField, describeSwarmRecovery } from '../docker/preflight.ts'
+import { engineQuery, getSwarmField, listAdviceForSwarmOutages } from '../docker/preflight.ts'
 import { stoppedEngineQuery } from '../docker/stoppedEngine.ts'
 import { swarmQuery } from '../docker/swarmFacts.ts'
 import { dtrReplicaQuery } from '../dtr/queries.ts'
@@ -106,7 +106,7 @@ function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): 
     } else if (state !== 'inactive') {
       const message = `${host} is in a swarm (${state}), so a restore would create a second swarm`
       const help =
-        describeSwarmRecovery(facts, [host], getClusterSectionName(topology))[0] ??
+        listAdviceForSwarmOutages(facts, [host], getClusterSectionName(topology))[0] ??
         'remove the old cluster with `runbook reset`, or what is left of it with `docker swarm leave --force`'
       findings.push({ ...createFinding('RB0534', ['hosts', host], message, help), host })
     }

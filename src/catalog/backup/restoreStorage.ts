@@ -1,7 +1,7 @@
 import type { Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { applyAcceptances } from '../accept.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
 import { isSameStorageLocation, STORAGE_DIFFERS } from '../dtr/changes.ts'
 import { createDtrFinding } from '../dtr/createFinding.ts'
 import { readDtrMembership } from '../dtr/members.ts'
@@ -30,5 +30,5 @@ export function checkRestoreStorage(
     `the images of backup set ${backupSet.set} were stored in ${describeStorage(backedUpStorage)}, but the playbook names ${describeStorage(buildStorageLocationSettings(topology.storage))}`,
     `set the original storage in the playbook. If the images were copied to the new storage, accept ${STORAGE_DIFFERS} instead, and give that as the reason`,
   )
-  return applyAcceptances(topology, dtrFindingPages, [finding])
+  return downgradeAcceptedFindings(topology, dtrFindingPages, [finding])
 }

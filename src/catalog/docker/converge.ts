@@ -7,8 +7,8 @@ import { findOutdatedEngineHosts, buildUpgradeEngineStep } from './upgrade.ts'
 import { stoppedEngineQuery } from './stoppedEngine.ts'
 import { engineRunningCheck } from './engine.ts'
 import { buildEnginePackageOps } from './packages.ts'
-import { engineQuery, getSwarmOutage } from './preflight.ts'
-import { createUnlockWrapper } from './unlock.ts'
+import { engineQuery, getSwarmNodeOutageState } from './preflight.ts'
+import { createSwarmUnlockWrapperForOps } from './unlock.ts'
 import { planInterleavedUpgrade } from '../upgrades/interleaved.ts'
 import { buildInterleavedUpgradeSteps } from '../upgrades/steps.ts'
 
@@ -39,7 +39,7 @@ export const convergeEngines: StepPlanner = initial => {
   })
   let upgradeNeeds = [...after, ...stoppedHosts.map(host => `docker.engine@${host}`)]
   // Skip hosts whose swarm is locked, failed or pending: a restart would hide the cause from the operator.
-  const haltedHosts = outdatedHosts.filter(host => getSwarmOutage(facts, host))
+  const haltedHosts = outdatedHosts.filter(host => getSwarmNodeOutageState(facts, host))
   for (const host of outdatedHosts.filter(candidate => !haltedHosts.includes(candidate))) {
     const step = buildUpgradeEngineStep(topology, facts, host, upgradeNeeds)
     if (!step) continue
@@ -64,7 +64,7 @@ export const ensureEnginesRunning: StepPlanner = ({ topology, facts, after }) =>
     // A plan made offline knows nothing about the hosts, and assumes that no engine is installed.
     const isMissing = engineState === null || facts.size === 0
     if (docker.install && isMissing) return buildInstallEngineStep(host, topology, docker.install, after)
-    const withUnlock = createUnlockWrapper(topology, facts, host)
+    const withUnlock = createSwarmUnlockWrapperForOps(topology, facts, host)
     return buildStartEngineStep(host, docker, after, withUnlock, engineState?.running === false)
   })
 }
@@ -84,7 +84,7 @@ function buildStartEngineStep(
   host: HostName,
   docker: DockerSpec,
   needs: readonly StepId[],
-  withUnlock: ReturnType<typeof createUnlockWrapper>,
+  withUnlock: ReturnType<typeof createSwarmUnlockWrapperForOps>,
   isEngineStopped: boolean,
 ): Step {
   const isInstalled: Check = { ...engineQuery({ docker }, host), is: { asWanted: true } }

@@ -6,10 +6,10 @@ import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { classifyNodeState } from './nodeState.ts'
 import {
   engineQuery,
-  getSwarmOutage,
+  getSwarmNodeOutageState,
   findManagersWithQuorum,
   getSwarmField,
-  describeSwarmRecovery,
+  listAdviceForSwarmOutages,
 } from './preflight.ts'
 import { swarmNodesQuery } from './swarmFacts.ts'
 
@@ -43,7 +43,7 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
   const engines = topology.docker.hosts.map(host => lookUpAnswer(engineQuery(topology, host), facts))
   const responding = managers.filter(host => getSwarmField(facts, host, 'state') !== undefined)
   const activeManagers = responding.filter(host => getSwarmField(facts, host, 'manager') === true)
-  const haltedManagers = managers.filter(host => getSwarmOutage(facts, host))
+  const haltedManagers = managers.filter(host => getSwarmNodeOutageState(facts, host))
   if (activeManagers.length === 0 && haltedManagers.length === 0)
     return responding.length === managers.length ? NOT_INSTALLED : UNKNOWN_HEALTH
   const [primary] = findManagersWithQuorum(activeManagers, facts)
@@ -51,7 +51,7 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
     // No manager has reported a swarm leader. That proves a lost quorum only if a running manager was asked, or if at least
     // half of the managers are locked, failed or pending.
     const isLost = activeManagers.length > 0 || managers.length - haltedManagers.length <= managers.length / 2
-    const recipe = `do not remove nodes or create a new swarm: ${describeSwarmRecovery(facts, managers, section).join('; ')}`
+    const recipe = `do not remove nodes or create a new swarm: ${listAdviceForSwarmOutages(facts, managers, section).join('; ')}`
     return { ...(isLost ? QUORUM_LOST : UNKNOWN_HEALTH), recipe }
   }
   if (primary === undefined)
@@ -63,9 +63,9 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
   const nodes = (lookUpAnswer(swarmNodesQuery(primary), facts) ?? []).filter(
     node => node.hostname !== node.id,
   )
-  const recoveryAdvice = describeSwarmRecovery(facts, [...managers, ...workers], section)
+  const recoveryAdvice = listAdviceForSwarmOutages(facts, [...managers, ...workers], section)
   const downNodes = nodes.filter(
-    node => classifyNodeState(node) === 'down' && getSwarmOutage(facts, node.hostname) === undefined,
+    node => classifyNodeState(node) === 'down' && getSwarmNodeOutageState(facts, node.hostname) === undefined,
   )
   const areStatesKnown = nodes.length > 0 && !nodes.some(node => classifyNodeState(node) === 'unknown')
   const isEvenCount = nodes.filter(node => node.role === 'manager').length % 2 === 0 && nodes.length > 0

@@ -3,7 +3,7 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { applyAcceptances } from '../accept.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
 import { classifyVersionChange } from './versions.ts'
 import { swarmNodesQuery, swarmQuery, type Swarm } from './swarmFacts.ts'
 import type { Node } from './nodeState.ts'
@@ -40,7 +40,7 @@ export function checkEngines(topology: Topology, facts: Facts): readonly Finding
     }
     if (!firstHostByVersion.has(version)) firstHostByVersion.set(version, host)
   }
-  return applyAcceptances(topology, dockerPreflightPages, [
+  return downgradeAcceptedFindings(topology, dockerPreflightPages, [
     ...findings,
     ...checkPackagesMatchRunningEngine(topology, firstHostByVersion),
     ...checkOverlayAddressSpace(topology, facts),
@@ -90,7 +90,10 @@ export function getSwarmField<Name extends keyof Swarm>(
 }
 
 /** Returns why a host's swarm node is out of service: locked, failed or still reconnecting. Otherwise returns undefined. */
-export function getSwarmOutage(facts: Facts, host: HostName): 'locked' | 'error' | 'pending' | undefined {
+export function getSwarmNodeOutageState(
+  facts: Facts,
+  host: HostName,
+): 'locked' | 'error' | 'pending' | undefined {
   const state = getSwarmField(facts, host, 'state')
   if (state === 'locked' || state === 'error') return state
   if (state !== 'pending') return undefined
@@ -101,7 +104,7 @@ export function getSwarmOutage(facts: Facts, host: HostName): 'locked' | 'error'
 }
 
 /** True if the host's attempt to join the swarm timed out and Docker is still retrying. Docker refuses new joins meanwhile. */
-export function hasStuckJoin(facts: Facts, host: HostName): boolean {
+export function hasUnfinishedSwarmJoin(facts: Facts, host: HostName): boolean {
   if (getSwarmField(facts, host, 'state') !== 'pending' || getSwarmField(facts, host, 'nodeId') !== null)
     return false
   const nodeLists = collectNodeListsFromManagers(facts)
@@ -122,14 +125,14 @@ function collectNodeListsFromManagers(facts: Facts): readonly (readonly Node[])[
   })
 }
 
-export function describeSwarmRecovery(
+export function listAdviceForSwarmOutages(
   facts: Facts,
   hosts: readonly HostName[],
   section: 'ucp' | 'swarm' = 'ucp',
 ): readonly string[] {
-  const locked = hosts.filter(host => getSwarmOutage(facts, host) === 'locked')
-  const broken = hosts.filter(host => getSwarmOutage(facts, host) === 'error')
-  const pending = hosts.filter(host => getSwarmOutage(facts, host) === 'pending')
+  const locked = hosts.filter(host => getSwarmNodeOutageState(facts, host) === 'locked')
+  const broken = hosts.filter(host => getSwarmNodeOutageState(facts, host) === 'error')
+  const pending = hosts.filter(host => getSwarmNodeOutageState(facts, host) === 'pending')
   const unlockAdvice = `the swarm is locked on ${locked.join(', ')}: \`runbook recover ${section}-locked FILE\`, or type \`docker swarm unlock\` there`
   return [
     ...(locked.length > 0 ? [unlockAdvice] : []),

@@ -3,7 +3,7 @@ import type { Quorum, Check } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { findUnlistedVoters } from '../ucp/nodesToRemove.ts'
-import { getSwarmOutage } from './preflight.ts'
+import { getSwarmNodeOutageState } from './preflight.ts'
 
 /** Returns the Raft quorum of the swarm managers, including managers that the playbook does not name. */
 export function getSwarmQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
@@ -13,7 +13,7 @@ export function getSwarmQuorums(topology: Topology, facts: Facts): readonly Quor
     const buildSwarmStateCheck = (is: Check['is']): Check => ({ fact: 'docker.swarm', host, is })
     // A locked or failed swarm manager does not report its role, so use a membership check that always passes.
     const alwaysPassingCheck = buildSwarmStateCheck({})
-    return getSwarmOutage(facts, host) === undefined
+    return getSwarmNodeOutageState(facts, host) === undefined
       ? {
           name: host,
           member: buildSwarmStateCheck({ manager: true }),

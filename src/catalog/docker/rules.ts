@@ -1,7 +1,7 @@
 import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { applyAcceptances } from '../accept.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
 import { parseIpv4 } from '../cidr.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 
@@ -68,7 +68,7 @@ const createFinding = createFindingFactory(dockerRulePages)
 
 /** Validates host names, addresses and engine packages without contacting any host. */
 export function checkDockerSpec(topology: Topology): readonly Finding[] {
-  return applyAcceptances(topology, dockerRulePages, [
+  return downgradeAcceptedFindings(topology, dockerRulePages, [
     ...checkHostAddresses(topology),
     ...(getClusterSpec(topology) === undefined ? [] : checkHostNames(topology)),
     ...checkPackageVersions(topology),

@@ -69,7 +69,10 @@ export function listUnassignedHostsToSearchForDtr(topology: Topology): readonly 
   return dtr ? usedHosts(topology).filter(host => !hasRole(host)) : []
 }
 
-export function findStoppedSwarmHosts(topology: Topology, facts: Facts): readonly StoppedEngineHost[] {
+export function findPossibleSwarmMembersWithDockerStopped(
+  topology: Topology,
+  facts: Facts,
+): readonly StoppedEngineHost[] {
   return [...topology.docker.hosts, ...listUnassignedHostsToSearchForDtr(topology)].flatMap(host => {
     if (lookUpAnswer(engineQuery(topology, host), facts)?.running !== false) return []
     const dataFolder = lookUpAnswer(stoppedEngineQuery(host), facts)

@@ -64,7 +64,7 @@ export function withSwarmUnlock(command: Command, unlockKey: Value): Command {
  * Returns the key that unlocks the swarm on `host`, or undefined if autolock is off or no key is available.
  * The key is read from another manager if possible, because `host` itself may be locked by then.
  */
-export function findUnlockKey(topology: Topology, facts: Facts, host: HostName): Value | undefined {
+export function findSwarmUnlockKey(topology: Topology, facts: Facts, host: HostName): Value | undefined {
   const cluster = getClusterSpec(topology)
   if (!cluster?.managers.includes(host)) return undefined
   const withQuorum = findManagersWithQuorum(cluster.managers, facts)
@@ -76,12 +76,12 @@ export function findUnlockKey(topology: Topology, facts: Facts, host: HostName):
   return isSwarmLeaderless && cluster.unlockKey ? { join: [cluster.unlockKey, '\n'] } : undefined
 }
 
-export function createUnlockWrapper(
+export function createSwarmUnlockWrapperForOps(
   topology: Topology,
   facts: Facts,
   host: HostName,
 ): (ops: readonly Op[]) => readonly Op[] {
-  const unlockKey = findUnlockKey(topology, facts, host)
+  const unlockKey = findSwarmUnlockKey(topology, facts, host)
   if (unlockKey === undefined) return ops => ops
   return ops =>
     ops.map(op =>

@@ -8,7 +8,7 @@ import { buildEnginePackageOps } from './packages.ts'
 import { engineMinVersionFact } from './facts.ts'
 import { listHealthyLoadBalancedProducts, buildBackInLoadBalancerChecks, waitForPeers } from './inService.ts'
 import { engineQuery, getSwarmField } from './preflight.ts'
-import { createUnlockWrapper } from './unlock.ts'
+import { createSwarmUnlockWrapperForOps } from './unlock.ts'
 import { classifyVersionChange } from './versions.ts'
 import {
   buildStartReplicaAgainIfHealthyOps,
@@ -18,7 +18,7 @@ import {
 import { swarmQuery, buildHasQuorumCheck, buildManagersReachableChecks } from './swarmFacts.ts'
 import { dtrPingQuery } from '../dtr/queries.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
-import { buildDatabasesDownCheck } from '../ucp/cluster.ts'
+import { buildUcpDatabasesDownCheck } from '../ucp/cluster.ts'
 
 /** Returns the hosts with an outdated engine in the vendor's upgrade order: managers, workers, DTR hosts. */
 export function findOutdatedEngineHosts(topology: Topology, facts: Facts): readonly HostName[] {
@@ -57,7 +57,7 @@ export function buildUpgradeEngineStep(
   const upChecks = [versionCheck, ...(node ? [node.readyCheck] : [])]
   const restartOps = buildStartReplicaAgainIfHealthyOps(topology, facts, host)
   const recoveredChecks = [...upChecks, ...listPassingHealthChecks(topology, facts, host)]
-  const withUnlock = createUnlockWrapper(topology, facts, host)
+  const withUnlock = createSwarmUnlockWrapperForOps(topology, facts, host)
   const balancedProducts = listContainerizedProducts(topology)
   const served = listHealthyLoadBalancedProducts(topology, facts, host)
   return {
@@ -147,7 +147,7 @@ export function listExpectedOutagesDuringRestart(
   const swarmWithoutLeader = { ...swarmQuery(host), is: { quorum: false } }
   return [
     ...(isManager ? [swarmWithoutLeader] : []),
-    ...(isManager && ucp ? [buildDatabasesDownCheck(host)] : []),
+    ...(isManager && ucp ? [buildUcpDatabasesDownCheck(host)] : []),
     ...(replica ? [{ ...dtrPingQuery(replica), is: { code: 503, healthy: false, database: false } }] : []),
   ]
 }

@@ -7,7 +7,7 @@ import { asDtrTopology } from '../dtr/queries.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { classifyNodeState } from './nodeState.ts'
-import { getSwarmOutage, getSwarmField } from './preflight.ts'
+import { getSwarmNodeOutageState, getSwarmField } from './preflight.ts'
 import { findOutdatedEngineHosts } from './upgrade.ts'
 
 export const upgradeQuorumPage: RulePage = {
@@ -63,7 +63,7 @@ function findGroupWithUnknownMembers(
   outdatedHosts: readonly HostName[],
 ): { readonly group: string; readonly host: HostName } | undefined {
   const managerHosts = (getClusterSpec(topology)?.managers ?? []).filter(
-    host => getSwarmField(facts, host, 'manager') === true || getSwarmOutage(facts, host),
+    host => getSwarmField(facts, host, 'manager') === true || getSwarmNodeOutageState(facts, host),
   )
   const hasLeader = managerHosts.some(host => getSwarmField(facts, host, 'quorum') === true)
   const outdatedManager = outdatedHosts.find(host => managerHosts.includes(host))
@@ -92,6 +92,9 @@ function listSwarmQuorumMembers(topology: Topology, facts: Facts): readonly Vote
     .filter(node => node.role === 'manager')
     .map(node => {
       const host = node.hostname
-      return { host, isUp: classifyNodeState(node) === 'up' && getSwarmOutage(facts, host) === undefined }
+      return {
+        host,
+        isUp: classifyNodeState(node) === 'up' && getSwarmNodeOutageState(facts, host) === undefined,
+      }
     })
 }

@@ -3,8 +3,8 @@ import type { HostName } from '../../plan/step.ts'
 import { swarmMembersFact } from '../docker/swarmFacts.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
 import { findNodesToRemove } from '../ucp/nodesToRemove.ts'
-import { findManagersWithOtherCa, isUcpOnHost } from '../ucp/plays/recertify.ts'
-import { loginManagerQuery, chooseHealthyManager, type DtrTopology } from './queries.ts'
+import { findManagersWhoseCaDiffersFromPlaybook, isUcpOnHost } from '../ucp/plays/recertify.ts'
+import { queryUcpManagerUsedForDtrLogins, chooseHealthyManager, type DtrTopology } from './queries.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 
 /**
@@ -33,9 +33,9 @@ export function planCaRotation(
   facts: Facts,
 ): CaRotationOrder | CaRotationRefusal | undefined {
   const { ucp } = dtrTopology
-  const outdatedManagers = findManagersWithOtherCa(ucp, facts)
+  const outdatedManagers = findManagersWhoseCaDiffersFromPlaybook(ucp, facts)
   if (outdatedManagers.length === 0) return undefined
-  const answer = lookUpAnswer(loginManagerQuery(dtrTopology, viaReplica), facts)
+  const answer = lookUpAnswer(queryUcpManagerUsedForDtrLogins(dtrTopology, viaReplica), facts)
   if (answer === undefined)
     return { why: 'DTR does not report which UCP manager it uses to authenticate users' }
   const isDtrInstalled = answer !== null
@@ -59,7 +59,7 @@ export function willRemoveUcpManagerUsedForDtrLogins(
   facts: Facts,
 ): boolean {
   const { topology, ucp } = dtrTopology
-  const loginAddress = lookUpAnswer(loginManagerQuery(dtrTopology, viaReplica), facts)?.at
+  const loginAddress = lookUpAnswer(queryUcpManagerUsedForDtrLogins(dtrTopology, viaReplica), facts)?.at
   if (loginAddress === undefined) return false
   const address = new URL(`https://${loginAddress}`).hostname.replace(/^\[|\]$/g, '')
   const nodes = lookUpAnswer(factQuery(swarmMembersFact, pickPrimaryManager(ucp, facts)), facts) ?? []

@@ -19,7 +19,7 @@ import {
 import { buildMountOptionsCheck } from './mount.ts'
 import { buildStorageLocationSettings } from './plays/objectStorage.ts'
 import { normalizeHostName, type DtrSettings, type StorageSettings } from './settings.ts'
-import { findReplicasWithoutStorage } from './withoutStorage.ts'
+import { findReplicasWithStorageErrors } from './withoutStorage.ts'
 import { formatJsonValue } from '../os/text.ts'
 import type { Json } from '../../plan/step.ts'
 import type { StorageSpec, ReplicaSpec, Topology } from '../../playbook/topology.ts'
@@ -95,7 +95,7 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
   const areSettingsUnreadable =
     settings === undefined && membership.installed.some(({ containers }) => containers > 0)
   const viaReplica = membership.reportingReplica ?? chooseContactReplica(dtrTopology, facts)
-  const switchesStorage = needsStorageSwitch(topology.storage, settings)
+  const switchesStorage = needsStorageMigration(topology.storage, settings)
   const migratesStorage =
     switchesStorage &&
     isImageCopyConfirmed(topology) &&
@@ -132,7 +132,7 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
     migrationOrder: migratesStorage ? migrationOrder : undefined,
     idsWithoutStorage:
       isObjectStore(topology.storage) && settings?.empty
-        ? findReplicasWithoutStorage(topology, facts).map(({ id }) => id)
+        ? findReplicasWithStorageErrors(topology, facts).map(({ id }) => id)
         : [],
     changesMountOptions:
       settings?.storage !== undefined &&
@@ -154,7 +154,7 @@ function isKnownAndDifferent(current: string | undefined, wanted: string): boole
 }
 
 /** True if DTR must be migrated to the `target` storage. An empty registry needs no migration to use another object store. */
-export function needsStorageSwitch(
+export function needsStorageMigration(
   target: StorageSpec,
   settings: Partial<Pick<DtrSettings, 'storage' | 'empty'>> | null | undefined,
 ): boolean {

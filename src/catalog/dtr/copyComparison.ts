@@ -3,7 +3,7 @@ import type { Command } from '../../plan/step.ts'
 import type { ReplicaSpec, StorageSpec } from '../../playbook/topology.ts'
 import { quote } from '../../plan/quote.ts'
 import { parseKeyValueLines, getProperty, requireStringArg } from '../os/text.ts'
-import { findDirectStorageAccess } from '../storage/target.ts'
+import { toDirectlyAccessibleStorage } from '../storage/target.ts'
 import type { StorageSettings } from './settings.ts'
 
 /** Awk program that reads file listings of the new and the old storage, and counts the files missing from the new. */
@@ -86,7 +86,7 @@ export function queryStorageCopyComparison(
   return target && factQuery(copyComparisonFact, host, { id, target })
 }
 
-export function canVerifyCopy(
+export function canCompareOldAndNewStorage(
   currentStorage: StorageSettings | undefined,
   result: CopyComparison | null | undefined,
 ): boolean {
@@ -99,7 +99,7 @@ export function compareAllFilesCommand(storage: StorageSpec, replica: ReplicaSpe
 }
 
 function buildStorageTargetArgs(storage: StorageSpec): readonly string[] | undefined {
-  const target = findDirectStorageAccess(storage)
+  const target = toDirectlyAccessibleStorage(storage)
   if (target?.kind === 'path') return ['path', target.path]
   return target?.kind === 'nfs' ? ['nfs', target.server, target.export, target.options] : undefined
 }

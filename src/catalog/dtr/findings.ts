@@ -6,8 +6,8 @@ import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { stoppedEngineQuery, listUnassignedHostsToSearchForDtr } from '../docker/stoppedEngine.ts'
 import { engineQuery } from '../docker/preflight.ts'
 import { clockFact } from '../os/facts.ts'
-import { applyAcceptances } from '../accept.ts'
-import { findDtrBackup } from '../backup/freshness.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
+import { findNewestDtrBackupOfThisSwarm } from '../backup/freshness.ts'
 import { readDtrMembership } from './members.ts'
 import { checkClockSkew } from './clockFindings.ts'
 import { type DtrChanges, computeDtrChanges, isImageCopyConfirmed } from './changes.ts'
@@ -22,7 +22,7 @@ import { s3AccessKeyQuery } from './storeKey.ts'
 import { checkDtrUpgrade } from './upgradeFindings.ts'
 import { pickPrimaryManager, getPlaybookLicenseExpiryIfLater } from '../ucp/cluster.ts'
 import {
-  loginManagerQuery,
+  queryUcpManagerUsedForDtrLogins,
   dtrClusterQuery,
   dtrHelperContainerQuery,
   interruptedRunQuery,
@@ -58,7 +58,7 @@ export function listDtrQueries(topology: Topology): readonly FactRef[] {
   ])
   const loginManagers =
     dtrTopology.ucp.certificates || allowsRemovingMembers(topology)
-      ? replicas.map(replica => loginManagerQuery(dtrTopology, replica))
+      ? replicas.map(replica => queryUcpManagerUsedForDtrLogins(dtrTopology, replica))
       : []
   const copies = replicas.flatMap(replica =>
     isImageCopyConfirmed(topology) ? (queryStorageCopyComparison(topology.storage, replica) ?? []) : [],
@@ -88,7 +88,7 @@ export function listDtrFindings(topology: Topology, facts: Facts): readonly Find
   // If the playbook's ports are wrong for every DTR replica, DTR could not be queried, so report only the ports.
   const portFindings = checkReplicaPorts(dtrTopology, changes, facts)
   if (portFindings.length > 0) return portFindings
-  return applyAcceptances(topology, dtrFindingPages, [
+  return downgradeAcceptedFindings(topology, dtrFindingPages, [
     ...dtrTopology.dtr.replicas.flatMap((replica, i) => checkReplicaHost(changes, replica, i, facts)),
     ...usedHosts(topology)
       .sort()
@@ -119,7 +119,7 @@ function checkLostRegistryBackup(
     replica => lookUpAnswer(dtrReplicaQuery(replica), facts) !== undefined,
   )
   if (!allHostsAnswered || membership.database !== 'silent' || membership.installed.length > 0) return []
-  const backupSet = topology.backup && findDtrBackup(topology, facts)
+  const backupSet = topology.backup && findNewestDtrBackupOfThisSwarm(topology, facts)
   if (backupSet === undefined) return []
   return [
     createDtrFinding(

@@ -14,7 +14,7 @@ import {
   ADVICE_BY_VERDICT,
   type Verdict,
 } from './verdict.ts'
-import { findReplicasWithoutStorage } from './withoutStorage.ts'
+import { findReplicasWithStorageErrors } from './withoutStorage.ts'
 
 const VERDICT_LABELS: { readonly [verdict in Verdict]: string } = {
   none: 'not installed',
@@ -63,7 +63,7 @@ export function assessDtrHealth(topology: Topology, facts: Facts): ProductHealth
       allows: ALLOWED_OPERATIONS[verdict],
       recipe: `every replica is healthy, but a ${pullFailure === undefined ? 'push to' : 'pull from'} ${dtrTopology.dtr.externalUrl} fails: ${failure}`,
     }
-  const hostsWithoutStorage = findReplicasWithoutStorage(topology, facts).map(({ host }) => host)
+  const hostsWithoutStorage = findReplicasWithStorageErrors(topology, facts).map(({ host }) => host)
   const failingManagers = verdict === 'no-login' ? membership.failingManagers : []
   const recipe =
     hostsWithoutStorage.length > 0 && (verdict === 'degraded' || verdict === 'unwell')

@@ -29,7 +29,7 @@ import { dtrRulePages as rulePages, checkDtrSpec } from './rules.ts'
 import { dtrStatus } from './status.ts'
 import { storeKeyFact } from './storeKey.ts'
 import { serviceImagesFact } from './serviceImages.ts'
-import { findReplicasWithoutStorage } from './withoutStorage.ts'
+import { findReplicasWithStorageErrors } from './withoutStorage.ts'
 
 /** Everything that runbook needs to manage Docker Trusted Registry (DTR), later renamed Mirantis Secure Registry 2.x. */
 export const dtr: Product = {
@@ -80,7 +80,7 @@ function dtrQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
     ...dtrMemberQuery(dtrTopology, viaReplica, id),
     is,
   })
-  const replicasWithoutStorage = acceptsWrites ? findReplicasWithoutStorage(topology, facts) : []
+  const replicasWithoutStorage = acceptsWrites ? findReplicasWithStorageErrors(topology, facts) : []
   const buildUpCheck = (replica: ReplicaSpec): Check => {
     const { state, httpsPort: currentPort = replica.httpsPort } = findMember(replica) ?? {}
     // A DTR replica that lacks its copies of the database tables still answers pings, so check that it has the copies.

@@ -19,7 +19,7 @@ import { simulateBootstrapper, simulateRunScript } from './modelBootstrapper.ts'
 import { simulateReadLastDatabaseWriteTime, simulateReplicaWipe } from './modelRepair.ts'
 import { simulateStorageComparison, simulateImageCheck, simulateStorageSwitch } from './modelStorage.ts'
 import {
-  simulatePing,
+  simulateDtrHealthCheck,
   findRunningReplicaIdOnPort,
   formatSimulatedTime,
   getSimulatedDtr,
@@ -284,7 +284,7 @@ function simulateCurl(
   }
   if (!['/_ping', '/ca'].includes(path) || args.includes('runbook-ucp')) return undefined
   if (!getOsState(simulation, host).curl) return commandNotFound('curl')
-  const ping = simulatePing(simulation, host, port)
+  const ping = simulateDtrHealthCheck(simulation, host, port)
   if (!ping) return connectionRefusedExit(port)
   if (path === '/ca') return exit(0, getSimulatedDtr(simulation)?.ca ?? '')
   return exit(0, `${JSON.stringify({ Error: ping.error, Healthy: ping.code === 200 })}\n\n${ping.code}\n`)

@@ -9,7 +9,7 @@ import { dtrCanReachUcp, dtrTrustsUcpCertificate } from './modelTrust.ts'
 import {
   hasMajority,
   isReplicaRunning,
-  simulatePing,
+  simulateDtrHealthCheck,
   findRunningReplicaIdOnPort,
   getLastHealthReportMs,
   formatSimulatedTime,
@@ -52,7 +52,7 @@ export function simulateApiRequest(
   path: string,
 ): ApiResponse | undefined {
   const dtr = getSimulatedDtr(simulation)
-  const ping = simulatePing(simulation, host, port)
+  const ping = simulateDtrHealthCheck(simulation, host, port)
   if (!dtr || !ping) return undefined
   if (ping.code === 500 || !dtrCanReachUcp(simulation))
     return {

@@ -33,7 +33,7 @@ import {
   fatalExit,
   createReplicaContainers,
   COMMAND_DURATION_MS,
-  validateExistingReplica,
+  findReasonReplicaIsUnusable,
   removeExitedInstallerContainer,
   listStoppedReplicaIds,
   parseStorageFlags,
@@ -217,7 +217,7 @@ function simulateDtrJoinPrechecks(
   if (!dtr?.members[existingId]) return fatalExit(`Replica ${existingId} was not found`)
   if (dtr.members[newId]) return fatalExit(`Replica ${newId} already exists`)
   const stoppedIds = listStoppedReplicaIds(simulation, dtr)
-  const error = validateExistingReplica(simulation, dtr, existingId, image)
+  const error = findReasonReplicaIsUnusable(simulation, dtr, existingId, image)
   if (error !== undefined && !stoppedIds.includes(existingId)) return fatalExit(error)
   if (stoppedIds.length > 0) return fatalExit(formatUnhealthyReplicasError(stoppedIds), phaseTwoError(image))
   return undefined

@@ -12,7 +12,7 @@ import {
   fatalExit,
   createReplicaContainers,
   COMMAND_DURATION_MS,
-  validateExistingReplica,
+  findReasonReplicaIsUnusable,
   replicaVersionLabel,
   listStoppedReplicaIds,
   parseStorageFlags,
@@ -32,7 +32,7 @@ export function simulateRemoval(
   if (verb === 'remove') {
     const existingId = flag('--existing-replica-id')
     if (!dtr?.members[id]) return fatalExit(`Replica ${id} was not found`)
-    const error = validateExistingReplica(simulation, dtr, existingId, image)
+    const error = findReasonReplicaIsUnusable(simulation, dtr, existingId, image)
     if (error !== undefined) return fatalExit(error)
     if (existingId === id) return fatalExit('The existing replica and the replica to remove are the same')
     const stoppedIds = listStoppedReplicaIds(simulation, dtr)
@@ -108,7 +108,7 @@ export function simulateReconfigure(
   const id = flag('--existing-replica-id')
   const dtr = getSimulatedDtr(simulation)
   if (!dtr) return fatalExit(`Replica ${id} was not found`)
-  const error = validateExistingReplica(simulation, dtr, id, image)
+  const error = findReasonReplicaIsUnusable(simulation, dtr, id, image)
   if (error !== undefined) return fatalExit(error)
   if (flag('--dtr-cert') !== '' && env['DTR_KEY'] === undefined && env['MSR_KEY'] === undefined)
     return fatalExit('dtr-key: cannot prompt for a value, the input device is not a TTY')

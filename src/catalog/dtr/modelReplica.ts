@@ -46,7 +46,7 @@ export function createReplicaContainers(
   }
 }
 
-export function validateExistingReplica(
+export function findReasonReplicaIsUnusable(
   simulation: Simulation,
   dtr: SimulatedDtr,
   id: string,

@@ -1,7 +1,7 @@
 import type { Exit } from '../../plan/fact.ts'
 import type { Simulation } from '../../twin/simulation.ts'
 import { exit } from '../os/model.ts'
-import { getStorageHost } from '../storage/state.ts'
+import { getSimulatedHostStorage } from '../storage/state.ts'
 import { connectionRefusedExit, simulateApiRequest, httpErrorExit } from './modelApi.ts'
 import {
   canReachStorage,
@@ -19,7 +19,7 @@ export function simulateStorageComparison(
   const dtr = getSimulatedDtr(simulation)
   if (!dtr?.members[id]) return exit(1, '', `Error: No such object: dtr-registry-${id}\n`)
   if (!canReachStorage(simulation, dtr, host)) return exit(137, '', 'Killed\n')
-  if (kind === 'nfs' && !getStorageHost(simulation, host).nfs)
+  if (kind === 'nfs' && !getSimulatedHostStorage(simulation, host).nfs)
     return exit(32, '', 'mount: /mnt: bad option\n')
   const targetStorage =
     kind === 'nfs' ? { kind, url: `nfs://${serverOrPath}${folder}` } : { kind, path: serverOrPath }

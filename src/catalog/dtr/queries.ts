@@ -80,7 +80,7 @@ export function dtrSettingsQuery(dtrTopology: DtrTopology, replica: ReplicaSpec)
   return factQuery(settingsFact, replica.host, adminQueryArgs(dtrTopology, replica))
 }
 
-export function loginManagerQuery(dtrTopology: DtrTopology, replica: ReplicaSpec) {
+export function queryUcpManagerUsedForDtrLogins(dtrTopology: DtrTopology, replica: ReplicaSpec) {
   const { topology, ucp } = dtrTopology
   const addressByManager = Object.fromEntries(
     ucp.managers.map(host => [host, new URL(buildManagerUrl(topology, ucp, host)).host]),

@@ -1,7 +1,7 @@
 import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { DtrSpec, Topology } from '../../playbook/topology.ts'
-import { applyAcceptances } from '../accept.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
 import { rangeContains, rangesOverlap, parseCidr, parseIpv4, formatCidr } from '../cidr.ts'
 import { extraFlagPages, checkExtraFlags, findFlagValue } from '../extraFlags.ts'
 import { interlockPorts, listUcpPorts } from '../ports.ts'
@@ -123,7 +123,7 @@ const createFinding = createFindingFactory([...ownPages, ...networkPages])
 export function checkDtrSpec(topology: Topology): readonly Finding[] {
   const { dtr } = topology
   if (dtr === undefined) return []
-  return applyAcceptances(topology, dtrRulePages, [
+  return downgradeAcceptedFindings(topology, dtrRulePages, [
     ...checkHasUcp(topology),
     ...checkReplicaCount(dtr.replicas.length),
     ...checkDtrSurvivesSiteLoss(topology, dtr),

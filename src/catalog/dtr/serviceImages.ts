@@ -30,7 +30,7 @@ export const serviceImagesFact: Fact<readonly string[]> = {
   },
 }
 
-export function serviceImagesQuery(
+export function queryImagesUsedBySwarmServices(
   { ucp, dtr }: DtrTopology,
   url = dtr.externalUrl,
 ): TypedQuery<readonly string[]> {

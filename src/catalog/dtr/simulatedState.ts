@@ -1,7 +1,7 @@
 import type { Simulation, MutableJson } from '../../twin/simulation.ts'
 import { findContainerOnHost, isEngineUp, ensureEngineState } from '../docker/simulatedState.ts'
 import { getOsState } from '../os/bareHost.ts'
-import { getStorageHost, getSimulatedStore } from '../storage/state.ts'
+import { getSimulatedHostStorage, getSimulatedStore } from '../storage/state.ts'
 import { stringOrEmpty } from '../os/text.ts'
 
 export interface SimulatedDtrMember {
@@ -77,7 +77,7 @@ function readyAtMs(simulation: Simulation, id: string, host: string): number | u
 }
 
 /** Simulates DTR's health check, `GET /_ping`. Returns undefined if nothing listens on the port. */
-export function simulatePing(
+export function simulateDtrHealthCheck(
   simulation: Simulation,
   host: string,
   port: number,
@@ -123,7 +123,7 @@ export function getBlobStoreId(
 ): string {
   const host = dtr.members[replicaId]?.host ?? ''
   const { kind } = storage
-  const unsharedDiskSuffix = getStorageHost(simulation, host).ownDisk ? `@${host}` : ''
+  const unsharedDiskSuffix = getSimulatedHostStorage(simulation, host).ownDisk ? `@${host}` : ''
   if (kind === 'local') return `local:${replicaId}`
   if (kind === 'nfs') return `${stringOrEmpty(storage['url'])}${unsharedDiskSuffix}`
   if (kind === 'path') return `path:${stringOrEmpty(storage['path'])}${unsharedDiskSuffix}`
@@ -134,7 +134,7 @@ export function getBlobStoreId(
 
 export function canReachStorage(simulation: Simulation, dtr: SimulatedDtr, host: string): boolean {
   if (dtr.storage.kind === 'local') return true
-  if (getStorageHost(simulation, host).cutOff) return false
+  if (getSimulatedHostStorage(simulation, host).cutOff) return false
   // Tests can list S3 endpoints here that the simulated DTR cannot reach.
   const unreachableEndpoints = (simulation.shared['unreachable'] ?? []) as readonly MutableJson[]
   if (unreachableEndpoints.includes(dtr.storage['regionendpoint'] ?? '')) return false
@@ -144,7 +144,10 @@ export function canReachStorage(simulation: Simulation, dtr: SimulatedDtr, host:
   )
 }
 
-export function simulateReadOnlyImageCopy(simulation: Simulation, target: SimulatedDtr['storage']): void {
+export function simulateSetReadOnlyAndCopyImages(
+  simulation: Simulation,
+  target: SimulatedDtr['storage'],
+): void {
   const dtr = getSimulatedDtr(simulation)
   const [id] = Object.keys(dtr?.members ?? {})
   if (!dtr || id === undefined) throw new Error('there is no registry')

@@ -3,11 +3,15 @@ import type { Finding } from '../../plan/finding.ts'
 import type { Json } from '../../plan/step.ts'
 import type { StorageSpec } from '../../playbook/topology.ts'
 import { formatJsonValue } from '../os/text.ts'
-import { queryStorageCopyComparison, canVerifyCopy, type CopyComparison } from './copyComparison.ts'
+import {
+  queryStorageCopyComparison,
+  canCompareOldAndNewStorage,
+  type CopyComparison,
+} from './copyComparison.ts'
 import { createDtrFinding } from './createFinding.ts'
 import {
   type DtrChanges,
-  needsStorageSwitch,
+  needsStorageMigration,
   minVersionKeepingTags,
   canMigrateStorage,
   STORAGE_DIFFERS,
@@ -29,7 +33,7 @@ export function checkStorageSettings(
   const contactReplica = chooseContactReplica(dtrTopology, facts)
   const target = dtrTopology.topology.storage
   const settings = lookUpAnswer(dtrSettingsQuery(dtrTopology, contactReplica), facts)
-  if (!settings?.storage || !needsStorageSwitch(target, settings))
+  if (!settings?.storage || !needsStorageMigration(target, settings))
     return [
       ...checkStorageConnection(target, settings, contactReplica.host),
       ...checkStorageAccessKey(dtrTopology, facts),
@@ -158,7 +162,7 @@ function checkMigrationReadiness(
   const contactReplica = chooseContactReplica(dtrTopology, facts)
   const query = queryStorageCopyComparison(dtrTopology.topology.storage, contactReplica)
   const comparison = query && lookUpAnswer(query, facts)
-  const observed = canVerifyCopy(settings?.storage, comparison) ? comparison : undefined
+  const observed = canCompareOldAndNewStorage(settings?.storage, comparison) ? comparison : undefined
   const missing = observed === null ? 'the target folder does not exist' : describeMissingFiles(observed)
   const findings: Finding[] = []
   if (missing !== undefined) {

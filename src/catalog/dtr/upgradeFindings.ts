@@ -1,7 +1,7 @@
 import type { Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { downgradeIfBackedUp } from '../backup/backupRequired.ts'
+import { adjustFindingToBackupState } from '../backup/backupRequired.ts'
 import { findRuntimeApi } from '../loadBalancer/programs.ts'
 import { willEnforceContentTrust } from '../ucp/trust.ts'
 import { createDtrFinding } from './createFinding.ts'
@@ -45,7 +45,7 @@ export function checkDtrUpgrade(
   )
   return [
     createDtrFinding('RB0851', path, summary, 'an upgrade cannot be undone'),
-    downgradeIfBackedUp(backupFinding, dtrTopology.topology, facts),
+    adjustFindingToBackupState(backupFinding, dtrTopology.topology, facts),
     ...checkContentTrust(dtrTopology, facts),
     ...checkBalancerHasHealthChecks(dtrTopology.topology),
   ]

@@ -3,7 +3,7 @@ import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { dtrPingQuery, getReplicaRunState } from './queries.ts'
 
 /** Returns the DTR replicas that report a storage failure. Removing such a replica would not help. */
-export function findReplicasWithoutStorage(topology: Topology, facts: Facts): readonly ReplicaSpec[] {
+export function findReplicasWithStorageErrors(topology: Topology, facts: Facts): readonly ReplicaSpec[] {
   return (topology.dtr?.replicas ?? []).filter(replica => {
     // A stopped DTR container causes the same health error as a storage failure, but only needs to be started.
     if (getReplicaRunState(replica, facts) === 'stopped') return false

@@ -3,7 +3,7 @@ import type { Exit } from '../../plan/fact.ts'
 import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
 import { isAdminLogin } from '../dtr/modelApi.ts'
 import { normalizeHostName } from '../dtr/settings.ts'
-import { simulatePing, getBlobStoreId, getSimulatedDtr } from '../dtr/simulatedState.ts'
+import { simulateDtrHealthCheck, getBlobStoreId, getSimulatedDtr } from '../dtr/simulatedState.ts'
 import { exit } from '../os/model.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { CLIENT_TIMEOUT_MS, pickBalancerBackend, REQUEST_MS } from './clientRouting.ts'
@@ -71,7 +71,7 @@ function answerCanaryRequest(
 
 function findDtrReplicaServingClients(simulation: Simulation): string | undefined {
   const healthyReplicas = Object.entries(getSimulatedDtr(simulation)?.members ?? {}).filter(
-    ([, { host, httpsPort }]) => simulatePing(simulation, host, httpsPort)?.code === 200,
+    ([, { host, httpsPort }]) => simulateDtrHealthCheck(simulation, host, httpsPort)?.code === 200,
   )
   const healthyHosts = healthyReplicas.map(([, { host }]) => host)
   const chosenHost = pickBalancerBackend(simulation, 'dtr_https', healthyHosts)

@@ -1,5 +1,5 @@
 import type { Simulation } from '../../twin/simulation.ts'
-import { listReachableBalancers } from '../loadBalancer/address/state.ts'
+import { listBalancersReachableByClients } from '../loadBalancer/address/state.ts'
 import { listUpServers } from '../loadBalancer/model.ts'
 import { findRunningBalancer, hasBrokenHealthChecks, getSimulatedBalancer } from '../loadBalancer/state.ts'
 
@@ -17,7 +17,7 @@ export function pickBalancerBackend(
     host => getSimulatedBalancer(simulation, host) !== undefined,
   )
   if (balancers.length === 0) return healthyHosts[0]
-  for (const balancer of listReachableBalancers(simulation, balancers)) {
+  for (const balancer of listBalancersReachableByClients(simulation, balancers)) {
     if (!findRunningBalancer(simulation, balancer) || hasBrokenHealthChecks(simulation, balancer)) continue
     const upServers = listUpServers(simulation, balancer, pool) ?? healthyHosts
     const host = healthyHosts.find(candidate => upServers.includes(candidate))

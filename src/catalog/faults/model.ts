@@ -9,7 +9,7 @@ import {
   readEngineState,
 } from '../docker/simulatedState.ts'
 import { getSimulatedDtr } from '../dtr/simulatedState.ts'
-import { updateAddressHeldSince } from '../loadBalancer/address/state.ts'
+import { updateSharedIpHeldSinceTimes } from '../loadBalancer/address/state.ts'
 import { programNames } from '../loadBalancer/programs.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit, exitWithLines } from '../os/model.ts'
@@ -85,7 +85,7 @@ function simulateInjectScript(
   if (!simulation.hosts[host]) return exit(1)
   return finishAfter(1_000, laterSimulation => {
     const kept = injectFault(laterSimulation, host, kind, faultArgs)
-    updateAddressHeldSince(laterSimulation)
+    updateSharedIpHeldSinceTimes(laterSimulation)
     if (typeof kept === 'string') return exit(4, '', `runbook: ${kept}\n`)
     const fault: SimulatedFault = {
       kind,
@@ -140,14 +140,14 @@ function injectFault(
       )
       if (stopped.length === 0) return `no container whose name begins with ${args[0] ?? ''} runs here`
       for (const [, container] of stopped) container.exitCode = 137
-      markHostUnresponsive(simulation, host)
+      recordWhenHostStoppedResponding(simulation, host)
       return stopped.map(([name]) => name)
     }
     case 'stop-engine': {
       const { docker } = os.services
       simulateEngineStop(simulation, host)
       if (docker) docker.active = false
-      markHostUnresponsive(simulation, host)
+      recordWhenHostStoppedResponding(simulation, host)
       return []
     }
     case 'stop-balancer': {
@@ -164,7 +164,7 @@ function injectFault(
     }
     case 'partition':
       setHostNetworkPartitioned(simulation, host, true)
-      markHostUnresponsive(simulation, host)
+      recordWhenHostStoppedResponding(simulation, host)
       return []
     case 'cut-storage':
       updateStorageHost(simulation, host, { cutOff: true })
@@ -203,7 +203,7 @@ function wipeEngineDataAndReturnUndoState(simulation: Simulation, host: string):
   const state = simulation.hosts[host]?.state
   if (state) state['docker'] = { swarm: null, containers: {}, volumes: {} }
   if (swarmNode) swarmNode.silentMs = simulation.clockMs
-  markHostUnresponsive(simulation, host)
+  recordWhenHostStoppedResponding(simulation, host)
   // UCP's data lives on the managers, so losing the last manager loses UCP.
   const { ucp } = simulation.shared
   const hasManager = Object.keys(simulation.hosts).some(
@@ -245,7 +245,7 @@ function keepServicesOff(simulation: Simulation, host: string, { kind, kept }: S
       // The network partition did not stop Docker on the abandoned host, so stop it before the host is reconnected.
       if (docker) docker.active = false
       setHostNetworkPartitioned(simulation, host, false)
-      markHostUnresponsive(simulation, host)
+      recordWhenHostStoppedResponding(simulation, host)
       return true
     default:
       return false
@@ -316,7 +316,7 @@ function undoFault(simulation: Simulation, host: string, fault: SimulatedFault, 
   }
   fault.state = 'undone'
   fault.by = by
-  updateAddressHeldSince(simulation)
+  updateSharedIpHeldSinceTimes(simulation)
 }
 
 function setHostNetworkPartitioned(simulation: Simulation, host: string, isPartitioned: boolean): void {
@@ -327,7 +327,7 @@ function setHostNetworkPartitioned(simulation: Simulation, host: string, isParti
 }
 
 /** Records the time at which the host's swarm node and DTR replicas stopped responding. */
-export function markHostUnresponsive(simulation: Simulation, host: string): void {
+export function recordWhenHostStoppedResponding(simulation: Simulation, host: string): void {
   const swarmNode = findNodeOfHost(simulation, host)
   if (swarmNode && !isNodeUp(simulation, swarmNode.node)) swarmNode.node.silentMs = simulation.clockMs
   for (const replica of Object.values(getSimulatedDtr(simulation)?.members ?? {}))

@@ -3,7 +3,11 @@ import type { Exit } from '../../plan/fact.ts'
 import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
 import { exit } from '../os/model.ts'
 import { registryPaths } from '../registry/paths.ts'
-import { simulateHttpStatus, getFilesLoadedByRegistry, resolveStorageName } from '../registry/state.ts'
+import {
+  simulateRegistryHttpStatus,
+  getFilesLoadedByRegistry,
+  resolveStorageName,
+} from '../registry/state.ts'
 import { setSimulatedStore, getSimulatedStore } from '../storage/state.ts'
 import { CLIENT_TIMEOUT_MS, pickBalancerBackend, REQUEST_MS } from './clientRouting.ts'
 import { CURL_CANNOT_CONNECT } from '../os/text.ts'
@@ -65,7 +69,9 @@ function findServingRegistryHost(simulation: Simulation): string | undefined {
   const isHealthy = (host: string): boolean => {
     const registryConfig = getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config] ?? ''
     const [, port] = /^ {2}addr: ':(\d+)'$/m.exec(registryConfig) ?? []
-    return port !== undefined && [200, 401].includes(simulateHttpStatus(simulation, host, Number(port)))
+    return (
+      port !== undefined && [200, 401].includes(simulateRegistryHttpStatus(simulation, host, Number(port)))
+    )
   }
   return pickBalancerBackend(simulation, 'registry', Object.keys(simulation.hosts).filter(isHealthy))
 }

@@ -20,7 +20,10 @@ export const commands = [
 ] as const
 
 /** Returns the installer command that lists a release's images. The container gets no name, so that it cannot clash with a running installer. */
-export function listImagesCommand({ product, image }: Release, ucp: UcpSpec | undefined): readonly string[] {
+export function buildListImagesCommand(
+  { product, image }: Release,
+  ucp: UcpSpec | undefined,
+): readonly string[] {
   if (product === 'dtr') return ['docker', 'run', '--rm', image, 'images']
   const socket = '/var/run/docker.sock:/var/run/docker.sock'
   return [

@@ -3,7 +3,7 @@ import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding } from '../../plan/finding.ts'
 import { formatBytes } from '../../plan/size.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { applyAcceptances } from '../accept.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
 import { engineQuery } from '../docker/preflight.ts'
 import { findOutdatedEngineHosts } from '../docker/upgrade.ts'
 import { freeDataMb } from '../os/preflight.ts'
@@ -32,7 +32,7 @@ export function checkBundleAgainstHosts(topology: Topology, facts: Facts): reado
     const help = `make room on ${host}: \`docker system df\` says what fills it`
     return [{ ...createFinding('RB0232', ['hosts', host], message, help), host }]
   })
-  return applyAcceptances(topology, imageFindingPages, [
+  return downgradeAcceptedFindings(topology, imageFindingPages, [
     ...bundleProblems.map(message => createFinding('RB0231', ['bundle'], message, BUNDLE_HELP)),
     ...diskFindings,
   ])

@@ -7,7 +7,7 @@ import { findOutdatedEngineHosts } from '../docker/upgrade.ts'
 import { stepDefaults, execOp } from '../os/steps.ts'
 import type { StepPlanner } from '../product.ts'
 import { planInterleavedUpgrade } from '../upgrades/interleaved.ts'
-import { listImagesCommand } from './commands.ts'
+import { buildListImagesCommand } from './commands.ts'
 import { queryReleaseImages } from './facts.ts'
 import { loadScript, pullScript } from './scripts.ts'
 import { findBundledArchive } from './bundled.ts'
@@ -112,7 +112,7 @@ function buildPullStep(topology: Topology, release: NeededRelease, needs: readon
     id: `images.pull@${host}:${product}-${version}`,
     kind: 'images.pull',
     title: `Pull the images of ${productDisplayNames[product]} ${version}${from} on ${host}`,
-    run: [execOp([...pullArgv, ...listImagesCommand(release, topology.ucp)], 3600)],
+    run: [execOp([...pullArgv, ...buildListImagesCommand(release, topology.ucp)], 3600)],
     takes: { p50Seconds: 40, p90Seconds: 420 },
   }
 }
@@ -145,7 +145,7 @@ function buildLoadStep(
         ...{ send: file, sha256, bytes, to, mode: '0600', continues: true },
         timeoutSeconds: 60 + Math.ceil(bytes / MIN_BYTES_PER_SECOND),
       },
-      execOp([...loadArgv, ...listImagesCommand(release, topology.ucp)], LOAD_TIMEOUT_SECONDS),
+      execOp([...loadArgv, ...buildListImagesCommand(release, topology.ucp)], LOAD_TIMEOUT_SECONDS),
     ],
     takes: {
       p50Seconds: 5 + Math.ceil(bytes / 50_000_000 + unpackedBytes / 50_000_000),

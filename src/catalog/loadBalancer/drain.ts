@@ -268,7 +268,7 @@ export function buildReloadAndEnableOps(topology: Topology, facts: Facts, host: 
   })
 }
 
-export function buildRunningBalancersLoadedConfigChecks(topology: Topology, facts: Facts): readonly Check[] {
+export function buildBalancerConfigChecksForDtr(topology: Topology, facts: Facts): readonly Check[] {
   const spec = topology.loadBalancer
   if (!spec?.dtr || spec.kind === 'external') return []
   return spec.hosts

@@ -2,7 +2,7 @@ import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 
 import type { Topology } from '../../playbook/topology.ts'
-import { applyAcceptances } from '../accept.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
 import { machineQuery, fileFact, packageFact, serviceFact } from '../os/facts.ts'
 import { checkSharedAddress, addressFindingPages } from './address/findings.ts'
 import { balancerQuery, haproxyQuery } from './facts.ts'
@@ -28,7 +28,7 @@ const CHECKS_BY_PROGRAM: Readonly<Record<ProgramName, readonly StateCheck[]>> = 
 export function checkBalancerState(topology: Topology, facts: Facts): readonly Finding[] {
   const spec = topology.loadBalancer
   if (spec === undefined || spec.kind === 'external') return []
-  return applyAcceptances(topology, balancerFindingPages, [
+  return downgradeAcceptedFindings(topology, balancerFindingPages, [
     ...findOverwrittenConfigs(topology, spec, facts),
     ...findTakenPorts(topology, spec, facts),
     ...checkSharedAddress(topology, facts),

@@ -1,7 +1,7 @@
 import type { Exit, Fact } from '../../plan/fact.ts'
 import { exit } from '../os/model.ts'
 import { haproxyActivate } from './activation.ts'
-import { renderHaproxyConfig, haproxyPaths, renderStatusFrontend } from './haproxyConfig.ts'
+import { renderHaproxyConfig, haproxyPaths, renderHaproxyStatusFrontend } from './haproxyConfig.ts'
 import { findLineRejectedByHaproxy } from './haproxyReleases.ts'
 import { startSteeringScript, stopSteeringScript, steeringLoopScript } from './haproxySteering.ts'
 import type { BalancerProgram, ExecOp, RuntimeState, ServerState } from './program.ts'
@@ -64,7 +64,7 @@ export const haproxyProgram: BalancerProgram = {
   packages: { debian: ['haproxy', 'socat'], redHat: ['haproxy', 'socat'], forSharedAddress: ['keepalived'] },
   paths: haproxyPaths,
   renderConfig: ({ cluster, pools, hasSharedAddress }) =>
-    renderHaproxyConfig(cluster, pools, hasSharedAddress ? renderStatusFrontend(pools) : ''),
+    renderHaproxyConfig(cluster, pools, hasSharedAddress ? renderHaproxyStatusFrontend(pools) : ''),
   testCommand: ['haproxy', '-c', '-f'],
   activateScript: haproxyActivate,
   fact: haproxyFact,

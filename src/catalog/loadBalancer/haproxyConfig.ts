@@ -97,7 +97,7 @@ ${lines.join('\n')}
 }
 
 /** Renders HAProxy's status endpoint for keepalived. The root path answers 200 while HAProxy runs; a product's path, while it has a server up. */
-export function renderStatusFrontend(pools: readonly Pool[]): string {
+export function renderHaproxyStatusFrontend(pools: readonly Pool[]): string {
   const poolStatusRules = pools
     .filter(isMainPool)
     .map(

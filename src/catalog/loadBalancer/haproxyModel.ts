@@ -1,10 +1,10 @@
 import type { Exit } from '../../plan/fact.ts'
 import type { Simulation } from '../../twin/simulation.ts'
-import { simulatePing } from '../dtr/simulatedState.ts'
+import { simulateDtrHealthCheck } from '../dtr/simulatedState.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { registryPaths } from '../registry/paths.ts'
-import { simulateHttpStatus, getFilesLoadedByRegistry } from '../registry/state.ts'
+import { simulateRegistryHttpStatus, getFilesLoadedByRegistry } from '../registry/state.ts'
 import { findControllerOnHost } from '../ucp/simulatedState.ts'
 import { getSimulatedBalancer, isProgramRunning, type ProgramModel, setSimulatedBalancer } from './state.ts'
 
@@ -86,11 +86,12 @@ function passesHealthCheck(
   pool: string,
   { host, port, checksOverTls }: CheckedServer,
 ) {
-  if (pool.startsWith('dtr')) return simulatePing(simulation, host, port)?.code === 200
+  if (pool.startsWith('dtr')) return simulateDtrHealthCheck(simulation, host, port)?.code === 200
   if (pool !== 'registry') return findControllerOnHost(simulation, host)?.healthy === true
   const usesTls = /^ +tls:/m.test(getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config] ?? '')
   return (
-    [200, 401].includes(simulateHttpStatus(simulation, host, port)) && (checksOverTls ?? usesTls) === usesTls
+    [200, 401].includes(simulateRegistryHttpStatus(simulation, host, port)) &&
+    (checksOverTls ?? usesTls) === usesTls
   )
 }
 

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { needsStickyClients } from '../storage/lookupCache.ts'
+import { storageNeedsStickySessions } from '../storage/lookupCache.ts'
 import { balancerQuery } from './facts.ts'
 import { type ManagedSpec, type Pool, listPools } from './pools.ts'
 import { serviceRunningCheck } from '../os/steps.ts'
@@ -28,7 +28,7 @@ export function renderBalancerConfig(
   down: readonly HostName[] = [],
   allPools: readonly Pool[] = listPools(topology),
 ): RenderedConfig {
-  const sticky = needsStickyClients(topology)
+  const sticky = storageNeedsStickySessions(topology)
   const balanced = allPools.map(pool => ({ ...pool, isSticky: sticky && pool.product !== 'ucp' }))
   const program = balancerPrograms[spec.kind]
   const { config, candidate } = program.paths

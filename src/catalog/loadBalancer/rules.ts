@@ -1,7 +1,7 @@
 import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { LoadBalancerSpec, Topology } from '../../playbook/topology.ts'
-import { applyAcceptances } from '../accept.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
 import { interlockPorts, listUcpPorts } from '../ports.ts'
 import { addressRulePages, listAddressRuleFindings } from './address/rules.ts'
 import { bindsOverlap } from './bindAddress.ts'
@@ -104,7 +104,7 @@ export function checkBalancerSpec(topology: Topology): readonly Finding[] {
     if (balancer.kind === 'external') findings.push(...checkCommandPlaceholders(balancer))
     else findings.push(...checkBalancerHosts(topology, balancer))
   }
-  return applyAcceptances(topology, balancerRulePages, findings)
+  return downgradeAcceptedFindings(topology, balancerRulePages, findings)
 }
 
 function checkBalancerMissing({ ucp, dtr, registry, loadBalancer }: Topology): readonly Finding[] {

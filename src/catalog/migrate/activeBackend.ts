@@ -8,7 +8,7 @@ import { renderBalancerConfig } from '../loadBalancer/renderConfig.ts'
 import { mapRegistryHostsToEndpoints } from './registries.ts'
 
 /** Returns a copy of the configuration in which the load balancer sends DTR's clients to the given servers, or to DTR itself if omitted. */
-export function withDtrFrontendServedBy(
+export function withDtrFrontendServers(
   topology: Topology,
   replacementServers?: { readonly [name: string]: string },
 ): Topology {
@@ -33,7 +33,7 @@ function findActiveBackend(
 ): 'DTR' | 'the open registry' | 'both' | undefined {
   const { loadBalancer } = topology
   if (!loadBalancer?.dtr) return undefined
-  const moved = withDtrFrontendServedBy(topology, mapRegistryHostsToEndpoints(registryTopology, spec))
+  const moved = withDtrFrontendServers(topology, mapRegistryHostsToEndpoints(registryTopology, spec))
   const usesRegistry = new Set<boolean | undefined>()
   if (loadBalancer.kind === 'external') {
     const members = lookUpAnswer(externalMembersQuery(loadBalancer, 'dtr'), facts)

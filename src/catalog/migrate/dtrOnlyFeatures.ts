@@ -47,7 +47,7 @@ function formatScalar(value: unknown): string {
 }
 
 /** Returns the names of the entries in a DTR API response, or undefined if the response neither is nor contains an array. */
-export function parseFeatureEntryNames(
+export function parseNamesFromDtrFeatureResponse(
   feature: DtrOnlyFeature,
   body: unknown,
 ): readonly string[] | undefined {

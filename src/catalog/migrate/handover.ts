@@ -4,7 +4,7 @@ import type { FactRef, ImageRegistry, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { buildReadOnlyModeStep } from '../dtr/plays/readOnly.ts'
 import { dtrPingQuery, chooseContactReplica, type DtrTopology } from '../dtr/queries.ts'
-import { serviceImagesQuery } from '../dtr/serviceImages.ts'
+import { queryImagesUsedBySwarmServices } from '../dtr/serviceImages.ts'
 import { type CutoverSteps, planCutover } from '../loadBalancer/cutover.ts'
 import { stepDefaults } from '../os/steps.ts'
 import type { Context } from '../product.ts'
@@ -15,7 +15,7 @@ import {
   type CutoverMarker,
   CUTOVER_MARKER_PATH,
 } from './facts.ts'
-import { withDtrFrontendServedBy } from './activeBackend.ts'
+import { withDtrFrontendServers } from './activeBackend.ts'
 import type { Selection } from './names.ts'
 import {
   buildDtrReadOnlyStep,
@@ -57,7 +57,7 @@ export function listDtrMigrationQueries(
     ...(way !== 'copy' && takeoverServers
       ? dtrTopology.topology.docker.hosts.map(host => answeredByQuery(dtrTopology, host))
       : []),
-    ...(way === 'back' ? [serviceImagesQuery(dtrTopology, target.url)] : []),
+    ...(way === 'back' ? [queryImagesUsedBySwarmServices(dtrTopology, target.url)] : []),
   ]
 }
 
@@ -72,7 +72,7 @@ export function buildHandoverSteps(
 ): readonly Step[] {
   const { target, selection, servers: takeoverServers } = handover
   const replica = chooseContactReplica(dtrTopology, context.facts)
-  const also = lookUpAnswer(serviceImagesQuery(dtrTopology), context.facts) ?? []
+  const also = lookUpAnswer(queryImagesUsedBySwarmServices(dtrTopology), context.facts) ?? []
   const transfer = { copy: buildDtrEndpoint(dtrTopology, replica), into: target, also, ...selection }
   // Skip the copy if clients were already switched to the new registry, since it could overwrite what they have pushed there.
   const hasMarker = listCutoverMarkers(dtrTopology, context.facts).length > 0
@@ -162,8 +162,8 @@ function listServiceImagesToCopyBack(
   facts: Facts,
 ): readonly string[] {
   const queries = [
-    serviceImagesQuery(dtrTopology, target.url),
-    ...(takeoverServers ? [serviceImagesQuery(dtrTopology)] : []),
+    queryImagesUsedBySwarmServices(dtrTopology, target.url),
+    ...(takeoverServers ? [queryImagesUsedBySwarmServices(dtrTopology)] : []),
   ]
   return [...new Set(queries.flatMap(query => lookUpAnswer(query, facts) ?? []))].sort()
 }
@@ -200,8 +200,8 @@ function planNameSwitch(context: Context, dtrTopology: DtrTopology, handover: Ha
   if (takeoverServers === undefined) return { before: [], then: () => [] }
   const { topology, dtr } = dtrTopology
   const [atDtr, atTarget] = [
-    withDtrFrontendServedBy(topology),
-    withDtrFrontendServedBy(topology, takeoverServers),
+    withDtrFrontendServers(topology),
+    withDtrFrontendServers(topology, takeoverServers),
   ]
   const isManaged = switchesBalancerToNewRegistry(topology, handover)
   const dtrAnswers = dtr.replicas.map(replica => ({ ...dtrPingQuery(replica), is: { code: 200 } }))

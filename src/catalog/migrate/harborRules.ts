@@ -56,7 +56,7 @@ export function buildImmutabilityRule(repositories: readonly string[]) {
  * Returns one Harbor retention rule per group of repositories with the same pruning policy, since Harbor allows
  * only 15 rules.
  */
-export function buildRetentionRules(repositories: {
+export function buildHarborRetentionRules(repositories: {
   readonly [name: string]: RepositorySettings
 }): readonly Json[] {
   const groups = new Map<string, RepositorySettings & { readonly names: readonly string[] }>()

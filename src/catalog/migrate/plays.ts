@@ -3,14 +3,14 @@ import type { ImageCopy, Step, StepId, Value } from '../../plan/step.ts'
 import type { RegistrySpec, ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { buildReadOnlyModeStep } from '../dtr/plays/readOnly.ts'
 import { dtrPingQuery, chooseContactReplica, type DtrTopology, asDtrTopology } from '../dtr/queries.ts'
-import { serviceImagesQuery } from '../dtr/serviceImages.ts'
+import { queryImagesUsedBySwarmServices } from '../dtr/serviceImages.ts'
 import { planCutover } from '../loadBalancer/cutover.ts'
 import { stepDefaults } from '../os/steps.ts'
 import type { Context, StepPlanner } from '../product.ts'
 import { registryMemberQuery } from '../registry/facts.ts'
 import { refusePushesStep, buildReenablePushesSteps } from '../registry/plays/collect.ts'
 import { buildFileContentCheck } from '../../steps/kinds/paths.ts'
-import { withDtrFrontendServedBy } from './activeBackend.ts'
+import { withDtrFrontendServers } from './activeBackend.ts'
 import type { Selection } from './names.ts'
 import {
   TEST_IMAGE_REPOSITORY,
@@ -73,8 +73,8 @@ function buildCutoverSteps(
   const { before, then } = planCutover(
     { ...context, after: [first.id] },
     {
-      from: withDtrFrontendServedBy(context.topology),
-      to: withDtrFrontendServedBy(context.topology, mapRegistryHostsToEndpoints(registryTopology, spec)),
+      from: withDtrFrontendServers(context.topology),
+      to: withDtrFrontendServers(context.topology, mapRegistryHostsToEndpoints(registryTopology, spec)),
       requires: spec.hosts.map(host => ({
         ...registryMemberQuery(spec, host),
         is: { serves: true, readOnly: false },
@@ -154,8 +154,8 @@ function buildSwitchBackSteps(
   const { before, then } = planCutover(
     { ...context, after: [first.id] },
     {
-      from: withDtrFrontendServedBy(context.topology, mapRegistryHostsToEndpoints(registryTopology, spec)),
-      to: withDtrFrontendServedBy(context.topology),
+      from: withDtrFrontendServers(context.topology, mapRegistryHostsToEndpoints(registryTopology, spec)),
+      to: withDtrFrontendServers(context.topology),
       requires: dtrTopology.dtr.replicas.map(replica => ({ ...dtrPingQuery(replica), is: { code: 200 } })),
     },
   )
@@ -177,7 +177,7 @@ function buildSwitchBackSteps(
 
 /** Returns the untagged images that swarm services use; none if the services could not be read. */
 function listImagesInUse(dtrTopology: DtrTopology, facts: Facts): readonly string[] {
-  return lookUpAnswer(serviceImagesQuery(dtrTopology), facts) ?? []
+  return lookUpAnswer(queryImagesUsedBySwarmServices(dtrTopology), facts) ?? []
 }
 
 export function buildCopyImagesStep(

@@ -4,7 +4,7 @@ import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { caFact } from '../dtr/facts.ts'
 import { dtrClusterQuery, dtrPingQuery, asDtrTopology, type DtrTopology } from '../dtr/queries.ts'
-import { serviceImagesQuery } from '../dtr/serviceImages.ts'
+import { queryImagesUsedBySwarmServices } from '../dtr/serviceImages.ts'
 import { disableProduct } from '../idle.ts'
 import { products } from '../index.ts'
 import { balancerQuery, externalMembersQuery } from '../loadBalancer/facts.ts'
@@ -70,7 +70,7 @@ export function productsForHandover(handover: Handover): readonly Product[] {
 }
 
 /** Returns product plugins that plan no steps and only query DTR's state or, with `search`, find out who uses DTR. */
-export function buildDtrQueryOnlyProducts(search?: ClientSearch): readonly Product[] {
+export function buildProductsThatOnlyQueryDtr(search?: ClientSearch): readonly Product[] {
   return replaceProductsByDtrMigration({
     listQueries: dtrTopology =>
       search ? listClientQueries(dtrTopology, search) : listDtrQueries(dtrTopology),
@@ -108,7 +108,7 @@ function listDtrQueries(dtrTopology: DtrTopology): readonly FactRef[] {
       dtrClusterQuery(dtrTopology, replica),
       factQuery(caFact, replica.host, { port: replica.httpsPort }),
     ]),
-    serviceImagesQuery(dtrTopology),
+    queryImagesUsedBySwarmServices(dtrTopology),
   ]
 }
 

@@ -2,7 +2,7 @@ import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { applyAcceptances } from '../accept.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { usedHosts } from '../usedHosts.ts'
 import { listCgroupQueries, checkCgroupSupport, cgroupPage } from './cgroups.ts'
@@ -37,7 +37,7 @@ export function freeDataMb(facts: Facts, host: HostName): number | undefined {
 export function checkOperatingSystems(topology: Topology, facts: Facts): readonly Finding[] {
   const hosts = usedHosts(topology)
   const hasSwarm = getClusterSpec(topology) !== undefined
-  return applyAcceptances(topology, osFindingPages, [
+  return downgradeAcceptedFindings(topology, osFindingPages, [
     ...findMissingCurl(topology, facts),
     ...findNonRootLogins(topology, facts),
     ...checkCgroupSupport(topology, facts),

@@ -49,7 +49,7 @@ export function findRecipeByName(name: string): Recipe | undefined {
   return recipes.find(recipe => recipe.name === name)
 }
 
-export function listRecipesForTopology({ swarm, ucp, registry }: Topology): readonly Recipe[] {
+export function listRecoveryRecipesForTopology({ swarm, ucp, registry }: Topology): readonly Recipe[] {
   const excludedPrefix = swarm ? 'ucp-' : 'swarm-'
   return recipes.filter(({ name }) => {
     if (name.startsWith('registry-')) return registry !== undefined
@@ -59,7 +59,7 @@ export function listRecipesForTopology({ swarm, ucp, registry }: Topology): read
 }
 
 /** Returns the recovery procedures that suit the hosts' state. Omits a procedure that is part of another suitable one. */
-export function findMatchingRecipes(context: RecoveryContext): readonly Recipe[] {
+export function findApplicableRecoveryRecipes(context: RecoveryContext): readonly Recipe[] {
   const hasNoCluster =
     getSwarmHealth(context) === 'absent' && (assessDtr(context)?.diagnosis.verdict ?? 'none') === 'none'
   if (hasNoCluster && !isOpenRegistryInstalled(context)) return []
@@ -67,7 +67,7 @@ export function findMatchingRecipes(context: RecoveryContext): readonly Recipe[]
     ...context,
     topology: withoutUninstalledRegistryHosts(withoutUnjoinedMembers(context), context.facts),
   }
-  const matching = listRecipesForTopology(context.topology).filter(
+  const matching = listRecoveryRecipesForTopology(context.topology).filter(
     recipe =>
       recipe.restores !== true &&
       recipe.applies(contextWithoutNewHosts).every(({ severity }) => severity !== 'error'),

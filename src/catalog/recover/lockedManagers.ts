@@ -1,6 +1,6 @@
 import type { HostName, Step, Value } from '../../plan/step.ts'
-import { getSwarmOutage } from '../docker/preflight.ts'
-import { findUnlockKey, withSwarmUnlock } from '../docker/unlock.ts'
+import { getSwarmNodeOutageState } from '../docker/preflight.ts'
+import { findSwarmUnlockKey, withSwarmUnlock } from '../docker/unlock.ts'
 import { stepDefaults } from '../os/steps.ts'
 import type { StepPlanner } from '../product.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
@@ -20,7 +20,7 @@ function findLockedManagers({ topology, facts, lost }: RecoveryContext): readonl
   return spec.managers.filter(
     host =>
       !lost.includes(host) &&
-      getSwarmOutage(facts, host) === 'locked' &&
+      getSwarmNodeOutageState(facts, host) === 'locked' &&
       (swarmHostnames.length === 0 || swarmHostnames.includes(host)),
   )
 }
@@ -28,7 +28,7 @@ function findLockedManagers({ topology, facts, lost }: RecoveryContext): readonl
 /** Plans unlocking all swarm managers in parallel. One at a time, the first would wait for a quorum that the locked ones cannot form. */
 function planUnlockManagers(lost: readonly HostName[]): StepPlanner {
   return ({ topology, facts, after }) => {
-    const unlockKeyOf = (host: HostName) => findUnlockKey(topology, facts, host) ?? UNLOCK_KEY_PROMPT
+    const unlockKeyOf = (host: HostName) => findSwarmUnlockKey(topology, facts, host) ?? UNLOCK_KEY_PROMPT
     return findLockedManagers({ topology, facts, lost }).map((host): Step => ({
       ...stepDefaults,
       id: `docker.unlock@${host}`,

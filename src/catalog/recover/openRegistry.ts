@@ -7,7 +7,7 @@ import { registryMemberQuery } from '../registry/facts.ts'
 import { hasIncompatibleSettings, listRegistryHostsInRestartOrder } from '../registry/rollout.ts'
 import { storageMarkersQuery } from '../storage/facts.ts'
 import { storageStatus } from '../storage/status.ts'
-import { findDirectStorageAccess, replicaHosts } from '../storage/target.ts'
+import { toDirectlyAccessibleStorage, replicaHosts } from '../storage/target.ts'
 import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
 import type { Recipe, RecipeName, RecoveryContext } from './recipe.ts'
@@ -47,7 +47,7 @@ export function isOpenRegistryInstalled(context: RecoveryContext): boolean {
 
 /** Returns queries for the marker files that registry hosts leave in the shared storage. A lost host has such a file; a new host has none. */
 function listStorageMarkerQueries(topology: Topology) {
-  const target = findDirectStorageAccess(topology.storage)
+  const target = toDirectlyAccessibleStorage(topology.storage)
   return target ? replicaHosts(topology).map(host => storageMarkersQuery(topology, target, host)) : []
 }
 

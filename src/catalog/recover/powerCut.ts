@@ -1,7 +1,7 @@
 import { factKey, type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
-import { stoppedEngineQuery, findStoppedSwarmHosts } from '../docker/stoppedEngine.ts'
+import { stoppedEngineQuery, findPossibleSwarmMembersWithDockerStopped } from '../docker/stoppedEngine.ts'
 import { ensureEnginesRunning } from '../docker/converge.ts'
 import { findManagersWithQuorum, getSwarmField } from '../docker/preflight.ts'
 import { swarmQuery } from '../docker/swarmFacts.ts'
@@ -86,7 +86,9 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
       enginesToStart.some(engine => engine.host === host && engine.manager)
     const mayLoginFail =
       !(fullTopology.ucp?.managers ?? []).every(willManage) ||
-      findStoppedSwarmHosts(fullTopology, facts).some(engine => engine.manager && !willManage(engine.host))
+      findPossibleSwarmMembersWithDockerStopped(fullTopology, facts).some(
+        engine => engine.manager && !willManage(engine.host),
+      )
     const goal: readonly Check[] = [
       ...planned.map(replica => ({ ...dtrPingQuery(replica), is: { database: true } })),
       ...(mayLoginFail ? [] : [{ ...dtrClusterQuery(dtrTopology, first), is: { members } }]),
@@ -119,7 +121,7 @@ function canElectLeader({ topology, facts, lost }: RecoveryContext): boolean {
   const remaining = managers.filter(host => !lost.includes(host))
   if (findManagersWithQuorum(remaining, facts).length > 0) return remaining.length > managers.length / 2
   const voters = remaining.filter(host => !isKnownNonManager(host, facts))
-  const stoppedManagersNotInPlaybook = findStoppedSwarmHosts(topology, facts).filter(
+  const stoppedManagersNotInPlaybook = findPossibleSwarmMembersWithDockerStopped(topology, facts).filter(
     ({ host, manager }) => manager && !topology.docker.hosts.includes(host),
   )
   return voters.length > (managers.length + stoppedManagersNotInPlaybook.length) / 2

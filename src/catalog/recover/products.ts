@@ -2,7 +2,7 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { FactRef, HostName, Quorum, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { applyAcceptances } from '../accept.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
 import { disableProduct } from '../idle.ts'
 import { products } from '../index.ts'
 import type { StepPlanner, Product } from '../product.ts'
@@ -56,7 +56,9 @@ function buildRecoveryProducts(
       quorums: part.quorums ?? (() => []),
       findings: (topology, facts) => [
         ...(part.findings?.(topology, facts) ?? []),
-        ...(isLastPart ? applyAcceptances(topology, recoverPages, applies({ topology, facts, lost })) : []),
+        ...(isLastPart
+          ? downgradeAcceptedFindings(topology, recoverPages, applies({ topology, facts, lost }))
+          : []),
       ],
     }
   })

@@ -2,7 +2,7 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { describeDtrHealthVerdict } from '../dtr/verdict.ts'
-import { findReplicasWithoutStorage } from '../dtr/withoutStorage.ts'
+import { findReplicasWithStorageErrors } from '../dtr/withoutStorage.ts'
 import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
 import { reuseApplySteps, hostSetupKinds, dtrMembershipKinds } from './applySteps.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
@@ -54,7 +54,7 @@ export const replicaLoss: Recipe = defineRecoveryRecipe({
     if (!assessment) return refuseRecovery(name, 'the playbook has no registry', ['dtr'])
     const { verdict } = assessment.diagnosis
     const gone = findLostReplicaHosts(context)
-    const cutOff = findReplicasWithoutStorage(context.topology, context.facts).map(({ host }) => host)
+    const cutOff = findReplicasWithStorageErrors(context.topology, context.facts).map(({ host }) => host)
     const goneReason = `${formatHostList(gone)} is no ready node any more: that is dtr-node-loss`
     const cutOffReason = `the replica on ${formatHostList(cutOff)} does not reach its storage: that is storage-loss`
     return [

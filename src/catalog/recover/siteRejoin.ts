@@ -2,7 +2,7 @@ import { chainSteps } from '../../plan/dependencies.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { getSwarmOutage, hasStuckJoin, getSwarmField } from '../docker/preflight.ts'
+import { getSwarmNodeOutageState, hasUnfinishedSwarmJoin, getSwarmField } from '../docker/preflight.ts'
 import { buildStopEngineOp } from '../docker/forceNewCluster.ts'
 import { buildJoinReplicaStep } from '../dtr/plays/join.ts'
 import { createDtrContext } from '../dtr/plays/converge.ts'
@@ -39,8 +39,8 @@ function findNodesMissingFromSwarm({ topology, facts, lost }: RecoveryContext, r
     host =>
       !lost.includes(host) &&
       !listedHosts.includes(host) &&
-      getSwarmOutage(facts, host) === undefined &&
-      !hasStuckJoin(facts, host),
+      getSwarmNodeOutageState(facts, host) === undefined &&
+      !hasUnfinishedSwarmJoin(facts, host),
   )
 }
 

@@ -2,7 +2,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { findStoppedSwarmHosts, type StoppedEngineHost } from '../docker/stoppedEngine.ts'
+import { findPossibleSwarmMembersWithDockerStopped, type StoppedEngineHost } from '../docker/stoppedEngine.ts'
 import { engineQuery, findManagersWithQuorum, getSwarmField } from '../docker/preflight.ts'
 import { listRequiredContainers } from '../dtr/containers.ts'
 import { readDtrMembership } from '../dtr/members.ts'
@@ -24,7 +24,7 @@ export interface FoundReplica {
 export function findEnginesToStart(topology: Topology, facts: Facts): readonly StoppedEngineHost[] {
   const spec = getClusterSpec(topology)
   // Do not start a manager that is no longer in the playbook, because it could form a second quorum with another old manager.
-  const stoppedHosts = findStoppedSwarmHosts(topology, facts).filter(
+  const stoppedHosts = findPossibleSwarmMembersWithDockerStopped(topology, facts).filter(
     engine =>
       topology.docker.hosts.includes(engine.host) ||
       (!engine.manager && findReplicasOnStoppedHost(engine).length > 0),

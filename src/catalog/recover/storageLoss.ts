@@ -6,7 +6,7 @@ import { createDtrContext } from '../dtr/plays/converge.ts'
 import { buildRestartReplicaStep } from '../dtr/plays/restart.ts'
 import { buildVerifyClusterStep } from '../dtr/plays/verify.ts'
 import { dtrPingQuery, dtrReplicaQuery, asDtrTopology } from '../dtr/queries.ts'
-import { findReplicasWithoutStorage } from '../dtr/withoutStorage.ts'
+import { findReplicasWithStorageErrors } from '../dtr/withoutStorage.ts'
 import type { StepPlanner } from '../product.ts'
 import { storageStatus } from '../storage/status.ts'
 import { buildDtrRepairPart } from './majorityLoss.ts'
@@ -61,7 +61,7 @@ export const storageLoss: Recipe = defineRecoveryRecipe({
     }
     if (remainingTopology.storage.kind === 'local')
       return refuseRecovery('storage-loss', 'the replicas use local disks, not shared storage', ['storage'])
-    if (findReplicasWithoutStorage(remainingTopology, facts).length > 0) return []
+    if (findReplicasWithStorageErrors(remainingTopology, facts).length > 0) return []
     if (findReplicaHostsWithBrokenStorage(remainingTopology, facts).length > 0) return []
     const hosts = remainingTopology.dtr?.replicas.map(({ host }) => host) ?? []
     return refuseRecovery('storage-loss', `${formatHostList(hosts)} report no storage failure`, ['storage'])

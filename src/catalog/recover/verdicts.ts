@@ -3,7 +3,12 @@ import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { classifyNodeState } from '../docker/nodeState.ts'
-import { engineQuery, getSwarmOutage, hasStuckJoin, getSwarmField } from '../docker/preflight.ts'
+import {
+  engineQuery,
+  getSwarmNodeOutageState,
+  hasUnfinishedSwarmJoin,
+  getSwarmField,
+} from '../docker/preflight.ts'
 import { assessSwarm } from '../docker/health.ts'
 import { readDtrMembership } from '../dtr/members.ts'
 import { dtrReplicaQuery, asDtrTopology } from '../dtr/queries.ts'
@@ -52,7 +57,8 @@ export function withoutUnjoinedMembers(context: RecoveryContext): Topology {
   const isNewManager = (host: HostName): boolean => {
     const node = nodes.find(node => node.hostname === host)
     return node === undefined
-      ? nodes.length > 0 && (getSwarmField(facts, host, 'state') === 'inactive' || hasStuckJoin(facts, host))
+      ? nodes.length > 0 &&
+          (getSwarmField(facts, host, 'state') === 'inactive' || hasUnfinishedSwarmJoin(facts, host))
       : node.role === 'worker' && classifyNodeState(node) === 'up'
   }
   const { membership } = assessDtr(context) ?? {}
@@ -92,7 +98,7 @@ function isHostLost(
   host: HostName,
   liveNodes: readonly { readonly hostname: string }[],
 ): boolean {
-  const isTemporarilyOut = getSwarmOutage(facts, host) !== undefined
+  const isTemporarilyOut = getSwarmNodeOutageState(facts, host) !== undefined
   return lost.includes(host) || (!isTemporarilyOut && !liveNodes.some(node => node.hostname === host))
 }
 

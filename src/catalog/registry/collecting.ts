@@ -1,7 +1,7 @@
 import { disableProduct } from '../idle.ts'
 import { products } from '../index.ts'
 import type { Product } from '../product.ts'
-import { listStorageMarkerQueries, reportHostsBlockingGarbageCollection } from './formerMembers.ts'
+import { listStorageMarkerFileQueries, reportHostsBlockingGarbageCollection } from './formerMembers.ts'
 import { planGarbageCollection } from './plays/collect.ts'
 
 /** The product plugins for garbage collection (`runbook collect`). The load balancer plugin is kept, to re-enable any drained hosts. */
@@ -12,7 +12,7 @@ export const collectProducts: readonly Product[] = products.map(product => {
       ...product,
       listPlanningQueries: topology => [
         ...product.listPlanningQueries(topology),
-        ...listStorageMarkerQueries(topology),
+        ...listStorageMarkerFileQueries(topology),
       ],
       plays: { converge: planGarbageCollection },
       findings: reportHostsBlockingGarbageCollection,

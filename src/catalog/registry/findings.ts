@@ -3,10 +3,10 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import { applyAcceptances } from '../accept.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
 import { listenerQuery, describeListener } from '../os/listener.ts'
 import { buildHostSeesMarkerFilesCheck } from '../storage/facts.ts'
-import { findDirectStorageAccess } from '../storage/target.ts'
+import { toDirectlyAccessibleStorage } from '../storage/target.ts'
 import { accountQuery } from './account.ts'
 import { registryMemberQuery, getUrlScheme, buildUsersMatchCheck } from './facts.ts'
 import { planNfsMount } from './mount.ts'
@@ -65,7 +65,7 @@ export function listRegistryFindings(topology: Topology, facts: Facts): readonly
   const { registry: spec } = topology
   if (!spec) return []
   const order = listRegistryHostsInRestartOrder(topology, spec, facts)
-  return applyAcceptances(topology, registryFindingPages, [
+  return downgradeAcceptedFindings(topology, registryFindingPages, [
     ...spec.hosts.flatMap(host => [
       ...reportReadOnlyRegistry(spec, facts, host),
       ...reportTakenRegistryPort(spec, facts, host),
@@ -138,7 +138,7 @@ function findImagesLeftBehind(
   const moving = order.find(({ oldStorage }) => oldStorage !== undefined)
   if (moving?.oldStorage === undefined) return []
   const { host, oldStorage } = moving
-  const target = findDirectStorageAccess(topology.storage)
+  const target = toDirectlyAccessibleStorage(topology.storage)
   const isCopied =
     target !== undefined && checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, [host]), facts)
   if (isCopied) return []

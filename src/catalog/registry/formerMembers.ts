@@ -2,10 +2,10 @@ import { lookUpAnswer, factQuery, type Fact, type Facts, type TypedQuery } from 
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { applyAcceptances } from '../accept.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
 import { objectOrEmpty, requireStringArg, getProperty } from '../os/text.ts'
 import { storageMarkersQuery } from '../storage/facts.ts'
-import { findDirectStorageAccess } from '../storage/target.ts'
+import { toDirectlyAccessibleStorage } from '../storage/target.ts'
 import { lockableHosts } from '../usedHosts.ts'
 import { belongsScript } from './scripts.ts'
 
@@ -29,15 +29,15 @@ export const formerMemberPages: readonly RulePage[] = [
 ]
 
 /** Returns the query that lists the marker files which registry hosts leave in the shared storage. Empty if hosts cannot read the storage. */
-export function listStorageMarkerQueries(topology: Topology) {
-  const target = findDirectStorageAccess(topology.storage)
+export function listStorageMarkerFileQueries(topology: Topology) {
+  const target = toDirectlyAccessibleStorage(topology.storage)
   const [host] = topology.registry?.hosts ?? []
   return target === undefined || host === undefined ? [] : [storageMarkersQuery(topology, target, host)]
 }
 
 /** Returns the hosts that left a marker file in the registry's shared storage but are no longer in `registry.hosts`. */
 export function findFormerRegistryHosts(topology: Topology, facts: Facts): readonly HostName[] {
-  return listStorageMarkerQueries(topology)
+  return listStorageMarkerFileQueries(topology)
     .flatMap(query => Object.keys(objectOrEmpty(getProperty(lookUpAnswer(query, facts), 'marks'))))
     .filter(host => !topology.registry?.hosts.includes(host))
     .sort()
@@ -48,7 +48,7 @@ export function reportHostsBlockingGarbageCollection(topology: Topology, facts: 
   const findings = findFormerRegistryHosts(topology, facts).map(host =>
     reportFormerRegistryHost(topology, host, 'RB1052', 'error'),
   )
-  return applyAcceptances(topology, formerMemberPages, [
+  return downgradeAcceptedFindings(topology, formerMemberPages, [
     ...findings,
     ...reportUnreadableStorageMarkers(topology, facts),
   ])
@@ -57,7 +57,7 @@ export function reportHostsBlockingGarbageCollection(topology: Topology, facts: 
 function reportUnreadableStorageMarkers(topology: Topology, facts: Facts): readonly Finding[] {
   // Ignore an unreadable S3 bucket, because runbook cannot detect former registry hosts in S3 anyway.
   if (topology.storage.kind === 's3') return []
-  return listStorageMarkerQueries(topology).flatMap(query => {
+  return listStorageMarkerFileQueries(topology).flatMap(query => {
     const listing = lookUpAnswer(query, facts)
     if (listing !== undefined && listing?.unreadable === undefined) return []
     const { host } = query
@@ -72,7 +72,7 @@ export function reportFormerRegistryHostsLeftRunning(topology: Topology, facts: 
   const findings = findFormerRegistryHosts(topology, facts)
     .filter(host => !listHostsToRemoveRegistryFrom(topology).includes(host))
     .map(host => reportFormerRegistryHost(topology, host, 'RB1054', 'warning'))
-  return applyAcceptances(topology, formerMemberPages, findings)
+  return downgradeAcceptedFindings(topology, formerMemberPages, findings)
 }
 
 function reportFormerRegistryHost(

@@ -6,7 +6,7 @@ import { isVersionAtLeast } from '../../plan/version.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { scriptOp } from '../../steps/kinds/scripts.ts'
 import type { CommandModel } from '../../twin/simulation.ts'
-import { applyAcceptances } from '../accept.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
 import { exit } from '../os/model.ts'
 import { requireStringArg } from '../os/text.ts'
 import { getUrlScheme, buildTestLoginCurlConfig } from './facts.ts'
@@ -109,11 +109,11 @@ export function listUpstreamFindings(topology: Topology, facts: Facts): readonly
     const message = `${cutOff.join(', ')} cannot reach ${url}, and a mirror does not start without it`
     findings.push(createFinding('RB1147', path, message, `try there: curl ${url}/v2/`))
   }
-  return applyAcceptances(topology, upstreamPages, findings)
+  return downgradeAcceptedFindings(topology, upstreamPages, findings)
 }
 
 /** A registry mirror cannot start without its upstream, so these operations test the upstream before the mirror is restarted. */
-export function buildUpstreamCheckOps({ mirrorOf, version }: RegistrySpec): readonly Op[] {
+export function buildMirrorUpstreamCheckOps({ mirrorOf, version }: RegistrySpec): readonly Op[] {
   if (mirrorOf === undefined) return []
   const supportsBasicAuth = isVersionAtLeast(version, '3') ? 'yes' : 'no'
   return [scriptOp(REQUIRE_UPSTREAM, 'runbook-mirror-require', [mirrorOf.url, supportsBasicAuth], 30)]

@@ -29,7 +29,7 @@ const createFinding = createFindingFactory(mirrorPages)
 const USES_TOKENS =
   /^https:\/\/([^/]+\.)?(docker\.io|ghcr\.io|quay\.io|gcr\.io|pkg\.dev|azurecr\.io|gitlab\.com)(:443)?$/i
 
-export function listMirrorRuleFindings(spec: RegistrySpec): readonly Finding[] {
+export function checkMirrorLogin(spec: RegistrySpec): readonly Finding[] {
   const { mirrorOf, version, users, tokenServer } = spec
   if (mirrorOf?.login === undefined) return []
   const { url, login, testImage } = mirrorOf

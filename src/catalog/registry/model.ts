@@ -12,7 +12,7 @@ import { simulateClient } from './modelClient.ts'
 import { hasAccount, simulateHostScript } from './modelHost.ts'
 import { managedFiles, registryPaths, REGISTRY_UNIT } from './paths.ts'
 import {
-  simulateHttpStatus,
+  simulateRegistryHttpStatus,
   readRegistryFilesOnDisk,
   isStoreFull,
   simulateRegistryLoadingFiles,
@@ -138,7 +138,7 @@ function simulateRegistryStatusScript(simulation: Simulation, host: string, port
     loadedFiles !== undefined &&
     Object.entries(loadedFiles).every(([path, content]) => currentFiles[path] === content)
   const isReadOnly = loadedFiles?.[registryPaths.config]?.includes('readonly: { enabled: true }') === true
-  const stdout = `version=${version.replace(/-\d+$/, '')}\nloaded=${isLoaded ? 'yes' : 'no'}\nreadonly=${isReadOnly ? 'yes' : 'no'}\ncode=${simulateHttpStatus(simulation, host, port)}\n`
+  const stdout = `version=${version.replace(/-\d+$/, '')}\nloaded=${isLoaded ? 'yes' : 'no'}\nreadonly=${isReadOnly ? 'yes' : 'no'}\ncode=${simulateRegistryHttpStatus(simulation, host, port)}\n`
   return exit(0, stdout)
 }
 
@@ -195,7 +195,7 @@ function simulateUsersScript(
 }
 
 function getConfigIfServing(simulation: Simulation, host: string, port: number): string | undefined {
-  const isServing = [200, 401].includes(simulateHttpStatus(simulation, host, port))
+  const isServing = [200, 401].includes(simulateRegistryHttpStatus(simulation, host, port))
   return isServing ? getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config] : undefined
 }
 

@@ -1,6 +1,6 @@
 import type { Exit } from '../../plan/fact.ts'
 import type { Simulation } from '../../twin/simulation.ts'
-import { listReachableBalancers } from '../loadBalancer/address/state.ts'
+import { listBalancersReachableByClients } from '../loadBalancer/address/state.ts'
 import { listUpServers } from '../loadBalancer/model.ts'
 import { findRunningBalancer, getSimulatedBalancer } from '../loadBalancer/state.ts'
 import { exit } from '../os/model.ts'
@@ -45,7 +45,7 @@ function listRegistryHostsReachableByClients(simulation: Simulation): readonly s
   )
   const balancers = hosts.filter(host => getSimulatedBalancer(simulation, host))
   // NGINX checks no health. A former balancer may still run HAProxy beside it.
-  const reachesNginx = listReachableBalancers(simulation, balancers).some(
+  const reachesNginx = listBalancersReachableByClients(simulation, balancers).some(
     host => findRunningBalancer(simulation, host)?.kind === 'nginx',
   )
   if (balancersWithHealthChecks.length === 0 || reachesNginx) return hosts

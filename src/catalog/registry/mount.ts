@@ -3,7 +3,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getProperty } from '../os/text.ts'
-import { draftMount } from '../../steps/kinds/mount.ts'
+import { buildStepThatMountsFileSystem } from '../../steps/kinds/mount.ts'
 import { parseNfsUrl } from '../storage/target.ts'
 import { registryPaths } from './paths.ts'
 
@@ -13,7 +13,10 @@ export function planNfsMount({ storage }: Topology, host: HostName) {
   if (storage.kind !== 'nfs' || !nfsUrl) return undefined
   const source = `${nfsUrl.server}:${nfsUrl.export}`
   const options = storage.options ?? 'defaults'
-  return { source, change: draftMount(host, { path: registryPaths.shared, source, type: 'nfs', options }) }
+  return {
+    source,
+    change: buildStepThatMountsFileSystem(host, { path: registryPaths.shared, source, type: 'nfs', options }),
+  }
 }
 
 /** Returns the NFS export that a registry host has mounted, if the export or its mount options differ from the playbook's. */

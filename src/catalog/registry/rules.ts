@@ -1,12 +1,12 @@
 import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import { applyAcceptances } from '../accept.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
 import { stripIpv6Brackets } from '../loadBalancer/pools.ts'
 import { suggestNfsUrl } from '../storage/rules.ts'
 import { parseNfsUrl } from '../storage/target.ts'
 import { containerPages, listContainerRuleFindings } from './containerRules.ts'
-import { mirrorPages, listMirrorRuleFindings } from './mirrorRules.ts'
+import { mirrorPages, checkMirrorLogin } from './mirrorRules.ts'
 import { tokenPages, checkTokenServerSpec } from './tokenRules.ts'
 
 export const registryRulePages: readonly RulePage[] = [
@@ -84,12 +84,12 @@ const createFinding = createFindingFactory(registryRulePages)
 export function checkRegistrySpec(topology: Topology): readonly Finding[] {
   const { registry } = topology
   if (registry === undefined) return []
-  return applyAcceptances(topology, registryRulePages, [
+  return downgradeAcceptedFindings(topology, registryRulePages, [
     ...checkStorage(topology, registry),
     ...checkExternalUrl(topology, registry),
     ...listContainerRuleFindings(topology, registry),
     ...checkTokenServerSpec(registry),
-    ...listMirrorRuleFindings(registry),
+    ...checkMirrorLogin(registry),
     ...(registry.certificates === undefined
       ? [createFinding('RB1004', ['registry'], 'the registry speaks plain HTTP', "add 'certificates'")]
       : []),

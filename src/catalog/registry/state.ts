@@ -2,7 +2,7 @@ import type { Simulation } from '../../twin/simulation.ts'
 import { isEngineUp } from '../docker/simulatedState.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { readSimulatedHostState } from '../../steps/kinds/simulatedState.ts'
-import { getStorageHost, getSimulatedStore } from '../storage/state.ts'
+import { getSimulatedHostStorage, getSimulatedStore } from '../storage/state.ts'
 import { managedFiles, registryPaths, REGISTRY_UNIT } from './paths.ts'
 
 /** File contents by path, as a simulated registry loaded them at its start. Stored in `simulation.hosts[h].state.registry`. */
@@ -37,7 +37,7 @@ export function simulateRegistryLoadingFiles(simulation: Simulation, host: strin
 
 export function resolveStorageName(simulation: Simulation, host: string, config: string): string {
   const rootDirectory = /filesystem:\n {4}rootdirectory: "([^"]*)"/.exec(config)?.[1]
-  const hostSuffix = getStorageHost(simulation, host).ownDisk ? `@${host}` : ''
+  const hostSuffix = getSimulatedHostStorage(simulation, host).ownDisk ? `@${host}` : ''
   const objectStoreSettings = /^storage:\n((?: {2,4}\S.*\n)+?) {2}delete/m.exec(config)?.[1] ?? ''
   if (rootDirectory === undefined) return objectStoreSettings + hostSuffix
   const nfsSource = readSimulatedHostState(simulation, host).mounts[rootDirectory]?.source
@@ -51,11 +51,11 @@ export function resolveFolderStore(simulation: Simulation, host: string, folder:
 }
 
 /** Returns the HTTP status of the simulated registry's API root, or 0 if nothing listens on the port. */
-export function simulateHttpStatus(simulation: Simulation, host: string, port: number): number {
+export function simulateRegistryHttpStatus(simulation: Simulation, host: string, port: number): number {
   const config = getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config]
   if (config === undefined || !config.includes(`\n  addr: ':${port}'\n`)) return 0
   const store = resolveStorageName(simulation, host, config)
-  if (getStorageHost(simulation, host).cutOff || getSimulatedStore(simulation, store).down === true)
+  if (getSimulatedHostStorage(simulation, host).cutOff || getSimulatedStore(simulation, store).down === true)
     return 503
   return config.includes('\nauth:\n') ? 401 : 200
 }

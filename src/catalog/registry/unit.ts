@@ -1,6 +1,6 @@
 import type { HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import { findDirectStorageAccess } from '../storage/target.ts'
+import { toDirectlyAccessibleStorage } from '../storage/target.ts'
 import { getStorageFolder } from './config.ts'
 import { loadedCopyPath, registryPaths, REGISTRY_UNIT } from './paths.ts'
 
@@ -24,7 +24,7 @@ export function renderUnit(topology: Topology, spec: RegistrySpec, host: HostNam
   const { port, image } = spec
   const folder = getStorageFolder(storage)
   const uid = String(spec.uid)
-  const isShared = folder !== undefined && findDirectStorageAccess(storage) !== undefined
+  const isShared = folder !== undefined && toDirectlyAccessibleStorage(storage) !== undefined
   const engine = image === undefined ? '' : ' docker.service'
   const copies = `/usr/bin/install -o ${uid} -g ${uid} -m 0400 -t ${registryPaths.running} ${[...listRegistryFiles(spec), registryPaths.unit].join(' ')}`
   const markerCheck = isShared ? `ExecStartPre=/usr/bin/test -e ${folder}/.runbook-${name}.${host}\n` : ''

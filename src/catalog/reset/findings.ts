@@ -2,7 +2,7 @@ import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { applyAcceptances } from '../accept.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
 import { checkForeignSwarms } from '../swarm/foreign.ts'
 import { checkDuplicateNodeNames } from '../swarm/identity.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
@@ -37,7 +37,7 @@ export function checkReset(topology: Topology, facts: Facts): readonly Finding[]
     spec.managers
       .map(host => lookUpAnswer(factQuery(swarmServicesFact, host), facts))
       .find(services => services) ?? []
-  return applyAcceptances(topology, ucpFindingPages, [
+  return downgradeAcceptedFindings(topology, ucpFindingPages, [
     ...checkForeignSwarms(topology, spec, manager, facts).map((finding): Finding =>
       finding.code === 'RB0840' ? finding : { ...finding, code: 'RB0835', severity: 'error', help },
     ),

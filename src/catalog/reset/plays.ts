@@ -7,7 +7,7 @@ import { sweepScript } from '../dtr/scripts.ts'
 import { getSwarmField } from '../docker/preflight.ts'
 import { keepalivedQuery } from '../loadBalancer/address/facts.ts'
 import {
-  listKeepalivedHostsHolderLast,
+  listKeepalivedHostsWithIpHolderLast,
   hasSharedAddress,
   buildRemoveAddressSteps,
 } from '../loadBalancer/address/plan.ts'
@@ -74,7 +74,7 @@ export function listAddressQueries({ loadBalancer: spec }: Topology): readonly F
 /** Removes the load balancers' virtual IP address and leaves the load balancers themselves installed. */
 export const removeSharedAddress: StepPlanner = ({ topology: { loadBalancer: spec }, facts, after }) =>
   hasSharedAddress(spec)
-    ? buildRemoveAddressSteps(listKeepalivedHostsHolderLast(spec.hosts, facts), after, facts)
+    ? buildRemoveAddressSteps(listKeepalivedHostsWithIpHolderLast(spec.hosts, facts), after, facts)
     : []
 
 /** Makes the workers, then each manager, leave the swarm, and removes UCP's leftovers from each host. */

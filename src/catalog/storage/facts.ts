@@ -2,8 +2,8 @@ import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Check, HostName, Json } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { noMasking } from '../os/text.ts'
-import { parseOtherClusters, parseMarkerListing, markerText } from './markers.ts'
-import { listMarkersCommand, replicaHosts, type DirectStorage } from './target.ts'
+import { parseOtherClusters, parseMarkerFileListing, markerText } from './markers.ts'
+import { listMarkerFilesCommand, replicaHosts, type DirectStorage } from './target.ts'
 
 interface MarksArgs {
   readonly cluster: string
@@ -28,7 +28,7 @@ export const markersFact: Fact<
   scope: 'cluster',
   probe: args => {
     const { target, cluster, hosts } = args as unknown as MarksArgs
-    return listMarkersCommand(target, cluster, hosts)
+    return listMarkerFilesCommand(target, cluster, hosts)
   },
   parse: (exit, _, masked = noMasking) => {
     if (exit.code === 3) return null
@@ -37,7 +37,7 @@ export const markersFact: Fact<
       const lastError = exit.stderr.trim().split('\n').at(-1) ?? ''
       return lastError === '' ? undefined : { unreadable: masked(lastError).slice(0, 300) }
     }
-    const markers = parseMarkerListing(exit.stdout)
+    const markers = parseMarkerFileListing(exit.stdout)
     const others = parseOtherClusters(exit.stdout)
     const unlisted = /^unlisted$/m.test(exit.stdout)
     return markers && { marks: markers, ...(others.length > 0 && { others }), ...(unlisted && { unlisted }) }

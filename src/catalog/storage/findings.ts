@@ -1,13 +1,13 @@
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import { applyAcceptances } from '../accept.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { storageMarkersQuery, storageToolsQuery } from './facts.ts'
-import { findDirectStorageAccess, replicaHosts } from './target.ts'
+import { toDirectlyAccessibleStorage, replicaHosts } from './target.ts'
 import { canTestStorage } from './plays/converge.ts'
 
 export function checkSharedStorage(topology: Topology, facts: Facts): readonly Finding[] {
-  return applyAcceptances(topology, storageFindingPages, [
+  return downgradeAcceptedFindings(topology, storageFindingPages, [
     ...reportOtherClustersInStorage(topology, facts),
     ...findUnreadableStorage(topology, facts),
   ])
@@ -15,7 +15,7 @@ export function checkSharedStorage(topology: Topology, facts: Facts): readonly F
 
 /** Reports another cluster that uses the same storage, since each registry's garbage collection would delete the other's images. */
 function reportOtherClustersInStorage(topology: Topology, facts: Facts): readonly Finding[] {
-  const target = findDirectStorageAccess(topology.storage)
+  const target = toDirectlyAccessibleStorage(topology.storage)
   if (!target) return []
   const otherClusters = replicaHosts(topology).flatMap(
     host => lookUpAnswer(storageMarkersQuery(topology, target, host), facts)?.others ?? [],
@@ -30,7 +30,7 @@ function reportOtherClustersInStorage(topology: Topology, facts: Facts): readonl
 function findUnreadableStorage(topology: Topology, facts: Facts): readonly Finding[] {
   const hosts = replicaHosts(topology)
   if (hosts.length < 2 || topology.storage.kind === 'local') return []
-  const target = findDirectStorageAccess(topology.storage)
+  const target = toDirectlyAccessibleStorage(topology.storage)
   if (!target || !canTestStorage({ topology, facts }, target)) {
     const message = `runbook cannot test ${topology.storage.kind} storage directly from the replica hosts`
     const help =

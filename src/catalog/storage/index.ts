@@ -6,7 +6,7 @@ import { storageModel } from './model.ts'
 import { convergeStorage } from './plays/converge.ts'
 import { storageRulePages, listStorageRuleFindings } from './rules.ts'
 import { storageStatus } from './status.ts'
-import { findDirectStorageAccess, replicaHosts } from './target.ts'
+import { toDirectlyAccessibleStorage, replicaHosts } from './target.ts'
 import { emptyProduct } from '../idle.ts'
 
 /** The plugin that checks the image storage which all registry hosts share. */
@@ -19,7 +19,7 @@ export const storage: Product = {
     ['s3', 'nfs'].includes(topology.storage.kind) ? replicaHosts(topology).map(storageToolsQuery) : [],
   plays: { converge: convergeStorage },
   healthy: topology => {
-    const target = findDirectStorageAccess(topology.storage)
+    const target = toDirectlyAccessibleStorage(topology.storage)
     // S3 gets no health check here, because it is unknown whether the hosts' curl is new enough to sign S3 requests.
     return target && target.kind !== 's3' ? buildSharedStorageChecks(topology, target) : []
   },

@@ -9,7 +9,7 @@ export function markerText(cluster: string, host: string): string {
 }
 
 /** Parses a listing of the storage's marker files into their content by host. Returns undefined if the listing is malformed or lacks its final `end` line. */
-export function parseMarkerListing(stdout: string): { readonly [host: string]: Json } | undefined {
+export function parseMarkerFileListing(stdout: string): { readonly [host: string]: Json } | undefined {
   const lines = stdout.split('\n').filter(line => line !== '')
   if (lines.pop() !== 'end') return undefined
   const contentByHost: Record<string, Json> = {}

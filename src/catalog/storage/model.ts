@@ -4,7 +4,7 @@ import { exit } from '../os/model.ts'
 import {
   updateStorageHost,
   setSimulatedStore,
-  getStorageHost,
+  getSimulatedHostStorage,
   type SimulatedStore,
   getSimulatedStore,
 } from './state.ts'
@@ -16,7 +16,7 @@ const NO_NFS_CLIENT =
 export const storageModel: CommandModel = (line, host, simulation) => {
   const [, , , scriptName, ...args] = line.argv
   if (scriptName === 'runbook-storage-tools') {
-    const { nfs, curl } = getStorageHost(simulation, host)
+    const { nfs, curl } = getSimulatedHostStorage(simulation, host)
     return exit(0, `nfs=${nfs ? 'yes' : 'no'} curl=${curl}\n`)
   }
   if (scriptName === 'runbook-install' && args.includes('nfs-common')) {
@@ -39,7 +39,7 @@ function simulateMarkerFileScriptOnPath(
   host: string,
   simulation: Simulation,
 ): Exit {
-  const { ownDisk: isUnshared } = getStorageHost(simulation, host)
+  const { ownDisk: isUnshared } = getSimulatedHostStorage(simulation, host)
   const store = `path:${path}${isUnshared ? `@${host}` : ''}`
   if (mode === 'write') return simulateWriteMarkerFile(simulation, store, cluster, writerHost, content)
   return simulateListMarkerFiles(getSimulatedStore(simulation, store), cluster)
@@ -50,7 +50,7 @@ function simulateMarkerFileScriptOnNfs(
   host: string,
   simulation: Simulation,
 ): Exit {
-  const { nfs, cutOff, ownDisk: isUnshared } = getStorageHost(simulation, host)
+  const { nfs, cutOff, ownDisk: isUnshared } = getSimulatedHostStorage(simulation, host)
   const storeName = `nfs://${server}${path}${isUnshared ? `@${host}` : ''}`
   if (!nfs) return failed(MOUNT_FAILED, NO_NFS_CLIENT)
   if (cutOff || getSimulatedStore(simulation, storeName).down === true)
@@ -68,7 +68,7 @@ function simulateS3Script(
 ): Exit {
   const store = getSimulatedStore(simulation, url)
   const [key, secret] = stdin.split('\n')
-  const { cutOff, ownDisk: isUnshared } = getStorageHost(simulation, host)
+  const { cutOff, ownDisk: isUnshared } = getSimulatedHostStorage(simulation, host)
   if (cutOff || store.down === true) {
     const server = url.replace(/^https?:\/\/([^/:]+).*/, '$1')
     return failed(7, `curl: (7) Failed to connect to ${server} port 443: Connection refused`)

@@ -2,7 +2,7 @@ import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { applyAcceptances } from '../accept.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
 import { s3Pages, checkS3Endpoint } from './s3Rules.ts'
 
 export const storageRulePages: readonly RulePage[] = [
@@ -99,7 +99,7 @@ export const storageRulePages: readonly RulePage[] = [
 const createFinding = createFindingFactory(storageRulePages)
 
 export function listStorageRuleFindings(topology: Topology): readonly Finding[] {
-  return applyAcceptances(topology, storageRulePages, checkStorageSpec(topology))
+  return downgradeAcceptedFindings(topology, storageRulePages, checkStorageSpec(topology))
 }
 
 function checkStorageSpec(topology: Topology): readonly Finding[] {

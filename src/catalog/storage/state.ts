@@ -28,7 +28,7 @@ export function setSimulatedStore(simulation: Simulation, name: string, store: S
   }
 }
 
-export function getStorageHost(simulation: Simulation, host: string): StorageHost {
+export function getSimulatedHostStorage(simulation: Simulation, host: string): StorageHost {
   const stored = asObject(simulation.hosts[host]?.state.storage)
   const defaults = { nfs: false, curl: '7.88.1', cutOff: false, ownDisk: false }
   return { ...defaults, ...(stored as unknown as Partial<StorageHost>) }

@@ -3,13 +3,13 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { StatusRow } from '../product.ts'
 import { storageMarkersQuery, buildHostSeesMarkerFilesCheck } from './facts.ts'
-import { findDirectStorageAccess, replicaHosts } from './target.ts'
+import { toDirectlyAccessibleStorage, replicaHosts } from './target.ts'
 
 export function storageStatus(topology: Topology, facts: Facts): readonly StatusRow[] {
   const { storage } = topology
   if (storage.kind === 'local')
     return [{ item: 'storage', state: 'ok', detail: 'local: each replica its own disk' }]
-  const target = findDirectStorageAccess(storage)
+  const target = toDirectlyAccessibleStorage(storage)
   const hosts = replicaHosts(topology)
   // Show no storage status if only the registry can access the storage. The replicas' health checks cover it then.
   if (!target) return []

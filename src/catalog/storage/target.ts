@@ -22,7 +22,7 @@ export type DirectStorage =
  * Returns how a host can access the shared storage without going through the registry. Undefined for local storage and
  * where curl cannot sign the requests: Azure, GCS, Swift, and S3 with an instance role or version 2 signatures.
  */
-export function findDirectStorageAccess(storage: StorageSpec): DirectStorage | undefined {
+export function toDirectlyAccessibleStorage(storage: StorageSpec): DirectStorage | undefined {
   if (storage.kind === 'path') return { kind: 'path', path: storage.path.replace(/\/+$/, '') }
   if (storage.kind === 'nfs') {
     const parts = parseNfsUrl(storage.url)
@@ -52,7 +52,7 @@ export function replicaHosts(topology: Topology): readonly HostName[] {
   return topology.dtr?.replicas.map(replica => replica.host) ?? topology.registry?.hosts ?? []
 }
 
-export function listMarkersCommand(
+export function listMarkerFilesCommand(
   target: DirectStorage,
   cluster: string,
   hosts: readonly HostName[],
@@ -61,7 +61,7 @@ export function listMarkersCommand(
 }
 
 /** Builds the command that writes a host's marker file. With `isShared`, other clusters may use the same storage. */
-export function writeMarkerCommand(
+export function writeMarkerFileCommand(
   target: DirectStorage,
   cluster: string,
   host: HostName,

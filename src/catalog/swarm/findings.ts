@@ -2,7 +2,7 @@ import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { SwarmSpec, Topology } from '../../playbook/topology.ts'
-import { applyAcceptances } from '../accept.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
 import { swarmNodesQuery, swarmQuery, swarmMembersFact } from '../docker/swarmFacts.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
 import { findHostsToRemove } from '../ucp/nodesToRemove.ts'
@@ -63,7 +63,7 @@ export function checkSwarm(topology: Topology, facts: Facts): readonly Finding[]
     ...checkJoinKeepsQuorum(topology, swarm, facts),
     ...checkImmutableSettings(swarm, facts),
   ]
-  return applyAcceptances(topology, [...ucpFindingPages, ...swarmFindingPages], findings)
+  return downgradeAcceptedFindings(topology, [...ucpFindingPages, ...swarmFindingPages], findings)
 }
 
 function checkImmutableSettings(swarm: SwarmSpec, facts: Facts): readonly Finding[] {

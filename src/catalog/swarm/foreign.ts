@@ -2,7 +2,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { getSwarmOutage, findManagersWithQuorum, getSwarmField } from '../docker/preflight.ts'
+import { getSwarmNodeOutageState, findManagersWithQuorum, getSwarmField } from '../docker/preflight.ts'
 import { isLinuxNode, isInKeepNodes, findNodesToRemove } from '../ucp/nodesToRemove.ts'
 import { getUcpVersion } from '../ucp/facts.ts'
 import { type ClusterSpec, getClusterSectionName, getClusterSpec } from './clusterSpec.ts'
@@ -23,7 +23,7 @@ export function checkForeignSwarms(
   // While the playbook's managers are locked or failed, runbook cannot tell which swarm is the right one, so report nothing.
   const isOwnSwarmUnknown =
     getSwarmField(facts, primaryManager, 'state') === 'inactive' &&
-    spec.managers.some(host => getSwarmOutage(facts, host))
+    spec.managers.some(host => getSwarmNodeOutageState(facts, host))
   if (isOwnSwarmUnknown) return []
   const inSwarm = playbookHosts.filter(
     host => (getSwarmField(facts, host, 'state') ?? 'inactive') !== 'inactive',
@@ -47,7 +47,8 @@ function isInForeignSwarm(
 ): boolean {
   if (host === primaryManager) return getSwarmField(facts, host, 'worker') === true
   // A locked or failed host does not report its swarm, so look for its hostname in the node list.
-  if (getSwarmOutage(facts, host)) return nodes !== undefined && !nodes.some(node => node.hostname === host)
+  if (getSwarmNodeOutageState(facts, host))
+    return nodes !== undefined && !nodes.some(node => node.hostname === host)
   // The playbook's swarm does not exist yet, so this host must be in an unrelated swarm.
   if (getSwarmField(facts, primaryManager, 'state') === 'inactive') return true
   // Detect a manager that `--force-new-cluster` removed from the swarm. It keeps the cluster id, so compare node lists
@@ -74,7 +75,7 @@ function createForeignSwarmFinding(
   )
   const wasInOwnSwarm = managers.some(manager => managerAddresses.includes(manager))
   const isPrimaryOutsideSwarm = getSwarmField(facts, primaryManager, 'state') === 'inactive'
-  const halted = getSwarmOutage(facts, host)
+  const halted = getSwarmNodeOutageState(facts, host)
   const common = { code: 'RB0840', severity: 'error', path: ['hosts', host], host } as const
   if (wasInOwnSwarm && !isPrimaryOutsideSwarm && !halted)
     return {

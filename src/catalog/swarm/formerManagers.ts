@@ -2,8 +2,8 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { applyAcceptances } from '../accept.ts'
-import { engineQuery, getSwarmField, getSwarmOutage } from '../docker/preflight.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
+import { engineQuery, getSwarmField, getSwarmNodeOutageState } from '../docker/preflight.ts'
 import { stoppedEngineQuery } from '../docker/stoppedEngine.ts'
 import { swarmQuery } from '../docker/swarmFacts.ts'
 import { listSpareHosts } from '../usedHosts.ts'
@@ -32,12 +32,12 @@ export function checkFormerManagers(topology: Topology, facts: Facts): readonly 
   // A manager that was removed from the swarm while switched off keeps its old swarm state, but does not count as a manager.
   const managesNothing = (host: HostName): boolean =>
     getSwarmField(facts, host, 'manager') === false &&
-    !['locked', 'error'].includes(getSwarmOutage(facts, host) ?? '')
+    !['locked', 'error'].includes(getSwarmNodeOutageState(facts, host) ?? '')
   if (!managers.every(managesNothing)) return []
   const former = listSpareHosts(topology).filter(host =>
     lookUpAnswer(engineQuery(topology, host), facts)?.running === false
       ? lookUpAnswer(stoppedEngineQuery(host), facts)?.manager
-      : getSwarmField(facts, host, 'manager') === true || getSwarmOutage(facts, host) === 'locked',
+      : getSwarmField(facts, host, 'manager') === true || getSwarmNodeOutageState(facts, host) === 'locked',
   )
   if (former.length === 0) return []
   const section = getClusterSectionName(topology)
@@ -48,5 +48,5 @@ export function checkFormerManagers(topology: Topology, facts: Facts): readonly 
     message: `none of the playbook's managers manages a swarm, but one is still managed by ${former.join(', ')}`,
     help: `list ${former.join(', ')} under ${section}.managers in the playbook until the new managers have joined`,
   }
-  return applyAcceptances(topology, [formerManagersPage], [finding])
+  return downgradeAcceptedFindings(topology, [formerManagersPage], [finding])
 }

@@ -3,7 +3,7 @@ import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { classifyNodeState } from '../docker/nodeState.ts'
-import { engineQuery, getSwarmOutage, describeSwarmRecovery } from '../docker/preflight.ts'
+import { engineQuery, getSwarmNodeOutageState, listAdviceForSwarmOutages } from '../docker/preflight.ts'
 import { findNodesToRemove, listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { type ClusterSpec, getClusterSectionName } from './clusterSpec.ts'
 
@@ -22,7 +22,7 @@ export function checkJoinKeepsQuorum(
   )
   const voterNames = voters.map(node => node.hostname)
   const joining = spec.managers.find(
-    host => !voterNames.includes(host) && getSwarmOutage(facts, host) === undefined,
+    host => !voterNames.includes(host) && getSwarmNodeOutageState(facts, host) === undefined,
   )
   if (joining === undefined) return []
   // True if the plan brings a manager that is down back up before the new manager joins. This requires that the playbook
@@ -30,7 +30,7 @@ export function checkJoinKeepsQuorum(
   const isRestoredBeforeJoin = (name: HostName): boolean =>
     spec.managers.slice(0, spec.managers.indexOf(joining)).includes(name) &&
     lookUpAnswer(engineQuery(topology, name), facts) !== undefined &&
-    getSwarmOutage(facts, name) === undefined
+    getSwarmNodeOutageState(facts, name) === undefined
   const managersInState = (state: ReturnType<typeof classifyNodeState>): readonly HostName[] =>
     voters
       .filter(node => classifyNodeState(node) === state)
@@ -46,9 +46,9 @@ export function checkJoinKeepsQuorum(
       ? [`nobody can tell whether ${unknown.join(', ')} ${unknown.length === 1 ? 'is' : 'are'} up`]
       : []),
   ].join(' and ')
-  const gone = down.filter(name => getSwarmOutage(facts, name) === undefined)
+  const gone = down.filter(name => getSwarmNodeOutageState(facts, name) === undefined)
   const section = getClusterSectionName(topology)
-  const advice = [...describeSwarmRecovery(facts, down, section)]
+  const advice = [...listAdviceForSwarmOutages(facts, down, section)]
   if (unknown.length > 0) advice.push('the node states should be known within a minute: try again then')
   if (gone.length > 0)
     advice.push(

@@ -2,7 +2,7 @@ import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { engineQuery, getSwarmOutage, getSwarmField } from '../docker/preflight.ts'
+import { engineQuery, getSwarmNodeOutageState, getSwarmField } from '../docker/preflight.ts'
 import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { type ClusterSpec, getClusterSectionName, getClusterSpec } from './clusterSpec.ts'
 
@@ -12,7 +12,7 @@ export function checkSwarmOutages(topology: Topology, facts: Facts): readonly Fi
   if (!spec) return []
   const listed = listSwarmNodes(spec, facts).map(node => node.hostname)
   return [...spec.managers, ...spec.workers].flatMap((host): readonly Finding[] => {
-    const outage = getSwarmOutage(facts, host)
+    const outage = getSwarmNodeOutageState(facts, host)
     if (outage === undefined || (listed.length > 0 && !listed.includes(host))) return []
     const error = getSwarmField(facts, host, 'error')
     const errorSuffix = error ? `: ${error}` : ''
@@ -73,7 +73,7 @@ export function checkOneManagerRemains(
   facts: Facts,
 ): readonly Finding[] {
   const isManager = (host: HostName) => getSwarmField(facts, host, 'manager') === true
-  if (spec.managers.some(host => isManager(host) || getSwarmOutage(facts, host))) return []
+  if (spec.managers.some(host => isManager(host) || getSwarmNodeOutageState(facts, host))) return []
   const hasQuorum = (host: HostName): boolean => getSwarmField(facts, host, 'quorum') === true
   const demoted = topology.swarm?.workers.filter(hasQuorum) ?? []
   if (demoted.length > 0)

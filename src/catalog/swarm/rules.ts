@@ -1,7 +1,7 @@
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { applyAcceptances } from '../accept.ts'
-import { checkIpv6Nodes, checkOverlayOverlap, networkPages } from '../ucp/networkRules.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
+import { checkIpv6Nodes, checkHostAddressesInOverlayRanges, networkPages } from '../ucp/networkRules.ts'
 import { checkManagerCount, checkSwarmSurvivesSiteLoss, sizingPages } from './sizing.ts'
 
 export const swarmRulePages: readonly RulePage[] = [...sizingPages, ...networkPages]
@@ -10,10 +10,10 @@ export function checkSwarmSpec(topology: Topology): readonly Finding[] {
   const { swarm } = topology
   if (!swarm) return []
   const path = ['swarm', 'managers']
-  return applyAcceptances(topology, swarmRulePages, [
+  return downgradeAcceptedFindings(topology, swarmRulePages, [
     ...checkManagerCount(path, swarm.managers.length),
     ...checkSwarmSurvivesSiteLoss(topology, path, swarm.managers),
-    ...checkOverlayOverlap(topology),
+    ...checkHostAddressesInOverlayRanges(topology),
     ...checkIpv6Nodes(topology),
   ])
 }

@@ -2,7 +2,7 @@ import { lookUpAnswer, type Facts, type TypedQuery } from '../../plan/fact.ts'
 import type { HostName, Json } from '../../plan/step.ts'
 import type { NodeSpec, Topology } from '../../playbook/topology.ts'
 import { classifyNodeState } from '../docker/nodeState.ts'
-import { getSwarmOutage, getSwarmField } from '../docker/preflight.ts'
+import { getSwarmNodeOutageState, getSwarmField } from '../docker/preflight.ts'
 import { swarmNodesQuery } from '../docker/swarmFacts.ts'
 import type { StatusRow } from '../product.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
@@ -22,7 +22,7 @@ function degradeIfLeaderless(row: StatusRow, facts: Facts): StatusRow {
   const { host = '' } = row
   const isLeaderless =
     getSwarmField(facts, host, 'manager') === true && getSwarmField(facts, host, 'quorum') === false
-  return isLeaderless && getSwarmOutage(facts, host) === undefined
+  return isLeaderless && getSwarmNodeOutageState(facts, host) === undefined
     ? { ...row, state: 'degraded', detail: 'sees no leader' }
     : row
 }
@@ -38,7 +38,7 @@ export function lookUpAnswerUnlessSwarmDown<Answer extends Json>(
   query: TypedQuery<Answer>,
   facts: Facts,
 ): Answer | null | undefined {
-  return getSwarmOutage(facts, query.host) ? undefined : lookUpAnswer(query, facts)
+  return getSwarmNodeOutageState(facts, query.host) ? undefined : lookUpAnswer(query, facts)
 }
 
 export function buildNodeStatusRow(
@@ -48,7 +48,7 @@ export function buildNodeStatusRow(
   facts: Facts,
   wantedAvailability: NodeSpec['availability'] = 'active',
 ): StatusRow {
-  const outage = getSwarmOutage(facts, host)
+  const outage = getSwarmNodeOutageState(facts, host)
   if (outage) return { item, host, state: 'degraded', detail: swarmOutageLabels[outage] }
   const nodes = lookUpAnswerUnlessSwarmDown(swarmNodesQuery(primaryManager), facts)
   const matching = nodes?.filter(node => node.hostname === host) ?? []

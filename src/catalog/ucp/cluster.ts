@@ -51,7 +51,7 @@ export function buildDatabasesRunningCheck(host: HostName): Check {
 }
 
 /** Returns a check that UCP's two databases (etcd and the auth store) are down on a manager, as expected while it is stopped. */
-export function buildDatabasesDownCheck(host: HostName): Check {
+export function buildUcpDatabasesDownCheck(host: HostName): Check {
   return {
     ...containersQuery(host, 'ucp-'),
     is: { 'ucp-kv': { up: false }, 'ucp-auth-store': { up: false } },

@@ -3,7 +3,7 @@ import type { FactRef, HostName } from '../../plan/step.ts'
 import { isMajorityLost, countQuorum } from '../../plan/quorum.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { findManagersWithQuorum, describeSwarmRecovery } from '../docker/preflight.ts'
+import { findManagersWithQuorum, listAdviceForSwarmOutages } from '../docker/preflight.ts'
 import { containersQuery } from '../docker/facts.ts'
 import type { ProductHealth } from '../product.ts'
 import { pickPrimaryManager } from './cluster.ts'
@@ -18,7 +18,7 @@ export function assessUcpHealth(topology: Topology, facts: Facts): ProductHealth
   const versions = [...new Set(nodes.flatMap(node => node?.version ?? []))].sort(compareVersions)
   const common = { product: 'UCP', versions, wanted: ucp.version }
   const withUcp = ucp.managers.filter((_, i) => nodes[i])
-  const recoveryAdvice = describeSwarmRecovery(facts, ucp.managers)
+  const recoveryAdvice = listAdviceForSwarmOutages(facts, ucp.managers)
   if (withUcp.length === 0) {
     const isCertain = ucp.managers.every((_, i) => nodes[i] === null) && recoveryAdvice.length === 0
     return isCertain

@@ -110,7 +110,7 @@ const createFinding = createFindingFactory(networkPages)
 export function checkUcpNetwork(topology: Topology, ucp: UcpSpec): readonly Finding[] {
   return [
     ...checkPodCidr(topology, ucp),
-    ...checkOverlayOverlap(topology),
+    ...checkHostAddressesInOverlayRanges(topology),
     ...checkReservedPort(ucp),
     ...checkIpv6Nodes(topology),
     ...checkDataPathAddress(ucp),
@@ -200,7 +200,12 @@ function checkPodCidr({ hosts, docker }: Topology, { podCidr, extraFlags }: UcpS
   return findings
 }
 
-export function checkOverlayOverlap({ hosts, docker, dtr, swarm }: Topology): readonly Finding[] {
+export function checkHostAddressesInOverlayRanges({
+  hosts,
+  docker,
+  dtr,
+  swarm,
+}: Topology): readonly Finding[] {
   const dtrSubnet = findFlagValue(dtr?.extraFlags ?? [], '--overlay-subnet')
   const mayUseDefaultDtrSubnet = dtrSubnet === undefined && !swarm
   const ranges =

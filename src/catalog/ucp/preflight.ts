@@ -3,9 +3,9 @@ import type { Finding } from '../../plan/finding.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
-import { applyAcceptances } from '../accept.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
 import { backupNamesFact } from '../backup/facts.ts'
-import { listBackupQueries, downgradeIfBackedUp } from '../backup/backupRequired.ts'
+import { listBackupQueries, adjustFindingToBackupState } from '../backup/backupRequired.ts'
 import { swarmNodesQuery, nodeLabelsQuery, swarmQuery, swarmMembersFact } from '../docker/swarmFacts.ts'
 import { listPodRangeQueries, dtrContainersQuery, dtrNetworkQuery, checkUcpDrift } from './drift.ts'
 import { checkForeignSwarms } from '../swarm/foreign.ts'
@@ -59,7 +59,7 @@ export function checkUcp(topology: Topology, facts: Facts): readonly Finding[] {
   const { ucp } = topology
   if (!ucp) return []
   const primary = pickPrimaryManager(ucp, facts)
-  return applyAcceptances(topology, ucpFindingPages, [
+  return downgradeAcceptedFindings(topology, ucpFindingPages, [
     ...checkSwarmOutages(topology, facts),
     ...checkQuorumCanReturn(topology, ucp, facts),
     ...checkForeignSwarms(topology, ucp, primary, facts),
@@ -118,7 +118,7 @@ function checkVersionChange(
   }
   return [
     ...checkContentTrust(ucp, primaryManager, facts),
-    downgradeIfBackedUp(backupFinding, topology, facts),
+    adjustFindingToBackupState(backupFinding, topology, facts),
   ]
 }
 

@@ -1,7 +1,7 @@
 import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
-import { applyAcceptances } from '../accept.ts'
+import { downgradeAcceptedFindings } from '../accept.ts'
 import { extraFlagPages, checkExtraFlags } from '../extraFlags.ts'
 import {
   checkManagerCount,
@@ -39,7 +39,7 @@ const createFinding = createFindingFactory(sizingPages)
 export function checkUcpSpec(topology: Topology): readonly Finding[] {
   const { ucp } = topology
   if (ucp === undefined) return []
-  return applyAcceptances(topology, ucpRulePages, [
+  return downgradeAcceptedFindings(topology, ucpRulePages, [
     ...checkManagerAndReplicaRedundancy(topology, ucp),
     ...checkUcpNetwork(topology, ucp),
     ...checkUcpVersion(topology),

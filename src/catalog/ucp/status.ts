@@ -1,7 +1,7 @@
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
-import { getSwarmOutage } from '../docker/preflight.ts'
+import { getSwarmNodeOutageState } from '../docker/preflight.ts'
 import type { StatusRow } from '../product.ts'
 import { swarmOutageLabels, lookUpAnswerUnlessSwarmDown, buildNodeStatusRow } from '../swarm/status.ts'
 import { pickPrimaryManager, buildLicenseStoredCheck } from './cluster.ts'
@@ -24,7 +24,7 @@ function buildManagerStatusRow(ucp: UcpSpec, host: HostName, facts: Facts): Stat
   const node = lookUpAnswer(ucpNodeQuery(host), facts)
   const ping = lookUpAnswer(ucpPingQuery(ucp, host), facts)
   if (node === undefined) return { item, host, state: 'unknown', detail: 'could not be determined' }
-  const swarmOutage = getSwarmOutage(facts, host)
+  const swarmOutage = getSwarmNodeOutageState(facts, host)
   if (swarmOutage) return { item, host, state: 'degraded', detail: swarmOutageLabels[swarmOutage] }
   if (node === null) return { item, host, state: 'absent', detail: 'UCP is not installed' }
   const { version } = node

@@ -2,7 +2,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { engineQuery, getSwarmOutage } from '../docker/preflight.ts'
+import { engineQuery, getSwarmNodeOutageState } from '../docker/preflight.ts'
 import { readDtrMembership } from '../dtr/members.ts'
 import { asDtrTopology } from '../dtr/queries.ts'
 import { ucpPingQuery, getUcpVersion } from '../ucp/facts.ts'
@@ -102,7 +102,7 @@ function listUnhealthyMembers(topology: Topology, facts: Facts): readonly string
   const stopped = [...ucp.managers, ...ucp.workers].filter(
     host =>
       lookUpAnswer(engineQuery(topology, host), facts)?.running === false ||
-      getSwarmOutage(facts, host) !== undefined,
+      getSwarmNodeOutageState(facts, host) !== undefined,
   )
   const hasMixedUcpVersions = new Set(installed.map(host => getUcpVersion(host, facts))).size > 1
   const unhealthyManagers = ucp.managers.filter(

@@ -5,7 +5,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { backupNamesFact } from '../backup/facts.ts'
 import { type BackupContext, createBackupContext } from '../backup/plan.ts'
 import { buildBackupSteps } from '../backup/plays/create.ts'
-import { getSwarmOutage, getSwarmField } from '../docker/preflight.ts'
+import { getSwarmNodeOutageState, getSwarmField } from '../docker/preflight.ts'
 import { findOutdatedEngineHosts, buildUpgradeEngineStep } from '../docker/upgrade.ts'
 import { withDtrVersion } from '../dtr/upgradePath.ts'
 import { createDtrContext } from '../dtr/plays/converge.ts'
@@ -72,7 +72,7 @@ function buildUpgradeEngineSteps(
   const intermediate = to === finalVersion ? undefined : through?.find(({ version }) => version === to)
   let needs = after
   return findOutdatedEngineHosts(topology, facts)
-    .filter(host => getSwarmOutage(facts, host) === undefined)
+    .filter(host => getSwarmNodeOutageState(facts, host) === undefined)
     .flatMap(host => {
       const step = buildUpgradeEngineStep(topology, facts, host, needs, intermediate)
       if (step) needs = [step.id]

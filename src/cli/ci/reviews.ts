@@ -4,7 +4,7 @@ import { listPendingSteps } from '../../views/overview.ts'
 import {
   type ApprovalRules,
   findPeopleByAccount,
-  hasForgeAccounts,
+  hasAnyGitHostingAccount,
   readApprovalRules,
   type ReviewingForge,
   RULES_FILE,
@@ -62,13 +62,13 @@ export async function requireReviewsOrSignatures(
       !(error instanceof Quit) ||
       error.exit !== 'unreachable' ||
       error instanceof Unanswered ||
-      hasForgeAccounts(required.rules)
+      hasAnyGitHostingAccount(required.rules)
     )
       throw error
     return { noReviews: error.message }
   })
   if ('noReviews' in change) {
-    if (hasForgeAccounts(required.rules))
+    if (hasAnyGitHostingAccount(required.rules))
       io.err(
         `pull request reviews cannot count as approvals here, so the plan needs signatures: ${change.noReviews}\n`,
       )
@@ -119,10 +119,10 @@ async function readReviewedChange(
   const pull = await forge.findPullRequest(commit, target)
   if (pull === undefined)
     return { noReviews: `commit ${commit.slice(0, 12)} comes from no pull request into ${target}` }
-  if (!hasForgeAccounts(rules) && resolveCommit(folder, pull.base) === undefined)
+  if (!hasAnyGitHostingAccount(rules) && resolveCommit(folder, pull.base) === undefined)
     return { noReviews: 'the checkout is shallow' }
   const earlierRules = readEarlierRules(pull, commit, branch, playbook, io)
-  const comment = [rules, ...earlierRules.values()].some(hasForgeAccounts)
+  const comment = [rules, ...earlierRules.values()].some(hasAnyGitHostingAccount)
     ? await forge.find(formatHiddenCommentMarker(forge, saved), pull.number)
     : undefined
   return {
@@ -202,7 +202,7 @@ function judgeReviews(
   rules: ApprovalRules,
 ): { readonly reviewers: readonly string[]; readonly ignored: readonly string[] } {
   const { forgeName, pull, commentProblem } = change
-  if (!hasForgeAccounts(rules))
+  if (!hasAnyGitHostingAccount(rules))
     return { reviewers: [], ignored: ['the rules name no accounts, so only signatures count'] }
   if (commentProblem !== undefined) return { reviewers: [], ignored: [`no review counts: ${commentProblem}`] }
   const reviewers: string[] = []

@@ -5,7 +5,7 @@ import { maskKnownSecrets } from '../../run/redact.ts'
 import { escapeControlsExceptColours } from '../../views/escapeControls.ts'
 import { noPaint } from '../../views/layout.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import { addSetFlags } from '../../workflow/terminal/setValues.ts'
+import { appendSetFlagsToSuggestedCommands } from '../../workflow/terminal/setValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { packageVersion } from '../../workflow/terminal/package.ts'
 import { getCommandName, verbTable } from '../verbTable.ts'
@@ -98,7 +98,7 @@ async function callTool(
       `${output === '' || output.endsWith('\n') ? '' : '\n'}${error instanceof Error ? error.message : String(error)}${help}\n`,
     )
   }
-  const text = escapeControlsExceptColours(maskKnownSecrets(addSetFlags(output)))
+  const text = escapeControlsExceptColours(maskKnownSecrets(appendSetFlagsToSuggestedCommands(output)))
   const isFailure = code !== exits.ok && code !== exits.unsteady && code !== exits.lost
   return { content: [{ type: 'text', text }], ...(isFailure && { isError: true }) }
 }

@@ -3,7 +3,7 @@ import { diagnosticsToJson, hasErrors } from '../../playbook/diagnostic.ts'
 import { formatDiagnosticCounts, renderDiagnostics } from '../../playbook/renderDiagnostics.ts'
 import { noPaint } from '../../views/layout.ts'
 import { checkPlaybookText } from '../../workflow/reach/load.ts'
-import { surveyOffline } from '../../workflow/reach/survey.ts'
+import { compilePlanOffline } from '../../workflow/reach/survey.ts'
 import { renderPlan, buildSavedPlan } from '../../workflow/review/planFile.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
@@ -72,7 +72,7 @@ export const mcpTools: readonly Tool[] = [
         findings.map(finding => ({ finding }))
       const saved = buildSavedPlan(
         { ...common, topology, digest, place },
-        surveyOffline(topology, digest, products),
+        compilePlanOffline(topology, digest, products),
         'offline',
       )
       io.out(await renderPlan(saved, view.format, noPaint, view))

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import { quote } from '../../plan/quote.ts'
-import { getScopeFlags } from '../../workflow/reach/onlyFlag.ts'
+import { getWithoutAndOnlyFlagValues } from '../../workflow/reach/onlyFlag.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
 import { discardRun, markAbandoned, loadRun } from '../../workflow/runs/runFolder.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
@@ -29,7 +29,7 @@ export async function abandon(args: AbandonArgs, io: Io): Promise<number> {
   )
   for (const failure of unreachable) io.err(`could not reach ${failure.host} to release its lock\n`)
   const wasStartedByApply = origin.by === undefined
-  const scopeFlags = wasStartedByApply ? formatScopeFlags(getScopeFlags(plan)) : ''
+  const scopeFlags = wasStartedByApply ? formatScopeFlags(getWithoutAndOnlyFlagValues(plan)) : ''
   io.err(`next: runbook plan ${quote(origin.named)}${scopeFlags}\n`)
   return unreachable.length > 0 ? exits.unreachable : exits.ok
 }

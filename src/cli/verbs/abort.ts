@@ -4,7 +4,7 @@ import { Unreachable } from '../../hosts/session.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { listOpenCommands, listPossiblyStartedCommands } from '../../workflow/runs/openCommands.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import { newNonce, identifyController } from '../../workflow/runs/lock.ts'
+import { newNonce, identifyLocalUserAndProcess } from '../../workflow/runs/lock.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { loadRun, formatRunArgument } from '../../workflow/runs/runFolder.ts'
 import { connectToRunHosts } from '../../workflow/runs/reconnect.ts'
@@ -40,7 +40,7 @@ export async function abort(args: AbortArgs, io: Io): Promise<number> {
   let code: number = exits.ok
   try {
     for (const command of commands) {
-      const { who, from } = identifyController(io.env)
+      const { who, from } = identifyLocalUserAndProcess(io.env)
       const now = new Date(world.clock.now()).toISOString()
       const why = args.reason === undefined ? '' : `: ${args.reason}`
       const audit = { at: now, who, from, did: 'aborted', run: at.id, step: command.step.id }

@@ -3,13 +3,18 @@ import { products } from '../../catalog/index.ts'
 import { quote } from '../../plan/quote.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import type { PlanReport } from '../../views/text.ts'
-import { planAndRun, type PlanRequest, requireValidArgs, type RunArgs } from '../../workflow/planAndRun.ts'
-import { getScopeFlags } from '../../workflow/reach/onlyFlag.ts'
+import {
+  planAndRun,
+  type PlanRequest,
+  requireValidParallelFlagAndSafeCiJob,
+  type RunArgs,
+} from '../../workflow/planAndRun.ts'
+import { getWithoutAndOnlyFlagValues } from '../../workflow/reach/onlyFlag.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { applyMayFailFlag } from '../../workflow/reach/mayFail.ts'
 import { findRequiredApprovals } from '../../workflow/review/approvals.ts'
 import { resolveApplyInput, requireSamePlan, describePlanChanges } from '../../workflow/review/stale.ts'
-import { confirmPlan, requireAnswer } from '../../workflow/terminal/consent.ts'
+import { confirmPlan, requireTypedPlanConfirmation } from '../../workflow/terminal/consent.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
 import { rememberSetValues } from '../../workflow/terminal/setValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
@@ -36,10 +41,10 @@ export async function apply(args: ApplyArgs, io: Io): Promise<number> {
       `runbook apply ${quote(args.file)}${formatScopeFlags(args)} --yes, or --dry-run to see the plan`,
     )
   }
-  requireValidArgs(args, io)
+  requireValidParallelFlagAndSafeCiJob(args, io)
   const { playbook, saved } = resolveApplyInput(args, io)
   const prune = args.prune === true || saved?.prune === true
-  const savedScope = saved && getScopeFlags(saved.plan)
+  const savedScope = saved && getWithoutAndOnlyFlagValues(saved.plan)
   const [without, only] = [args.without ?? savedScope?.without, args.only ?? savedScope?.only]
   rememberSetValues(resolve(io.cwd, playbook), playbook, saved?.set)
   const loaded = await loadValidPlaybook(playbook, io, prune, without, only)
@@ -86,5 +91,10 @@ async function confirmChangedPlan(report: PlanReport, io: Io): Promise<void> {
     )
   }
   const { name } = report.plan
-  await requireAnswer(name, `\nApply this plan in place of the saved one? Type ${name}: `, report, io)
+  await requireTypedPlanConfirmation(
+    name,
+    `\nApply this plan in place of the saved one? Type ${name}: `,
+    report,
+    io,
+  )
 }

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto'
-import { showStore } from '../../plan/show.ts'
+import { formatBackupLocation } from '../../plan/show.ts'
 import { formatBytes } from '../../plan/size.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import {
-  chooseBackupSet,
+  findNamedOrNewestBackupSet,
   openBackups,
   quitOnStoreError,
   createBackupProducts,
@@ -11,7 +11,12 @@ import {
   requireBackupSpec,
   findBackupProblems,
 } from '../../workflow/backups.ts'
-import { planAndRun, requireValidArgs, type RunArgs, type PlanRequest } from '../../workflow/planAndRun.ts'
+import {
+  planAndRun,
+  requireValidParallelFlagAndSafeCiJob,
+  type RunArgs,
+  type PlanRequest,
+} from '../../workflow/planAndRun.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { type SetSummary, listBackupSummaries } from '../../workflow/reach/store/sets.ts'
 import { confirmPlan } from '../../workflow/terminal/consent.ts'
@@ -32,7 +37,7 @@ export async function backup(args: BackupArgs, io: Io): Promise<number> {
 }
 
 async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
-  requireValidArgs(args, io)
+  requireValidParallelFlagAndSafeCiJob(args, io)
   const playbook = await loadValidPlaybook(args.file, io)
   requireBackupSpec(playbook)
   const setName = args.set ?? generateSetName(io.clock.now())
@@ -104,11 +109,11 @@ async function listBackupSets(args: BackupArgs, io: Io): Promise<number> {
         })),
       }))
       io.out(
-        `${JSON.stringify({ format: 'runbook.backups/1', store: showStore(opened.spec.store), sets })}\n`,
+        `${JSON.stringify({ format: 'runbook.backups/1', store: formatBackupLocation(opened.spec.store), sets })}\n`,
       )
       return exits.ok
     }
-    if (backupSets.length === 0) io.out(`no set in ${showStore(opened.spec.store)}\n`)
+    if (backupSets.length === 0) io.out(`no set in ${formatBackupLocation(opened.spec.store)}\n`)
     const { name } = opened.playbook.topology
     for (const backupSet of backupSets)
       io.out(formatBackupSet(backupSet, name, opened.spec.maxAgeSeconds, io))
@@ -144,7 +149,7 @@ function formatBackupAge(seconds: number): string {
 async function verifyBackupSet(args: BackupArgs, io: Io): Promise<number> {
   const opened = await openBackups(args.file, io)
   try {
-    const backupSet = await quitOnStoreError(chooseBackupSet(opened, args.set))
+    const backupSet = await quitOnStoreError(findNamedOrNewestBackupSet(opened, args.set))
     const problems = await quitOnStoreError(
       findBackupProblems(opened, backupSet, text => io.err(`${text}\n`)),
     )

@@ -10,10 +10,10 @@ import { BUNDLED_CHECKOUTS_FOLDER, LOCK_FILE } from '../../playbook/stepLock.ts'
 import { pluralize } from '../../views/layout.ts'
 import { makeBundle } from '../../workflow/bundle/make.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/reach/load.ts'
-import { surveyOffline } from '../../workflow/reach/survey.ts'
-import { createSimulatedHosts, surveySimulated } from '../../workflow/review/rehearsal.ts'
-import { readSnapshot, surveyFromSnapshot } from '../../workflow/review/snapshot.ts'
-import { bundleCheckouts, restorePinnedCheckouts } from '../../workflow/sharedSteps/pins.ts'
+import { compilePlanOffline } from '../../workflow/reach/survey.ts'
+import { createSimulatedHosts, planAgainstSimulatedHosts } from '../../workflow/review/rehearsal.ts'
+import { readSnapshot, compilePlanFromSnapshot } from '../../workflow/review/snapshot.ts'
+import { copyGitCheckoutsIntoBundle, restorePinnedCheckouts } from '../../workflow/sharedSteps/pins.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
@@ -53,7 +53,7 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
       ? resolve(playbook.folder, configuredFolder ?? 'bundle')
       : resolve(io.cwd, args.out)
   const displayPath = relative(io.cwd, folder) || '.'
-  bundleCheckouts(playbook.folder, pins, folder)
+  copyGitCheckoutsIntoBundle(playbook.folder, pins, folder)
   for (const { git, version } of pins) io.out(`${displayPath}: steps ${version} of ${git}\n`)
   if (!hasInstallers) {
     io.err(
@@ -61,7 +61,7 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
     )
     return exits.ok
   }
-  const emptyHostFacts = surveyOffline(topology, playbook.digest, products).facts
+  const emptyHostFacts = compilePlanOffline(topology, playbook.digest, products).facts
   const wanted = [emptyHostFacts, ...(await loadAssumedHostFacts(playbook, args, io))].flatMap(facts =>
     listNeededReleases(topology, facts),
   )
@@ -96,11 +96,11 @@ async function loadAssumedHostFacts(
   io: Io,
 ): Promise<readonly Facts[]> {
   if (snapshotFile !== undefined)
-    return [surveyFromSnapshot(playbook.topology, playbook.digest, readSnapshot(snapshotFile, io)).facts]
+    return [compilePlanFromSnapshot(playbook.topology, playbook.digest, readSnapshot(snapshotFile, io)).facts]
   if (appliedPlaybook === undefined) return []
   const applied = withoutBundle(await loadValidPlaybook(appliedPlaybook, io))
   const { simulation } = await createSimulatedHosts(playbook, applied)
-  return [(await surveySimulated(playbook, simulation)).facts]
+  return [(await planAgainstSimulatedHosts(playbook, simulation)).facts]
 }
 
 /** Removes the playbook's `bundle` setting, so that an existing bundle does not influence what is downloaded. */

@@ -6,11 +6,11 @@ import { isRehearsalClean } from '../../plan/rehearsed.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import type { StepId } from '../../plan/step.ts'
 import { type Annotation, buildAnnotations } from '../../views/annotation.ts'
-import { markInheritedFindings } from '../../views/findings.ts'
+import { markPreexistingFindings } from '../../views/findings.ts'
 import { formatPlanHeadline } from '../../views/impact.ts'
 import { renderMarkdownWithinBudget, type MarkdownOptions } from '../../views/markdown.ts'
 import { listPendingSteps } from '../../views/overview.ts'
-import { countForecasts } from '../../views/text.ts'
+import { countStepsByForecast } from '../../views/text.ts'
 import {
   adaptMarkdownToForge,
   beginsWithText,
@@ -23,7 +23,11 @@ import { type Forge, isSameCommit, NotAllowed, Unanswered, type CheckResult } fr
 import { getPushedCommit, detectForge, isPullRequestFromFork } from '../ci/pullRequest.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { hasForgeAccounts, parseApprovalRules, RULES_FILE } from '../../workflow/review/approvalRules.ts'
+import {
+  hasAnyGitHostingAccount,
+  parseApprovalRules,
+  RULES_FILE,
+} from '../../workflow/review/approvalRules.ts'
 import { loadSavedPlan, getPlanReport } from '../../workflow/review/planFile.ts'
 import { formatAge } from '../../workflow/review/snapshot.ts'
 
@@ -50,7 +54,7 @@ export async function ci(args: CiArgs, io: Io): Promise<number> {
   const loadedPlan = loadSavedPlan(args.plan, io)
   const baseFindings =
     args.base === undefined ? [] : loadSavedPlan(args.base, io).findings.map(({ finding }) => finding)
-  const saved = { ...loadedPlan, findings: markInheritedFindings(loadedPlan.findings, baseFindings) }
+  const saved = { ...loadedPlan, findings: markPreexistingFindings(loadedPlan.findings, baseFindings) }
   if (args.what === 'comment') return publishCommentIfPermitted(args, saved, io)
   if (args.what === 'summary') return writeJobSummary(args, saved, io)
   return publishCheck(args, saved, io)
@@ -82,7 +86,7 @@ async function upsertComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<nu
   const legacyMarker = formatHiddenCommentMarker(forge, saved, (_, sanitized) => sanitized)
   const existingComment =
     (await forge.find(marker)) ?? (legacyMarker === marker ? undefined : await forge.find(legacyMarker))
-  const { run, depend } = countForecasts(getPlanReport(saved).outlooks)
+  const { run, depend } = countStepsByForecast(getPlanReport(saved).outlooks)
   if (run + depend === 0 && existingComment === undefined) {
     io.err('the plan has no changes, so no comment was posted to the pull request\n')
     return exits.ok
@@ -135,7 +139,7 @@ function canApprovePlanByPullRequestReview(saved: SavedPlan, io: Io): boolean {
     !hasPlanOrRehearsalErrors(saved) &&
     listPendingSteps(getPlanReport(saved)).length > 0 &&
     existsSync(path) &&
-    hasForgeAccounts(parseApprovalRules(decodeText(readFileSync(path)), file))
+    hasAnyGitHostingAccount(parseApprovalRules(decodeText(readFileSync(path)), file))
   )
 }
 

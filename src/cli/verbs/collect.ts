@@ -1,5 +1,10 @@
 import { collectProducts } from '../../catalog/registry/collecting.ts'
-import { planAndRun, requireValidArgs, type RunArgs, type PlanRequest } from '../../workflow/planAndRun.ts'
+import {
+  planAndRun,
+  requireValidParallelFlagAndSafeCiJob,
+  type RunArgs,
+  type PlanRequest,
+} from '../../workflow/planAndRun.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { confirmPlan } from '../../workflow/terminal/consent.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
@@ -15,7 +20,7 @@ export interface CollectArgs extends RunArgs {
  * does not stay read-only.
  */
 export async function collect(args: CollectArgs, io: Io): Promise<number> {
-  requireValidArgs(args, io)
+  requireValidParallelFlagAndSafeCiJob(args, io)
   const playbook = await loadValidPlaybook(args.file, io)
   if (playbook.topology.registry === undefined)
     throw new Quit(

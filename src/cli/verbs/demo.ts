@@ -5,12 +5,12 @@ import { join, resolve } from 'node:path'
 import type { Connect } from '../../hosts/session.ts'
 import { formatDuration } from '../../views/layout.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
-import { simulateCluster } from '../../workflow/review/simulated.ts'
+import { serveSimulatedClusterOverSsh } from '../../workflow/review/simulated.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import { hasOtherSignalHandler } from '../../hosts/signals.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import type { OutputKind } from '../../workflow/terminal/options.ts'
-import { findExamplesFolder } from '../../workflow/terminal/package.ts'
+import { findOrUnpackExamplesFolder } from '../../workflow/terminal/package.ts'
 import { apply } from './apply.ts'
 import { plan } from './plan.ts'
 import { resume } from './resume.ts'
@@ -40,7 +40,7 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
     if (!hasOtherSignalHandler('SIGINT')) process.exit(exits.interrupted)
   })
   mkdirSync(folder, { recursive: true })
-  const playbooks = findExamplesFolder()
+  const playbooks = findOrUnpackExamplesFolder()
   mkdirSync(join(folder, 'files'), { recursive: true })
   // Write new files instead of copying the examples, because copies would inherit a read-only installation's
   // permissions.
@@ -53,7 +53,7 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
   const env = { ...io.env, UCP_ADMIN_PASSWORD: randomBytes(12).toString('base64url') }
   const restartHint = args.keep === undefined ? { insteadOfResume: 'runbook demo' } : {}
   const spoil = (connect: Connect): Connect => failFirstMatchingCommand(connect, /\bdtr:\S+ join\b/)
-  const { io: demoIo, close } = await simulateCluster(
+  const { io: demoIo, close } = await serveSimulatedClusterOverSsh(
     topology,
     { ...io, ...restartHint, cwd: folder, env },
     { speedFactor: SPEED_FACTOR, spoil },

@@ -12,7 +12,7 @@ import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import { rememberSetValues } from '../../workflow/terminal/setValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { handleInterrupts } from '../../workflow/terminal/signals.ts'
-import { requireTrustedJob } from '../../workflow/terminal/trusted.ts'
+import { refusePullRequestTargetJob } from '../../workflow/terminal/trusted.ts'
 import { needsHumanAnswer, readAnswers, requireAnswers } from '../../drills/answers.ts'
 import { rehearseDrill } from '../../drills/runSegment.ts'
 import {
@@ -48,7 +48,7 @@ export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
   const { drill, playbook } = loaded
   const answers = readAnswers(args.answers, io)
   const isOnRealHosts = affectsRealHosts(drill)
-  if (isOnRealHosts) requireTrustedJob(io.env)
+  if (isOnRealHosts) refusePullRequestTargetJob(io.env)
   requireAnswers(
     drill,
     answers,

@@ -8,11 +8,11 @@ import { quote } from '../../plan/quote.ts'
 import type { HostName, Plan } from '../../plan/step.ts'
 import { findClosestMatch } from '../../plan/nearest.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { requireLockForChanges } from '../../run/lease.ts'
+import { wrapSessionsWithLockCheck } from '../../run/lease.ts'
 import { openSessions, type Sessions, type World } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import { lockHosts, identifyController, unlockHosts } from '../../workflow/runs/lock.ts'
+import { lockHosts, identifyLocalUserAndProcess, unlockHosts } from '../../workflow/runs/lock.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { fetchSecrets, listSecretReferences } from '../../workflow/reach/secrets.ts'
@@ -199,7 +199,7 @@ async function withHostsLocked(
   const lock = await lockHosts(scope, plan, sessions, { run: id, lockTimeoutSeconds, io })
   let outcome = 'failed'
   try {
-    const results = await action(requireLockForChanges(sessions, lock.lease))
+    const results = await action(wrapSessionsWithLockCheck(sessions, lock.lease))
     outcome = getWorstExitCode(results) === exits.ok ? 'ok' : 'failed'
     return results
   } finally {
@@ -213,7 +213,7 @@ async function writeAuditLogs(
   details: { readonly did: string; readonly name: string; readonly run: string; readonly command: string },
   io: Io,
 ): Promise<void> {
-  const { who, from } = identifyController(io.env)
+  const { who, from } = identifyLocalUserAndProcess(io.env)
   const at = new Date(Date.now()).toISOString()
   const reachedHosts = [...results.keys()].filter(host => !(results.get(host) instanceof Unreachable))
   const audits = await runOnEachHost(reachedHosts, sessions, (host, session) => {

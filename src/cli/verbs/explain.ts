@@ -11,8 +11,8 @@ import { pluralize, wrapText, wrapCommand } from '../../views/layout.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import { codePages, factPages, kindPages } from '../explainPages.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { findExamplesFolder } from '../../workflow/terminal/package.ts'
-import { surveyOffline } from '../../workflow/reach/survey.ts'
+import { findOrUnpackExamplesFolder } from '../../workflow/terminal/package.ts'
+import { compilePlanOffline } from '../../workflow/reach/survey.ts'
 
 export function explain(args: { readonly what: string }, io: Io): number {
   const { columns } = io.outPaint
@@ -103,10 +103,10 @@ function wrapParagraphs(content: string, width: number, indent = 0): string {
 }
 
 function planExamplePlaybookSteps(): readonly Step[] {
-  const { topology, digest } = loadPlaybook(join(findExamplesFolder(), 'dtr-ha.yml'))
+  const { topology, digest } = loadPlaybook(join(findOrUnpackExamplesFolder(), 'dtr-ha.yml'))
   return topology === undefined || digest === undefined
     ? []
-    : surveyOffline(topology, digest, products).plan.steps
+    : compilePlanOffline(topology, digest, products).plan.steps
 }
 
 function createUnknownTopicError(topic: string): Quit {

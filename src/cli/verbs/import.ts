@@ -7,14 +7,14 @@ import { quote } from '../../plan/quote.ts'
 import { hasErrors, type Diagnostic } from '../../playbook/diagnostic.ts'
 import { loadDrill } from '../../drills/file/read.ts'
 import { renderDiagnostics } from '../../playbook/renderDiagnostics.ts'
-import { getPublicRepository } from '../../playbook/images.ts'
+import { getVendorImageRepository } from '../../playbook/images.ts'
 import { loadStepTools } from '../../steps/language/interpreters.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { checkPlaybook } from '../../workflow/reach/load.ts'
 import { writeOutputFile } from '../../workflow/review/planFile.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { importInventoryFile, isInventory, readTextOrQuit } from './importInventory.ts'
+import { importAnsibleInventoryFile, isInventory, readTextOrQuit } from './importInventory.ts'
 import { isAnsiblePlaybook, importAnsiblePlaybook, writeTemplates } from './importPlaybook.ts'
 import { DEFAULT_OUT, requireNewFile, writeGeneratedPlaybook } from './init.ts'
 
@@ -52,10 +52,10 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
   const imported =
     plays ??
     (isInventory(text)
-      ? importInventoryFile(text, resolve(io.cwd, args.file), from)
+      ? importAnsibleInventoryFile(text, resolve(io.cwd, args.file), from)
       : importLaunchpad(text, {
           env: name => io.env[name],
-          publicRepository: getPublicRepository,
+          publicRepository: getVendorImageRepository,
           head: [
             from,
             'For a cluster that stands already, `runbook init --from ssh://MANAGER` knows more: ids of replicas, for example.',

@@ -28,7 +28,7 @@ export function readTextOrQuit(path: string, helpIfMissing: string): string {
 }
 
 /** Imports an Ansible inventory together with the `group_vars` and `host_vars` next to it. */
-export function importInventoryFile(text: string, path: string, headerComment: string): ImportResult {
+export function importAnsibleInventoryFile(text: string, path: string, headerComment: string): ImportResult {
   const parsed = readInventoryWithVars(text, [dirname(path)])
   if ('message' in parsed) return parsed
   return importInventory(parsed.inventory, parsed.beside, {

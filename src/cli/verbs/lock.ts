@@ -6,7 +6,12 @@ import type { Sessions } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import { connectToPlaybookHosts } from '../../workflow/runs/fetchRun.ts'
-import { hasHolderExited, formatLease, newNonce, identifyController } from '../../workflow/runs/lock.ts'
+import {
+  hasHolderExited,
+  formatLease,
+  newNonce,
+  identifyLocalUserAndProcess,
+} from '../../workflow/runs/lock.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { parseDurationFlag } from '../../workflow/terminal/seconds.ts'
 
@@ -65,7 +70,7 @@ async function freezeHosts(
     run: '',
     plan: digest({}),
     name,
-    ...identifyController(io.env),
+    ...identifyLocalUserAndProcess(io.env),
     since: new Date(Date.now()).toISOString(),
     ...(reason !== undefined && { reason }),
     ...(ttl !== undefined && { ttlSeconds: parseDurationFlag(ttl, '--ttl') }),
@@ -107,7 +112,7 @@ async function endLocks(
       `${formatLease(runLease)}\nonly what is frozen is released`,
       'runbook lock break FILE --reason ends it by force',
     )
-  const { who, from } = identifyController(io.env)
+  const { who, from } = identifyLocalUserAndProcess(io.env)
   const at = new Date(Date.now()).toISOString()
   const why = reason === undefined ? {} : { reason }
   const how: LeaseEnding = { how: what === 'break' ? 'broken' : 'released', at, who, ...why }
@@ -120,7 +125,13 @@ async function endLocks(
       continue
     }
     // Take over the host's lock before releasing it, so that the previous holder cannot start more commands.
-    const newHolder: Holder = { ...holder, state: 'held', ...identifyController(io.env), since: at, ...why }
+    const newHolder: Holder = {
+      ...holder,
+      state: 'held',
+      ...identifyLocalUserAndProcess(io.env),
+      since: at,
+      ...why,
+    }
     const taken = await takeLease([host], sessions, newHolder, {
       nonce: newNonce(),
       continues: [run],

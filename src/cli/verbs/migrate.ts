@@ -1,9 +1,9 @@
-import { buildDtrQueryOnlyProducts } from '../../catalog/migrate/products.ts'
+import { buildProductsThatOnlyQueryDtr } from '../../catalog/migrate/products.ts'
 import { buildRegistryEndpoint, TEST_IMAGE_REPOSITORY } from '../../catalog/migrate/registries.ts'
 import { quote } from '../../plan/quote.ts'
 import {
   loadDtrAccess,
-  loadRegistryAccess,
+  loadRegistryCredentials,
   quitOnRegistryError,
   requireDtr,
 } from '../../workflow/migrate/access.ts'
@@ -19,11 +19,11 @@ import {
   parseSelection,
   requireNewFile,
 } from '../../workflow/migrate/options.ts'
-import { requireOpenRegistry } from '../../workflow/migrate/playbooks.ts'
+import { requireNonMirrorRegistrySection } from '../../workflow/migrate/playbooks.ts'
 import { exportSettings, importSettings } from '../../workflow/migrate/settings.ts'
 import { loadSettingsFile } from '../../workflow/migrate/settingsFile.ts'
 import { switchClients } from '../../workflow/migrate/switchClients.ts'
-import { requireValidArgs, type RunArgs } from '../../workflow/planAndRun.ts'
+import { requireValidParallelFlagAndSafeCiJob, type RunArgs } from '../../workflow/planAndRun.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/reach/load.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
@@ -53,7 +53,7 @@ const EXCLUSIVE_FLAGS = [
 
 /** Migrates DTR's images, settings and clients to another registry, or copies images into the open-source registry. */
 export async function migrate(args: MigrateArgs, io: Io): Promise<number> {
-  requireValidArgs(args, io)
+  requireValidParallelFlagAndSafeCiJob(args, io)
   requireCompatibleMigrateFlags(args)
   const { file, to, from } = args
   const playbook = await loadValidPlaybook(file, io)
@@ -71,11 +71,11 @@ export async function migrate(args: MigrateArgs, io: Io): Promise<number> {
     return switchClients(destination, { ...args, to, way: args.cutover ? 'cutover' : 'back' }, io)
   if (args.importSettings !== undefined) {
     const projects = loadSettingsFile(args.importSettings, io.cwd)
-    return importSettings(await loadRegistryAccess(destination.target, playbook, io), projects, args, io)
+    return importSettings(await loadRegistryCredentials(destination.target, playbook, io), projects, args, io)
   }
   if (args.exportSettings !== undefined) {
     requireNewFile(args.exportSettings, args.force === true, io)
-    const { dtr } = await loadDtrAccess(playbook, buildDtrQueryOnlyProducts(), io)
+    const { dtr } = await loadDtrAccess(playbook, buildProductsThatOnlyQueryDtr(), io)
     await exportSettings(dtr, destination.selection, args.exportSettings, io)
     io.err(
       `review the exported settings file, then import it\nnext: ${command} --import-settings ${quote(args.exportSettings)}\n`,
@@ -103,7 +103,7 @@ function requireCompatibleMigrateFlags(args: MigrateArgs): void {
 
 async function copyImagesFromDtr(destination: Destination, args: MigrateArgs, io: Io): Promise<number> {
   const { dtrPlaybook, target, selection, openRegistry } = destination
-  const targetRegistry = await loadRegistryAccess(target, dtrPlaybook, io)
+  const targetRegistry = await loadRegistryCredentials(target, dtrPlaybook, io)
   const { dtr, used: imagesInUse } = await loadDtrAccess(dtrPlaybook, destination.products('copy'), io)
   const unmigratedData = await quitOnRegistryError(listUnmigratedData(dtr, io.clock))
   const text = describeUnmigratedData(unmigratedData, imagesInUse, openRegistry?.spec)
@@ -122,11 +122,11 @@ async function takeOverFrom(
   args: MigrateArgs,
   io: Io,
 ): Promise<number> {
-  const spec = requireOpenRegistry(playbook)
+  const spec = requireNonMirrorRegistrySection(playbook)
   const { registry, prefix } = parseRemoteRegistry('--from', from, args, io.cwd)
   const selection = parseSelection(args, prefix === '' ? undefined : `${prefix}/*=*`)
-  const other = await loadRegistryAccess(registry, playbook, io)
-  const own = await loadRegistryAccess(buildRegistryEndpoint(playbook.topology, spec), playbook, io)
+  const other = await loadRegistryCredentials(registry, playbook, io)
+  const own = await loadRegistryCredentials(buildRegistryEndpoint(playbook.topology, spec), playbook, io)
   const isSwitch = args.cutover || args.back
   const request = {
     ...selection,

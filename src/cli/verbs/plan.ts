@@ -4,14 +4,14 @@ import { quote } from '../../plan/quote.ts'
 import { isRehearsalClean, summarizeRehearsal } from '../../plan/rehearsed.ts'
 import { serializeSavedPlan, type SavedPlan } from '../../plan/saved.ts'
 import type { PlanFormat } from '../../views/planFormats.ts'
-import { countForecasts } from '../../views/text.ts'
-import { addPlaybookFindings } from '../../workflow/reach/playbookFindings.ts'
+import { countStepsByForecast } from '../../views/text.ts'
+import { addValidationAndCertificateFindings } from '../../workflow/reach/playbookFindings.ts'
 import { excludeHosts } from '../../workflow/reach/excludeHosts.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/reach/load.ts'
 import { applyMayFailFlag } from '../../workflow/reach/mayFail.ts'
 import { addSafetyFindings } from '../../workflow/reach/quorumGuard.ts'
 import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/reach/readHosts.ts'
-import { surveyOffline, type Survey } from '../../workflow/reach/survey.ts'
+import { compilePlanOffline, type Survey } from '../../workflow/reach/survey.ts'
 import { readRecentDurations } from '../../workflow/review/durations.ts'
 import { planAfter } from '../../workflow/review/planAfter.ts'
 import {
@@ -27,7 +27,7 @@ import {
   createSimulatedHosts,
   createRehearsalProgressPrinter,
 } from '../../workflow/review/rehearsal.ts'
-import { formatAge, readSnapshot, surveyFromSnapshot } from '../../workflow/review/snapshot.ts'
+import { formatAge, readSnapshot, compilePlanFromSnapshot } from '../../workflow/review/snapshot.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { formatScopeFlags, type PlanScopeFlags } from '../nextFlags.ts'
@@ -78,7 +78,7 @@ export async function plan(args: PlanArgs, io: Io): Promise<number> {
       `the plan did not pass its rehearsal: ${summarizeRehearsal(saved.rehearsed)}`,
       'nothing was changed; this is a fault of runbook itself, please report it with the playbook',
     )
-  const { run, depend } = countForecasts(report.outlooks)
+  const { run, depend } = countStepsByForecast(report.outlooks)
   io.err(
     `next: ${run + depend === 0 ? `runbook status ${quote(args.file)}` : suggestCommandAfterPlan(args, saved)}\n`,
   )
@@ -109,18 +109,21 @@ async function buildPlan(
         'add --offline, or leave it out',
       )
     const snapshot = readSnapshot(args.from, io)
-    const survey = surveyFromSnapshot(playbook.topology, playbook.digest, snapshot)
-    const seen = addPlaybookFindings(addSafetyFindings(survey, playbook.without, playbook.topology), playbook)
+    const survey = compilePlanFromSnapshot(playbook.topology, playbook.digest, snapshot)
+    const seen = addValidationAndCertificateFindings(
+      addSafetyFindings(survey, playbook.without, playbook.topology),
+      playbook,
+    )
     return { seen, saved: buildSavedPlan(playbook, seen, 'snapshot', { at: snapshot.seen.at }) }
   }
   if (args.offline && after !== undefined) {
     const { seen: simulated, ...extras } = await planAfter(playbook, after)
-    const seen = addPlaybookFindings(simulated, playbook)
+    const seen = addValidationAndCertificateFindings(simulated, playbook)
     return { seen, saved: buildSavedPlan(playbook, seen, 'offline', { after: after.file, ...extras }) }
   }
   if (args.offline) {
-    const survey = surveyOffline(playbook.topology, playbook.digest, products)
-    const seen = addPlaybookFindings(excludeHosts(survey, playbook.without), playbook)
+    const survey = compilePlanOffline(playbook.topology, playbook.digest, products)
+    const seen = addValidationAndCertificateFindings(excludeHosts(survey, playbook.without), playbook)
     return { seen, saved: buildSavedPlan(playbook, seen, 'offline') }
   }
   const { seen, world, sessions, hostKeys } = await readHosts(playbook, products, 'look', io)

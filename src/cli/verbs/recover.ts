@@ -1,16 +1,21 @@
 import { resolve } from 'node:path'
 import { products } from '../../catalog/index.ts'
 import {
-  findMatchingRecipes,
+  findApplicableRecoveryRecipes,
   findRecipeByName,
   recipes,
-  listRecipesForTopology,
+  listRecoveryRecipesForTopology,
 } from '../../catalog/recover/index.ts'
 import type { Recipe } from '../../catalog/recover/recipe.ts'
 import { quote } from '../../plan/quote.ts'
 import { findClosestMatch } from '../../plan/nearest.ts'
 import { renderRecipeList } from '../../views/recipes.ts'
-import { planAndRun, requireValidArgs, type RunArgs, type PlanRequest } from '../../workflow/planAndRun.ts'
+import {
+  planAndRun,
+  requireValidParallelFlagAndSafeCiJob,
+  type RunArgs,
+  type PlanRequest,
+} from '../../workflow/planAndRun.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/reach/readHosts.ts'
 import { requireApprovals } from '../../workflow/review/approvals.ts'
@@ -87,10 +92,10 @@ async function listRecipes(file: string, without: string | undefined, io: Io): P
   const lost = [...new Set([...playbook.without, ...silent.map(({ host }) => host)])].sort()
   const scene = { topology: playbook.topology, facts: seen.facts, lost }
   const { recipe, next } = seen.restorable ?? {}
-  const fits = recipe === undefined ? findMatchingRecipes(scene) : [{ name: recipe }]
+  const fits = recipe === undefined ? findApplicableRecoveryRecipes(scene) : [{ name: recipe }]
   const recipeList = {
     name: playbook.topology.name,
-    recipes: listRecipesForTopology(playbook.topology),
+    recipes: listRecoveryRecipesForTopology(playbook.topology),
     fits: fits.map(({ name }) => name),
     silent,
   }
@@ -114,7 +119,7 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
       `runbook recover ${recipe.name} ${quote(file)} --yes, or --dry-run to see the plan`,
     )
   }
-  requireValidArgs(args, io)
+  requireValidParallelFlagAndSafeCiJob(args, io)
   const saved = args.plan === undefined ? undefined : loadSavedPlan(args.plan, io)
   const without = args.without ?? saved?.plan.without?.hosts.join(',')
   rememberSetValues(resolve(io.cwd, file), file, saved?.set)

@@ -32,7 +32,7 @@ const DEFAULT_PAIRS = { plan: 40, drill: 10 } as const
 const DRILL_FAULTS = 40
 
 /** Runs a plan or drill on simulated hosts: first without failures, then with single failures and pairs of failures. */
-export async function rehearseFile(args: RehearseArgs, io: Io): Promise<number> {
+export async function rehearsePlaybookOrDrill(args: RehearseArgs, io: Io): Promise<number> {
   const text = readText(resolve(io.cwd, args.file))
   if (typeof text === 'string' && /^drill[ \t]*:/m.test(text)) return runDrillRehearsal(args, io)
   const pairs = args.pairs ?? DEFAULT_PAIRS.plan

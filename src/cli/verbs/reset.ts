@@ -3,7 +3,12 @@ import { requireClusterName } from '../../workflow/terminal/consent.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
-import { planAndRun, requireValidArgs, type RunArgs, type PlanRequest } from '../../workflow/planAndRun.ts'
+import {
+  planAndRun,
+  requireValidParallelFlagAndSafeCiJob,
+  type RunArgs,
+  type PlanRequest,
+} from '../../workflow/planAndRun.ts'
 
 export interface ResetArgs extends RunArgs {
   readonly file: string
@@ -13,7 +18,7 @@ export interface ResetArgs extends RunArgs {
 
 /** Removes the registry, UCP and the swarm, in that order, after the user confirms with the cluster's name. */
 export async function reset(args: ResetArgs, io: Io): Promise<number> {
-  requireValidArgs(args, io)
+  requireValidParallelFlagAndSafeCiJob(args, io)
   const playbook = await loadValidPlaybook(args.file, io)
   const { name } = playbook.topology
   if (!canReset(playbook.topology))

@@ -4,7 +4,12 @@ import { requireClusterName } from '../../workflow/terminal/consent.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import type { ValidPlaybook } from '../../workflow/reach/load.ts'
-import { planAndRun, requireValidArgs, type RunArgs, type PlanRequest } from '../../workflow/planAndRun.ts'
+import {
+  planAndRun,
+  requireValidParallelFlagAndSafeCiJob,
+  type RunArgs,
+  type PlanRequest,
+} from '../../workflow/planAndRun.ts'
 import { openBackups, verifyBackupForRestore } from '../../workflow/backups.ts'
 
 export interface RestoreArgs extends RunArgs {
@@ -16,7 +21,7 @@ export interface RestoreArgs extends RunArgs {
 
 /** Rebuilds a cluster from a backup set. Verifies the whole set before it shows the plan and asks for confirmation. */
 export async function restore(args: RestoreArgs, io: Io): Promise<number> {
-  requireValidArgs(args, io)
+  requireValidParallelFlagAndSafeCiJob(args, io)
   const { playbook, restoreSource } = await openVerifiedBackupSet(args, io)
   const { set } = restoreSource.set
   const request: PlanRequest = {

@@ -1,23 +1,23 @@
 import { existsSync } from 'node:fs'
 import { resolve as resolvePath } from 'node:path'
 import { loadToolsToRun } from '../../steps/language/interpreters.ts'
-import { getScopeFlags } from '../../workflow/reach/onlyFlag.ts'
+import { getWithoutAndOnlyFlagValues } from '../../workflow/reach/onlyFlag.ts'
 import { fetchRun } from '../../workflow/runs/fetchRun.ts'
-import { hasUnresolvedSteps } from '../../workflow/runs/openCommands.ts'
+import { mayHaveStepsStillRunning } from '../../workflow/runs/openCommands.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
 import { requireImagesNotLost } from '../../workflow/runs/lostImages.ts'
 import {
   requireNewestCopy,
   requireNoLaterRun,
-  requireNotReplaced,
-  requireSameVersion,
+  requireRunNotReplacedByLaterRun,
+  requireSameMinorRunbookVersion,
   requireWritableJournal,
 } from '../../workflow/runs/mayResume.ts'
 import {
   formatApplyCommand,
   findMovedBranches,
   hasPlaybookChanged,
-  createFailureAdvisor,
+  createNextCommandSuggesterForFailedRun,
 } from '../../workflow/runs/outdated.ts'
 import { connectToContinueRun } from '../../workflow/runs/reconnect.ts'
 import { rollBackIfRequested } from '../../workflow/runs/rollback.ts'
@@ -65,8 +65,8 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
     return replanRun(args, storedRun, io)
   }
   requireWritableJournal(at)
-  requireNotReplaced(storedRun)
-  requireSameVersion(storedRun, packageVersion())
+  requireRunNotReplacedByLaterRun(storedRun)
+  requireSameMinorRunbookVersion(storedRun, packageVersion())
   if (past.note !== undefined) io.err(`${at.journal}: ${past.note}\n`)
   const last = past.events.at(-1)
   if (last?.kind === 'run-ended' && last.outcome === 'done') {
@@ -79,7 +79,8 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
     return exits.ok
   }
   const isEdited = await hasPlaybookChanged(storedRun, io)
-  const hasFailed = last?.kind === 'run-ended' && last.outcome === 'failed' && !hasUnresolvedSteps(storedRun)
+  const hasFailed =
+    last?.kind === 'run-ended' && last.outcome === 'failed' && !mayHaveStepsStillRunning(storedRun)
   // Refuse to resume a failed `apply` if the playbook was edited since. Runs of other commands, such as `recover`, may
   // still resume, because a new plan may be impossible once they are half done.
   if (isEdited && hasFailed && origin.by === undefined) return refuseToResumeOutdatedPlan(storedRun, io)
@@ -111,7 +112,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
             ? formatApplyCommand(storedRun, io.cwd)
             : suggestCommandAfterRun(origin),
         resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
-        failed: createFailureAdvisor(storedRun, io.cwd, changes.length > 0),
+        failed: createNextCommandSuggesterForFailedRun(storedRun, io.cwd, changes.length > 0),
       },
       io,
       lockedHosts: listHostsToLock(plan),
@@ -171,7 +172,7 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
     ...(args.despiteFreeze !== undefined && { despiteFreeze: args.despiteFreeze }),
     ...(args.onFailure !== undefined && { onFailure: args.onFailure }),
   }
-  const scopeFlags = getScopeFlags(plan)
+  const scopeFlags = getWithoutAndOnlyFlagValues(plan)
   // With `--yes`, do not ask the user to type the cluster's name again: they confirmed it when the run started.
   const confirmation = yes && { yesName: plan.name }
   // If a half-finished recovery or backup cannot be planned again, advise abandoning the run to unlock its hosts.

@@ -5,7 +5,7 @@ import { findOverdueDrills } from '../../drills/overdue.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { readHosts } from '../../workflow/reach/readHosts.ts'
-import { checkForRestorableData } from '../../workflow/reach/restorable.ts'
+import { addFindingIfLostDataIsInBackup } from '../../workflow/reach/restorable.ts'
 import { adviseRestore } from '../../workflow/review/restoreAdvice.ts'
 import { addUnfinishedRun } from '../../workflow/review/unfinishedRun.ts'
 import { RUNS_DIR } from '../../workflow/terminal/options.ts'
@@ -39,7 +39,7 @@ export async function status(args: StatusArgs, io: Io): Promise<number> {
   const collectReport = async (): Promise<StatusReport> => {
     const survey =
       unusedFirstSurvey ??
-      (await checkForRestorableData(
+      (await addFindingIfLostDataIsInBackup(
         playbook,
         await surveyHosts(topology, digest, products, world, sessions),
         firstRead,

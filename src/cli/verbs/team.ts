@@ -3,7 +3,7 @@ import { localUserName } from '../../hosts/login/localUser.ts'
 import { readSavedPlan } from '../../plan/saved.ts'
 import { resolveDatabaseUrl } from '../../team/database.ts'
 import { type ChangeDetails, TeamClient, type ScheduleStatus } from '../../team/requests.ts'
-import { requirePathInside } from '../../team/stages.ts'
+import { toRelativePathInsideFolder } from '../../team/stages.ts'
 import { describeChangeStage, listSigners } from '../../team/statusTexts.ts'
 import { alignColumns } from '../../views/layout.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
@@ -28,7 +28,7 @@ export async function request(
     PlanScopeFlags & { readonly file: string; readonly wait: boolean; readonly as?: string },
   io: Io,
 ): Promise<number> {
-  const file = requirePathInside(args.file, io.cwd)
+  const file = toRelativePathInsideFolder(args.file, io.cwd)
   const { topology } = await loadValidPlaybook(args.file, io, args.prune, args.without, args.only)
   return withTeamClient(args, io, async client => {
     const id = await client.ask(topology.name, {

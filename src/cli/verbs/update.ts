@@ -10,14 +10,17 @@ import {
   planOnSimulatedHosts,
   renderPlanChange,
 } from '../../workflow/sharedSteps/compare.ts'
-import { fetchCheckout, restoreCheckout } from '../../workflow/sharedSteps/fetch.ts'
+import {
+  fetchGitRevisionIntoCheckoutFolder,
+  refetchGitCheckoutIfModified,
+} from '../../workflow/sharedSteps/fetch.ts'
 import {
   listGitSources,
-  loadPins,
-  pinGitSources,
+  loadPinnedCommitsFromLockFile,
+  pinGitSourcesTransitively,
   removeUnpinnedCheckouts,
   restorePinnedCheckouts,
-  savePins,
+  savePinnedCommitsToLockFile,
 } from '../../workflow/sharedSteps/pins.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
@@ -46,8 +49,10 @@ export async function update({ file = '.', dryRun, locked }: UpdateArgs, io: Io)
     for (const pin of restorePinnedCheckouts(folder, playbooks, io)) io.out(`${describePin(pin)}\n`)
     return exits.ok
   }
-  const oldPins = loadPins(folder)
-  const fetched = pinGitSources(playbooks, source => fetchCheckout(folder, source, source.version, io))
+  const oldPins = loadPinnedCommitsFromLockFile(folder)
+  const fetched = pinGitSourcesTransitively(playbooks, source =>
+    fetchGitRevisionIntoCheckoutFolder(folder, source, source.version, io),
+  )
   const allPlaybooks = [...new Set([...playbooks, ...listPlaybooks(folder)])]
   const pins = [...fetched, ...listOldPinsToKeep(oldPins, fetched, allPlaybooks)]
   if (fetched.length === 0) io.out('no steps come from git\n')
@@ -66,7 +71,7 @@ export async function update({ file = '.', dryRun, locked }: UpdateArgs, io: Io)
   let code: number = exits.ok
   for (const path of affected)
     if (!(await showPlanChange(path, [...previous, ...oldPins], pins, io))) code = exits.invalid
-  if (!dryRun && pins.length + oldPins.length > 0) savePins(folder, pins)
+  if (!dryRun && pins.length + oldPins.length > 0) savePinnedCommitsToLockFile(folder, pins)
   removeUnpinnedCheckouts(folder, dryRun ? oldPins : pins)
   const [first] = affected
   if (first !== undefined)
@@ -127,7 +132,7 @@ function formatPinChangeSuffix(pin: Pin, old: Pin | undefined): string {
 /** Downloads the commit recorded in runbook.lock, to compare the old and new plans. A failure is only a warning. */
 function checkOutPinnedCommitOrWarn(folder: string, pin: Pin, io: Io): void {
   try {
-    restoreCheckout(folder, pin, io)
+    refetchGitCheckoutIfModified(folder, pin, io)
   } catch (error) {
     if (!(error instanceof Quit)) throw error
     io.err(`${error.message}\n`)

@@ -10,8 +10,8 @@ import {
 } from '../../playbook/diagnostic.ts'
 import type { DrillFile } from '../../playbook/drill.gen.ts'
 import { findLineStarts } from '../../playbook/lines.ts'
-import { getSeverityOfCode } from '../../playbook/pages.ts'
-import { type LocatedNode, findSourceRange } from '../../playbook/placed.ts'
+import { getSeverityOfErrorCode } from '../../playbook/pages.ts'
+import { type LocatedNode, findHighlightRangeForKeyPath } from '../../playbook/placed.ts'
 import { readText } from '../../playbook/read.ts'
 import type { Schema } from '../../playbook/schemaAt.ts'
 import { describeSchemaErrors } from '../../playbook/shape.ts'
@@ -53,13 +53,20 @@ export function readDrill(source: string, path: string): ParsedDrill {
       : describeSchemaErrors(validate.errors ?? [], root, source, drillSchema)
   const diagnostics = sortDiagnostics(
     [...problems, ...shape.problems].map(problem =>
-      createDiagnostic(sourceFile, problem.range, { ...problem, severity: getSeverityOfCode(problem.code) }),
+      createDiagnostic(sourceFile, problem.range, {
+        ...problem,
+        severity: getSeverityOfErrorCode(problem.code),
+      }),
     ),
   )
   const locateFindings = (findings: readonly Finding[]) =>
     sortDiagnostics(
       findings.map(finding =>
-        createDiagnostic(sourceFile, findSourceRange(root ?? emptyDocument, finding.path), finding),
+        createDiagnostic(
+          sourceFile,
+          findHighlightRangeForKeyPath(root ?? emptyDocument, finding.path),
+          finding,
+        ),
       ),
     )
   if (root === undefined || !shape.hasValidTypes) return { path, diagnostics, locateFindings }

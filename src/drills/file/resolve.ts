@@ -1,5 +1,11 @@
 import { getOwn } from '../../plan/collections.ts'
-import { type AbortRule, type Drill, type FaultSpec, type Phase, pickDrillRecords } from '../../plan/drill.ts'
+import {
+  type AbortRule,
+  type Drill,
+  type FaultSpec,
+  type Phase,
+  pickDrillComplianceFields,
+} from '../../plan/drill.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { DrillFile, Fault, Hosts } from '../../playbook/drill.gen.ts'
@@ -79,7 +85,7 @@ export function resolveDrill(
     ...(file.owner !== undefined && { owner: file.owner }),
     ...(file.cadence !== undefined && { cadenceDays: Number.parseInt(file.cadence, 10) }),
     controls: file.controls ?? [],
-    ...pickDrillRecords(file),
+    ...pickDrillComplianceFields(file),
     mode: file.mode ?? 'rehearse',
     objectives: {
       rtoSeconds: parseDurations(rto),

@@ -1,4 +1,4 @@
-import { type Drill, type DrillRecords, type Phase, pickDrillRecords } from '../../plan/drill.ts'
+import { type Drill, type DrillRecords, type Phase, pickDrillComplianceFields } from '../../plan/drill.ts'
 import type { Digest, Host, Json } from '../../plan/step.ts'
 import {
   type DrillMetrics,
@@ -141,7 +141,7 @@ export function buildDrillReport(
     roles: drill.roles,
     excluded: drill.excluded,
     controls: drill.controls,
-    ...pickDrillRecords(drill),
+    ...pickDrillComplianceFields(drill),
     objectives,
     figures,
     guards: filterByKind(events, 'guard').map(({ guard, ok, detail }) => ({ guard, ok, detail })),

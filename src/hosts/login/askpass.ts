@@ -6,7 +6,7 @@ import { isSea } from 'node:sea'
 import { quote } from '../../plan/quote.ts'
 import { exitBySignal, hasOtherSignalHandler } from '../signals.ts'
 import { ASKPASS_FLAG, ASKPASS_SCRIPT } from './askpassScript.ts'
-import { homeFolder } from './home.ts'
+import { getHomeFolder } from './home.ts'
 
 /** A temporary folder, readable only by this user, for SSH control sockets and the askpass program. */
 export interface PrivateFolder {
@@ -82,7 +82,7 @@ function installAskpassProgram(folder: string): string | undefined {
   // The temporary folder is often mounted noexec. In that case, put the askpass program in another folder.
   return isExecutable(folder)
     ? undefined
-    : createUsableTempFolder([...standardTempFolders(), homeFolder(process.env), '/dev/shm'], isExecutable)
+    : createUsableTempFolder([...standardTempFolders(), getHomeFolder(process.env), '/dev/shm'], isExecutable)
 }
 
 /** Creates a private temporary folder for the sockets that pass passwords to `ssh` without writing them to disk. */

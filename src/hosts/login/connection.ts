@@ -6,7 +6,7 @@ import type { Host } from '../../plan/step.ts'
 import { selectSshAlgorithms } from './algorithms.ts'
 import { type AuthAttempt, type AuthAttempts, listAuthAttempts, createAuthSequence } from './auth.ts'
 import type { SshOptions } from './options.ts'
-import { fingerprint, keyType } from './knownHosts.ts'
+import { fingerprint, parseSshKeyType } from './knownHosts.ts'
 import { checkPinnedHostKey } from './pins.ts'
 import { ChannelRefused } from '../protocol/pool.ts'
 import type { ProxyProcess } from './proxy.ts'
@@ -149,7 +149,7 @@ async function logIn(
       keepaliveCountMax: 3,
       algorithms: selectSshAlgorithms(knownAlgorithms, options.pins?.[host.name]?.split(' ')[0]),
       hostVerifier: (key: Buffer) => {
-        hostKey = `${keyType(key)} ${fingerprint(key)}`
+        hostKey = `${parseSshKeyType(key)} ${fingerprint(key)}`
         distrust = trust.check(route, key)
         pinError = checkPinnedHostKey(host.name, where, hostKey, options.pins)
         return distrust === undefined && pinError === undefined

@@ -11,7 +11,7 @@ function getAccountHomeFolder(): string | undefined {
   }
 }
 
-export function homeFolder(
+export function getHomeFolder(
   env: NodeJS.ProcessEnv,
   getAccountHome = getAccountHomeFolder,
 ): string | undefined {
@@ -22,13 +22,13 @@ export function homeFolder(
  * Returns the user's XDG cache or configuration folder. Relative paths are ignored.
  * @see https://specifications.freedesktop.org/basedir-spec/latest/
  */
-export function userFolder(
+export function getXdgUserFolder(
   kind: 'cache' | 'config',
   env: NodeJS.ProcessEnv,
   getAccountHome = getAccountHomeFolder,
 ): string | undefined {
   const configured = keepIfAbsolute(env[kind === 'cache' ? 'XDG_CACHE_HOME' : 'XDG_CONFIG_HOME'])
-  const home = homeFolder(env, getAccountHome)
+  const home = getHomeFolder(env, getAccountHome)
   return configured ?? (home && join(home, `.${kind}`))
 }
 

@@ -35,7 +35,7 @@ export function parseKnownHosts(text: string, file: string): KnownHost[] {
     const marker = hasMarker ? words.shift()?.slice(1) : undefined
     const [names, type, key] = words
     if (names === undefined || key === undefined) return []
-    if (keyType(Buffer.from(key, 'base64')) !== type) return []
+    if (parseSshKeyType(Buffer.from(key, 'base64')) !== type) return []
     const line = { names, type, key, file, line: index + 1 }
     if (marker === undefined) return [line]
     return marker === 'revoked' || marker === 'cert-authority' ? [{ ...line, marker }] : []
@@ -79,7 +79,7 @@ export function verifyHostKey(
 }
 
 /** Returns the algorithms of the host's keys in known_hosts. Asking for these makes the server present a known key. */
-export function knownKeyAlgorithms(
+export function listKnownHostKeyAlgorithms(
   knownHosts: readonly KnownHost[],
   address: string,
   port: number,
@@ -97,7 +97,7 @@ export function fingerprint(key: Uint8Array): string {
 }
 
 /** Returns the type of a key in SSH wire format, such as 'ssh-ed25519', or '' if the key is invalid. */
-export function keyType(wireKey: Uint8Array): string {
+export function parseSshKeyType(wireKey: Uint8Array): string {
   const [prefixBytes, maxNameLength] = [4, 64]
   if (wireKey.length < prefixBytes) return ''
   const key = Buffer.from(wireKey)
@@ -109,7 +109,7 @@ export function keyType(wireKey: Uint8Array): string {
 }
 
 export function formatKnownHostsLine(address: string, port: number, key: Uint8Array): string {
-  return `${knownHostsName(address, port)} ${keyType(key)} ${Buffer.from(key).toString('base64')}\n`
+  return `${knownHostsName(address, port)} ${parseSshKeyType(key)} ${Buffer.from(key).toString('base64')}\n`
 }
 
 function matchesHostPatterns(patterns: string, hostName: string): boolean {

@@ -2,11 +2,11 @@ import { appendFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { decodeText, detectUtf16Order } from '../../plan/encoding.ts'
 import {
-  knownKeyAlgorithms,
+  listKnownHostKeyAlgorithms,
   fingerprint,
   knownHostsName,
   verifyHostKey,
-  keyType,
+  parseSshKeyType,
   type KnownHost,
   formatKnownHostsLine,
   parseKnownHosts,
@@ -35,7 +35,8 @@ export function createHostKeyStore(extraLines = ''): HostKeyStore {
   const linesOfRoute = (route: SshRoute): KnownHost[] => ['', ...route.knownHostsFiles].flatMap(read)
 
   return {
-    algorithms: route => knownKeyAlgorithms(linesOfRoute(route), route.known.address, route.known.port),
+    algorithms: route =>
+      listKnownHostKeyAlgorithms(linesOfRoute(route), route.known.address, route.known.port),
     check(route, key) {
       const { address, port } = route.known
       const knownHosts = linesOfRoute(route)
@@ -46,7 +47,7 @@ export function createHostKeyStore(extraLines = ''): HostKeyStore {
       // ssh-keyscan ignores HostKeyAlias, so the suggested command rewrites the host name with sed.
       const renamed = name === knownHostsName(route.address, route.port) ? '' : ` | sed 's/^[^ ]*/${name}/'`
       const keyscanCommand = `ssh-keyscan -p ${route.port} ${route.address}${renamed}`
-      const presentedKey = `${keyType(key)} ${fingerprint(key)}`
+      const presentedKey = `${parseSshKeyType(key)} ${fingerprint(key)}`
       const places =
         verdict.why === 'unknown' ? '' : verdict.expected.map(line => `${line.file}:${line.line}`).join(', ')
       switch (verdict.why) {

@@ -1,5 +1,5 @@
 import type { Exit } from '../../plan/fact.ts'
-import { evaluateShellCheck, type ShellCheck } from '../../plan/shellCheck.ts'
+import { classifyCommandResultByGlobs, type ShellCheck } from '../../plan/shellCheck.ts'
 import type { Fence } from '../agent/lease.ts'
 import type { CommandLine, Session } from '../session.ts'
 
@@ -68,7 +68,7 @@ export async function runBatchSequentially(
     const lines = checks.map(({ line }) => line)
     const results = await session.probe(lines, { timeoutMs: CHECK_TIMEOUT_SECONDS * 1000 })
     const verdicts = checks.map(({ check }, i) =>
-      evaluateShellCheck(check, results[i] ?? { code: undefined, stdout: '', stderr: '' }),
+      classifyCommandResultByGlobs(check, results[i] ?? { code: undefined, stdout: '', stderr: '' }),
     )
     return { results, verdicts }
   }

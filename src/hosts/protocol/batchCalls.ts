@@ -1,4 +1,4 @@
-import { parsePathProbe } from '../../plan/pathProbe.ts'
+import { parsePathQueryCommand } from '../../plan/pathProbe.ts'
 import { type BatchCheck, type BatchEffect, type BatchStep, CHECK_TIMEOUT_SECONDS } from './batch.ts'
 import type { CommandLine } from '../session.ts'
 
@@ -79,7 +79,7 @@ export function buildBatchCalls(
 }
 
 function encodeCheckAsRemoteCall(role: CheckRole, { line, check }: BatchCheck): BatchCall {
-  const pathQuery = parsePathProbe(line.argv)
+  const pathQuery = parsePathQueryCommand(line.argv)
   const resultPatterns = { holds: check.holds, known: check.known }
   if (pathQuery === undefined) {
     const timeoutSeconds = check.quick ? 0 : CHECK_TIMEOUT_SECONDS

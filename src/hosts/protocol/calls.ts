@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { BatchCall } from './batchCalls.ts'
 import type { Fence, RunStoreAction, LeaseAction } from '../agent/lease.ts'
-import { isSimpleCommand } from './simpleCommand.ts'
+import { isSingleExternalProgramCall } from './simpleCommand.ts'
 import { quote } from '../../plan/quote.ts'
 import type { CommandLine, ByteSource } from '../session.ts'
 
@@ -95,7 +95,7 @@ export function encodeCall(call: AgentCall): string {
 
 function shellFunctionName(call: AgentCall): string {
   if (call.call === 'audit') return 'lease'
-  return call.call === 'effect' && isSimpleCommand(call.line) ? 'plain' : call.call
+  return call.call === 'effect' && isSingleExternalProgramCall(call.line) ? 'plain' : call.call
 }
 
 function callArguments(call: AgentCall): (string | number)[] {

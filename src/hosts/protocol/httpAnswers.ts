@@ -40,7 +40,7 @@ export function combineHttpQueries(lines: readonly CommandLine[]): readonly Comb
 }
 
 /** Splits the output of a multi-URL curl call into a result per query. An unanswered query gets undefined. */
-export function splitCombinedCurlResult(
+export function splitCurlOutputIntoQueryResults(
   { urls, members }: CombinedCurlRequest,
   exit: Exit,
 ): readonly (Exit | undefined)[] {

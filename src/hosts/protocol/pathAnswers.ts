@@ -1,5 +1,5 @@
 import type { Exit } from '../../plan/fact.ts'
-import { parsePathProbe, type PathProbeType } from '../../plan/pathProbe.ts'
+import { parsePathQueryCommand, type PathProbeType } from '../../plan/pathProbe.ts'
 import type { CommandLine } from '../session.ts'
 
 /** A query about one path that can be combined with other queries into one command. */
@@ -12,8 +12,8 @@ export const MAX_PATHS_PER_CALL = 1_000
 const PLAIN_ABSOLUTE_PATH = /^\/[\w@%+=:,./ -]*$/
 
 /** Parses a command that inspects one path, so that many can share one `stat` call. Skips paths `stat` escapes. */
-export function toCombinablePathQuery({ argv, env, stdin }: CommandLine): PathQuery | undefined {
-  const query = parsePathProbe(argv)
+export function parseAsSimpleAbsolutePathQuery({ argv, env, stdin }: CommandLine): PathQuery | undefined {
+  const query = parsePathQueryCommand(argv)
   const hasNoInput = stdin === undefined && Object.keys(env).length === 0
   return hasNoInput && query !== undefined && PLAIN_ABSOLUTE_PATH.test(query.path) ? query : undefined
 }

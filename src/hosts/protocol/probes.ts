@@ -7,10 +7,10 @@ import {
   type CombinedCurlRequest,
   combineHttpQueries,
   SHORTCUT_SECONDS,
-  splitCombinedCurlResult,
+  splitCurlOutputIntoQueryResults,
 } from './httpAnswers.ts'
 import type { HostLink } from './link.ts'
-import { MAX_PATHS_PER_CALL, splitPathResults, toCombinablePathQuery } from './pathAnswers.ts'
+import { MAX_PATHS_PER_CALL, splitPathResults, parseAsSimpleAbsolutePathQuery } from './pathAnswers.ts'
 import { MAX_SHELLS } from './pool.ts'
 import { appendNote, ceilToSeconds, sendAndAwaitResponse, RESPONSE_GRACE_MS } from './request.ts'
 import { ShellLost } from './shell.ts'
@@ -89,14 +89,14 @@ function buildCombinedCurlCallWithFallbacks(request: CombinedCurlRequest, timeou
       ...request.members.map(line => buildCall('fallback', line, timeoutMs)),
     ],
     split: ([combinedExit, ...fallbackExits]) =>
-      combinedExit?.code === 0 ? splitCombinedCurlResult(request, combinedExit) : fallbackExits,
+      combinedExit?.code === 0 ? splitCurlOutputIntoQueryResults(request, combinedExit) : fallbackExits,
   }
 }
 
 function groupPathQueries(lines: readonly CommandLine[], timeoutMs: number): readonly CallGroup[] {
   const queries = lines
     .flatMap(line => {
-      const query = toCombinablePathQuery(line)
+      const query = parseAsSimpleAbsolutePathQuery(line)
       return query === undefined ? [] : [{ ...query, line }]
     })
     // List the paths that need a checksum first, because the host computes checksums only for the first N paths.

@@ -14,7 +14,7 @@ const SHELL_BUILTINS = new Set(
 const SIMPLE_COMMAND = /^([\w./-]+)( [\w./:=,@%+-]+)*( ?>>? ?[\w./:=,@%+-]+)?$/
 
 /** True if the command runs one external program. Such a command needs no subshell, which halves its overhead. */
-export function isSimpleCommand({ argv, env, stdin }: CommandLine): boolean {
+export function isSingleExternalProgramCall({ argv, env, stdin }: CommandLine): boolean {
   if (stdin !== undefined || Object.keys(env).length > 0) return false
   const [program = '', flag, script = '', ...extraArgs] = argv
   if (program !== 'sh' || flag !== '-c') return !SHELL_BUILTINS.has(program)

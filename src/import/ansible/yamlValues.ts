@@ -2,8 +2,8 @@ import { type Document, parseDocument, type ScalarTag, type Tags } from 'yaml'
 import { isObject } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
 import { findLineStarts, offsetToPosition } from '../../playbook/lines.ts'
-import { type Path, findSourceRange } from '../../playbook/placed.ts'
-import { parseForeignYaml } from '../../playbook/yaml.ts'
+import { type Path, findHighlightRangeForKeyPath } from '../../playbook/placed.ts'
+import { parseNonPlaybookYaml } from '../../playbook/yaml.ts'
 import type { ParseError } from '../leaves.ts'
 import type { InventoryValues } from './inventory.ts'
 
@@ -35,7 +35,7 @@ export interface ParsedYaml {
 
 /** Parses YAML 1.1 as Ansible does, so `yes` is true. With `areTasks`, file modes such as 0644 stay strings. */
 export function parseAnsibleYaml(text: string, areTasks = false): ParsedYaml | ParseError {
-  const placed = parseForeignYaml(text)
+  const placed = parseNonPlaybookYaml(text)
   if ('message' in placed) return placed
   const { root } = placed
   if (root === undefined) return { value: null, lineOf: () => 1 }
@@ -50,7 +50,7 @@ export function parseAnsibleYaml(text: string, areTasks = false): ParsedYaml | P
   return {
     value: toJson(document.toJS()),
     document,
-    lineOf: path => offsetToPosition(lines, findSourceRange(root, path).start).line,
+    lineOf: path => offsetToPosition(lines, findHighlightRangeForKeyPath(root, path).start).line,
   }
 }
 

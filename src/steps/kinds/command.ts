@@ -6,7 +6,7 @@ import {
   markerAbsentCheck,
   clearPendingMarkOnSuccess,
 } from '../../plan/markers.ts'
-import { findAccessedPaths, runsUnknownCode } from '../../plan/commandPaths.ts'
+import { findAccessedPaths, runsUnrecognizedProgram } from '../../plan/commandPaths.ts'
 import type { Check, Command, Json, Op, Touches, Value } from '../../plan/step.ts'
 import type { CommandLine, CommandSpec, LookSpec } from '../../playbook/steps.ts'
 import { runAsUser, acceptExitCodes } from '../../plan/wrapped.ts'
@@ -116,7 +116,7 @@ function inferSideEffectsOfCommands(draft: StepDraft): Touches | undefined {
     ({ argv }) => findAccessedPaths(argv) === undefined,
   )
   if (unanalyzedCommands.length === 0) return { commands: true }
-  if (unanalyzedCommands.some(({ argv }) => runsUnknownCode(argv))) return undefined
+  if (unanalyzedCommands.some(({ argv }) => runsUnrecognizedProgram(argv))) return undefined
   const upgradesPackages = unanalyzedCommands.some(complexCommand =>
     UPGRADE_COMMAND.test(commandText(complexCommand)),
   )

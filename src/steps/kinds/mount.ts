@@ -104,11 +104,14 @@ function draftMountStep(spec: MountSpec, { host, read }: HostContext, keyPath: K
     ...keyPath,
     'options',
   ])
-  return draftMount(host, { path, source, type, options })
+  return buildStepThatMountsFileSystem(host, { path, source, type, options })
 }
 
 /** Builds a step that mounts a file system now and at every boot. All values must be valid fstab fields. */
-export function draftMount(host: HostName, mount: MountEntry & { readonly path: string }): StepDraft {
+export function buildStepThatMountsFileSystem(
+  host: HostName,
+  mount: MountEntry & { readonly path: string },
+): StepDraft {
   const { path, source, type, options } = mount
   const nfs = normalizeFsType(type) === 'nfs' ? parseNfsSettings(options) : {}
   const activeMount = {

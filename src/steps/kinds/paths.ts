@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { Exit, Fact } from '../../plan/fact.ts'
-import { buildPathProbe, isPathMissing, parsePathProbe } from '../../plan/pathProbe.ts'
+import { buildPathProbe, isPathMissing, parsePathQueryCommand } from '../../plan/pathProbe.ts'
 import type { Check, Json, Op, Value } from '../../plan/step.ts'
 import { getOsState } from '../../catalog/os/bareHost.ts'
 import { exit } from '../../catalog/os/model.ts'
@@ -218,7 +218,7 @@ export const simulateFileCommands: CommandSimulator = (line, host, simulation) =
   const script = parseScriptCall(line)
   const [program, ...args] = line.argv
   const last = args.at(-1) ?? ''
-  const asked = parsePathProbe(line.argv)
+  const asked = parsePathQueryCommand(line.argv)
   if (asked?.asks === 'there' || asked?.asks === 'path') {
     const status = statLine(last)
     return status === undefined ? missing(last) : exit(0, asked.asks === 'there' ? 'there\n' : status)

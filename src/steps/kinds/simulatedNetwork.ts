@@ -1,5 +1,5 @@
 import type { Simulation } from '../../twin/simulation.ts'
-import { simulatePing } from '../../catalog/dtr/simulatedState.ts'
+import { simulateDtrHealthCheck } from '../../catalog/dtr/simulatedState.ts'
 import { getOsState } from '../../catalog/os/bareHost.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { findControllerOnHost } from '../../catalog/ucp/simulatedState.ts'
@@ -64,7 +64,7 @@ function findSimulatedHostByAddress(
 function isListening(host: string, port: number, simulation: Simulation): boolean {
   return (
     findControllerOnHost(simulation, host)?.ucp.controllerPort === port ||
-    simulatePing(simulation, host, port) !== undefined ||
+    simulateDtrHealthCheck(simulation, host, port) !== undefined ||
     listPortsOfActiveSystemdUnits(host, simulation).includes(port)
   )
 }
@@ -76,5 +76,5 @@ function simulateHttpStatus(url: URL, host: string | undefined, simulation: Simu
   if (url.pathname !== '/_ping') return 404
   const controller = findControllerOnHost(simulation, host)
   if (controller?.ucp.controllerPort === port) return controller.healthy ? 200 : 500
-  return simulatePing(simulation, host, port)?.code
+  return simulateDtrHealthCheck(simulation, host, port)?.code
 }

@@ -3,7 +3,7 @@ import { describeDrillResult } from '../../drills/report/content.ts'
 import { buildSavedDrillReport } from '../../drills/reports.ts'
 import { readSavedPlan } from '../../plan/saved.ts'
 import { noPaint, pluralize } from '../../views/layout.ts'
-import { describeSpareMembers, formatMembersUp } from '../../views/quorumText.ts'
+import { describeQuorumFailureTolerance, formatMembersUp } from '../../views/quorumText.ts'
 import { renderPlanText } from '../../views/text.ts'
 import { getPlanReport } from '../../workflow/review/planFile.ts'
 import { listRunIds, loadRun } from '../../workflow/runs/runFolder.ts'
@@ -100,7 +100,7 @@ function describeCluster(driftCheck: ScheduleStatus): Entry {
       ['Checked', formatTime(endedAt)],
       ...groups.map(
         ([group, margin]) =>
-          [group, `${formatMembersUp(margin)} up, ${describeSpareMembers(margin)}`] as const,
+          [group, `${formatMembersUp(margin)} up, ${describeQuorumFailureTolerance(margin)}`] as const,
       ),
     ],
     texts: code === exits.ok ? [] : [details],

@@ -14,11 +14,11 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
-import { listImagesCommand } from '../../catalog/images/commands.ts'
+import { buildListImagesCommand } from '../../catalog/images/commands.ts'
 import { productDisplayNames, type Release } from '../../catalog/images/release.ts'
 import { pullScript } from '../../catalog/images/scripts.ts'
 import { formatBytes } from '../../plan/size.ts'
-import { BUNDLE_LIST, type BundleList, parseBundleList } from '../../playbook/resolveBundle.ts'
+import { BUNDLE_LIST, type BundleList, parseBundleManifest } from '../../playbook/resolveBundle.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
@@ -75,7 +75,7 @@ export async function makeBundle(
 
 function readBundleList(folder: string): BundleList | undefined {
   const path = join(folder, BUNDLE_LIST)
-  return existsSync(path) ? parseBundleList(readFileSync(path, 'utf8')) : undefined
+  return existsSync(path) ? parseBundleManifest(readFileSync(path, 'utf8')) : undefined
 }
 
 /** Returns a function that finds the archive with a release's images, by looking inside the folder's tar files. */
@@ -150,7 +150,7 @@ async function pullAndSaveImages(
   path: string,
   io: Pick<Io, 'err'>,
 ): Promise<void> {
-  const list = listImagesCommand(release, ucp)
+  const list = buildListImagesCommand(release, ucp)
   const pull = ['sh', '-c', pullScript, 'runbook-images-pull', release.image, release.mirror ?? '', ...list]
   await runImageFetchCommand(release, pull, line => io.err(`  ${line}\n`))
   const listedNames: string[] = []

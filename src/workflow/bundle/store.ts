@@ -2,10 +2,10 @@ import { createHash } from 'node:crypto'
 import { createReadStream, createWriteStream, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { showStore } from '../../plan/show.ts'
+import { formatBackupLocation } from '../../plan/show.ts'
 import { formatBytes } from '../../plan/size.ts'
 import type { StoreAddress } from '../../plan/step.ts'
-import { BUNDLE_LIST, parseBundleList } from '../../playbook/resolveBundle.ts'
+import { BUNDLE_LIST, parseBundleManifest } from '../../playbook/resolveBundle.ts'
 import type { BundledFile, BundleSpec } from '../../playbook/topology.ts'
 import type { Bytes } from '../../run/store.ts'
 import { openSessions } from '../../run/world.ts'
@@ -25,7 +25,7 @@ export async function fetchMissingBundleFiles(
 ): Promise<void> {
   const missing = files.filter(entry => !existsSync(resolve(folder, entry.file)))
   if (!bundle.store || missing.length === 0) return
-  const location = showStore(bundle.store)
+  const location = formatBackupLocation(bundle.store)
   const store = await openBundleStore(bundle.store, folder, io)
   for (const { file, sha256, bytes } of missing) {
     io.err(`${file}: fetching ${formatBytes(bytes)} from ${location}\n`)
@@ -65,9 +65,9 @@ export async function openBucket(
   folder: string,
   io: Pick<Io, 'err' | 'env'>,
 ): Promise<(files: readonly Omit<BundledFile, 'wrong'>[], from: string) => Promise<void>> {
-  const location = showStore(address)
+  const location = formatBackupLocation(address)
   const store = await openBundleStore(address, folder, io)
-  const remoteList = parseBundleList((await quitOnStoreError(store.text(BUNDLE_LIST))) ?? '')
+  const remoteList = parseBundleManifest((await quitOnStoreError(store.text(BUNDLE_LIST))) ?? '')
   const remoteFiles = [...(remoteList?.archives ?? []), ...(remoteList?.packages ?? [])]
   const remoteDigests = new Map(remoteFiles.map(({ file, sha256 }) => [file, sha256]))
   return async (files, from) => {

@@ -1,11 +1,11 @@
 import { chooseContactReplica, asDtrTopology, type DtrTopology } from '../../catalog/dtr/queries.ts'
-import { serviceImagesQuery } from '../../catalog/dtr/serviceImages.ts'
+import { queryImagesUsedBySwarmServices } from '../../catalog/dtr/serviceImages.ts'
 import { buildDtrEndpoint } from '../../catalog/migrate/registries.ts'
 import type { Product } from '../../catalog/product.ts'
 import { lookUpAnswer, factKey, type Facts } from '../../plan/fact.ts'
 import type { ImageRegistry } from '../../plan/step.ts'
 import { UnboundValueError } from '../../run/bind.ts'
-import { resolveRegistryAccess } from '../../run/copyOp.ts'
+import { resolveRegistryCredentials } from '../../run/copyOp.ts'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { connectWorld } from '../reach/connect.ts'
@@ -53,8 +53,8 @@ export async function loadDtrAccess(
   requireNoErrorFindings(seen)
   const endpoint = buildDtrEndpoint(dtrTopology, chooseContactReplica(dtrTopology, seen.facts))
   return {
-    dtr: await quitOnRegistryError(resolveRegistryAccess(endpoint, world, createFactReader(seen.facts))),
-    used: lookUpAnswer(serviceImagesQuery(dtrTopology), seen.facts) ?? undefined,
+    dtr: await quitOnRegistryError(resolveRegistryCredentials(endpoint, world, createFactReader(seen.facts))),
+    used: lookUpAnswer(queryImagesUsedBySwarmServices(dtrTopology), seen.facts) ?? undefined,
   }
 }
 
@@ -62,14 +62,14 @@ const createFactReader = (facts: Facts) => (ref: Parameters<typeof factKey>[0]) 
   Promise.resolve(facts.get(factKey(ref)))
 
 /** Resolves the credentials and files of a registry without contacting any host. */
-export async function loadRegistryAccess(
+export async function loadRegistryCredentials(
   registry: ImageRegistry,
   { topology, folder }: ValidPlaybook,
   io: Io,
 ): Promise<OpenImageRegistry> {
   const secret = await fetchSecrets(listSecretReferences(registry), { env: io.env, folder })
   const world = connectWorld({ hosts: {}, ssh: topology.ssh, folder, products: [], secret, may: 'look', io })
-  return resolveRegistryAccess(registry, world, createFactReader(new Map()))
+  return resolveRegistryCredentials(registry, world, createFactReader(new Map()))
 }
 
 export async function quitOnRegistryError<T>(operation: Promise<T>): Promise<T> {

@@ -8,7 +8,7 @@ import {
   type ClientSearch,
   describeWorkload,
 } from '../../catalog/migrate/clients.ts'
-import { buildDtrQueryOnlyProducts } from '../../catalog/migrate/products.ts'
+import { buildProductsThatOnlyQueryDtr } from '../../catalog/migrate/products.ts'
 import { quote } from '../../plan/quote.ts'
 import { readText } from '../../playbook/read.ts'
 import { parseYaml } from '../../playbook/yaml.ts'
@@ -63,7 +63,7 @@ export async function reportClients(
     requireNewFile(out, args.force === true && resolve(io.cwd, out) !== playbook.path, io)
   }
   const search = { sinceSeconds: parseDurationFlag(since, '--since'), kubectlHost: kubectlOn }
-  const { sessions, seen } = await readHosts(playbook, buildDtrQueryOnlyProducts(search), 'look', io)
+  const { sessions, seen } = await readHosts(playbook, buildProductsThatOnlyQueryDtr(search), 'look', io)
   await sessions.closeAll()
   if (seen.facts.size === 0) requireReachable(seen)
   const found = buildClientReport(dtrTopology, search, seen.facts)

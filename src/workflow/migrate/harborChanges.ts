@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import {
   buildImmutabilityRule,
-  buildRetentionRules,
+  buildHarborRetentionRules,
   listRepositoriesLackingHarborRule,
 } from '../../catalog/migrate/harborRules.ts'
 import {
@@ -179,7 +179,7 @@ async function planRetention(
   harbor: Harbor,
   { repositories = {}, current }: Project,
 ): Promise<readonly HarborChange[]> {
-  const rules = buildRetentionRules(repositories)
+  const rules = buildHarborRetentionRules(repositories)
   if (rules.length === 0) return []
   const id = stringOrEmpty(getProperty(getProperty(current, 'metadata'), 'retention_id'))
   const existing = id === '' ? [] : getProperty(await harbor.get(`/retentions/${id}`), 'rules')

@@ -1,7 +1,7 @@
 import {
   type DtrOnlyFeature,
   dtrOnlyFeatures,
-  parseFeatureEntryNames,
+  parseNamesFromDtrFeatureResponse,
 } from '../../catalog/migrate/dtrOnlyFeatures.ts'
 import type { RegistrySpec } from '../../playbook/topology.ts'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
@@ -39,7 +39,7 @@ export async function listUnmigratedData(source: OpenImageRegistry, clock: Clock
     const names: string[] = []
     try {
       for await (const { body } of fetchAllPages(get, `${base}/${repository}/${feature.path}?pageSize=100`)) {
-        const page = parseFeatureEntryNames(feature, body)
+        const page = parseNamesFromDtrFeatureResponse(feature, body)
         if (page === undefined) untold.set(feature.what, 200)
         else names.push(...page)
       }

@@ -16,7 +16,7 @@ export interface MigrationPlaybooks {
 /** Merges the playbooks of the old DTR registry and of the new registry. Throws if their hosts conflict. */
 export function mergeMigrationPlaybooks(source: ValidPlaybook, target: ValidPlaybook): MigrationPlaybooks {
   const rebasedTarget = rebaseFileAndSecretPaths(target.topology, target.folder, source.folder)
-  const spec = requireOpenRegistry({ ...target, topology: rebasedTarget })
+  const spec = requireNonMirrorRegistrySection({ ...target, topology: rebasedTarget })
   const hosts = mergeHosts(source, { ...target, topology: rebasedTarget })
   requireSeparateBalancers(source, target)
   const { ssh } = source.topology
@@ -40,7 +40,10 @@ export function mergeMigrationPlaybooks(source: ValidPlaybook, target: ValidPlay
   }
 }
 
-export function requireOpenRegistry({ file, topology: { registry: spec } }: ValidPlaybook): RegistrySpec {
+export function requireNonMirrorRegistrySection({
+  file,
+  topology: { registry: spec },
+}: ValidPlaybook): RegistrySpec {
   if (spec === undefined)
     throw new Quit(
       'usage',

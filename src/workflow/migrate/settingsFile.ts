@@ -6,7 +6,7 @@ import { escapeToOneLine } from '../../plan/visible.ts'
 import { findLineStarts, offsetToPosition } from '../../playbook/lines.ts'
 import type { LocatedNode, Range } from '../../playbook/placed.ts'
 import { readText } from '../../playbook/read.ts'
-import { parseForeignYaml } from '../../playbook/yaml.ts'
+import { parseNonPlaybookYaml } from '../../playbook/yaml.ts'
 import { Quit } from '../terminal/exit.ts'
 
 const FORMAT = 'runbook.harbor-settings/1'
@@ -133,7 +133,7 @@ export function loadSettingsFile(file: string, cwd: string): HarborProjects {
   const help = 'nothing was changed; --export-settings FILE writes a valid file'
   const source = readText(resolve(cwd, file))
   if (typeof source !== 'string') throw new Quit('invalid', source.message, help)
-  const parsed = parseForeignYaml(source)
+  const parsed = parseNonPlaybookYaml(source)
   if ('line' in parsed) throw new Quit('invalid', `${file}:${String(parsed.line)}: ${parsed.message}`, help)
   if (parsed.root === undefined) throw new Quit('invalid', `${file} is empty`, help)
   const lineStarts = findLineStarts(source)

@@ -5,7 +5,7 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import { forecastPlan } from '../../plan/preview.ts'
 import type { Step } from '../../plan/step.ts'
-import { createLocalReader } from '../../playbook/read.ts'
+import { createLocalFileReader } from '../../playbook/read.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listSecretReferences } from './secrets.ts'
 import type { Survey } from './survey.ts'
@@ -19,7 +19,7 @@ export function checkCustomCertificates(
   lookUpSecret: (reference: string) => string | undefined = () => undefined,
 ): readonly Finding[] {
   if (CERTIFICATE_SECTIONS.every(section => topology[section]?.certificates === undefined)) return []
-  const readLocalFile = createLocalReader(folder)
+  const readLocalFile = createLocalFileReader(folder)
   const file = (name: string): string | undefined => {
     const content = readLocalFile(name)
     return typeof content === 'string' ? undefined : toUtf8(content).toString('latin1')

@@ -14,7 +14,7 @@ import { createRedact } from '../../run/redact.ts'
 import type { World } from '../../run/world.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
-import { requireTrustedJob } from '../terminal/trusted.ts'
+import { refusePullRequestTargetJob } from '../terminal/trusted.ts'
 import { streamFileRange } from './fileParts.ts'
 import { buildSshOptions } from './sshOptions.ts'
 import { openStore } from './store/open.ts'
@@ -38,7 +38,7 @@ export interface WorldOptions {
  */
 export function connectWorld(options: WorldOptions): World {
   const { hosts, without = [], ssh, folder, products, secret, may, io } = options
-  if (may === 'change' && io.detour === undefined) requireTrustedJob(io.env)
+  if (may === 'change' && io.detour === undefined) refusePullRequestTargetJob(io.env)
   const redact = createRedact()
   const masked = (reference: string): string => {
     const value = secret(reference)

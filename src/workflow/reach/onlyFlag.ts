@@ -71,7 +71,10 @@ async function findSupportingHosts(
   return [...listInvolvedHosts({ hosts, steps, quorums }), ...expansion.undecided.map(({ asked }) => asked)]
 }
 
-export function getScopeFlags(plan: Plan): { readonly without?: string; readonly only?: string } {
+export function getWithoutAndOnlyFlagValues(plan: Plan): {
+  readonly without?: string
+  readonly only?: string
+} {
   const without = listMissingHosts(plan)
   return {
     ...(without.length > 0 && { without: without.join(',') }),

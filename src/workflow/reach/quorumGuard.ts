@@ -1,4 +1,4 @@
-import { applyAcceptances } from '../../catalog/accept.ts'
+import { downgradeAcceptedFindings } from '../../catalog/accept.ts'
 import { checkBackupRequired } from '../../catalog/backup/backupRequired.ts'
 import type { Finding } from '../../plan/finding.ts'
 import { findQuorumBreakingSteps, MAJORITY_LOSS_CODE, majorityPages } from '../../plan/majority.ts'
@@ -29,6 +29,6 @@ export function addSafetyFindings<S extends Pick<Survey, 'plan' | 'facts' | 'fin
     })),
   )
   const backupFindings = needsBackup ? checkBackupRequired(topology, reduced.plan, reduced.facts) : []
-  const afterAcceptances = applyAcceptances(topology, majorityPages, quorumFindings)
+  const afterAcceptances = downgradeAcceptedFindings(topology, majorityPages, quorumFindings)
   return { ...reduced, findings: [...reduced.findings, ...afterAcceptances, ...backupFindings] }
 }

@@ -7,14 +7,14 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import { prefixWithHost } from '../../views/layout.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
-import { addPlaybookFindings } from './playbookFindings.ts'
+import { addValidationAndCertificateFindings } from './playbookFindings.ts'
 import { excludeHosts } from './excludeHosts.ts'
 import { addSafetyFindings } from './quorumGuard.ts'
 import type { ValidPlaybook } from './load.ts'
-import { checkForRestorableData } from './restorable.ts'
+import { addFindingIfLostDataIsInBackup } from './restorable.ts'
 import { fetchSecrets, listSecretReferences } from './secrets.ts'
 import { reportSlowHostsDuring } from './slowHosts.ts'
-import { surveyOffline, type Survey, surveyHosts } from './survey.ts'
+import { compilePlanOffline, type Survey, surveyHosts } from './survey.ts'
 import { connectWorld, indexFactDefinitions } from './connect.ts'
 import { groupBy } from '../../views/lists.ts'
 
@@ -40,7 +40,7 @@ export async function readHosts(
 ): Promise<HostsRead> {
   const { topology, folder, without } = playbook
   const { hosts } = topology
-  const offlineSurvey = excludeHosts(surveyOffline(topology, playbook.digest, products), without)
+  const offlineSurvey = excludeHosts(compilePlanOffline(topology, playbook.digest, products), without)
   const definitions = indexFactDefinitions(products)
   const queries = offlineSurvey.refs.map(ref => definitions.get(ref.fact)?.probe(ref.args))
   const steps = access === 'change' ? offlineSurvey.plan.steps : []
@@ -55,13 +55,15 @@ export async function readHosts(
   const seen = await reportSlowHostsDuring(sessions, io.err, watched =>
     surveyHosts(topology, playbook.digest, products, world, watched, without),
   )
-  const guarded = addPlaybookFindings(
+  const guarded = addValidationAndCertificateFindings(
     addSafetyFindings(seen, without, topology, products === whole),
     playbook,
     access === 'change' ? secret : undefined,
   )
   const checked =
-    products === whole ? await checkForRestorableData(playbook, guarded, { world, sessions }, io) : guarded
+    products === whole
+      ? await addFindingIfLostDataIsInBackup(playbook, guarded, { world, sessions }, io)
+      : guarded
   // Insert the playbook's path into the commands that the help texts suggest, so that they can be copied and run.
   const findings = checked.findings.map(finding =>
     finding.help === undefined

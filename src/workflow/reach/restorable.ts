@@ -1,5 +1,5 @@
-import { applyAcceptances } from '../../catalog/accept.ts'
-import { findLostComponents, type Loss, listLossQueries } from '../../catalog/backup/loss.ts'
+import { downgradeAcceptedFindings } from '../../catalog/accept.ts'
+import { findComponentsNeedingRestore, type Loss, listLossQueries } from '../../catalog/backup/loss.ts'
 import {
   lossPages,
   reportRestorableBackup,
@@ -59,7 +59,7 @@ async function findRestorable(
     ({ host }) => !survey.unreachable.has(host) && !without.includes(host),
   )
   const facts = new Map([...survey.facts, ...(await readFactsFromHosts(queries, world, sessions)).facts])
-  const losses = findLostComponents(topology, { plan: survey.plan, facts }, without)
+  const losses = findComponentsNeedingRestore(topology, { plan: survey.plan, facts }, without)
   if (losses.length === 0) return undefined
 
   const sets = await listSets(topology.backup.store, playbook.folder, { world, sessions }, io)
@@ -74,7 +74,7 @@ export function prependOrReplaceFinding<F extends Pick<Finding, 'code'>>(
   return [finding, ...findings.filter(({ code }) => code !== finding.code)]
 }
 
-export async function checkForRestorableData(
+export async function addFindingIfLostDataIsInBackup(
   playbook: ValidPlaybook,
   survey: Survey,
   connection: Connection,
@@ -133,7 +133,7 @@ function judgeLoss(
 ): Restorable | undefined {
   const unlessAccepted = (restorable: Restorable): Restorable => {
     const pages = [...lossPages, ...dtrFindingPages]
-    const [finding = restorable.finding] = applyAcceptances(topology, pages, [restorable.finding])
+    const [finding = restorable.finding] = downgradeAcceptedFindings(topology, pages, [restorable.finding])
     return finding.severity === 'error' ? restorable : { finding }
   }
   if ('unreadable' in sets) {

@@ -1,8 +1,8 @@
 import { readFileSync, statSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
-import { userFolder } from '../../hosts/login/home.ts'
+import { getXdgUserFolder } from '../../hosts/login/home.ts'
 import { decodeText, toUtf8 } from '../../plan/encoding.ts'
-import { checkSecretFileMode, describeReadError } from './secretFileMode.ts'
+import { findSecretFilePermissionProblem, describeReadError } from './secretFileMode.ts'
 import type { SecretResult, SecretSources } from './secrets.ts'
 
 /** Environment variable with the paths of `age` private key files, separated by ':'. A playbook cannot set it. */
@@ -49,7 +49,7 @@ function describeDecryptError(error: unknown): string {
 function readIdentities(
   env: NodeJS.ProcessEnv,
 ): { readonly found: readonly string[] } | { readonly error: string } {
-  const config = userFolder('config', env)
+  const config = getXdgUserFolder('config', env)
   const configuredPaths = env[IDENTITIES_VARIABLE] ?? ''
   if (configuredPaths === '' && config === undefined)
     return {
@@ -60,7 +60,7 @@ function readIdentities(
   const found: string[] = []
   for (const path of paths) {
     try {
-      const modeError = checkSecretFileMode(path)
+      const modeError = findSecretFilePermissionProblem(path)
       if (modeError !== undefined) return { error: modeError }
       const lines = decodeText(readFileSync(path)).split('\n')
       found.push(...lines.map(line => line.trim()).filter(line => /^AGE-SECRET-KEY-/.test(line)))

@@ -48,7 +48,7 @@ export function readSecretCommand(text: string, { env, folder }: SecretSources):
 }
 
 /** Prompts for a secret without echoing the input. Fails if the session is not interactive. */
-export function readSecretPrompt(question: string, env: NodeJS.ProcessEnv): SecretResult {
+export function promptForSecret(question: string, env: NodeJS.ProcessEnv): SecretResult {
   if (isInputDisabled(env)) return { error: 'cannot prompt for it: --no-input was given' }
   if (!canPrompt(env))
     return { error: 'cannot prompt for it: stdin or stderr is not a terminal, or CI is set' }

@@ -5,7 +5,10 @@ import { chmodSync, statSync } from 'node:fs'
  * Kubernetes and Docker secrets cannot be changed. @see
  * https://kubernetes.io/docs/concepts/configuration/secret/#using-secrets-as-files-from-a-pod
  */
-export function checkSecretFileMode(path: string, chmod: typeof chmodSync = chmodSync): string | undefined {
+export function findSecretFilePermissionProblem(
+  path: string,
+  chmod: typeof chmodSync = chmodSync,
+): string | undefined {
   const mode = statSync(path).mode & 0o777
   if ((mode & 0o077) === 0) return undefined
   try {

@@ -3,9 +3,9 @@ import { readFileSync, statSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { toUtf8 } from '../../plan/encoding.ts'
 import { Quit } from '../terminal/exit.ts'
-import { checkSecretFileMode, describeReadError } from './secretFileMode.ts'
+import { findSecretFilePermissionProblem, describeReadError } from './secretFileMode.ts'
 import { readSecretAge } from './secretAge.ts'
-import { readSecretCommand, readSecretPrompt } from './secretCommand.ts'
+import { readSecretCommand, promptForSecret } from './secretCommand.ts'
 
 /** Returns all `{secret: …}` references nested in a value, sorted and without duplicates. */
 export function listSecretReferences(value: unknown): readonly string[] {
@@ -82,7 +82,7 @@ function readSecret(reference: string, { env, folder }: SecretSources): SecretRe
   }
   if (kind === 'file') return readSecretFile(isAbsolute(target) ? target : join(folder, target))
   if (kind === 'cmd') return readSecretCommand(target, { env, folder })
-  if (kind === 'prompt') return readSecretPrompt(target, env)
+  if (kind === 'prompt') return promptForSecret(target, env)
   if (reference.startsWith('age:'))
     return { error: 'an age: secret cannot be decrypted at this point; use another kind of reference' }
   return { error: 'a secret reference must be env:NAME, file:PATH, age:PATH, cmd:COMMAND or prompt:QUESTION' }
@@ -92,7 +92,7 @@ function readSecretFile(path: string): SecretResult {
   try {
     const stat = statSync(path)
     if (!stat.isFile()) return { error: `${path} is not a regular file` }
-    const modeError = checkSecretFileMode(path)
+    const modeError = findSecretFilePermissionProblem(path)
     if (modeError !== undefined) return { error: modeError }
     const bytes = toUtf8(readFileSync(path))
     const value = bytes.toString('utf8').replace(/\r?\n$/, '')

@@ -4,7 +4,7 @@ import { createSshConfigReader } from '../../hosts/login/sshConfig.ts'
 import type { Plan } from '../../plan/step.ts'
 import type { SshSpec } from '../../playbook/topology.ts'
 import type { Io } from '../terminal/io.ts'
-import { readSecretPrompt } from './secretCommand.ts'
+import { promptForSecret } from './secretCommand.ts'
 
 /** Builds the SSH options from the playbook, with the user's OpenSSH configuration as the fallback. */
 export function buildSshOptions(
@@ -34,6 +34,6 @@ function readKeyPassphrase(
 ): string | undefined {
   if (reference !== undefined) return secret(reference)
   if (!interactive) return undefined
-  const answer = readSecretPrompt(`Passphrase of ${file}`, env)
+  const answer = promptForSecret(`Passphrase of ${file}`, env)
   return 'value' in answer ? answer.value : undefined
 }

@@ -67,7 +67,7 @@ export async function surveyHosts(
  * Compiles a plan without contacting hosts or reading secrets. Hosts are assumed empty unless `knownFacts` says
  * otherwise.
  */
-export function surveyOffline(
+export function compilePlanOffline(
   topology: Topology,
   playbook: Digest,
   products: readonly Product[],

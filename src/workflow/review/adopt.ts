@@ -3,7 +3,7 @@ import { draftClusterPlaybook } from '../../catalog/adopt/draft.ts'
 import {
   type Admin,
   listFirstQueries,
-  listNodeQueries,
+  listNodeDiscoveryQueries,
   listSwarmNodes,
   listProductQueries,
 } from '../../catalog/adopt/questions.ts'
@@ -14,14 +14,14 @@ import {
   draftRegistryPlaybook,
   listRegistryQueries,
 } from '../../catalog/adopt/registry.ts'
-import { describeSwarmRecovery } from '../../catalog/docker/preflight.ts'
+import { listAdviceForSwarmOutages } from '../../catalog/docker/preflight.ts'
 import { products } from '../../catalog/index.ts'
 import { getProperty } from '../../catalog/os/text.ts'
 import { loadSettingsReader } from '../../catalog/registry/settings.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Draft } from '../../playbook/draft.ts'
-import { getPublicRepository } from '../../playbook/images.ts'
+import { getVendorImageRepository } from '../../playbook/images.ts'
 import { resolvePlaybook, EMPTY_RESOLVE_CONTEXT } from '../../playbook/resolve.ts'
 import type { HostSpec, SshDefaults } from '../../playbook/schema.gen.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -107,7 +107,7 @@ export async function adoptCluster(options: AdoptOptions, createWorld: WorldFact
   const sessions = openSessions(allHosts.hosts, world.connect)
   try {
     const nodeState = await readFactsFromHosts(
-      [...listNodeQueries(names), ...listBalancerConfigQueries(balancers.map(([name]) => name))],
+      [...listNodeDiscoveryQueries(names), ...listBalancerConfigQueries(balancers.map(([name]) => name))],
       world,
       sessions,
     )
@@ -132,7 +132,7 @@ export async function adoptCluster(options: AdoptOptions, createWorld: WorldFact
       admin: options.admin,
       ...(login.why !== undefined && { noLogin: login.why }),
       facts: new Map([...first.facts, ...nodeState.facts, ...productState.facts]),
-      publicRepository: getPublicRepository,
+      publicRepository: getVendorImageRepository,
       head: options.head,
     })
   } finally {
@@ -244,7 +244,7 @@ function createNotManagerError(address: string, facts: Facts): Quit {
       'bring managers back first',
     )
   const state = getProperty(swarm, 'state')
-  const [advice] = describeSwarmRecovery(facts, [address])
+  const [advice] = listAdviceForSwarmOutages(facts, [address])
   if (advice !== undefined)
     return new Quit(
       'refused',

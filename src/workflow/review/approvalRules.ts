@@ -1,5 +1,5 @@
 import { dirname, resolve } from 'node:path'
-import { parseForeignYaml } from '../../playbook/yaml.ts'
+import { parseNonPlaybookYaml } from '../../playbook/yaml.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { readCommittedFile, resolveCommit } from './git.ts'
@@ -48,7 +48,7 @@ export function readApprovalRules(
 
 /** Parses approvals.yml strictly, so that a typo cannot silently disable a rule. */
 export function parseApprovalRules(text: string, fileName: string): ApprovalRules {
-  const parsed = parseForeignYaml(text)
+  const parsed = parseNonPlaybookYaml(text)
   if ('message' in parsed) throw new Quit('invalid', `${fileName}:${parsed.line}: ${parsed.message}`)
   const content: unknown = parsed.root?.value
   const problem = findApprovalFileProblem(content)
@@ -71,7 +71,7 @@ export function findPeopleByAccount(
   })
 }
 
-export function hasForgeAccounts(rules: ApprovalRules): boolean {
+export function hasAnyGitHostingAccount(rules: ApprovalRules): boolean {
   return Object.keys(rules.people).some(person =>
     forgeNames.some(forge => getKeysAndAccountsOfPerson(rules, person)[forge] !== undefined),
   )

@@ -16,7 +16,7 @@ import {
   type RuleName,
   RULES_FILE,
 } from './approvalRules.ts'
-import { getPlanReport, readIfSavedPlan } from './planFile.ts'
+import { getPlanReport, readFileTextIfSavedPlan } from './planFile.ts'
 import { runSshKeygen } from './sshKeygen.ts'
 import { isCi } from '../terminal/interactive.ts'
 
@@ -181,7 +181,7 @@ export function findRequiredApprovals(
   const rules = readApprovalRules(branch, playbook, io)
   if (rules === undefined)
     throw new Quit('unanswered', `${branch} has no ${RULES_FILE} beside ${playbook}`, 'nothing was changed')
-  const planFile = readIfSavedPlan(resolve(io.cwd, args.file)) === undefined ? args.plan : args.file
+  const planFile = readFileTextIfSavedPlan(resolve(io.cwd, args.file)) === undefined ? args.plan : args.file
   return { rules, branch, planFile }
 }
 

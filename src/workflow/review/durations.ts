@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Paces, computeDurationPercentilesByKind, type DurationSample } from '../../plan/pace.ts'
+import { type Paces, computeActualToEstimateRatiosByKind, type DurationSample } from '../../plan/pace.ts'
 import { measureStepDurations } from '../../run/durations.ts'
 import { loadRun, listRunIds } from '../runs/runFolder.ts'
 
@@ -28,7 +28,7 @@ export function readRecentDurations(runsDir: string): Paces {
       continue
     }
   }
-  return computeDurationPercentilesByKind(samples)
+  return computeActualToEstimateRatiosByKind(samples)
 }
 
 function listRunIdsOrEmpty(runsDir: string): readonly string[] {

@@ -11,10 +11,10 @@ import type { Check, Plan } from '../../plan/step.ts'
 import { openSessions } from '../../run/world.ts'
 import { excludeHosts } from '../reach/excludeHosts.ts'
 import type { ValidPlaybook } from '../reach/load.ts'
-import { addPlaybookFindings } from '../reach/playbookFindings.ts'
-import { type Survey, surveyHosts, surveyOffline } from '../reach/survey.ts'
+import { addValidationAndCertificateFindings } from '../reach/playbookFindings.ts'
+import { type Survey, surveyHosts, compilePlanOffline } from '../reach/survey.ts'
 import { readCurrentFiles } from './currentFiles.ts'
-import { createSimulatedHosts, createSimulatedWorld } from './rehearsal.ts'
+import { createSimulatedHosts, createSimulatedPlanningEnvironment } from './rehearsal.ts'
 
 /**
  * Applies an earlier playbook to simulated hosts, then plans the current playbook against those hosts.
@@ -30,14 +30,17 @@ export async function planAfter(
 }> {
   const { topology, digest, without } = playbook
   const { simulation, assumed = [] } = await createSimulatedHosts(playbook, earlier)
-  const world = createSimulatedWorld(playbook, simulation)
+  const world = createSimulatedPlanningEnvironment(playbook, simulation)
   const sessions = openSessions(topology.hosts, world.connect)
   const observed = await surveyHosts(topology, digest, products, world, sessions, without)
   const queriedKeys = new Set(observed.refs.map(factKey))
   const corrections = assumed.filter(check => queriedKeys.has(factKey(check)))
   const facts = new Map(observed.facts)
   updateFactsAsIfChecksPass(facts, corrections)
-  const before = addPlaybookFindings(surveyOffline(earlier.topology, earlier.digest, products), earlier)
+  const before = addValidationAndCertificateFindings(
+    compilePlanOffline(earlier.topology, earlier.digest, products),
+    earlier,
+  )
   const unverifiable = listChecksOfNewIrreversibleSteps(observed.plan, before.plan).filter(check =>
     checkHolds(check, facts),
   )

@@ -16,7 +16,7 @@ import {
   type SavedPlan,
   createSavedPlan,
 } from '../../plan/saved.ts'
-import { markInheritedFindings } from '../../views/findings.ts'
+import { markPreexistingFindings } from '../../views/findings.ts'
 import { renderPlanJson } from '../../views/json.ts'
 import type { Paint } from '../../views/layout.ts'
 import type { PlanFormat } from '../../views/planFormats.ts'
@@ -58,7 +58,7 @@ export function buildSavedPlan(
     ...(playbook.topology.mayFail !== undefined && { mayFail: playbook.topology.mayFail }),
     ...(playbook.set.length > 0 && { set: playbook.set }),
     facts: withoutVolatileOrSecretFacts(products, survey.facts),
-    findings: markInheritedFindings(playbook.place(survey.findings), extras.earlierFindings ?? []),
+    findings: markPreexistingFindings(playbook.place(survey.findings), extras.earlierFindings ?? []),
     places: Object.fromEntries(places),
     present: extras.present ?? {},
     ...(extras.hostKeys !== undefined && { hostKeys: extras.hostKeys }),
@@ -130,7 +130,7 @@ export async function renderPlan(
     case 'junit':
       return (await import('../../views/junit.ts')).renderPlanJunit(report, origin)
     case 'gitlab':
-      return (await import('../../views/gitlab.ts')).renderPlanGitlab(report)
+      return (await import('../../views/gitlab.ts')).renderChangeCountsForGitlab(report)
     case 'bash':
       return (await import('../../views/bash.ts')).renderPlanBash(report, indexFactDefinitions(products))
     case 'runbook.md':
@@ -156,7 +156,7 @@ function requireStepNumber({ plan }: SavedPlan, step: number, format: PlanFormat
   )
 }
 
-export function readIfSavedPlan(path: string): string | undefined {
+export function readFileTextIfSavedPlan(path: string): string | undefined {
   try {
     const text = decodeText(readFileSync(path))
     return text.startsWith('{') && isSavedPlan(JSON.parse(text)) ? text : undefined

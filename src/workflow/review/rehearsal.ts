@@ -67,7 +67,7 @@ export async function createSimulatedHosts(
   if (earlierPlaybook === undefined) return { from: 'bare hosts', simulation: bareSimulation }
   const earlierSimulation = { ...createBareSimulation(earlierPlaybook.topology), clockMs: SIMULATED_DATE_MS }
   const simulation = { ...earlierSimulation, hosts: { ...bareSimulation.hosts, ...earlierSimulation.hosts } }
-  const { plan } = await surveySimulated(earlierPlaybook, simulation)
+  const { plan } = await planAgainstSimulatedHosts(earlierPlaybook, simulation)
   return {
     from: `what ${earlierPlaybook.file} leaves`,
     ...(await applyEarlierPlaybook(earlierPlaybook, plan, simulation)),
@@ -87,7 +87,7 @@ async function applyEarlierPlaybook(
   const skipped = new Set<string>()
   const isSkipped = (step: Step): boolean => skipped.has(withoutHost(step))
   const taken = new Set(
-    simulateCustomCommands(plan, createSimulationStage(playbook, bare).models, bare).taken,
+    simulateCustomCommands(plan, createSimulationSetup(playbook, bare).models, bare).taken,
   )
   for (let simulation = bare; ;) {
     const steps = plan.steps.map(step =>
@@ -95,7 +95,7 @@ async function applyEarlierPlaybook(
     )
     const ended = await simulateRun(
       { ...plan, steps },
-      addCustomCommandModel(plan, createSimulationStage(playbook, simulation)).stage,
+      addCustomCommandModel(plan, createSimulationSetup(playbook, simulation)).stage,
       {},
     )
     simulation = ended.simulation
@@ -125,17 +125,20 @@ async function applyEarlierPlaybook(
   }
 }
 
-export function createSimulatedWorld(playbook: ValidPlaybook, simulation: Simulation): World {
-  const stage = createSimulationStage(playbook, simulation)
+export function createSimulatedPlanningEnvironment(playbook: ValidPlaybook, simulation: Simulation): World {
+  const stage = createSimulationSetup(playbook, simulation)
   const clock = createVirtualClock(simulation.clockMs)
   const connect = connectTwin(structuredClone(simulation), stage.models, clock)
   const ask = (): Promise<never> => Promise.reject(new Error('planning must not prompt the operator'))
   return { ...stage, hosts: playbook.topology.hosts, connect, clock, ask, redact: createRedact() }
 }
 
-export async function surveySimulated(playbook: ValidPlaybook, simulation: Simulation): Promise<Survey> {
+export async function planAgainstSimulatedHosts(
+  playbook: ValidPlaybook,
+  simulation: Simulation,
+): Promise<Survey> {
   const { topology, without } = playbook
-  const world = createSimulatedWorld(playbook, simulation)
+  const world = createSimulatedPlanningEnvironment(playbook, simulation)
   const sessions = openSessions(topology.hosts, world.connect)
   const survey = await surveyHosts(topology, playbook.digest, products, world, sessions, without)
   return excludeHosts(survey, without)
@@ -151,7 +154,7 @@ export async function rehearsePlan(
   { from, simulation }: SimulatedHosts,
   sampling: FaultSampling,
 ): Promise<RehearsalResult> {
-  const simulated = await surveySimulated(playbook, simulation)
+  const simulated = await planAgainstSimulatedHosts(playbook, simulation)
   const { plan } = simulated
   const [simulatedIds, realIds] = [listPendingStepIds(simulated), listPendingStepIds(planned)]
   const extraIds = simulatedIds.filter(id => !realIds.includes(id))
@@ -164,7 +167,7 @@ export async function rehearsePlan(
       `this plan cannot be rehearsed from ${from}: there, ${describeStepDifference(extraIds, missingIds)}`,
       'name the playbook that was last applied to these hosts: --after OLD.yml',
     )
-  const { stage, taken } = addCustomCommandModel(plan, createSimulationStage(playbook, simulation))
+  const { stage, taken } = addCustomCommandModel(plan, createSimulationSetup(playbook, simulation))
   try {
     const pairs = sampling.pairs ?? 0
     const isDrawn = createFaultSampler(sampling.most === 0 ? undefined : sampling.most, sampling.seed)
@@ -225,7 +228,7 @@ function describeStepDifference(extraSteps: readonly string[], missingSteps: rea
   ].join(', and ')
 }
 
-export function createSimulationStage({ folder }: ValidPlaybook, simulation: Simulation): SimulationSetup {
+export function createSimulationSetup({ folder }: ValidPlaybook, simulation: Simulation): SimulationSetup {
   return {
     simulation,
     models: products.map(product => product.model),

@@ -24,7 +24,7 @@ export interface SimulationOptions {
   readonly spoil?: (connect: Connect) => Connect
 }
 
-export async function simulateCluster(
+export async function serveSimulatedClusterOverSsh(
   topology: Topology,
   io: Io,
   options: SimulationOptions,

@@ -64,7 +64,7 @@ export function readSnapshot(file: string, io: Io): Snapshot {
 }
 
 /** Compiles a plan from a saved snapshot of the hosts' state. Anything that the snapshot lacks stays unknown. */
-export function surveyFromSnapshot(topology: Topology, playbook: Digest, snapshot: Snapshot): Survey {
+export function compilePlanFromSnapshot(topology: Topology, playbook: Digest, snapshot: Snapshot): Survey {
   const facts = new Map(Object.entries(snapshot.facts))
   const plan = compilePlan(topology, playbook, products, facts)
   const refs = listRequiredFacts(topology, products, plan)

@@ -9,7 +9,7 @@ import { noPaint, type Paint } from '../../views/layout.ts'
 import { formatChangedFacts } from '../runs/changedFacts.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
-import { loadSavedPlan, readIfSavedPlan } from './planFile.ts'
+import { loadSavedPlan, readFileTextIfSavedPlan } from './planFile.ts'
 
 export interface ApplyInput {
   readonly playbook: string
@@ -20,7 +20,7 @@ export function resolveApplyInput(
   args: { readonly file: string; readonly plan?: string },
   io: Io,
 ): ApplyInput {
-  if (readIfSavedPlan(resolve(io.cwd, args.file)) !== undefined) {
+  if (readFileTextIfSavedPlan(resolve(io.cwd, args.file)) !== undefined) {
     const saved = loadSavedPlan(args.file, io)
     if (args.plan !== undefined)
       throw new Quit(

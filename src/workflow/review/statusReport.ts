@@ -1,5 +1,5 @@
 import { products } from '../../catalog/index.ts'
-import { findMatchingRecipes } from '../../catalog/recover/index.ts'
+import { findApplicableRecoveryRecipes } from '../../catalog/recover/index.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { forecastPlan } from '../../plan/preview.ts'
 import { computeQuorumMargins } from '../../plan/quorum.ts'
@@ -8,7 +8,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import type { Sessions, World } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { flagUpcomingExpiry } from '../../views/expiry.ts'
+import { degradeStatusRowIfExpiringSoon } from '../../views/expiry.ts'
 import { getOverallState, type OverdueDrill, type StatusReport } from '../../views/status.ts'
 import { suggestNextCommands } from './nextCommands.ts'
 import { reportSupportDates } from './support.ts'
@@ -43,7 +43,7 @@ export async function buildStatusReport(
   const steps = new Map(plan.steps.map(step => [step.id, step]))
   // Treat unreachable hosts as lost when choosing recovery procedures.
   const lost = [...unreachable.keys()].sort()
-  const recipes = findMatchingRecipes({ topology, facts, lost }).map(({ name }) => name)
+  const recipes = findApplicableRecoveryRecipes({ topology, facts, lost }).map(({ name }) => name)
   const health = wanted.flatMap(product => product.health?.(topology, facts) ?? [])
   const support = reportSupportDates(topology, health, nowMs)
   const report = {
@@ -57,7 +57,7 @@ export async function buildStatusReport(
     rows: [
       ...wanted
         .flatMap(product => product.status(topology, facts))
-        .map(row => flagUpcomingExpiry(row, nowMs)),
+        .map(row => degradeStatusRowIfExpiringSoon(row, nowMs)),
       ...support.rows,
     ],
     quorums: computeQuorumMargins(plan.quorums, facts),

@@ -1,8 +1,8 @@
-import { applyAcceptances } from '../../catalog/accept.ts'
+import { downgradeAcceptedFindings } from '../../catalog/accept.ts'
 import type { ProductHealth, StatusRow } from '../../catalog/product.ts'
 import {
   findEndOfSupport,
-  listLinesSupportedAfter,
+  listNewerReleaseLinesSupportedAfter,
   type SupportEnd,
   supportPages,
 } from '../../catalog/support.ts'
@@ -41,7 +41,7 @@ export function reportSupportDates(
       findings.push(...checkSupportEnd(product, section, end, topology.support, nowMs))
     }
   }
-  return { rows, findings: applyAcceptances(topology, supportPages, findings) }
+  return { rows, findings: downgradeAcceptedFindings(topology, supportPages, findings) }
 }
 
 function buildEndOfSupportRow(
@@ -75,7 +75,7 @@ function checkSupportEnd(
     own.ends === undefined && laterRelease ? ` at the latest, with that of ${laterRelease.line}` : ''
   // When suggesting an upgrade, skip the versions whose support also ends soon.
   const day = new Date(nowMs + NOTE_DAYS * DAY_MS).toISOString().slice(0, 10)
-  const next = listLinesSupportedAfter(section, line, day, dates)
+  const next = listNewerReleaseLinesSupportedAfter(section, line, day, dates)
   const fitting = section === 'docker' ? ', as far as your UCP goes with it (RB0401)' : ''
   const advice =
     next.length === 0

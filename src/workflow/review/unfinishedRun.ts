@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { quote } from '../../plan/quote.ts'
-import { interpretLease } from '../../run/leaseState.ts'
+import { deriveLeaseStateFromStatus } from '../../run/leaseState.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import type { StatusReport } from '../../views/status.ts'
 import type { Survey } from '../reach/survey.ts'
@@ -15,7 +15,7 @@ export function addUnfinishedRun(
   runsDir: string,
 ): StatusReport {
   const lease = [...(before?.leases ?? [])]
-    .map(([host, seen]) => interpretLease(host, seen))
+    .map(([host, seen]) => deriveLeaseStateFromStatus(host, seen))
     .find(({ state }) => state === 'held' || state === 'interrupted')
   if (!lease?.holder || isExecId(lease.holder.run)) return report
   const { host, state, holder } = lease

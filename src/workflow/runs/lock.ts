@@ -3,7 +3,7 @@ import { hostname } from 'node:os'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import type { Unreachable } from '../../hosts/session.ts'
 import { planDigest } from '../../plan/canonical.ts'
-import { listLockableHosts } from '../../plan/namedHosts.ts'
+import { listHostsExceptPureJumpHosts } from '../../plan/namedHosts.ts'
 import type { HostName, Plan } from '../../plan/step.ts'
 import {
   type LeaseSnapshot,
@@ -17,7 +17,7 @@ import {
   type LeaseEnding,
   type Holder,
   type HostLease,
-  interpretLease,
+  deriveLeaseStateFromStatus,
   readLeases,
   STALE_SECONDS,
 } from '../../run/leaseState.ts'
@@ -33,7 +33,7 @@ import type { StoredRun } from './runFolder.ts'
 
 export type ControllerIdentity = Pick<Holder, 'who' | 'from' | 'ci' | 'process'>
 
-export function identifyController(env: NodeJS.ProcessEnv): ControllerIdentity {
+export function identifyLocalUserAndProcess(env: NodeJS.ProcessEnv): ControllerIdentity {
   const ci = findCiJobUrl(env)
   return {
     who: localUserName(),
@@ -93,7 +93,7 @@ export async function lockHosts(
     ...(options.backup === true && { backup: true }),
     plan: planDigest(plan),
     name: plan.name,
-    ...identifyController(io.env),
+    ...identifyLocalUserAndProcess(io.env),
     since: new Date(Date.now()).toISOString(),
     ...(options.despiteFreeze !== undefined && { reason: options.despiteFreeze }),
   }
@@ -141,7 +141,7 @@ export function requireUnlockedInLeaseSnapshot(
 ): void {
   const states = hosts.flatMap(host => {
     const lease = leases.get(host)
-    return lease === undefined ? [] : [interpretLease(host, lease)]
+    return lease === undefined ? [] : [deriveLeaseStateFromStatus(host, lease)]
   })
   requireNoBlockingLease(states, replacedRunIds, mayIgnoreFreeze)
 }
@@ -236,7 +236,7 @@ export async function releaseRun(
 ): Promise<{ readonly freed: number; readonly untold: readonly Unreachable[] }> {
   const { sessions } = await connectToRunHosts(origin, plan, io)
   try {
-    const { seen: leases, unreachable } = await readLeases(listLockableHosts(plan), sessions)
+    const { seen: leases, unreachable } = await readLeases(listHostsExceptPureJumpHosts(plan), sessions)
     const runLeases = leases.filter(lease => lease.holder?.run === at.id && lease.state !== 'free')
     const alive = runLeases.find(
       lease => lease.state === 'held' && lease.holder !== undefined && !hasHolderExited(lease.holder),

@@ -1,6 +1,6 @@
 import { products } from '../../catalog/index.ts'
 import { loadValidPlaybook } from '../reach/load.ts'
-import { getScopeFlags } from '../reach/onlyFlag.ts'
+import { getWithoutAndOnlyFlagValues } from '../reach/onlyFlag.ts'
 import { readHosts } from '../reach/readHosts.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
@@ -19,11 +19,14 @@ export async function requireImagesNotLost(run: StoredRun, io: Io): Promise<void
   )
   if (!usesRegistry || origin.by?.verb === 'restore' || origin.by?.verb === 'migrate') return
   const quiet = { ...io, err: () => undefined }
-  const playbook = await loadValidPlaybook(origin.playbook, quiet, false, getScopeFlags(plan).without).catch(
-    (error: unknown) => {
-      if (!(error instanceof Quit)) throw error
-    },
-  )
+  const playbook = await loadValidPlaybook(
+    origin.playbook,
+    quiet,
+    false,
+    getWithoutAndOnlyFlagValues(plan).without,
+  ).catch((error: unknown) => {
+    if (!(error instanceof Quit)) throw error
+  })
   if (!playbook?.topology.registry || !playbook.topology.backup) return
   const { seen, sessions } = await readHosts(playbook, products, 'look', io)
   await sessions.closeAll()

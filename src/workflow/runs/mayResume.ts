@@ -21,7 +21,10 @@ import {
 import { listHostsToLock, REPLACED_MARKER } from './runLocked.ts'
 
 /** Throws if a later run replaced or rolled back this run, because its journal then no longer describes the hosts. */
-export function requireNotReplaced({ at: { id, folder }, origin }: Pick<StoredRun, 'at' | 'origin'>): void {
+export function requireRunNotReplacedByLaterRun({
+  at: { id, folder },
+  origin,
+}: Pick<StoredRun, 'at' | 'origin'>): void {
   const runsDir = dirname(folder)
   const successor = listRunIds(runsDir).find(other => {
     try {
@@ -53,7 +56,7 @@ export function requireWritableJournal({ id, folder, journal }: RunFolder): void
 }
 
 /** Throws unless the run was started by the same minor version of runbook. Other versions may read its steps differently. */
-export function requireSameVersion(run: StoredRun, currentVersion: string): void {
+export function requireSameMinorRunbookVersion(run: StoredRun, currentVersion: string): void {
   const [runId, runVersion] = [run.at.id, run.origin.tool]
   const majorMinor = (version: string): string => version.split('.').slice(0, 2).join('.')
   if (runVersion === undefined || majorMinor(runVersion) === majorMinor(currentVersion)) return

@@ -42,7 +42,7 @@ export function listPossiblyStartedCommands(
 }
 
 /** True if a command of the run may still be running on a host, or if the run's journal is unreadable. */
-export function hasUnresolvedSteps({ at: runFolder, plan }: Pick<StoredRun, 'at' | 'plan'>): boolean {
+export function mayHaveStepsStillRunning({ at: runFolder, plan }: Pick<StoredRun, 'at' | 'plan'>): boolean {
   if (!existsSync(runFolder.journal)) return false
   try {
     const { steps } = replayJournal({ at: runFolder, plan, past: readJournal(runFolder.journal) })

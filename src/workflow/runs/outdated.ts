@@ -8,12 +8,12 @@ import { CHANGED_INPUT_HELP } from '../../run/stepContext.ts'
 import { BAD_ARCHIVE_HELP, UNREAD_ARCHIVE_HELP } from '../../run/transfer.ts'
 import type { Sessions, World } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { getScopeFlags } from '../reach/onlyFlag.ts'
+import { getWithoutAndOnlyFlagValues } from '../reach/onlyFlag.ts'
 import { loadValidPlaybook } from '../reach/load.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { packageVersion } from '../terminal/package.ts'
-import { hasUnresolvedSteps } from './openCommands.ts'
+import { mayHaveStepsStillRunning } from './openCommands.ts'
 import { type StoredRun, type RunOrigin, type PlanInputs, formatRunArgument } from './runFolder.ts'
 
 /** Lists the git branches that the plan uses, each with the commit that it pointed to at planning time. */
@@ -83,7 +83,7 @@ function formatPlaybookArgument({ named, playbook }: RunOrigin, cwd: string): st
 function formatReplanCommand(startedRun: StartedRun, cwd: string): string {
   const { by: command } = startedRun.origin
   // Suggest `resume --replan` if the run may have left hosts locked, or was started by a command other than apply or backup.
-  if (hasUnresolvedSteps(startedRun) || (command !== undefined && command.verb !== 'backup'))
+  if (mayHaveStepsStillRunning(startedRun) || (command !== undefined && command.verb !== 'backup'))
     return `runbook resume ${formatRunArgument(startedRun.at, cwd)} --replan`
   return command === undefined
     ? formatApplyCommand(startedRun, cwd)
@@ -91,7 +91,7 @@ function formatReplanCommand(startedRun: StartedRun, cwd: string): string {
 }
 
 export function formatApplyCommand({ plan, origin }: StartedRun, cwd: string): string {
-  const { without, only } = getScopeFlags(plan)
+  const { without, only } = getWithoutAndOnlyFlagValues(plan)
   return [
     `runbook apply ${formatPlaybookArgument(origin, cwd)}`,
     ...(origin.prune ? ['--prune'] : []),
@@ -121,7 +121,7 @@ function hasClusterFailedToStart({ steps }: Pick<Run, 'steps'>): boolean {
 }
 
 /** Returns a function that suggests a better command than `runbook resume` for failures that resuming would only repeat. */
-export function createFailureAdvisor(
+export function createNextCommandSuggesterForFailedRun(
   startedRun: StartedRun,
   cwd: string,
   isOutdated = false,
@@ -130,7 +130,7 @@ export function createFailureAdvisor(
     if (run.outcome !== 'failed')
       return isOutdated && wasStoppedByChangedInput(run) ? formatReplanCommand(startedRun, cwd) : undefined
     if (isOutdated || hasUnusableBackupArchive(run)) return formatReplanCommand(startedRun, cwd)
-    if (hasUnresolvedSteps(startedRun)) return undefined
+    if (mayHaveStepsStillRunning(startedRun)) return undefined
     const file = formatPlaybookArgument(startedRun.origin, cwd)
     if (hasClusterFailedToStart(run)) return `runbook recover ${file}`
     return startedRun.origin.winds && hasDivergedBeforeAnyStepChanged(run)

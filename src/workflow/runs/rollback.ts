@@ -10,7 +10,7 @@ import { planRollback } from '../../run/undo.ts'
 import type { Run } from '../../run/fold.ts'
 import type { PlanReport } from '../../views/text.ts'
 import { requireReachable } from '../reach/readHosts.ts'
-import { requireAnswer } from '../terminal/consent.ts'
+import { requireTypedPlanConfirmation } from '../terminal/consent.ts'
 import { exits, Quit } from '../terminal/exit.ts'
 import { rememberSetValues } from '../terminal/setValues.ts'
 import type { Io } from '../terminal/io.ts'
@@ -21,10 +21,10 @@ import { releaseRun } from './lock.ts'
 import {
   requireNoRunningCommands,
   requireNewestCopy,
-  requireNotReplaced,
-  requireSameVersion,
+  requireRunNotReplacedByLaterRun,
+  requireSameMinorRunbookVersion,
 } from './mayResume.ts'
-import { hasUnresolvedSteps, replayJournal } from './openCommands.ts'
+import { mayHaveStepsStillRunning, replayJournal } from './openCommands.ts'
 import { connectToContinueRun } from './reconnect.ts'
 import { type StoredRun, loadRun, createRunFolder, readRunJournal, formatRunArgument } from './runFolder.ts'
 import { runLocked, listHostsToLock } from './runLocked.ts'
@@ -41,7 +41,7 @@ export async function rollBackIfRequested(
   io: Io,
 ): Promise<number> {
   if (onFailure !== 'rollback' || code !== exits.failed) return code
-  if (hasUnresolvedSteps(loadRun(args.runsDir, run))) {
+  if (mayHaveStepsStillRunning(loadRun(args.runsDir, run))) {
     io.err(`--on-failure rollback: nothing was undone, because commands of run ${run} may still be running\n`)
     return code
   }
@@ -90,8 +90,8 @@ export async function undoRun(
   const storedRun = loadRun(runsDir, args.run)
   const { at: old, plan: originalPlan, origin, past } = storedRun
   rememberSetValues(origin.playbook, origin.named, origin.set)
-  requireNotReplaced(storedRun)
-  requireSameVersion(storedRun, packageVersion())
+  requireRunNotReplacedByLaterRun(storedRun)
+  requireSameMinorRunbookVersion(storedRun, packageVersion())
   const run = replayJournal(storedRun)
   const { plan, noReturn } = planRollback(originalPlan, run, past.events)
   if (noReturn !== undefined) io.err(explainWhyRollbackStopsAtStep(noReturn))
@@ -172,5 +172,6 @@ async function showAndConfirmRollback(plan: Plan, facts: Facts, args: RollbackAr
   const print = args.output === 'json' ? io.err : io.out
   // A rollback has no dry run, so its steps are listed even with --yes.
   print(renderPlanBeforeRun(report, { ...args, yes: false }, io))
-  if (!args.yes) await requireAnswer(plan.name, `\nType ${plan.name} to undo this: `, report, io)
+  if (!args.yes)
+    await requireTypedPlanConfirmation(plan.name, `\nType ${plan.name} to undo this: `, report, io)
 }

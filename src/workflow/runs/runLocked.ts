@@ -12,7 +12,7 @@ import { listInvolvedHosts } from '../../plan/namedHosts.ts'
 import { planWithoutHosts } from '../../plan/without.ts'
 import type { JournalContents } from '../../run/journal.ts'
 import { createJournalReplicator, type JournalReplica, chooseJournalCopyHosts } from '../../run/replicate.ts'
-import { type LeaseEndResult, requireLockForChanges } from '../../run/lease.ts'
+import { type LeaseEndResult, wrapSessionsWithLockCheck } from '../../run/lease.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import type { PlanReport } from '../../views/text.ts'
 import type { ValidPlaybook } from '../reach/load.ts'
@@ -25,8 +25,8 @@ import { parseDurationFlag } from '../terminal/seconds.ts'
 import { type LockedHosts, lockHosts, unlockHosts } from './lock.ts'
 import { requireNoRunningCommands, requireUnknownStepOutcome } from './mayResume.ts'
 import { formatChangedFacts } from './changedFacts.ts'
-import { hasUnresolvedSteps } from './openCommands.ts'
-import { areFactsStable } from './stableFacts.ts'
+import { mayHaveStepsStillRunning } from './openCommands.ts'
+import { areAllFactsHostLocalOrEmpty } from './stableFacts.ts'
 import {
   discardRun,
   readRunFiles,
@@ -90,7 +90,7 @@ export async function runLocked(job: LockedRun): Promise<number> {
       ...job,
       ...(past && { past }),
       observed: { facts, refs },
-      sessions: requireLockForChanges(sessions, held.lease),
+      sessions: wrapSessionsWithLockCheck(sessions, held.lease),
       continued: held.lease.continued,
       guard: {
         renewLocks: () => held.lease.beat(),
@@ -161,7 +161,8 @@ async function readFactsUnderLock(
 ): Promise<Facts> {
   const { before } = observed
   const isTooOld = before === undefined || world.clock.now() - before.atMs >= REUSE_FACTS_MS
-  const canReuse = !isTooOld && untouched && areFactsStable(observed.refs, observed.facts, world.facts)
+  const canReuse =
+    !isTooOld && untouched && areAllFactsHostLocalOrEmpty(observed.refs, observed.facts, world.facts)
   const reusedKeys = new Set(canReuse ? observed.refs.map(factKey) : [])
   const current = await readFactsFromHosts(
     refs.filter(ref => !reusedKeys.has(factKey(ref))),
@@ -219,7 +220,8 @@ async function lockScope(job: LockedRun): Promise<LockedHosts> {
 async function releaseHosts(held: LockedHosts, code: number, job: LockedRun): Promise<LeaseEndResult> {
   const { io, onFailure } = job
   const staysBlocked =
-    (code === exits.failed && onFailure === 'rollback') || (code !== exits.ok && hasUnresolvedSteps(job))
+    (code === exits.failed && onFailure === 'rollback') ||
+    (code !== exits.ok && mayHaveStepsStillRunning(job))
   const result = Object.entries(exits).find(([, number]) => number === code)?.[0] ?? String(code)
   const runToReplace = findUnfinishedRunAwaitingReplacement(job)
   const ended = await unlockHosts(
@@ -247,7 +249,7 @@ function findUnfinishedRunAwaitingReplacement({
   const [earlierId] = replacedIds ?? []
   if (earlierId === undefined || existsSync(runFolder.journal)) return undefined
   const earlierRun = loadRun(dirname(runFolder.folder), earlierId)
-  return hasUnresolvedSteps(earlierRun) ? earlierRun : undefined
+  return mayHaveStepsStillRunning(earlierRun) ? earlierRun : undefined
 }
 
 /** Prepares a step for comparing two plans: drops `mayFollow`, a display hint that depends on when the hosts were read. */

@@ -5,7 +5,7 @@ import type { FactRef, Json } from '../../plan/step.ts'
  * True if the observed state cannot change by itself. That holds for facts about a single host, and for cluster facts only
  * while no cluster exists.
  */
-export function areFactsStable(
+export function areAllFactsHostLocalOrEmpty(
   refs: readonly FactRef[],
   facts: Facts,
   definitions: ReadonlyMap<string, Fact>,

@@ -8,7 +8,7 @@ import { renderPlanDiffText } from '../../views/difference.ts'
 import { diffFileWithSecretsMasked } from '../../views/fileChange.ts'
 import type { Paint } from '../../views/layout.ts'
 import { loadWithAllRules } from '../reach/load.ts'
-import { createSimulatedHosts, surveySimulated } from '../review/rehearsal.ts'
+import { createSimulatedHosts, planAgainstSimulatedHosts } from '../review/rehearsal.ts'
 import { createFileReaderWithVirtualLockFile } from './pins.ts'
 
 const UNDECLARED_VARIABLE = 'RB0223'
@@ -41,7 +41,10 @@ export async function planOnSimulatedHosts(loaded: LoadedPlaybook): Promise<Pinn
   const folder = dirname(path)
   const file = basename(path)
   const playbook = { file, path, folder, topology, digest, set: [], without: [], place: () => [] }
-  const { plan } = await surveySimulated(playbook, (await createSimulatedHosts(playbook)).simulation)
+  const { plan } = await planAgainstSimulatedHosts(
+    playbook,
+    (await createSimulatedHosts(playbook)).simulation,
+  )
   const read = createFileReaderWithVirtualLockFile(folder, [])
   const listFiles = ({ host, run }: Step): readonly (readonly [string, string])[] =>
     run.flatMap(op => {

@@ -11,10 +11,10 @@ import {
 } from 'node:fs'
 import { dirname, join, sep } from 'node:path'
 import { quote } from '../../plan/quote.ts'
-import { createLocalReader } from '../../playbook/read.ts'
+import { createLocalFileReader } from '../../playbook/read.ts'
 import {
   CHECKOUTS_FOLDER,
-  digestCheckout,
+  hashFolderContents,
   type GitSource,
   LOCK_FILE,
   MAX_CHECKOUT_ENTRIES,
@@ -29,9 +29,10 @@ const LINK_MODE = '120000'
 
 type Git = (...args: string[]) => Buffer
 
-export function restoreCheckout(folder: string, pin: Pin, io: Io): void {
-  if (digestCheckout(`${CHECKOUTS_FOLDER}/${pin.commit}`, createLocalReader(folder)) === pin.sha256) return
-  if (fetchCheckout(folder, pin, pin.commit, io).sha256 !== pin.sha256)
+export function refetchGitCheckoutIfModified(folder: string, pin: Pin, io: Io): void {
+  if (hashFolderContents(`${CHECKOUTS_FOLDER}/${pin.commit}`, createLocalFileReader(folder)) === pin.sha256)
+    return
+  if (fetchGitRevisionIntoCheckoutFolder(folder, pin, pin.commit, io).sha256 !== pin.sha256)
     throw new Quit(
       'refused',
       `the files of commit ${pin.commit} of ${pin.git} do not match the checksum in ${LOCK_FILE}`,
@@ -40,7 +41,12 @@ export function restoreCheckout(folder: string, pin: Pin, io: Io): void {
 }
 
 /** Fetches one revision of a git repository into a folder beside the playbook. Nothing from the repository is executed. */
-export function fetchCheckout(folder: string, source: GitSource, revision: string, io: Io): Pin {
+export function fetchGitRevisionIntoCheckoutFolder(
+  folder: string,
+  source: GitSource,
+  revision: string,
+  io: Io,
+): Pin {
   const parent = join(folder, CHECKOUTS_FOLDER)
   mkdirSync(parent, { recursive: true })
   const scratch = mkdtempSync(join(parent, '.fetch-'))
@@ -48,7 +54,7 @@ export function fetchCheckout(folder: string, source: GitSource, revision: strin
     const git = createGit(join(scratch, 'repository'), source, io)
     const commit = fetchRevision(git, source.git, revision)
     writeFiles(git, commit, join(scratch, 'files'), source)
-    const sha256 = digestCheckout('files', createLocalReader(scratch)) ?? ''
+    const sha256 = hashFolderContents('files', createLocalFileReader(scratch)) ?? ''
     rmSync(join(parent, commit), { recursive: true, force: true })
     renameSync(join(scratch, 'files'), join(parent, commit))
     return { git: source.git, version: source.version, commit, sha256 }

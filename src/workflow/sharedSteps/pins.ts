@@ -1,7 +1,7 @@
 import { cpSync, existsSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { ReadLocal } from '../../playbook/localFile.ts'
-import { createLocalReader, readPlaybook, readText } from '../../playbook/read.ts'
+import { createLocalFileReader, readPlaybook, readText } from '../../playbook/read.ts'
 import {
   BUNDLED_CHECKOUTS_FOLDER,
   CHECKOUTS_FOLDER,
@@ -14,10 +14,10 @@ import {
 } from '../../playbook/stepLock.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
-import { restoreCheckout } from './fetch.ts'
+import { refetchGitCheckoutIfModified } from './fetch.ts'
 
-export function loadPins(folder: string): readonly Pin[] {
-  const pins = readLockFileEntries(createLocalReader(folder))
+export function loadPinnedCommitsFromLockFile(folder: string): readonly Pin[] {
+  const pins = readLockFileEntries(createLocalFileReader(folder))
   if (pins !== undefined) return pins
   throw new Quit(
     'invalid',
@@ -26,7 +26,7 @@ export function loadPins(folder: string): readonly Pin[] {
   )
 }
 
-export function savePins(folder: string, pins: readonly Pin[]): void {
+export function savePinnedCommitsToLockFile(folder: string, pins: readonly Pin[]): void {
   const path = join(folder, LOCK_FILE)
   writeFileSync(`${path}.new`, formatLockFile(pins))
   renameSync(`${path}.new`, path)
@@ -40,7 +40,7 @@ export function removeUnpinnedCheckouts(folder: string, pins: readonly Pin[]): v
 }
 
 export function createFileReaderWithVirtualLockFile(folder: string, pins: readonly Pin[]): ReadLocal {
-  const read = createLocalReader(folder)
+  const read = createLocalFileReader(folder)
   return Object.assign(
     (name: string) => (name === LOCK_FILE ? Buffer.from(formatLockFile(pins)) : read(name)),
     read,
@@ -59,7 +59,7 @@ export function listGitSources(path: string, pins: readonly Pin[]): readonly Git
  * Records a commit for every git repository that the playbooks use.
  * Repeats until no new repository appears, since fetched files may use further ones.
  */
-export function pinGitSources(
+export function pinGitSourcesTransitively(
   playbooks: readonly string[],
   createPin: (source: GitSource) => Pin,
 ): readonly Pin[] {
@@ -75,20 +75,20 @@ export function pinGitSources(
 
 /** Fetches each pinned commit of the playbooks' shared steps whose local files are missing or modified. */
 export function restorePinnedCheckouts(folder: string, playbooks: readonly string[], io: Io): readonly Pin[] {
-  return pinGitSources(playbooks, source => {
-    const pin = loadPins(folder).find(candidate => isSameSource(candidate, source))
+  return pinGitSourcesTransitively(playbooks, source => {
+    const pin = loadPinnedCommitsFromLockFile(folder).find(candidate => isSameSource(candidate, source))
     if (pin === undefined)
       throw new Quit(
         'invalid',
         `${source.version} of ${source.git} is not in ${LOCK_FILE}`,
         "to add it, run this in the playbook's folder: runbook update",
       )
-    restoreCheckout(folder, pin, io)
+    refetchGitCheckoutIfModified(folder, pin, io)
     return pin
   })
 }
 
-export function bundleCheckouts(folder: string, pins: readonly Pin[], bundleFolder: string): void {
+export function copyGitCheckoutsIntoBundle(folder: string, pins: readonly Pin[], bundleFolder: string): void {
   for (const { commit } of pins) {
     const target = join(bundleFolder, BUNDLED_CHECKOUTS_FOLDER, commit)
     rmSync(target, { recursive: true, force: true })

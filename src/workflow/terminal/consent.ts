@@ -1,5 +1,5 @@
 import { pluralize } from '../../views/layout.ts'
-import { countForecasts, type PlanReport, renderPlanSummary, renderPlanText } from '../../views/text.ts'
+import { countStepsByForecast, type PlanReport, renderPlanSummary, renderPlanText } from '../../views/text.ts'
 import { Quit } from './exit.ts'
 import type { Io } from './io.ts'
 import { listPendingSteps } from '../../views/overview.ts'
@@ -7,7 +7,7 @@ import { listPendingSteps } from '../../views/overview.ts'
 const NOT_AGREED = 'not agreed to; nothing was changed'
 
 export function countPendingSteps({ outlooks }: Pick<PlanReport, 'outlooks'>): number {
-  const { run, depend } = countForecasts(outlooks)
+  const { run, depend } = countStepsByForecast(outlooks)
   return run + depend
 }
 
@@ -27,13 +27,13 @@ export async function confirmPlan(report: PlanReport, io: Io): Promise<void> {
     )
   const { plan } = report
   const irreversibleCount = countIrreversible(report)
-  if (irreversibleCount === 0) return requireAnswer('y', '\nGo on? [y/N] ', report, io)
+  if (irreversibleCount === 0) return requireTypedPlanConfirmation('y', '\nGo on? [y/N] ', report, io)
   const question = `\nNothing undoes ${irreversibleCount} of these steps. Type ${plan.name} to go on: `
-  return requireAnswer(plan.name, question, report, io)
+  return requireTypedPlanConfirmation(plan.name, question, report, io)
 }
 
 /** Throws unless the operator types the expected answer. If the plan is longer than the screen, repeats its summary first. */
-export async function requireAnswer(
+export async function requireTypedPlanConfirmation(
   expected: string,
   question: string,
   report: PlanReport,
@@ -74,5 +74,5 @@ export async function requireClusterName(
       'the cluster name must be typed to confirm, but this session is not interactive; nothing was changed',
       `confirm in advance with ${continues === undefined ? `--yes-name ${name}` : '--yes'}`,
     )
-  await requireAnswer(name, `\n${consequence}. Type ${name} to go on: `, report, io)
+  await requireTypedPlanConfirmation(name, `\n${consequence}. Type ${name} to go on: `, report, io)
 }

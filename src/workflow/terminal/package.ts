@@ -47,7 +47,7 @@ export function copyShippedFiles(paths: readonly string[], to: string): void {
 }
 
 /** Returns the folder with the example playbooks. The single executable unpacks them into a temporary folder first. */
-export function findExamplesFolder(): string {
+export function findOrUnpackExamplesFolder(): string {
   if (!isSea()) return join(findPackageRoot(), 'playbooks')
   const folder = mkdtempSync(join(tmpdir(), 'runbook-examples-'))
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }))

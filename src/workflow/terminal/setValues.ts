@@ -41,7 +41,7 @@ export function getSetValues(path: string): readonly string[] {
   return setValuesByPath.get(path)?.set ?? []
 }
 
-export function addSetFlags(text: string): string {
+export function appendSetFlagsToSuggestedCommands(text: string): string {
   let result = text
   for (const { named, set: assignments } of setValuesByPath.values()) {
     const flags = assignments.map(assignment => ` --set ${quote(assignment)}`).join('')

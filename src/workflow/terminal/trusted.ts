@@ -4,7 +4,7 @@ import { Quit } from './exit.ts'
  * Throws Quit in a GitHub `pull_request_target` job. Such a job combines the repository's secrets with the pull
  * request's files, so anyone who can open a pull request could change the hosts.
  */
-export function requireTrustedJob(env: NodeJS.ProcessEnv): void {
+export function refusePullRequestTargetJob(env: NodeJS.ProcessEnv): void {
   if (env['GITHUB_EVENT_NAME'] !== 'pull_request_target') return
   throw new Quit(
     'refused',

@@ -7,7 +7,7 @@ import { listPools } from '../../../src/catalog/loadBalancer/pools.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import type { VirtualAddress } from '../../../src/playbook/schema.gen.ts'
-import { resolveVirtualAddress } from '../../../src/playbook/virtualAddress.ts'
+import { buildVirtualIpSpec } from '../../../src/playbook/virtualAddress.ts'
 import { example } from '../dtr/onTwin.ts'
 
 it('reads names and ports out of its configuration, and out of that of earlier versions', () => {
@@ -39,7 +39,7 @@ it('reads names and ports out of its configuration, and out of that of earlier v
 it('reads the address that balancers share out of the configuration of keepalived', () => {
   const { text } = renderHaproxyConfig('dtr-ha', listPools(example('dtr-ha')))
   const read = (address: VirtualAddress) => {
-    const spec = resolveVirtualAddress(address, ['lb1'], { lb1: { address: '192.0.2.11' } })
+    const spec = buildVirtualIpSpec(address, ['lb1'], { lb1: { address: '192.0.2.11' } })
     const shared = renderKeepalivedConfig(
       'dtr-ha',
       spec,

@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, it } from 'vitest'
 import {
   listBackupQueries,
   checkBackupRequired,
-  downgradeIfBackedUp,
+  adjustFindingToBackupState,
 } from '../../../src/catalog/backup/backupRequired.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { surveyHosts } from '../../../src/workflow/reach/survey.ts'
@@ -100,7 +100,7 @@ describe('what cannot be undone', () => {
     const versions = { engine: '19.03.5', ucp: '3.2.6', dtr: '2.7.6' }
     const facts = knowing([set(7200), set(60, { versions })])
     expect(checkBackupRequired(topology, plan, facts).map(one => one.severity)).toEqual(['note'])
-    const noted = downgradeIfBackedUp(finding, topology, facts)
+    const noted = adjustFindingToBackupState(finding, topology, facts)
     expect([noted.severity, noted.help]).toEqual(['note', undefined])
     const accepted = { ...topology, accepts: [{ code: 'RB0869', reason: 'a lab' }] }
     expect(checkBackupRequired(accepted, plan, knowing([]))).toMatchObject([
@@ -112,6 +112,6 @@ describe('what cannot be undone', () => {
     const { backup: _, ...without } = topology
     expect(listBackupQueries(without)).toEqual([])
     expect(checkBackupRequired(without, plan, seen)).toEqual([])
-    expect(downgradeIfBackedUp(finding, without, seen)).toBe(finding)
+    expect(adjustFindingToBackupState(finding, without, seen)).toBe(finding)
   })
 })

@@ -4,13 +4,13 @@ import { swarmNodesQuery } from '../../../src/catalog/docker/swarmFacts.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
-import { createSimulatedHosts, surveySimulated } from '../../../src/workflow/review/rehearsal.ts'
+import { createSimulatedHosts, planAgainstSimulatedHosts } from '../../../src/workflow/review/rehearsal.ts'
 import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
 import { heard } from '../../cli/heard.ts'
 
 it('judges a swarm without the nameless nodes that retried joins leave behind', async () => {
   const playbook = await loadValidPlaybook('playbooks/minimal.yml', heard(findPackageRoot()).io)
-  const { facts } = await surveySimulated(
+  const { facts } = await planAgainstSimulatedHosts(
     playbook,
     (await createSimulatedHosts(playbook, playbook)).simulation,
   )

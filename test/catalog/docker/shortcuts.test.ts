@@ -2,7 +2,10 @@ import { describe, expect, it } from 'vitest'
 import { products } from '../../../src/catalog/index.ts'
 import { formatPorts } from '../../../src/catalog/docker/containerListing.ts'
 import { findPublishedPort } from '../../../src/catalog/dtr/containers.ts'
-import { combineHttpQueries, splitCombinedCurlResult } from '../../../src/hosts/protocol/httpAnswers.ts'
+import {
+  combineHttpQueries,
+  splitCurlOutputIntoQueryResults,
+} from '../../../src/hosts/protocol/httpAnswers.ts'
 import type { Exit } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { indexFactDefinitions } from '../../../src/workflow/reach/connect.ts'
@@ -21,7 +24,7 @@ function answerByShortcut(fact: string, args: Json | undefined, responses: Scene
   const [request] = combineHttpQueries([{ argv: [], env: {}, ...(shortcut && { shortcut }) }])
   if (!request) throw new Error(`${fact} has no shortcut`)
   const stdout = request.urls.map(url => `${responses[url] ?? ''}\n\u0002${url}\n`).join('')
-  const [exit] = splitCombinedCurlResult(request, { code: 0, stdout, stderr: '' })
+  const [exit] = splitCurlOutputIntoQueryResults(request, { code: 0, stdout, stderr: '' })
   return exit === undefined ? LEFT_TO_THE_CLIENT : parse(fact, args, exit)
 }
 

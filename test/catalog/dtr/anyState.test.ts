@@ -2,11 +2,11 @@ import { createHash } from 'node:crypto'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { readDtrMembership } from '../../../src/catalog/dtr/members.ts'
 import { dtr } from '../../../src/catalog/dtr/index.ts'
-import { needsStorageSwitch, canMigrateStorage } from '../../../src/catalog/dtr/changes.ts'
+import { needsStorageMigration, canMigrateStorage } from '../../../src/catalog/dtr/changes.ts'
 import { publicStorageSettings } from '../../../src/catalog/dtr/plays/objectStorage.ts'
 import { dtrClusterQuery, asDtrTopology } from '../../../src/catalog/dtr/queries.ts'
 import {
-  simulateReadOnlyImageCopy,
+  simulateSetReadOnlyAndCopyImages,
   simulateReplicaCrash,
   type SimulatedDtr,
   getSimulatedDtr,
@@ -377,7 +377,10 @@ describe('settings that differ', () => {
     })
   const says = playbook(['d1', 'd2', 'd3'], { accepts: [{ code: 'RB0858', reason: 'copied on Sunday' }] })
   const copy = (simulation: Simulation): void => {
-    simulateReadOnlyImageCopy(simulation, publicStorageSettings(says.storage) as SimulatedDtr['storage'])
+    simulateSetReadOnlyAndCopyImages(
+      simulation,
+      publicStorageSettings(says.storage) as SimulatedDtr['storage'],
+    )
   }
 
   it.each([
@@ -531,12 +534,12 @@ describe('settings that differ', () => {
       { kind: 'path', path: '/mnt/dtr' },
     ],
   ])('takes %s for the storage that it is', (_, storage, now) => {
-    expect(needsStorageSwitch(storage, { storage: now, empty: false })).toBe(false)
+    expect(needsStorageMigration(storage, { storage: now, empty: false })).toBe(false)
   })
 
   it('tells folders apart that differ in case alone', () => {
     const now = { storage: { kind: 'nfs', url: 'nfs://nas/export/dtr' }, empty: false }
-    expect(needsStorageSwitch({ kind: 'nfs', url: 'nfs://nas/export/DTR' }, now)).toBe(true)
+    expect(needsStorageMigration({ kind: 'nfs', url: 'nfs://nas/export/DTR' }, now)).toBe(true)
   })
 
   it('does not call a switch done after which an image is not whole, and lets nobody push then', async () => {

@@ -3,7 +3,7 @@ import { dtrTrustsUcpCertificate } from '../../../src/catalog/dtr/modelTrust.ts'
 import { loginManagerFact } from '../../../src/catalog/dtr/facts.ts'
 import { planCaRotation } from '../../../src/catalog/dtr/caRotation.ts'
 import { getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
-import { loginManagerQuery, type DtrTopology } from '../../../src/catalog/dtr/queries.ts'
+import { queryUcpManagerUsedForDtrLogins, type DtrTopology } from '../../../src/catalog/dtr/queries.ts'
 import { ownCertificateQuery } from '../../../src/catalog/ucp/ownCertificate.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json, Step } from '../../../src/plan/step.ts'
@@ -103,7 +103,7 @@ describe('how a registry is led over to another authority', () => {
         [factKey(ownCertificateQuery(one.ucp, host)), { ca, cert: 'cert', key: true, served: true }],
       ]),
     )
-    if (asks !== undefined) facts.set(factKey(loginManagerQuery(one, replica)), asks)
+    if (asks !== undefined) facts.set(factKey(queryUcpManagerUsedForDtrLogins(one, replica)), asks)
     return planCaRotation(one, replica, facts)
   }
   const asking = (manager: string | null): Json => ({ manager, direct: manager !== null })

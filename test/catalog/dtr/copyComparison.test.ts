@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import {
   queryStorageCopyComparison,
-  canVerifyCopy,
+  canCompareOldAndNewStorage,
   copyComparisonFact,
   compareStorageScript,
 } from '../../../src/catalog/dtr/copyComparison.ts'
@@ -74,9 +74,9 @@ it('is asked of folders only, and told from an export that is not mounted yet', 
   })
   expect(queryStorageCopyComparison({ kind: 'local' }, replica)).toBeUndefined()
   const later = copyComparisonFact.parse({ code: 32, stdout: '', stderr: 'mount: bad option' }, undefined)
-  expect(canVerifyCopy({ kind: 'local' }, later)).toBe(true)
-  expect(canVerifyCopy({ kind: 's3', bucket: 'b' }, later)).toBe(false)
+  expect(canCompareOldAndNewStorage({ kind: 'local' }, later)).toBe(true)
+  expect(canCompareOldAndNewStorage({ kind: 's3', bucket: 'b' }, later)).toBe(false)
   // The old storage hangs, and the question with it: then the copy is a person's word.
   const hung = copyComparisonFact.parse({ code: 137, stdout: '', stderr: '' }, undefined)
-  expect(canVerifyCopy({ kind: 'nfs', url: 'nfs://gone/x' }, hung)).toBe(false)
+  expect(canCompareOldAndNewStorage({ kind: 'nfs', url: 'nfs://gone/x' }, hung)).toBe(false)
 })

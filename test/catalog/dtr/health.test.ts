@@ -3,8 +3,12 @@ import { ensureEngineState } from '../../../src/catalog/docker/simulatedState.ts
 import { assessDtrHealth } from '../../../src/catalog/dtr/health.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
-import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
-import { setSimulatedStore, getStorageHost, getSimulatedStore } from '../../../src/catalog/storage/state.ts'
+import { findApplicableRecoveryRecipes } from '../../../src/catalog/recover/index.ts'
+import {
+  setSimulatedStore,
+  getSimulatedHostStorage,
+  getSimulatedStore,
+} from '../../../src/catalog/storage/state.ts'
 import { sha256 } from '../../../src/catalog/ucp/modelBootstrapper.ts'
 import { getSimulatedUcp } from '../../../src/catalog/ucp/simulatedState.ts'
 import { type Margin, computeQuorumMargins } from '../../../src/plan/quorum.ts'
@@ -33,13 +37,13 @@ async function after(change: (simulation: Simulation) => void): Promise<{
   const { facts, findings, plan } = await cluster.look(simulation, products)
   const database = computeQuorumMargins(plan.quorums, facts)['DTR database']
   const { state, verdict, recipe = '' } = assessDtrHealth(topology, facts)
-  const fits = findMatchingRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
+  const fits = findApplicableRecoveryRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
   return { state, verdict, recipe, fits, codes: findings.map(({ code }) => code), database }
 }
 
 const cutOff = (simulation: Simulation, host: string): void => {
   const found = simulation.hosts[host]
-  if (found) found.state['storage'] = { ...getStorageHost(simulation, host), cutOff: true }
+  if (found) found.state['storage'] = { ...getSimulatedHostStorage(simulation, host), cutOff: true }
 }
 
 it.each<[string, string, (simulation: Simulation) => void]>([

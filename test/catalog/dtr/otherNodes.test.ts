@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { listDtrFindings } from '../../../src/catalog/dtr/findings.ts'
 import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
-import { createSimulatedHosts, surveySimulated } from '../../../src/workflow/review/rehearsal.ts'
+import { createSimulatedHosts, planAgainstSimulatedHosts } from '../../../src/workflow/review/rehearsal.ts'
 import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
 import { heard } from '../../cli/heard.ts'
 
@@ -26,7 +26,7 @@ async function seenAfter(before: string, after: string, prune = false) {
   const { io } = heard(folder)
   const playbook = await loadValidPlaybook(next, io, prune)
   const { simulation } = await createSimulatedHosts(playbook, await loadValidPlaybook(old, io))
-  return { ...(await surveySimulated(playbook, simulation)), topology: playbook.topology }
+  return { ...(await planAgainstSimulatedHosts(playbook, simulation)), topology: playbook.topology }
 }
 
 async function foundAfter(before: string, after: string): Promise<readonly string[]> {

@@ -4,7 +4,7 @@ import {
   getDtrImageRepository,
   findDtrUpgradePath,
 } from '../../../src/catalog/dtr/upgradePath.ts'
-import { getPublicRepository } from '../../../src/playbook/images.ts'
+import { getVendorImageRepository } from '../../../src/playbook/images.ts'
 import { example } from './onTwin.ts'
 
 it('skips no minor, passes patches freely, and never goes back', () => {
@@ -41,7 +41,9 @@ it('takes nobody back where an upgrade broke off half way', () => {
 it('knows the same repositories as the playbook', () => {
   for (const line of ['2.5', '2.6', '2.7', '2.8', '2.9', '2.10'])
     for (let patch = 0; patch < 30; patch++)
-      expect(getDtrImageRepository(`${line}.${patch}`)).toBe(getPublicRepository('dtr', `${line}.${patch}`))
+      expect(getDtrImageRepository(`${line}.${patch}`)).toBe(
+        getVendorImageRepository('dtr', `${line}.${patch}`),
+      )
 })
 
 it('changes the image prefix with the version, and leaves a mirror alone', () => {

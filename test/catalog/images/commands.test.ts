@@ -1,14 +1,15 @@
 import { expect, it } from 'vitest'
-import { commands, listImagesCommand } from '../../../src/catalog/images/commands.ts'
+import { commands, buildListImagesCommand } from '../../../src/catalog/images/commands.ts'
 import { platform } from '../ucp/topology.ts'
 
 it('lists images by the documented words, with the flag that an install without Kubernetes has', () => {
   const forms = commands.map(({ form }) => form)
   const shown = (product: 'ucp' | 'dtr', extraFlags: readonly string[]): string => {
     const { ucp } = platform()
-    return listImagesCommand({ product, version: '1', image: 'IMAGE' }, ucp && { ...ucp, extraFlags }).join(
-      ' ',
-    )
+    return buildListImagesCommand(
+      { product, version: '1', image: 'IMAGE' },
+      ucp && { ...ucp, extraFlags },
+    ).join(' ')
   }
   expect(forms).toEqual([
     shown('ucp', ['--swarm-only']).replace('--swarm-only', '[--swarm-only]'),

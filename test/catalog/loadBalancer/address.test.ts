@@ -16,8 +16,8 @@ import { mapBalancersToNetworkAddresses } from '../../../src/catalog/loadBalance
 import { activateKeepalivedScript } from '../../../src/catalog/loadBalancer/address/scripts.ts'
 import {
   listAddressHolders,
-  listReachableBalancers,
-  updateAddressHeldSince,
+  listBalancersReachableByClients,
+  updateSharedIpHeldSinceTimes,
 } from '../../../src/catalog/loadBalancer/address/state.ts'
 import { collectFindings, buildProductSteps } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
@@ -30,7 +30,7 @@ import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Json, Plan } from '../../../src/plan/step.ts'
 import type { VirtualAddress } from '../../../src/playbook/schema.gen.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import { resolveVirtualAddress } from '../../../src/playbook/virtualAddress.ts'
+import { buildVirtualIpSpec } from '../../../src/playbook/virtualAddress.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { bench } from '../sh.ts'
@@ -48,7 +48,7 @@ function sharing(address: VirtualAddress | undefined, balancers = ['lb1', 'lb2']
     lb3: { ...lb1, name: 'lb3', address: '198.51.100.7' },
   }
   const hosts = { ...topology.hosts, ...more }
-  const shared = address === undefined ? {} : { address: resolveVirtualAddress(address, balancers, hosts) }
+  const shared = address === undefined ? {} : { address: buildVirtualIpSpec(address, balancers, hosts) }
   return {
     ...topology,
     hosts,
@@ -96,11 +96,11 @@ describe('an address that balancers share', () => {
     const { haproxy } = getOsState(simulation, 'lb1').services
     if (!haproxy) throw new Error('lb1 has no HAProxy')
     haproxy.active = false
-    updateAddressHeldSince(simulation)
+    updateSharedIpHeldSinceTimes(simulation)
     expect(listAddressHolders(simulation, IP)).toEqual(['lb2'])
-    expect(listReachableBalancers(simulation, ['lb1', 'lb2'])).toEqual(['lb2'])
+    expect(listBalancersReachableByClients(simulation, ['lb1', 'lb2'])).toEqual(['lb2'])
     haproxy.active = true
-    updateAddressHeldSince(simulation)
+    updateSharedIpHeldSinceTimes(simulation)
     expect(listAddressHolders(simulation, IP)).toEqual(['lb2'])
     // A change begins where no client is.
     const { dtr } = topology
@@ -134,7 +134,7 @@ describe('an address that balancers share', () => {
       Object.assign(simulation.hosts[host]?.state ?? {}, {
         drill: { x: { kind: 'break-health-check', state: 'on' } },
       })
-      updateAddressHeldSince(simulation)
+      updateSharedIpHeldSinceTimes(simulation)
       return listAddressHolders(simulation, IP)
     }
     expect([cutOff('lb1'), cutOff('lb2')]).toEqual([['lb2'], ['lb2']])
@@ -421,7 +421,7 @@ it('reads where a name leads', () => {
 })
 
 it('makes the same number of the same address, however it is written', () => {
-  const id = (ip: string) => resolveVirtualAddress(ip, [], {}).routerId
+  const id = (ip: string) => buildVirtualIpSpec(ip, [], {}).routerId
   expect(id('2001:DB8:0::10')).toBe(id('2001:db8::10/64'))
   expect(id('192.0.2.10')).not.toBe(id('192.0.2.11'))
 })

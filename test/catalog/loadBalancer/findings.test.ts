@@ -6,9 +6,9 @@ import { nginxProgram } from '../../../src/catalog/loadBalancer/nginx.ts'
 import { nginxPaths, renderNginxConfig } from '../../../src/catalog/loadBalancer/nginxConfig.ts'
 import { listPools } from '../../../src/catalog/loadBalancer/pools.ts'
 import { checkBalancerSpec } from '../../../src/catalog/loadBalancer/rules.ts'
-import { withDtrFrontendServedBy } from '../../../src/catalog/migrate/activeBackend.ts'
+import { withDtrFrontendServers } from '../../../src/catalog/migrate/activeBackend.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import { resolveVirtualAddress } from '../../../src/playbook/virtualAddress.ts'
+import { buildVirtualIpSpec } from '../../../src/playbook/virtualAddress.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { example, look, planOf, stageOf } from '../dtr/onTwin.ts'
 import { bench } from '../sh.ts'
@@ -34,7 +34,7 @@ describe.each(kinds)('a running %s', kind => {
   }
 
   it('keeps migrated clients on the open registry, also if the other program replaces it', async () => {
-    const migrated = withDtrFrontendServedBy(withKind(kind), members)
+    const migrated = withDtrFrontendServers(withKind(kind), members)
     const check = await install(migrated)
     expect(await check(migrated)).not.toContain('RB1061')
     for (const next of kinds) expect(await check(withKind(next))).toContain('RB1061')
@@ -49,7 +49,7 @@ describe.each(kinds)('a running %s', kind => {
 })
 
 it("reads NGINX's upstream servers from its configuration file", async () => {
-  const pools = listPools(withDtrFrontendServedBy(topology, members)).filter(
+  const pools = listPools(withDtrFrontendServers(topology, members)).filter(
     ({ product }) => product === 'dtr',
   )
   const { text, description } = renderNginxConfig('dtr-ha', pools)
@@ -90,7 +90,7 @@ it.each([
   ['::', '192.0.2.10', true],
   ['*', '2001:db8::10', false],
 ])('tells whether %s includes the shared address %s', (bind, ip, isIncluded) => {
-  const address = resolveVirtualAddress(ip, ['lb1'], { lb1: { address: '192.0.2.11' } })
+  const address = buildVirtualIpSpec(ip, ['lb1'], { lb1: { address: '192.0.2.11' } })
   const loadBalancer = { ...spec, address, ucp: { ...ucp, bind }, dtr: { ...dtr, bind } }
   const findings = checkBalancerSpec({ ...topology, loadBalancer })
   expect(findings.some(({ code }) => code === 'RB0633')).toBe(!isIncluded)

@@ -17,7 +17,7 @@ import {
 import type { Fact } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
-import { resolveVirtualAddress } from '../../../src/playbook/virtualAddress.ts'
+import { buildVirtualIpSpec } from '../../../src/playbook/virtualAddress.ts'
 
 /**
  * The real keepalived and HAProxy with the files that we write: two balancers and a client, each with network, mounts and processes of its own, which
@@ -145,7 +145,7 @@ describe.skipIf(why !== undefined)('the real keepalived with our files', () => {
   const { topology } = loadPlaybook(new URL('../../../playbooks/dtr-ha.yml', import.meta.url).pathname)
   if (topology?.loadBalancer?.kind !== 'haproxy') throw new Error('the example has no HAProxy')
   const hosts = { lb1: { address: '192.0.2.11' }, lb2: { address: '192.0.2.12' } }
-  const address = resolveVirtualAddress(IP, ['lb1', 'lb2'], hosts)
+  const address = buildVirtualIpSpec(IP, ['lb1', 'lb2'], hosts)
   const spec = { ...topology.loadBalancer, address }
   const machines = { lb1, lb2 }
 

@@ -5,7 +5,11 @@ import { asDtrTopology } from '../../../src/catalog/dtr/queries.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { findSwarmOfHost } from '../../../src/catalog/docker/simulatedState.ts'
 import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
-import { findMatchingRecipes, findRecipeByName, recipes } from '../../../src/catalog/recover/index.ts'
+import {
+  findApplicableRecoveryRecipes,
+  findRecipeByName,
+  recipes,
+} from '../../../src/catalog/recover/index.ts'
 import type { Recipe } from '../../../src/catalog/recover/recipe.ts'
 import { setSimulatedStore, getSimulatedStore } from '../../../src/catalog/storage/state.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
@@ -59,7 +63,7 @@ describe('recipes', () => {
       ).toEqual([])
       // Of all recipes it is the only one that the hosts point to.
       const scene = { topology: own.topology, facts: seen.facts, lost }
-      expect(findMatchingRecipes(scene).map(({ name }) => name)).toEqual([recipe])
+      expect(findApplicableRecoveryRecipes(scene).map(({ name }) => name)).toEqual([recipe])
       // What it leaves is what apply would have left: nothing is to be done but for hosts that are gone.
       const again = await own.look(after, products, lost)
       expect(errors(again)).toEqual([])
@@ -117,13 +121,13 @@ describe('recipes', () => {
       ?.change(simulation, createBareSimulation(cluster.topology))
     const { facts } = await cluster.look(simulation, products)
     expect(
-      findMatchingRecipes({ topology: cluster.topology, facts, lost: [] }).map(({ name }) => name),
+      findApplicableRecoveryRecipes({ topology: cluster.topology, facts, lost: [] }).map(({ name }) => name),
     ).toEqual(['dtr-node-loss'])
   })
 
   it('points to none where no cluster was ever made', async () => {
     const { facts } = await cluster.look(createBareSimulation(cluster.topology), products)
-    expect(findMatchingRecipes({ topology: cluster.topology, facts, lost: [] })).toEqual([])
+    expect(findApplicableRecoveryRecipes({ topology: cluster.topology, facts, lost: [] })).toEqual([])
   })
 
   it.each<[string, { managers?: readonly string[]; replicas?: readonly string[] }]>([
@@ -156,7 +160,7 @@ describe('recipes', () => {
     const bare = createBareSimulation(topology)
     for (const host of ['n1', 'n2']) Object.assign(simulation.hosts, { [host]: bare.hosts[host] })
     const { facts } = await cluster.look(simulation, products, [], topology)
-    expect(findMatchingRecipes({ topology, facts, lost: [] }).map(({ name }) => name)).toEqual([])
+    expect(findApplicableRecoveryRecipes({ topology, facts, lost: [] }).map(({ name }) => name)).toEqual([])
   })
 
   it('says of a whole cluster that it is none of them', async () => {

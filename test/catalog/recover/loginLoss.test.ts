@@ -5,7 +5,7 @@ import { dtrPingQuery, dtrReplicaQuery } from '../../../src/catalog/dtr/queries.
 import { getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
-import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
+import { findApplicableRecoveryRecipes } from '../../../src/catalog/recover/index.ts'
 import { loginLoss } from '../../../src/catalog/recover/loginLoss.ts'
 import { majorityLoss } from '../../../src/catalog/recover/majorityLoss.ts'
 import { managerLoss } from '../../../src/catalog/recover/managerLoss.ts'
@@ -40,7 +40,7 @@ describe('the manager that checks the logins of DTR is away', () => {
       recipe: expect.stringContaining('UCP is not healthy on m1') as string,
     })
     expect(findings.map(({ code }) => code)).not.toContain('RB0891')
-    expect(findMatchingRecipes({ topology, facts, lost: ['m1'] }).map(({ name }) => name)).toEqual([
+    expect(findApplicableRecoveryRecipes({ topology, facts, lost: ['m1'] }).map(({ name }) => name)).toEqual([
       'dtr-login-loss',
       'ucp-manager-loss',
     ])
@@ -89,7 +89,7 @@ it('takes a registry container that has not started for no loss of the storage',
   const facts = new Map((await cluster.look(powerOff(), products)).facts)
   const replica = topology.dtr?.replicas[0] ?? expect.fail()
   const fits = (): readonly string[] =>
-    findMatchingRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
+    findApplicableRecoveryRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
   const error = 'storage: registry is unhealthy'
   facts.set(factKey(dtrPingQuery(replica)), { code: 503, healthy: false, database: true, error })
   expect(fits()).toEqual(['storage-loss'])

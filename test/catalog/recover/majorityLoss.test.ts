@@ -7,7 +7,7 @@ import {
 } from '../../../src/catalog/dtr/simulatedState.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
-import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
+import { findApplicableRecoveryRecipes } from '../../../src/catalog/recover/index.ts'
 import { majorityLoss } from '../../../src/catalog/recover/majorityLoss.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
@@ -66,7 +66,7 @@ describe('the registry has lost its majority', () => {
     expect(errors(again)).toEqual([])
     expect(forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
     const scene = { topology: cluster.topology, facts: seen.facts, lost: [] }
-    expect(findMatchingRecipes(scene).map(({ name }) => name)).toEqual(['dtr-majority-loss'])
+    expect(findApplicableRecoveryRecipes(scene).map(({ name }) => name)).toEqual(['dtr-majority-loss'])
   })
 
   it('is not repaired where it is well, and asked at ports that it has not got yet', async () => {

@@ -1,7 +1,10 @@
 import { beforeAll, expect, it } from 'vitest'
 import { products } from '../../../src/catalog/index.ts'
 import { createBareSimulation, getOsState } from '../../../src/catalog/os/bareHost.ts'
-import { findMatchingRecipes, listRecipesForTopology } from '../../../src/catalog/recover/index.ts'
+import {
+  findApplicableRecoveryRecipes,
+  listRecoveryRecipesForTopology,
+} from '../../../src/catalog/recover/index.ts'
 import { memberLoss, openRegistryStorageLoss } from '../../../src/catalog/recover/openRegistry.ts'
 import { openRegistryTotalLoss } from '../../../src/catalog/recover/totalLoss.ts'
 import { setSimulatedStore, getSimulatedStore } from '../../../src/catalog/storage/state.ts'
@@ -20,7 +23,8 @@ beforeAll(async () => {
 })
 
 it('offers a playbook its own recipes', async () => {
-  const names = (of: Built): readonly string[] => listRecipesForTopology(of.topology).map(({ name }) => name)
+  const names = (of: Built): readonly string[] =>
+    listRecoveryRecipesForTopology(of.topology).map(({ name }) => name)
   expect(names(open)).toEqual([
     'lb-loss',
     'registry-member-loss',
@@ -35,7 +39,7 @@ it('stops at the storage with what hosts were told while it is away, and takes n
   setSimulatedStore(simulation, EXPORT, { ...getSimulatedStore(simulation, EXPORT), down: true })
   const { seen, run } = await recovered(open, simulation, openRegistryStorageLoss)
   expect(errors(seen)).toEqual([])
-  expect(findMatchingRecipes({ topology: open.topology, facts: seen.facts, lost: [] })).toEqual([
+  expect(findApplicableRecoveryRecipes({ topology: open.topology, facts: seen.facts, lost: [] })).toEqual([
     openRegistryStorageLoss,
   ])
   const failed = [...run.steps].filter(([, step]) => step.failure !== undefined)
@@ -81,13 +85,13 @@ it('takes a member that the playbook adds for none that is lost', async () => {
   const simulation = structuredClone(open.stage.simulation)
   Object.assign(simulation.hosts, { r4: createBareSimulation(more).hosts['r4'] })
   const { facts } = await open.look(simulation, products, [], more)
-  expect(findMatchingRecipes({ topology: more, facts, lost: [] })).toEqual([])
+  expect(findApplicableRecoveryRecipes({ topology: more, facts, lost: [] })).toEqual([])
 })
 
 it('points to none where the registry was never installed, and leaves that to apply', async () => {
   const bare = createBareSimulation(open.topology)
   const { facts } = await open.look(bare, products)
-  expect(findMatchingRecipes({ topology: open.topology, facts, lost: [] })).toEqual([])
+  expect(findApplicableRecoveryRecipes({ topology: open.topology, facts, lost: [] })).toEqual([])
   expect(errors(await open.look(bare, memberLoss.products([]))).join('\n')).toContain(
     'runbook apply installs it',
   )
@@ -136,5 +140,5 @@ it('takes no member for lost that is to listen on another port', async () => {
   if (!registry) throw new Error('registry-ha has a registry')
   const topology = { ...open.topology, registry: { ...registry, port: 5001 } }
   const { facts } = await open.look(open.stage.simulation, products, [], topology)
-  expect(findMatchingRecipes({ topology, facts, lost: [] })).toEqual([])
+  expect(findApplicableRecoveryRecipes({ topology, facts, lost: [] })).toEqual([])
 })

@@ -7,7 +7,7 @@ import {
 import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
-import { findMatchingRecipes, findRecipeByName } from '../../../src/catalog/recover/index.ts'
+import { findApplicableRecoveryRecipes, findRecipeByName } from '../../../src/catalog/recover/index.ts'
 import { lockedManagers } from '../../../src/catalog/recover/lockedManagers.ts'
 import { quorumLoss, planNewManagerCluster } from '../../../src/catalog/recover/quorumLoss.ts'
 import { replicaLoss } from '../../../src/catalog/recover/registryMembers.ts'
@@ -47,9 +47,11 @@ describe.each(losses.filter(one => one.does.some(step => step.startsWith('docker
         for (const host of Object.values(cut.simulation.hosts)) host.jobs = {}
         const behind = `behind ${part.steps.at(-1)?.id ?? ''}`
         const { facts } = await own.look(cut.simulation, products, lost)
-        const [fits, ...others] = findMatchingRecipes({ topology: own.topology, facts, lost }).filter(
-          one => one.name !== 'dtr-login-loss',
-        )
+        const [fits, ...others] = findApplicableRecoveryRecipes({
+          topology: own.topology,
+          facts,
+          lost,
+        }).filter(one => one.name !== 'dtr-login-loss')
         expect(others, behind).toEqual([])
         // Once another manager has joined, or the lost ones are struck off, what is missing is a manager like any other.
         const isFounded = part.steps.some(step => /\.(forget|rejoin)$/.test(step.kind))
@@ -125,7 +127,7 @@ it('brings a registry replica back while a manager is locked', async () => {
   simulateReplicaCrash(simulation, member ?? '')
   simulation.clockMs += 60_000
   const { facts } = await cluster.look(simulation, products)
-  const fits = findMatchingRecipes({ topology: cluster.topology, facts, lost: [] })
+  const fits = findApplicableRecoveryRecipes({ topology: cluster.topology, facts, lost: [] })
   expect(fits.map(({ name }) => name)).toEqual(['ucp-locked', 'dtr-replica-loss'])
   const { seen, run } = await recovered(cluster, simulation, replicaLoss)
   expect(errors(seen)).toEqual([])
@@ -142,7 +144,9 @@ it('leaves a locked manager that the others do not list to a person, who knows w
   expect(errors(seen)).toEqual([
     expect.stringMatching(/^RB0840 host m2 has swarm data that is locked, but it is not a node .*manager m1/),
   ])
-  expect(findMatchingRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] })).toEqual([])
+  expect(findApplicableRecoveryRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] })).toEqual(
+    [],
+  )
   const steps = forecastPlan(seen.plan, seen.facts).filter(one => one.will !== 'hold')
   expect(steps.filter(one => one.step.startsWith('ucp.'))).toEqual([])
 })

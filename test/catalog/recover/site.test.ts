@@ -7,7 +7,7 @@ import {
 } from '../../../src/catalog/docker/simulatedState.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
-import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
+import { findApplicableRecoveryRecipes } from '../../../src/catalog/recover/index.ts'
 import { siteLoss } from '../../../src/catalog/recover/siteLoss.ts'
 import { siteRejoin } from '../../../src/catalog/recover/siteRejoin.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
@@ -55,7 +55,7 @@ describe('a site that comes back', () => {
       const seen = await cluster.look(simulation, siteRejoin.products([]))
       expect(errors(seen)).toEqual([])
       expect(
-        findMatchingRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] }).map(
+        findApplicableRecoveryRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] }).map(
           ({ name }) => name,
         ),
       ).toEqual(['site-rejoin'])

@@ -1,7 +1,7 @@
 import { beforeAll, expect, it } from 'vitest'
 import { ensureEngineState } from '../../../src/catalog/docker/simulatedState.ts'
 import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
-import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
+import { findApplicableRecoveryRecipes } from '../../../src/catalog/recover/index.ts'
 import { managersTotalLoss, dtrTotalLoss } from '../../../src/catalog/recover/totalLoss.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { type Built, built, errors } from './onTwin.ts'
@@ -27,7 +27,9 @@ it('of the registry: when no host holds a database any more; the hosts alone poi
   const seen = await cluster.look(wiped(['d1', 'd2', 'd3'], true), dtrTotalLoss.products([]))
   expect(errors(seen)).toEqual(['RB0866 dtr-total-loss restores a backup'])
   expect(seen.plan.steps).toEqual([])
-  expect(findMatchingRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] })).toEqual([])
+  expect(findApplicableRecoveryRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] })).toEqual(
+    [],
+  )
 })
 
 it('of the registry: not while a disk still holds one', async () => {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { registryPaths } from '../../../src/catalog/registry/paths.ts'
 import {
-  listStorageMarkerQueries,
+  listStorageMarkerFileQueries,
   reportHostsBlockingGarbageCollection,
 } from '../../../src/catalog/registry/formerMembers.ts'
 import { factKey } from '../../../src/plan/fact.ts'
@@ -47,7 +47,7 @@ it('closes every member, collects once, and opens every member again', async () 
 
 it('refuses while a former member may take pushes', () => {
   const topology = playbook('registry-ha')
-  const [ask] = listStorageMarkerQueries(topology)
+  const [ask] = listStorageMarkerFileQueries(topology)
   if (!ask) throw new Error('NFS can be looked into')
   const seen = (marks: object) =>
     reportHostsBlockingGarbageCollection(topology, new Map([[factKey(ask), { marks } as Json]]))
@@ -58,7 +58,7 @@ it('refuses while a former member may take pushes', () => {
 it('refuses while the markers of former members cannot be read', () => {
   const topology = playbook('registry-ha')
   const check = (answer?: Json) => {
-    const keys = listStorageMarkerQueries(topology).map(query => factKey(query))
+    const keys = listStorageMarkerFileQueries(topology).map(query => factKey(query))
     const facts = new Map(answer === undefined ? [] : keys.map(key => [key, answer]))
     return reportHostsBlockingGarbageCollection(topology, facts).map(
       ({ code, severity }) => `${severity} ${code}`,

@@ -3,11 +3,11 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import {
   listUpstreamQueries,
   buildMirrorTestPullOps,
-  buildUpstreamCheckOps,
+  buildMirrorUpstreamCheckOps,
   upstreamFact,
   listUpstreamFindings,
 } from '../../../src/catalog/registry/mirror.ts'
-import { listMirrorRuleFindings } from '../../../src/catalog/registry/mirrorRules.ts'
+import { checkMirrorLogin } from '../../../src/catalog/registry/mirrorRules.ts'
 import { type Exit, factKey } from '../../../src/plan/fact.ts'
 import type { Op } from '../../../src/plan/step.ts'
 import type { RegistrySpec } from '../../../src/playbook/topology.ts'
@@ -30,7 +30,7 @@ it.each<[string, Partial<RegistrySpec>, string[]]>([
   ],
   ['version 3', { version: '3', mirrorOf: { url: 'https://own.example.com', login } }, ['RB1015']],
 ])('a mirror with %s', (_what, more, codes) => {
-  expect(listMirrorRuleFindings({ ...open, ...more }).map(({ code }) => code)).toEqual(codes)
+  expect(checkMirrorLogin({ ...open, ...more }).map(({ code }) => code)).toEqual(codes)
 })
 
 it.each([
@@ -84,7 +84,7 @@ describe.skipIf(missing !== undefined)('with real registries', () => {
     ] as const
     for (const [url, auth, code] of upstreams) {
       expect(upstreamFact.parse(await run(upstreamFact.probe({ url }).argv), { url })).toEqual({ auth })
-      expect(await runOp(buildUpstreamCheckOps({ ...open, mirrorOf: { url } }))).toMatchObject({ code })
+      expect(await runOp(buildMirrorUpstreamCheckOps({ ...open, mirrorOf: { url } }))).toMatchObject({ code })
     }
   })
 

@@ -5,7 +5,7 @@ import { listUpServers } from '../../../src/catalog/loadBalancer/model.ts'
 import { setSimulatedBalancer, getSimulatedBalancer } from '../../../src/catalog/loadBalancer/state.ts'
 import { createBareSimulation, getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { occupyPort } from '../../../src/catalog/os/listener.ts'
-import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
+import { findApplicableRecoveryRecipes } from '../../../src/catalog/recover/index.ts'
 import { registryPaths, REGISTRY_UNIT } from '../../../src/catalog/registry/paths.ts'
 import { FILLER, getFilesLoadedByRegistry, resolveFolderStore } from '../../../src/catalog/registry/state.ts'
 import {
@@ -185,7 +185,11 @@ describe('a rolling change of the registry', () => {
     expect(await findingsOf(fewer, simulation, 'RB1054')).toEqual([])
     // Added again, it is a new member, and no lost one.
     expect(
-      findMatchingRecipes({ topology, facts: await look(topology, stageOf(topology, simulation)), lost: [] }),
+      findApplicableRecoveryRecipes({
+        topology,
+        facts: await look(topology, stageOf(topology, simulation)),
+        lost: [],
+      }),
     ).toEqual([])
   })
 })
@@ -248,7 +252,7 @@ describe('the status of the registry', () => {
   it('advises no recipe that would put outdated members back into the balancers', async () => {
     const begun = await applyEdited(newSecret, whole, until('registry.member@r1'))
     const facts = await look(newSecret, stageOf(newSecret, begun))
-    expect(findMatchingRecipes({ topology: newSecret, facts, lost: [] })).toEqual([])
+    expect(findApplicableRecoveryRecipes({ topology: newSecret, facts, lost: [] })).toEqual([])
   })
 
   it('names the members that run with another secret', async () => {

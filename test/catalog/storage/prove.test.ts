@@ -7,12 +7,12 @@ import {
   storageToolsQuery,
 } from '../../../src/catalog/storage/facts.ts'
 import { checkSharedStorage, storageFindingPages } from '../../../src/catalog/storage/findings.ts'
-import { markerText, parseMarkerListing } from '../../../src/catalog/storage/markers.ts'
+import { markerText, parseMarkerFileListing } from '../../../src/catalog/storage/markers.ts'
 import { convergeStorage } from '../../../src/catalog/storage/plays/converge.ts'
 import {
-  findDirectStorageAccess,
+  toDirectlyAccessibleStorage,
   parseNfsUrl,
-  writeMarkerCommand,
+  writeMarkerFileCommand,
 } from '../../../src/catalog/storage/target.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
@@ -69,9 +69,9 @@ describe('which storage is proved from the hosts', () => {
   })
 
   it('gives no secret to argv', () => {
-    const target = findDirectStorageAccess(s3)
+    const target = toDirectlyAccessibleStorage(s3)
     if (!target) throw new Error('S3 with keys can be asked directly')
-    const command = writeMarkerCommand(target, 'site', 'd1')
+    const command = writeMarkerFileCommand(target, 'site', 'd1')
     expect(command.argv.every(word => typeof word === 'string')).toBe(true)
     expect(command.stdin).toEqual({ join: [secret, '\n', secret, '\n'] })
     expect(command.argv.slice(4, 9)).toEqual(['write', 'https://s3.r.amazonaws.com/b/dtr', 'r', 'no', 'site'])
@@ -94,7 +94,7 @@ describe('answers', () => {
 
   it('warn of a host that cannot look, but not of one that only lacks the client', () => {
     const topology = with_({ kind: 'nfs', url: 'nfs://n/x' })
-    const target = findDirectStorageAccess(topology.storage)
+    const target = toDirectlyAccessibleStorage(topology.storage)
     if (!target) throw new Error('NFS can be asked directly')
     const refused = [
       factKey(storageMarkersQuery(topology, target, 'd1')),
@@ -114,7 +114,7 @@ describe('answers', () => {
 
   it('refuse the storage that another registry uses, unless that is accepted', () => {
     const topology = with_({ kind: 'nfs', url: 'nfs://n/x' })
-    const target = findDirectStorageAccess(topology.storage)
+    const target = toDirectlyAccessibleStorage(topology.storage)
     if (!target) throw new Error('NFS can be asked directly')
     const seen = new Map([
       [factKey(storageMarkersQuery(topology, target, 'd1')), { marks: {}, others: ['prod'] }],
@@ -128,7 +128,7 @@ describe('answers', () => {
 
   it('warn if the bucket could not be searched for other clusters', () => {
     const topology = with_(s3)
-    const target = findDirectStorageAccess(s3)
+    const target = toDirectlyAccessibleStorage(s3)
     if (!target) throw new Error('S3 with keys can be asked directly')
     const seen = new Map([
       [factKey(storageMarkersQuery(topology, target, 'd1')), { marks: {}, unlisted: true }],
@@ -153,7 +153,7 @@ describe('answers', () => {
     const whole = 'mark d1 runbook site d1\nmark d2 runbook site d2\nend'
     fc.assert(
       fc.property(fc.integer({ min: 0, max: whole.length - 1 }), at => {
-        expect(parseMarkerListing(whole.slice(0, at))).toBeUndefined()
+        expect(parseMarkerFileListing(whole.slice(0, at))).toBeUndefined()
       }),
     )
     fc.assert(

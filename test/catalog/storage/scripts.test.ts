@@ -3,7 +3,7 @@ import { createServer, type IncomingMessage, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { markersFact } from '../../../src/catalog/storage/facts.ts'
-import { parseOtherClusters, parseMarkerListing } from '../../../src/catalog/storage/markers.ts'
+import { parseOtherClusters, parseMarkerFileListing } from '../../../src/catalog/storage/markers.ts'
 import { nfsScript, pathScript, s3Script } from '../../../src/catalog/storage/scripts.ts'
 import { bench } from '../sh.ts'
 
@@ -83,7 +83,7 @@ describe('the S3 proof with a real curl', () => {
     const wrote = await one.run(s3Script, ['write', ...words, 'd1', 'runbook site d1'], stdin)
     expect(wrote).toEqual({ code: 0, stdout: '', stderr: '' })
     const read = await one.run(s3Script, ['read', ...words, 'd1', 'd2'], stdin)
-    expect(parseMarkerListing(read.stdout)).toEqual({ d1: 'runbook site d1' })
+    expect(parseMarkerFileListing(read.stdout)).toEqual({ d1: 'runbook site d1' })
     one.done()
   })
 
@@ -125,7 +125,7 @@ describe('the shared path', () => {
     for (const host of ['d1', 'd2', 'd1'])
       await one.run(pathScript, ['write', path, 'site', host, `runbook site ${host}`])
     const read = await one.run(pathScript, ['read', path, 'site'])
-    expect(parseMarkerListing(read.stdout)).toEqual({ d1: 'runbook site d1', d2: 'runbook site d2' })
+    expect(parseMarkerFileListing(read.stdout)).toEqual({ d1: 'runbook site d1', d2: 'runbook site d2' })
     one.done()
   })
 
@@ -143,7 +143,7 @@ describe('the shared path', () => {
     expect((await one.run(pathScript, ['write', path, 'prod', 'd2', 'runbook prod d2'])).code).toBe(0)
     expect((await one.run(pathScript, [...put, 'yes'])).code).toBe(0)
     const { stdout } = await one.run(pathScript, ['read', path, 'stage'])
-    expect([parseMarkerListing(stdout), parseOtherClusters(stdout)]).toEqual([
+    expect([parseMarkerFileListing(stdout), parseOtherClusters(stdout)]).toEqual([
       { d1: 'runbook stage d1' },
       ['prod'],
     ])
@@ -166,7 +166,7 @@ describe('the NFS trial mount', () => {
     const one = bench(programs)
     const read = await one.run(nfsScript, ['read', '10.0.0.9', '/export/dtr', 'nfsvers=4', 'no-such-cluster'])
     expect(read.code).toBe(0)
-    expect(parseMarkerListing(read.stdout)).toEqual({})
+    expect(parseMarkerFileListing(read.stdout)).toEqual({})
     const seen = await one.run('cat "$1/mounts"', [one.dir])
     expect(seen.stdout.split('\n')).toEqual([
       '--make-rprivate /',

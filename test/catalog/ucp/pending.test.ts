@@ -4,7 +4,7 @@ import { ensureEngineState, findNodeOfHost } from '../../../src/catalog/docker/s
 import { swarmStateFact } from '../../../src/catalog/docker/swarmFacts.ts'
 import { getSwarmQuorums } from '../../../src/catalog/docker/quorums.ts'
 import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
-import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
+import { findApplicableRecoveryRecipes } from '../../../src/catalog/recover/index.ts'
 import { checkHolds } from '../../../src/plan/check.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
@@ -24,7 +24,7 @@ async function seen(simulation: Simulation) {
   const plan = planOf(topology, facts)
   const running = forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [] : [step]))
   const refused = collectFindings(topology, products, facts).filter(({ severity }) => severity === 'error')
-  const recipes = findMatchingRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
+  const recipes = findApplicableRecoveryRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
   return { stage, facts, plan, running, recipes, refused: refused.map(({ code, host }) => [code, host]) }
 }
 

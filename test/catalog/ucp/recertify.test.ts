@@ -11,7 +11,7 @@ import {
   READ_CERTIFICATE_SCRIPT,
   ownCertificateFact,
 } from '../../../src/catalog/ucp/ownCertificate.ts'
-import { findManagersWithOtherCa } from '../../../src/catalog/ucp/plays/recertify.ts'
+import { findManagersWhoseCaDiffersFromPlaybook } from '../../../src/catalog/ucp/plays/recertify.ts'
 import { checkUcp } from '../../../src/catalog/ucp/preflight.ts'
 import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
 import { factKey } from '../../../src/plan/fact.ts'
@@ -104,7 +104,11 @@ describe('a new certificate of the same authority', () => {
     const simulation = await standing(wearing('old'))
     const made = async (topology: Topology): Promise<readonly (string | undefined)[]> => {
       const facts = await look(topology, stage(topology, structuredClone(simulation)))
-      expect(findManagersWithOtherCa(topology.ucp ?? expect.fail(), facts)).toEqual(['m1', 'm2', 'm3'])
+      expect(findManagersWhoseCaDiffersFromPlaybook(topology.ucp ?? expect.fail(), facts)).toEqual([
+        'm1',
+        'm2',
+        'm3',
+      ])
       return planOf(topology, facts)
         .steps.filter(step => step.kind === 'ucp.recertify')
         .map(step => step.host)
@@ -119,7 +123,7 @@ describe('a new certificate of the same authority', () => {
     const exit = { code: 3, stdout: '', stderr: 'there is no openssl on this host\n' }
     expect(ownCertificateFact.parse(exit, undefined)).toBeUndefined()
     const facts = new Map([[factKey({ fact: 'ucp.node', host: 'm1' }), { version: '3.2.6', image: '' }]])
-    expect(findManagersWithOtherCa(wearing('new').ucp ?? expect.fail(), facts)).toEqual([])
+    expect(findManagersWhoseCaDiffersFromPlaybook(wearing('new').ucp ?? expect.fail(), facts)).toEqual([])
   })
 })
 

@@ -4,7 +4,7 @@ import {
   getUcpImageOrganization,
   findUcpUpgradePath,
 } from '../../../src/catalog/ucp/upgradePath.ts'
-import { getPublicRepository } from '../../../src/playbook/images.ts'
+import { getVendorImageRepository } from '../../../src/playbook/images.ts'
 import { platform } from './topology.ts'
 
 describe('the way from one UCP to another', () => {
@@ -36,7 +36,7 @@ describe('the way from one UCP to another', () => {
 
   it('finds images where the playbook would', () => {
     for (const version of ['3.0.9', '3.1.14', '3.1.15', '3.2.7', '3.2.8', '3.3.1', '3.3.2', '3.4.0', '3.8.2'])
-      expect(getUcpImageOrganization(version), version).toBe(getPublicRepository('ucp', version))
+      expect(getUcpImageOrganization(version), version).toBe(getVendorImageRepository('ucp', version))
   })
 
   it('keeps a mirror and changes the public prefix', () => {

@@ -10,7 +10,7 @@ import type { Facts } from '../../../src/plan/fact.ts'
 import { serializeSavedPlan, createSavedPlan } from '../../../src/plan/saved.ts'
 import type { Plan, Step } from '../../../src/plan/step.ts'
 import { connectWorld } from '../../../src/workflow/reach/connect.ts'
-import { requireTrustedJob } from '../../../src/workflow/terminal/trusted.ts'
+import { refusePullRequestTargetJob } from '../../../src/workflow/terminal/trusted.ts'
 import { formatWorkflowCommand } from '../../../src/views/workflowCommand.ts'
 import { bare, built, half, plan } from '../../views/sample.ts'
 import { heard } from '../heard.ts'
@@ -355,10 +355,10 @@ describe('the job summary', () => {
 
 describe('strangers', () => {
   it('cannot apply by way of pull_request_target', () => {
-    expect(() => requireTrustedJob({ GITHUB_EVENT_NAME: 'pull_request_target' })).toThrow(
+    expect(() => refusePullRequestTargetJob({ GITHUB_EVENT_NAME: 'pull_request_target' })).toThrow(
       /never changes hosts/,
     )
-    expect(() => requireTrustedJob({ GITHUB_EVENT_NAME: 'push' })).not.toThrow()
+    expect(() => refusePullRequestTargetJob({ GITHUB_EVENT_NAME: 'push' })).not.toThrow()
   })
 
   it.each(['look', 'change'] as const)('reach hosts there only to look: %s', may => {

@@ -12,7 +12,7 @@ import {
 import { BASE_SCRIPT, ON_DEMAND_SCRIPTS } from '../../../src/hosts/agent/scripts.ts'
 import { createMarkerScanner } from '../../../src/hosts/protocol/scan.ts'
 import { type AgentCall, encodeCall } from '../../../src/hosts/protocol/calls.ts'
-import { interpretLease } from '../../../src/run/leaseState.ts'
+import { deriveLeaseStateFromStatus } from '../../../src/run/leaseState.ts'
 import { applyLeaseAction } from '../../../src/twin/lease.ts'
 import type { HostLeaseState } from '../../../src/twin/simulation.ts'
 import { SHELLS } from '../localShell.ts'
@@ -125,12 +125,12 @@ describe.each(SHELLS)('under %s', (_, command) => {
     await lease(take('a'))
     writeFileSync(join(home, 'lib/lease/1.is'), '')
     const [lost] = await lease({ verb: 'look' })
-    expect(lost && interpretLease('h', lost)).toEqual({ host: 'h', state: 'free', epoch: 1 })
+    expect(lost && deriveLeaseStateFromStatus('h', lost)).toEqual({ host: 'h', state: 'free', epoch: 1 })
     expect((await lease(take('b', 1)))[0]).toMatchObject({ epoch: 2, nonce: 'b' })
     await lease({ verb: 'end', epoch: 2, record: '{"how":"left"}', audit: '' })
     writeFileSync(join(home, 'lib/lease/2.end'), '')
     const [ended] = await lease({ verb: 'look' })
-    expect(ended && interpretLease('h', ended)).toMatchObject({ state: 'free', epoch: 2 })
+    expect(ended && deriveLeaseStateFromStatus('h', ended)).toMatchObject({ state: 'free', epoch: 2 })
     expect((await lease(take('c', 2)))[0]).toMatchObject({ epoch: 3, nonce: 'c' })
   })
 
@@ -160,7 +160,7 @@ describe.each(SHELLS)('under %s', (_, command) => {
     await lease(frozen(1))
     writeFileSync(join(home, 'lib/lease/1.beat'), '5 another-boot\n')
     const [over] = await lease({ verb: 'look' })
-    expect(over && interpretLease('h', over).state).toBe('free')
+    expect(over && deriveLeaseStateFromStatus('h', over).state).toBe('free')
     await lease({
       verb: 'take',
       nonce: 'b',
@@ -170,7 +170,7 @@ describe.each(SHELLS)('under %s', (_, command) => {
     })
     writeFileSync(join(home, 'lib/lease/2.beat'), '5 another-boot\n')
     const [lasts] = await lease({ verb: 'look' })
-    expect(lasts && interpretLease('h', lasts).state).toBe('frozen')
+    expect(lasts && deriveLeaseStateFromStatus('h', lasts).state).toBe('frozen')
   })
 
   test('its age is told by the host since it came up, and a reboot is told apart', async () => {

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import {
-  knownKeyAlgorithms,
+  listKnownHostKeyAlgorithms,
   fingerprint,
   verifyHostKey,
   formatKnownHostsLine,
@@ -92,9 +92,9 @@ test('fingerprints are those ssh-keygen shows', () => {
 
 test('asks for the kind of key that is on file', () => {
   const known = parseKnownHosts(`m1 ${rsa}\nm2 ${ed}\n@revoked m2 ${rsa}`, 'f')
-  expect(knownKeyAlgorithms(known, 'm1', 22)).toEqual(['rsa-sha2-512', 'rsa-sha2-256'])
-  expect(knownKeyAlgorithms(known, 'm2', 22)).toEqual(['ssh-ed25519'])
-  expect(knownKeyAlgorithms(known, 'm3', 22)).toEqual([])
+  expect(listKnownHostKeyAlgorithms(known, 'm1', 22)).toEqual(['rsa-sha2-512', 'rsa-sha2-256'])
+  expect(listKnownHostKeyAlgorithms(known, 'm2', 22)).toEqual(['ssh-ed25519'])
+  expect(listKnownHostKeyAlgorithms(known, 'm3', 22)).toEqual([])
 })
 
 test('what makes no sense is left out, with comments, CRLF and extra words allowed', () => {

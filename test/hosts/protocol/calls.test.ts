@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { createCallParser } from '../../../src/twin/readCalls.ts'
+import { createStreamingRemoteCallParser } from '../../../src/twin/readCalls.ts'
 import {
   type AgentCall,
   encodeCall,
@@ -45,7 +45,7 @@ test('what is encoded is read back, however the text is cut', () => {
   fc.assert(
     fc.property(fc.array(call, { maxLength: 6 }), fc.integer({ min: 1, max: 50 }), (calls, size) => {
       const text = calls.map(encodeCall).join('')
-      const read = createCallParser()
+      const read = createStreamingRemoteCallParser()
       const seen: AgentCall[] = []
       for (let at = 0; at < text.length; at += size) seen.push(...read(text.slice(at, at + size)))
       expect(seen).toEqual(calls)
@@ -82,7 +82,7 @@ test('what encode does not write is refused', () => {
     '{ rb_data a; }; ls; }\n',
     '{ rb_data "a"; }\n',
   ]) {
-    expect(() => createCallParser()(text), text).toThrow(SyntaxError)
+    expect(() => createStreamingRemoteCallParser()(text), text).toThrow(SyntaxError)
   }
 })
 

@@ -1,10 +1,10 @@
 import { execFileSync } from 'node:child_process'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { isSimpleCommand } from '../../../src/hosts/protocol/simpleCommand.ts'
+import { isSingleExternalProgramCall } from '../../../src/hosts/protocol/simpleCommand.ts'
 import { SHELLS } from '../localShell.ts'
 
-const shell = (text: string): boolean => isSimpleCommand({ argv: ['sh', '-c', text], env: {} })
+const shell = (text: string): boolean => isSingleExternalProgramCall({ argv: ['sh', '-c', text], env: {} })
 
 test.each([
   'docker ps',
@@ -59,10 +59,10 @@ test.each([
 })
 
 test('a line with an environment, an input or arguments for its text is not plain', () => {
-  expect(isSimpleCommand({ argv: ['cat'], env: { A: '1' } })).toBe(false)
-  expect(isSimpleCommand({ argv: ['cat'], env: {}, stdin: '' })).toBe(false)
-  expect(isSimpleCommand({ argv: ['sh', '-c', 'cat', 'a'], env: {} })).toBe(false)
-  expect(isSimpleCommand({ argv: ['cat', '$x; y'], env: {} })).toBe(true)
+  expect(isSingleExternalProgramCall({ argv: ['cat'], env: { A: '1' } })).toBe(false)
+  expect(isSingleExternalProgramCall({ argv: ['cat'], env: {}, stdin: '' })).toBe(false)
+  expect(isSingleExternalProgramCall({ argv: ['sh', '-c', 'cat', 'a'], env: {} })).toBe(false)
+  expect(isSingleExternalProgramCall({ argv: ['cat', '$x; y'], env: {} })).toBe(true)
 })
 
 describe.each(SHELLS)('%s', (name, command) => {

@@ -1,8 +1,8 @@
-import { createSimulatedHosts, surveySimulated } from '../../../src/workflow/review/rehearsal.ts'
+import { createSimulatedHosts, planAgainstSimulatedHosts } from '../../../src/workflow/review/rehearsal.ts'
 import type { Io } from '../../../src/workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
 import { getPlanReport, buildSavedPlan } from '../../../src/workflow/review/planFile.ts'
-import { surveyOffline } from '../../../src/workflow/reach/survey.ts'
+import { compilePlanOffline } from '../../../src/workflow/reach/survey.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { haproxyPaths } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
@@ -26,7 +26,11 @@ const io = { cwd: process.cwd(), env: {}, err: () => undefined } as unknown as I
 export async function pages(): Promise<readonly Page[]> {
   const bare = async (name: string): Promise<SavedPlan> => {
     const playbook = await loadValidPlaybook(`playbooks/${name}.yml`, io)
-    return buildSavedPlan(playbook, surveyOffline(playbook.topology, playbook.digest, products), 'offline')
+    return buildSavedPlan(
+      playbook,
+      compilePlanOffline(playbook.topology, playbook.digest, products),
+      'offline',
+    )
   }
   const change = async (name: string): Promise<SavedPlan> => {
     const found = changes.find(one => one.name === name)
@@ -62,7 +66,7 @@ async function found(
   const playbook = await loadValidPlaybook('playbooks/dtr-ha.yml', io)
   const { simulation } = await createSimulatedHosts(playbook, playbook)
   happens(simulation)
-  return buildSavedPlan(playbook, await surveySimulated(playbook, simulation), 'live', {
+  return buildSavedPlan(playbook, await planAgainstSimulatedHosts(playbook, simulation), 'live', {
     present,
     at: '2026-01-01T00:00:00.000Z',
   })

@@ -9,7 +9,7 @@ import { fileFact, pathFact, sameContentFact } from '../../../src/steps/kinds/pa
 import { matchesSubset } from '../../../src/plan/check.ts'
 import type { Exit, Fact } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
-import { evaluateShellCheck } from '../../../src/plan/shellCheck.ts'
+import { classifyCommandResultByGlobs } from '../../../src/plan/shellCheck.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-tells-'))
 const at = (name: string): string => join(folder, name)
@@ -46,7 +46,7 @@ function ask(fact: Fact, args: Json): Exit {
 function held(fact: Fact, args: Json, is: Json, exit: Exit): string | undefined {
   const check = fact.shellCheck?.(args, is)
   if (check === undefined) return undefined
-  const told = evaluateShellCheck(check, exit)
+  const told = classifyCommandResultByGlobs(check, exit)
   const seen = fact.parse(exit, args)
   if (told === 'holds') expect(matchesSubset(is, seen)).toBe(true)
   if (told === 'lacks') {

@@ -17,7 +17,7 @@ import { streamFileRange } from '../../../src/workflow/reach/fileParts.ts'
 import { createRemoteSession } from '../../../src/hosts/protocol/remote.ts'
 import type { Session } from '../../../src/hosts/session.ts'
 import type { Plan } from '../../../src/plan/step.ts'
-import { createLocalReader } from '../../../src/playbook/read.ts'
+import { createLocalFileReader } from '../../../src/playbook/read.ts'
 import type { Event } from '../../../src/run/event.ts'
 import { executePlan } from '../../../src/run/execute.ts'
 import { createRedact } from '../../../src/run/redact.ts'
@@ -45,7 +45,7 @@ describe('a large file from beside the playbook', () => {
 
   const planned = (): Plan => {
     writeFileSync(join(folder, 'image'), whole)
-    const sum = createLocalReader(folder).hash?.('image')
+    const sum = createLocalFileReader(folder).hash?.('image')
     if (sum === undefined) throw new Error('the file has no sum')
     const step = made({ kind: 'file', state: 'file', path, mode: '0640', source: { file: 'image', ...sum } })
     return {

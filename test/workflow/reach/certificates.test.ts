@@ -6,7 +6,7 @@ import { plan } from '../../../src/cli/verbs/plan.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { addCertificateFindings } from '../../../src/workflow/reach/certificates.ts'
 import { checkPlaybook, loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
-import { surveyOffline } from '../../../src/workflow/reach/survey.ts'
+import { compilePlanOffline } from '../../../src/workflow/reach/survey.ts'
 import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
 import { heard } from '../../cli/heard.ts'
 
@@ -29,7 +29,7 @@ it('refuses the key of another certificate in validate, and in a plan that would
     expect.objectContaining({ code: 'RB0218', severity: 'error', line: 48 }),
   )
   const playbook = await loadValidPlaybook(file, heard(folder).io)
-  const bare = surveyOffline(playbook.topology, playbook.digest, products)
+  const bare = compilePlanOffline(playbook.topology, playbook.digest, products)
   expect(addCertificateFindings(bare, playbook).findings).toContainEqual(
     expect.objectContaining({ code: 'RB0218', severity: 'error' }),
   )
@@ -43,7 +43,7 @@ it('refuses the key of another certificate in validate, and in a plan that would
 it('compares a key that is no file once it has been read', async () => {
   writeFileSync(file, right.replace('file:files/dtr-key.pem', 'env:DTR_KEY'))
   const playbook = await loadValidPlaybook(file, heard(folder).io)
-  const bare = surveyOffline(playbook.topology, playbook.digest, products)
+  const bare = compilePlanOffline(playbook.topology, playbook.digest, products)
   const codes = (name: string): readonly string[] =>
     addCertificateFindings(bare, playbook, () => readFileSync(join(folder, 'files', name), 'utf8'))
       .findings.map(({ code }) => code)

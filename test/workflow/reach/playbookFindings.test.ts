@@ -2,8 +2,8 @@ import { expect, it } from 'vitest'
 import { products } from '../../../src/catalog/index.ts'
 import { checkPlaybookRules } from '../../../src/catalog/rules.ts'
 import { readPlaybook } from '../../../src/playbook/read.ts'
-import { addPlaybookFindings } from '../../../src/workflow/reach/playbookFindings.ts'
-import { surveyOffline } from '../../../src/workflow/reach/survey.ts'
+import { addValidationAndCertificateFindings } from '../../../src/workflow/reach/playbookFindings.ts'
+import { compilePlanOffline } from '../../../src/workflow/reach/survey.ts'
 
 const PLAYBOOK = `runbook: 1
 name: test
@@ -24,7 +24,7 @@ it('gives a plan every finding of validate, once', () => {
     checkPlaybookRules,
   )
   if (!topology || !digest || !findings) throw new Error(JSON.stringify(diagnostics))
-  const seen = addPlaybookFindings(surveyOffline(topology, digest, products), {
+  const seen = addValidationAndCertificateFindings(compilePlanOffline(topology, digest, products), {
     topology,
     findings,
     folder: '.',

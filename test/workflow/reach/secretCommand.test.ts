@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { readSecretCommand, readSecretPrompt, splitWords } from '../../../src/workflow/reach/secretCommand.ts'
+import { readSecretCommand, promptForSecret, splitWords } from '../../../src/workflow/reach/secretCommand.ts'
 
 let folder = ''
 const program = (name: string, script: string): void => {
@@ -43,7 +43,7 @@ describe('cmd:', () => {
 })
 
 it('prompt: is missing where nobody is', () => {
-  expect(readSecretPrompt('Password', { CI: 'true' })).toMatchObject({
+  expect(promptForSecret('Password', { CI: 'true' })).toMatchObject({
     error: expect.stringContaining('cannot prompt for it') as string,
   })
 })

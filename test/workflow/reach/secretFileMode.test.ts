@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { checkSecretFileMode } from '../../../src/workflow/reach/secretFileMode.ts'
+import { findSecretFilePermissionProblem } from '../../../src/workflow/reach/secretFileMode.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-open-'))
 const path = join(folder, 'secret')
@@ -14,10 +14,10 @@ it('refuses what others may read, unless nobody could change that: a secret that
   const fails = (code: string) => () => {
     throw Object.assign(new Error(code), { code })
   }
-  expect(checkSecretFileMode(path)).toMatch(/mode 0644\); restrict it with chmod 0600/)
-  expect(checkSecretFileMode(path, fails('EPERM'))).toMatch(/mode 0644/)
-  expect(checkSecretFileMode(path, fails('EROFS'))).toBeUndefined()
+  expect(findSecretFilePermissionProblem(path)).toMatch(/mode 0644\); restrict it with chmod 0600/)
+  expect(findSecretFilePermissionProblem(path, fails('EPERM'))).toMatch(/mode 0644/)
+  expect(findSecretFilePermissionProblem(path, fails('EROFS'))).toBeUndefined()
   expect(statSync(path).mode & 0o777).toBe(0o644)
   chmodSync(path, 0o600)
-  expect(checkSecretFileMode(path)).toBeUndefined()
+  expect(findSecretFilePermissionProblem(path)).toBeUndefined()
 })

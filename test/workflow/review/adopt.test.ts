@@ -12,14 +12,14 @@ import { connectReadOnly } from '../../../src/hosts/readonly.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import { type Draft, renderDraft } from '../../../src/playbook/draft.ts'
 import { readPlaybook } from '../../../src/playbook/read.ts'
-import { createLocalReader } from '../../../src/playbook/read.ts'
+import { createLocalFileReader } from '../../../src/playbook/read.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions } from '../../../src/run/world.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
-import { normalizeSimulation } from '../../../src/twin/outcomes.ts'
+import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/twin/outcomes.ts'
 import { simulateRun, type SimulationSetup } from '../../../src/twin/play.ts'
 import { apply, contained } from '../../catalog/registry/applied.ts'
 import { canary } from '../../sweep/canary.ts'
@@ -49,7 +49,7 @@ function looking(simulation: Simulation, stage: SimulationSetup): WorldFactory {
 }
 
 /** A person has copied the certificates that a draft names. */
-const copied = createLocalReader(fileURLToPath(new URL('../../../playbooks', import.meta.url)))
+const copied = createLocalFileReader(fileURLToPath(new URL('../../../playbooks', import.meta.url)))
 
 async function adopted(
   name: string,
@@ -69,7 +69,7 @@ async function adopted(
   change(simulation)
   // Asked for its audit log, a pretend host makes an empty one.
   for (const host of Object.values(simulation.hosts)) host.custody ??= { leases: [], audit: [], kept: {} }
-  const before = normalizeSimulation(simulation)
+  const before = serializeSimulationWithoutJobsAndTimestamps(simulation)
   const make = looking(simulation, stage)
   const manager =
     plan.hosts[
@@ -103,7 +103,7 @@ async function adopted(
     world,
     openSessions(topology.hosts, world.connect),
   )
-  expect(normalizeSimulation(simulation) === before).toBe(true)
+  expect(serializeSimulationWithoutJobsAndTimestamps(simulation) === before).toBe(true)
   return {
     draft,
     text,

@@ -6,7 +6,7 @@ import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
 import {
   rehearsePlan,
   createSimulatedHosts,
-  surveySimulated,
+  planAgainstSimulatedHosts,
 } from '../../../src/workflow/review/rehearsal.ts'
 import type { Io } from '../../../src/workflow/terminal/io.ts'
 
@@ -39,7 +39,7 @@ async function rehearsed(lines: readonly string[], most = 8) {
   writeFileSync(file, `${lines.join('\n')}\n`)
   const playbook = await loadValidPlaybook(file, io)
   const hosts = await createSimulatedHosts(playbook)
-  const seen = await surveySimulated(playbook, hosts.simulation)
+  const seen = await planAgainstSimulatedHosts(playbook, hosts.simulation)
   return rehearsePlan(playbook, { ...seen, level: 'live' }, hosts, { most, seed: 1 })
 }
 

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { stringify } from 'yaml'
 import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
-import { simulateCluster } from '../../../src/workflow/review/simulated.ts'
+import { serveSimulatedClusterOverSsh } from '../../../src/workflow/review/simulated.ts'
 import { savePlanOrSnapshot } from '../../../src/workflow/review/planFile.ts'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { inspect } from '../../../src/cli/verbs/inspect.ts'
@@ -26,7 +26,7 @@ it('a plan does not show the secret that stands in a file by now, also where a g
       steps: [{ name: 'Key', hosts: ['h1'], file: { path: '/etc/app.conf', mode: '0640', content } }],
     }),
   )
-  const { io, close, simulation } = await simulateCluster(
+  const { io, close, simulation } = await serveSimulatedClusterOverSsh(
     (await loadValidPlaybook('site.yml', person.io)).topology,
     person.io,
     {
@@ -60,7 +60,7 @@ async function changed(before: object, after: object): Promise<Record<'text' | '
       stringify({ runbook: 1, name: 'site', hosts, steps: [{ name: 'Settings', hosts: ['h1'], file }] }),
     )
   const { topology } = await loadValidPlaybook('before.yml', person.io)
-  const { io, close } = await simulateCluster(topology, person.io, { speedFactor: 2000 })
+  const { io, close } = await serveSimulatedClusterOverSsh(topology, person.io, { speedFactor: 2000 })
   try {
     const args = { output: 'plain', parallel: 1, runsDir: 'runs', dryRun: false, yes: true } as const
     expect(await apply({ ...args, file: 'before.yml' }, io)).toBe(0)

@@ -12,7 +12,7 @@ import {
   sampleIntegers,
   rehearsePlan,
   createSimulatedHosts,
-  surveySimulated,
+  planAgainstSimulatedHosts,
 } from '../../../src/workflow/review/rehearsal.ts'
 import { Quit } from '../../../src/workflow/terminal/exit.ts'
 import type { Io } from '../../../src/workflow/terminal/io.ts'
@@ -80,7 +80,7 @@ describe('plan --rehearse', () => {
     const silent = { cwd: process.cwd(), env: {}, err: () => undefined } as unknown as Io
     const playbook = await loadValidPlaybook(join(playbooks, 'minimal.yml'), silent)
     const built = await createSimulatedHosts(playbook, playbook)
-    const seen = await surveySimulated(playbook, built.simulation)
+    const seen = await planAgainstSimulatedHosts(playbook, built.simulation)
     const bare = await createSimulatedHosts(playbook)
     const refused = rehearsePlan(playbook, { ...seen, level: 'live' }, bare, { most: 1, seed: 1 })
     await expect(refused).rejects.toThrow(Quit)

@@ -8,7 +8,7 @@ import { getSimulatedUcp } from '../../../src/catalog/ucp/simulatedState.ts'
 import type { Io } from '../../../src/workflow/terminal/io.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../../src/workflow/reach/load.ts'
 import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
-import { createSimulatedHosts, surveySimulated } from '../../../src/workflow/review/rehearsal.ts'
+import { createSimulatedHosts, planAgainstSimulatedHosts } from '../../../src/workflow/review/rehearsal.ts'
 import { buildSavedPlan } from '../../../src/workflow/review/planFile.ts'
 import { requireSamePlan } from '../../../src/workflow/review/stale.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
@@ -21,7 +21,7 @@ let good: ValidPlaybook
 let simulation: Simulation
 let saved: SavedPlan
 const seenOf = async (now: Simulation): Promise<SavedPlan> =>
-  buildSavedPlan(good, await surveySimulated(good, now), 'live', { at: '2026-01-01T00:00:00.000Z' })
+  buildSavedPlan(good, await planAgainstSimulatedHosts(good, now), 'live', { at: '2026-01-01T00:00:00.000Z' })
 
 beforeAll(async () => {
   good = await loadValidPlaybook(file, { cwd: process.cwd(), env: {}, err: () => undefined } as unknown as Io)
@@ -136,7 +136,7 @@ describe('a saved plan is stale when something moved', () => {
 
   it('the playbook', async () => {
     const other = { ...good, digest: 'f'.repeat(64) }
-    const now = buildSavedPlan(other, await surveySimulated(other, simulation), 'live')
+    const now = buildSavedPlan(other, await planAgainstSimulatedHosts(other, simulation), 'live')
     expect(() => {
       requireSamePlan(saved, now)
     }).toThrow(/the playbook was changed since/)

@@ -8,13 +8,13 @@ import { connectTwin } from '../../../src/twin/connect.ts'
 import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
 import {
   createSimulatedHosts,
-  createSimulationStage,
-  surveySimulated,
+  createSimulationSetup,
+  planAgainstSimulatedHosts,
 } from '../../../src/workflow/review/rehearsal.ts'
 import {
   lockHosts,
   requireUnlocked,
-  identifyController,
+  identifyLocalUserAndProcess,
   unlockHosts,
 } from '../../../src/workflow/runs/lock.ts'
 import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
@@ -23,10 +23,10 @@ it('names what goes on with a run, and what goes on with a drill', async () => {
   const io = { ...createProcessIo(false, true), err: () => undefined }
   const playbook = await loadValidPlaybook(join(findPackageRoot(), 'playbooks', 'minimal.yml'), io)
   const { simulation } = await createSimulatedHosts(playbook)
-  const { plan } = await surveySimulated(playbook, simulation)
+  const { plan } = await planAgainstSimulatedHosts(playbook, simulation)
   const connect = connectTwin(
     simulation,
-    createSimulationStage(playbook, simulation).models,
+    createSimulationSetup(playbook, simulation).models,
     createVirtualClock(simulation.clockMs),
   )
   const sessions = openSessions(playbook.topology.hosts, connect)
@@ -48,7 +48,7 @@ it('names what goes on with a run, and what goes on with a drill', async () => {
   // One that was killed here a moment ago: there is nothing to wait for.
   const last = simulation.hosts['m1']?.custody?.leases.at(-1)
   if (last === undefined) throw new Error('m1 has no lease')
-  const killed = { table: identifyController({}).process.table, pid: spawnSync('true').pid }
+  const killed = { table: identifyLocalUserAndProcess({}).process.table, pid: spawnSync('true').pid }
   last.record = JSON.stringify({ ...(JSON.parse(last.record) as object), process: killed })
   delete last.ended
   await expect(requireUnlocked(['m1'], sessions)).rejects.toMatchObject({

@@ -9,7 +9,7 @@ import { Unreachable } from '../../../src/hosts/session.ts'
 import { connectToPlaybookHosts } from '../../../src/workflow/runs/fetchRun.ts'
 import { lockHosts, unlockHosts } from '../../../src/workflow/runs/lock.ts'
 import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
-import { simulateCluster } from '../../../src/workflow/review/simulated.ts'
+import { serveSimulatedClusterOverSsh } from '../../../src/workflow/review/simulated.ts'
 import { loadRun } from '../../../src/workflow/runs/runFolder.ts'
 import { abandon } from '../../../src/cli/verbs/abandon.ts'
 import { abort } from '../../../src/cli/verbs/abort.ts'
@@ -66,7 +66,7 @@ async function cluster(
   const person = heard(folder, { clock: { now: () => Date.now(), sleep } })
   const ran: string[] = []
   const jobs = new Map<string, Promise<Exit>>()
-  const { io, close, simulation } = await simulateCluster(
+  const { io, close, simulation } = await serveSimulatedClusterOverSsh(
     (await loadValidPlaybook('site.yml', person.io)).topology,
     person.io,
     {

@@ -5,7 +5,10 @@ import { afterEach, expect, it } from 'vitest'
 import { stringify } from 'yaml'
 import { Quit } from '../../../src/workflow/terminal/exit.ts'
 import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
-import { simulateCluster, type SimulationOptions } from '../../../src/workflow/review/simulated.ts'
+import {
+  serveSimulatedClusterOverSsh,
+  type SimulationOptions,
+} from '../../../src/workflow/review/simulated.ts'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { resume } from '../../../src/cli/verbs/resume.ts'
 import { heard } from '../../cli/heard.ts'
@@ -17,7 +20,7 @@ async function site(env: NodeJS.ProcessEnv, steps: readonly object[], spoil: Sim
   const hosts = { h1: { address: '198.51.100.11' } }
   writeFileSync(join(folder, 'site.yml'), stringify({ runbook: 1, name: 'site', hosts, steps }))
   const { topology } = await loadValidPlaybook('site.yml', person.io)
-  const { io, close } = await simulateCluster(topology, person.io, {
+  const { io, close } = await serveSimulatedClusterOverSsh(topology, person.io, {
     speedFactor: 2000,
     ...(spoil && { spoil }),
   })

@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { stringify } from 'yaml'
 import { exits, Quit } from '../../../src/workflow/terminal/exit.ts'
 import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
-import { simulateCluster } from '../../../src/workflow/review/simulated.ts'
+import { serveSimulatedClusterOverSsh } from '../../../src/workflow/review/simulated.ts'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { resume } from '../../../src/cli/verbs/resume.ts'
 import { Unreachable } from '../../../src/hosts/session.ts'
@@ -49,7 +49,7 @@ async function applied(
     },
   })
   const { topology } = await loadValidPlaybook('site.yml', person.io)
-  const cluster = await simulateCluster(topology, person.io, {
+  const cluster = await serveSimulatedClusterOverSsh(topology, person.io, {
     speedFactor: 1,
     spoil: connect => async host => {
       const session = await connect(host)
@@ -169,7 +169,7 @@ it('a run whose host is gone is not gone on with, and the host is named', async 
   writeFileSync(join(folder, 'site.yml'), stringify({ ...playbook, steps }))
   const { io } = heard(folder)
   const { topology } = await loadValidPlaybook('site.yml', io)
-  const cluster = await simulateCluster(topology, io, { speedFactor: 100 })
+  const cluster = await serveSimulatedClusterOverSsh(topology, io, { speedFactor: 100 })
   ends.push(() => cluster.close())
   const running = { output: 'plain', parallel: 4, runsDir: 'runs' } as const
   const first = await apply({ ...running, file: 'site.yml', dryRun: false, yes: true }, cluster.io)
@@ -187,7 +187,7 @@ it('one that was killed before its first record is begun by the resume that appl
   writeFileSync(join(folder, 'site.yml'), stringify(playbook))
   const person = heard(folder)
   const { topology } = await loadValidPlaybook('site.yml', person.io)
-  const cluster = await simulateCluster(topology, person.io, { speedFactor: 100 })
+  const cluster = await serveSimulatedClusterOverSsh(topology, person.io, { speedFactor: 100 })
   ends.push(() => cluster.close())
   const running = { output: 'plain', parallel: 4, runsDir: 'runs' } as const
   const args = { ...running, file: 'site.yml', dryRun: false, yes: true }

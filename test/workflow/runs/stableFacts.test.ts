@@ -4,7 +4,7 @@ import { factKey } from '../../../src/plan/fact.ts'
 import { listRequiredFacts } from '../../../src/catalog/compile.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
-import { areFactsStable } from '../../../src/workflow/runs/stableFacts.ts'
+import { areAllFactsHostLocalOrEmpty } from '../../../src/workflow/runs/stableFacts.ts'
 import { example, look, planOf, stageOf } from '../../catalog/dtr/onTwin.ts'
 
 const topology = example('minimal')
@@ -19,14 +19,14 @@ async function seen(simulation?: Simulation) {
 
 it('a host without a cluster does not change by itself, and a cluster does', async () => {
   const { stage, facts, plan, refs } = await seen()
-  expect(areFactsStable(refs, facts, known)).toBe(true)
+  expect(areAllFactsHostLocalOrEmpty(refs, facts, known)).toBe(true)
   const whole = await seen((await simulateRun(plan, stage, {})).simulation)
-  expect(areFactsStable(whole.refs, whole.facts, known)).toBe(false)
+  expect(areAllFactsHostLocalOrEmpty(whole.refs, whole.facts, known)).toBe(false)
 })
 
 it('what could not be told may be anything', async () => {
   const { facts, refs } = await seen()
   const swarm = refs.find(({ fact }) => fact === 'docker.swarm')
   const less = new Map([...facts].filter(([key]) => swarm === undefined || key !== factKey(swarm)))
-  expect(areFactsStable(refs, less, known)).toBe(false)
+  expect(areAllFactsHostLocalOrEmpty(refs, less, known)).toBe(false)
 })

@@ -5,7 +5,7 @@ import type { UcpSpec, ReplicaSpec } from '../../../playbook/topology.ts'
 import { scriptOp } from '../../../steps/kinds/scripts.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
 import { buildHasQuorumCheck } from '../../docker/swarmFacts.ts'
-import { createUnlockWrapper } from '../../docker/unlock.ts'
+import { createSwarmUnlockWrapperForOps } from '../../docker/unlock.ts'
 import { listExpectedOutagesDuringRestart } from '../../docker/upgrade.ts'
 import { listPassingHealthChecks } from '../../docker/voters.ts'
 import { withDtrVersion } from '../../dtr/upgradePath.ts'
@@ -17,7 +17,7 @@ import { stepDefaults } from '../../os/steps.ts'
 import { getStorageFolder } from '../../registry/config.ts'
 import { registryMemberQuery } from '../../registry/facts.ts'
 import {
-  buildDatabasesDownCheck,
+  buildUcpDatabasesDownCheck,
   buildUcpHealthyCheck,
   buildNodeByNameCheck,
   buildAdminSchedulingCheck,
@@ -159,7 +159,7 @@ function buildBackUpSwarmStep(backup: BackupContext, host: HostName): Step {
     host,
     is: { state: 'active', manager: true, quorum: true },
   }
-  const withUnlock = createUnlockWrapper(topology, facts, host)
+  const withUnlock = createSwarmUnlockWrapperForOps(topology, facts, host)
   const recovered = [isManager, ...listPassingHealthChecks(topology, facts, host)]
   return buildStepForBackupPart(backup, 'swarm', host, {
     kind: 'backup.swarm',
@@ -232,7 +232,7 @@ function buildBackUpUcpStep(backup: BackupContext, ucp: UcpSpec): Step {
   const healthy = [buildUcpHealthyCheck(ucp, host)]
   return buildStepForBackupPart(backup, 'ucp', host, {
     ...common,
-    during: [buildDatabasesDownCheck(host)],
+    during: [buildUcpDatabasesDownCheck(host)],
     run: [
       ...takeOutOfBalancers(topology, facts, host, ['ucp']),
       {

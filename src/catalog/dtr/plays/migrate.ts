@@ -4,7 +4,11 @@ import type { StorageSpec } from '../../../playbook/topology.ts'
 import { formatJsonValue } from '../../os/text.ts'
 import { parseNfsUrl } from '../../storage/target.ts'
 import { buildNfsMigrationFlags, buildReconfigureCommand } from '../commands.ts'
-import { compareAllFilesCommand, queryStorageCopyComparison, canVerifyCopy } from '../copyComparison.ts'
+import {
+  compareAllFilesCommand,
+  queryStorageCopyComparison,
+  canCompareOldAndNewStorage,
+} from '../copyComparison.ts'
 import { curlLoginConfig } from '../facts.ts'
 import { imageIntegrityQuery } from '../images.ts'
 import { buildMountOptionsCheck } from '../mount.ts'
@@ -31,7 +35,8 @@ export function buildMigrateStorageStep(context: DtrContext): StepFactory {
   const { storage: target } = topology
   const settings = lookUpAnswer(dtrSettingsQuery(context, contactReplica), facts)
   const query = queryStorageCopyComparison(target, contactReplica)
-  const copyQuery = query && canVerifyCopy(settings?.storage, lookUpAnswer(query, facts)) ? query : undefined
+  const copyQuery =
+    query && canCompareOldAndNewStorage(settings?.storage, lookUpAnswer(query, facts)) ? query : undefined
   const compareAll = copyQuery && compareAllFilesCommand(target, contactReplica)
   const isReadOnly = settings?.readOnly === true
   const imagesIntact = buildImagesStillIntactCheck(context)

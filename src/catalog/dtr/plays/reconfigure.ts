@@ -5,7 +5,7 @@ import { buildBackInLoadBalancerChecks, waitForPeers } from '../../docker/inServ
 import { steerDtrTraffic } from '../../loadBalancer/steering.ts'
 import {
   buildReloadAndEnableOps,
-  buildRunningBalancersLoadedConfigChecks,
+  buildBalancerConfigChecksForDtr,
   takeOutOfBalancers,
 } from '../../loadBalancer/drain.ts'
 import {
@@ -112,7 +112,7 @@ export function planPortChanges(context: DtrContext): readonly StepFactory[] {
       goal: [
         ...buildReplicaUpChecksAllowingUpgrade(context, replica),
         ...buildBackInLoadBalancerChecks(topology, facts, replica.host, ['dtr']),
-        ...(oldPortsById.size === 0 ? buildRunningBalancersLoadedConfigChecks(interimTopology, facts) : []),
+        ...(oldPortsById.size === 0 ? buildBalancerConfigChecksForDtr(interimTopology, facts) : []),
       ],
     })
   })

@@ -1,7 +1,7 @@
 import type { Check, HostName } from '../../../plan/step.ts'
 import { buildReplaceCertificateStep } from '../../ucp/plays/recertify.ts'
 import { buildReconfigureCommand } from '../commands.ts'
-import { loginManagerQuery } from '../queries.ts'
+import { queryUcpManagerUsedForDtrLogins } from '../queries.ts'
 import type { DtrContext } from './converge.ts'
 import { DTR_SECTION } from './preconditions.ts'
 import { reconfigureStepDefaults, buildRollingReconfigureOps, type StepFactory } from './reconfigure.ts'
@@ -38,7 +38,7 @@ export function planUcpTrustChange(context: DtrContext): readonly StepFactory[] 
 }
 
 function buildUsesLoginManagerCheck(context: DtrContext, manager: HostName): Check {
-  return { ...loginManagerQuery(context, context.contactReplica), is: { manager } }
+  return { ...queryUcpManagerUsedForDtrLogins(context, context.contactReplica), is: { manager } }
 }
 
 /** Makes DTR verify logins with the UCP on `manager` and trust its CA. A rollback returns to `previousManager`. */
@@ -69,7 +69,7 @@ function buildSwitchLoginManagerStep(
     // managers.
     goal: [
       previousManager === undefined
-        ? { ...loginManagerQuery(context, contactReplica), is: { direct: true } }
+        ? { ...queryUcpManagerUsedForDtrLogins(context, contactReplica), is: { direct: true } }
         : buildUsesLoginManagerCheck(context, manager),
     ],
     ...(previousManager !== undefined && {

@@ -116,7 +116,7 @@ export function addSharedAddressSteps(
 ): readonly Step[] {
   const { topology, facts, after } = context
   if (!hasSharedAddress(spec)) {
-    const hostsToPrune = topology.prune ? listKeepalivedHostsHolderLast(spec.hosts, facts) : []
+    const hostsToPrune = topology.prune ? listKeepalivedHostsWithIpHolderLast(spec.hosts, facts) : []
     return [...steps, ...buildRemoveAddressSteps(hostsToPrune, after, facts)]
   }
   const former = topology.prune ? listFormerBalancers(spec, facts).filter(host => topology.hosts[host]) : []
@@ -147,7 +147,10 @@ export function listFormerBalancers(
 }
 
 /** Lists the hosts where runbook set up keepalived. The host with the shared IP is last, so that uninstalling causes no failover. */
-export function listKeepalivedHostsHolderLast(hosts: readonly HostName[], facts: Facts): readonly HostName[] {
+export function listKeepalivedHostsWithIpHolderLast(
+  hosts: readonly HostName[],
+  facts: Facts,
+): readonly HostName[] {
   const configuredHosts = hosts.flatMap(host => {
     const { ours: isWrittenByRunbook, holds } = lookUpAnswer(keepalivedQuery(host), facts) ?? {}
     return isWrittenByRunbook ? [{ host, holdsAddress: holds }] : []

@@ -47,7 +47,7 @@ export function listAddressHolders(simulation: Simulation, ip: string): readonly
 }
 
 /** Records which simulated hosts hold a shared IP address now, since the current holder wins ties in later VRRP elections. */
-export function updateAddressHeldSince(simulation: Simulation): void {
+export function updateSharedIpHeldSinceTimes(simulation: Simulation): void {
   const instances = Object.keys(simulation.hosts).flatMap(host => getKeepalived(simulation, host) ?? [])
   const holderHosts = instances.flatMap(({ ip }) => listAddressHolders(simulation, ip))
   const holders = new Set(holderHosts.map(host => getKeepalived(simulation, host)))
@@ -66,11 +66,11 @@ export function setSimulatedKeepalived(
   if (!state) return
   if (config === undefined) Reflect.deleteProperty(state, 'keepalived')
   else state['keepalived'] = { ...getKeepalived(simulation, host), ...config }
-  updateAddressHeldSince(simulation)
+  updateSharedIpHeldSinceTimes(simulation)
 }
 
 /** Returns the balancers that clients reach: the holders of the shared address, or all balancers if there is none. */
-export function listReachableBalancers(
+export function listBalancersReachableByClients(
   simulation: Simulation,
   balancers: readonly string[],
 ): readonly string[] {

@@ -15,7 +15,7 @@ import {
   buildTestLoginCurlConfig,
 } from '../facts.ts'
 import { testImage } from '../image.ts'
-import { buildMirrorTestPullOps, buildUpstreamCheckOps } from '../mirror.ts'
+import { buildMirrorTestPullOps, buildMirrorUpstreamCheckOps } from '../mirror.ts'
 import { planNfsMount, findOutdatedNfsExport } from '../mount.ts'
 import { registryPaths } from '../paths.ts'
 import {
@@ -75,7 +75,7 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
     needs: [],
     requires: otherMemberChecks.map(check => ({ ...check, withinSeconds: BACK_IN_SERVICE_SECONDS })),
     run: [
-      ...buildUpstreamCheckOps(spec),
+      ...buildMirrorUpstreamCheckOps(spec),
       ...(spec.image === undefined ? [registryScriptOp(accountScript, 'account', [String(spec.uid)])] : []),
       ...(remount ? [] : buildPrepareStorageOps(topology, spec)),
       ...withHostDrained(balancers, [

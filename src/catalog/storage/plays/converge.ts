@@ -5,7 +5,12 @@ import type { Context, StepPlanner } from '../../product.ts'
 import { markerText } from '../markers.ts'
 import { storageMarkersQuery, buildHostSeesMarkerFilesCheck, storageToolsQuery } from '../facts.ts'
 import { installByFamilyOp } from '../../os/packages.ts'
-import { findDirectStorageAccess, replicaHosts, type DirectStorage, writeMarkerCommand } from '../target.ts'
+import {
+  toDirectlyAccessibleStorage,
+  replicaHosts,
+  type DirectStorage,
+  writeMarkerFileCommand,
+} from '../target.ts'
 
 const section = 'Shared storage'
 
@@ -15,7 +20,7 @@ const section = 'Shared storage'
  */
 export const convergeStorage: StepPlanner = context => {
   const { topology } = context
-  const target = findDirectStorageAccess(topology.storage)
+  const target = toDirectlyAccessibleStorage(topology.storage)
   const hosts = replicaHosts(topology)
   if (!target || hosts.length === 0 || !canTestStorage(context, target)) return []
   const clients = target.kind === 'nfs' ? hosts.map(host => installNfsClientStep(context, host)) : []
@@ -70,7 +75,7 @@ function writeMarkerStep(
     section,
     host,
     needs,
-    run: [{ exec: writeMarkerCommand(target, name, host, isShared), timeoutSeconds: 60 }],
+    run: [{ exec: writeMarkerFileCommand(target, name, host, isShared), timeoutSeconds: 60 }],
     goal: [
       {
         ...storageMarkersQuery(context.topology, target, host),

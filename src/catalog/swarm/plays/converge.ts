@@ -2,7 +2,7 @@ import type { Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { NodeSpec, SwarmSpec, Topology } from '../../../playbook/topology.ts'
 import { postToEngineApi } from '../../docker/api.ts'
 import { engineRunningCheck } from '../../docker/engine.ts'
-import { hasStuckJoin } from '../../docker/preflight.ts'
+import { hasUnfinishedSwarmJoin } from '../../docker/preflight.ts'
 import { buildNodeIdRef, buildHasQuorumCheck } from '../../docker/swarmFacts.ts'
 import { SET_AUTOLOCK_SCRIPT } from '../../docker/unlock.ts'
 import { stepDefaults, execOp } from '../../os/steps.ts'
@@ -60,7 +60,7 @@ export const convergeSwarm: StepPlanner = ({ topology, facts, after }) => {
     ...configureSteps,
     ...autolockSteps,
   ]
-    .map(step => (hasStuckJoin(facts, step.host) ? prependCancelOfStuckJoin(step) : step))
+    .map(step => (hasUnfinishedSwarmJoin(facts, step.host) ? prependCancelOfStuckJoin(step) : step))
     .map(step => markIfAlreadyMember(step, topology, swarm, primary, facts))
 }
 

@@ -3,7 +3,7 @@ import type { Change, HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { postToEngineApi, buildJsonBody } from '../../docker/api.ts'
 import { engineRunningCheck } from '../../docker/engine.ts'
-import { getSwarmOutage, findManagersWithQuorum } from '../../docker/preflight.ts'
+import { getSwarmNodeOutageState, findManagersWithQuorum } from '../../docker/preflight.ts'
 import { buildRemoveDeadNodesOp } from '../../docker/forceNewCluster.ts'
 import { buildNodeIdRef, buildJoinTokenRef, buildHasQuorumCheck } from '../../docker/swarmFacts.ts'
 import { stepDefaults, execOp } from '../../os/steps.ts'
@@ -24,7 +24,7 @@ export function dropUnavailableNodesIfSafe<Spec extends ClusterSpec>(
   cluster: Spec,
   facts: Facts,
 ): Spec | undefined {
-  const isAvailable = (host: HostName): boolean => getSwarmOutage(facts, host) === undefined
+  const isAvailable = (host: HostName): boolean => getSwarmNodeOutageState(facts, host) === undefined
   const hasLeader = findManagersWithQuorum(cluster.managers, facts).length > 0
   if (!hasLeader && !cluster.managers.every(isAvailable)) return undefined
   return {

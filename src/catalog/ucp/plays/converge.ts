@@ -3,7 +3,7 @@ import type { HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { CertificateSpec, Topology, UcpSpec } from '../../../playbook/topology.ts'
 import { engineRunningCheck } from '../../docker/engine.ts'
 import { groupImagePullStepIdsByHost } from '../../images/ownImages.ts'
-import { hasStuckJoin, getSwarmField } from '../../docker/preflight.ts'
+import { hasUnfinishedSwarmJoin, getSwarmField } from '../../docker/preflight.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { StepPlanner } from '../../product.ts'
 import { buildRemoveDeadNodeSteps } from '../../swarm/plays/depart.ts'
@@ -125,7 +125,7 @@ export const convergeUcp: StepPlanner = ({ topology, facts: observed, after }) =
   }
   return steps
     .map(allowParallelImagePulls)
-    .map(step => (hasStuckJoin(facts, step.host) ? prependCancelOfStuckJoin(step) : step))
+    .map(step => (hasUnfinishedSwarmJoin(facts, step.host) ? prependCancelOfStuckJoin(step) : step))
     .map(step => markIfAlreadyMember(step, topology, ucp, primary, facts))
 }
 

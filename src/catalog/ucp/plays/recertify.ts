@@ -25,7 +25,7 @@ export function isUcpOnHost(facts: Facts, host: HostName): boolean {
   return getUcpVersion(host, facts) !== undefined
 }
 
-export function findManagersWithOtherCa(ucp: UcpSpec, facts: Facts): readonly HostName[] {
+export function findManagersWhoseCaDiffersFromPlaybook(ucp: UcpSpec, facts: Facts): readonly HostName[] {
   const { certificates } = ucp
   if (!certificates) return []
   return ucp.managers.filter(host => {
@@ -46,7 +46,11 @@ export function buildReplaceCertificateSteps(
 ): readonly Step[] {
   const { certificates } = ucp
   if (!certificates || !isUcpInstalled(ucp, facts)) return []
-  if ((topology.dtr?.replicas.length ?? 0) > 0 && findManagersWithOtherCa(ucp, facts).length > 0) return []
+  if (
+    (topology.dtr?.replicas.length ?? 0) > 0 &&
+    findManagersWhoseCaDiffersFromPlaybook(ucp, facts).length > 0
+  )
+    return []
   const steps = ucp.managers
     .filter(host => isUcpOnHost(facts, host))
     .map(host => buildReplaceCertificateStep(topology, ucp, certificates, facts, host, []))

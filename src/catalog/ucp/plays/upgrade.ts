@@ -6,7 +6,7 @@ import { noSurroundingHops, type SurroundingHops, type UpgradePath } from '../..
 import { stepDefaults } from '../../os/steps.ts'
 import { engineQuery } from '../../docker/preflight.ts'
 import {
-  buildDatabasesDownCheck,
+  buildUcpDatabasesDownCheck,
   buildDatabasesRunningCheck,
   buildUcpHealthyCheck,
   buildNodeByNameCheck,
@@ -222,7 +222,7 @@ function buildUpgradeToVersionStep(
     ],
     // Declare that UCP's databases are down on one manager during the upgrade, so that the planner can check the quorum.
     // With fewer than three managers an outage is unavoidable, so declare nothing.
-    during: voterCount < 3 || lastManager === undefined ? [] : [buildDatabasesDownCheck(lastManager)],
+    during: voterCount < 3 || lastManager === undefined ? [] : [buildUcpDatabasesDownCheck(lastManager)],
     goal: [
       ...nodes.map(host => buildMinVersionCheck(host, version)),
       ...(isLast ? nodes.map(host => buildUcpVersionCheck(ucp, host)) : []),
