@@ -3,7 +3,7 @@ import { products } from '../catalog/index.ts'
 import { exits, Quit } from '../workflow/terminal/exit.ts'
 import { lockHosts, unlockHosts } from '../workflow/runs/lock.ts'
 import type { Io } from '../workflow/terminal/io.ts'
-import { readHosts } from '../workflow/reach/readHosts.ts'
+import { readHosts, requireNoErrorFindings } from '../workflow/reach/readHosts.ts'
 import { parseDurationFlag } from '../workflow/terminal/seconds.ts'
 import { compilePlan } from '../catalog/compile.ts'
 import { recipes } from '../catalog/recover/index.ts'
@@ -48,6 +48,9 @@ export async function runDrillWithLocks(
         `${unreachable.join(', ')} cannot be reached`,
         'all hosts must be reachable when a drill starts; nothing was done',
       )
+    // A drill pushes images. On a registry that has lost its data, that would hide the loss from `status`.
+    if (seen.restorable && job.past.length === 0)
+      requireNoErrorFindings({ findings: [seen.restorable.finding] })
     const plan = compilePlan(playbook.topology, playbook.digest, products, seen.facts)
     const scope = usedHosts(playbook.topology).filter(host => !unreachable.includes(host))
     const lock = await lockHosts(scope, plan, sessions, {

@@ -54,6 +54,7 @@ export const knownLives: { readonly [promise: string]: string } = {
   'the address of a keepalived without its file is not taken for a static one':
     'registry-ha: delete-file lb1 /etc/keepalived/keepalived.conf; delete-file lb2 /etc/keepalived/keepalived.conf',
   'collect does not hide that the storage was wiped': 'registry-ha: lose-storage; collect',
+  'a drill does not hide that the storage was wiped': 'registry-ha: lose-storage; drill registry-member-loss',
   'no backup is made of a wiped storage': 'registry-ha: lose-storage; backup create',
   'a resume does not hide that the storage was wiped':
     'registry-ha: set registry.port 5001; next-run killed 2 0; apply; lose-storage',
