@@ -41,7 +41,7 @@ const acceptPages: readonly RulePage[] = [
   {
     code: 'RB0210',
     severity: 'warning',
-    title: 'A warning or error listed under `accept` in the playbook no longer occurs',
+    title: 'The playbook accepts a warning or error that no longer occurs',
     why: "The playbook's `accept` list waives a warning or error that no longer occurs. The unused entry would hide that problem if it came back later.",
     fix: 'Delete the entry.',
   },
