@@ -37,6 +37,8 @@ const REMARKS: readonly (readonly [remark: RegExp, aspect: RegExp, situation?: R
   [/^a package that came as a dependency/, /^automatic$/, /install app/],
   [/^a file that replaces a link/, /^f owner$/, /ln -s real/],
   [/^unused packages are removed also/, /^(packages|automatic)$|^\/etc\/(doc|lib)\.conf /, /dpkg -r app/],
+  [/^a file without any source left/, /^\/etc\/apt\/sources\.list\.d\/ours\.list /, /ours\.list/],
+  [/also if it has the source already$/, /^\/etc\/apt\/sources\.list\.d\/ours\.list mode$/, /ours\.list/],
   [/^links below the folder/, /^(target (mode|owner)|f\/link link owner)$/],
   [/^the option gets the same value/, /^(f|real) (content|last line end)$/],
   [/^the limit gets the same value/, /^(f|real) (content|last line end)$/],

@@ -39,6 +39,8 @@ const convertAptRepository: ModuleConverter = (args, task) => {
   const path = `/etc/apt/sources.list.d/${name || 'imported'}.list`
   const mode = args.text('mode') ?? '0644'
   task.scope.warn('the source is looked for in its own file only, and not in the other files of apt')
+  if (state === 'absent') task.scope.warn('a file without any source left stays: Ansible removes it')
+  else task.scope.warn(`the file gets mode ${mode} also if it has the source already`)
   const edit =
     state === 'absent' ? { path, line, state: 'absent' as const } : { path, line, create: true, mode }
   return [{ line: edit }, ...(args.flag(['update_cache', 'update-cache']) === false ? [] : [APT_UPDATE])]
