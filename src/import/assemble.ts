@@ -57,7 +57,7 @@ export interface LaunchpadState {
   readonly around: LaunchpadImportOptions
 }
 
-/** Launchpad files have no host names, so the importer makes up names such as m1 and w1, which the user must replace. */
+/** Prefixes for generated host names such as m1 and w1. Launchpad files have no host names, so the user must replace these. */
 const hostNamePrefixes: { readonly [role: string]: string } = {
   manager: 'm',
   worker: 'w',
@@ -66,10 +66,10 @@ const hostNamePrefixes: { readonly [role: string]: string } = {
 }
 
 /** Builds the playbook and adds TODO remarks for everything that the user has to check. */
-export function assemblePlaybook(assembly: LaunchpadState): Playbook {
-  const { ucp, dtr, remarks, around: options } = assembly
+export function assemblePlaybook(state: LaunchpadState): Playbook {
+  const { ucp, dtr, remarks, around: options } = state
   const todo = (path: Remark['path'], text: string): void => void remarks.push({ path, text, todo: true })
-  const { hosts, named } = assignHostNames(assembly)
+  const { hosts, named } = assignHostNames(state)
   const hostsWithRole = (role: string): string[] =>
     named.filter(entry => entry.role === role).map(entry => entry.name)
   const replicas = [...hostsWithRole('msr'), ...hostsWithRole('dtr')]
@@ -77,10 +77,10 @@ export function assemblePlaybook(assembly: LaunchpadState): Playbook {
     ['hosts'],
     'Launchpad finds host names out by itself. Here each host has to be called what `hostname` prints on it: rename these.',
   )
-  for (const [i, host] of assembly.hosts)
+  for (const [i, host] of state.hosts)
     if (host.role === undefined && host.isWindows !== true)
       todo(['hosts'], `spec.hosts[${i}] has no role (${host.address ?? 'no address either'}): it is left out`)
-  for (const [i, { name, address }] of assembly.hosts)
+  for (const [i, { name, address }] of state.hosts)
     if (name !== undefined && address === undefined)
       todo(['hosts', name], `spec.hosts[${i}] has no address: write the one that the other hosts reach it by`)
   const version = ucp.version ?? '3.4.0'
@@ -91,8 +91,8 @@ export function assemblePlaybook(assembly: LaunchpadState): Playbook {
     todo(['dtr', 'version'], 'no version was given; this is what Launchpad takes then')
   if (replicas.length > 0 && dtr.externalUrl === undefined)
     todo(['dtr', 'externalUrl'], 'no name was given; clients log in under the one that is written here')
-  if (assembly.engine === undefined) todo(['docker', 'version'], 'no version was given')
-  if (assembly.bundle !== undefined)
+  if (state.engine === undefined) todo(['docker', 'version'], 'no version was given')
+  if (state.bundle !== undefined)
     todo(['bundle'], 'list what is in this folder: `runbook bundle FILE`, also without internet')
   if (replicas.length > 1 && dtr.nfsUrl === undefined && dtr.path === undefined)
     todo(['storage'], 'several replicas need storage that they share; Launchpad was given none')
@@ -106,9 +106,9 @@ export function assemblePlaybook(assembly: LaunchpadState): Playbook {
       : { repository: given }
   return {
     runbook: 1,
-    name: assembly.name === undefined || assembly.name === '' ? 'launchpad' : assembly.name,
+    name: state.name === undefined || state.name === '' ? 'launchpad' : state.name,
     hosts,
-    docker: { version: assembly.engine ?? '20.10' },
+    docker: { version: state.engine ?? '20.10' },
     ucp: {
       version,
       ...customRepository('ucp', ucp.repository, version),
@@ -124,7 +124,7 @@ export function assemblePlaybook(assembly: LaunchpadState): Playbook {
       ...(ucp.config !== undefined && Object.keys(ucp.config).length > 0 && { config: ucp.config }),
       ...(ucp.flags.length > 0 && { extraFlags: ucp.flags }),
     },
-    ...(assembly.bundle !== undefined && { bundle: assembly.bundle }),
+    ...(state.bundle !== undefined && { bundle: state.bundle }),
     ...(replicas.length > 0 && {
       dtr: {
         version: dtrVersion,
@@ -202,7 +202,7 @@ function assignHostNames({ hosts }: LaunchpadState): {
 
 function toHostSpec({ address, user, port, identityFile }: ImportedHost): HostSpec {
   return {
-    // An empty address fails validation until the user fills it in. A made-up address would be accepted.
+    // Leave a missing address empty, so that the playbook fails validation until the user fills it in.
     address: address ?? '',
     ...(user !== undefined && user !== 'root' && { user, sudo: 'nopasswd' as const }),
     ...(port !== undefined && port !== 22 && { port }),

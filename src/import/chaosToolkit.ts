@@ -16,7 +16,7 @@ export type ImportedExperiment =
 
 type Phase = DrillFile['phases'][number]
 
-/** Sections that are treated as one value and never printed, because providers may contain passwords. */
+/** Sections of a Chaos Toolkit experiment whose contents the import report never prints, because they may contain passwords. */
 const OPAQUE_SECTIONS =
   /^(secrets|configuration|controls|extensions|contributions|runtime|((steady-state-hypothesis\.probes|method|rollbacks)\.\*\.(provider|tolerance|controls|configuration|secrets)))$/
 
@@ -138,7 +138,7 @@ function describeLeafOutcome({ path, pattern, value }: Leaf, configuration: unkn
       if (isHidden) return reportChanged('a phase in which a person does it, without the secret in its name')
       return reportCopied('a phase in which a person does it')
     case 'provider':
-      return reportDropped(`not called: ${suggestSimilarFault(value)}`)
+      return reportDropped(`not called: ${describeManualActionWithFaultHint(value)}`)
     case 'pauses.before':
     case 'pauses.after':
       return resolvePauseSeconds(value, configuration) === undefined
@@ -162,7 +162,7 @@ const faultsByKeyword: readonly (readonly [RegExp, string])[] = [
   [/timedatectl|clock|time_travel/, 'skew-clock'],
 ]
 
-function suggestSimilarFault(provider: unknown): string {
+function describeManualActionWithFaultHint(provider: unknown): string {
   const values = JSON.stringify(provider).replaceAll(/"[^"]*":/g, '')
   const searchText = values.replaceAll(/[",[\]{}]+/g, ' ')
   const [, fault] = faultsByKeyword.find(([pattern]) => pattern.test(searchText)) ?? []

@@ -6,11 +6,11 @@ import type { Leaf } from './leaves.ts'
 /** Converts one value under `spec.hosts`. Returns undefined for values elsewhere and for unknown keys. */
 export function convertHostSetting(
   { path, pattern, value }: Leaf,
-  assembly: LaunchpadState,
+  state: LaunchpadState,
 ): Outcome | undefined {
   const index = path[2]
   if (!pattern.startsWith('spec.hosts.*.') || typeof index !== 'number') return undefined
-  const host = getOrCompute(assembly.hosts, index, () => ({}))
+  const host = getOrCompute(state.hosts, index, () => ({}))
   const text = String(value)
   switch (pattern.slice('spec.hosts.*.'.length)) {
     case 'address':
@@ -73,12 +73,10 @@ export function convertHostSetting(
         'variables of the installation (proxies): set them on the host, in the unit of the engine',
       )
     case 'imageDir':
-      assembly.bundle ??= text
-      return assembly.bundle === text
+      state.bundle ??= text
+      return state.bundle === text
         ? reportChanged(`bundle: ${text}, for all hosts`)
-        : reportDropped(
-            `all hosts get their images from one folder, ${assembly.bundle}: put the archives there`,
-          )
+        : reportDropped(`all hosts get their images from one folder, ${state.bundle}: put the archives there`)
     case 'sudodocker':
     case 'sudooverride':
       return reportDropped('see ssh.sudo: none, nopasswd or password')

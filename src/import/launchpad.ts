@@ -17,7 +17,7 @@ export type ImportResult = { readonly draft: Draft; readonly said: readonly Impo
 
 const SUPPORTED_API_VERSION = /^launchpad\.mirantis\.com\/(?:mke\/)?v1\.([1-6])$/
 
-/** Sections that are reported as one value instead of key by key. */
+/** Sections of a Launchpad file that the import report lists as a whole instead of key by key. */
 const OPAQUE_SECTIONS =
   /^(spec\.hosts\.\*\.(mcrConfig|engineConfig|hooks|environment|winRM|localhost)|spec\.mke\.cloud|spec\.(mcr|engine)\.(swarmInstallFlags|swarmUpdateCommands)|spec\.mke\.(swarmInstallFlags|swarmUpdateCommands))$/
 
@@ -34,7 +34,7 @@ export function importLaunchpad(text: string, options: LaunchpadImportOptions): 
           ? 'this is not a Launchpad file: it has no apiVersion'
           : `apiVersion ${String(format.value)} is not supported; use launchpad.mirantis.com/mke/v1.1 to v1.6. Launchpad can migrate older files: launchpad describe config`,
     }
-  const assembly: LaunchpadState = {
+  const state: LaunchpadState = {
     hosts: new Map(),
     ucp: { flags: [], sans: [] },
     dtr: { flags: [] },
@@ -42,16 +42,16 @@ export function importLaunchpad(text: string, options: LaunchpadImportOptions): 
     around: options,
   }
   const filled = leaves.map(leaf => ({ ...leaf, value: expandEnvVariables(leaf, options) }))
-  const flags = convertInstallFlags(filled, assembly)
+  const flags = convertInstallFlags(filled, state)
   const entries = filled.flatMap(leaf => {
     const at = leaf.path.join('.')
-    const outcomes = flags.get(at) ?? [convertSetting(leaf, assembly)]
+    const outcomes = flags.get(at) ?? [convertLaunchpadSetting(leaf, state)]
     return outcomes.map(outcome => ({ line: leaf.line, at, ...outcome }))
   })
-  const playbook = assemblePlaybook(assembly)
+  const playbook = assemblePlaybook(state)
   return {
-    draft: { playbook, remarks: assembly.remarks, head: options.head },
-    said: entries.map(entry => reconcileWithPlaybook(entry, playbook, assembly)),
+    draft: { playbook, remarks: state.remarks, head: options.head },
+    said: entries.map(entry => reconcileWithPlaybook(entry, playbook, state)),
   }
 }
 
@@ -77,20 +77,20 @@ function reconcileWithPlaybook(
     : { ...entry, ...reportDropped(`${path} is not written: what belongs to it is missing`) }
 }
 
-function convertSetting(leaf: Leaf, assembly: LaunchpadState): Outcome {
+function convertLaunchpadSetting(leaf: Leaf, state: LaunchpadState): Outcome {
   if (leaf.value === null || leaf.value === '') return reportDropped('it is empty')
   const hasOwnSecretHandling = /\.(configData|keyData|adminPassword)$/.test(leaf.pattern)
   if (!hasOwnSecretHandling && typeof leaf.value === 'string' && containsSecret(leaf.value))
     return reportDropped(SECRET_NOT_COPIED)
   return (
-    convertTopLevelSetting(leaf, assembly) ??
-    convertHostSetting(leaf, assembly) ??
-    convertProductSetting(leaf, assembly) ??
+    convertTopLevelSetting(leaf, state) ??
+    convertHostSetting(leaf, state) ??
+    convertProductSetting(leaf, state) ??
     reportDropped('unknown to Launchpad and to runbook')
   )
 }
 
-function convertTopLevelSetting({ pattern, value }: Leaf, assembly: LaunchpadState): Outcome | undefined {
+function convertTopLevelSetting({ pattern, value }: Leaf, state: LaunchpadState): Outcome | undefined {
   switch (pattern) {
     case 'apiVersion':
     case 'kind':
@@ -101,7 +101,7 @@ function convertTopLevelSetting({ pattern, value }: Leaf, assembly: LaunchpadSta
         .replaceAll(/[^a-z0-9-]+/g, '-')
         .replaceAll(/^-+|-+$/g, '')
         .slice(0, 63)
-      assembly.name = name
+      state.name = name
       return name === value ? reportCopied('name') : reportChanged(`name: ${name}`)
     }
     case 'spec.cluster.prune':

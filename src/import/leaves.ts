@@ -5,7 +5,7 @@ import { parseNonPlaybookYaml } from '../playbook/yaml.ts'
 /** One value of an imported YAML file, with its path and line. */
 export interface Leaf {
   readonly path: readonly (string | number)[]
-  /** The path with '*' for list indexes, such as 'spec.hosts.*.role'. */
+  /** The value's YAML path, joined with dots, in which every list index is replaced by an asterisk. */
   readonly pattern: string
   /** Line number, starting at 1. A value copied by a YAML alias gets the line of the alias. */
   readonly line: number
@@ -40,7 +40,7 @@ export function flattenYaml(text: string, opaqueSections: RegExp): Leaf[] | Pars
   return leaves
 }
 
-/** Keeps `version: 20.10` as '20.10' instead of the number 20.1, as the original tools do. */
+/** Keeps `version: 20.10` as the string '20.10', which YAML would parse as the number 20.1. */
 function preserveNumberText({ value, range }: LocatedNode, text: string): unknown {
   if (typeof value !== 'number') return value
   const sourceText = text.slice(range.start, range.end)

@@ -13,10 +13,10 @@ export const SECRET_NOT_COPIED = 'not copied: there is a secret in it'
 
 const INSTALL_FLAGS_PATH = /^spec\.(mke|ucp|msr|msr2|dtr)\.installFlags(?:\.\*)?$/
 
-/** Converts Launchpad's `installFlags` lists, and returns the import report's results for each list entry by path. */
+/** Converts Launchpad's `installFlags` lists. Returns what became of each list entry, keyed by the entry's YAML path. */
 export function convertInstallFlags(
   leaves: readonly Leaf[],
-  assembly: LaunchpadState,
+  state: LaunchpadState,
 ): ReadonlyMap<string, readonly Outcome[]> {
   const outcomes = new Map<string, Outcome[]>()
   const lists = new Map<string, Leaf[]>()
@@ -28,22 +28,22 @@ export function convertInstallFlags(
   }
   for (const [product, list] of lists)
     for (const flag of parseInstallFlags(list)) {
-      const outcome = convertFlag(flag, product, assembly)
+      const outcome = convertInstallerFlag(flag, product, state)
       for (const { path } of flag.leaves) outcomes.get(path.join('.'))?.push(outcome)
     }
   return outcomes
 }
 
-function convertFlag(flag: Flag, product: string, assembly: LaunchpadState): Outcome {
+function convertInstallerFlag(flag: Flag, product: string, state: LaunchpadState): Outcome {
   if (flag.name === '') return reportDropped('it belongs to no flag')
   if (!isSecretName(flag.name) && containsSecret(flag.value ?? ''))
     return reportDropped(`${flag.name}: ${SECRET_NOT_COPIED}`)
   const isUcp = product === 'mke' || product === 'ucp'
-  return isUcp ? convertUcpFlag(flag, assembly) : convertDtrFlag(flag, assembly)
+  return isUcp ? convertUcpFlag(flag, state) : convertDtrFlag(flag, state)
 }
 
 /** Copies an installer flag that has no playbook setting of its own into `extraFlags`. */
-function addExtraFlag({ name, value }: Flag, extraFlags: string[], playbookKey: string): Outcome {
+function addToExtraInstallFlags({ name, value }: Flag, extraFlags: string[], playbookKey: string): Outcome {
   if (isSecretName(name)) return reportDropped('not copied: secrets are never flags')
   if (!/^--[a-z][a-z0-9-]*$/.test(name))
     return reportDropped(`${name}: write the long form into ${playbookKey}`)
@@ -52,14 +52,13 @@ function addExtraFlag({ name, value }: Flag, extraFlags: string[], playbookKey: 
 }
 
 /** Converts one value under spec.mcr, spec.mke or spec.msr, including their older and newer section names. */
-export function convertProductSetting(leaf: Leaf, assembly: LaunchpadState): Outcome | undefined {
+export function convertProductSetting(leaf: Leaf, state: LaunchpadState): Outcome | undefined {
   const [, section = '', ...rest] = leaf.path
   const key = rest.filter(part => typeof part === 'string').join('.')
   const text = String(leaf.value)
-  if (section === 'mcr' || section === 'engine') return convertEngineSetting(key, text, assembly)
-  if (section === 'mke' || section === 'ucp') return convertUcpSetting(key, text, assembly)
-  if (section === 'msr' || section === 'msr2' || section === 'dtr')
-    return convertDtrSetting(key, text, assembly)
+  if (section === 'mcr' || section === 'engine') return convertEngineSetting(key, text, state)
+  if (section === 'mke' || section === 'ucp') return convertUcpSetting(key, text, state)
+  if (section === 'msr' || section === 'msr2' || section === 'dtr') return convertDtrSetting(key, text, state)
   return undefined
 }
 
@@ -67,9 +66,9 @@ function convertUcpOrDtrSetting(
   product: 'ucp' | 'dtr',
   key: string,
   text: string,
-  assembly: LaunchpadState,
+  state: LaunchpadState,
 ): Outcome | undefined {
-  const target = assembly[product]
+  const target = state[product]
   switch (key) {
     case 'version':
       if (!/^\d+\.\d+\.\d+/.test(text)) return reportDropped(`${text} is not set: write the version`)
@@ -103,18 +102,18 @@ function convertUcpOrDtrSetting(
   }
 }
 
-function convertEngineSetting(key: string, text: string, assembly: LaunchpadState): Outcome | undefined {
+function convertEngineSetting(key: string, text: string, state: LaunchpadState): Outcome | undefined {
   switch (key) {
     case 'version':
       if (!/^\d+(\.\d+)*$/.test(text)) return reportDropped(`${text} is not set: write the version`)
-      assembly.engine = text
+      state.engine = text
       return reportCopied('docker.version')
     case 'channel': {
       // Since Launchpad v1.6, the name of the engine's release channel may end in the version, as in 'stable-23.0'.
       const version = /-(\d+(?:\.\d+)*)$/.exec(text)?.[1]
       if (version === undefined)
         return reportDropped('docker.install names packages and their source instead')
-      assembly.engine ??= version
+      state.engine ??= version
       return reportChanged(`docker.version: ${version}`)
     }
     case 'repoURL':
@@ -135,8 +134,8 @@ function convertEngineSetting(key: string, text: string, assembly: LaunchpadStat
   }
 }
 
-function convertUcpSetting(key: string, text: string, assembly: LaunchpadState): Outcome | undefined {
-  const { ucp: target } = assembly
+function convertUcpSetting(key: string, text: string, state: LaunchpadState): Outcome | undefined {
+  const { ucp: target } = state
   switch (key) {
     case 'adminUsername':
       target.adminUsername = text
@@ -164,7 +163,7 @@ function convertUcpSetting(key: string, text: string, assembly: LaunchpadState):
     case 'swarmUpdateCommands':
       return reportDropped(SWARM_MADE_BY_UCP)
     default:
-      return convertUcpOrDtrSetting('ucp', key, text, assembly)
+      return convertUcpOrDtrSetting('ucp', key, text, state)
   }
 }
 
@@ -197,17 +196,17 @@ function convertUcpFlag(flag: Flag, { ucp: target }: LaunchpadState): Outcome {
     case '--license':
       return reportDropped('see ucp.certificates and ucp.license')
     default:
-      return addExtraFlag(flag, target.flags, 'ucp.extraFlags')
+      return addToExtraInstallFlags(flag, target.flags, 'ucp.extraFlags')
   }
 }
 
-function convertDtrSetting(key: string, text: string, assembly: LaunchpadState): Outcome | undefined {
-  if (key !== 'replicaIDs') return convertUcpOrDtrSetting('dtr', key, text, assembly)
+function convertDtrSetting(key: string, text: string, state: LaunchpadState): Outcome | undefined {
+  if (key !== 'replicaIDs') return convertUcpOrDtrSetting('dtr', key, text, state)
   if (text !== 'sequential')
     return reportDropped(
       'ids of replicas that stand are other ones than runbook derives: read them with runbook init --from ssh://MANAGER',
     )
-  assembly.dtr.isSequential = true
+  state.dtr.isSequential = true
   return reportChanged('dtr.replicas.*.id: 000000000001 and on')
 }
 
@@ -249,6 +248,6 @@ function convertDtrFlag(flag: Flag, { dtr: target }: LaunchpadState): Outcome {
     case '--dtr-key':
       return reportDropped('not copied: name the files in dtr.certificates')
     default:
-      return addExtraFlag(flag, target.flags, 'dtr.extraFlags')
+      return addToExtraInstallFlags(flag, target.flags, 'dtr.extraFlags')
   }
 }

@@ -14,9 +14,9 @@ const secretPatterns: readonly RegExp[] = [
 ]
 
 /** Replaces secret values in free text with '(hidden)', except those for which `isKept` returns true. */
-export function redactSecrets(text: string, isKept: (value: string) => boolean = () => false): string {
+export function redactSecrets(text: string, isHarmless: (value: string) => boolean = () => false): string {
   const redactMatch = (whole: string, before: string, value: string): string =>
-    isKept(value) ? whole : `${before}(hidden)`
+    isHarmless(value) ? whole : `${before}(hidden)`
   return secretPatterns.reduce((result, pattern) => result.replace(pattern, redactMatch), text)
 }
 

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { parseIniInventory } from '../../src/import/ansible/ini.ts'
-import { expandHostPattern } from '../../src/import/ansible/inventory.ts'
+import { expandHostRanges } from '../../src/import/ansible/inventory.ts'
 import { parseAnsibleYaml, UNSAFE } from '../../src/import/ansible/yamlValues.ts'
 import type { ImportResult } from '../../src/import/launchpad.ts'
 import { checkPlaybookRules } from '../../src/catalog/rules.ts'
@@ -79,7 +79,7 @@ it.each([
   ['a[1:999999999]', undefined],
   ['a[x:9]', undefined],
 ])('%s means %j', (pattern, hosts) => {
-  expect(expandHostPattern(pattern)).toEqual(hosts)
+  expect(expandHostRanges(pattern)).toEqual(hosts)
 })
 
 it.each([

@@ -8,7 +8,7 @@ import {
 } from './celValue.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
-import { convertString, translateSingleExpression } from './strings.ts'
+import { convertString, translateIfSingleExpression } from './strings.ts'
 import { UnsupportedError } from './unsupported.ts'
 
 const TRUE = /^(yes|on|1|true|t|y|1\.0)$/i
@@ -20,7 +20,7 @@ const ESCAPES: { readonly [char: string]: string } = { n: '\n', r: '\r', t: '\t'
 export class UndecidedArgumentError extends Error {
   readonly key: string
   readonly cel: string
-  /** Common values of the Ansible argument, such as 'present' and 'absent'. Each gets a step, even if no host uses it now. */
+  /** Common values of the Ansible argument, such as 'present' and 'absent'. A step is generated for each, even if unused now. */
   readonly usual: readonly Json[]
 
   constructor(key: string, cel: string, usual: readonly Json[]) {
@@ -56,7 +56,7 @@ export class ModuleArgs {
     return value
   }
 
-  /** Reads an optional string argument. Its expression may yield null (Ansible's `omit`), and the key is then left out. */
+  /** Reads an optional string argument of an Ansible module. The result may evaluate to null, which stands for Ansible's `omit`. */
   optionalText(...keys: readonly string[]): string | undefined {
     const value = this.take(...keys)
     if (value === undefined) return undefined
@@ -95,8 +95,8 @@ export class ModuleArgs {
     return value === null ? undefined : stringifyValue(value)
   }
 
-  /** Reads a boolean module argument. If a variable supplies it, `isOpen` generates steps for both true and false. */
-  flag(keys: string | readonly string[], isOpen = false): boolean | undefined {
+  /** Reads a boolean module argument. With `coversBothValues`, an argument set by a variable yields steps for true and false. */
+  flag(keys: string | readonly string[], coversBothValues = false): boolean | undefined {
     const [key = '', ...aliases] = [keys].flat()
     const whole = this.#peekWhole([key, ...aliases])
     const word = this.optionalText(key, ...aliases)
@@ -106,7 +106,7 @@ export class ModuleArgs {
     const value = whole ?? fromPlaybookValue(word)
     const isYes = this.#scope.kindOf(value) === 'truth' ? value.cel : createCall('isYes', [value]).cel
     const cel = value.mayBeOmitted ? `dyn(${value.cel}) == null ? null : dyn(isYes(${value.cel}))` : isYes
-    return (this.#decide(key, cel, isOpen ? [true, false] : []) as boolean | null) ?? undefined
+    return (this.#decide(key, cel, coversBothValues ? [true, false] : []) as boolean | null) ?? undefined
   }
 
   /** Reads a module argument that is a list or a comma-separated string. */
@@ -116,7 +116,7 @@ export class ModuleArgs {
     if (Array.isArray(value))
       return (value as readonly Json[]).map(item => this.#convertItem(stringifyValue(item), false))
     const text = stringifyValue(value)
-    const whole = translateSingleExpression(text, this.#scope)
+    const whole = translateIfSingleExpression(text, this.#scope)
     if (whole?.mayBeOmitted && this.#decide(keys[0] ?? '', `dyn(${whole.cel}) != null`, []) === false)
       return undefined
     const items = text.match(/(?:\{\{[^]*?\}\}|\{%[^]*%\}|[^,])+/g) ?? []
@@ -124,7 +124,7 @@ export class ModuleArgs {
   }
 
   #convertItem(text: string, splitsCommas: boolean): string {
-    const whole = translateSingleExpression(text, this.#scope)
+    const whole = translateIfSingleExpression(text, this.#scope)
     const kind = whole && this.#scope.kindOf(whole)
     if (whole === undefined) return convertString(text, this.#scope)
     const { cel } = requireStandaloneValue(whole)
@@ -137,7 +137,7 @@ export class ModuleArgs {
 
   #peekWhole(keys: readonly string[]): CelValue | undefined {
     const value = this.#values.get(keys.find(alias => this.#values.has(alias)) ?? '')
-    return typeof value === 'string' ? translateSingleExpression(value, this.#scope) : undefined
+    return typeof value === 'string' ? translateIfSingleExpression(value, this.#scope) : undefined
   }
 
   #decide(key: string, cel: string, usual: readonly Json[]): Json {

@@ -1,5 +1,5 @@
 import type { OwnStep } from '../../playbook/schema.gen.ts'
-import { allOf, requireShortExpressions } from './celValue.ts'
+import { allOf, rejectOverlongExpressions } from './celValue.ts'
 import type { ModuleCall } from './keywords.ts'
 import { appendLoopLabel, type Loop } from './loops.ts'
 import { isCommandModule } from './outcomes.ts'
@@ -12,8 +12,8 @@ function canFollowChange({ command, reboot }: ConvertedStep): boolean {
   return (command ?? reboot) !== undefined
 }
 
-/** True if the step neither deletes nor overwrites content, so that it may also run without the change that it follows. */
-function onlyAdds(step: ConvertedStep): boolean {
+/** True if the step neither deletes nor overwrites content. An Ansible handler of this kind is safe to run without a trigger. */
+function isNonDestructiveStep(step: ConvertedStep): boolean {
   const { waitFor, download, permissions, package: packages, file } = step
   if (typeof packages === 'object') return packages.names !== undefined && packages.state !== 'absent'
   if (typeof file === 'object') return file.state === 'directory' || file.state === 'link'
@@ -27,7 +27,8 @@ export function checkStep(
   call: ModuleCall,
 ): ConvertedStep {
   if (isHandler && !canFollowChange(step)) {
-    if (!onlyAdds(step)) throw new UnsupportedError('only commands, restarts and reboots can follow a change')
+    if (!isNonDestructiveStep(step))
+      throw new UnsupportedError('only commands, restarts and reboots can follow a change')
     scope.warn('the step is checked in every run, and not only after a change')
   }
   const hideAllowed = (key: string, value: unknown): unknown =>
@@ -68,7 +69,7 @@ export function assembleSteps(
         previous = name
         const stepWhen = condition === 'true' ? undefined : condition
         const control = omitUndefined({ retries, when: stepWhen, forEach: loop?.forEach, onChange })
-        requireShortExpressions([`\${{ ${condition} }}`, control, action])
+        rejectOverlongExpressions([`\${{ ${condition} }}`, control, action])
         return { name, ...control, ...action } as OwnStep
       },
     )

@@ -3,7 +3,7 @@ import {
   type CelValue,
   createCall,
   createLiteral,
-  createTernary,
+  createCelTernary,
   requireOperand,
   stringifyValue,
 } from './celValue.ts'
@@ -82,12 +82,12 @@ export function resolveBuiltin(name: string, scope: Scope): CelValue | undefined
   if (name === 'omit') return { cel: 'null', mayBeOmitted: true }
   if (/^(ansible_)?role_name$/.test(name) && role !== undefined) return createLiteral(role)
   if (name === 'groups')
-    return { cel: 'roles', kind: 'map', member: key => translateGroupsLookup(key, scope) }
+    return { cel: 'roles', kind: 'map', member: key => translateHostsOfGroup(key, scope) }
   if (name === 'hostvars')
     return createFieldOnlyValue(host =>
       createFieldOnlyValue(key => translateHostvarsLookup(host, key, scope)),
     )
-  if (name === 'vars') return createFieldOnlyValue(key => resolveComputedName(key, scope))
+  if (name === 'vars') return createFieldOnlyValue(key => translateDynamicVariableLookup(key, scope))
   if (/^(playbook_dir|role_path|inventory_dir|play_hosts)$/.test(name)) throw noEquivalent(name)
   const isSetting = name === 'ansible_python_interpreter'
   if (!name.startsWith('ansible_') || isSetting || Object.hasOwn(vars, name) || Object.hasOwn(defaults, name))
@@ -159,22 +159,22 @@ function resolveFact(name: string, scope: Scope): CelValue {
   }
 }
 
-/** Translates `vars[name]`, for the names that the expression gives now. */
-export function resolveComputedName(key: CelValue, scope: Scope): CelValue {
+/** Translates Ansible's `vars[expression]` to a CEL map lookup that covers the names the expression yields at import time. */
+export function translateDynamicVariableLookup(key: CelValue, scope: Scope): CelValue {
   if (key.constant !== undefined) return scope.resolve(requireName(key))
   const names = scope.listValues(requireOperand(key).cel).map(stringifyValue)
   if (names.length === 0) throw new UnsupportedError(`the name of a variable is given by '${key.cel}'`)
   const variables = names.map(name => [name, scope.resolve(name)] as const)
-  const select = (toCel: (value: CelValue) => string): string => {
+  const buildLookup = (toCel: (value: CelValue) => string): string => {
     const members = variables.map(([name, value]) => `${JSON.stringify(name)}: dyn(${toCel(value)})`)
     return `{${members.join(', ')}}[${key.cel}]`
   }
-  const cel = select(({ onUse, optional, definedIf = 'true', ...value }) =>
+  const cel = buildLookup(({ onUse, optional, definedIf = 'true', ...value }) =>
     optional === undefined
-      ? createTernary(definedIf, requireOperand(value), createLiteral(null)).cel
+      ? createCelTernary(definedIf, requireOperand(value), createLiteral(null)).cel
       : `${optional}.orValue(null)`,
   )
-  return { cel, definedIf: select(({ definedIf = 'true' }) => definedIf) }
+  return { cel, definedIf: buildLookup(({ definedIf = 'true' }) => definedIf) }
 }
 
 function noEquivalent(name: string): UnsupportedError {
@@ -191,7 +191,7 @@ export function requireName({ constant, cel }: CelValue): string {
   return stringifyValue(constant)
 }
 
-function translateGroupsLookup(groupName: CelValue, scope: Scope): CelValue {
+function translateHostsOfGroup(groupName: CelValue, scope: Scope): CelValue {
   const hostNames = scope.fields.store.hosts.map(({ view }) => view.name)
   const isInventorySorted = hostNames.join() === hostNames.toSorted().join()
   if (!isInventorySorted)

@@ -4,7 +4,7 @@ import {
   asOperand,
   type CelValue,
   createCall,
-  createTernary,
+  createCelTernary,
   createCompound,
   createCondition,
   createLiteral,
@@ -18,7 +18,7 @@ import { type Expression, parseJinjaExpression } from './expression.ts'
 import { translateFilter } from './filters.ts'
 import { translateTest } from './jinjaTests.ts'
 import { translateCall } from './methods.ts'
-import { translateBinary } from './operators.ts'
+import { translateBinaryOperation } from './operators.ts'
 import type { Scope } from './scope.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { asList } from './variables.ts'
@@ -36,14 +36,14 @@ export function translateCondition(when: Json | undefined, scope: Scope): string
     if (/\{\{|\{%/.test(expression))
       throw new UnsupportedError(`'${expression}' contains a nested expression`)
     const termScope = terms.length === 0 ? scope : scope.with({ isCertain: false })
-    terms.push(toCondition(translateJinja(expression, termScope), scope))
+    terms.push(toCelCondition(translateJinja(expression, termScope), scope))
     if (terms.includes('false')) break
   }
   return allOf(terms)
 }
 
 /** Converts a value to a condition by Python's rules: false, 0, None and empty values are false. */
-export function toCondition(value: CelValue, scope?: Scope): string {
+export function toCelCondition(value: CelValue, scope?: Scope): string {
   if (value.condition !== undefined) return value.condition
   if (value.isSecret) return 'true'
   const { cel, constant } = requireOperand(value)
@@ -52,14 +52,14 @@ export function toCondition(value: CelValue, scope?: Scope): string {
 }
 
 /** Converts a value to a string that CEL's string functions accept. */
-export function toText(value: CelValue, scope: Scope): CelValue {
+export function toCelString(value: CelValue, scope: Scope): CelValue {
   const { constant } = requireOperand(value)
   if (typeof constant === 'number' && value.kind === 'number') return createLiteral(String(constant))
   return scope.kindOf(value) === 'text' ? value : createCall('toText', [value], 'text')
 }
 
 /** Wraps a value so that it prints as in Jinja, for example `True` instead of `true`. */
-export function toPrintable(value: CelValue, scope: Scope): CelValue {
+export function toPythonStyleText(value: CelValue, scope: Scope): CelValue {
   if (value.isSecret) return value
   const kind = scope.kindOf(requireOperand(value))
   if (typeof value.constant === 'boolean') return createLiteral(value.constant ? 'True' : 'False')
@@ -90,14 +90,14 @@ export function translateExpression(node: Expression, scope: Scope): CelValue {
     case 'slice':
       return createCall('slice', [node.of, node.from, node.to].map(read))
     case 'not':
-      return createCondition(negate(toCondition(translateExpression(node.of, scope), scope)))
+      return createCondition(negate(toCelCondition(translateExpression(node.of, scope), scope)))
     case 'negative': {
       const inner = read(node.of)
       if (typeof inner.constant === 'number') return createLiteral(-inner.constant)
       return createCompound(`-${asOperand(inner)}`, inner.kind)
     }
     case 'binary':
-      return translateBinary(node, scope)
+      return translateBinaryOperation(node, scope)
     case 'choice':
       return translateInlineIf(node, scope)
     case 'test':
@@ -113,7 +113,7 @@ function translateInlineIf(
   { when: conditionNode, yes: thenNode, no: elseNode }: Expression & { is: 'choice' },
   scope: Scope,
 ): CelValue {
-  const condition = toCondition(translateExpression(conditionNode, scope), scope)
+  const condition = toCelCondition(translateExpression(conditionNode, scope), scope)
   const branchScope = scope.with({ isCertain: false })
   const translateBranch = (node: Expression | undefined): CelValue => {
     if (node === undefined) return createLiteral('')
@@ -121,7 +121,7 @@ function translateInlineIf(
   }
   if (condition === 'true' || condition === 'false')
     return translateBranch(condition === 'true' ? thenNode : elseNode)
-  const choice = createTernary(condition, translateBranch(thenNode), translateBranch(elseNode))
+  const choice = createCelTernary(condition, translateBranch(thenNode), translateBranch(elseNode))
   return elseNode === undefined ? { ...choice, definedIf: condition } : choice
 }
 

@@ -45,7 +45,7 @@ export function getJsonKind(value: Json): ValueKind | undefined {
 export function createLiteral(value: Json): CelValue {
   const kind = getJsonKind(value)
   return {
-    cel: formatAsCel(value, text => JSON.stringify(text)),
+    cel: formatAsCelLiteral(value, text => JSON.stringify(text)),
     constant: value,
     ...(kind !== undefined && { kind }),
     ...(typeof value === 'number' && value < 0 && { needsParentheses: true }),
@@ -63,7 +63,7 @@ export function createCall(name: string, args: readonly (CelValue | string)[], k
 }
 
 /** Creates `condition ? yes : no`. CEL requires both branches to have the same type, so `dyn` is used to unify them. */
-export function createTernary(condition: string, ifTrue: CelValue, ifFalse: CelValue): CelValue {
+export function createCelTernary(condition: string, ifTrue: CelValue, ifFalse: CelValue): CelValue {
   if (condition === 'true' || ifTrue.cel === ifFalse.cel) return ifTrue
   if (condition === 'false') return ifFalse
   const kind = ifTrue.kind === ifFalse.kind ? ifTrue.kind : undefined
@@ -75,12 +75,13 @@ export function createTernary(condition: string, ifTrue: CelValue, ifFalse: CelV
   return ifTrue.mayBeOmitted || ifFalse.mayBeOmitted ? { ...ternary, mayBeOmitted: true } : ternary
 }
 
-function formatAsCel(value: Json, printText: (text: string) => string): string {
+function formatAsCelLiteral(value: Json, printText: (text: string) => string): string {
   if (typeof value === 'string') return printText(value)
-  if (Array.isArray(value)) return `[${value.map(item => formatAsCel(item as Json, printText)).join(', ')}]`
+  if (Array.isArray(value))
+    return `[${value.map(item => formatAsCelLiteral(item as Json, printText)).join(', ')}]`
   if (!isObject(value)) return JSON.stringify(value)
   const members = Object.entries(value).map(
-    ([key, item]) => `${JSON.stringify(key)}: ${formatAsCel(item, printText)}`,
+    ([key, item]) => `${JSON.stringify(key)}: ${formatAsCelLiteral(item, printText)}`,
   )
   return `{${members.join(', ')}}`
 }
@@ -90,7 +91,7 @@ export function fromPlaybookValue(value: Json): CelValue {
   if (!JSON.stringify(value).includes('${{')) return createLiteral(value)
   if (typeof value !== 'string')
     return {
-      cel: formatAsCel(value, text => fromPlaybookValue(text).cel),
+      cel: formatAsCelLiteral(value, text => fromPlaybookValue(text).cel),
       kind: Array.isArray(value) ? 'list' : 'map',
     }
   const pieces = splitExpressions(value, [])
@@ -116,8 +117,8 @@ export function editAroundExpressions(text: string, edit: (masked: string) => st
 }
 
 /** Throws if a value has an expression that runbook would reject as too long. */
-export function requireShortExpressions(value: unknown): void {
-  if (typeof value === 'object' && value !== null) Object.values(value).forEach(requireShortExpressions)
+export function rejectOverlongExpressions(value: unknown): void {
+  if (typeof value === 'object' && value !== null) Object.values(value).forEach(rejectOverlongExpressions)
   if (typeof value !== 'string' || value.length <= MAX_EXPRESSION_CHARS) return
   if (
     splitExpressions(value, []).some(
@@ -138,7 +139,7 @@ export function asOperand({ cel, needsParentheses }: CelValue): string {
 const STRING_OR_OPTIONAL_ACCESS = /"(?:[^"\\]|\\.)*"|[.[]\?/g
 const INNERMOST_BRACKETS = /[([][^()[\]]*[)\]]/g
 
-/** Adds parentheses if the source has one of these operators outside of brackets and strings. */
+/** Parenthesizes a CEL expression if it has one of the operators outside of brackets and strings. */
 function parenthesizeIfHasOperator(cel: string, operators: RegExp): string {
   let topLevelText = cel.replaceAll(STRING_OR_OPTIONAL_ACCESS, token => (token === '[?' ? '[' : ''))
   for (let previousText = ''; previousText !== topLevelText;) {
@@ -175,7 +176,7 @@ export function createCondition(cel: string): CelValue {
   return parenthesizeIfHasOperator(cel, / /) === cel ? { cel, kind: 'truth' } : createCompound(cel, 'truth')
 }
 
-/** Throws unless the value can be computed with. Secrets and Ansible's `omit` can only be passed on unchanged. */
+/** Throws if the value is a secret or Ansible's `omit`, because neither may be the operand of an operator or function. */
 export function requireOperand(value: CelValue): CelValue {
   if (value.mayBeOmitted) throw new UnsupportedError("'omit' must be the whole value")
   if (value.isSecret) throw new UnsupportedError('an expression computes with a secret')

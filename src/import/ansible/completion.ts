@@ -3,7 +3,7 @@ import type { OwnStep, Playbook } from '../../playbook/schema.gen.ts'
 import type { ImportReport } from './report.ts'
 import type { PlaybookVariables } from './variables.ts'
 
-/** Adds the steps to the playbook, with the variables and facts that they use, and the remarks for the user. */
+/** Adds the converted steps to the playbook, with the variables and facts they use. Also returns TODO notes for the user. */
 export function completePlaybook(
   base: Playbook,
   steps: readonly OwnStep[],
@@ -31,7 +31,7 @@ export function completePlaybook(
     ...[...report.differences].map(([text, names]) => todo(['steps'], `${text}: ${names.join(', ')}`)),
     ...listTodosForUntranslatedTasks(steps, ['steps'], report),
   ]
-  // runbook rejects undeclared variables at load time. `vars.?NAME.value()` defers that error until the variable is read.
+  // runbook rejects undeclared variables at load time, so rewrite them as `vars.?NAME.value()`, which fails only when evaluated.
   const optional = new Set([...store.undefined.keys()].filter(name => !asked.includes(name)))
   const readOptional = <T>(value: T): T =>
     JSON.parse(

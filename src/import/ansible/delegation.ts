@@ -7,14 +7,14 @@ import { UnsupportedError } from './unsupported.ts'
 
 export const EACH_HOST_FOR_ITSELF = "despite 'run_once', each host works out the value for itself"
 
-/** Modules that do the same on a host as on the machine that runs Ansible, apart from the network that they see. */
+/** Ansible modules that can run on a managed host instead of on localhost. Only their network access may differ. */
 const RUNS_ANYWHERE = /^(assert|fail|pause|uri)$/
 
-/** The place where a task runs, after `delegate_to` and `run_once`. */
+/** Where an Ansible task runs, as determined by its `delegate_to` keyword. */
 export interface Placement {
-  /** True if Ansible runs the task on its own machine. */
+  /** True if the Ansible task is delegated to localhost. */
   readonly isLocal: boolean
-  /** CEL condition that refuses the plan if a changed value would send the task to another host. */
+  /** CEL condition that makes planning fail if the `delegate_to` expression later names a different host than at import time. */
   readonly guard: string
   /** The only host that runs the task, if the task is delegated to one. */
   readonly delegate?: string
@@ -31,7 +31,7 @@ export function placeTask(module: string, { delegate, targets, scope }: Inherite
   }
   const requireHost = (name: string): string =>
     cel === name ? 'true' : `oneOf(${cel}, [${name}]) == ${name}`
-  // An omitted delegate is the host itself.
+  // If `delegate_to` evaluates to Ansible's `omit` (null) or to the current host, the task is not really delegated.
   if (!scope.mayBeFalse(`dyn(${cel}) == null || dyn(${cel}) == host.name`))
     return {
       isLocal: false,
@@ -46,7 +46,7 @@ export function placeTask(module: string, { delegate, targets, scope }: Inherite
 }
 
 /** Limits the steps of a task to the host that `delegate_to` or `run_once` selects. */
-export function limitToHost(
+export function applyDelegateToAndRunOnce(
   steps: readonly OwnStep[],
   { delegate }: Placement,
   { runsOnce, targets, scope }: InheritedContext,
@@ -54,8 +54,8 @@ export function limitToHost(
   if (delegate === undefined && !runsOnce) return steps
   const host = delegate ?? targets?.[0]
   if (host === undefined) throw new UnsupportedError("'run_once' without an inventory")
-  // A delegated task has the values of the host that it stands for, and a step has those of its own host.
-  if (delegate !== undefined && dependsOnHost(JSON.stringify(steps), scope))
+  // Reject host-specific values: Ansible takes them from the original host, but runbook would take them from the delegate.
+  if (delegate !== undefined && usesHostSpecificValues(JSON.stringify(steps), scope))
     throw new UnsupportedError(
       "'delegate_to' with values of each host: write a step on that host, with 'forEach' over 'hosts'",
     )
@@ -63,14 +63,15 @@ export function limitToHost(
   return steps.map(({ name = '', ...step }) => ({ name, hosts: [host], ...step }))
 }
 
-function dependsOnHost(steps: string, scope: Scope): boolean {
-  const everywhere = scope.onAllHosts()
-  const differs = (name: string): boolean =>
-    everywhere.listValues(name).length !== 1 ||
-    everywhere
+function usesHostSpecificValues(steps: string, scope: Scope): boolean {
+  const allHostsScope = scope.onAllHosts()
+  const variesByHost = (name: string): boolean =>
+    allHostsScope.listValues(name).length !== 1 ||
+    allHostsScope
       .sample(name)
       .some(({ situation, value }) => value === undefined || situation.system !== undefined)
   return (
-    /\b(host|machine|facts)\.|"template":/.test(steps) || (steps.match(/\bvars\.\??\w+/g) ?? []).some(differs)
+    /\b(host|machine|facts)\.|"template":/.test(steps) ||
+    (steps.match(/\bvars\.\??\w+/g) ?? []).some(variesByHost)
   )
 }

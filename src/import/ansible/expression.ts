@@ -31,7 +31,7 @@ export interface CallArguments {
 const MAX_LENGTH = 2_000
 const MAX_DEPTH = 50
 
-/** Set `keepsBackslashes` for `{{ }}` inside YAML values, where Ansible does not treat backslashes as escapes. */
+/** Parses a Jinja expression. Set `keepsBackslashes` inside YAML values, where Ansible does not treat backslashes as escapes. */
 export function parseJinjaExpression(source: string, keepsBackslashes = false): Expression {
   if (source.length > MAX_LENGTH) throw new UnsupportedError(`an expression of ${source.length} characters`)
   return new Parser(tokenize(source, keepsBackslashes), source.trim()).whole()

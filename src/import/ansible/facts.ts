@@ -38,7 +38,7 @@ export class PlaybookFacts {
   /** Returns the `facts:` section of the generated playbook, without the facts that no step, variable or template reads. */
   selectUsed(steps: readonly OwnStep[], others: readonly string[]): Facts {
     const facts: Facts = {}
-    const leaves = flattenSteps(steps)
+    const leaves = listLeafAndLoopSteps(steps)
     const readingTexts = JSON.stringify([...this.#readings.values()])
     const mentions = (name: string, text: string): boolean => new RegExp(`\\bfacts\\.${name}\\b`).test(text)
     for (const [name, shell] of this.#fixed)
@@ -50,7 +50,7 @@ export class PlaybookFacts {
         mentions(name, text),
       )
       if (users.length === 0 && !isNeededEarly) continue
-      // When several steps run only if something is missing, the first usually creates it, so read the fact before the run.
+      // Detect conditions such as `!facts.x`. If several steps share one, the first probably changes the fact, so it is read up front.
       const asksForAbsence = users.some(({ when = '' }) =>
         new RegExp(`!\\(?facts\\.${name}\\b|facts\\.${name} (!=|>) 0`).test(when),
       )
@@ -68,16 +68,16 @@ function isNextUser(leaves: readonly OwnStep[], after: string, user: OwnStep | u
   return leaves[leaves.findIndex(({ name }) => name === after) + 1] === user
 }
 
-function flattenSteps(steps: readonly OwnStep[]): readonly OwnStep[] {
+function listLeafAndLoopSteps(steps: readonly OwnStep[]): readonly OwnStep[] {
   return steps.flatMap(step => {
     const { steps: children, ...group } = step
     if (children === undefined) return [step]
     const isLoop = group.forEach !== undefined
-    return isLoop ? [group, ...flattenSteps(children)] : flattenSteps(children)
+    return isLoop ? [group, ...listLeafAndLoopSteps(children)] : listLeafAndLoopSteps(children)
   })
 }
 
-/** A step's `when`, file content and command arguments can wait for a fact during the run. All else is needed for planning. */
+/** Serializes the parts of a step that must be known at planning time. `when`, file content and arguments may use facts read later. */
 function serializePartsNeededForPlanning({ when, ...step }: OwnStep): string {
   const omitDeferredFacts = (key: string, value: unknown): unknown =>
     key === 'content' || (key === 'argv' && Array.isArray(value))

@@ -1,10 +1,10 @@
-import { toCondition, toText, translateExpression, translateMember } from './cel.ts'
+import { toCelCondition, toCelString, translateExpression, translateMember } from './cel.ts'
 import {
   allOf,
   asOperand,
   type CelValue,
   createCall,
-  createTernary,
+  createCelTernary,
   createLiteral,
   negate,
   requireOperand,
@@ -78,30 +78,31 @@ export function translateFilter(input: CelValue, name: string, call: CallArgumen
   if (input.isSecret && name === 'string') return input
   if (name === 'list' && input.hasTuples) return input
   if (name === 'bool' && input.kind === 'truth') return input
-  if (name === 'regex_search' && call.given.length === 2) return translateGroupSearch(input, call, scope)
+  if (name === 'regex_search' && call.given.length === 2)
+    return translateRegexSearchWithGroup(input, call, scope)
   if (simple !== undefined)
-    return fillPattern(simple, input, readArguments(name, simple[0], call, scope), scope)
+    return fillPattern(simple, input, bindCallArguments(name, simple[0], call, scope), scope)
   switch (name) {
     case 'd':
     case 'default':
-      // If the input is always defined, Jinja never evaluates the default, so it needs no translation.
+      // Skip the `default` filter if its input is always defined, because Jinja never uses the fallback then.
       if (input.definedIf === undefined && call.given.length < 2 && call.named['boolean'] === undefined)
         return input
       return translateDefault(
         input,
-        readArguments(name, 'default_value="" boolean=false', call, scope.with({ isCertain: false })),
+        bindCallArguments(name, 'default_value="" boolean=false', call, scope.with({ isCertain: false })),
         scope,
       )
     case 'ternary': {
-      const [yes = input, no = input] = readArguments(name, 'true_val false_val', call, scope).map(
+      const [yes = input, no = input] = bindCallArguments(name, 'true_val false_val', call, scope).map(
         requireStandaloneValue,
       )
-      return createTernary(toCondition(input, scope), yes, no)
+      return createCelTernary(toCelCondition(input, scope), yes, no)
     }
     case 'to_yaml':
     case 'to_nice_yaml': {
-      const signature = `indent=${name === 'to_yaml' ? 2 : 4} width=80 sort_keys=true`
-      const [indent = input, , sorts = input] = readArguments(name, signature, call, scope)
+      const parameterSpec = `indent=${name === 'to_yaml' ? 2 : 4} width=80 sort_keys=true`
+      const [indent = input, , sorts = input] = bindCallArguments(name, parameterSpec, call, scope)
       scope.warn(
         'YAML has the same data as with Ansible, but its quotes, indentation and line breaks can differ',
       )
@@ -114,38 +115,38 @@ export function translateFilter(input: CelValue, name: string, call: CallArgumen
       return createSecret(variable, 'hash')
     }
     case 'join': {
-      const [separator = input, attribute] = readArguments(name, 'd="" attribute=null', call, scope)
-      const texts = buildListMacro(
+      const [separator = input, attribute] = bindCallArguments(name, 'd="" attribute=null', call, scope)
+      const texts = buildCelMapOrFilter(
         input,
         'map',
         scope,
-        (item, inner) => `toText(${pickAttribute(item, attribute, inner).cel})`,
+        (item, inner) => `toText(${translateAttributePath(item, attribute, inner).cel})`,
       )
-      return { cel: `${texts.cel}.join(${toText(separator, scope).cel})`, kind: 'text' }
+      return { cel: `${texts.cel}.join(${toCelString(separator, scope).cel})`, kind: 'text' }
     }
     case 'sort': {
       if (call.given.length > 0) throw new UnsupportedError("'sort' with these arguments")
-      const [attribute] = readArguments(name, 'attribute=null', call, scope)
-      const keys = buildListMacro(
+      const [attribute] = bindCallArguments(name, 'attribute=null', call, scope)
+      const keys = buildCelMapOrFilter(
         input,
         'map',
         scope,
-        (item, inner) => pickAttribute(item, attribute, inner).cel,
+        (item, inner) => translateAttributePath(item, attribute, inner).cel,
       )
       return createCall('sortBy', [`items(${input.cel})`, keys], 'list')
     }
     case 'map':
-      return buildListMacro(
+      return buildCelMapOrFilter(
         input,
         'map',
         scope,
-        (item, inner) => requireOperand(translateMapFilter(item, call, inner)).cel,
+        (item, inner) => requireOperand(translateMapFilterForItem(item, call, inner)).cel,
       )
     case 'select':
     case 'reject':
     case 'selectattr':
     case 'rejectattr':
-      return buildListMacro(input, 'filter', scope, (item, inner) =>
+      return buildCelMapOrFilter(input, 'filter', scope, (item, inner) =>
         translateSelectFilter(item, name, call, inner),
       )
     default:
@@ -153,9 +154,9 @@ export function translateFilter(input: CelValue, name: string, call: CallArgumen
   }
 }
 
-/** Translates `regex_search(pattern, '\\1')`, which gives a list of the group's text, or null. */
-function translateGroupSearch(input: CelValue, call: CallArguments, scope: Scope): CelValue {
-  const [pattern = input, group] = readArguments('regex_search', 'pattern group', call, scope)
+/** Translates Ansible's `regex_search` filter with a capture group. The result is a list with the captured text, or null. */
+function translateRegexSearchWithGroup(input: CelValue, call: CallArguments, scope: Scope): CelValue {
+  const [pattern = input, group] = bindCallArguments('regex_search', 'pattern group', call, scope)
   if (!/^\\+1$/.test(stringifyValue(group?.constant)))
     throw new UnsupportedError("'regex_search' with these arguments")
   const { cel } = fillPattern(['', 'slice(findMatches(#0, #1), 0, 1)'], input, [pattern], scope)
@@ -171,7 +172,7 @@ export function fillPattern(
   const values = [input, ...args].map(requireOperand)
   const cel = pattern.replaceAll(/([$#])(\d)([.,)]?)/g, (_, sign: string, at: string, next: string) => {
     const given = values[Number(at)] ?? input
-    const value = sign === '#' ? toText(given, scope) : given
+    const value = sign === '#' ? toCelString(given, scope) : given
     return `${next === ',' || next === ')' ? value.cel : asOperand(value)}${next}`
   })
   return {
@@ -182,17 +183,20 @@ export function fillPattern(
 }
 
 /** Binds the arguments of a Jinja call to a signature such as 'width=4 first=false', filling in the defaults. */
-export function readArguments(
+export function bindCallArguments(
   functionName: string,
-  signature: string,
+  parameterSpec: string,
   { given: positional, named }: CallArguments,
   scope: Scope,
 ): readonly CelValue[] {
-  const declared = signature === '' ? [] : signature.split(' ').map(parameter => parameter.split('='))
-  const hasUnknownKeyword = Object.keys(named).some(key => !declared.some(([parameter]) => parameter === key))
+  const declaredParameters =
+    parameterSpec === '' ? [] : parameterSpec.split(' ').map(parameter => parameter.split('='))
+  const hasUnknownKeyword = Object.keys(named).some(
+    key => !declaredParameters.some(([parameter]) => parameter === key),
+  )
   const unsupported = new UnsupportedError(`'${functionName}' with these arguments`)
-  if (positional.length > declared.length || hasUnknownKeyword) throw unsupported
-  return declared.map(([key = '', defaultJson], i) => {
+  if (positional.length > declaredParameters.length || hasUnknownKeyword) throw unsupported
+  return declaredParameters.map(([key = '', defaultJson], i) => {
     const argument = positional[i] ?? named[key]
     if (argument !== undefined) return translateExpression(argument, scope)
     if (defaultJson === undefined) throw unsupported
@@ -212,18 +216,19 @@ function translateDefault(
     throw new UnsupportedError("'default' with these arguments")
   if (isStrict && definedIf === 'true') return value
   // In `a | default(b) | default(c)`, the fallback `b` may be undefined too, so the result may still be undefined.
-  const open = fallback.definedIf === undefined ? {} : { definedIf: `${definedIf} || ${fallback.definedIf}` }
+  const definedness =
+    fallback.definedIf === undefined ? {} : { definedIf: `${definedIf} || ${fallback.definedIf}` }
   const { onUse: _, optional: __, definedIf: ___, ...other } = requireStandaloneValue(fallback)
   if (isStrict && optional !== undefined && !optional.includes('[?')) {
     const omitted = other.mayBeOmitted && { mayBeOmitted: true as const }
-    return { cel: `${optional}.orValue(${other.cel})`, ...omitted, ...open }
+    return { cel: `${optional}.orValue(${other.cel})`, ...omitted, ...definedness }
   }
-  const condition = isStrict ? definedIf : allOf([definedIf, toCondition(value, scope)])
-  return { ...createTernary(condition, requireStandaloneValue(value), other), ...open }
+  const condition = isStrict ? definedIf : allOf([definedIf, toCelCondition(value, scope)])
+  return { ...createCelTernary(condition, requireStandaloneValue(value), other), ...definedness }
 }
 
 /** Builds a CEL `map` or `filter` call over a list. Nested calls get distinct item variables (x, x1, x2). */
-export function buildListMacro(
+export function buildCelMapOrFilter(
   list: CelValue,
   macro: 'map' | 'filter',
   scope: Scope,
@@ -236,7 +241,7 @@ export function buildListMacro(
   return { cel: `${items}.${macro}(${itemVariable}, ${translateBody(item, itemScope)})`, kind: 'list' }
 }
 
-function pickAttribute(item: CelValue, attribute: CelValue | undefined, scope: Scope): CelValue {
+function translateAttributePath(item: CelValue, attribute: CelValue | undefined, scope: Scope): CelValue {
   if (attribute === undefined || attribute.constant === null) return item
   if (attribute.constant === undefined)
     throw new UnsupportedError("an 'attribute' that is given by a variable")
@@ -245,12 +250,12 @@ function pickAttribute(item: CelValue, attribute: CelValue | undefined, scope: S
   return keys.reduce((container, key) => translateMember(container, toKeyOrIndex(key), scope), item)
 }
 
-function translateMapFilter(item: CelValue, call: CallArguments, scope: Scope): CelValue {
+function translateMapFilterForItem(item: CelValue, call: CallArguments, scope: Scope): CelValue {
   const [filterName, ...given] = call.given
   if (filterName !== undefined)
     return translateFilter(item, requireLiteralFilterName(filterName), { ...call, given }, scope)
-  const [attribute, fallback] = readArguments('map', 'attribute default=null', call, scope)
-  const attributeValue = pickAttribute(item, attribute, scope)
+  const [attribute, fallback] = bindCallArguments('map', 'attribute default=null', call, scope)
+  const attributeValue = translateAttributePath(item, attribute, scope)
   return fallback?.constant === null
     ? attributeValue
     : translateDefault(attributeValue, [fallback ?? attributeValue, createLiteral(false)], scope)
@@ -267,11 +272,11 @@ function translateSelectFilter(
   const [testName, ...given] = call.given.slice(byAttribute ? 1 : 0)
   const subject =
     byAttribute && attribute !== undefined
-      ? pickAttribute(item, translateExpression(attribute, scope), scope)
+      ? translateAttributePath(item, translateExpression(attribute, scope), scope)
       : item
   const testCondition =
     testName === undefined
-      ? toCondition(subject)
+      ? toCelCondition(subject)
       : translateTest(subject, requireLiteralFilterName(testName), { ...call, given }, scope)
   return filterName.startsWith('reject') ? negate(testCondition) : testCondition
 }

@@ -1,7 +1,7 @@
-import { toCondition, translateExpression } from './cel.ts'
+import { toCelCondition, translateExpression } from './cel.ts'
 import { asOperand, type CelValue, createCall, requireOperand } from './celValue.ts'
 import { type Expression, parseJinjaExpression } from './expression.ts'
-import { buildListMacro } from './filters.ts'
+import { buildCelMapOrFilter } from './filters.ts'
 import type { Scope } from './scope.ts'
 import type { TemplateNode } from './templateNodes.ts'
 
@@ -18,8 +18,8 @@ export function translateLoopSource(
   }
   const hasIfClause = node.is === 'choice' && node.no === undefined
   if (hasIfClause)
-    return buildListMacro(translateList(node.yes), 'filter', scope, (item, itemScope) =>
-      toCondition(translateExpression(node.when, bindLoopNames(names, item, itemScope))),
+    return buildCelMapOrFilter(translateList(node.yes), 'filter', scope, (item, itemScope) =>
+      toCelCondition(translateExpression(node.when, bindLoopNames(names, item, itemScope))),
     )
   const source = requireOperand(translateList(node))
   return scope.kindOf(source) === 'list' ? source : createCall('items', [source], 'list')

@@ -5,7 +5,7 @@ import { type InheritedContext, inheritKeywords, parseModuleCall } from './keywo
 import { findTaskFile, inheritVarsAndCondition } from './includes.ts'
 import type { ImportReport } from './report.ts'
 import type { Scope } from './scope.ts'
-import { childLocation, type SourceLocation, valueAt, loadSourceRoot } from './source.ts'
+import { childLocation, type SourceLocation, valueAt, loadYamlSourceFile } from './source.ts'
 import { convertString } from './strings.ts'
 import { UnsupportedError, fallBackIfUnsupported } from './unsupported.ts'
 import { asList, asMap } from './variables.ts'
@@ -26,7 +26,7 @@ const MAX_IMPORT_DEPTH = 10
 /** The handlers of an Ansible play, and the notifications that they have received since they last ran. */
 export class Handlers {
   pending: Notification[] = []
-  /** Placeholder steps for handler files that could not be read. */
+  /** Stub steps that stand in for Ansible handler files that could not be read. */
   #refused: OwnStep[] = []
   readonly #all: Handler[] = []
   readonly #report: ImportReport
@@ -55,7 +55,7 @@ export class Handlers {
           const { _raw_params: raw, file = raw } = parseModuleCall(task).args
           const path = findTaskFile(stringifyValue(file), here, inherited.scope, 'handlers')
           if (depth > MAX_IMPORT_DEPTH) throw new UnsupportedError(`'${path}' includes itself`)
-          this.register(loadSourceRoot(path, inherited.scope.fields.files), inner, depth + 1)
+          this.register(loadYamlSourceFile(path, inherited.scope.fields.files), inner, depth + 1)
         }
       } catch (error) {
         if (!(error instanceof UnsupportedError)) throw error

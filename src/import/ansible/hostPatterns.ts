@@ -34,7 +34,10 @@ export function convertHostPattern(
   })
 }
 
-export function matchHosts(selection: readonly string[] | undefined, { hosts }: Playbook): readonly string[] {
+export function listHostsByNameOrRole(
+  selection: readonly string[] | undefined,
+  { hosts }: Playbook,
+): readonly string[] {
   return Object.entries(hosts)
     .filter(
       ([name, { roles = [] }]) =>

@@ -33,7 +33,7 @@ export function importInventory(
     [...inventory.hosts.keys()].map(host => [host, resolveHostVariables(host, inventory, varsFiles, order)]),
   )
   const effectiveValues = new Set([...effective.values()].flatMap(values => [...values.values()]))
-  /** Caches converted values, so that each value is reported only once. */
+  /** Caches converted inventory values, so that each appears only once in the import report. */
   const converted = new Map<InventoryValue, Json | undefined>()
   const convertLayers = (at: string, ...layers: readonly (InventoryValues | undefined)[]): VariableMap => {
     const values: VariableMap = {}
@@ -102,13 +102,13 @@ function buildPlaybook(
   roles: ReadonlyMap<string, VariableMap>,
   vars: VariableMap,
 ): Playbook {
-  const ssh = findCommonLogin(hosts)
+  const ssh = findMostFrequentLogin(hosts)
   const rolesWithVars = [...roles].filter(([, values]) => Object.keys(values).length > 0)
   return {
     runbook: 1,
     name,
     ...(ssh !== undefined && { ssh }),
-    hosts: ssh === undefined ? hosts : omitCommonLogin(hosts, ssh),
+    hosts: ssh === undefined ? hosts : omitDefaultLoginFromHosts(hosts, ssh),
     ...(rolesWithVars.length > 0 && {
       roles: Object.fromEntries(
         rolesWithVars.map(([group, values]) => [toRoleName(group), { vars: values }]),
@@ -119,7 +119,7 @@ function buildPlaybook(
   }
 }
 
-/** Finds variables on which a host's Ansible groups disagree. runbook roles have no precedence, so the host must set them. */
+/** Finds variables that a host's Ansible groups set to different values. runbook roles have no precedence, so the host gets the winner. */
 function resolveGroupConflicts(
   groups: readonly string[],
   roles: ReadonlyMap<string, VariableMap>,
@@ -143,7 +143,7 @@ function resolveGroupConflicts(
 type Login = Pick<HostSpec, 'user' | 'sudo'>
 
 /** Returns the most frequent combination of user and sudo mode, provided that every host has a user. */
-function findCommonLogin(hosts: { readonly [name: string]: HostSpec }): Login | undefined {
+function findMostFrequentLogin(hosts: { readonly [name: string]: HostSpec }): Login | undefined {
   const logins = Object.values(hosts).map(({ user, sudo }) => ({ user, sudo }))
   if (logins.some(({ user }) => user === undefined)) return undefined
   const counts = new Map<string, number>()
@@ -152,7 +152,7 @@ function findCommonLogin(hosts: { readonly [name: string]: HostSpec }): Login | 
   return mostFrequent === undefined ? undefined : (JSON.parse(mostFrequent[0]) as Login)
 }
 
-function omitCommonLogin(hosts: { readonly [name: string]: HostSpec }, login: Login): typeof hosts {
+function omitDefaultLoginFromHosts(hosts: { readonly [name: string]: HostSpec }, login: Login): typeof hosts {
   return Object.fromEntries(
     Object.entries(hosts).map(([name, { address, user, sudo, ...host }]) => [
       name,

@@ -5,7 +5,7 @@ import { createLiteral, fromPlaybookValue, stringifyValue } from './celValue.ts'
 import { type InheritedContext, withTaskVariables } from './keywords.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
-import { type SourceLocation, loadSourceRoot, valueAt } from './source.ts'
+import { type SourceLocation, loadYamlSourceFile, valueAt } from './source.ts'
 import { convertString } from './strings.ts'
 import { MissingFileError, UnsupportedError } from './unsupported.ts'
 import { asList, asMap, type IncludedVariables } from './variables.ts'
@@ -14,19 +14,19 @@ import { asList, asMap, type IncludedVariables } from './variables.ts'
 export function inheritVarsAndCondition(
   task: VariableMap,
   inherited: InheritedContext,
-  isDynamic: boolean,
+  isDynamicInclude: boolean,
 ): InheritedContext {
   const scope = withTaskVariables(task, inherited.scope)
   if (task['when'] === undefined) return { ...inherited, scope }
-  const fixedCondition = isDynamic ? translateCondition(task['when'], scope) : undefined
+  const conditionAtInclude = isDynamicInclude ? translateCondition(task['when'], scope) : undefined
   return {
     ...inherited,
     scope,
-    when: [...inherited.when, taskScope => fixedCondition ?? translateCondition(task['when'], taskScope)],
+    when: [...inherited.when, taskScope => conditionAtInclude ?? translateCondition(task['when'], taskScope)],
   }
 }
 
-/** Removes a leading `{{ role_path }}/` or `{{ playbook_dir }}/`, because the importer searches those folders anyway. */
+/** Removes a leading `role_path` or `playbook_dir` variable from a file name, because the importer searches those folders anyway. */
 export function stripRoleOrPlaybookFolder(name: string): string {
   return name.replace(/^\{\{\s*(role_path|playbook_dir)\s*\}\}\//, '')
 }
@@ -76,7 +76,7 @@ export function listCandidates(
           {
             name,
             path: find(name),
-            when: constant === undefined ? buildFileNameCondition(cel, name) : 'true',
+            when: constant === undefined ? buildFileNameEqualsCondition(cel, name) : 'true',
           },
         ]
       } catch (error) {
@@ -92,7 +92,7 @@ export function listCandidates(
 const TEXT_AROUND_ONE_FACT = /^(?:"([^"\\]*)" \+ )?string\((vars\.ansible_\w+)\)(?: \+ "([^"\\]*)")?$/
 
 /** Builds the condition under which a templated file name, such as `setup-{{ os }}.yml`, expands to `fileName`. */
-function buildFileNameCondition(nameExpression: string, fileName: string): string {
+function buildFileNameEqualsCondition(nameExpression: string, fileName: string): string {
   const [, prefix = '', variable, suffix = ''] = TEXT_AROUND_ONE_FACT.exec(nameExpression) ?? []
   if (variable === undefined) return `(${nameExpression}) == ${createLiteral(fileName).cel}`
   return `${variable} == ${createLiteral(fileName.slice(prefix.length, fileName.length - suffix.length)).cel}`
@@ -103,11 +103,11 @@ function listNamePatterns(
   name: string,
   scope: Scope,
 ): { readonly names: readonly string[]; readonly isRequired: boolean } {
-  const lookup =
+  const playbookFiles =
     /^\{\{\s*(?:lookup|query|q)\(\s*['"](?:ansible\.builtin\.)?first_found['"]\s*,\s*(\w+)\s*\)\s*\}\}$/
   const isItem =
     name.replaceAll(/\s/g, '') === `{{${stringifyValue(asMap(task['loop_control'])['loop_var'] ?? 'item')}}}`
-  const [, variable] = lookup.exec(isItem ? stringifyValue(task['loop']) : name) ?? []
+  const [, variable] = playbookFiles.exec(isItem ? stringifyValue(task['loop']) : name) ?? []
   const terms =
     variable === undefined ? (isItem ? task['with_first_found'] : undefined) : scope.fields.vars[variable]
   if (terms === undefined) return { names: [name], isRequired: true }
@@ -131,12 +131,12 @@ export function includeVariables(
   when: string,
   scope: Scope,
 ): Candidates {
-  const { files: lookup, role, store } = scope.fields
+  const { files: playbookFiles, role, store } = scope.fields
   const { _raw_params: raw, file = raw, ...others } = args
   const [unsupported] = Object.keys(others)
   if (unsupported !== undefined) throw new UnsupportedError(`'include_vars' with '${unsupported}'`)
   const candidates = listCandidates(task, file, scope, name => {
-    const found = lookup.find(name, 'vars', role)
+    const found = playbookFiles.find(name, 'vars', role)
     if (found === undefined || found.isFolder) throw new MissingFileError(name)
     return found.path
   })
@@ -145,28 +145,32 @@ export function includeVariables(
 }
 
 function loadCandidates({ files }: Candidates, scope: Scope): IncludedVariables['files'] {
-  return files.map(({ when, name, path }) => ({ when, name, values: loadVariables(path, scope) }))
+  return files.map(({ when, name, path }) => ({
+    when,
+    name,
+    values: loadVariablesUnlessEncrypted(path, scope),
+  }))
 }
 
-/** Loads an Ansible variable file. A vault-encrypted file cannot be read, so unknown variables then count as secrets. */
-export function loadVariables(path: string, { fields: { files, store } }: Scope): VariableMap {
+/** Loads an Ansible variable file. If it is vault-encrypted, returns nothing and notes that undefined variables may be secrets. */
+export function loadVariablesUnlessEncrypted(path: string, { fields: { files, store } }: Scope): VariableMap {
   const isEncrypted = files.read(path)?.startsWith('$ANSIBLE_VAULT')
-  if (!isEncrypted) return asMap(valueAt(loadSourceRoot(path, files)))
+  if (!isEncrypted) return asMap(valueAt(loadYamlSourceFile(path, files)))
   store.hasVault = true
   return {}
 }
 
 /** Loads one entry of an Ansible play's `vars_files`. If the entry is a list, the first existing file is used. */
-export function loadVarsFile(entry: Json, scope: Scope): VariableMap {
-  const { files: lookup, store } = scope.fields
+export function loadOrDeferVarsFile(entry: Json, scope: Scope): VariableMap {
+  const { files: playbookFiles, store } = scope.fields
   const candidates = listCandidates({ with_first_found: entry }, '{{ item }}', scope, name => {
-    const varsFile = lookup.find(name, 'vars')
+    const varsFile = playbookFiles.find(name, 'vars')
     if (varsFile === undefined) throw new MissingFileError(name)
     return varsFile.path
   })
   const [firstFile] = candidates.files
   const isSameOnAllHosts = firstFile?.when === 'true'
-  if (isSameOnAllHosts) return loadVariables(firstFile.path, scope)
+  if (isSameOnAllHosts) return loadVariablesUnlessEncrypted(firstFile.path, scope)
   store.included.push({ when: 'true', files: loadCandidates(candidates, scope), isRequired: true })
   return {}
 }

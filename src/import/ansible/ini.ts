@@ -3,13 +3,15 @@ import type { ParseError } from '../leaves.ts'
 import { splitWordsBeforeComment } from '../shellWords.ts'
 import {
   emptyInventory,
-  expandHostPattern,
+  expandHostRanges,
   getOrCreateGroup,
   getOrCreateHost,
   type Inventory,
   type InventoryValues,
 } from './inventory.ts'
 import { parseVarsFile } from './yamlValues.ts'
+
+type ErrorMessage = string
 
 const SECTION = /^\[([^:\]\s]+)(?::(\w+))?\]\s*(?:#.*)?$/
 
@@ -37,16 +39,20 @@ export function parseIniInventory(text: string): Inventory | ParseError {
     if (/^\[.*\]$/.test(content)) return { line, message: `'${content}' is not a valid section header` }
     const error =
       sectionKind === 'vars'
-        ? parseVariableLine(content, line, getOrCreateGroup(inventory, section).vars)
+        ? addVariableFromLine(content, line, getOrCreateGroup(inventory, section).vars)
         : sectionKind === 'children'
           ? addChildGroupFromLine(content, section, inventory)
-          : parseHostLine(content, line, section, inventory)
+          : addHostsFromLine(content, line, section, inventory)
     if (error !== undefined) return { line, message: error }
   }
   return inventory
 }
 
-function addChildGroupFromLine(content: string, parent: string, inventory: Inventory): string | undefined {
+function addChildGroupFromLine(
+  content: string,
+  parent: string,
+  inventory: Inventory,
+): ErrorMessage | undefined {
   const [, name] = /^([^\s#]+)\s*(?:#.*)?$/.exec(content) ?? []
   if (name === undefined) return `'${content}' is not a valid group name`
   getOrCreateGroup(inventory, name)
@@ -54,7 +60,7 @@ function addChildGroupFromLine(content: string, parent: string, inventory: Inven
   return undefined
 }
 
-function parseVariableLine(content: string, line: number, vars: InventoryValues): string | undefined {
+function addVariableFromLine(content: string, line: number, vars: InventoryValues): ErrorMessage | undefined {
   const equalsAt = content.indexOf('=')
   if (equalsAt < 0) return `'${content}' does not have the form NAME=VALUE`
   const value = parsePythonLiteral(content.slice(equalsAt + 1).trim())
@@ -62,17 +68,17 @@ function parseVariableLine(content: string, line: number, vars: InventoryValues)
   return undefined
 }
 
-function parseHostLine(
+function addHostsFromLine(
   content: string,
   line: number,
   section: string,
   inventory: Inventory,
-): string | undefined {
+): ErrorMessage | undefined {
   const pieces = splitWordsBeforeComment(content)
   if (pieces === undefined) return 'a quote is not closed'
   const [pattern = '', ...settings] = pieces
   const [, bare = pattern, port] = /^([^:[\]]*(?:\[[^\]]*\][^:[\]]*)*):(\d+)$/.exec(pattern) ?? []
-  const names = expandHostPattern(bare)
+  const names = expandHostRanges(bare)
   if (names === undefined) return `'${bare}' is not a valid host range`
   const malformed = settings.find(setting => !/^[^=]+=/.test(setting))
   if (malformed !== undefined) return `'${malformed}' does not have the form NAME=VALUE`

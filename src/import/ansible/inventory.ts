@@ -37,14 +37,14 @@ export function getOrCreateHost({ hosts }: Inventory, name: string): InventoryVa
 const MAX_HOSTS_PER_RANGE = 10_000
 
 /** Expands ranges such as `web[01:03]`, `db-[a:c]` or `[0:10:5]` (step 5). Returns undefined for an invalid range. */
-export function expandHostPattern(pattern: string): readonly string[] | undefined {
+export function expandHostRanges(pattern: string): readonly string[] | undefined {
   const [rangeText, first = '', last = '', step = '1'] = /\[(\w*):(\w+)(?::(\d+))?\]/.exec(pattern) ?? []
   if (rangeText === undefined) return [pattern]
   const offset = pattern.indexOf(rangeText)
   const increment = Number(step)
   const names = increment > 0 ? expandRange(first === '' ? '0' : first, last, increment) : undefined
   const [prefix, suffix] = [pattern.slice(0, offset), pattern.slice(offset + rangeText.length)]
-  return names?.flatMap(name => expandHostPattern(prefix + name + suffix) ?? [])
+  return names?.flatMap(name => expandHostRanges(prefix + name + suffix) ?? [])
 }
 
 function expandRange(first: string, last: string, increment: number): readonly string[] | undefined {

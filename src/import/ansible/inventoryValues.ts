@@ -4,7 +4,7 @@ import { isSecretVariable, SECRET_NOT_COPIED } from './secretValues.ts'
 import { UNSAFE } from './yamlValues.ts'
 
 interface ConvertedValue {
-  /** Undefined if no part of the value could be converted. */
+  /** The inventory value in runbook's syntax. Undefined if no part of it could be converted. */
   readonly value: Json | undefined
   readonly lost: readonly { readonly path: readonly string[]; readonly why: string }[]
 }

@@ -1,4 +1,4 @@
-import { toCondition, toText, translateExpression } from './cel.ts'
+import { toCelCondition, toCelString, translateExpression } from './cel.ts'
 import {
   asOperand,
   type CelValue,
@@ -63,8 +63,8 @@ export function translateTest(subject: CelValue, name: string, call: CallArgumen
   const compare = (left: CelValue, operator: string, right: CelValue): string =>
     applyOperator(operator, left, right, scope).cel
   if (first === undefined) {
-    if (name === 'truthy') return toCondition(subject, scope)
-    if (name === 'falsy') return negate(toCondition(subject, scope))
+    if (name === 'truthy') return toCelCondition(subject, scope)
+    if (name === 'falsy') return negate(toCelCondition(subject, scope))
     if (name === 'true' || name === 'false') return compare(subject, '==', createLiteral(name === 'true'))
     if (name === 'even' || name === 'odd')
       return `${asOperand(requireOperand(subject))} % 2 ${name === 'even' ? '==' : '!='} 0`
@@ -73,7 +73,7 @@ export function translateTest(subject: CelValue, name: string, call: CallArgumen
   if (name === 'version' || name === 'version_compare') {
     const operator = OPERATORS.get(second === undefined ? 'eq' : stringifyValue(second.constant))
     if (operator === undefined) throw unsupported
-    return `compareVersions(${toText(subject, scope).cel}, ${toText(first, scope).cel}) ${operator} 0`
+    return `compareVersions(${toCelString(subject, scope).cel}, ${toCelString(first, scope).cel}) ${operator} 0`
   }
   const operator = name === 'sameas' && first.kind !== 'text' ? '==' : OPERATORS.get(name)
   if (second !== undefined) throw unsupported
@@ -82,5 +82,5 @@ export function translateTest(subject: CelValue, name: string, call: CallArgumen
   if (name === 'divisibleby') return `${asOperand(requireOperand(subject))} % ${asOperand(first)} == 0`
   if (name !== 'match' && name !== 'search' && name !== 'regex') throw unsupported
   const pattern = name === 'match' ? `"^(?:" + ${asOperand(first)} + ")"` : first.cel
-  return `${asOperand(toText(subject, scope))}.matches(${pattern})`
+  return `${asOperand(toCelString(subject, scope))}.matches(${pattern})`
 }

@@ -4,7 +4,7 @@ import { parseKeyValuePairs } from './args.ts'
 import { stringifyValue } from './celValue.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
-import { convertString, translateSingleExpression } from './strings.ts'
+import { convertString, translateIfSingleExpression } from './strings.ts'
 import { LOGIN_USER } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { asList, asMap } from './variables.ts'
@@ -101,7 +101,7 @@ export function inheritKeywords(task: VariableMap, inherited: InheritedContext):
     if (task[key] !== undefined && task[key] !== false) throw new UnsupportedError(why)
   if (task['check_mode'] === true) throw new UnsupportedError("'check_mode: yes', which changes nothing")
   const { scope } = inherited
-  if (readBooleanKeyword(task, 'delegate_facts', scope) === true)
+  if (evaluateBooleanKeyword(task, 'delegate_facts', scope) === true)
     throw new UnsupportedError("'delegate_facts'")
   const user =
     task['become_user'] === undefined
@@ -114,27 +114,27 @@ export function inheritKeywords(task: VariableMap, inherited: InheritedContext):
   const delegate = (connection ?? localAction) === undefined ? host : 'localhost'
   return {
     ...rest,
-    becomes: readBooleanKeyword(task, 'become', scope) ?? inherited.becomes,
+    becomes: evaluateBooleanKeyword(task, 'become', scope) ?? inherited.becomes,
     ...(user !== undefined && { user }),
     ...(env !== undefined && { env: { ...inherited.env, ...env } }),
-    ...((readBooleanKeyword(task, 'ignore_errors', scope) ?? ignoresErrors) && { ignoresErrors: true }),
-    ...((readBooleanKeyword(task, 'run_once', scope) ?? runsOnce) && { runsOnce: true }),
+    ...((evaluateBooleanKeyword(task, 'ignore_errors', scope) ?? ignoresErrors) && { ignoresErrors: true }),
+    ...((evaluateBooleanKeyword(task, 'run_once', scope) ?? runsOnce) && { runsOnce: true }),
     ...(delegate !== undefined && { delegate: stringifyValue(delegate) }),
     notify: task['notify'] === undefined ? inherited.notify : asList(task['notify']),
   }
 }
 
-function readBooleanKeyword(task: VariableMap, key: string, scope: Scope): boolean | undefined {
+function evaluateBooleanKeyword(task: VariableMap, key: string, scope: Scope): boolean | undefined {
   const text = stringifyValue(task[key] ?? undefined)
   if (text === '') return undefined
   if (/^(true|yes|false|no)$/i.test(text)) return /^(true|yes)$/i.test(text)
-  const value = translateSingleExpression(text, scope)
-  const [current, ...others] = value === undefined ? [] : scope.listValues(`isYes(${value.cel})`)
-  if (typeof current !== 'boolean' || others.length > 0)
+  const value = translateIfSingleExpression(text, scope)
+  const [firstValue, ...otherValues] = value === undefined ? [] : scope.listValues(`isYes(${value.cel})`)
+  if (typeof firstValue !== 'boolean' || otherValues.length > 0)
     throw new UnsupportedError(`'${key}' that is given by an expression`)
   if (value?.constant === undefined)
-    scope.warn(`'${key}' is ${current} by today's values, and does not follow a change of them`)
-  return current
+    scope.warn(`'${key}' is ${firstValue} by today's values, and does not follow a change of them`)
+  return firstValue
 }
 
 export function withTaskVariables(task: VariableMap, scope: Scope): Scope {
@@ -142,8 +142,12 @@ export function withTaskVariables(task: VariableMap, scope: Scope): Scope {
 }
 
 /** Returns the user that runs the task, or undefined for root. */
-export function getTaskUser({ becomes, user, scope }: InheritedContext): string | undefined {
-  if (becomes) return user === 'root' ? undefined : user
+export function getNonRootTaskUser({
+  becomes: mayBecomeUser,
+  user,
+  scope,
+}: InheritedContext): string | undefined {
+  if (mayBecomeUser) return user === 'root' ? undefined : user
   const { situations, store } = scope.fields
   const logsInAsRoot = store.inventory.size > 0 && situations.every(({ host }) => host.view.user === 'root')
   return logsInAsRoot ? undefined : LOGIN_USER
@@ -151,22 +155,22 @@ export function getTaskUser({ becomes, user, scope }: InheritedContext): string 
 
 function convertEnvironment(value: Json | undefined, scope: Scope): InheritedContext['env'] {
   if (value === undefined || value === null) return undefined
-  if (!isObject(value)) return convertEnvironmentVariable(stringifyValue(value), scope)
+  if (!isObject(value)) return convertEnvironmentMapExpression(stringifyValue(value), scope)
   const toEnvironmentText = (item: Json): string => {
     if (typeof item === 'boolean') return item ? 'True' : 'False'
-    const whole = translateSingleExpression(stringifyValue(item), scope)
-    if (whole?.mayBeOmitted !== true) return convertString(stringifyValue(item), scope)
+    const expression = translateIfSingleExpression(stringifyValue(item), scope)
+    if (expression?.mayBeOmitted !== true) return convertString(stringifyValue(item), scope)
     scope.warn('an environment variable that Ansible omits is empty here')
-    return `\${{ text(${whole.cel}) }}`
+    return `\${{ text(${expression.cel}) }}`
   }
   return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, toEnvironmentText(item)]))
 }
 
-/** Converts `environment: "{{ proxy_env }}"`, for the names that the map has now. */
-function convertEnvironmentVariable(text: string, scope: Scope): InheritedContext['env'] {
-  const { cel = 'null' } = translateSingleExpression(text, scope) ?? {}
-  const [names, ...others] = scope.listValues(`kindOf(${cel}) == "map" ? dyn(items(${cel})) : null`)
-  if (!Array.isArray(names) || others.length > 0)
+/** Converts `environment: "{{ proxy_env }}"` to one environment variable for each key that the map has at import time. */
+function convertEnvironmentMapExpression(text: string, scope: Scope): InheritedContext['env'] {
+  const { cel = 'null' } = translateIfSingleExpression(text, scope) ?? {}
+  const [names, ...otherValues] = scope.listValues(`kindOf(${cel}) == "map" ? dyn(items(${cel})) : null`)
+  if (!Array.isArray(names) || otherValues.length > 0)
     throw new UnsupportedError("'environment' must be a map with the same names on all hosts")
   scope.warn("names that are added to the map under 'environment' later are not passed on")
   const entries = names.map(
@@ -181,7 +185,7 @@ const ANSIBLE_DEFAULT_RETRIES = 3
 const MAX_RETRIES = 100
 
 /** Converts Ansible's `until: result is succeeded` to a retry count. Other `until` conditions are not supported. */
-export function convertRetries({ until, retries }: VariableMap): number | undefined {
+export function convertUntilToRetryCount({ until, retries }: VariableMap): number | undefined {
   if (until === undefined) return undefined
   if (!UNTIL_SUCCESS.test(asList(until).map(stringifyValue).join(' and ')))
     throw new UnsupportedError("'until': 'retries' tries again what failed, and 'waitFor' waits")

@@ -1,4 +1,4 @@
-import { toCondition, translateJinja } from './cel.ts'
+import { toCelCondition, translateJinja } from './cel.ts'
 import { type CelValue, requireStandaloneValue, stringifyValue } from './celValue.ts'
 import { bindLoopNames, translateLoopSource } from './forLoops.ts'
 import type { Scope } from './scope.ts'
@@ -70,7 +70,7 @@ class LiquidWriter {
     this.#options = options
   }
 
-  /** Converts a template or loop body. A Jinja `set` inside an `if` outlives the `if`, so such variables are declared up front. */
+  /** Converts a Jinja template or loop body to Liquid. Variables set inside an `if` are declared first, as they outlive the `if`. */
   writeScope(nodes: readonly TemplateNode[], around: Scope): string {
     let scope = around
     let text = ''
@@ -131,7 +131,7 @@ class LiquidWriter {
   ): string {
     const [first, ...others] = branches
     if (first === undefined) return this.#writeNodes(otherwise, scope, shared)
-    const condition = toCondition(translateJinja(first.when, scope))
+    const condition = toCelCondition(translateJinja(first.when, scope))
     if (condition === 'true') return this.#writeNodes(first.body, scope, shared)
     const uncertain = scope.with({ isCertain: false })
     const body = condition === 'false' ? '' : this.#writeNodes(first.body, uncertain, shared)

@@ -5,14 +5,14 @@ import {
   asOperand,
   type CelValue,
   createCall,
-  createTernary,
+  createCelTernary,
   createLiteral,
   fromPlaybookValue,
   requireOperand,
   stringifyValue,
 } from './celValue.ts'
 import { translateCondition } from './cel.ts'
-import { buildListMacro } from './filters.ts'
+import { buildCelMapOrFilter } from './filters.ts'
 import type { VariableMap } from './samples.ts'
 import { listLoopItems, type Scope } from './scope.ts'
 import { convertValue } from './strings.ts'
@@ -48,7 +48,7 @@ export function convertLoop(task: VariableMap, scope: Scope, guard: () => string
   const forEach =
     condition === 'true'
       ? list
-      : `\${{ ${createTernary(condition, fromPlaybookValue(list), createLiteral([])).cel} }}`
+      : `\${{ ${createCelTernary(condition, fromPlaybookValue(list), createLiteral([])).cel} }}`
   // runbook has only one loop variable, `item`, so an inner loop hides the variable of an outer loop.
   const hidden = [...scope.fields.loopVars.keys()].map(
     name => [name, 'belongs to an outer loop, which an inner loop cannot see'] as const,
@@ -65,7 +65,7 @@ export function convertLoop(task: VariableMap, scope: Scope, guard: () => string
   }
 }
 
-/** Translates a task's loop to two list expressions: the items that meet the task's condition, and `body` for each. */
+/** Translates an Ansible loop to two CEL lists: the items that pass the task's `when`, and the result of `body` for each of them. */
 export function mapLoopItems(
   task: VariableMap,
   scope: Scope,
@@ -76,10 +76,10 @@ export function mapLoopItems(
   const variable = stringifyValue(asMap(task['loop_control'])['loop_var'] ?? 'item')
   const bindItem = (item: CelValue, inner: Scope): Scope => inner.withLocal(variable, item)
   const all = key === 'with_dict' ? createCall('entries', [list]) : list
-  const items = buildListMacro(all, 'filter', scope, (item, inner) =>
+  const items = buildCelMapOrFilter(all, 'filter', scope, (item, inner) =>
     translateCondition(task['when'], bindItem(item, inner)),
   )
-  const values = buildListMacro(
+  const values = buildCelMapOrFilter(
     items,
     'map',
     scope,
@@ -135,7 +135,7 @@ function convertList(key: string, source: Json, scope: Scope): Json {
   throw new UnsupportedError(`'${key}'`)
 }
 
-/** Picks a unique label for loop items. Strings and maps with a distinct `name`, `key` or `path` need none. */
+/** Picks an expression that tells loop items apart in step names. Returns undefined if runbook's default label already does. */
 function chooseLabel(lists: readonly (readonly Json[])[]): string | undefined {
   const isDistinct = (pick: (item: Json) => Json | undefined): boolean =>
     lists.every(items => {
@@ -163,7 +163,7 @@ function chooseLabel(lists: readonly (readonly Json[])[]): string | undefined {
   return key === undefined ? 'label(item)' : `item.${key}`
 }
 
-/** runbook adds no loop label to a step whose name already mentions `item`, so the label is appended explicitly. */
+/** Appends the loop item's label to a step name. runbook does not add its default label to names that already mention `item`. */
 export function appendLoopLabel(stepName: string, loop: Loop): string {
   const label = loop.label ?? (/\bitem\b/.test(stepName) ? 'label(item)' : undefined)
   return label === undefined ? stepName : `${stepName} \${{ ${label} }}`

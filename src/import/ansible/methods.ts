@@ -1,4 +1,4 @@
-import { resolveComputedName } from './builtins.ts'
+import { translateDynamicVariableLookup } from './builtins.ts'
 import { isSecretName } from '../secrets.ts'
 import { translateExpression, translateMember } from './cel.ts'
 import {
@@ -10,7 +10,7 @@ import {
   type ValueKind,
 } from './celValue.ts'
 import type { Expression, CallArguments } from './expression.ts'
-import { fillPattern, readArguments, translateFilter } from './filters.ts'
+import { fillPattern, bindCallArguments, translateFilter } from './filters.ts'
 import type { Scope } from './scope.ts'
 import { createSecret, SECRET_NOT_COPIED } from './secretValues.ts'
 import { UnsupportedError } from './unsupported.ts'
@@ -55,12 +55,12 @@ export function translateCall(call: Expression & { is: 'call' }, scope: Scope): 
   }
   const method = Object.hasOwn(METHODS, name) ? METHODS[name] : undefined
   if (method === undefined) throw new UnsupportedError(`a call of '${name}'`)
-  return fillPattern(method, receiver, readArguments(name, method[0], call, scope), scope)
+  return fillPattern(method, receiver, bindCallArguments(name, method[0], call, scope), scope)
 }
 
 function translateRangeCall(call: CallArguments, scope: Scope): CelValue {
   const parameters = call.given.length === 1 ? 'stop' : 'start stop'
-  const bounds = readArguments('range', parameters, call, scope).map(requireOperand)
+  const bounds = bindCallArguments('range', parameters, call, scope).map(requireOperand)
   return createCall('range', bounds.length === 1 ? ['0', ...bounds] : bounds, 'list')
 }
 
@@ -70,16 +70,16 @@ function translateRangeOrLookup(name: string, call: CallArguments, scope: Scope)
   if (name !== 'lookup' || plugin?.is !== 'value') throw new UnsupportedError(`a call of '${name}'`)
   const kind = String(plugin.value).replace('ansible.builtin.', '')
   if (!/^(env|file|vars)$/.test(kind)) throw new UnsupportedError(`the lookup '${plugin.value}'`)
-  const [, term = createLiteral('')] = readArguments(name, 'plugin term', call, scope)
-  if (kind === 'vars') return resolveComputedName(term, scope)
+  const [, term = createLiteral('')] = bindCallArguments(name, 'plugin term', call, scope)
+  if (kind === 'vars') return translateDynamicVariableLookup(term, scope)
   if (term.constant === undefined)
     throw new UnsupportedError(`the lookup '${kind}' of a name that is given by a variable`)
   const text = stringifyValue(term.constant)
-  return kind === 'env' ? readEnvironment(text, scope) : createLiteral(readPublicKeyFile(text, scope))
+  return kind === 'env' ? translateEnvLookup(text, scope) : createLiteral(readPublicKeyFile(text, scope))
 }
 
-/** A plan does not depend on the environment, so the value becomes a variable that the user has to give. */
-function readEnvironment(name: string, scope: Scope): CelValue {
+/** Translates Ansible's `lookup('env', NAME)` to a variable that the user must set, since plans must not depend on the environment. */
+function translateEnvLookup(name: string, scope: Scope): CelValue {
   if (isSecretName(name)) return createSecret(name)
   const variable = `env_${name.replaceAll(/\W/g, '_')}`
   scope.fields.store.undefined.set(variable, 'needed')

@@ -3,12 +3,12 @@ import type { OwnStep } from '../../playbook/schema.gen.ts'
 import { assembleSteps, checkStep } from './assembleSteps.ts'
 import { translateCondition } from './cel.ts'
 import { allOf, anyOf, type CelValue, createLiteral, stringifyValue } from './celValue.ts'
-import { EACH_HOST_FOR_ITSELF, limitToHost, type Placement, placeTask } from './delegation.ts'
+import { EACH_HOST_FOR_ITSELF, applyDelegateToAndRunOnce, type Placement, placeTask } from './delegation.ts'
 import { applyFailureRules, isCommandModule, readCommandOutput } from './outcomes.ts'
 import { type Handlers, resolveHandlerNames } from './handlers.ts'
 import {
-  convertRetries,
-  getTaskUser,
+  convertUntilToRetryCount,
+  getNonRootTaskUser,
   type InheritedContext,
   inheritKeywords,
   type ModuleCall,
@@ -18,7 +18,7 @@ import { convertLoop, findLoopKey, type Loop } from './loops.ts'
 import { MODULES } from './modules/index.ts'
 import { readModuleResult } from './readings.ts'
 import type { ImportReport } from './report.ts'
-import { createTaskResult, readExistence, type ResultContext, SKIPPED_RESULT } from './results.ts'
+import { createTaskResult, definePathExistsFact, type ResultContext, SKIPPED_RESULT } from './results.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
 import type { SourceLocation } from './source.ts'
@@ -145,8 +145,14 @@ export function convertModuleCall(
       checkStep(applyFailureRules(step, task, call, inherited, topics.length > 0), context, call),
     ),
   }))
-  const common = { title, when: allOf([when, placement.guard]), loop, causes, retries: convertRetries(task) }
-  const steps = limitToHost(assembleSteps(checked, common, report), placement, inherited)
+  const common = {
+    title,
+    when: allOf([when, placement.guard]),
+    loop,
+    causes,
+    retries: convertUntilToRetryCount(task),
+  }
+  const steps = applyDelegateToAndRunOnce(assembleSteps(checked, common, report), placement, inherited)
   const names = steps.map(({ name = '' }) => name)
   for (const step of names)
     conversion.handlers.pending.push(...topics.map(topic => ({ topic, step, location })))
@@ -172,19 +178,19 @@ function createTaskContext(
   { folders, write }: Conversion,
 ): TaskContext {
   return {
-    ...omitUndefined({ user: getTaskUser(inherited), env: inherited.env }),
+    ...omitUndefined({ user: getNonRootTaskUser(inherited), env: inherited.env }),
     scope: inherited.scope,
     isHandler,
     folders,
     write,
     exists(path) {
       if (/\bitem\b/.test(path)) throw new UnsupportedError('a loop that depends on whether each path exists')
-      return readExistence(result, path, true)
+      return definePathExistsFact(result, path, true)
     },
   }
 }
 
-/** Turns a task that only reads into playbook facts, and returns its result. Returns undefined for any other task. */
+/** Converts a read-only Ansible task to playbook facts and returns its `register` value. Returns undefined for other tasks. */
 function readInsteadOfRunning(
   task: VariableMap,
   call: ModuleCall,
@@ -214,10 +220,12 @@ function convertLoopAndCondition(
 ): { readonly loop: Loop | undefined; readonly when: string } {
   const hasLoop = findLoopKey(task) !== undefined
   const termsWithoutItem = hasLoop ? terms.filter(term => !mentionsLoopVariable(term, task)) : []
-  const loopGuard = translatePlanTimeConditions(termsWithoutItem, scope)
-  if (loopGuard === 'false') return { loop: undefined, when: 'false' }
-  const enclosingGuard = /\bfacts\./.test(outerWhen) ? 'true' : outerWhen
-  const loop = convertLoop(task, scope.where(loopGuard), () => allOf([enclosingGuard, loopGuard]))
+  const itemIndependentCondition = translatePlanTimeConditions(termsWithoutItem, scope)
+  if (itemIndependentCondition === 'false') return { loop: undefined, when: 'false' }
+  const outerPlanTimeCondition = /\bfacts\./.test(outerWhen) ? 'true' : outerWhen
+  const loop = convertLoop(task, scope.where(itemIndependentCondition), () =>
+    allOf([outerPlanTimeCondition, itemIndependentCondition]),
+  )
   return { loop, when: allOf([outerWhen, translateCondition(terms, loop?.scope ?? scope)]) }
 }
 

@@ -7,7 +7,7 @@ import {
   anyOf,
   type CelValue,
   createCall,
-  createTernary,
+  createCelTernary,
   createLiteral,
   fromPlaybookValue,
   negate,
@@ -15,7 +15,7 @@ import {
 } from './celValue.ts'
 import type { Scope } from './scope.ts'
 import { createSecret, isSecretVariable } from './secretValues.ts'
-import { convertValue, translateSingleExpression } from './strings.ts'
+import { convertValue, translateIfSingleExpression } from './strings.ts'
 import { UnsupportedError } from './unsupported.ts'
 import type { IncludedVariables } from './variables.ts'
 
@@ -25,11 +25,11 @@ const MAX_INLINE_CHARS = 60
 const UNDEFINED: CelValue = { ...createLiteral(null), definedIf: 'false' }
 
 /** Translates a reference to an Ansible variable to CEL, following Ansible's order of variable precedence. */
-export function resolveName(name: string, scope: Scope): CelValue {
+export function translateVariableReference(name: string, scope: Scope): CelValue {
   const { locals, loopVars, params, resolving: namesBeingResolved, store } = scope.fields
   const isParameter = Object.hasOwn(params, name)
   const selfReferences = namesBeingResolved.filter(outerName => outerName === name).length
-  // In a role parameter such as `port: "{{ port }}"`, the inner name refers to the caller's variable, so one repeat is legal.
+  // A role parameter may use its own name once: in `port: "{{ port }}"`, the inner `port` is the caller's variable.
   if (selfReferences > (isParameter ? 1 : 0))
     throw new UnsupportedError(`the variable '${name}' refers to itself`)
   if (isParameter && selfReferences === 0 && !locals.has(name) && !loopVars.has(name))
@@ -37,21 +37,20 @@ export function resolveName(name: string, scope: Scope): CelValue {
   const boundValue = locals.get(name) ?? loopVars.get(name) ?? store.assigned.get(name)
   if (typeof boundValue === 'string') throw new UnsupportedError(`'${name}' ${boundValue}`)
   return (
-    (boundValue && addLaterDefinition(name, boundValue, scope)) ??
+    (boundValue && addFallbackForSkippedSetFact(name, boundValue, scope)) ??
     resolveBuiltin(name, scope) ??
-    resolveIncluded(name, store.included, scope) ??
+    resolveIncludedOrDeclared(name, store.included, scope) ??
     translateUndefinedVariable(name, scope)
   )
 }
 
-/** Where a `set_fact` was skipped, a later `include_vars` or role still defines the variable. */
-function addLaterDefinition(name: string, value: CelValue, scope: Scope): CelValue {
+/** On hosts that skipped a conditional `set_fact`, falls back to the value from a later `include_vars` or role. */
+function addFallbackForSkippedSetFact(name: string, value: CelValue, scope: Scope): CelValue {
   const { store } = scope.fields
-  const assignment = store.conditional.get(value)
-  const declared = assignment && resolveIncluded(name, store.included, scope)
-  if (assignment === undefined || declared === undefined || declared.cel === assignment.otherwise)
-    return value
-  return storeChoice(name, [[assignment.when, value]], declared, scope)
+  const setFact = store.conditional.get(value)
+  const fallback = setFact && resolveIncludedOrDeclared(name, store.included, scope)
+  if (setFact === undefined || fallback === undefined || fallback.cel === setFact.otherwise) return value
+  return storeIfElseVariable(name, [[setFact.when, value]], fallback, scope)
 }
 
 /** Records an Ansible `set_fact` assignment. Later tasks see the new value only on hosts where `when` holds. */
@@ -63,7 +62,7 @@ export function assignVariable(
   isDefault: boolean,
 ): void {
   const { store } = scope.fields
-  const current = when === 'true' && !isDefault ? undefined : findVariableDefinition(name, scope)
+  const current = when === 'true' && !isDefault ? undefined : resolveCurrentVariableValue(name, scope)
   const condition =
     isDefault && current !== undefined ? allOf([when, negate(current.definedIf ?? 'true')]) : when
   if (condition === 'false') return
@@ -73,20 +72,20 @@ export function assignVariable(
     return
   }
   const branch: Branch = [condition, inlineOrSave(`${name}_new`, converted, scope)]
-  const choice = storeChoice(name, [branch], current ?? UNDEFINED, scope)
+  const choice = storeIfElseVariable(name, [branch], current ?? UNDEFINED, scope)
   const earlier = store.assigned.get(name)
   const earlierWhen = typeof earlier === 'object' ? (store.conditional.get(earlier)?.when ?? 'true') : 'false'
   if (earlierWhen !== 'true') {
-    const otherwise = resolveIncluded(name, store.included, scope)?.cel
+    const otherwise = resolveIncludedOrDeclared(name, store.included, scope)?.cel
     store.conditional.set(choice, { when: anyOf([earlierWhen, condition]), otherwise })
   }
   store.assigned.set(name, choice)
 }
 
-function findVariableDefinition(name: string, scope: Scope): CelValue | undefined {
+function resolveCurrentVariableValue(name: string, scope: Scope): CelValue | undefined {
   const { store } = scope.fields
   if (store.assigned.has(name)) return scope.with({ params: {} }).resolve(name)
-  return resolveIncluded(name, store.included, scope)
+  return resolveIncludedOrDeclared(name, store.included, scope)
 }
 
 /** A converted variable definition: either a plain JSON value, or a CEL expression with its metadata. */
@@ -96,7 +95,7 @@ function convertVariableValue(name: string, ansibleValue: Json, scope: Scope): C
   if (isSecretVariable(name, ansibleValue)) return createSecret(name)
   if (ansibleValue === null) return createLiteral(null)
   const singleExpression =
-    typeof ansibleValue === 'string' ? translateSingleExpression(ansibleValue, scope) : undefined
+    typeof ansibleValue === 'string' ? translateIfSingleExpression(ansibleValue, scope) : undefined
   return singleExpression ?? { json: convertValue(ansibleValue, scope, [name]) }
 }
 
@@ -145,11 +144,16 @@ function inlineOrSave(name: string, converted: Converted, scope: Scope): CelValu
 type Branch = readonly [condition: string, value: CelValue]
 
 /** Stores a variable whose value is that of the first branch with a true condition. */
-function storeChoice(name: string, branches: readonly Branch[], otherwise: CelValue, scope: Scope): CelValue {
+function storeIfElseVariable(
+  name: string,
+  branches: readonly Branch[],
+  otherwise: CelValue,
+  scope: Scope,
+): CelValue {
   const values = [...branches.map(([, value]) => value), otherwise]
   if (values.some(value => value.cel === '')) values.forEach(requireStandaloneValue)
   const { cel, needsParentheses, isSecret, constant } = branches.reduceRight(
-    (rest, [condition, value]) => createTernary(condition, value, rest),
+    (rest, [condition, value]) => createCelTernary(condition, value, rest),
     otherwise,
   )
   const definedIf = branches.reduceRight((rest, [condition, { definedIf: own = 'true' }]) => {
@@ -167,7 +171,7 @@ function storeChoice(name: string, branches: readonly Branch[], otherwise: CelVa
   return { ...storeAsPlaybookVariable(name, choice, scope), ...(definedIf !== 'true' && { definedIf }) }
 }
 
-function resolveIncluded(
+function resolveIncludedOrDeclared(
   name: string,
   layers: readonly IncludedVariables[],
   scope: Scope,
@@ -184,7 +188,8 @@ function resolveIncluded(
   const isReplaced = when === 'true' && isRequired && isEverywhere
   if (isReplaced && isAlike) return defineVariable(name, first?.values[name] ?? null, scope)
   const before =
-    (isReplaced ? undefined : resolveIncluded(name, layers.slice(0, layerIndex), scope)) ?? UNDEFINED
+    (isReplaced ? undefined : resolveIncludedOrDeclared(name, layers.slice(0, layerIndex), scope)) ??
+    UNDEFINED
   const inner = createDefinitionScope(name, scope).with({ isCertain: false })
   const branches = files.map(({ when: fileCondition, name: file, values }): Branch => {
     if (!Object.hasOwn(values, name)) return [fileCondition, before]
@@ -193,7 +198,7 @@ function resolveIncluded(
   })
   const noFile = createCall('refuse', [createLiteral(`no file of variables fits this system, for ${name}`)])
   const skipped: readonly Branch[] = when === 'true' ? [] : [[negate(when), before]]
-  return storeChoice(name, [...skipped, ...branches], isRequired ? noFile : before, scope)
+  return storeIfElseVariable(name, [...skipped, ...branches], isRequired ? noFile : before, scope)
 }
 
 /** Resolves a variable of a play, a role or the inventory. */
@@ -210,10 +215,10 @@ function resolveDeclared(name: string, scope: Scope): CelValue | undefined {
   const fallback =
     hasDefault && !isEverywhere ? defineVariable(name, defaults[name] ?? null, scope, true) : undefined
   const cel = `vars.${name}`
-  if (owners.every(([host, values]) => isCopiedFromInventory(name, values[name] ?? null, host, scope))) {
+  if (owners.every(([host, values]) => isAlreadyInPlaybook(name, values[name] ?? null, host, scope))) {
     if (isEverywhere || fallback?.cel === cel) return { cel }
     if (fallback === undefined) return { cel, definedIf: `has(${cel})` }
-    return storeChoice(name, [[selectHosts(owners.map(([host]) => host)), { cel }]], fallback, scope)
+    return storeIfElseVariable(name, [[selectHosts(owners.map(([host]) => host)), { cel }]], fallback, scope)
   }
   if (fallback === undefined && owners.every(([, values]) => isSecretVariable(name, values[name] ?? null))) {
     if (new Set(owners.map(([, values]) => values[name])).size > 1)
@@ -238,7 +243,7 @@ function resolveDeclared(name: string, scope: Scope): CelValue | undefined {
       scope,
     ),
   ])
-  return storeChoice(name, branches, fallback ?? UNDEFINED, scope)
+  return storeIfElseVariable(name, branches, fallback ?? UNDEFINED, scope)
 }
 
 function selectHosts(names: readonly string[]): string {
@@ -246,7 +251,7 @@ function selectHosts(names: readonly string[]): string {
 }
 
 /** True if the inventory import has already put this Ansible variable into the playbook, with the same value. */
-function isCopiedFromInventory(name: string, ansibleValue: Json, host: string, scope: Scope): boolean {
+function isAlreadyInPlaybook(name: string, ansibleValue: Json, host: string, scope: Scope): boolean {
   const { store } = scope.fields
   const hostVars = store.hosts.find(({ view }) => view.name === host)?.vars ?? {}
   const importedValue = Object.hasOwn(hostVars, name) ? hostVars[name] : store.all[name]

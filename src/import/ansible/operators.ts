@@ -1,11 +1,11 @@
-import { toCondition, toText, translateExpression } from './cel.ts'
+import { toCelCondition, toCelString, translateExpression } from './cel.ts'
 import {
   allOf,
   anyOf,
   asOperand,
   type CelValue,
   createCall,
-  createTernary,
+  createCelTernary,
   createCompound,
   createCondition,
   createLiteral,
@@ -15,10 +15,10 @@ import {
 } from './celValue.ts'
 import type { Expression } from './expression.ts'
 import type { Scope } from './scope.ts'
-import { OTHER_SYSTEMS } from './systems.ts'
+import { UNSUPPORTED_SYSTEMS } from './systems.ts'
 import { UnsupportedError } from './unsupported.ts'
 
-export function translateBinary(
+export function translateBinaryOperation(
   { operator, left, right }: Expression & { is: 'binary' },
   scope: Scope,
 ): CelValue {
@@ -33,15 +33,15 @@ function translateAndOr(
   rightNode: Expression,
   scope: Scope,
 ): CelValue {
-  const leftCondition = toCondition(left, scope)
+  const leftCondition = toCelCondition(left, scope)
   const shortCircuits = leftCondition === (operator === 'or' ? 'true' : 'false')
   if (shortCircuits) return left
   const right = translateExpression(rightNode, scope.with({ isCertain: false }))
-  const condition = (operator === 'and' ? allOf : anyOf)([leftCondition, toCondition(right, scope)])
+  const condition = (operator === 'and' ? allOf : anyOf)([leftCondition, toCelCondition(right, scope)])
   if (scope.kindOf(left) === 'truth' && scope.kindOf(right) === 'truth') return createCondition(condition)
   // Outside a condition, Jinja's `a or b` yields one of its operands rather than a boolean.
   const [ifTrue, ifFalse] = operator === 'or' ? [left, right] : [right, left]
-  const operand = createTernary(
+  const operand = createCelTernary(
     leftCondition,
     requireStandaloneValue(ifTrue),
     requireStandaloneValue(ifFalse),
@@ -65,9 +65,9 @@ export function applyOperator(operator: string, left: CelValue, right: CelValue,
     case 'in':
       return createCondition(translateMembership(left, right, scope))
     case '~':
-      return concatenate([left, right].map(value => toText(value, scope)))
+      return concatenateCelStrings([left, right].map(value => toCelString(value, scope)))
     case '+':
-      if (leftKind === 'text' && rightKind === 'text') return concatenate([left, right])
+      if (leftKind === 'text' && rightKind === 'text') return concatenateCelStrings([left, right])
       if (leftKind === 'list' || rightKind === 'list')
         return createCall('flatten', [`[${left.cel}, ${right.cel}]`, '1'], 'list')
       return createCompound(`${a} + ${b}`, isFloat ? 'float' : (left.kind ?? right.kind))
@@ -86,7 +86,7 @@ export function applyOperator(operator: string, left: CelValue, right: CelValue,
   return createCompound(`${a} ${operator} ${b}`, isFloat ? 'float' : 'number')
 }
 
-export function concatenate(texts: readonly CelValue[]): CelValue {
+export function concatenateCelStrings(texts: readonly CelValue[]): CelValue {
   const [firstText = createLiteral(''), ...others] = texts
   if (others.length === 0) return firstText
   if (texts.every(({ constant }) => typeof constant === 'string'))
@@ -94,8 +94,8 @@ export function concatenate(texts: readonly CelValue[]): CelValue {
   return createCompound(texts.map(asOperand).join(' + '), 'text')
 }
 
-/** True if the variable's value follows from the host's system, and is that of a Linux system on all of them. */
-function isSystemName({ cel }: CelValue, scope: Scope): boolean {
+/** True if the variable depends on the host's operating system and never holds an unsupported system's name, such as 'Windows'. */
+function alwaysNamesSupportedOs({ cel }: CelValue, scope: Scope): boolean {
   return (
     /^vars\.\w+$/.test(cel) &&
     scope
@@ -103,7 +103,7 @@ function isSystemName({ cel }: CelValue, scope: Scope): boolean {
       .sample(cel)
       .every(
         ({ situation, value }) =>
-          situation.system !== undefined && typeof value === 'string' && !OTHER_SYSTEMS.has(value),
+          situation.system !== undefined && typeof value === 'string' && !UNSUPPORTED_SYSTEMS.has(value),
       )
   )
 }
@@ -112,7 +112,8 @@ function translateEquality(operator: '==' | '!=', left: CelValue, right: CelValu
   const constantResult = (areEqual: boolean): CelValue => createLiteral(areEqual === (operator === '=='))
   if (left.isSecret && (right.constant === '' || right.constant === null)) return constantResult(false)
   const [leftKind, rightKind] = [left, right].map(value => scope.kindOf(requireOperand(value)))
-  if (OTHER_SYSTEMS.has(right.constant) && isSystemName(left, scope)) return constantResult(false)
+  if (UNSUPPORTED_SYSTEMS.has(right.constant) && alwaysNamesSupportedOs(left, scope))
+    return constantResult(false)
   if (typeof left.constant === 'string' && typeof right.constant === 'string')
     return constantResult(left.constant === right.constant)
   const haveSameScalarType = leftKind === rightKind && ['text', 'number', 'truth'].includes(leftKind ?? '')
@@ -123,8 +124,8 @@ function translateEquality(operator: '==' | '!=', left: CelValue, right: CelValu
 function translateMembership(item: CelValue, collection: CelValue, scope: Scope): string {
   const { constant } = collection
   const areAllUnsupported =
-    Array.isArray(constant) && constant.every(name => OTHER_SYSTEMS.has(name as string))
-  if (areAllUnsupported && isSystemName(item, scope)) return 'false'
+    Array.isArray(constant) && constant.every(name => UNSUPPORTED_SYSTEMS.has(name as string))
+  if (areAllUnsupported && alwaysNamesSupportedOs(item, scope)) return 'false'
   const kind = scope.kindOf(collection)
   if (kind === 'text') return `${asOperand(collection)}.contains(${item.cel})`
   const isOfTexts =

@@ -20,7 +20,7 @@ export function isCommandModule({ module }: ModuleCall): boolean {
   return /^(command|shell|raw|script)$/.test(module)
 }
 
-/** Turns a registered command that only reads into playbook facts. Returns undefined for any other task. */
+/** Converts a read-only Ansible command with `register` to playbook facts. Returns undefined for any other task. */
 export function readCommandOutput(
   task: VariableMap,
   call: ModuleCall,

@@ -7,17 +7,17 @@ import type { ImportReportEntry } from '../outcome.ts'
 import { stringifyValue } from './celValue.ts'
 import { completePlaybook } from './completion.ts'
 import { Handlers } from './handlers.ts'
-import { buildHostCondition, convertHostPattern, matchHosts } from './hostPatterns.ts'
-import { loadVarsFile } from './includes.ts'
+import { buildHostCondition, convertHostPattern, listHostsByNameOrRole } from './hostPatterns.ts'
+import { loadOrDeferVarsFile } from './includes.ts'
 import type { Inventory } from './inventory.ts'
 import { type InheritedContext, inheritKeywords, hasNeverTag } from './keywords.ts'
 import type { Conversion } from './moduleCall.ts'
-import { listHostVariables, type VarsFiles } from './precedence.ts'
+import { resolveVariablesByHost, type VarsFiles } from './precedence.ts'
 import { ImportReport } from './report.ts'
-import { listRoleCalls, registerRoleHandlers, withRoleVariables } from './roles.ts'
+import { convertRoleListToIncludeTasks, registerRoleHandlers, withRoleVariables } from './roles.ts'
 import type { VariableMap } from './samples.ts'
 import { Scope } from './scope.ts'
-import { childLocation, parseSource, type SourceLocation, valueAt, loadSourceRoot } from './source.ts'
+import { childLocation, parseSource, type SourceLocation, valueAt, loadYamlSourceFile } from './source.ts'
 import type { PlaybookFiles } from './task.ts'
 import { TaskConverter } from './tasks.ts'
 import { UnsupportedError } from './unsupported.ts'
@@ -91,7 +91,7 @@ class PlayConverter {
       this.#playbook,
       hosts === undefined
         ? new Map()
-        : listHostVariables(Object.keys(this.#playbook.hosts), hosts.inventory, hosts.beside),
+        : resolveVariablesByHost(Object.keys(this.#playbook.hosts), hosts.inventory, hosts.beside),
     )
     this.#store.hasVault = [...this.#store.inventory.values()].some(values => Object.hasOwn(values, '*'))
     const report = new ImportReport()
@@ -143,7 +143,7 @@ class PlayConverter {
     if (path === undefined || this.#depth > 10)
       throw new UnsupportedError(`'${stringifyValue(file)}' cannot be read`)
     this.#depth += 1
-    const steps = this.convertPlays(loadSourceRoot(path, beside))
+    const steps = this.convertPlays(loadYamlSourceFile(path, beside))
     this.#depth -= 1
     return steps
   }
@@ -161,7 +161,7 @@ class PlayConverter {
       throw new UnsupportedError("'serial' that is neither a number nor a share")
     this.#setLogin(play['remote_user'] ?? play['user'])
     this.#becomes ||= play['become'] === true
-    const roles = listRoleCalls(childLocation(location, 'roles'))
+    const roles = convertRoleListToIncludeTasks(childLocation(location, 'roles'))
     const roleNames = roles.map(({ name }) => name)
     const inherited = this.#buildContext(play, hosts, roleNames)
     for (const text of this.#store.differences.splice(0))
@@ -203,7 +203,7 @@ class PlayConverter {
     roles: readonly string[],
   ): InheritedContext {
     const { beside, hosts: inventory } = this.#options
-    const targets = matchHosts(hosts, this.#playbook)
+    const targets = listHostsByNameOrRole(hosts, this.#playbook)
     const everywhere = Scope.create(this.#store, beside)
     const situations = everywhere.fields.situations.filter(
       ({ host }) => inventory === undefined || targets.includes(host.view.name),
@@ -213,7 +213,7 @@ class PlayConverter {
       vars: Object.assign({}, ...asList(play['vars'])) as VariableMap,
     })
     for (const entry of asList(play['vars_files']))
-      scope = scope.with({ vars: { ...scope.fields.vars, ...loadVarsFile(entry, scope) } })
+      scope = scope.with({ vars: { ...scope.fields.vars, ...loadOrDeferVarsFile(entry, scope) } })
     for (const prompt of asList(play['vars_prompt']))
       this.#store.undefined.set(stringifyValue(asMap(prompt)['name']), 'needed')
     const { become, become_user, environment, ignore_errors } = play
@@ -264,7 +264,7 @@ class PlayConverter {
           'nobody is named who logs in: with Ansible it is whoever starts it, here root; name another one as in ssh: { user: ann, sudo: nopasswd }',
         ),
       )
-    // The inventory import warns about secrets and Jinja values. Drop those warnings: the task import has converted the values.
+    // Drop the inventory import's warnings about secrets and Jinja values, because the task import has since converted those values.
     const isSettled = (text: string): boolean => /a secret is not copied|more Jinja than/.test(text)
     const ofInventory = (hosts?.draft.remarks ?? []).filter(
       ({ path, text }) => path[0] !== 'steps' && !isSettled(text),

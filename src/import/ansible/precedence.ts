@@ -67,7 +67,7 @@ export function resolveHostVariables(
   return new Map(layers.flatMap(layer => [...(layer ?? [])]))
 }
 
-export function listHostVariables(
+export function resolveVariablesByHost(
   hosts: readonly string[],
   inventory: Inventory,
   varsFiles: VarsFiles,

@@ -1,11 +1,11 @@
 import { splitShellWords } from '../shellWords.ts'
 
 /** Programs that change nothing, whatever their arguments. */
-const READERS =
+const READ_ONLY_PROGRAMS =
   /^(basename|cat|cut|df|dirname|dpkg-query|echo|[ef]?grep|getconf|getenforce|getent|getsebool|head|id|ls|lsb_release|lsblk|lsmod|nproc|pgrep|ps|readlink|realpath|(md5|sha\d+)sum|stat|tail|test|tr|true|type|uname|uptime|wc|which|whoami)$/
 
-/** For programs that only read in some forms: a pattern of those arguments, each followed by a tab. */
-const READING_ARGUMENTS: { readonly [program: string]: RegExp } = {
+/** For programs that are read-only with certain arguments: a pattern that matches those arguments, each followed by a tab. */
+const READ_ONLY_ARGUMENTS: { readonly [program: string]: RegExp } = {
   'apt-cache': /^(policy|show|madison)\t([^-\t][^\t]*\t)*$/,
   'apt-mark': /^show\w+\t/,
   awk: /^(-F\t?[^\t]+\t)?(?![^\t]*(system|getline|[|>@]))[^-\t][^\t]*\t([^-\t][^\t]*\t)*$/,
@@ -23,7 +23,7 @@ const READING_ARGUMENTS: { readonly [program: string]: RegExp } = {
   uniq: /^(-[cdu]\t)?$/,
 }
 
-/** Programs that are known to only print their version when given one of these words. Others may ignore the word and run. */
+/** Pairs of a program and the argument that makes it print its version. An unlisted program might ignore `--version` and start. */
 const VERSION_QUERIES: readonly (readonly [program: RegExp, word: RegExp])[] = [
   [/^(consul|docker|docker-compose|git|go|helm|nomad|openssl|terraform|vault)$/, /^(--)?version$/],
   [/^(apache2|apache2?ctl|haproxy|httpd|nginx|node|npm|perl|php[\d.]*|ruby)$/, /^-[vV]$/],
@@ -40,21 +40,24 @@ const SYSTEM_PATH = /^(\/usr)?\/s?bin\//
 /** True if the command is known to change nothing. Only such commands may run during planning. */
 export function isReadOnlyCommand([path = '', ...words]: readonly string[]): boolean {
   const program = path.replace(SYSTEM_PATH, '')
-  const [first = '', second = ''] = words
-  if (program === 'env' && first.startsWith('--chdir=')) return isReadOnlyCommand(words.slice(1))
-  if (/^(ba|da)?sh$/.test(program)) return first === '-c' && isReadOnlyShellLine(second)
+  const [firstArg = '', secondArg = ''] = words
+  if (program === 'env' && firstArg.startsWith('--chdir=')) return isReadOnlyCommand(words.slice(1))
+  if (/^(ba|da)?sh$/.test(program)) return firstArg === '-c' && isReadOnlyShellLine(secondArg)
   const name = path.replace(/^.*\//, '')
-  if (words.length === 1 && VERSION_QUERIES.some(([names, word]) => names.test(name) && word.test(first)))
+  if (
+    words.length === 1 &&
+    VERSION_QUERIES.some(([programs, word]) => programs.test(name) && word.test(firstArg))
+  )
     return true
-  if (READERS.test(program)) return true
-  const pattern = Object.hasOwn(READING_ARGUMENTS, program) ? READING_ARGUMENTS[program] : undefined
-  if (pattern === undefined || words.some(word => word.includes('\t'))) return false
-  return pattern.test(words.map(word => `${word}\t`).join(''))
+  if (READ_ONLY_PROGRAMS.test(program)) return true
+  const allowedArgs = Object.hasOwn(READ_ONLY_ARGUMENTS, program) ? READ_ONLY_ARGUMENTS[program] : undefined
+  if (allowedArgs === undefined || words.some(word => word.includes('\t'))) return false
+  return allowedArgs.test(words.map(word => `${word}\t`).join(''))
 }
 
 const HARMLESS_REDIRECT = /(?<=\s)\d?> ?(&\d|\/dev\/null)(?=$|[\s|;&])/g
 
-/** One command of a shell line, without redirections, subshells, comments and command substitutions. */
+/** Matches one command of a shell line. It does not match redirections, subshells, comments or command substitutions. */
 const SIMPLE_COMMAND = /(?:[^'"\\|;&\n<>()`#]|\\[^]|'[^']*'|"(?:[^"\\`$]|\$(?!\()|\\[^])*")+/g
 
 function isReadOnlyShellLine(line: string): boolean {
@@ -62,8 +65,10 @@ function isReadOnlyShellLine(line: string): boolean {
   if (/[^|;&\n]/.test(text.replaceAll(SIMPLE_COMMAND, ''))) return false
   return (text.match(SIMPLE_COMMAND) ?? []).every(command => {
     const words = splitShellWords(command)
-    // The shell could expand a variable to any option.
+    // A shell variable could expand to any option, so allow variables only for programs that are read-only with all options.
     const hasVariable = /\$[\w{]/.test(command.replaceAll(/'[^']*'|("[^"]*")/g, '$1'))
-    return words.length === 0 || (hasVariable ? READERS.test(words[0] ?? '') : isReadOnlyCommand(words))
+    return (
+      words.length === 0 || (hasVariable ? READ_ONLY_PROGRAMS.test(words[0] ?? '') : isReadOnlyCommand(words))
+    )
   })
 }

@@ -5,7 +5,7 @@ import {
   type CelValue,
   createCall,
   createLiteral,
-  createTernary,
+  createCelTernary,
   fromPlaybookValue,
   stringifyValue,
 } from './celValue.ts'
@@ -14,8 +14,8 @@ import type { ModuleCall } from './keywords.ts'
 import {
   createTaskResult,
   defineFact,
-  defineFileContentFact,
-  readStat,
+  convertSlurpTask,
+  convertStatTask,
   type ResultContext,
   STAT_SCRIPT,
 } from './results.ts'
@@ -24,17 +24,17 @@ import { convertString } from './strings.ts'
 import { shellScript } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
 
-/** Converts a module that only reads to playbook facts, and returns the task's result. */
-type Reader = (args: ModuleArgs, result: ResultContext) => CelValue
+/** Converts a call of a read-only Ansible module to playbook facts, and returns the task's `register` value. */
+type Reader = (args: ModuleArgs, context: ResultContext) => CelValue
 
 const succeeded = { failed: () => createLiteral(false) }
 
-function readStatOptions(args: ModuleArgs): boolean {
+function readFollowLinksOption(args: ModuleArgs): boolean {
   args.ignore('get_checksum', 'get_md5', 'get_mime', 'get_attributes', 'checksum_algorithm')
   return args.flag('follow') ?? false
 }
 
-function readFilePath(args: ModuleArgs): string {
+function readPathArgument(args: ModuleArgs): string {
   const path = args.requireText('path', 'dest', 'name', 'src')
   if (path.startsWith('~')) throw new UnsupportedError("a path that begins with '~'")
   return path
@@ -47,10 +47,10 @@ const FILE_TYPES: { readonly [type: string]: readonly string[] } = {
   any: [],
 }
 
-const readFind: Reader = (args, result) => {
+const readFind: Reader = (args, context) => {
   args.requireDefaults({ use_regex: false, follow: false, read_whole_file: false, get_checksum: false })
   const matchAny = (patterns: readonly string[] = []): readonly string[] => {
-    if (patterns.some(pattern => result.scope.listValuesOf(pattern).some(Array.isArray)))
+    if (patterns.some(pattern => context.scope.listValuesOf(pattern).some(Array.isArray)))
       throw new UnsupportedError('a variable holds a list of patterns')
     return ['(', ...patterns.flatMap(pattern => ['-name', pattern, '-o']), '-false', ')']
   }
@@ -58,7 +58,7 @@ const readFind: Reader = (args, result) => {
   const [patterns = [], excludes] = [args.list('patterns', 'pattern'), args.list('excludes', 'exclude')]
   const [depth, contains] = [args.text('depth'), args.text('contains')]
   const maxDepth = args.flag('recurse') === true ? depth : '1'
-  // Without any folder, `find` would search the current one.
+  // Always pass the null device as a path, so that `find` does not search the working directory if the list is empty.
   const folders = ['/dev/null', ...(args.list('paths', 'path', 'name') ?? [])]
   const words = [
     ...['-H', ...folders, '-mindepth', '1', ...(maxDepth === undefined ? [] : ['-maxdepth', maxDepth])],
@@ -68,29 +68,31 @@ const readFind: Reader = (args, result) => {
     ...(excludes === undefined ? [] : ['!', ...matchAny(excludes)]),
     ...(contains && type === 'file' ? ['-exec', 'grep', '-qP', `^(?:${contains})`, '{}', ';'] : []),
   ]
-  const paths = defineFact(result, '', shellScript('find "$@" -print | sort', ...words), 'text')
-  result.scope.warn("the files that are found come in the order of their paths, and have only the key 'path'")
-  return createTaskResult(result, {
+  const paths = defineFact(context, '', shellScript('find "$@" -print | sort', ...words), 'text')
+  context.scope.warn(
+    "the files that are found come in the order of their paths, and have only the key 'path'",
+  )
+  return createTaskResult(context, {
     ...succeeded,
     files: () => ({ cel: `lines(${paths}).map(found, {"path": found})`, kind: 'list' }),
     matched: () => createCall('size', [`lines(${paths})`], 'number'),
   })
 }
 
-/** Makes a map known as `ansible_facts.NAME`. Where the task is skipped, an earlier value stays. */
-function gather(name: string, cel: string, result: ResultContext): CelValue {
-  const { gathered } = result.scope.fields.store
-  const earlier = gathered.get(name)
+/** Stores a map as `ansible_facts.NAME` for later tasks. Hosts that skip this task keep the previous value. */
+function storeGatheredAnsibleFact(name: string, cel: string, context: ResultContext): CelValue {
+  const { gathered } = context.scope.fields.store
+  const previous = gathered.get(name)
   const value: CelValue = { cel, kind: 'map' }
-  const definedIf = anyOf([result.when, earlier === undefined ? 'false' : (earlier.definedIf ?? 'true')])
+  const definedIf = anyOf([context.when, previous === undefined ? 'false' : (previous.definedIf ?? 'true')])
   gathered.set(name, {
-    ...createTernary(result.when, value, earlier ?? value),
+    ...createCelTernary(context.when, value, previous ?? value),
     ...(definedIf !== 'true' && { definedIf }),
   })
-  return createTaskResult(result, succeeded)
+  return createTaskResult(context, succeeded)
 }
 
-const readGetent: Reader = (args, result) => {
+const readGetent: Reader = (args, context) => {
   args.requireDefaults({ split: ':' })
   const database = args.choice('database') ?? ''
   if (database !== 'passwd' && database !== 'group') throw new UnsupportedError(`'database: ${database}'`)
@@ -98,10 +100,10 @@ const readGetent: Reader = (args, result) => {
   const command = ['getent', database, ...(key === undefined ? [] : [key])]
   const mayLackKey = args.flag('fail_key') === false && key !== undefined
   const argv = mayLackKey ? shellScript('"$@" || echo "$3"', ...command) : command
-  const rows = `lines(${defineFact({ ...result, name: `getent_${database}` }, '', argv, 'text')})`
+  const rows = `lines(${defineFact({ ...context, name: `getent_${database}` }, '', argv, 'text')})`
   const entry = '[dyn(row.split(":")[0]), row.contains(":") ? dyn(slice(row.split(":"), 1, null)) : null]'
-  result.scope.warn('a missing entry stops the run only where a later step uses it')
-  return gather(`getent_${database}`, `toMap(${rows}.map(row, ${entry}))`, result)
+  context.scope.warn('a missing entry stops the run only where a later step uses it')
+  return storeGatheredAnsibleFact(`getent_${database}`, `toMap(${rows}.map(row, ${entry}))`, context)
 }
 
 const DPKG_FORMAT = '${db:Status-Status} ${Package} ${Version}'
@@ -110,11 +112,11 @@ else rpm -qa --qf 'installed %{NAME} %{VERSION}\n'; fi |
 awk '$1 !~ /not-installed|config-files/ { all[$2] = all[$2] (all[$2] ? "," : "") "{\"name\":\"" $2 "\",\"version\":\"" $3 "\"}" }
 END { for (name in all) printf "%s\"%s\":[%s]", n++ ? "," : "{", name, all[name]; print "}" }'`
 
-const readPackages: Reader = (args, result) => {
+const readPackages: Reader = (args, context) => {
   args.ignore('manager', 'strategy')
-  result.scope.warn("packages have only the keys 'name' and 'version'")
-  const fact = defineFact({ ...result, name: 'packages' }, '', shellScript(LIST_PACKAGES), 'json')
-  return gather('packages', fact, result)
+  context.scope.warn("packages have only the keys 'name' and 'version'")
+  const fact = defineFact({ ...context, name: 'packages' }, '', shellScript(LIST_PACKAGES), 'json')
+  return storeGatheredAnsibleFact('packages', fact, context)
 }
 
 const LIST_SERVICES = String.raw`{ systemctl list-unit-files --type service --all --no-legend; echo; systemctl list-units --type service --all --no-legend --plain; } |
@@ -123,49 +125,49 @@ awk '/\\/ { next } NF == 0 { loaded = 1; next } !loaded { status[$1] = $2; state
 $2 ~ /not-found|masked/ { status[$1] = $2 } $3 == "failed" { status[$1] = $3 }
 END { for (name in state) printf "%s\"%s\":{\"name\":\"%s\",\"state\":\"%s\",\"status\":\"%s\"}", n++ ? "," : "{", name, name, state[name], status[name]; print "}" }'`
 
-const readServices: Reader = (_, result) => {
-  result.scope.warn(
+const readServices: Reader = (_, context) => {
+  context.scope.warn(
     "services are listed only as systemd's units, such as 'cron.service', and without 'source'",
   )
-  const fact = defineFact({ ...result, name: 'services' }, '', shellScript(LIST_SERVICES), 'json')
-  return gather('services', fact, result)
+  const fact = defineFact({ ...context, name: 'services' }, '', shellScript(LIST_SERVICES), 'json')
+  return storeGatheredAnsibleFact('services', fact, context)
 }
 
-const readUri: Reader = (args, result) => {
+const readUri: Reader = (args, context) => {
   args.ignore('return_content', 'body_format', 'timeout')
   args.requireDefaults({ method: 'GET', status_code: 200, validate_certs: true })
-  // Facts are read on every host, so the command itself leaves the address alone where the task is skipped.
-  const samples = result.scope.onAllHosts().sample(result.when)
+  // runbook reads facts on every host, so the script must evaluate the task's condition itself before it requests the URL.
+  const samples = context.scope.onAllHosts().sample(context.when)
   const isKnown = samples.every(
     ({ situation, value }) => value !== undefined && situation.system === undefined,
   )
   const script = 'if [ "$1" = true ]; then curl -fsSL --max-time 20 -- "$2"; else echo {}; fi'
-  const runs = isKnown && result.when !== 'true' ? `\${{ string(${result.when}) }}` : 'true'
+  const runs = isKnown && context.when !== 'true' ? `\${{ string(${context.when}) }}` : 'true'
   const argv = shellScript(script, runs, args.requireText('url'))
-  const [json, text] = [defineFact(result, '', argv, 'json'), defineFact(result, '_content', argv, 'text')]
-  result.scope.warn(
+  const [json, text] = [defineFact(context, '', argv, 'json'), defineFact(context, '_content', argv, 'text')]
+  context.scope.warn(
     'each host asks the address when the plan is made, if a step uses the answer, and white space around the answer is dropped',
   )
-  return createTaskResult(result, {
+  return createTaskResult(context, {
     ...succeeded,
     json: () => ({ cel: json }),
     content: () => ({ cel: text, kind: 'text' }),
   })
 }
 
-const readUnit: Reader = (args, result) => {
+const readUnit: Reader = (args, context) => {
   const unit = args.requireText('name')
   const readProperty = (key: CelValue): CelValue => {
     const property = requireName(key)
     const argv = ['systemctl', 'show', '--value', `--property=${property}`, '--', unit]
-    return { cel: defineFact(result, `_${property}`, argv, 'text'), kind: 'text' }
+    return { cel: defineFact(context, `_${property}`, argv, 'text'), kind: 'text' }
   }
-  return createTaskResult(result, { ...succeeded, status: () => createFieldOnlyValue(readProperty) })
+  return createTaskResult(context, { ...succeeded, status: () => createFieldOnlyValue(readProperty) })
 }
 
 const READERS: { readonly [module: string]: Reader } = {
-  stat: (args, result) => readStat(result, readFilePath(args), readStatOptions(args)),
-  slurp: (args, result) => defineFileContentFact(result, readFilePath(args)),
+  stat: (args, context) => convertStatTask(context, readPathArgument(args), readFollowLinksOption(args)),
+  slurp: (args, context) => convertSlurpTask(context, readPathArgument(args)),
   find: readFind,
   getent: readGetent,
   package_facts: readPackages,
@@ -175,44 +177,44 @@ const READERS: { readonly [module: string]: Reader } = {
   systemd_service: readUnit,
 }
 
-/** Converts `stat` in a loop to one fact about all paths. */
-function readStatsOfLoop(task: VariableMap, args: ModuleArgs, result: ResultContext): CelValue {
+/** Converts a looped Ansible `stat` task to a single playbook fact that describes all the paths. */
+function convertLoopedStatTask(task: VariableMap, args: ModuleArgs, context: ResultContext): CelValue {
   if (task['when'] !== undefined) throw new UnsupportedError("'stat' in a loop with a condition")
   const path = stringifyValue(args.take('path', 'dest', 'name'))
-  const { items, values } = mapLoopItems(task, result.scope, inner =>
-    fromPlaybookValue(convertString(path, inner)),
+  const { items, values } = mapLoopItems(task, context.scope, itemScope =>
+    fromPlaybookValue(convertString(path, itemScope)),
   )
   const script = `describe() (\n${STAT_SCRIPT}\n)\nfollow=$1 comma=; shift; echo '['; for path; do echo "$comma"; describe "$path" "$follow"; comma=,; done; echo ']'`
-  const words = shellScript(script, readStatOptions(args) ? '-L' : '', `\${{ ${values} }}`)
-  const stats = defineFact(result, '', ['env', 'LC_ALL=C', ...words], 'json')
-  result.scope.warn(
+  const words = shellScript(script, readFollowLinksOption(args) ? '-L' : '', `\${{ ${values} }}`)
+  const stats = defineFact(context, '', ['env', 'LC_ALL=C', ...words], 'json')
+  context.scope.warn(
     "the results have only 'item' and 'stat', with the kind, mode, size and owner of the path",
   )
   const entry = `{"item": dyn(${items}[index]), "stat": dyn(${stats}[index])}`
-  return createTaskResult(result, {
+  return createTaskResult(context, {
     results: () => ({ cel: `range(0, size(${items})).map(index, ${entry})`, kind: 'list' }),
   })
 }
 
-/** Turns a task whose module only reads into playbook facts. Returns undefined for any other task. */
+/** Converts a task with a read-only Ansible module, such as `stat`, to playbook facts. Returns undefined for any other task. */
 export function readModuleResult(
   task: VariableMap,
   { module, args: values }: ModuleCall,
-  result: ResultContext,
+  context: ResultContext,
   { isHandler, isLocal }: { readonly isHandler: boolean; readonly isLocal: boolean },
 ): CelValue | undefined {
   const read = Object.hasOwn(READERS, module) ? READERS[module] : undefined
-  // Most `uri` tasks check that a server answers, and become a step that waits.
+  // A `uri` task becomes a fact only if it runs on localhost and registers the response. Most others become a step that waits for the URL.
   const wantsAnswer = isLocal && task['register'] !== undefined && task['until'] === undefined
   if (read === undefined || (module === 'uri' && !wantsAnswer)) return undefined
   if (read === readUnit && Object.keys(values).join() !== 'name') return undefined
   const hasLoop = findLoopKey(task) !== undefined
-  const isRepeated = result.scope.fields.loopVars.size > 0 || task['until'] !== undefined
+  const isRepeated = context.scope.fields.loopVars.size > 0 || task['until'] !== undefined
   if (isHandler || isRepeated || (hasLoop && module !== 'stat'))
     throw new UnsupportedError(`'${module}' in a loop or a handler`)
-  const args = new ModuleArgs(values, result.scope)
+  const args = new ModuleArgs(values, context.scope)
   try {
-    const value = hasLoop ? readStatsOfLoop(task, args, result) : read(args, result)
+    const value = hasLoop ? convertLoopedStatTask(task, args, context) : read(args, context)
     args.end()
     return value
   } catch (error) {

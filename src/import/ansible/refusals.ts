@@ -11,11 +11,11 @@ import {
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
 import { isSecretVariable, redactLiteralSecrets } from './secretValues.ts'
-import { translateSingleExpression } from './strings.ts'
+import { translateIfSingleExpression } from './strings.ts'
 import { fallBackIfUnsupported } from './unsupported.ts'
 import { asList, asMap } from './variables.ts'
 
-/** Creates a placeholder step for an Ansible task that cannot be converted, and marks the variables it sets as unknown. */
+/** Creates a stub step for an Ansible task that cannot be converted, and marks the variables that the task sets as unknown. */
 export function refuseTask(
   { location, task, title, outerWhen }: LocatedTask,
   why: string,
@@ -51,7 +51,7 @@ export function refuseTask(
       ? Object.keys(typeof value === 'string' ? parseKeyValuePairs(value).pairs : asMap(value))
       : [],
   )
-  // A conditional placeholder blocks the hosts it applies to, so the remaining hosts can keep the old `set_fact` values.
+  // Mark the unconverted task's variables as unusable. If it is conditional, `set_fact` variables stay valid for hosts that skip it.
   for (const variable of [...asList(register).map(stringifyValue), ...(step.when === undefined ? facts : [])])
     scope.fields.store.assigned.set(variable, `is set by '${name}', which is not translated`)
   return [step]
@@ -60,7 +60,7 @@ export function refuseTask(
 function buildNonEmptyLoopCondition(task: VariableMap, scope: Scope): string {
   const listText = stringifyValue(task['loop'] ?? task['with_items'] ?? task['with_dict'])
   const list = fallBackIfUnsupported(undefined, () =>
-    translateSingleExpression(listText, scope.with({ isCertain: false })),
+    translateIfSingleExpression(listText, scope.with({ isCertain: false })),
   )
   const isPlainVariable = list !== undefined && /^vars\.\w+$/.test(list.cel)
   return isPlainVariable ? allOf([list.definedIf ?? 'true', `truthy(${list.cel})`]) : 'true'

@@ -17,7 +17,7 @@ export interface UnconvertedTask {
 /** Assigns names to the imported steps, and records the result of converting each task. */
 export class ImportReport {
   readonly entries: ImportReportEntry[] = []
-  /** Placeholder steps that the user has to rewrite by hand. */
+  /** Stub steps for Ansible tasks that could not be converted. The user has to rewrite them by hand. */
   readonly placeholders = new Map<OwnStep, UnconvertedTask>()
   /** For each warning about behaviour that differs from Ansible, the names of the affected steps. */
   readonly differences = new Map<string, string[]>()
@@ -66,7 +66,7 @@ export class ImportReport {
     }
   }
 
-  /** Creates a placeholder step for an unconvertible task. It fails validation, or with `when` blocks only the matching hosts. */
+  /** Creates a stub step for an unconvertible Ansible task. The stub fails validation or, if `when` is given, fails only on matching hosts. */
   refuse(title: string, why: string, location: SourceLocation, when?: string): OwnStep {
     const name = this.takeName(title)
     const step = {

@@ -4,7 +4,7 @@ import { createFieldOnlyValue, requireName } from './builtins.ts'
 import {
   type CelValue,
   createCall,
-  createTernary,
+  createCelTernary,
   createCondition,
   createLiteral,
   fromPlaybookValue,
@@ -75,14 +75,14 @@ export function defineFact(
   const choice = commands.reduce<CelValue>(
     (rest, command) => {
       const fact = { cel: define((command as readonly Json[]).flat().map(String)) }
-      return createTernary(`${varying.cel} == ${createLiteral(pick(command)).cel}`, fact, rest)
+      return createCelTernary(`${varying.cel} == ${createLiteral(pick(command)).cel}`, fact, rest)
     },
     createCall('refuse', [createLiteral(`'${name}' was not imported for this system`)]),
   )
   return `(${choice.cel})`
 }
 
-/** Prints what Ansible's `stat` returns. Arguments: the path, and `-L` to follow a link. */
+/** Shell script that prints a file's metadata as Ansible's `stat` module does. Arguments: the path, and `-L` to follow a link. */
 export const STAT_SCRIPT = `if ! found=$(stat $2 -c '%F|%04a|%s|%u|%g|%U|%G' -- "$1" 2>/dev/null); then echo '{"exists": false}'; exit; fi
 test -x "$1" && runs=true || runs=false
 echo "$found" | awk -F '|' -v runs=$runs 'function is(kind) { return $1 ~ kind ? "true" : "false" } {
@@ -95,16 +95,16 @@ const STAT_KINDS = new Map([
   ...['mode', 'pw_name', 'gr_name'].map(name => [name, 'text'] as const),
 ])
 
-export function readExistence(context: ResultContext, path: string, follows: boolean): string {
-  const script = `if [ -e "$1" ]${follows ? '' : ' || [ -L "$1" ]'}; then echo true; else echo false; fi`
+export function definePathExistsFact(context: ResultContext, path: string, followsLinks: boolean): string {
+  const script = `if [ -e "$1" ]${followsLinks ? '' : ' || [ -L "$1" ]'}; then echo true; else echo false; fi`
   return defineFact(context, '_exists', shellScript(script, path), 'json')
 }
 
-export function readStat(context: ResultContext, path: string, follows: boolean): CelValue {
-  const exists = createCondition(readExistence(context, path, follows))
-  const argv = ['env', 'LC_ALL=C', ...shellScript(STAT_SCRIPT, path, follows ? '-L' : '')]
+export function convertStatTask(context: ResultContext, path: string, followsLinks: boolean): CelValue {
+  const exists = createCondition(definePathExistsFact(context, path, followsLinks))
+  const argv = ['env', 'LC_ALL=C', ...shellScript(STAT_SCRIPT, path, followsLinks ? '-L' : '')]
   const stat = defineFact(context, '', argv, 'json')
-  const member = (key: CelValue): CelValue => {
+  const translateStatField = (key: CelValue): CelValue => {
     const name = requireName(key)
     const kind = STAT_KINDS.get(name)
     if (name === 'exists') return { ...exists, ...(context.when !== 'true' && { definedIf: context.when }) }
@@ -113,12 +113,12 @@ export function readStat(context: ResultContext, path: string, follows: boolean)
     return { cel: `${stat}.${name}`, kind, definedIf: `${stat}.exists` }
   }
   return createTaskResult(context, {
-    stat: () => createFieldOnlyValue(member),
+    stat: () => createFieldOnlyValue(translateStatField),
     failed: () => createLiteral(false),
   })
 }
 
-export function defineFileContentFact(context: ResultContext, path: string): CelValue {
+export function convertSlurpTask(context: ResultContext, path: string): CelValue {
   const cel = defineFact(context, '', ['base64', '-w', '0', '--', path], 'text')
   return createTaskResult(context, {
     content: () => ({ cel, kind: 'text' }),

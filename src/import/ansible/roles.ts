@@ -1,9 +1,9 @@
 import type { Handlers } from './handlers.ts'
-import { loadVariables } from './includes.ts'
+import { loadVariablesUnlessEncrypted } from './includes.ts'
 import { type InheritedContext, isKeyword } from './keywords.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
-import { childLocation, type SourceLocation, valueAt, loadSourceRoot } from './source.ts'
+import { childLocation, type SourceLocation, valueAt, loadYamlSourceFile } from './source.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { asList, asMap } from './variables.ts'
 
@@ -15,32 +15,35 @@ export interface RoleCall {
 }
 
 /** Reads the entries under `roles` of a play, or under `dependencies` of a role. */
-export function listRoleCalls(location: SourceLocation | undefined): readonly RoleCall[] {
+export function convertRoleListToIncludeTasks(location: SourceLocation | undefined): readonly RoleCall[] {
   if (location === undefined) return []
   return asList(valueAt(location)).map((entry, i) => {
     const fields: VariableMap = typeof entry === 'string' ? { role: entry } : asMap(entry)
-    const { role, name = role, vars, ...more } = fields
-    const pick = (areKeywords: boolean): VariableMap =>
-      Object.fromEntries(Object.entries(more).filter(([key]) => isKeyword(key) === areKeywords))
-    const params = { ...asMap(vars), ...pick(false) }
+    const { role, name = role, vars, ...otherFields } = fields
+    const selectFields = (areKeywords: boolean): VariableMap =>
+      Object.fromEntries(Object.entries(otherFields).filter(([key]) => isKeyword(key) === areKeywords))
+    const params = { ...asMap(vars), ...selectFields(false) }
     const roleName = typeof role === 'string' ? role : typeof name === 'string' ? name : ''
     // Ansible runs a role once in a play, unless its parameters or conditions differ.
-    const call = { name: roleName, once: [params, more['when'] ?? null] }
+    const call = { name: roleName, once: [params, otherFields['when'] ?? null] }
     return {
       name: roleName,
       location: childLocation(location, i),
-      task: { include_role: call, ...pick(true), vars: params },
+      task: { include_role: call, ...selectFields(true), vars: params },
     }
   })
 }
 
 export function withRoleVariables(name: string, scope: Scope): Scope {
   const { files, defaults, vars } = scope.fields
-  const load = (part: 'defaults' | 'vars'): VariableMap => {
+  const loadRoleFile = (part: 'defaults' | 'vars'): VariableMap => {
     const path = files.part(name, part)
-    return path === undefined ? {} : loadVariables(path, scope)
+    return path === undefined ? {} : loadVariablesUnlessEncrypted(path, scope)
   }
-  return scope.with({ defaults: { ...defaults, ...load('defaults') }, vars: { ...vars, ...load('vars') } })
+  return scope.with({
+    defaults: { ...defaults, ...loadRoleFile('defaults') },
+    vars: { ...vars, ...loadRoleFile('vars') },
+  })
 }
 
 /** Registers the handlers of a role. They do not inherit the conditions under which the role is included. */
@@ -50,7 +53,7 @@ export function registerRoleHandlers(name: string, inherited: InheritedContext, 
   if (path === undefined) return
   const scope = inherited.scope.onAllHosts().with({ role: name, loopVars: new Map() })
   const { causes, ignoresErrors, ...sharedSettings } = inherited
-  handlers.register(loadSourceRoot(path, files), { ...sharedSettings, scope, when: [], notify: [] })
+  handlers.register(loadYamlSourceFile(path, files), { ...sharedSettings, scope, when: [], notify: [] })
 }
 
 interface EnteredRole {
@@ -76,5 +79,5 @@ export function enterRole(
     )
   const inherited = { ...outer, scope: withRoleVariables(name, outer.scope).with({ role: name }) }
   registerRoleHandlers(name, inherited, handlers)
-  return { inherited, tasks, meta: meta === undefined ? undefined : loadSourceRoot(meta, files) }
+  return { inherited, tasks, meta: meta === undefined ? undefined : loadYamlSourceFile(meta, files) }
 }

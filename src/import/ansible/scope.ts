@@ -2,7 +2,7 @@ import { isObject } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
 import { isDeferred } from '../../steps/language/data.ts'
 import { type CelValue, getJsonKind, type ValueKind, fromPlaybookValue, stringifyValue } from './celValue.ts'
-import { resolveName } from './names.ts'
+import { translateVariableReference } from './names.ts'
 import type { Sample, Situation, VariableMap } from './samples.ts'
 import type { PlaybookFiles } from './task.ts'
 import type { PlaybookVariables } from './variables.ts'
@@ -22,10 +22,10 @@ interface ScopeFields {
   readonly loopVars: ReadonlyMap<string, CelValue | string>
   /** Local variables of a template or an expression. They are not visible in the definitions of other variables. */
   readonly locals: ReadonlyMap<string, CelValue>
-  /** Names whose definitions are being converted, outermost first. */
+  /** The Ansible variables whose definitions are being converted, outermost first. Used to detect circular references. */
   readonly resolving: readonly string[]
   readonly situations: readonly Situation[]
-  /** True if this code runs unconditionally. Only then must the user supply a value for an undefined variable. */
+  /** True if the Ansible expression is always evaluated. Only then must the user supply values for its undefined variables. */
   readonly isCertain: boolean
 }
 
@@ -59,7 +59,7 @@ export class Scope {
   }
 
   resolve(name: string): CelValue {
-    return resolveName(name, this)
+    return translateVariableReference(name, this)
   }
 
   /** Warns the user that the converted task behaves differently from Ansible. */
@@ -105,7 +105,7 @@ export class Scope {
     return new Set(samples).size === 1 ? samples[0] : undefined
   }
 
-  /** False only if the condition is known to hold for every host, operating system and loop item. */
+  /** Returns true unless the condition is known to hold for every host, operating system and loop item. */
   mayBeFalse(condition: string): boolean {
     return condition !== 'true' && this.sample(condition).some(({ value }) => value !== true)
   }

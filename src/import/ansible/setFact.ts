@@ -59,47 +59,48 @@ export function setFactInLoop(
   const [[name, raw] = ['', null], ...others] = Object.entries(values)
   const unsupported = new UnsupportedError("'set_fact' in a loop that does more than collect a list or a map")
   if (others.length > 0 || !/^[A-Za-z_]\w*$/.test(name)) throw unsupported
-  // An item's value and condition must not depend on what earlier items have set.
+  // Forbid reading the variable inside the loop that sets it, because the translation evaluates each item independently.
   const inLoop = scope.with({ loopVars: new Map([[name, 'is read in the loop that sets it']]) })
-  const collector = parseCollector(name, raw)
+  const accumulation = parseAppendToVariable(name, raw)
   const { items, values: parts } = mapLoopItems(task, inLoop, inner => {
-    if (collector === undefined) return fromPlaybookValue(convertValue(parseBooleanWord(raw), inner, [name]))
-    const part = translateExpression(collector.part, inner)
-    if (collector.kind === 'list' && inner.kindOf(part) !== 'list') throw unsupported
-    return collector.kind === 'list' ? part : createCall('entries', [requireOperand(part)])
+    if (accumulation === undefined)
+      return fromPlaybookValue(convertValue(parseBooleanWord(raw), inner, [name]))
+    const part = translateExpression(accumulation.part, inner)
+    if (accumulation.kind === 'list' && inner.kindOf(part) !== 'list') throw unsupported
+    return accumulation.kind === 'list' ? part : createCall('entries', [requireOperand(part)])
   })
-  const start = collector && requireOperand(translateExpression(collector.start, scope)).cel
+  const base = accumulation && requireOperand(translateExpression(accumulation.start, scope)).cel
   const pairs = `flatten(${parts}, 1).map(pair, [dyn(pair.key), dyn(pair.value)])`
   const result: CelValue =
-    collector === undefined
+    accumulation === undefined
       ? { cel: `slice(flatten([[null], ${parts}], 1), -1, null)[0]` }
-      : collector.kind === 'list'
-        ? { cel: `flatten([${start}, flatten(${parts}, 1)], 1)`, kind: 'list' }
-        : { cel: `merge(${start}, toMap(${pairs}), false)`, kind: 'map' }
+      : accumulation.kind === 'list'
+        ? { cel: `flatten([${base}, flatten(${parts}, 1)], 1)`, kind: 'list' }
+        : { cel: `merge(${base}, toMap(${pairs}), false)`, kind: 'map' }
   const when = allOf([enclosingCondition, `size(${items}) > 0`])
   assignVariable(name, '{{ result }}', when, scope.withLocal('result', result), false)
 }
 
-interface Collector {
+interface Accumulation {
   readonly kind: 'list' | 'map'
   readonly start: Expression
   readonly part: Expression
 }
 
-/** Recognizes `{{ NAME + PART }}` and `{{ NAME | combine(PART) }}`, where NAME may have a default. */
-function parseCollector(name: string, raw: Json): Collector | undefined {
+/** Recognizes a `set_fact` value that extends its own variable: `{{ NAME + PART }}` or `{{ NAME | combine(PART) }}`. */
+function parseAppendToVariable(name: string, raw: Json): Accumulation | undefined {
   const [, source] = /^\{\{((?:(?!\{\{)[^])*)\}\}\s*$/.exec(stringifyValue(raw)) ?? []
   if (source === undefined) return undefined
   const node = parseJinjaExpression(source, true)
-  const isSelf = (start: Expression): boolean =>
-    start.is === 'filter'
-      ? /^(d|default)$/.test(start.name) && isSelf(start.of)
-      : start.is === 'name' && start.name === name
-  if (node.is === 'binary' && node.operator === '+' && isSelf(node.left))
+  const isSameVariable = (base: Expression): boolean =>
+    base.is === 'filter'
+      ? /^(d|default)$/.test(base.name) && isSameVariable(base.of)
+      : base.is === 'name' && base.name === name
+  if (node.is === 'binary' && node.operator === '+' && isSameVariable(node.left))
     return { kind: 'list', start: node.left, part: node.right }
-  if (node.is !== 'filter' || node.name !== 'combine' || !isSelf(node.of)) return undefined
-  const [part, ...more] = [...node.given, ...Object.values(node.named)]
-  return part === undefined || more.length > 0 ? undefined : { kind: 'map', start: node.of, part }
+  if (node.is !== 'filter' || node.name !== 'combine' || !isSameVariable(node.of)) return undefined
+  const [part, ...extraArguments] = [...node.given, ...Object.values(node.named)]
+  return part === undefined || extraArguments.length > 0 ? undefined : { kind: 'map', start: node.of, part }
 }
 
 function parseBooleanWord(raw: Json): Json {

@@ -25,7 +25,7 @@ export function parseSource(text: string, file?: string): Source | ParseError {
   return 'message' in parsed ? parsed : { ...parsed, text, ...(file !== undefined && { file }) }
 }
 
-export function loadSourceRoot(path: string, { read }: PlaybookFiles): SourceLocation {
+export function loadYamlSourceFile(path: string, { read }: PlaybookFiles): SourceLocation {
   const text = read(path)
   const source = text === undefined ? undefined : parseSource(text, path)
   if (source === undefined) throw new UnsupportedError(`'${path}' cannot be read`)

@@ -1,19 +1,19 @@
 import { isObject } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
-import { toCondition, toPrintable, translateExpression, translateJinja } from './cel.ts'
+import { toCelCondition, toPythonStyleText, translateExpression, translateJinja } from './cel.ts'
 import {
   type CelValue,
   createCall,
-  createTernary,
+  createCelTernary,
   createLiteral,
   requireOperand,
   requireStandaloneValue,
   stringifyValue,
 } from './celValue.ts'
 import { parseJinjaExpression } from './expression.ts'
-import { buildListMacro } from './filters.ts'
+import { buildCelMapOrFilter } from './filters.ts'
 import { bindLoopNames, translateLoopSource } from './forLoops.ts'
-import { concatenate } from './operators.ts'
+import { concatenateCelStrings } from './operators.ts'
 import type { Scope } from './scope.ts'
 import { createSecret, isSecretVariable, redactLiteralSecrets, SECRET_NOT_COPIED } from './secretValues.ts'
 import { parseTemplate, type TemplateNode, getTrailingNewlines } from './templateNodes.ts'
@@ -32,7 +32,7 @@ export function convertString(text: string, scope: Scope): string {
   const last = parts.at(-1)
   if (parts.length === 1 && last?.mayBeOmitted) return toInterpolation(last)
   const print = (some: readonly CelValue[]): string =>
-    some.map(part => toInterpolation(toPrintable(part, scope))).join('')
+    some.map(part => toInterpolation(toPythonStyleText(part, scope))).join('')
   // Reproduce the trailing newlines: Jinja drops the last one, and Ansible then restores as many as the string has.
   const solid = parts.findLastIndex(
     part =>
@@ -55,7 +55,7 @@ export function convertString(text: string, scope: Scope): string {
 }
 
 /** Translates a string that consists of a single `{{ … }}`. Such a string keeps the type of the expression's value. */
-export function translateSingleExpression(text: string, scope: Scope): CelValue | undefined {
+export function translateIfSingleExpression(text: string, scope: Scope): CelValue | undefined {
   if (!/^\{\{[^]*\}\}\n?$/.test(text)) return undefined
   const [firstNode, ...others] = parseTemplate(text.replace(/\n$/, ''))
   if (firstNode?.is !== 'print' || others.length > 0) return undefined
@@ -79,7 +79,7 @@ function toInterpolation({ cel, constant }: CelValue): string {
 export function convertValue(value: Json, scope: Scope, path: readonly string[]): Json {
   if (isSecretVariable(path.at(-1) ?? '', value)) return toInterpolation(createSecret(...path))
   if (typeof value === 'string') {
-    const singleExpression = translateSingleExpression(value, scope)
+    const singleExpression = translateIfSingleExpression(value, scope)
     if (singleExpression === undefined) return convertString(value, scope)
     return typeof singleExpression.constant === 'string'
       ? toInterpolation(singleExpression)
@@ -111,7 +111,7 @@ function translateNodes(nodes: readonly TemplateNode[], around: Scope): readonly
         return [translateIfStatement(node, scope)]
       case 'for': {
         if (node.otherwise.length > 0) throw new UnsupportedError("'else' of a loop in a text")
-        const texts = buildListMacro(translateLoopSource(node, scope), 'map', scope, (item, inner) => {
+        const texts = buildCelMapOrFilter(translateLoopSource(node, scope), 'map', scope, (item, inner) => {
           const loop = {
             cel: '',
             member: () => {
@@ -137,10 +137,10 @@ function translateIfStatement(
   if ([firstBranch?.body ?? [], otherwise].flat().some(({ is }) => is === 'set'))
     throw new UnsupportedError("'set' within a condition in a text")
   if (firstBranch === undefined) return joinNodes(otherwise, scope)
-  const condition = toCondition(translateJinja(firstBranch.when, scope), scope)
+  const condition = toCelCondition(translateJinja(firstBranch.when, scope), scope)
   const thenText = joinNodes(firstBranch.body, scope)
   const elseText = translateIfStatement({ is: 'if', branches: laterBranches, otherwise }, scope)
-  return createTernary(condition, thenText, elseText)
+  return createCelTernary(condition, thenText, elseText)
 }
 
 function joinNodes(nodes: readonly TemplateNode[], scope: Scope): CelValue {
@@ -150,7 +150,7 @@ function joinNodes(nodes: readonly TemplateNode[], scope: Scope): CelValue {
 function concatenateAsText(parts: readonly CelValue[], scope: Scope): CelValue {
   const isText = (part: CelValue): boolean =>
     (/^vars\.\w+$/.test(part.cel) ? scope.kindOf(part) : part.kind) === 'text'
-  return concatenate(
+  return concatenateCelStrings(
     parts.map(requireOperand).map(part => (isText(part) ? part : createCall('text', [part], 'text'))),
   )
 }

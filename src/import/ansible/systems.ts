@@ -1,6 +1,6 @@
 import type { Json } from '../../plan/step.ts'
 
-/** By /etc/os-release ID: Ansible's distribution name, its OS family, and sample releases as 'version:codename'. */
+/** Maps each os-release ID to Ansible's distribution name, its OS family, and sample releases as 'version:codename'. */
 const SYSTEMS: { readonly [id: string]: readonly [string, string, string] } = {
   debian: ['Debian', 'Debian', '12:bookworm 13:trixie 11:bullseye 10:buster'],
   ubuntu: ['Ubuntu', 'Debian', '24.04:noble 22.04:jammy 20.04:focal 18.04:bionic'],
@@ -17,7 +17,7 @@ const SYSTEMS: { readonly [id: string]: readonly [string, string, string] } = {
 }
 
 /** Operating systems that runbook's steps do not support. A task that runs only on these is never needed. */
-export const OTHER_SYSTEMS: ReadonlySet<Json | undefined> = new Set(
+export const UNSUPPORTED_SYSTEMS: ReadonlySet<Json | undefined> = new Set(
   'AIX Darwin DragonFly FreeBSD HP-UX MacOSX NetBSD OpenBSD SmartOS Solaris SunOS Windows Win32NT'.split(' '),
 )
 

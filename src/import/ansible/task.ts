@@ -58,7 +58,7 @@ export type ModuleConverter = (args: ModuleArgs, task: TaskContext) => Converted
 export type ModuleTable = { readonly [name: string]: ModuleConverter }
 
 /** Builds a command step that is skipped if `check` succeeds. Handlers get no check, because they run only when notified. */
-export function runUnless(
+export function checkedCommand(
   task: TaskContext,
   argv: readonly string[],
   check: readonly string[],
@@ -66,13 +66,15 @@ export function runUnless(
   return { command: { argv: [...argv], ...(!task.isHandler && { unless: { argv: [...check] } }) } }
 }
 
-/** Like `runUnless`, for a module that Ansible runs as the task's user. */
-export function runAsTaskUser(
+/** Builds a command step that runs as the Ansible task's user and is skipped if `check` succeeds. */
+export function checkedCommandAsUser(
   task: TaskContext,
   argv: readonly string[],
   check: readonly string[],
-): ReturnType<typeof runUnless> {
-  return { command: { ...runUnless(task, argv, check).command, ...omitUndefined({ user: task.user }) } }
+): ReturnType<typeof checkedCommand> {
+  return {
+    command: { ...checkedCommand(task, argv, check).command, ...omitUndefined({ user: task.user }) },
+  }
 }
 
 /** Builds a step that makes planning fail with `message` (a CEL expression) on hosts where the condition holds. */
@@ -81,13 +83,13 @@ export function refuseWhere(condition: string, message: string): Pick<OwnStep, '
   return { when, command: { argv: ['false'], unless: { argv: ['false'] } } }
 }
 
-/** Returns the arguments that run a script, which sees the values as $1, $2 and so on. */
+/** Returns the argv that runs a shell script with `values` as its parameters $1, $2 and so on. */
 export function shellScript(script: string, ...values: readonly string[]): string[] {
   return ['sh', '-c', script, ...(values.length > 0 ? ['sh', ...values] : [])]
 }
 
-/** Converts an optional argument to a text for a script, which is empty if the argument is missing or omitted. */
-export function toTextOrEmpty(value: string | undefined): string {
+/** Converts an optional module argument to a string for a shell script. A missing or omitted argument becomes the empty string. */
+export function defaultToEmptyString(value: string | undefined): string {
   return /^\$\{\{.*\bnull\b/s.test(value ?? '')
     ? `\${{ text(${fromPlaybookValue(value ?? '').cel}) }}`
     : (value ?? '')

@@ -30,10 +30,10 @@ import {
   translatePlanTimeConditions,
 } from './moduleCall.ts'
 import { getTaskTitle, refuseTask } from './refusals.ts'
-import { enterRole, listRoleCalls } from './roles.ts'
+import { enterRole, convertRoleListToIncludeTasks } from './roles.ts'
 import type { VariableMap } from './samples.ts'
 import { setFactInLoop, setFacts } from './setFact.ts'
-import { childLocation, type SourceLocation, valueAt, loadSourceRoot } from './source.ts'
+import { childLocation, type SourceLocation, valueAt, loadYamlSourceFile } from './source.ts'
 import { refuseWhere } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { asList, asMap } from './variables.ts'
@@ -242,7 +242,7 @@ export class TaskConverter {
   }
 
   #convertFile(path: string, inherited: InheritedContext): readonly OwnStep[] {
-    const root = loadSourceRoot(path, inherited.scope.fields.files)
+    const root = loadYamlSourceFile(path, inherited.scope.fields.files)
     return this.#descend(path, () => this.convertList(root, inherited))
   }
 
@@ -268,7 +268,7 @@ export class TaskConverter {
     if (once !== undefined && this.doneRoles.has(key) && !allowsDuplicates) return []
     this.doneRoles.add(key)
     const dependencies = this.#descend(name, () =>
-      listRoleCalls(meta && childLocation(meta, 'dependencies')).flatMap(call =>
+      convertRoleListToIncludeTasks(meta && childLocation(meta, 'dependencies')).flatMap(call =>
         this.convertTask(call.location, inherited, call.task),
       ),
     )

@@ -2,7 +2,7 @@ import { canonicalJson } from '../../plan/canonical.ts'
 import { isObject } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
 import type { Playbook } from '../../playbook/schema.gen.ts'
-import { type CelValue, requireShortExpressions } from './celValue.ts'
+import { type CelValue, rejectOverlongExpressions } from './celValue.ts'
 import { PlaybookFacts } from './facts.ts'
 import { type SampleHost, Sampler, type VariableMap } from './samples.ts'
 
@@ -27,7 +27,7 @@ export class PlaybookVariables {
   readonly included: IncludedVariables[] = []
   /** Variables set by Ansible's `set_fact` and `register`. For an unconvertible one, the entry is the error text. */
   readonly assigned = new Map<string, CelValue | string>()
-  /** For a value in `assigned` that `set_fact` gave only where `when` holds: the expression that the other hosts had then. */
+  /** For each value from a conditional `set_fact`: the condition, and the variable's expression on the hosts that skipped the task. */
   readonly conditional = new WeakMap<
     CelValue,
     { readonly when: string; readonly otherwise: string | undefined }
@@ -64,9 +64,9 @@ export class PlaybookVariables {
     this.#inventoryNames = new Set([vars, ...this.hosts.map(host => host.vars)].flatMap(Object.keys))
   }
 
-  /** Adds a playbook variable and returns its name, with a number appended on a clash. Hosts may override it if `yieldsToHosts`. */
+  /** Adds a playbook variable and returns its name, numbered if already taken. With `yieldsToHosts`, the inventory may override it. */
   define(wanted: string, value: Json, yieldsToHosts = false): string {
-    requireShortExpressions(value)
+    rejectOverlongExpressions(value)
     const base = wanted.replaceAll(/\W/g, '_')
     for (let i = 1; ; i++) {
       const name = i === 1 ? base : `${base}_${i}`

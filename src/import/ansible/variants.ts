@@ -62,7 +62,7 @@ function splitByValue(
     } catch (error) {
       if (!(error instanceof UnsupportedError)) throw error
       const holders = samples.filter(sample => sample.value === value)
-      // Ignore a file that is missing only for some operating systems. Planning later fails for hosts that run one of them.
+      // Tolerate a missing file that only some operating systems need. Planning fails later if a host runs one of those systems.
       const isOfOtherSystem =
         error instanceof MissingFileError && holders.every(({ situation }) => situation.system !== undefined)
       if (holders.length > 0 && !isOfOtherSystem) throw error

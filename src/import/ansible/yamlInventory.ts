@@ -4,7 +4,7 @@ import type { Path } from '../../playbook/placed.ts'
 import type { ParseError } from '../leaves.ts'
 import {
   emptyInventory,
-  expandHostPattern,
+  expandHostRanges,
   getOrCreateGroup,
   getOrCreateHost,
   type Inventory,
@@ -50,7 +50,7 @@ function readGroups(
       }
     addVariables(vars, values, [...path, 'vars'], yaml)
     for (const [pattern, settings] of listEntries(memberHosts))
-      for (const host of expandHostPattern(pattern) ?? [pattern]) {
+      for (const host of expandHostRanges(pattern) ?? [pattern]) {
         hosts.add(host)
         addVariables(getOrCreateHost(inventory, host), settings, [...path, 'hosts', pattern], yaml)
       }

@@ -22,7 +22,7 @@ function keepAsString(test: RegExp): ScalarTag {
   return { tag: 'tag:yaml.org,2002:str', default: true, test, resolve: text => text }
 }
 
-/** YAML scalars that must stay strings to match Ansible, which does not read 'y' as a boolean or print 2.0 as 2. */
+/** Keep 'y', 'n' and numbers such as 2.0 as strings. Ansible does not read 'y' as a boolean, and it prints 2.0 with the fraction. */
 const keepAsStringTags = [keepAsString(/^[yYnN]$/), keepAsString(/^[-+]?\d+\.0$/)]
 const fileModeTag = keepAsString(/^0[0-7]{3,4}$/)
 

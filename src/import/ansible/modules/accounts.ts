@@ -6,7 +6,7 @@ import {
   omitUndefined,
   type ModuleConverter,
   type ModuleTable,
-  runUnless,
+  checkedCommand,
   shellScript,
   type TaskContext,
   requireRootUser,
@@ -41,7 +41,11 @@ const convertUser: ModuleConverter = (args, task) => {
       ),
     )
     if (options.length === 0) return { user: { name, state: 'absent' } }
-    return runUnless(task, ['userdel', ...options, name], shellScript('getent passwd "$1"; [ $? = 2 ]', name))
+    return checkedCommand(
+      task,
+      ['userdel', ...options, name],
+      shellScript('getent passwd "$1"; [ $? = 2 ]', name),
+    )
   }
   args.ignore('remove', 'force')
   args.requireDefaults({ move_home: false, generate_ssh_key: false })
@@ -66,13 +70,13 @@ const convertUser: ModuleConverter = (args, task) => {
     )
   const added = appends && groups !== undefined && groups.length > 0 ? { groups: [...groups] } : {}
   const setGroups = (): ConvertedStep =>
-    runUnless(
+    checkedCommand(
       task,
       shellScript(SET_GROUPS_SCRIPT, name, ...(groups ?? [])),
       shellScript(HAS_GROUPS_SCRIPT, name, ...(groups ?? [])),
     )
   return [
-    // runbook's `user` step gives a home folder to normal accounts only. Any other combination needs a useradd command.
+    // Use useradd for a system account with a home folder, or a normal account without one. runbook's `user` step creates neither.
     ...(system === hasHome ? [addUser(name, account, system, task)] : []),
     { user: { name, ...(system && { system }), ...account, ...added, ...readPassword(args, task) } },
     ...(groups === undefined || appends ? [] : [{ purpose: 'groups', ...setGroups() }]),
@@ -96,7 +100,11 @@ function addUser(
   const kind = system ? ['--system', '--create-home'] : ['--no-create-home']
   return {
     purpose: 'create',
-    ...runUnless(task, shellScript(ADD_USER_SCRIPT, name, ...kind, ...options), ['getent', 'passwd', name]),
+    ...checkedCommand(task, shellScript(ADD_USER_SCRIPT, name, ...kind, ...options), [
+      'getent',
+      'passwd',
+      name,
+    ]),
   }
 }
 

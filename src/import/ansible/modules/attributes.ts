@@ -13,11 +13,15 @@ export interface FileAttributes {
 }
 
 /** Reads a path argument, collapsing repeated slashes and expanding `~` for root, because runbook rejects both. */
-export function readPath(args: ModuleArgs, task: TaskContext, ...keys: readonly string[]): string {
+export function readAbsolutePathArgument(
+  args: ModuleArgs,
+  task: TaskContext,
+  ...keys: readonly string[]
+): string {
   const writtenPath = args.requireText(...keys)
   const expanded = task.user === undefined ? writtenPath.replace(/^~(root)?(?=\/|$)/, '/root') : writtenPath
   const path = editAroundExpressions(expanded, text => text.replaceAll(/\/(\.?\/)+/g, '/'))
-  // A task that is switched off often has an empty path, which the step refuses once it is switched on.
+  // Tolerate an empty path in a conditional task, since disabled tasks often have one. The step rejects it if it ever runs.
   const possiblePaths = task.scope
     .listTextsOf(path)
     .filter(value => value !== '' || task.scope.fields.isCertain)
@@ -30,8 +34,12 @@ export function readPath(args: ModuleArgs, task: TaskContext, ...keys: readonly 
   return `\${{ replaceMatches(${fromPlaybookValue(path).cel}, "/+", "/") }}`
 }
 
-/** Reads mode, owner and group. The mode is octal, or symbolic if it depends on the current mode, as 'u+x' does. */
-export function readAnyAttributes(args: ModuleArgs, task: TaskContext, sourceMode?: string): FileAttributes {
+/** Reads a file's mode, owner and group from the module arguments. A relative mode such as 'u+x' stays symbolic; others become octal. */
+export function readModeAndOwnership(
+  args: ModuleArgs,
+  task: TaskContext,
+  sourceMode?: string,
+): FileAttributes {
   args.requireDefaults({ unsafe_writes: false })
   const mode = readMode(args, task, sourceMode)
   const [owner, group] = ['owner', 'group'].map(key => args.optionalText(key)?.replace(/^0$/, 'root'))
@@ -40,8 +48,8 @@ export function readAnyAttributes(args: ModuleArgs, task: TaskContext, sourceMod
   return omitUndefined({ mode, owner, group })
 }
 
-export function readAttributes(args: ModuleArgs, task: TaskContext): FileAttributes {
-  const attributes = readAnyAttributes(args, task)
+export function readAbsoluteModeAndOwnership(args: ModuleArgs, task: TaskContext): FileAttributes {
+  const attributes = readModeAndOwnership(args, task)
   if (isRelativeMode(attributes.mode))
     throw new UnsupportedError(`mode '${attributes.mode}' depends on the current mode of the file`)
   return attributes
@@ -53,7 +61,7 @@ export function readNewFileAttributes(
   task: TaskContext,
   sourceMode?: string,
 ): FileAttributes {
-  return completeAttributes(readAnyAttributes(args, task, sourceMode), 'file', task)
+  return completeAttributes(readModeAndOwnership(args, task, sourceMode), 'file', task)
 }
 
 export function completeAttributes(
@@ -107,7 +115,7 @@ function readMode(
   return least === most ? formatMode(least) : mode
 }
 
-/** Converts a `validate` command such as `visudo -cf %s`. */
+/** Converts Ansible's `validate` argument, a command such as `visudo -cf %s` that checks a file before it is installed. */
 export function readValidateCommand(args: ModuleArgs): { readonly validate?: { argv: string[] } } {
   const command = args.choice('validate')
   if (command === undefined || command === '') return {}

@@ -30,7 +30,9 @@ const createCommandConverter =
     const optionNames = ['chdir', 'creates', 'removes', 'executable', 'stdin']
     const [folder, creates, removes, program, stdin] = optionNames.map(readOption)
     const lineEnd = args.flag('stdin_add_newline') === false ? '' : '\n'
-    const [made, removed] = [creates, removes].map(path => path && resolveCreatesOrRemovesPath(path, folder))
+    const [createsPath, removesPath] = [creates, removes].map(
+      path => path && resolveCreatesOrRemovesPath(path, folder),
+    )
     const line = rest === '' ? stringifyValue(args.take('cmd')) : rest
     const script = isShell ? convertString(line, task.scope) : undefined
     const words = script === undefined ? readCommandArgv(line, args, task) : [program ?? 'sh', '-c', script]
@@ -41,16 +43,18 @@ const createCommandConverter =
       user: task.user,
     })
     const argv = [...(folder === undefined ? [] : ['env', `--chdir=${folder}`]), ...words]
-    // In a handler, test `creates` and `removes` inside the command. As a step check they would trigger it without any change.
-    if (task.isHandler && (made ?? removed) !== undefined) {
+    // For a handler, test `creates` and `removes` inside the script. As step options, they would run the handler without a notification.
+    if (task.isHandler && (createsPath ?? removesPath) !== undefined) {
       const check = `[ ! -e "$1" ] && { [ -z "$2" ] || [ -e "$2" ]; } || exit 0; shift 2; exec "$@"`
-      return { command: { argv: shellScript(check, made ?? '', removed ?? '', ...argv), ...options } }
+      return {
+        command: { argv: shellScript(check, createsPath ?? '', removesPath ?? '', ...argv), ...options },
+      }
     }
-    if (made !== undefined && removed !== undefined)
+    if (createsPath !== undefined && removesPath !== undefined)
       throw new UnsupportedError("'creates' together with 'removes'")
     const goal = omitUndefined({
-      creates: made,
-      unless: removed === undefined ? undefined : { argv: ['test', '!', '-e', removed] },
+      creates: createsPath,
+      unless: removesPath === undefined ? undefined : { argv: ['test', '!', '-e', removesPath] },
     })
     const isPlainShell = script !== undefined && folder === undefined && program === undefined
     return { command: { ...(isPlainShell ? { shell: script } : { argv }), ...goal, ...options } }

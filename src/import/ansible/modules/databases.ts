@@ -5,30 +5,30 @@ import {
   type ConvertedStep,
   type ModuleConverter,
   type ModuleTable,
-  runAsTaskUser,
+  checkedCommandAsUser,
   shellScript,
   type TaskContext,
-  toTextOrEmpty,
+  defaultToEmptyString,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 
 type Environment = { readonly [name: string]: string }
 
-/** Reads arguments into environment variables. Each entry lists the keys of one argument, with blanks between them. */
-function readEnvironment(args: ModuleArgs, keysByName: Environment): Environment {
-  const entries = Object.entries(keysByName).map(([name, keys]) => {
+/** Turns Ansible module arguments into environment variables. The map gives each variable's argument and aliases, space-separated. */
+function readArgumentsAsEnv(args: ModuleArgs, argumentNamesByVariable: Environment): Environment {
+  const entries = Object.entries(argumentNamesByVariable).map(([name, keys]) => {
     const [key = '', ...aliases] = keys.split(' ')
     const given = args.peek(key)
     if (given !== undefined && !stringifyValue(given).includes('{{') && isSecretVariable(key, given))
       throw new UnsupportedError(SECRET_NOT_COPIED)
-    return [name, toTextOrEmpty(args.optionalText(key, ...aliases))] as const
+    return [name, defaultToEmptyString(args.optionalText(key, ...aliases))] as const
   })
   return Object.fromEntries(entries.filter(([, value]) => value !== ''))
 }
 
-/** Builds a step whose scripts get all values from the environment, since some are passwords. */
-function runScripts(change: string, check: string, env: Environment, task: TaskContext): ConvertedStep {
-  const { command } = runAsTaskUser(task, shellScript(change), shellScript(check))
+/** Builds a step from a change script and a check script. Values are passed in environment variables, since some are passwords. */
+function createScriptStep(change: string, check: string, env: Environment, task: TaskContext): ConvertedStep {
+  const { command } = checkedCommandAsUser(task, shellScript(change), shellScript(check))
   return { command: { ...command, env: { ...env } } }
 }
 
@@ -43,18 +43,18 @@ const POSTGRESQL_LOGIN = {
 const PSQL = `case $PGHOST in '' | localhost) export PGHOST="\${SOCKET:-$PGHOST}" ;; esac
 sql() { printf '%s\\n' "$QUERY" | psql -qAtXw -U "\${PGUSER:-postgres}" -v ON_ERROR_STOP=1 -v "name=$NAME" "$@"; }`
 
-/** Each query selects the statements that are still needed. The check prints them, and the change executes them. */
-function runQueries(queries: readonly string[], env: Environment, task: TaskContext): ConvertedStep {
+/** Builds a PostgreSQL step from queries that return SQL statements. The step executes those statements, if there are any. */
+function createPsqlStep(queries: readonly string[], env: Environment, task: TaskContext): ConvertedStep {
   const QUERY = queries.map(query => `${query} :run`).join('\n')
-  const names = new Set(QUERY.match(/(?<=:')(?!name')\w+/g))
-  const sql = ['sql', ...[...names].map(name => `-v "${name}=$${name.toUpperCase()}"`)].join(' ')
-  const check = `${PSQL}\nleft=$(${sql} -v 'run=;') && [ -z "$left" ]`
-  return runScripts(`${PSQL}\n${sql} -v 'run=\\gexec'`, check, { ...env, QUERY }, task)
+  const variables = new Set(QUERY.match(/(?<=:')(?!name')\w+/g))
+  const psqlCall = ['sql', ...[...variables].map(name => `-v "${name}=$${name.toUpperCase()}"`)].join(' ')
+  const check = `${PSQL}\nleft=$(${psqlCall} -v 'run=;') && [ -z "$left" ]`
+  return createScriptStep(`${PSQL}\n${psqlCall} -v 'run=\\gexec'`, check, { ...env, QUERY }, task)
 }
 
 const convertPostgresqlDatabase: ModuleConverter = (args, task) => {
   const options = ['owner', 'template', 'encoding', 'lc_collate', 'lc_ctype']
-  const env = readEnvironment(args, {
+  const env = readArgumentsAsEnv(args, {
     ...POSTGRESQL_LOGIN,
     NAME: 'name db',
     ...Object.fromEntries(options.map(key => [key.toUpperCase(), key])),
@@ -64,7 +64,7 @@ const convertPostgresqlDatabase: ModuleConverter = (args, task) => {
   if (args.isStateAbsent())
     return {
       risk: 'irreversible',
-      ...runQueries([`SELECT format('DROP DATABASE %I', datname) ${existing}`], login, task),
+      ...createPsqlStep([`SELECT format('DROP DATABASE %I', datname) ${existing}`], login, task),
     }
   const given = options.filter(key => Object.hasOwn(env, key.toUpperCase()))
   const clauses = given.map(
@@ -72,7 +72,7 @@ const convertPostgresqlDatabase: ModuleConverter = (args, task) => {
   )
   const create = `SELECT concat('CREATE DATABASE ', quote_ident(:'name')${clauses.join('')}) WHERE NOT EXISTS (SELECT ${existing})`
   const setOwner = `SELECT format('ALTER DATABASE %I OWNER TO %I', datname, :'owner') ${existing} AND :'owner' NOT IN ('', pg_get_userbyid(datdba))`
-  return runQueries([create, ...(given.includes('owner') ? [setOwner] : [])], login, task)
+  return createPsqlStep([create, ...(given.includes('owner') ? [setOwner] : [])], login, task)
 }
 
 const SET_ROLE_FLAGS = `SELECT format('ALTER USER %I %s', rolname, flag) FROM pg_roles, regexp_split_to_table(upper(:'flags'), ',') AS flag
@@ -84,7 +84,7 @@ FROM pg_database, regexp_split_to_table(replace(upper(:'priv'), 'ALL', 'CREATE,C
 WHERE datname = current_database() AND privilege <> '' AND NOT EXISTS (
   SELECT FROM aclexplode(datacl) WHERE pg_get_userbyid(grantee) = :'name' AND privilege_type LIKE privilege || '%')`
 
-/** Compares PASSWORD with the stored hash on standard input, by SCRAM-SHA-256 [RFC 5802] or MD5. */
+/** Python script that checks $PASSWORD against the PostgreSQL password hash on stdin (SCRAM-SHA-256 [RFC 5802] or MD5). */
 const MATCHES_PASSWORD = `import base64, hashlib, hmac, os, re, sys
 stored, password = sys.stdin.read().strip(), os.environb[b"PASSWORD"]
 same = stored in (password.decode(errors="replace"), "md5" + hashlib.md5(password + os.environb[b"NAME"]).hexdigest())
@@ -96,7 +96,7 @@ sys.exit(not same)`
 
 const convertPostgresqlUser: ModuleConverter = (args, task) => {
   args.requireDefaults({ encrypted: true, no_password_changes: false, fail_on_user: true })
-  const { PASSWORD, ...env } = readEnvironment(args, {
+  const { PASSWORD, ...env } = readArgumentsAsEnv(args, {
     ...POSTGRESQL_LOGIN,
     NAME: 'name user',
     PGDATABASE: 'db login_db',
@@ -108,12 +108,12 @@ const convertPostgresqlUser: ModuleConverter = (args, task) => {
   if (args.isStateAbsent())
     return {
       risk: 'irreversible',
-      ...runQueries([`SELECT format('DROP USER %I', rolname) ${existing}`], env, task),
+      ...createPsqlStep([`SELECT format('DROP USER %I', rolname) ${existing}`], env, task),
     }
   if (task.scope.listTextsOf(env['PRIV'] ?? '').some(text => text.includes(':')))
     throw new UnsupportedError('privileges on tables')
   const create = `SELECT format('CREATE USER %I', :'name') WHERE NOT EXISTS (SELECT ${existing})`
-  const role = runQueries(
+  const role = createPsqlStep(
     [create, ...(env['FLAGS'] ? [SET_ROLE_FLAGS] : []), ...(env['PRIV'] ? [GRANT_ON_DATABASE] : [])],
     env,
     task,
@@ -125,19 +125,22 @@ const convertPostgresqlUser: ModuleConverter = (args, task) => {
   const QUERY = `\\set password \`printenv PASSWORD\`\nALTER USER :"name" PASSWORD :'password';`
   const check = `${PSQL}\n[ -z "$PASSWORD" ] || QUERY="SELECT rolpassword FROM pg_authid WHERE rolname = :'name';" sql | python3 -c '${MATCHES_PASSWORD}'`
   const change = `${PSQL}\n[ -z "$PASSWORD" ] || sql`
-  return [role, { purpose: 'password', ...runScripts(change, check, { ...env, PASSWORD, QUERY }, task) }]
+  return [
+    role,
+    { purpose: 'password', ...createScriptStep(change, check, { ...env, PASSWORD, QUERY }, task) },
+  ]
 }
 
 const convertPostgresqlExtension: ModuleConverter = (args, task) => {
-  const env = readEnvironment(args, { ...POSTGRESQL_LOGIN, NAME: 'name ext', PGDATABASE: 'db login_db' })
+  const env = readArgumentsAsEnv(args, { ...POSTGRESQL_LOGIN, NAME: 'name ext', PGDATABASE: 'db login_db' })
   const cascade = args.flag('cascade') === true ? ' CASCADE' : ''
   const existing = "FROM pg_extension WHERE extname = :'name'"
   if (args.isStateAbsent())
     return {
       risk: 'irreversible',
-      ...runQueries([`SELECT format('DROP EXTENSION %I${cascade}', extname) ${existing}`], env, task),
+      ...createPsqlStep([`SELECT format('DROP EXTENSION %I${cascade}', extname) ${existing}`], env, task),
     }
-  return runQueries(
+  return createPsqlStep(
     [`SELECT format('CREATE EXTENSION %I${cascade}', :'name') WHERE NOT EXISTS (SELECT ${existing})`],
     env,
     task,
@@ -153,7 +156,7 @@ const MYSQL_LOGIN = {
   CONFIG_FILE: 'config_file',
 }
 
-/** The login reaches the client as an option file through a pipe. `text` turns a value into an SQL string. */
+/** Shell helpers for MySQL: `sql` runs the client, passing the credentials through a pipe, and `text` quotes a value for SQL. */
 const MYSQL = String.raw`option() { [ -z "$2" ] || printf '%s="%s"\n' "$1" "$(printf %s "$2" | sed 's/[\\"]/\\&/g')"; }
 options() {
   cat "$(printenv CONFIG_FILE | grep . || echo ~/.my.cnf)" 2>/dev/null; printf '\n[client]\n'
@@ -163,14 +166,14 @@ options() {
 sql() { { options | mysql --defaults-file=/dev/fd/3 --default-character-set=utf8mb4 -NBr 3<&0 <&4; } 4<&0; }
 text() { printf "CONVERT(X'%s' USING utf8mb4) COLLATE utf8mb4_bin" "$(printf %s "$1" | od -An -v -tx1 | tr -d ' \n')"; }`
 
-/** `listNeeded` is shell code that prints the statements that are still needed. */
-function runMysql(listNeeded: string, env: Environment, task: TaskContext): ConvertedStep {
-  const script = `${MYSQL}\nneeded=$(${listNeeded}) &&`
-  return runScripts(`${script} printf '%s\\n' "$needed" | sql`, `${script} [ -z "$needed" ]`, env, task)
+/** Builds a MySQL step that executes the SQL statements printed by the given shell code. It is skipped if none are printed. */
+function createMysqlStep(printPendingSql: string, env: Environment, task: TaskContext): ConvertedStep {
+  const script = `${MYSQL}\nneeded=$(${printPendingSql}) &&`
+  return createScriptStep(`${script} printf '%s\\n' "$needed" | sql`, `${script} [ -z "$needed" ]`, env, task)
 }
 
 const convertMysqlDatabase: ModuleConverter = (args, task) => {
-  const env = readEnvironment(args, {
+  const env = readArgumentsAsEnv(args, {
     ...MYSQL_LOGIN,
     NAME: 'name db',
     ENCODING: 'encoding',
@@ -184,16 +187,20 @@ const convertMysqlDatabase: ModuleConverter = (args, task) => {
   if (args.isStateAbsent())
     return {
       risk: 'irreversible',
-      ...runMysql(`${count}\n[ "$count" = 0 ] || echo "DROP DATABASE \\\`$NAME\\\`"`, env, task),
+      ...createMysqlStep(`${count}\n[ "$count" = 0 ] || echo "DROP DATABASE \\\`$NAME\\\`"`, env, task),
     }
   const options = "${ENCODING:+CHARACTER SET '$ENCODING'} ${COLLATION:+COLLATE '$COLLATION'}"
-  return runMysql(`${count}\n[ "$count" != 0 ] || echo "CREATE DATABASE \\\`$NAME\\\` ${options}"`, env, task)
+  return createMysqlStep(
+    `${count}\n[ "$count" != 0 ] || echo "CREATE DATABASE \\\`$NAME\\\` ${options}"`,
+    env,
+    task,
+  )
 }
 
 const FIND_ACCOUNT = `account=$(echo "SELECT concat(quote($(text "$NAME")), '@', quote($(text "$ACCOUNT_HOST")))" | sql) || exit
 row="FROM mysql.user WHERE user = $(text "$NAME") AND host = lower($(text "$ACCOUNT_HOST"))"`
 
-/** Prints a GRANT for each privilege in PRIV, such as 'shop.*:SELECT,INSERT', that SHOW GRANTS does not list. */
+/** Shell script that prints a GRANT statement for each privilege in $PRIV that the MySQL account does not have yet. */
 const LIST_GRANTS = String.raw`{ echo "SHOW GRANTS FOR $account" | sql 2>/dev/null; } | account=$account awk '
 { held[NR] = $0 }
 END { for (count = split(ENVIRON["PRIV"], entries, "/"); count > 0; count--) {
@@ -216,7 +223,7 @@ const convertMysqlUser: ModuleConverter = (args, task) => {
     update_password: 'always',
     check_implicit_admin: false,
   })
-  const given = readEnvironment(args, {
+  const given = readArgumentsAsEnv(args, {
     ...MYSQL_LOGIN,
     NAME: 'name user',
     ACCOUNT_HOST: 'host',
@@ -228,7 +235,7 @@ const convertMysqlUser: ModuleConverter = (args, task) => {
   if (args.isStateAbsent())
     return {
       risk: 'irreversible',
-      ...runMysql(
+      ...createMysqlStep(
         `${findAccount}\necho "SELECT concat('DROP USER ', $(text "$account")) $row" | sql`,
         given,
         task,
@@ -238,13 +245,13 @@ const convertMysqlUser: ModuleConverter = (args, task) => {
     throw new UnsupportedError("privileges on columns, or as a map: write them as in 'shop.*:SELECT,INSERT'")
   if (given['PRIV'] !== undefined && !appends)
     task.scope.warn('other privileges of an existing account are not revoked')
-  const listNeeded = `${findAccount}
+  const printPendingSql = `${findAccount}
 hash="concat('*', upper(sha1(unhex(sha1($(text "$PASSWORD"))))))"
 echo "SELECT concat('CREATE USER ', $(text "$account"), ';') FROM dual WHERE NOT EXISTS (SELECT 1 $row);" | sql || exit
 [ -z "$PASSWORD" ] || echo "SELECT concat('ALTER USER ', $(text "$account"), ' IDENTIFIED WITH mysql_native_password AS ', quote($hash), ';')
   FROM dual WHERE NOT EXISTS (SELECT 1 $row AND authentication_string = binary $hash)" | sql || exit
 ${LIST_GRANTS}`
-  return runMysql(listNeeded, given, task)
+  return createMysqlStep(printPendingSql, given, task)
 }
 
 export const databaseModules: ModuleTable = {

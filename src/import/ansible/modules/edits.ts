@@ -8,14 +8,19 @@ import {
   type TaskContext,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
-import { readAttributes, readPath, readValidateCommand, remarkOnBackup } from './attributes.ts'
+import {
+  readAbsoluteModeAndOwnership,
+  readAbsolutePathArgument,
+  readValidateCommand,
+  remarkOnBackup,
+} from './attributes.ts'
 
-function readEditedFileSettings(args: ModuleArgs, task: TaskContext) {
+function readFileEditArguments(args: ModuleArgs, task: TaskContext) {
   remarkOnBackup(args, task)
   if (task.user !== undefined)
     task.scope.warn('the task runs as another user: here root edits the file, and owns it if it is new')
-  const path = readPath(args, task, 'path', 'dest', 'destfile', 'name')
-  const attributes = readAttributes(args, task)
+  const path = readAbsolutePathArgument(args, task, 'path', 'dest', 'destfile', 'name')
+  const attributes = readAbsoluteModeAndOwnership(args, task)
   if (Object.keys(attributes).length > 0)
     task.scope.warn(
       'if the path is a link, its target gets the mode and owner, which Ansible may give to the link',
@@ -35,7 +40,7 @@ function listPossibleTexts(text: string | undefined, { scope }: TaskContext): re
   return scope.listValuesOf(text ?? '').flatMap(value => (value === null ? [] : [stringifyValue(value)]))
 }
 
-/** Throws for Python regular expressions that RE2, runbook's regex engine, lacks or interprets differently. */
+/** Throws if a Python regular expression uses syntax that is missing or different in RE2, runbook's regex engine. */
 function requireRe2Pattern<Pattern extends string | undefined>(pattern: Pattern, task: TaskContext): Pattern {
   const unsupportedPattern = listPossibleTexts(pattern, task).find(text =>
     PYTHON_ONLY_SYNTAX.test(text.replaceAll('\\\\', '')),
@@ -48,7 +53,7 @@ function requireRe2Pattern<Pattern extends string | undefined>(pattern: Pattern,
 }
 
 /** Ansible matches a line including its newline and runbook does not, so warn about patterns such as `^Port\s`. */
-function readLinePattern(pattern: string | undefined, task: TaskContext): string | undefined {
+function checkLinePattern(pattern: string | undefined, task: TaskContext): string | undefined {
   if (listPossibleTexts(pattern, task).some(text => CAN_MATCH_NEWLINE.test(text)))
     task.scope.warn('the end of the pattern can match the line end in Ansible, and cannot here')
   return requireRe2Pattern(pattern, task)
@@ -65,8 +70,8 @@ function readInsertPosition(
     throw new UnsupportedError("a variable holds 'BOF' or 'EOF'")
   if (before === 'BOF' || after === 'BOF') return { insertAt: 'start' }
   return omitUndefined({
-    insertAfter: readLinePattern(after === 'EOF' ? undefined : after, task),
-    insertBefore: readLinePattern(before, task),
+    insertAfter: checkLinePattern(after === 'EOF' ? undefined : after, task),
+    insertBefore: checkLinePattern(before, task),
   })
 }
 
@@ -79,11 +84,11 @@ export function escapeRegexCharacters(text: string): string {
 const convertLineInFile: ModuleConverter = (args, task) => {
   task.scope.warn(`${FINAL_LINE_END}, and a line with a Windows line end is not taken for the wanted line`)
   const state = args.isStateAbsent() ? 'absent' : 'present'
-  const target = readEditedFileSettings(args, task)
+  const target = readFileEditArguments(args, task)
   const search = args.text('search_string')
   const match =
     search === undefined
-      ? readLinePattern(args.optionalText('regexp', 'regex'), task)
+      ? checkLinePattern(args.optionalText('regexp', 'regex'), task)
       : escapeRegexCharacters(search)
   const line = args.text('line', 'value')?.replace(/\n$/, '')
   const position = readInsertPosition(args, task)
@@ -113,7 +118,7 @@ const convertLineInFile: ModuleConverter = (args, task) => {
 const convertBlockInFile: ModuleConverter = (args, task) => {
   task.scope.warn(`${FINAL_LINE_END}, and an end marker in that line counts, which Ansible overlooks`)
   const state = args.isStateAbsent() ? 'absent' : 'present'
-  const target = readEditedFileSettings(args, task)
+  const target = readFileEditArguments(args, task)
   task.scope.warn(
     'if the file has several blocks with these markers, one at most is left: Ansible changes only the last',
   )
@@ -130,7 +135,7 @@ const convertBlockInFile: ModuleConverter = (args, task) => {
 
 const convertReplace: ModuleConverter = (args, task) => {
   args.requireDefaults({ encoding: 'utf-8' })
-  const target = readEditedFileSettings(args, task)
+  const target = readFileEditArguments(args, task)
   const match = requireRe2Pattern(args.requireText('regexp'), task)
   const replacement = args.text('replace')
   if (listPossibleTexts(replacement, task).some(text => UNSUPPORTED_ESCAPE.test(text.replaceAll('\\\\', ''))))
@@ -155,7 +160,7 @@ function canMatchEmptyString(pattern: string): boolean {
 const convertIniFile: ModuleConverter = (args, task) => {
   args.requireDefaults({ exclusive: true, allow_no_value: false })
   const state = args.isStateAbsent() ? 'absent' : 'present'
-  const target = readEditedFileSettings(args, task)
+  const target = readFileEditArguments(args, task)
   task.scope.warn(KEEPS_LINK)
   task.scope.warn(FINAL_LINE_END)
   const section = args.requireText('section')

@@ -2,25 +2,25 @@ import type { ModuleArgs } from '../args.ts'
 import { editAroundExpressions, fromPlaybookValue, negate, stringifyValue } from '../celValue.ts'
 import { stripRoleOrPlaybookFolder } from '../includes.ts'
 import { convertTemplateToLiquid } from '../liquid.ts'
-import { convertString, translateSingleExpression } from '../strings.ts'
+import { convertString, translateIfSingleExpression } from '../strings.ts'
 import {
   type ConvertedStep,
   omitUndefined,
   type FoundFile,
   type ModuleConverter,
   type ModuleTable,
-  runAsTaskUser,
+  checkedCommandAsUser,
   shellScript,
   type TaskContext,
-  toTextOrEmpty,
+  defaultToEmptyString,
 } from '../task.ts'
 import { MissingFileError, UnsupportedError } from '../unsupported.ts'
 import {
   type FileAttributes,
-  readAnyAttributes,
-  readAttributes,
+  readModeAndOwnership,
+  readAbsoluteModeAndOwnership,
   readNewFileAttributes,
-  readPath,
+  readAbsolutePathArgument,
   readValidateCommand,
   remarkOnBackup,
 } from './attributes.ts'
@@ -38,7 +38,7 @@ function resolveCopyDestination(destination: string, source: string, task: TaskC
 }
 
 /** Finds the local file named by the task's `src` argument. */
-function locateSource(
+function findLocalSourceFile(
   args: ModuleArgs,
   kind: 'files' | 'templates',
   { scope }: TaskContext,
@@ -51,7 +51,7 @@ function locateSource(
 }
 
 /** With `force: no`, Ansible writes the file only if it does not exist yet. */
-function skipExistingUnlessForced(
+function buildSkipIfExistsCondition(
   args: ModuleArgs,
   path: string,
   task: TaskContext,
@@ -59,7 +59,7 @@ function skipExistingUnlessForced(
   return args.flag(['force', 'thirsty']) === false ? { when: negate(task.exists(path)) } : {}
 }
 
-/** runbook makes files with secrets readable only by their owner. Ansible does not, so set mode 0644 explicitly. */
+/** Sets mode 0644 on a file that contains a secret, to match Ansible. runbook would otherwise let only the owner read it. */
 function forceDefaultModeIfSecret(text: string, { scope }: TaskContext): FileAttributes {
   const usesSecret = JSON.stringify([text, scope.fields.store.selectUsed([text])]).includes('secret(')
   return usesSecret ? { mode: '0644' } : {}
@@ -69,11 +69,11 @@ const convertCopy: ModuleConverter = (args, task) => {
   args.ignore('decrypt')
   args.requireDefaults({ follow: false, local_follow: true, directory_mode: '0755' })
   remarkOnBackup(args, task)
-  const destination = readPath(args, task, 'dest', 'path')
-  if (args.flag('remote_src') === true) return convertRemoteCopy(destination, args, task)
+  const destination = readAbsolutePathArgument(args, task, 'dest', 'path')
+  if (args.flag('remote_src') === true) return convertCopyWithinHost(destination, args, task)
   const content = args.take('content')
   if (content !== undefined) {
-    const whole = typeof content === 'string' ? translateSingleExpression(content, task.scope) : undefined
+    const whole = typeof content === 'string' ? translateIfSingleExpression(content, task.scope) : undefined
     const kind = whole && !whole.isSecret ? task.scope.kindOf(whole) : undefined
     if (typeof content === 'object' || kind === 'list' || kind === 'map')
       throw new UnsupportedError("'content' is a list or a map")
@@ -83,26 +83,26 @@ const convertCopy: ModuleConverter = (args, task) => {
       ...readNewFileAttributes(args, task),
     }
     return {
-      ...skipExistingUnlessForced(args, destination, task),
+      ...buildSkipIfExistsCondition(args, destination, task),
       file: { path: destination, content: text, ...attributes, ...readValidateCommand(args) },
     }
   }
-  const source = locateSource(args, 'files', task)
+  const source = findLocalSourceFile(args, 'files', task)
   if (source.isFolder) return convertFolderCopy(destination, source, args, task)
   if (task.scope.fields.files.read(source.path)?.startsWith('$ANSIBLE_VAULT') === true)
     throw new UnsupportedError(`'${source.name}' is encrypted, and is not opened`)
   const path = resolveCopyDestination(destination, source.name, task)
   const attributes = readNewFileAttributes(args, task, source.mode)
   return {
-    ...skipExistingUnlessForced(args, path, task),
+    ...buildSkipIfExistsCondition(args, path, task),
     file: { path, source: source.path, ...attributes, ...readValidateCommand(args) },
   }
 }
 
-/** As in Ansible, the source 'site' copies the folder itself and 'site/' copies only its contents. */
+/** As in Ansible, a source folder with a trailing slash copies only its contents. Without the slash, the folder itself is copied. */
 function convertFolderCopy(
   destination: string,
-  source: ReturnType<typeof locateSource>,
+  source: ReturnType<typeof findLocalSourceFile>,
   args: ModuleArgs,
   task: TaskContext,
 ): ConvertedStep {
@@ -116,17 +116,17 @@ function convertFolderCopy(
   return { file: { path, source: source.path, mode: '0644', ...readNewFileAttributes(args, task) } }
 }
 
-function convertRemoteCopy(
+function convertCopyWithinHost(
   destination: string,
   args: ModuleArgs,
   task: TaskContext,
 ): readonly ConvertedStep[] {
-  const source = readPath(args, task, 'src')
+  const source = readAbsolutePathArgument(args, task, 'src')
   if (source.endsWith('/')) throw new UnsupportedError('a copy of a folder that is on the host')
   const path = resolveCopyDestination(destination, source, task)
   const check = args.flag('force') === false ? ['test', '-e', path] : ['cmp', '-s', '--', source, path]
-  const copy = runAsTaskUser(task, ['cp', '-T', '--no-preserve=mode', '--', source, path], check)
-  return [copy, ...createPermissionSteps(path, readAnyAttributes(args, task), task)]
+  const copy = checkedCommandAsUser(task, ['cp', '-T', '--no-preserve=mode', '--', source, path], check)
+  return [copy, ...createPermissionSteps(path, readModeAndOwnership(args, task), task)]
 }
 
 const convertTemplate: ModuleConverter = (args, task) => {
@@ -136,13 +136,13 @@ const convertTemplate: ModuleConverter = (args, task) => {
     trimBlocks: args.flag('trim_blocks') ?? true,
     lstripBlocks: args.flag('lstrip_blocks') ?? false,
   }
-  const source = locateSource(args, 'templates', task)
-  const path = resolveCopyDestination(readPath(args, task, 'dest', 'path'), source.name, task)
+  const source = findLocalSourceFile(args, 'templates', task)
+  const path = resolveCopyDestination(readAbsolutePathArgument(args, task, 'dest', 'path'), source.name, task)
   const text = task.scope.fields.files.read(source.path)
   if (text === undefined || text.startsWith('$ANSIBLE_VAULT'))
     throw new UnsupportedError(`'${source.path}' cannot be read`)
   const keys = { ...readNewFileAttributes(args, task, source.mode), ...readValidateCommand(args) }
-  const condition = skipExistingUnlessForced(args, path, task)
+  const condition = buildSkipIfExistsCondition(args, path, task)
   const liquid = convertTemplateToLiquid(text, task.scope, whitespace)
   if (liquid === text && !/\{[{%]/.test(text))
     return { ...condition, file: { path, source: source.path, ...keys } }
@@ -163,7 +163,7 @@ const convertGetUrl: ModuleConverter = (args, task) => {
   remarkOnBackup(args, task)
   const url = args.requireText('url')
   const urlWithoutQuery = editAroundExpressions(url, text => text.replace(/\?.*$/, ''))
-  const path = resolveCopyDestination(readPath(args, task, 'dest'), urlWithoutQuery, task)
+  const path = resolveCopyDestination(readAbsolutePathArgument(args, task, 'dest'), urlWithoutQuery, task)
   const [, sha256, other] =
     /^(?:sha256:([0-9a-fA-F]{64}|\$\{\{[^}]*\}\})|([^]+))$/.exec(args.text('checksum') ?? '') ?? []
   if (other !== undefined)
@@ -189,10 +189,12 @@ each() { printf '%s\\n' "$paths" | sed -n 'p; s,/.*,,p' | grep . | xargs -r -d '
 const convertUnarchive: ModuleConverter = (args, task) => {
   args.requireDefaults({ keep_newer: false, decrypt: true, list_files: false, validate_certs: true })
   const isOnHost = args.flag('remote_src') ?? args.flag('copy') === false
-  const path = readPath(args, task, 'dest').replace(/\/+$/, '')
+  const path = readAbsolutePathArgument(args, task, 'dest').replace(/\/+$/, '')
   const creates = args.text('creates')
-  const { mode, ...owners } = isOnHost ? readAnyAttributes(args, task) : readAttributes(args, task)
-  const source = isOnHost ? args.requireText('src') : locateSource(args, 'files', task).path
+  const { mode, ...owners } = isOnHost
+    ? readModeAndOwnership(args, task)
+    : readAbsoluteModeAndOwnership(args, task)
+  const source = isOnHost ? args.requireText('src') : findLocalSourceFile(args, 'files', task).path
   if (!isOnHost) {
     if (mode !== undefined) throw new UnsupportedError("a 'mode' for an archive beside the playbook")
     task.scope.warn(
@@ -204,7 +206,7 @@ const convertUnarchive: ModuleConverter = (args, task) => {
     }
   }
   const options = args.list('extra_opts') ?? []
-  const attributes = [owners.owner, owners.group, mode].map(toTextOrEmpty)
+  const attributes = [owners.owner, owners.group, mode].map(defaultToEmptyString)
   if (creates !== undefined && task.isHandler)
     task.scope.warn("after a change, the archive is unpacked despite 'creates'")
   if (creates === undefined) task.scope.warn("without 'creates', the archive is unpacked in every run")

@@ -4,7 +4,7 @@ import {
   omitUndefined,
   type ModuleConverter,
   type ModuleTable,
-  runUnless,
+  checkedCommand,
   shellScript,
   type TaskContext,
   requireRootUser,
@@ -35,7 +35,7 @@ const convertUfw: ModuleConverter = (args, task) => {
     steps.push({
       purpose: state,
       risk: 'interrupts',
-      ...runUnless(task, ['ufw', '--force', state.slice(0, -1)], isInState),
+      ...checkedCommand(task, ['ufw', '--force', state.slice(0, -1)], isInState),
     })
   }
   if (policy !== undefined) {
@@ -45,7 +45,7 @@ const convertUfw: ModuleConverter = (args, task) => {
     const check = hasSetting('/etc/default/ufw', `DEFAULT_${chain}_POLICY="${target}"`)
     steps.push({
       purpose: 'policy',
-      ...runUnless(task, ['ufw', 'default', policy, direction ?? 'incoming'], check),
+      ...checkedCommand(task, ['ufw', 'default', policy, direction ?? 'incoming'], check),
     })
   }
   if (logging !== undefined) {
@@ -54,7 +54,7 @@ const convertUfw: ModuleConverter = (args, task) => {
       '/etc/ufw/ufw.conf',
       level === 'on' ? 'LOGLEVEL=\\(low\\|medium\\|high\\|full\\)' : `LOGLEVEL=${level}`,
     )
-    steps.push({ purpose: 'logging', ...runUnless(task, ['ufw', 'logging', level], check) })
+    steps.push({ purpose: 'logging', ...checkedCommand(task, ['ufw', 'logging', level], check) })
   }
   return rule === undefined ? steps : [...steps, convertUfwRule(rule, direction, args, task)]
 }
@@ -100,7 +100,7 @@ function convertUfwRule(
   ]
   // The firewall rule already exists if a dry run of ufw would leave the saved rules unchanged.
   const isDone = `out=$(LC_ALL=C ufw --dry-run "$@") && { ! echo "$out" | grep -q '^### tuple' || [ "$(echo "$out" | grep '^### tuple' | sort)" = "$(grep -h '^### tuple' /etc/ufw/user.rules /etc/ufw/user6.rules | sort)" ]; }`
-  return runUnless(task, ['ufw', ...words], shellScript(isDone, ...words))
+  return checkedCommand(task, ['ufw', ...words], shellScript(isDone, ...words))
 }
 
 const convertFirewalld: ModuleConverter = (args, task) => {
@@ -131,12 +131,16 @@ const convertFirewalld: ModuleConverter = (args, task) => {
     const change = [...command, `--${state === 'enabled' ? 'add' : 'remove'}-${kind}=${value}`]
     return {
       ...(i > 0 && { purpose: 'now' }),
-      ...runUnless(task, change, state === 'enabled' ? query : shellScript('"$@"; [ $? = 1 ]', ...query)),
+      ...checkedCommand(
+        task,
+        change,
+        state === 'enabled' ? query : shellScript('"$@"; [ $? = 1 ]', ...query),
+      ),
     }
   })
 }
 
-/** Arguments of the module `iptables` with the words that precede their value, in the order in which Ansible passes them. */
+/** Maps the arguments of Ansible's `iptables` module to command-line options, in the order in which Ansible passes them. */
 const IPTABLES_OPTIONS = Object.entries({
   protocol: '-p',
   source: '-s',
@@ -173,7 +177,7 @@ const convertIptables: ModuleConverter = (args, task) => {
       '-S',
       chain,
     )
-    return runUnless(task, [...iptables, '-P', chain, policy], hasPolicy)
+    return checkedCommand(task, [...iptables, '-P', chain, policy], hasPolicy)
   }
   const rule = IPTABLES_OPTIONS.flatMap(([key, option]) => {
     const value = /^(ctstate|destination_ports)$/.test(key) ? args.list(key)?.join(',') : args.text(key)
@@ -183,9 +187,13 @@ const convertIptables: ModuleConverter = (args, task) => {
   const isThere = [...iptables, '-C', chain, ...rule]
   const inserts = args.choice('action') === 'insert'
   if (args.isStateAbsent())
-    return runUnless(task, [...iptables, '-D', chain, ...rule], shellScript('"$@"; [ $? = 1 ]', ...isThere))
+    return checkedCommand(
+      task,
+      [...iptables, '-D', chain, ...rule],
+      shellScript('"$@"; [ $? = 1 ]', ...isThere),
+    )
   const add = inserts ? ['-I', chain, position ?? '1'] : ['-A', chain]
-  return runUnless(task, [...iptables, ...add, ...rule], isThere)
+  return checkedCommand(task, [...iptables, ...add, ...rule], isThere)
 }
 
 export const firewallModules: ModuleTable = {

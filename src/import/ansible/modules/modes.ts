@@ -1,4 +1,4 @@
-import { type ConvertedStep, runUnless, shellScript, type TaskContext } from '../task.ts'
+import { type ConvertedStep, checkedCommand, shellScript, type TaskContext } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 
 const CLASS_BITS: { readonly [userClass: string]: number } = { u: 0o4700, g: 0o2070, o: 0o1007, a: 0o7777 }
@@ -18,23 +18,23 @@ export function formatMode(mode: number): string {
   return mode.toString(8).padStart(4, '0')
 }
 
-/** Applies a mode such as 'u+x,go-w' as Ansible does. `X` counts if `isSearchable`: for folders and executable files. */
-export function applySymbolicMode(symbolic: string, start: number, isSearchable: boolean): number {
-  const sumBits = (letters: string, bits: typeof CLASS_BITS): number =>
+/** Applies a symbolic file mode such as 'u+x,go-w' to a numeric mode, as Ansible does. `X` means `x` only if `isSearchable`. */
+export function applySymbolicMode(symbolic: string, initialMode: number, isSearchable: boolean): number {
+  const combineBits = (letters: string, bits: typeof CLASS_BITS): number =>
     Array.from(letters).reduce((sum, letter) => sum | (bits[letter] ?? 0), 0)
   return symbolic.split(',').reduce((mode, clause) => {
-    // Without a class the umask counts, and the usual one leaves `x` alone.
+    // Treat '+x' as 'a+x'. The two differ only if the umask masks execute bits, which the usual umask does not.
     const [, classes = '', operator, letters = ''] =
       /^([ugo]+|a)([-+=])([rwxXst]*)$/.exec(clause.replace(/^\+x$/, 'a+x')) ?? []
     if (operator === undefined) throw new UnsupportedError(`the mode '${symbolic}'`)
-    const affected = sumBits(classes, CLASS_BITS)
-    const bits = affected & sumBits(letters.replace('X', isSearchable ? 'x' : ''), PERMISSION_BITS)
-    return operator === '-' ? mode & ~bits : (operator === '=' ? mode & ~affected : mode) | bits
-  }, start)
+    const affectedBits = combineBits(classes, CLASS_BITS)
+    const bits = affectedBits & combineBits(letters.replace('X', isSearchable ? 'x' : ''), PERMISSION_BITS)
+    return operator === '-' ? mode & ~bits : (operator === '=' ? mode & ~affectedBits : mode) | bits
+  }, initialMode)
 }
 
 /** Builds a command that applies a symbolic mode to a path, or to everything below it too. */
-export function changeModeRelatively(
+export function createRelativeChmodStep(
   path: string,
   symbolic: string,
   isRecursive: boolean,
@@ -67,5 +67,5 @@ export function changeModeRelatively(
     ...(symbolic.includes('X') ? ['-o', ...buildBranch(false, changes)] : []),
   ]
   const findsNothing = shellScript('found=$("$@") && [ -z "$found" ]', ...buildFind(false))
-  return { purpose: 'mode', ...runUnless(task, buildFind(true), findsNothing) }
+  return { purpose: 'mode', ...checkedCommand(task, buildFind(true), findsNothing) }
 }

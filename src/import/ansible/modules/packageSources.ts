@@ -7,7 +7,7 @@ import {
   type ModuleTable,
   omitUndefined,
   requireRootUser,
-  runUnless,
+  checkedCommand,
   shellScript,
   type TaskContext,
 } from '../task.ts'
@@ -46,7 +46,7 @@ const convertAptRepository: ModuleConverter = (args, task) => {
   return [{ line: edit }, ...(args.flag(['update_cache', 'update-cache']) === false ? [] : [APT_UPDATE])]
 }
 
-/** Arguments: apt-key's keyring or '', the id of the key or '', and the key's file, URL or text. */
+/** Shell helpers that fetch and look up an apt key. Arguments: keyring, key ID (both may be empty), and the key's file, URL or text. */
 const FIND_APT_KEY = `keyring=$1 id=$2 source=$3
 apt_key() { apt-key \${keyring:+--keyring "$keyring"} "$@"; }
 fetch() { case $source in /*) cat "$source" ;; http*) curl -fsSL "$source" ;; *) printf '%s\\n' "$source" ;; esac; }
@@ -63,7 +63,7 @@ const convertAptKey: ModuleConverter = (args, task) => {
     ['file', 'data'],
   ].map(keys => args.text(...keys))
   const run = (change: string, check: string, source = ''): ConvertedStep =>
-    runUnless(
+    checkedCommand(
       task,
       shellScript(`${FIND_APT_KEY}\n${change}`, keyring, id, source),
       shellScript(`${FIND_APT_KEY}\n${check}`, keyring, id, source),

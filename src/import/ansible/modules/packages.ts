@@ -6,11 +6,11 @@ import {
   type ConvertedStep,
   type ModuleConverter,
   type ModuleTable,
-  runUnless,
+  checkedCommand,
   shellScript,
   type TaskContext,
   requireRootUser,
-  runAsTaskUser,
+  checkedCommandAsUser,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 
@@ -24,8 +24,8 @@ const PACKAGE_STATES: { readonly [state: string]: 'present' | 'latest' | 'absent
 
 const PACKAGE_NAME = /^[A-Za-z0-9][A-Za-z0-9.+:_-]*(=[A-Za-z0-9.+:~_-]+)?$/
 
-/** Reads the options that a `package` step has no key for, and remarks on those that matter. */
-function skipOptions(args: ModuleArgs, { scope }: TaskContext): void {
+/** Consumes the Ansible options that runbook's `package` step lacks, and warns about those that change the outcome. */
+function consumeUnsupportedOptions(args: ModuleArgs, { scope }: TaskContext): void {
   args.ignore('cache_valid_time', 'lock_timeout', 'use', 'use_backend')
   args.ignore('update_cache_retries', 'update_cache_retry_max_delay', 'force_apt_get')
   args.requireDefaults({
@@ -52,7 +52,7 @@ const createPackageConverter =
     requireRootUser(task)
     const refreshes =
       (args.take('update_cache', 'update-cache') ?? args.peek('cache_valid_time')) !== undefined
-    skipOptions(args, task)
+    consumeUnsupportedOptions(args, task)
     const recommends = args.flag(['install_recommends', 'install-recommends'])
     const upgrade = args.choice('upgrade') ?? 'no'
     const deb = args.text('deb')
@@ -60,8 +60,8 @@ const createPackageConverter =
     const given = args.choice('state') ?? 'present'
     const state = PACKAGE_STATES[given]
     if (state === undefined) throw new UnsupportedError(`'state: ${given}'`)
-    const purges = args.flag('purge') === true
-    const cleanUp = args.flag('autoremove') === true ? [createAutoremoveStep(purges, task)] : []
+    const shouldPurge = args.flag('purge') === true
+    const cleanUp = args.flag('autoremove') === true ? [createAptAutoremoveStep(shouldPurge, task)] : []
     if (!/^(no|false)$/i.test(upgrade) || (names?.join() === '*' && state === 'latest')) {
       if (names !== undefined && names.join() !== '*')
         throw new UnsupportedError("'upgrade' of some packages")
@@ -92,7 +92,7 @@ const createPackageConverter =
         listed.some(name => !PACKAGE_NAME.test(name) && !FILE_OR_VERSION_PATTERN.test(name))
       )
         throw new UnsupportedError(`'${special}' is not a valid package name`)
-      return [installFilesOrPatterns(names, recommends !== false, task), ...cleanUp]
+      return [createPackageInstallCommand(names, recommends !== false, task), ...cleanUp]
     }
     const condition = buildNonEmptyPackagesCondition(names, task)
     const installsRecommended = mayBeApt && state !== 'absent' && recommends !== false
@@ -101,13 +101,14 @@ const createPackageConverter =
       ...(state !== 'present' && { state }),
       ...(installsRecommended && { recommends: true }),
     }
-    const purge = state === 'absent' && purges ? [{ ...condition, ...createPurgeStep(names, task) }] : []
+    const purge =
+      state === 'absent' && shouldPurge ? [{ ...condition, ...createDpkgPurgeStep(names, task) }] : []
     return [{ ...condition, package: packages }, ...purge, ...cleanUp]
   }
 
 const FILE_OR_VERSION_PATTERN = /^(\/|https?:\/\/)|^[\w.+:-]+[=-][\d*][\w.+:~*-]*$/
 
-/** Script prefix that fetches each argument that is a URL, and puts the file in its place. */
+/** Script prefix that downloads each package URL among its arguments, and replaces the URL with the downloaded file's path. */
 const FETCH_PACKAGES = `folder=$(mktemp -d) && trap 'rm -rf "$folder"' EXIT || exit
 ${HAS_APT} && ending=deb || ending=rpm
 for name; do
@@ -126,20 +127,20 @@ for name; do
     { while read -r known; do case $known in $name) exit 0 ;; esac; done; exit 1; } || exit
 done`
 
-/** Installs packages that a `package` step cannot name: files, URLs and versions with `*`. */
-function installFilesOrPatterns(
+/** Builds a command that installs packages from files, URLs or wildcard versions, which runbook's `package` step does not support. */
+function createPackageInstallCommand(
   names: readonly string[],
-  recommends: boolean,
+  installsRecommended: boolean,
   task: TaskContext,
 ): ConvertedStep {
-  const apt = `DEBIAN_FRONTEND=noninteractive apt-get -qy -o Dpkg::Options::=--force-confold --no-remove${recommends ? '' : ' --no-install-recommends'} install "$@"`
+  const apt = `DEBIAN_FRONTEND=noninteractive apt-get -qy -o Dpkg::Options::=--force-confold --no-remove${installsRecommended ? '' : ' --no-install-recommends'} install "$@"`
   const install = `${FETCH_PACKAGES}
 install() { ${apt}; }
 if [ $ending = deb ]; then install "$@" || { apt-get -q update && install "$@"; }; else "$(command -v dnf || command -v yum)" -qy install "$@"; fi`
-  return runUnless(task, shellScript(install, ...names), shellScript(ARE_INSTALLED, ...names))
+  return checkedCommand(task, shellScript(install, ...names), shellScript(ARE_INSTALLED, ...names))
 }
 
-function createPurgeStep(names: readonly string[], task: TaskContext): ConvertedStep {
+function createDpkgPurgeStep(names: readonly string[], task: TaskContext): ConvertedStep {
   const listLeftovers = `${HAS_APT} || exit 0; left=$(dpkg-query -W -f '\${db:Status-Status} \${binary:Package}\\n' "$@" 2>/dev/null | sed -n '/^not-installed/!s/.* //p')`
   const [purge, isPurged] = [
     `${listLeftovers}; [ -z "$left" ] || DEBIAN_FRONTEND=noninteractive dpkg --purge $left`,
@@ -148,7 +149,7 @@ function createPurgeStep(names: readonly string[], task: TaskContext): Converted
   return {
     purpose: 'purge',
     risk: 'irreversible',
-    ...runUnless(task, shellScript(purge, ...names), shellScript(isPurged, ...names)),
+    ...checkedCommand(task, shellScript(purge, ...names), shellScript(isPurged, ...names)),
   }
 }
 
@@ -163,12 +164,16 @@ function buildNonEmptyPackagesCondition(
   return mayBeEmpty && !/\bitem\b/.test(cel) ? { when: `size(flatten(${cel}, 1)) > 0` } : {}
 }
 
-function createAutoremoveStep(purges: boolean, task: TaskContext): ConvertedStep {
+function createAptAutoremoveStep(shouldPurge: boolean, task: TaskContext): ConvertedStep {
   const aptGet = ['env', 'DEBIAN_FRONTEND=noninteractive', 'apt-get', '-q', '-y']
-  const argv = [...aptGet, ...(purges ? ['--purge'] : []), 'autoremove']
+  const argv = [...aptGet, ...(shouldPurge ? ['--purge'] : []), 'autoremove']
   return {
     purpose: 'remove unused packages',
-    ...runUnless(task, argv, shellScript('plan=$(apt-get -s autoremove) && ! echo "$plan" | grep -q ^Remv')),
+    ...checkedCommand(
+      task,
+      argv,
+      shellScript('plan=$(apt-get -s autoremove) && ! echo "$plan" | grep -q ^Remv'),
+    ),
   }
 }
 
@@ -182,7 +187,7 @@ const convertDebconf: ModuleConverter = (args, task) => {
     throw new UnsupportedError("'debconf' without a 'vtype', or with a password")
   const value =
     type === 'boolean' ? String(args.flag(['value', 'answer'])) : (args.text('value', 'answer') ?? '')
-  return runUnless(
+  return checkedCommand(
     task,
     shellScript('printf \'%s\\n\' "$1" | debconf-set-selections', `${name} ${question} ${type} ${value}`),
     shellScript(
@@ -196,7 +201,7 @@ const convertDebconf: ModuleConverter = (args, task) => {
 const convertDpkgSelections: ModuleConverter = (args, task) => {
   requireRootUser(task)
   const values = [args.requireText('name'), args.requireText('selection')]
-  return runUnless(
+  return checkedCommand(
     task,
     shellScript('echo "$1 $2" | dpkg --set-selections', ...values),
     shellScript('[ "$(dpkg --get-selections "$1" | awk \'{ print $2 }\')" = "$2" ]', ...values),
@@ -230,7 +235,7 @@ const convertPip: ModuleConverter = (args, task) => {
   const wanted = requirements === undefined ? names : ['-r', requirements]
   const dryRun = [...pip, '--dry-run', ...(state === 'latest' ? ['--upgrade'] : ['--no-index']), ...wanted]
   const check = shellScript(`said=$("$@") && ! echo "$said" | grep -q '^Would install'`, ...dryRun)
-  const install = runAsTaskUser(
+  const install = checkedCommandAsUser(
     task,
     [...pip, ...(state === 'latest' ? ['--upgrade'] : []), ...wanted],
     check,
@@ -238,7 +243,10 @@ const convertPip: ModuleConverter = (args, task) => {
   if (environment === undefined) return install
   const create = [...toWords(creator), ...(python === undefined ? [] : ['-p', python]), environment]
   return [
-    { purpose: 'environment', ...runAsTaskUser(task, create, ['test', '-e', `${environment}/bin/activate`]) },
+    {
+      purpose: 'environment',
+      ...checkedCommandAsUser(task, create, ['test', '-e', `${environment}/bin/activate`]),
+    },
     install,
   ]
 }

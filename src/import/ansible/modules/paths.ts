@@ -3,13 +3,18 @@ import {
   type ConvertedStep,
   type ModuleConverter,
   omitUndefined,
-  runAsTaskUser,
-  runUnless,
+  checkedCommandAsUser,
+  checkedCommand,
   type TaskContext,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
-import { completeAttributes, type FileAttributes, readAnyAttributes, readPath } from './attributes.ts'
-import { changeModeRelatively, isRelativeMode } from './modes.ts'
+import {
+  completeAttributes,
+  type FileAttributes,
+  readModeAndOwnership,
+  readAbsolutePathArgument,
+} from './attributes.ts'
+import { createRelativeChmodStep, isRelativeMode } from './modes.ts'
 
 /** Folders that every Linux host has. */
 const SYSTEM_FOLDER =
@@ -28,16 +33,19 @@ export function createPermissionSteps(
   task: TaskContext,
   isRecursive = false,
 ): readonly ConvertedStep[] {
-  const exact = { ...owners, ...omitUndefined({ mode: isRelativeMode(mode) ? undefined : mode }) }
-  const permissions = { path, ...exact, ...(isRecursive && { recursive: true }) }
+  const absoluteAttributes = {
+    ...owners,
+    ...omitUndefined({ mode: isRelativeMode(mode) ? undefined : mode }),
+  }
+  const permissions = { path, ...absoluteAttributes, ...(isRecursive && { recursive: true }) }
   return [
-    ...(Object.keys(exact).length > 0 ? [{ purpose: 'permissions', permissions }] : []),
-    ...(isRelativeMode(mode) ? [changeModeRelatively(path, mode, isRecursive, task)] : []),
+    ...(Object.keys(absoluteAttributes).length > 0 ? [{ purpose: 'permissions', permissions }] : []),
+    ...(isRelativeMode(mode) ? [createRelativeChmodStep(path, mode, isRecursive, task)] : []),
   ]
 }
 
 export const convertFile: ModuleConverter = (args, task) => {
-  const path = readPath(args, task, 'path', 'dest', 'name')
+  const path = readAbsolutePathArgument(args, task, 'path', 'dest', 'name')
   const isRecursive = args.flag('recurse') === true
   const state = args.choice('state') ?? (isRecursive ? 'directory' : 'file')
   const follows = args.flag('follow') !== false
@@ -45,9 +53,9 @@ export const convertFile: ModuleConverter = (args, task) => {
   if (state === 'absent') {
     args.ignore('mode', 'owner', 'group', 'src')
     if (!task.isHandler) return { file: { path, state } }
-    return { risk: 'irreversible', ...runAsTaskUser(task, ['rm', '-rf', '--', path], []) }
+    return { risk: 'irreversible', ...checkedCommandAsUser(task, ['rm', '-rf', '--', path], []) }
   }
-  const attributes = readAnyAttributes(args, task)
+  const attributes = readModeAndOwnership(args, task)
   if (state === 'directory') return convertDirectory(path, attributes, isRecursive, task)
   const permissions = createPermissionSteps(path, attributes, task)
   if (state === 'link') {
@@ -64,12 +72,12 @@ export const convertFile: ModuleConverter = (args, task) => {
   if (state === 'file')
     return permissions.length > 0
       ? permissions.map(({ purpose, ...step }) => step)
-      : runUnless(task, exists, exists)
+      : checkedCommand(task, exists, exists)
   if (times.some(time => time !== 'preserve'))
     task.scope.warn('an existing file keeps its times, so the step changes nothing in a second run')
   if (task.user === undefined && !isRelativeMode(attributes.mode))
     return { permissions: { path, ...attributes, create: true } }
-  return [runAsTaskUser(task, ['touch', '--', path], exists), ...permissions]
+  return [checkedCommandAsUser(task, ['touch', '--', path], exists), ...permissions]
 }
 
 function convertDirectory(
@@ -91,9 +99,9 @@ function convertDirectory(
     )
   if (isRecursive)
     task.scope.warn('links below the folder are skipped, and Ansible changes them and their targets')
-  // A `file` step sets a mode, which would undo a relative one in every run.
+  // Use mkdir if the mode is relative, such as 'g+w', because a `file` step would reset the folder's mode on every run.
   const create = isRelative
-    ? runAsTaskUser(task, ['mkdir', '-p', '--', path], ['test', '-d', path])
+    ? checkedCommandAsUser(task, ['mkdir', '-p', '--', path], ['test', '-d', path])
     : { file: { path, state: 'directory' as const, ...attributes } }
   return [create, ...(isRecursive || isRelative ? createPermissionSteps(path, given, task, isRecursive) : [])]
 }

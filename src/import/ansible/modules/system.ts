@@ -4,7 +4,7 @@ import {
   omitUndefined,
   type ModuleConverter,
   type ModuleTable,
-  runUnless,
+  checkedCommand,
   shellScript,
   type TaskContext,
   requireRootUser,
@@ -28,14 +28,14 @@ const convertService: ModuleConverter = (args, task) => {
   const enabled = args.flag('enabled', true)
   const masked = args.flag('masked')
   const reload = reloads
-    ? [runUnless(task, ['systemctl', executes ? 'daemon-reexec' : 'daemon-reload'], NO_UNIT_IS_STALE)]
+    ? [checkedCommand(task, ['systemctl', executes ? 'daemon-reexec' : 'daemon-reload'], NO_UNIT_IS_STALE)]
     : []
   if (name === undefined) return reloads ? reload : { unneeded: 'it names no service' }
   const isMasked = `[ "$(systemctl is-enabled "$1")" ${masked ? '=' : '!='} masked ]`
   const first: ConvertedStep[] = reload.map(step => ({ purpose: 'read unit files', ...step }))
   if (masked !== undefined) {
     const setMask = ['systemctl', masked ? 'mask' : 'unmask', name]
-    first.push({ purpose: 'mask', ...runUnless(task, setMask, shellScript(isMasked, name)) })
+    first.push({ purpose: 'mask', ...checkedCommand(task, setMask, shellScript(isMasked, name)) })
   }
   if (enabled !== undefined && (state === 'started' || state === 'stopped') && !task.isHandler) {
     const bootOverride = enabled !== (state === 'started') && { enabled }
@@ -45,21 +45,21 @@ const convertService: ModuleConverter = (args, task) => {
     ? 'systemctl is-enabled --quiet "$1"'
     : '[ "$(systemctl is-enabled "$1")" != enabled ]'
   const setEnabled = ['systemctl', enabled ? 'enable' : 'disable', name]
-  const atBoot = runUnless(task, setEnabled, shellScript(isEnabled, name))
+  const atBoot = checkedCommand(task, setEnabled, shellScript(isEnabled, name))
   return [
     ...first,
     ...(enabled === undefined ? [] : [{ ...(state !== undefined && { purpose: 'at boot' }), ...atBoot }]),
-    ...(state === undefined ? [] : [changeServiceState(name, state, task)]),
+    ...(state === undefined ? [] : [createSystemctlStep(name, state, task)]),
   ]
 }
 
-function changeServiceState(name: string, state: string, task: TaskContext): ConvertedStep {
+function createSystemctlStep(name: string, state: string, task: TaskContext): ConvertedStep {
   switch (state) {
     case 'started':
-      return runUnless(task, ['systemctl', 'start', name], ['systemctl', 'is-active', '--quiet', name])
+      return checkedCommand(task, ['systemctl', 'start', name], ['systemctl', 'is-active', '--quiet', name])
     case 'stopped': {
       const isStopped = shellScript('! systemctl is-active --quiet "$1"', name)
-      return { risk: 'interrupts', ...runUnless(task, ['systemctl', 'stop', name], isStopped) }
+      return { risk: 'interrupts', ...checkedCommand(task, ['systemctl', 'stop', name], isStopped) }
     }
     case 'restarted':
       return { risk: 'interrupts', command: { argv: ['systemctl', 'restart', name] } }
@@ -144,7 +144,7 @@ const convertMount: ModuleConverter = (args, task) => {
     throw new UnsupportedError("there is no 'src' or no 'fstype'")
   task.scope.warn('an equal entry in /etc/fstab gets single blanks between its fields')
   if (state === 'mounted') return { mount: { path, source, type, ...omitUndefined({ options }) } }
-  // Swap areas share the path 'none', and are told apart by their source.
+  // Swap entries in fstab all have the mount point 'none', so match them by their device too.
   const fields = [
     path === 'none' ? escapeRegexCharacters(source) : String.raw`[^#\s]\S*`,
     escapeRegexCharacters(path),
@@ -178,7 +178,11 @@ update-alternatives --set "$1" "$2"`
   const isSelected =
     'now=$(update-alternatives --query "$1") && echo "$now" | grep -qxF -e "Value: $2" && echo "$now" | grep -qx "Status: manual"'
   task.scope.warn('an alternative that is installed already keeps its priority')
-  return runUnless(task, shellScript(select, name, path, link, priority), shellScript(isSelected, name, path))
+  return checkedCommand(
+    task,
+    shellScript(select, name, path, link, priority),
+    shellScript(isSelected, name, path),
+  )
 }
 
 const convertSeBoolean: ModuleConverter = (args, task) => {
@@ -187,14 +191,14 @@ const convertSeBoolean: ModuleConverter = (args, task) => {
   const value = args.flag('state', true) === true ? 'on' : 'off'
   const isPersistent = args.flag('persistent') === true
   if (isPersistent) task.scope.warn('a boolean that has the value now is not stored again for the next boot')
-  return runUnless(
+  return checkedCommand(
     task,
     ['setsebool', ...(isPersistent ? ['-P'] : []), name, value],
     shellScript('[ "$(getsebool "$1")" = "$1 --> $2" ]', name, value),
   )
 }
 
-/** Converts `locale_gen` as on Debian: enables the locale in /etc/locale.gen, then generates it. */
+/** Converts Ansible's `locale_gen` module the Debian way: enables the locale in locale.gen, then generates it. */
 const convertLocaleGen: ModuleConverter = (args, task) => {
   requireRootUser(task)
   args.requireDefaults({ state: 'present' })
@@ -204,7 +208,7 @@ const convertLocaleGen: ModuleConverter = (args, task) => {
     name,
   )
   const generate = shellScript('sed -i "s/^# *\\($1 .*\\)/\\1/" /etc/locale.gen && locale-gen', name)
-  return runUnless(task, generate, isGenerated)
+  return checkedCommand(task, generate, isGenerated)
 }
 
 const convertApacheModule: ModuleConverter = (args, task) => {
@@ -213,7 +217,7 @@ const convertApacheModule: ModuleConverter = (args, task) => {
   const isWanted = args.choice('state', ['present', 'absent']) !== 'absent'
   const check = ['test', ...(isWanted ? [] : ['!']), '-e', `/etc/apache2/mods-enabled/${name}.load`]
   const forceOption = args.flag('force') === true && !isWanted ? ['-f'] : []
-  return runUnless(task, [isWanted ? 'a2enmod' : 'a2dismod', '-q', ...forceOption, name], check)
+  return checkedCommand(task, [isWanted ? 'a2enmod' : 'a2dismod', '-q', ...forceOption, name], check)
 }
 
 export const systemModules: ModuleTable = {
