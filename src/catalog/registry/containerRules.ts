@@ -35,7 +35,7 @@ export const enginePages: readonly RulePage[] = [
   {
     code: 'RB1053',
     severity: 'error',
-    title: 'The registry is configured to run in a container, but Docker Engine is not installed',
+    title: 'The registry should run in a container, but Docker is not installed',
     why: '`registry.image` makes the registry run in a container, which needs Docker Engine on the host.',
     fix: 'Add `docker` with a package source, and runbook installs the engine. Or delete `registry.image`: Debian and Ubuntu have the registry as a package.',
   },

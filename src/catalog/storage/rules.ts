@@ -54,7 +54,7 @@ export const storageRulePages: readonly RulePage[] = [
   {
     code: 'RB0507',
     severity: 'error',
-    title: 'The scheme (http or https) of the storage endpoint contradicts the `secure` setting',
+    title: 'The scheme of the storage endpoint contradicts the `secure` setting',
     why: 'An object store that uses plain HTTP cannot be reached over HTTPS, and vice versa.',
     fix: 'Set `secure` to match the endpoint: true for https, false for http.',
   },
