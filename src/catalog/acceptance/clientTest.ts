@@ -88,7 +88,10 @@ export function explainClientPullFailure(topology: Topology, facts: Facts): stri
   return query && lookUpAnswer(query, facts)?.why
 }
 
-/** Returns why a client's push fails. If no push was tried, infers the result from the registry's settings and storage. */
+/**
+ * Returns why a client cannot push images to DTR.
+ * If no test push was made, the answer is inferred from DTR's settings and storage.
+ */
 export function explainClientPushFailure(topology: Topology, facts: Facts): string | undefined {
   const [dtrTopology, query] = [asDtrTopology(topology), buildClientPullQuery(topology, facts)]
   const clientTest = query && lookUpAnswer(query, facts)

@@ -36,15 +36,14 @@ export const planAcceptanceTest: StepPlanner = ({ topology, facts, after }) => {
   const mayHaveImage = replicas
     .filter(replica => !newReplicas.includes(replica))
     .some(replica => isDown(replica) || checkHolds(buildImageIntactCheck(dtrTopology, replica), facts))
-  // New or restarted DTR replicas share the registry's storage. If the test image may already be there, they need no new
-  // push.
+  // If the test image may already be in DTR's shared storage, new or restarted replicas only need to pull it.
   const pullOnly = mayHaveImage ? newReplicas : []
   const pushStep = buildPushTestImageStep(dtrTopology, contactReplica, client, [trustStep.id], pullOnly)
   const mayBeUnnecessary = (step: Step): Step => ({
     ...step,
     mayFollow: { checks: step.goal, hosts: replicas.map(replica => replica.host) },
   })
-  // The step that installs DTR's CA certificate on the client host may prove unnecessary, because UCP may install it first.
+  // If the client host lacks DTR's CA certificate, UCP may still install it there. Our own step for that is then skipped.
   const isCaMissing = trustStep.goal.every(check => lookUpAnswer(check, facts) === null)
   const isRegistryStopped = replicas.every(isPortClosed) && replicas.some(isDown)
   return [
@@ -94,7 +93,9 @@ export function hasOrWillGetLicense({ topology, facts }: Pick<Context, 'topology
   )
 }
 
-/** Picks the host that pushes the test image: a worker without a replica, or else the given replica's host. */
+/**
+ * Picks the host that pushes the test image. Prefers a worker that runs no DTR replica; otherwise uses `fallbackReplica`'s host.
+ */
 export function pickClientHost({ ucp, dtr }: Topology, fallbackReplica: ReplicaSpec): HostName {
   const replicaHosts = dtr?.replicas.map(replica => replica.host) ?? []
   return ucp?.workers.find(host => !replicaHosts.includes(host)) ?? fallbackReplica.host

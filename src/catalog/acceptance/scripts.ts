@@ -40,7 +40,9 @@ own=https://$registry url=https://$name:$port`
 
 /**
  * Returns shell code that gets a registry token for the given actions, such as 'pull'.
- * The surrounding script must define a curl wrapper named `get`, and put the registry's response headers in `$challenge`.
+ * The script that includes this code must first define:
+ * - `get`: a shell function that runs curl
+ * - `$challenge`: the registry's response headers, which say where to request the token
  */
 const logIn = (actions: string): string => `denied='status 404'
 challenge=$(printf '%s' "$challenge" | tr -d '\\r' | grep -i '^www-authenticate:')
@@ -62,8 +64,8 @@ accept='Accept: application/vnd.docker.distribution.manifest.v2+json, applicatio
 first_of() { tr -d '\\n' | sed -n 's/.*"manifests" *: *\\[//p' | grep -o 'sha256:[0-9a-f]\\{64\\}' | head -n 1; }`
 
 /**
- * Shell code that logs in to the DTR replica on this host. Later code can use `$url`, `$accept` and the function `as`, which
- * runs curl with that login.
+ * Shell code that logs in to the DTR replica on this host. It defines the shell function `as`, which runs curl with that login.
+ * It also sets `$url` (the replica's address) and `$accept` (the Accept header for image manifests).
  * Arguments: REGISTRY PORT REPOSITORY. Stdin: a curl configuration with the credentials.
  */
 export const LOG_IN_TO_LOCAL_REPLICA = `${READ_ARGUMENTS}
@@ -89,8 +91,9 @@ digest=$(printf '%s\\n' "$head" | sed -n 's/^[Dd]ocker-[Cc]ontent-[Dd]igest: *//
 [ -n "$digest" ] || exit 22`
 
 /**
- * Prints a tag's digest as `digest D`, or `absent`. If DIGEST is given, also prints `same` or `other`.
- * Arguments: REGISTRY PORT REPOSITORY TAG [DIGEST]. Stdin: a curl configuration with the login.
+ * Prints the digest of an image tag as `digest D`, or `absent` if the tag does not exist.
+ * Arguments: REGISTRY PORT REPOSITORY TAG [EXPECTED-DIGEST]. Stdin: a curl configuration with the login.
+ * With an expected digest, the script also prints `same` if the two digests match, and `other` if they do not.
  */
 export const tagScript = `${LOG_IN_TO_LOCAL_REPLICA}
 ${READ_TAG}
@@ -139,7 +142,8 @@ echo "push \${head##*status }"`
 /**
  * Pulls an image through the load balancer, as a client would, and verifies its checksums.
  * If the fifth argument is 'pull,push' and the image is intact, the script also pushes a layer.
- * Only the login verifies the TLS certificate, because layers may come from a store with another CA.
+ * TLS certificates are verified only during the login. Layer downloads may be redirected to an object store, whose certificate is
+ * not signed by DTR's CA.
  */
 export const clientPullScript = `${READ_ARGUMENTS}
 ca=/etc/docker/certs.d/$registry/ca.crt

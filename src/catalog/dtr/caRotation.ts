@@ -15,7 +15,10 @@ import type { ReplicaSpec } from '../../playbook/topology.ts'
  */
 export interface CaRotationOrder {
   readonly loginManager: HostName
-  /** True if DTR reaches UCP through an address such as a load balancer's, and so must first be pointed directly at one manager. */
+  /**
+   * True if DTR reaches UCP indirectly, for example through a load balancer.
+   * DTR must then be pointed at one specific manager before UCP's CA changes.
+   */
   readonly needsDirectAddress: boolean
   readonly renewFirst: readonly HostName[]
   /** The UCP manager that will authenticate DTR's users. Undefined if the current one already has the new CA. */

@@ -37,7 +37,7 @@ export interface DtrChanges {
   readonly blockingMembers: readonly ObservedMember[]
   /** Healthy DTR replicas to remove after all new replicas have joined. */
   readonly healthyToRemove: readonly ObservedMember[]
-  /** Leftover replicas that DTR's database does not list, and that the playbook allows to be destroyed. */
+  /** Replicas that remain on a host although DTR's database does not list them. The playbook allows destroying these. */
   readonly leftoversToDestroy: readonly LeftoverReplica[]
   /** Existing DTR replicas that the playbook neither lists nor marks for removal. */
   readonly unlistedReplicas: readonly (ObservedMember | LeftoverReplica)[]
@@ -49,11 +49,14 @@ export interface DtrChanges {
   readonly changesCertificate: boolean
   /** DTR replicas whose ports differ from the playbook, with their current ports. */
   readonly portChanges: readonly Pick<ReplicaSpec, 'id' | 'httpPort' | 'httpsPort'>[]
-  /** Whether DTR switches storage before ('first') or after ('last') new replicas join. Images on a local disk must move first. */
+  /**
+   * When DTR switches to the new storage: before new replicas join ('first') or afterwards ('last').
+   * It is 'first' if the images are on a local disk, because new replicas could not read them there.
+   */
   readonly migrationOrder: 'first' | 'last' | undefined
   /**
-   * Ids of the DTR replicas that cannot reach the object store. Only listed while DTR is empty, when its storage can safely
-   * be set again.
+   * Ids of the DTR replicas that cannot reach the object store. runbook fixes them by setting DTR's storage again.
+   * That could erase image tags, so this list is filled only while DTR holds no images.
    */
   readonly idsWithoutStorage: readonly string[]
   readonly changesMountOptions: boolean
@@ -62,8 +65,8 @@ export interface DtrChanges {
 }
 
 /**
- * Code of the error "DTR's storage differs from the playbook". Listing it as accepted in the playbook confirms that the
- * images were copied.
+ * Code of the error "DTR's storage differs from the playbook".
+ * The user accepts this code in the playbook to confirm that the images have been copied to the new storage.
  */
 export const STORAGE_DIFFERS = 'RB0858'
 

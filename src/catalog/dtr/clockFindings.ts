@@ -6,7 +6,9 @@ import { MAX_REPORT_AGE_SECONDS } from './clusterStatus.ts'
 import { createDtrFinding } from './createFinding.ts'
 import type { DtrTopology } from './queries.ts'
 
-/** Reports hosts whose clock is off, because healthy DTR replicas would then seem to have stopped reporting. */
+/**
+ * Reports hosts whose clock is wrong. DTR's health reports carry timestamps, so a wrong clock makes fresh reports look outdated.
+ */
 export function checkClockSkew(
   { dtr }: DtrTopology,
   { installed }: DtrMembership,

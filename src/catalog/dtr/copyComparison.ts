@@ -14,9 +14,11 @@ $1 == "unread" { unread = 1; next }
 END { if (unread) exit 1; printf "looked=%d\\nmissing=%d\\nfirst=%s\\nend=1\\n", looked, missing, first }`
 
 /**
- * Checks that DTR's image files were copied to a new path or NFS export, by comparing their names and sizes. Arguments:
- * LIMIT (a number or 'all'), ID, then 'path' PATH or 'nfs' SERVER EXPORT OPTIONS. Exits with 3 if the new folder is
- * missing and with 32 if the NFS mount fails.
+ * Checks that DTR's image files were copied to the new storage, by comparing file names and sizes. Arguments:
+ * - the number of files to compare, or 'all'
+ * - the id of the DTR replica
+ * - the new storage: either `path PATH` or `nfs SERVER EXPORT OPTIONS`
+ * Exits with 3 if the new folder is missing, and with 32 if the NFS mount fails.
  */
 export const compareStorageScript = `most=$1 id=$2; shift 2
 old=$(docker inspect --format '{{range .Mounts}}{{if eq .Destination "/storage"}}{{.Source}}{{end}}{{end}}' "dtr-registry-$id") || exit

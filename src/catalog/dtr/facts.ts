@@ -145,7 +145,7 @@ export const pingFact: Fact<{
   },
 }
 
-/** True if DTR's health check blames only storage, authorization or content trust, so its database still works. */
+/** True if DTR's health check fails for a reason other than its database: storage, authorization or content trust. */
 function isNonDatabaseFailure(httpStatus: string | undefined, error: string): boolean {
   const blamesDatabase = /metadata|rethink|database/i.test(error)
   const blamesOtherComponent = /storage|registry|authori[sz]ation|garant|content trust|notary/i.test(error)
@@ -166,7 +166,10 @@ export const clusterFact: Fact<OrRefused<ClusterStatus>> = {
   parse: exit => (hasNoListener(exit) ? null : exit.code === 0 ? parseClusterStatus(exit.stdout) : undefined),
 }
 
-/** True if curl found no server on the port. A dropped connection counts too, because Docker's proxy answers for a stopped container. */
+/**
+ * True if curl found no server on the port. A dropped connection counts too: Docker's port proxy can accept a connection for a
+ * stopped container and then drop it.
+ */
 function hasNoListener({ code, stderr }: Exit): boolean {
   return code === 7 || (code === 35 && /SSL_ERROR_SYSCALL|unexpected eof|reset by peer/i.test(stderr))
 }

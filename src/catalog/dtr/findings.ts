@@ -85,7 +85,7 @@ export function listDtrFindings(topology: Topology, facts: Facts): readonly Find
   const changes = computeDtrChanges(dtrTopology, facts)
   const clockFindings = checkClockSkew(dtrTopology, changes.membership, facts)
   if (clockFindings.length > 0) return clockFindings
-  // If the playbook's ports are wrong for every DTR replica, DTR could not be queried, so report only the ports.
+  // If no DTR replica listens on the port that the playbook gives, DTR's state is unknown. Report the ports and stop here.
   const portFindings = checkReplicaPorts(dtrTopology, changes, facts)
   if (portFindings.length > 0) return portFindings
   return downgradeAcceptedFindings(topology, dtrFindingPages, [
@@ -109,7 +109,10 @@ export function listDtrFindings(topology: Topology, facts: Facts): readonly Find
   ])
 }
 
-/** Refuses to install an empty DTR if a backup of the previous DTR exists, because an installed DTR blocks the restore. */
+/**
+ * Reports an error if DTR is gone from all hosts but a backup of it exists.
+ * Applying the playbook would install an empty DTR, and the backup cannot be restored over an installed DTR.
+ */
 function checkLostRegistryBackup(
   { topology, dtr }: DtrTopology,
   { membership }: DtrChanges,
@@ -131,7 +134,7 @@ function checkLostRegistryBackup(
   ]
 }
 
-/** Warns if DTR has the playbook's certificate but another CA. DTR can only change both together. */
+/** Warns if DTR's web certificate matches the playbook but its CA does not. DTR cannot change the CA without the certificate. */
 function checkWebCertificateCa(
   dtrTopology: DtrTopology,
   { membership, changesCertificate }: DtrChanges,

@@ -13,7 +13,10 @@ export interface ForbiddenStep {
   readonly verdict: Verdict
 }
 
-/** Predicts DTR's health after each planned step, and returns the steps that would be unsafe when they start. */
+/**
+ * Returns the planned steps that are unsafe for DTR, such as joining a replica while DTR has no quorum.
+ * Each step is judged by the health that DTR is expected to have after the steps before it.
+ */
 export function findForbiddenSteps(
   steps: readonly Step[],
   changes: DtrChanges,
@@ -40,7 +43,7 @@ export function findForbiddenSteps(
     const id = getReplicaIdOfStep(step)
     const operation = getOperationOfStep(step, stateById.get(id ?? ''))
     if (operation === undefined || isAlreadyDone) continue
-    // Skip steps that install or join an already healthy DTR replica. Recovery plans contain such steps, not marked as done.
+    // A recovery plan may include the install or join of a DTR replica that is already healthy. Ignore such a step.
     if ((operation === 'install' || operation === 'join') && stateById.get(id ?? '') === 'healthy') continue
     if (!ALLOWED_OPERATIONS[verdict].includes(operation)) forbiddenSteps.push({ step, operation, verdict })
     expectedFacts = factsAfterChecksPass(expectedFacts, step.goal)

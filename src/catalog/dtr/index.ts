@@ -87,7 +87,7 @@ function dtrQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
     if (state === 'half') return memberCheck(replica.id, { ...HEALTHY_MEMBER, copies: true })
     // A DTR replica without storage fails its health check, but its database still counts towards the quorum.
     if (replicasWithoutStorage.includes(replica)) return memberCheck(replica.id, { present: true })
-    // A DTR replica whose port is about to change cannot be pinged on the new port, so ask another replica.
+    // This DTR replica does not yet listen on the playbook's port, so a ping would fail. Ask another replica about its health.
     if (currentPort !== replica.httpsPort) return memberCheck(replica.id, HEALTHY_MEMBER)
     return { ...dtrPingQuery(replica), is: { database: true } }
   }

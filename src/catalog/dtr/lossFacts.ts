@@ -19,8 +19,8 @@ export const databaseWorksFact: Fact<{ readonly works: boolean }> = {
     const parsed = clusterFact.parse(exit, args)
     if (parsed === undefined) return undefined
     if (parsed?.code !== undefined) return parsed.code >= 500 ? { works: false } : undefined
-    // Test whether DTR's database accepts writes. Replica health would mislead, because a storage outage makes all replicas
-    // unhealthy.
+    // Judge DTR's database by whether it accepts writes, not by the health of the replicas.
+    // A storage outage makes all replicas unhealthy even though the database still works.
     return { works: parsed?.writable === true }
   },
 }

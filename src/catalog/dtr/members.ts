@@ -87,8 +87,8 @@ export function readDtrMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
     return status ? [{ replica, status }] : []
   })
   const memberLists = responses.filter(({ status }) => status.members)
-  // DTR replicas that an emergency repair dropped still report the old member list.
-  // So ignore replica A's list if it contains a replica B whose own list lacks A.
+  // Ignore the member lists of DTR replicas that an emergency repair dropped from the cluster, because those lists are outdated.
+  // A dropped replica is recognized like this: it lists another replica, but that replica does not list it back.
   const trustedLists = memberLists.filter(
     ({ replica, status }) =>
       !memberLists.some(other => status.members?.[other.replica.id] && !other.status.members?.[replica.id]),
@@ -135,8 +135,8 @@ export function readDtrMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
     const databaseWorks = dtr.replicas.some(
       replica => lookUpAnswer(dtrPingQuery(replica), facts)?.database === true,
     )
-    // DTR's logins also count as failing if a UCP manager is unhealthy, because they may then time out without an HTTP
-    // status.
+    // DTR verifies logins with UCP. If a UCP manager is unhealthy, a login may time out instead of returning an HTTP error.
+    // Both cases count as failing logins.
     if (databaseWorks && (errorStatuses.length > 0 || failingManagers.length > 0)) return 'no-login'
     return errorStatuses.length === 0 ? 'silent' : 'broken'
   }

@@ -148,7 +148,7 @@ function checkShrinkToOneReplica({ dtr }: DtrTopology, changes: DtrChanges): rea
   ]
 }
 
-/** Reports the first planned step that would be unsafe, given DTR's predicted health at that point of the plan. */
+/** Reports the first planned step that is unsafe, given the health that DTR is expected to have when that step starts. */
 export function checkForbiddenSteps(
   dtrTopology: DtrTopology,
   changes: DtrChanges,

@@ -19,7 +19,7 @@ export function ucpEndpointFromFlags(flag: (name: string) => string): Pick<Simul
 export function dtrTrustsUcpCertificate(simulation: Simulation): boolean {
   const ucpEndpoint = getSimulatedDtr(simulation)?.asks
   const manager = ucpEndpoint && findHostByUrl(simulation, ucpEndpoint.url)
-  // Report the certificate as trusted while the UCP manager is down, because `dtrCanReachUcp` detects that failure.
+  // A UCP manager that is down is not a certificate problem, so return true. `dtrCanReachUcp` covers that case.
   if (!ucpEndpoint || manager === undefined || !findControllerOnHost(simulation, manager)) return true
   return ucpEndpoint.ca.trim() === ucpCaAtUrl(simulation, ucpEndpoint.url).trim()
 }

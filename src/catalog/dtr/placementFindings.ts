@@ -15,7 +15,7 @@ export function checkRegistryOnUnlistedNodes(
   facts: Facts,
 ): readonly Finding[] {
   if (membership.database !== 'silent' || membership.installed.length > 0) return []
-  // Report nothing if a DTR replica exists on a host whose Docker Engine is stopped: finding RB1101 covers that case.
+  // If a DTR replica exists on a host whose Docker Engine is stopped, RB1101 already reports it. Do not report it twice.
   if (findInstalledReplicas(topology, facts).length > 0) return []
   const unlistedNodes = listSwarmNodes(ucp, facts).filter(
     ({ hostname }) => topology.hosts[hostname] === undefined,
@@ -31,7 +31,10 @@ export function checkRegistryOnUnlistedNodes(
   ]
 }
 
-/** Reports an error if the playbook changes the ports of all DTR replicas at once, because runbook then reaches none of them. */
+/**
+ * Reports an error if the playbook changes the ports of all DTR replicas at once.
+ * runbook contacts replicas on the playbook's ports, so at least one replica must keep its port to stay reachable.
+ */
 export function checkReplicaPorts(
   { dtr }: DtrTopology,
   { membership }: DtrChanges,

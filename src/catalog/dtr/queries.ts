@@ -159,7 +159,7 @@ export function chooseContactReplica(
   const staying = dtrTopology.dtr.replicas.filter(replica => !leavingIds.has(replica.id))
   const replicas = staying.length > 0 ? staying : dtrTopology.dtr.replicas
   const responding = replicas.filter(replica => lookUpAnswer(dtrPingQuery(replica), facts)?.code === 200)
-  // A leftover replica that DTR's database does not list also answers pings, so prefer a listed one.
+  // Prefer a replica that DTR's database lists. A ping is not enough, because a replica dropped from the cluster answers too.
   const isMember = ({ id }: ReplicaSpec): boolean =>
     responding.some(other => lookUpAnswer(dtrClusterQuery(dtrTopology, other), facts)?.members?.[id]?.ok)
   const chosen = responding.find(isMember) ?? responding[0] ?? replicas[0]

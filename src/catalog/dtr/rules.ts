@@ -190,7 +190,8 @@ function checkReplicaHosts({ ucp }: Topology, { replicas }: DtrSpec): readonly F
 }
 
 function checkPortConflicts({ ucp, accepts }: Topology, { replicas }: DtrSpec): readonly Finding[] {
-  // DTR replicas may run on managers only if the playbook accepts error RB0315. Only then are port conflicts there reported.
+  // A DTR replica on a UCP manager is already an error (RB0315).
+  // So report port conflicts on managers only if the playbook has accepted that error.
   const acceptsManagers = accepts?.some(({ code }) => code === 'RB0315') === true
   return replicas.flatMap(({ host, httpPort, httpsPort }, i) => {
     const ucpPorts =

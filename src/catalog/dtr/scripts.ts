@@ -100,7 +100,10 @@ code=\${answer##*
 case $code in 200|201|202|204) exit 0 ;; esac
 ${FAIL_WITHOUT_RESPONSE}`
 
-/** Exits with 3 if DTR's database still lists the replica, whose data must then be kept. Arguments: PORT ID. */
+/**
+ * Exits with 3 if DTR's database still lists the replica. This protects a cluster member's data from deletion.
+ * Arguments: PORT REPLICA-ID.
+ */
 export const assertNotMemberScript = `set -u
 answer=$(curl -sS -k --max-time 20 --config - -w '\\n%{http_code}' "https://127.0.0.1:$1/api/v0/meta/cluster_status") || exit
 code=\${answer##*
@@ -129,8 +132,9 @@ case $? in
 esac`
 
 /**
- * Removes a replica from DTR's database after an interrupted join. Arguments: MARK PORT ID COMMAND...
- * MARK is 'ours' if runbook started that join. If MARK is 'none' and DTR lists the replica, the script fails.
+ * Removes a replica from DTR's database after its join was interrupted. Does nothing if DTR does not list the replica.
+ * Arguments: STARTED-BY PORT ID REMOVE-COMMAND...
+ * STARTED-BY is 'ours' if runbook itself started the join. With any other value the script fails instead of removing the replica.
  */
 export const removeFailedJoinScript = `known() (
 ${assertNotMemberScript}
@@ -155,11 +159,12 @@ fi
 docker image inspect "$1" >/dev/null 2>&1 || exec docker pull "$1"`
 
 /**
- * Runs a DTR install or join so that it is safe to repeat. Arguments: ID COMMAND...
- * - A marker file, valid for a day, records that an attempt is unfinished.
- * - Leftovers of the replica are deleted if that file exists. Without the file, leftovers make the script fail.
- * - On SIGTERM, the script removes the installer's containers, because the signal does not reach them. It removes the main
- * container first, which could otherwise restart the helper container.
+ * Runs a DTR install or join so that it is safe to repeat. Arguments: REPLICA-ID COMMAND...
+ * The script creates a file in /run to record that an attempt has begun. The file counts for one day.
+ * If the replica already has containers or volumes and that file exists, they come from an interrupted attempt and are deleted.
+ * Without the file their origin is unknown, so the script fails.
+ * SIGTERM does not reach the installer's two containers, so the script removes them itself. The main container goes first, so
+ * that it cannot restart the helper container.
  */
 export const guardedRunScript = `set -u
 id=$1; shift
@@ -201,7 +206,10 @@ fi
 [ "$code" -ne 0 ] || rm -f "$mark"
 exit "$code"`
 
-/** Prints 'ours' if runbook began installing or joining DTR replica $1 within the last day and did not finish, else 'none'. */
+/**
+ * Tells whether runbook left an install or join of DTR replica $1 unfinished within the last day.
+ * Prints 'ours' if it did, and 'none' otherwise.
+ */
 export const readMarkerScript = `[ -n "$(find "/run/runbook-dtr-$1" -mmin -1440 2>/dev/null)" ] && echo ours || echo none`
 
 /**
@@ -238,8 +246,8 @@ c=$(printf '%s\\n' "$names" | grep -E "^dtr-[a-z-]+-$1\\$" | sort)
 docker start "dtr-rethinkdb-$1" && docker start $c`
 
 /**
- * Prints when DTR replica $1 last wrote to its database tables, in Unix time. Log and metadata files are ignored,
- * because even a replica with outdated data writes them at startup.
+ * Prints when DTR replica $1 last wrote to its database tables, in Unix time.
+ * The database's log and metadata files are ignored: every start rewrites them, which would make old data look recent.
  */
 export const lastWriteScript = `v=$(docker volume ls --quiet --filter "name=dtr-rethink-$1") || exit
 case $v in *"dtr-rethink-$1"*) ;; *) echo none=1; echo end=1; exit 0 ;; esac

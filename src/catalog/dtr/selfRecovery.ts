@@ -8,7 +8,10 @@ export function hostsWithStoppedEngine({ topology }: DtrTopology, facts: Facts):
   return topology.docker.hosts.filter(host => isEngineStopped(topology, facts, host)).sort()
 }
 
-/** Marks a step that starts, installs or joins a DTR replica as possibly unnecessary, if the replica may come up by itself. */
+/**
+ * Lets runbook skip a step that starts, installs or joins a DTR replica, if the replica has come up by itself in the meantime.
+ * For example, a replica may come back as soon as an earlier step starts Docker Engine on its host.
+ */
 export function markStepOptionalIfReplicaMayRecover(
   step: Step,
   dtrTopology: DtrTopology,

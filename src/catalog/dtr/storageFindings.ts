@@ -118,7 +118,9 @@ function checkStorageConnection(
   })
 }
 
-/** Reports that DTR uses another S3 access key than the playbook. Revoking that key would break all replicas. */
+/**
+ * Reports that DTR's S3 access key differs from the playbook's. If the key that DTR uses is revoked, all replicas lose storage.
+ */
 function checkStorageAccessKey(dtrTopology: DtrTopology, facts: Facts): readonly Finding[] {
   const contactReplica = chooseContactReplica(dtrTopology, facts)
   const query = s3AccessKeyQuery(dtrTopology, contactReplica)

@@ -5,8 +5,8 @@ import { buildCurlLoginFromArgs } from './facts.ts'
 import { adminQueryArgs, type DtrTopology } from './queries.ts'
 
 /**
- * Compares an access key with DTR's S3 key without printing either. Prints 'none' if they cannot be compared.
- * Argument: PORT; stdin: the key, then a curl config with the login.
+ * Checks whether DTR uses the given S3 access key, without printing any key. Prints 'none' if the keys cannot be compared.
+ * Argument: PORT. Stdin: the expected key on the first line, then a curl config with the login.
  */
 export const storeKeyScript = `IFS= read -r wanted || exit
 answer=$(curl -sS -k -f --max-time 10 --config - "https://127.0.0.1:$1/api/v0/admin/settings/registry") || exit

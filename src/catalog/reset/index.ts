@@ -21,7 +21,7 @@ export const resetProducts: readonly Product[] = [
   ...removalPlays.flatMap(([name, converge]) =>
     products.filter(product => product.name === name).map(product => adaptProductForReset(product, converge)),
   ),
-  // Include the remaining modules with their steps disabled, because planning a reset needs their host queries.
+  // The other modules add no steps to a reset. They are still included, because the reset needs the facts that they gather.
   ...products.filter(product => !removalPlays.some(([name]) => name === product.name)).map(disableProduct),
 ]
 

@@ -155,7 +155,10 @@ function findUcpUninstallerHostAndImage(
   return { host, version, image: `${repository}/ucp:${version}` }
 }
 
-/** Returns the managers that could not be queried. Returns none if another manager can run UCP's uninstaller. */
+/**
+ * If no manager is known to be able to run UCP's uninstaller, returns the managers that could not be queried.
+ * Otherwise returns an empty list.
+ */
 export function listUnknownManagersBlockingUninstall(ucp: UcpSpec, facts: Facts): readonly HostName[] {
   if (findUcpUninstallerHostAndImage(ucp, facts) !== undefined) return []
   return ucp.managers.filter(host => {

@@ -107,7 +107,10 @@ export function buildInstallCommand(topology: Topology, ucp: UcpSpec, host: Host
   }
 }
 
-/** Builds `ucp upgrade`. The password is passed as an environment variable, which the 3.x manual documents only for `install`. */
+/**
+ * Builds `ucp upgrade`. The password is passed as an environment variable.
+ * UCP's 3.x manual documents that variable only for `ucp install`.
+ */
 export function buildUpgradeCommand(ucp: UcpSpec, host: HostName, mayPull = false): Command {
   return {
     argv: [

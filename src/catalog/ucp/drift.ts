@@ -51,7 +51,10 @@ function checkControllerPort(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   ]
 }
 
-/** Returns the query for UCP's Kubernetes pod address range, unless the playbook's `dtr` or `ucp.config` already causes it to be read. */
+/**
+ * Returns the query that reads UCP's Kubernetes pod address range.
+ * No query is needed if the playbook has `dtr` or `ucp.config`: UCP's configuration, which holds the range, is then read anyway.
+ */
 export function listPodRangeQueries({ ucp, dtr }: Topology): readonly FactRef[] {
   const [first] = ucp?.managers ?? []
   return ucp && first !== undefined && !dtr && !ucp.config ? [ucpConfigQuery(ucp, first, POD_SECTION)] : []
@@ -72,8 +75,7 @@ function checkPodRange(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   return [
     {
       code: 'RB0829',
-      // If the playbook has the default pod address range, its author may not have chosen one, so a mismatch is only a
-      // warning.
+      // A mismatch is only a warning if the playbook has the default pod address range, because the user may never have set one.
       severity: ucp.podCidr === DEFAULT_POD_CIDR ? 'warning' : 'error',
       message: `UCP was installed with the pod address range ${installedCidr}, but the playbook says ${ucp.podCidr}`,
       path: ['ucp', 'podCidr'],

@@ -40,7 +40,7 @@ export function assessUcpHealth(topology: Topology, facts: Facts): ProductHealth
       recipe,
     })
     if (recoveryAdvice.length > 0) return lost(`${names} without a majority: ${allAdvice}`)
-    // Starting UCP's stopped containers restores its quorum only if the swarm itself still has a leader.
+    // Advise starting UCP's stopped containers only if the swarm still has its own quorum. UCP cannot recover without it.
     if (startAdvice.length > 0 && findManagersWithQuorum(ucp.managers, facts).length > 0)
       return lost(
         `${names} without a majority, and the swarm has its own: ${allAdvice}; where they do not get well, restore UCP from its backup`,
@@ -64,7 +64,9 @@ export function assessUcpHealth(topology: Topology, facts: Facts): ProductHealth
 /** Matches swarm task containers (SERVICE.SLOT.TASK). Swarm replaces stopped tasks by itself. */
 const SWARM_TASK = /^[^.]+\.[^.]+\.[^.]+$/
 
-/** Suggests the command that starts a manager's stopped UCP containers, except `ucp-reconcile`, which always exits. */
+/**
+ * Suggests the command that starts a manager's stopped UCP containers. Omits `ucp-reconcile`, for which being stopped is normal.
+ */
 function suggestStartingStoppedContainers(host: HostName, facts: Facts): readonly string[] {
   const containers = lookUpAnswer(containersQuery(host, 'ucp-'), facts)
   const stoppedNames = Object.entries(containers ?? {})

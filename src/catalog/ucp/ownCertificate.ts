@@ -15,7 +15,7 @@ there=$(openssl s_client -connect "127.0.0.1:$1" </dev/null 2>/dev/null | openss
 if [ -z "$there" ]; then echo served=none; elif [ "$there" = "$mine" ]; then echo served=yes; else echo served=no; fi
 echo end=1`
 
-/** Backs up UCP's certificate files under the tag $1, unless that is already done, and deletes older backups. */
+/** Copies each of UCP's certificate files to `.before-$1.NAME`, unless that copy exists. Deletes all earlier backups. */
 export const BACKUP_CERTIFICATE_SCRIPT = `set -u; umask 077
 folder=$(docker volume inspect --format '{{.Mountpoint}}' ucp-controller-server-certs) || exit
 cd "$folder" || exit
@@ -25,7 +25,7 @@ for name in ca.pem cert.pem key.pem; do
   [ -e ".before-$1.$name" ] || { cp -p "$name" ".new.$name" && mv -f ".new.$name" ".before-$1.$name"; } || exit
 done`
 
-/** Restores UCP's certificate files from the backup tagged $1. */
+/** Restores UCP's certificate files from their backup copies, `.before-$1.NAME`. */
 export const RESTORE_CERTIFICATE_SCRIPT = `set -u; umask 077
 folder=$(docker volume inspect --format '{{.Mountpoint}}' ucp-controller-server-certs) || exit
 cd "$folder" || exit

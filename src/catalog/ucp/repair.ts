@@ -37,9 +37,10 @@ export const retryableErrors = {
 } as const
 
 /**
- * Rebuilds UCP's etcd as a single-member cluster. Stops etcd and UCP's agent meanwhile, and restarts both even after a
- * failure.
- * Arguments: IMAGE, then a pattern of errors worth a retry. Stdin: the swarm's unlock key, or an empty line.
+ * Rebuilds UCP's etcd as a single-member cluster.
+ * etcd and UCP's agent are stopped during the rebuild. Both are started again even if the rebuild fails.
+ * Arguments: IMAGE, then a pattern that matches the errors worth a retry.
+ * Stdin: the swarm's unlock key, or an empty line.
  */
 export const REBUILD_ETCD_SCRIPT = `set -u
 IFS= read -r key

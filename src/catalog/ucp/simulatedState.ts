@@ -60,7 +60,8 @@ export function findControllerOnHost(
 ): { readonly ucp: SimulatedUcp; readonly healthy: boolean } | undefined {
   const ucp = getSimulatedUcp(simulation)
   const swarm = findSwarmOfHost(simulation, host)
-  // After a quorum recovery, the abandoned managers may revive the old swarm, where UCP also keeps working.
+  // A quorum recovery creates a new swarm. The managers left out of it may come back and continue the old swarm.
+  // The simulated UCP works in both swarms.
   const isInFormerSwarm = swarm?.id === `${ucp?.swarm ?? ''}-as-it-was`
   if (!ucp || !swarm || !(isInFormerSwarm || swarm.id === ucp.swarm) || !isEngineUp(simulation, host))
     return undefined

@@ -94,7 +94,7 @@ function checkUpgradeOrder(topology: Topology, facts: Facts): readonly Finding[]
   ]
 }
 
-/** Lists unhealthy UCP nodes and DTR replicas. Ignores failures that a half-finished UCP or DTR upgrade explains. */
+/** Lists unhealthy UCP nodes and DTR replicas, except those whose failure is expected in the middle of an unfinished upgrade. */
 function listUnhealthyMembers(topology: Topology, facts: Facts): readonly string[] {
   const { ucp } = topology
   if (!ucp) return []

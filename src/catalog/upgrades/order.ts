@@ -28,8 +28,8 @@ export type UpgradeOrder =
 const PREFERRED_ORDER: readonly UpgradeComponent[] = ['engine', 'ucp', 'dtr']
 
 /**
- * Finds an upgrade order that keeps Docker Engine, UCP and DTR compatible, with the fewest engine upgrades. Rules that
- * the current or the target versions already break are ignored.
+ * Finds an upgrade order that keeps Docker Engine, UCP and DTR compatible, with the fewest engine upgrades.
+ * A compatibility rule is ignored if the current or the target versions already violate it, because no order could satisfy it.
  */
 export function searchUpgradeOrder(
   current: VersionCombination,

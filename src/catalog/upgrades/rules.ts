@@ -28,8 +28,8 @@ const MSR_210 = 'https://docs.mirantis.com/msr/2.10/compat-matrix/msr-compatibil
 
 /**
  * The minimum versions that Docker Engine, UCP and DTR require of each other.
- * If the vendor documents no minimum, a component is assumed to work with the previous release of its dependency, because
- * the vendor's upgrade procedure passes through that combination.
+ * Where the vendor documents no minimum, we assume that a component works with the previous release of the one it depends on.
+ * The vendor upgrades one component at a time, so its own procedure runs those two releases together.
  */
 export const compatibilityRules: readonly CompatibilityRule[] = [
   { since: ['ucp', '3.0'], requires: ['engine', '17.06.2'], source: DOCKER_LEAST },

@@ -109,7 +109,10 @@ const upgradeDtrStage: UpgradeStage = (topology, facts, { to }, needs, otherHops
   return planDtrUpgrade(context, needs, memberIds, otherHops)
 }
 
-/** Backs up the cluster (without images) before each UCP or DTR upgrade. Each needs a new backup, because backups are version-specific. */
+/**
+ * Backs up the cluster (without images) before each UCP or DTR upgrade.
+ * One backup at the start is not enough, because a backup can only be restored to the version that made it.
+ */
 function buildBackupBeforeUpgradeSteps(
   topology: Topology,
   facts: Facts,

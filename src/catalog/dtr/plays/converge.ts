@@ -60,8 +60,8 @@ export const convergeDtr: StepPlanner = ({ topology, facts: observedFacts, after
   const toStart = replicas.filter(replica => mustStartOrWaitForReplica(context, replica))
   const loginsFail = database === 'no-login'
   for (const replica of toStart) {
-    // The step that starts the last DTR replica waits until all are healthy. It cannot while logins fail, as the health
-    // check logs in.
+    // Only the step that starts the last DTR replica waits for all started replicas to become healthy.
+    // If DTR's logins are failing, no step waits: checking a replica's health needs a login.
     const awaitedReplicas = replica === toStart.at(-1) && !loginsFail ? toStart : []
     steps.push(buildStartReplicaStep(context, replica, needs(), awaitedReplicas))
   }
@@ -90,7 +90,8 @@ export const convergeDtr: StepPlanner = ({ topology, facts: observedFacts, after
   if (changes.migrationOrder === undefined) steps.push(...planObjectStorage(context, needs()))
   const isHostOccupied = ({ host }: ReplicaSpec) =>
     changes.blockingMembers.some(member => member.host === host)
-  // Join the DTR replicas with a free host first. The others then replace old replicas one at a time, to keep redundancy.
+  // First join the new DTR replicas whose host is free. Each remaining new replica needs a host that an old replica occupies.
+  // Those old replicas are replaced one at a time, so that DTR stays redundant.
   for (const replica of [
     ...replicas.filter(replica => !isHostOccupied(replica)),
     ...replicas.filter(isHostOccupied),
@@ -143,7 +144,10 @@ function reusesRemovedIdOrAddress(changes: DtrChanges, { id, host, httpsPort }: 
 }
 
 export interface DtrContext extends DtrTopology {
-  /** The playbook's settings, with the target DTR version. The field `dtr` has the version that is running now instead. */
+  /**
+   * The settings as the playbook requests them, including the DTR version to upgrade to.
+   * In contrast, this context's `dtr` field has the version that is running now.
+   */
   readonly requested: DtrTopology
   readonly changes: DtrChanges
   readonly facts: Facts
@@ -204,7 +208,10 @@ export function buildReplicaUpChecksAllowingUpgrade(
   return buildReplicaMinVersionChecks(context, replica, minVersion)
 }
 
-/** Returns a DTR replica's installed version. If the replica is stopped and unreadable, assumes the cluster's oldest version. */
+/**
+ * Returns a DTR replica's installed version.
+ * If the version of a stopped replica cannot be read, the oldest version in the cluster is assumed.
+ */
 function getInstalledReplicaVersion({ membership }: DtrChanges, { id }: ReplicaSpec): string | undefined {
   const { installed, members, leftovers, version: clusterVersion } = membership
   if (hasId(leftovers, id)) return undefined

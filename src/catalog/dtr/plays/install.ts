@@ -10,7 +10,10 @@ import {
   DTR_SECTION,
 } from './preconditions.ts'
 
-/** Installs the first DTR replica. The step checks that no DTR exists yet, because the installer might create a second one. */
+/**
+ * Installs the first DTR replica.
+ * The step first checks that the other replicas' hosts have no DTR, because installing would then create a second registry.
+ */
 export function buildInstallFirstReplicaStep(context: DtrContext, needs: readonly StepId[]): Step {
   const { contactReplica, otherReplicas, installer, dtr } = context
   return {

@@ -61,8 +61,8 @@ export function buildJoinReplicaStep(
     section: DTR_SECTION,
     host: replica.host,
     needs,
-    // An unhealthy DTR replica blocks joins. So the replicas that the plan removes later must still be healthy, or already
-    // gone.
+    // DTR refuses a join while any replica is unhealthy. That includes replicas that the plan removes later, so require each of
+    // those to be healthy or already removed.
     requires: [
       ...listInstallerPreconditions(context),
       buildNodeReadyCheck(context, replica),

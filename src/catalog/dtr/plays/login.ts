@@ -53,14 +53,20 @@ export function buildReconfigureIfLoginFailsOp(context: DtrContext, replica: Rep
   return buildReconfigureOp(context.installer, wrapCommandInScriptWithAdminLogin(context, guard, command))
 }
 
-/** Returns the ids of the DTR replicas that the playbook marks absent and that are down. DTR's `reconfigure` would fail on them. */
+/**
+ * Returns the ids of the DTR replicas that are down and that the playbook wants removed.
+ * DTR's `reconfigure` command fails while such a replica is still in the cluster.
+ */
 function listAbsentReplicaIdsNotRunning({ topology, changes }: DtrContext): readonly string[] {
   const isRunning = (id: string): boolean =>
     changes.membership.installed.some(replica => replica.id === id && replica.running)
   return (topology.absent?.replicas ?? []).filter(id => !isRunning(id))
 }
 
-/** Removes a DTR replica and ignores errors, because runbook cannot check whether DTR still lists the replica while logins fail. */
+/**
+ * Removes a DTR replica and ignores errors, because the replica may have been removed already.
+ * runbook cannot check that first: listing the replicas needs a login, and DTR's logins are failing at this point.
+ */
 function buildBestEffortRemoveOp({ installer, contactReplica }: DtrContext, id: string): Op {
   const command = buildRemoveCommand(installer, contactReplica, id)
   return {

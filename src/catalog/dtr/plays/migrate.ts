@@ -119,7 +119,10 @@ export function planRemounts(context: DtrContext): readonly StepFactory[] {
   })
 }
 
-/** Builds the commands that move DTR to a path or NFS export. An old NFS server must be detached first. */
+/**
+ * Builds the commands that move DTR's storage to a path or an NFS export.
+ * When DTR moves from one NFS server to another, the first command detaches it from the old server.
+ */
 function storageSwitchCommands(
   { contactReplica, otherReplicas, installer }: DtrContext,
   target: StorageSpec,

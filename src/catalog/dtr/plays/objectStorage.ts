@@ -23,8 +23,8 @@ export function planObjectStorage(context: DtrContext, needs: readonly StepId[])
   }
   const path = '/api/v0/admin/settings/registry/simple'
   const settings = lookUpAnswer(dtrSettingsQuery(context, contactReplica), context.facts)
-  // Once DTR holds images, leave its health out of this step's success checks. Otherwise a storage outage would rerun the
-  // step.
+  // Make this step check DTR's health only while DTR holds no images. A step runs whenever one of its checks fails, so a later
+  // storage outage would make runbook try to set the storage of a registry that is in use.
   const isInUse = settings?.empty === false
   const healthChecks = isInUse ? [] : [buildPingHealthyCheck(contactReplica)]
   const port = String(contactReplica.httpsPort)

@@ -84,7 +84,7 @@ export function planPortChanges(context: DtrContext): readonly StepFactory[] {
     const viaReplica =
       dtr.replicas.find(replica => !changes.portChanges.some(moved => moved.id === replica.id)) ??
       context.contactReplica
-    // The load balancer must keep the old ports of the DTR replicas whose ports change in a later step.
+    // DTR replicas that come later in this loop still listen on their old ports, so the load balancer must keep those ports.
     const oldPortsById = new Map(changes.portChanges.slice(i + 1).map(replica => [replica.id, replica]))
     const interimTopology: Topology = {
       ...topology,

@@ -52,8 +52,8 @@ export function buildRemoveReplicaStep(
       { exec: buildRemoveCommand(installer, contactReplica, member.id), ...installerOpDefaults },
       { await: [notMemberCheck, ...healthyChecks], withinSeconds: 600 },
     ],
-    // This step's success checks are repeated at the end of the run. So if the removed DTR replica rejoins later, the checks
-    // must accept it as either absent or healthy.
+    // If a later step adds this DTR replica again, accept the replica as either removed or healthy.
+    // The reason: runbook repeats every step's checks at the end of the run, and by then the replica is back.
     goal: willRejoin
       ? [
           buildReplicaHealthyOrAbsentCheck(context, contactReplica, member.id),
@@ -126,7 +126,10 @@ function buildReplicaNoLongerIncompleteChecks({ id, host, state }: ObservedMembe
   return [{ ...factQuery(incompleteReplicaFact, host, { id }), is: { half: false } }]
 }
 
-/** Returns a check that no DTR replica is left on the host. Returns no check if the host is unreadable or runs a second replica. */
+/**
+ * Returns a check that no DTR replica is left on the host.
+ * The check is omitted if the host cannot be queried, or if a different replica also runs there.
+ */
 function buildReplicaRemovedChecks(
   { topology, changes, facts }: DtrContext,
   { id, host }: { readonly id: string; readonly host: string | undefined },

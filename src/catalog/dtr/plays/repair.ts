@@ -12,8 +12,8 @@ import {
 } from './preconditions.ts'
 
 /**
- * Builds two steps: DTR's emergency repair, and restoring its logins. They are separate so that the second step can be
- * retried, since the repair refuses to run once DTR has a quorum again.
+ * Builds two steps: one runs DTR's emergency repair, the other makes DTR's logins work again.
+ * A single step could not be retried if only the logins failed, because the repair refuses to run once DTR has a quorum again.
  */
 export function buildRepairAndLoginSteps(context: DtrContext, needs: readonly StepId[]): readonly Step[] {
   const { contactReplica: survivor, installer } = context
@@ -52,8 +52,8 @@ export function buildEmergencyRepairStep(context: DtrContext, needs: readonly St
       ...listInstallerPreconditions(context),
       { ...dtrReplicaQuery(survivor), is: { [survivor.id]: {} } },
       { ...databaseWorksQuery(context, survivor), is: { works: false } },
-      // Require that no DTR replica sees a majority. A server error alone proves no quorum loss, as failing logins cause one
-      // too.
+      // Confirm the loss of quorum: every DTR replica must report that it cannot reach a majority of the database servers.
+      // An HTTP server error would not be proof enough, because failing logins cause such errors too.
       ...installer.dtr.replicas.map(replica => ({ ...dtrMajorityQuery(replica), is: { seen: false } })),
     ],
     during: [],

@@ -9,7 +9,9 @@ export function buildStartReplicaStep(
   context: DtrContext,
   replica: ReplicaSpec,
   needs: readonly StepId[],
-  /** The DTR replicas whose health this step waits for. None is healthy until a majority has been started. */
+  /**
+   * The DTR replicas that this step waits for until they are healthy. No replica becomes healthy before a majority is running.
+   */
   awaitedReplicas: readonly ReplicaSpec[] = [replica],
 ): Step {
   const step = buildStartContainersStep(replica, needs)

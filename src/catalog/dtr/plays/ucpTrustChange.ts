@@ -65,8 +65,8 @@ function buildSwitchLoginManagerStep(
     id: `dtr.reconfigure@${contactReplica.host}:${previousManager === undefined ? 'one-manager' : 'authority'}`,
     title: `Make the registry check logins with UCP on ${manager}${previousManager === undefined ? '' : ', and trust the authority of its new certificate'}`,
     run: buildSwitchOps(manager),
-    // If this step only moves DTR off UCP's load balancer address, accept any manager, because a later step may switch
-    // managers.
+    // Without `previousManager`, this step only has to make DTR contact a UCP manager directly, not through a load balancer.
+    // Any manager passes the check, because a later step may point DTR at a different one.
     goal: [
       previousManager === undefined
         ? { ...queryUcpManagerUsedForDtrLogins(context, contactReplica), is: { direct: true } }

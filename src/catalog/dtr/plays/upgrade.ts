@@ -88,8 +88,8 @@ function buildUpgradeStep(
         is: { ok: true, fresh: true },
       })),
     ],
-    // Declare that one DTR replica is down during the upgrade, so that the planner can check the quorum.
-    // With fewer than three replicas an outage is unavoidable, so declare nothing.
+    // Tell the planner that the upgrade takes one DTR replica down at a time, so it can verify that the rest keep a quorum.
+    // With fewer than three replicas the quorum is always lost, so leave this out; the planner would reject the upgrade.
     during:
       count < 3
         ? []

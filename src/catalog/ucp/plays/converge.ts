@@ -73,13 +73,13 @@ export const convergeUcp: StepPlanner = ({ topology, facts: observed, after }) =
     isUpgrade || interleavedUpgrade
       ? buildDisableContentTrustSteps(ucp, primary, facts, afterPreparation)
       : []
-  // An upgrade that alternates between Docker Engine, UCP and DTR turns UCP's content trust off itself, so do not do it
-  // twice.
+  // Do not add the steps that turn off content trust if Docker Engine, UCP and DTR are upgraded in turns.
+  // The plan for that kind of upgrade already contains them.
   if (!interleavedUpgrade) steps.push(...trustSteps)
   const afterTrust = interleavedUpgrade ? afterPreparation : stepIdsOrElse(trustSteps, afterPreparation)
   const upgrades = buildUpgradeUcpSteps(topology, topology.ucp, facts, primary, afterTrust)
-  // Returns the image downloads that must finish before a host joins UCP. An earlier upgrade or node removal already waits
-  // for them.
+  // Returns the image downloads that a host must wait for before it joins UCP.
+  // The list is empty if the plan first upgrades UCP or removes nodes, because those steps already wait for the downloads.
   const imagePullsOf = (host: HostName): readonly StepId[] =>
     upgrades.length > 0 || removalSteps.length > 0 ? [] : (imagePulls.ownPullsByHost.get(host) ?? [])
   const installOrUpgrade =
@@ -182,8 +182,8 @@ function buildInstallUcpStep(
     requires: [
       engineRunningCheck(topology.docker, host),
       { fact: 'docker.swarm', host, is: { worker: false } },
-      // An interrupted run may have left a UCP installation running. Wait until it ends, because it may make this step
-      // unnecessary.
+      // A UCP installation from an interrupted run may still be in progress. Wait for it: if it succeeds, this step is not
+      // needed.
       { fact: 'ucp.deploying', host, is: { atWork: false }, withinSeconds: 900 },
       { fact: 'ucp.node', host, is: null },
       // A container left by a failed run of UCP's installer blocks the install; the operator must look at it first.
@@ -258,7 +258,7 @@ function buildEnsureLicenseStep(
         ? { ...licenseQuery(host), is: { expires: expiry } }
         : buildLicenseStoredCheck(host),
     ],
-    // UCP's installer is given the licence file, so only an existing UCP needs the upload through its API.
+    // Upload the licence only if UCP is already installed. A new UCP gets the licence file from its installer.
     run: lookUpAnswer(ucpNodeQuery(host), facts) === null ? [] : [{ exec: upload, timeoutSeconds: 120 }],
     withinSeconds: 60,
     takes: { p50Seconds: 2, p90Seconds: 10 },

@@ -35,8 +35,9 @@ export function findManagersWhoseCaDiffersFromPlaybook(ucp: UcpSpec, facts: Fact
 }
 
 /**
- * Replaces UCP's certificate on one manager at a time. Returns no steps if the CA changes and the playbook has DTR:
- * DTR's planner then replaces the certificates, because DTR must learn to trust the new CA.
+ * Replaces UCP's certificate on one manager at a time.
+ * A change of CA in a cluster with DTR is not handled here. DTR must be told to trust the new CA midway, so the DTR module plans
+ * those steps.
  */
 export function buildReplaceCertificateSteps(
   topology: Topology,
@@ -70,8 +71,8 @@ export function buildReplaceCertificateStep(
   const drainOps = takeOutOfBalancers(topology, facts, host, ['ucp'])
   const enableOps = putBackIntoBalancers(topology, facts, host, ['ucp'])
   const renewed = [buildCertificateServedCheck(ucp, certificates, host), buildUcpHealthyCheck(ucp, host)]
-  // Check the load balancer only if the UCP certificate must be replaced. Otherwise a manager that is merely drained would
-  // be restarted.
+  // If the manager already serves the new certificate, do not also check that it is in the load balancer.
+  // A failed check makes this step run, so a manager that someone took out of the load balancer would be restarted for nothing.
   const isDone = renewed.every(check => checkHolds(check, facts))
   const goal = [...renewed, ...(isDone ? [] : buildBackInLoadBalancerChecks(topology, facts, host, ['ucp']))]
   const restart: readonly Op[] = [

@@ -64,7 +64,7 @@ export function buildRepairAuthStoreStep(context: DatabaseRepairContext, needs: 
         exec: buildRepairAuthStoreCommand(`${repository}/ucp-auth:${version}`, buildNodeAddressRef(host)),
         timeoutSeconds: 600,
       },
-      // Always try to unlock the swarm after the restart, because at planning time nobody could tell if autolock is on.
+      // Restart Docker, then try to unlock the swarm in case autolock is on. That setting is unknown when this step is planned.
       {
         exec: withSwarmUnlock({ argv: ['systemctl', 'restart', 'docker'] }, buildUnlockKeyRef(host)),
         timeoutSeconds: 420,

@@ -80,7 +80,7 @@ function buildWaitForManagersStep(
 
 /**
  * Upgrades UCP one minor version at a time. If the playbook asks for it, the workers follow in batches after each version.
- * @param otherHops the number of UCP upgrades before and after these in the plan, used to number the step titles
+ * @param otherHops how many other UCP upgrades the plan has before and after this call's; only used to number the step titles
  */
 export function buildUpgradeUcpSteps(
   topology: Topology,
@@ -220,8 +220,9 @@ function buildUpgradeToVersionStep(
       ]),
       ...workers.map(host => buildNodeByNameCheck(primaryManager, host, { state: 'ready' })),
     ],
-    // Declare that UCP's databases are down on one manager during the upgrade, so that the planner can check the quorum.
-    // With fewer than three managers an outage is unavoidable, so declare nothing.
+    // Tell the planner that the upgrade stops UCP's databases on one manager at a time, so it can verify that the rest keep a
+    // quorum.
+    // With fewer than three managers the quorum is always lost, so leave this out; the planner would reject the upgrade.
     during: voterCount < 3 || lastManager === undefined ? [] : [buildUcpDatabasesDownCheck(lastManager)],
     goal: [
       ...nodes.map(host => buildMinVersionCheck(host, version)),
