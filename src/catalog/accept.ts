@@ -1,7 +1,7 @@
 import type { Finding, RulePage } from '../plan/finding.ts'
 import type { Topology } from '../playbook/topology.ts'
 
-/** Downgrades findings to notes if the playbook lists their code under `accept` and their rule allows that. */
+/** Turns errors and warnings into notes if the playbook lists their code under `accept`. Not every rule can be accepted. */
 export function downgradeAcceptedFindings(
   topology: Topology,
   pages: readonly RulePage[],

@@ -46,7 +46,10 @@ export function compilePlan(
   }
 }
 
-/** Returns the host facts that go into a plan's digest: all except secrets and values that change on their own. */
+/**
+ * Returns the host facts to include in a plan's checksum. Leaves out secrets, and values that change on their
+ * own (such as the time).
+ */
 export function withoutVolatileOrSecretFacts(products: readonly Product[], facts: Facts): Facts {
   const unstableNames = new Set(
     products.flatMap(product =>

@@ -9,7 +9,9 @@ const pagesByKind = new Map(products.flatMap(product => product.kinds).map(page 
 
 /** Step kinds whose first command is the user's own snapshot command from the playbook. */
 const SNAPSHOT_KINDS = ['backup.snapshot', 'restore.snapshot']
-/** Built-in step kinds whose title omits settings that a reviewer needs, such as mount options. */
+/**
+ * Built-in step kinds for which the plan also prints the desired state, because their title omits details such as mount options.
+ */
 const KINDS_WITH_VISIBLE_GOAL = ['registry.mount']
 
 export const stepDescriber: StepDescriber = {

@@ -7,7 +7,9 @@ export type UpgradePath =
   /** The upgrade must pass through a minor version for which runbook knows no release to install. */
   | { readonly kind: 'no-station'; readonly line: string }
 
-/** In an upgrade through several versions, the number of version changes that come before and after the ones in this plan. */
+/**
+ * A long upgrade passes through several versions. This counts the version changes that come before and after the current plan.
+ */
 export interface SurroundingHops {
   readonly before: number
   readonly after: number
@@ -19,7 +21,10 @@ export const noSurroundingHops: SurroundingHops = { before: 0, after: 0 }
 export interface ReleaseLines {
   readonly lines: readonly string[]
   readonly stations: { readonly [line: string]: string }
-  /** For each minor version, the oldest release that can upgrade to it (`least`), and the release to install first if too old (`stop`). */
+  /**
+   * Minimum versions for upgrading to a minor version.
+   * An installation older than `least` cannot upgrade directly, and is first upgraded to the release `stop`.
+   */
   readonly entries?: { readonly [line: string]: { readonly least: string; readonly stop: string } }
 }
 

@@ -15,7 +15,10 @@ export const supportLines: { readonly [product in SupportedProduct]: readonly Su
 }
 
 export interface SupportEnd extends SupportLine {
-  /** Set if this release has no published end of support: the next newer release that has such a date, as an upper limit. */
+  /**
+   * Only for a release without a published end of support: the next newer release that has one.
+   * Support for the older release is assumed to end no later than that.
+   */
   readonly later?: Required<SupportLine>
 }
 

@@ -2,7 +2,10 @@ import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { getClusterSpec } from './swarm/clusterSpec.ts'
 
-/** Returns the hosts to query and lock. Hosts without a role count only if there is a swarm and they are not SSH jump hosts. */
+/**
+ * Returns the hosts that a run queries and locks: all hosts that have a role in the playbook.
+ * If the playbook has a swarm, hosts without a role are included too, except SSH jump hosts.
+ */
 export function usedHosts(topology: Topology): HostName[] {
   const { jumpHosts, hostsWithRole, allHosts } = groupHostsByUse(topology)
   if (hostsWithRole.size === 0) return allHosts

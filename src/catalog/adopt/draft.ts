@@ -65,7 +65,7 @@ export function draftClusterPlaybook(cluster: DiscoveredCluster): Draft {
   const ucpSection = draftUcpSection(cluster, managers, workers, names, todo, note)
   const keepNodesSetting = keepNodes.length > 0 && { keepNodes }
   const ucp = ucpSection && { ...ucpSection, ...keepNodesSetting }
-  // If no manager was reachable, UCP may be installed although it was not found.
+  // Conclude that the swarm has no UCP only if a manager was reachable. Unreachable managers could be running UCP unnoticed.
   const isPlainSwarm = !ucp && managers.some(host => unreachable[host] === undefined)
   const swarm = isPlainSwarm
     ? { ...draftSwarmSection(managers, workers, facts), ...keepNodesSetting }

@@ -37,7 +37,10 @@ export interface DiscoveredRegistry {
   readonly head: readonly string[]
 }
 
-/** Drafts a playbook for a running registry. Registry hosts do not know each other, so the host list comes from the load balancer. */
+/**
+ * Drafts a playbook for a running registry.
+ * The list of hosts is read from the load balancer, because a registry's own configuration does not name the other hosts.
+ */
 export function draftRegistryPlaybook(discovered: DiscoveredRegistry): Draft {
   const { facts, address, balancers } = discovered
   const settings = lookUpAnswer(registrySettingsQuery(address), facts)

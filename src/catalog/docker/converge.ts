@@ -38,7 +38,8 @@ export const convergeEngines: StepPlanner = initial => {
     return engine?.running === false && engine.asWanted
   })
   let upgradeNeeds = [...after, ...stoppedHosts.map(host => `docker.engine@${host}`)]
-  // Skip hosts whose swarm is locked, failed or pending: a restart would hide the cause from the operator.
+  // Do not upgrade a host whose swarm node is locked, failed or pending.
+  // The upgrade restarts Docker, which would hide the original error from the operator.
   const haltedHosts = outdatedHosts.filter(host => getSwarmNodeOutageState(facts, host))
   for (const host of outdatedHosts.filter(candidate => !haltedHosts.includes(candidate))) {
     const step = buildUpgradeEngineStep(topology, facts, host, upgradeNeeds)
@@ -75,7 +76,10 @@ export const ensureEnginesRunning: StepPlanner = ({ topology, facts, after }) =>
  */
 const START_TIMEOUT_SECONDS = 600
 
-/** Returns a check that always passes. Its only purpose is to make the planner read a stopped engine's data folder. */
+/**
+ * Returns a dummy check that always passes.
+ * The planner runs the query of every check, so adding this one makes it read the data folder of a stopped Docker Engine.
+ */
 function buildDataFolderProbe(host: HostName): Check {
   return { ...stoppedEngineQuery(host), is: {} }
 }

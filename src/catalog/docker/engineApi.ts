@@ -95,9 +95,9 @@ export function requireJsonArray(jsonArray: Json | undefined): readonly Json[] {
 }
 
 /**
- * Waits for a Docker event that matches the filter in $1. Events of the past second count too, so that none is missed
- * between polls.
- * curl writes to a device that is always full, which makes it exit (with code 23) at the first event.
+ * Script that waits for a Docker event that matches the filter in $1.
+ * It also asks for the events of the past second, so that none is missed between two calls.
+ * To stop at the first event, curl writes to /dev/full: that write fails, and curl exits with code 23.
  */
 const AWAIT_EVENT_SCRIPT = `${REQUIRE_STANDARD_SOCKET}
 ${CURL} -sfN --max-time 10 -o /dev/full "http://localhost/events?since=$(($(date +%s) - 1))&$1"

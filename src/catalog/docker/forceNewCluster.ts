@@ -72,7 +72,10 @@ printf '%s\\n' "$list" | while read -r id name state; do
   docker node rm --force "$id" || exit
 done`
 
-/** Detects that the swarm's Raft snapshot interval is still set to 1, which happens if a quorum recovery was interrupted. */
+/**
+ * Detects an interrupted quorum recovery.
+ * The recovery briefly sets the swarm's Raft snapshot interval to 1, so a value that is still 1 means that it did not finish.
+ */
 export const raftSnapshotFact: Fact<{ readonly eager: boolean }> = {
   name: 'docker.raft',
   about:

@@ -48,8 +48,9 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
     return responding.length === managers.length ? NOT_INSTALLED : UNKNOWN_HEALTH
   const [primary] = findManagersWithQuorum(activeManagers, facts)
   if (primary === undefined && haltedManagers.length > 0) {
-    // No manager has reported a swarm leader. That proves a lost quorum only if a running manager was asked, or if at least
-    // half of the managers are locked, failed or pending.
+    // No manager has reported a swarm leader, but the leader could be among the managers that did not answer.
+    // The quorum is certainly lost in two cases: a running manager sees no leader, or at least half of the
+    // managers are out of service.
     const isLost = activeManagers.length > 0 || managers.length - haltedManagers.length <= managers.length / 2
     const recipe = `do not remove nodes or create a new swarm: ${listAdviceForSwarmOutages(facts, managers, section).join('; ')}`
     return { ...(isLost ? QUORUM_LOST : UNKNOWN_HEALTH), recipe }
@@ -59,7 +60,8 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
       ...QUORUM_LOST,
       recipe: `the managers have no leader: start Docker Engine on the missing managers. If they are permanently lost, back up /var/lib/docker/swarm on ${activeManagers[0] ?? ''} and run \`runbook recover ${section}-quorum-loss\`, which rebuilds the swarm${section === 'ucp' ? " and UCP's databases" : ''} from one manager and then rejoins the others`,
     }
-  // Ignore nodes named after their id: they are leftovers of retried joins that never connected. Finding RB0846 reports them.
+  // Ignore swarm nodes that have their id in place of a hostname. They are left over from failed attempts to join, and are
+  // reported separately (RB0846).
   const nodes = (lookUpAnswer(swarmNodesQuery(primary), facts) ?? []).filter(
     node => node.hostname !== node.id,
   )

@@ -5,10 +5,15 @@ import { installPackagesOps, execOp } from '../os/steps.ts'
 import { buildAddPackageRepositoryOps } from './engine.ts'
 
 /**
- * Verifies and installs the package files in FOLDER, then deletes FOLDER.
- * Arguments: PACKAGE-MANAGER FOLDER KEEP, then one sha256sum line per package. KEEP=yes forbids removing other packages.
- * zypper is kept offline by giving it FOLDER as its repository folder, because `--disable-repositories` would also hide the
- * package files.
+ * Script that verifies and installs the package files in a folder, then deletes the folder.
+ * Arguments:
+ * - $1: the package manager
+ * - $2: the folder
+ * - $3: 'yes' to forbid removing other packages
+ * - the rest: one sha256sum line per package
+ *
+ * To keep zypper offline, it is told to look for repository definitions in that folder, which has none.
+ * Its option `--disable-repositories` is no use here, because it also hides the package files.
  */
 const INSTALL_SCRIPT = `${APT}
 manager=$1 folder=$2 keep=$3

@@ -142,8 +142,9 @@ export function listAdviceForSwarmOutages(
 }
 
 /**
- * Returns the swarm managers that see a leader. Skips managers that `--force-new-cluster` removed from the swarm,
- * because those can elect a second leader among themselves.
+ * Returns the swarm managers that see a leader.
+ * Leaves out managers that `docker swarm init --force-new-cluster` has dropped from the swarm.
+ * They may see a leader too, but only one that they elected among themselves.
  */
 export function findManagersWithQuorum(managers: readonly HostName[], facts: Facts): readonly HostName[] {
   const withQuorum = managers.filter(host => getSwarmField(facts, host, 'quorum') === true)

@@ -11,7 +11,8 @@ export function getSwarmQuorums(topology: Topology, facts: Facts): readonly Quor
   if (managers.length === 0) return []
   const voters = managers.map(host => {
     const buildSwarmStateCheck = (is: Check['is']): Check => ({ fact: 'docker.swarm', host, is })
-    // A locked or failed swarm manager does not report its role, so use a membership check that always passes.
+    // A locked or failed swarm manager does not report its role, but it must still be counted as a member of the quorum.
+    // So its "is a member" check is one that always passes.
     const alwaysPassingCheck = buildSwarmStateCheck({})
     return getSwarmNodeOutageState(facts, host) === undefined
       ? {

@@ -61,7 +61,7 @@ export function stoppedEngineQuery(host: HostName) {
 
 export type StoppedEngineHost = StoppedEngineState & { readonly host: HostName }
 
-/** Returns the hosts without a role in the playbook. Such a host may still hold an old DTR replica. */
+/** Returns the hosts to search for a leftover DTR replica: those that the playbook lists without giving them a role. */
 export function listUnassignedHostsToSearchForDtr(topology: Topology): readonly HostName[] {
   const { docker, dtr, roles } = topology
   const hasRole = (host: HostName): boolean =>

@@ -96,8 +96,9 @@ export const swarmStateFact: Fact<Swarm> = {
 }
 
 /**
- * True if the host keeps trying to join a swarm but reaches no manager. Docker's state then alternates between "pending" and
- * "error", which would invalidate a saved plan, so the caller reports both as pending.
+ * True if the host keeps trying to join a swarm but reaches no manager.
+ * Docker's state then alternates between "pending" and "error". The caller reports both as "pending", because a saved plan is
+ * rejected if a host's state has changed since planning.
  */
 function isSwarmJoinStuck(swarmInfo: Json | undefined): boolean {
   const hasNodeId = nonEmptyStringOrNull(getProperty(swarmInfo, 'NodeID')) !== null
@@ -223,7 +224,8 @@ export const swarmConfigFact: Fact<{ readonly name: string }> = {
 
 /**
  * Whether a swarm node is a manager, and whether it is drained.
- * A node that no longer exists counts as a drained worker, so that a resumed removal skips those steps.
+ * A node that was already deleted is reported as a drained worker.
+ * That way, resuming an interrupted removal does not try to demote or drain the node again.
  */
 export const nodeDutyFact: Fact<{ readonly manager: boolean; readonly drained: boolean }> = {
   name: 'docker.duty',

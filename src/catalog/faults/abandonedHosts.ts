@@ -7,7 +7,10 @@ import { getClusterSpec } from '../swarm/clusterSpec.ts'
 const listManagers = (topology: Topology) => getClusterSpec(topology)?.managers ?? []
 const listDtrHosts = ({ dtr }: Topology) => dtr?.replicas.map(replica => replica.host) ?? []
 
-/** The kinds of steps that rebuild a cluster from one member. `marker` is a word that identifies the step's rebuild command. */
+/**
+ * The kinds of steps that rebuild a cluster from one surviving member.
+ * Such a step can run several commands; the one that does the rebuilding has `marker` among its arguments.
+ */
 const newClusterSteps: Record<string, { marker: string; listMembers: typeof listManagers }> = {
   'docker.refound': { marker: 'runbook-docker-refound', listMembers: listManagers },
   'restore.swarm': { marker: 'runbook-restore-swarm', listMembers: listManagers },
@@ -20,7 +23,10 @@ export function startsNewCluster(step: StepId): boolean {
   return Object.keys(newClusterSteps).some(kind => step.startsWith(`${kind}@`))
 }
 
-/** Lists the hosts that a recovery plan gives up as lost. Undoing a drill's fault must not restart their services. */
+/**
+ * Lists the hosts that a recovery plan treats as lost, because it rebuilds the cluster without them.
+ * When a failure drill ends, the services on these hosts must stay stopped.
+ */
 export function listAbandonedHosts({ steps }: Plan, topology: Topology): readonly HostName[] {
   return [...new Set(steps.flatMap(step => listOtherMembers(step, topology)))]
 }
@@ -30,8 +36,9 @@ function listOtherMembers({ kind, host }: Step, topology: Topology): readonly Ho
 }
 
 /**
- * Changes a recovery plan so that hosts which a failure drill has stopped stay off once the cluster is rebuilt without them.
- * Otherwise undoing the drill's faults would restart those hosts, which could revive the old cluster (split brain).
+ * Adds commands to a recovery plan that keep the hosts stopped by a failure drill switched off.
+ * A drill normally restarts those hosts when it ends. But the recovery rebuilds the cluster without them, so they could come back
+ * as a second cluster (split brain).
  */
 export function keepAbandonedHostsOff(
   plan: Plan,

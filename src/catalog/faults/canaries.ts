@@ -71,7 +71,10 @@ export function buildCanaries(topology: Topology, from: HostName): Canaries | un
   }
 }
 
-/** Parses the result of a drill's test push or pull. Only exit code 3 with the output `absent` proves that an item is missing. */
+/**
+ * Parses the result of a test push or pull.
+ * An image counts as missing only if the script exits with 3 and prints `absent`. Any other error is a failed request.
+ */
 function parseCanaryResult({ code, stdout, stderr }: Exit): CanaryResult {
   const digest = /^digest (sha256:[0-9a-f]{64})$/m.exec(stdout)?.[1]
   if (code === 0) return { ok: true, ...(digest !== undefined && { digest }) }

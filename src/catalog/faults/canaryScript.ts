@@ -1,15 +1,20 @@
 /**
- * Builds a minimal registry client in shell. The client uses the registry's public name, so requests pass through the
- * load balancer. It verifies the certificate with Docker's CA file for the registry, else with REGISTRY_CA, else with
- * the system's CAs, and leaves nothing on the host.
- * Arguments: VERB REGISTRY REPOSITORY WHAT [DIGEST]. Stdin: curl configuration with the login. Environment: REALM, a
- * separate token server; REGISTRY_CA, the playbook's CA in PEM format.
- * Exit codes: 0 success; 3 with `absent` the item is missing; anything else the request failed.
+ * Builds a shell script that acts as a minimal registry client, for test pushes and pulls during a failure drill.
+ * It uses the registry's public name, so requests pass through the load balancer. It leaves nothing on the host.
+ *
+ * Usage: VERB REGISTRY REPOSITORY [ARGUMENTS], with the login on stdin as a curl configuration. The verbs are:
  * - prepare: creates the repository.
- * - push TAG: pushes two blobs and a manifest, and prints `digest D`.
+ * - push TAG: pushes two blobs and a manifest, and prints the digest.
  * - pull DIGEST: pulls the manifest and its blobs, and verifies their checksums.
  * - find TAG DIGEST: checks that the tag points to the digest and can be pulled.
- * - make NAME, have NAME: creates a repository, checks that one exists.
+ * - make NAME: creates a repository.
+ * - have NAME: checks that a repository exists.
+ *
+ * Optional environment variables:
+ * - REALM: the URL of a separate token server.
+ * - REGISTRY_CA: the CA certificate (PEM) to trust if Docker has none for this registry. The default is the system's CAs.
+ *
+ * If the requested item does not exist, the script prints `absent` and exits with 3.
  */
 const buildCanaryScript = (ownVerbs: string): string => `set -u
 verb=$1 registry=$2 repository=$3 what=$4

@@ -2,7 +2,7 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
 import { listFaultsScript } from './scripts.ts'
 
-/** Reads the faults that failure drills have injected on a host. A fault is 'armed' just before its injection, and 'on' after it. */
+/** Reads the faults that failure drills have injected on a host, each with its state (about to be injected, active or undone). */
 export const drillFaultsFact: Fact = {
   name: 'drill.faults',
   about:

@@ -242,7 +242,8 @@ function keepServicesOff(simulation: Simulation, host: string, { kind, kept }: S
     case 'lose-data':
       return swarm === null && Object.keys(containers).length === 0
     case 'partition':
-      // The network partition did not stop Docker on the abandoned host, so stop it before the host is reconnected.
+      // The cluster was rebuilt without this host, but Docker kept running on it while its network was cut.
+      // Stop Docker before reconnecting the host.
       if (docker) docker.active = false
       setHostNetworkPartitioned(simulation, host, false)
       recordWhenHostStoppedResponding(simulation, host)
@@ -289,7 +290,7 @@ function undoFault(simulation: Simulation, host: string, fault: SimulatedFault, 
     case 'lose-data': {
       const { swarm, containers } = readEngineState(simulation, host)
       const state = simulation.hosts[host]?.state
-      // Restore the wiped Docker state only if the host has gained no containers and joined no swarm since the wipe.
+      // Do not put the wiped Docker data back if the host has since joined a swarm or got new containers.
       if (!state || swarm !== null || Object.keys(containers).length > 0) break
       state['docker'] = saved[0] ?? {}
       if (saved[1] !== undefined) simulation.shared['ucp'] ??= saved[1]

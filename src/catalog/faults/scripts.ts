@@ -1,25 +1,30 @@
 import { programNames } from '../loadBalancer/programs.ts'
 
 /**
- * Each fault has a folder under this path on the host, with these files:
- * - `state`: `armed` or `on`. Only the injecting script writes it.
- * - `undone`: names what undid the fault. If present, it overrides `state`.
+ * The folder on a host where failure drills record their faults. Each fault has a subfolder with these files:
+ * - `state`: `armed` just before the fault is injected, `on` afterwards. Only the injecting script writes it.
+ * - `undone`: exists once the fault is undone, and says by whom. It overrides `state`.
  * - `undo`: the commands that revert the fault.
  * - `undo.sh`: runs `undo` once. An operator can run it by hand: `sh /var/lib/runbook/faults/ID/undo.sh hand`.
- * - `off`: replaces `undo` once a recovery has abandoned the host.
+ * - `off`: used instead of `undo` if the cluster was rebuilt without this host. It leaves the services stopped.
  */
 const FAULTS_DIR = '${RUNBOOK_FAULTS:-/var/lib/runbook/faults}'
 
 /**
- * Injects a fault. Arguments: ID SECONDS KIND, then the arguments of that kind. The order matters:
- * 1. Write the undo script and sync it to disk. After a power loss, an empty script would otherwise report success.
+ * Script that injects a fault for a failure drill. Arguments: ID SECONDS KIND, then the arguments for that kind of fault.
+ *
+ * It works in this order, so that the fault can always be undone:
+ * 1. Write the undo script and sync it to disk, so that a power loss cannot leave it empty.
  * 2. Start a timer that undoes the fault after SECONDS.
- * 3. Inject the fault. If the timer fired meanwhile, run the undo again.
- * An active fault is left as it is. An undone fault is not injected again (exit 4). A half-injected fault is undone,
- * because a retry would save the broken state as the state to restore.
- * The timer is a transient systemd unit or, without systemd, a detached process. Neither needs runbook, a login or a
- * network. A reboot loses the timer, but also resets firewall rules and stopped units. Faults that survive a reboot (a
- * full disk, a replaced certificate) need `drill stop`.
+ * 3. Inject the fault. If the timer fired meanwhile, run the undo script again.
+ *
+ * If the script is run again with the same ID:
+ * - An active fault is left as it is.
+ * - An undone fault is not injected again (exit code 4).
+ * - A half-injected fault is undone. Injecting it again would record the broken state as the one to restore.
+ *
+ * The timer is a transient systemd unit or a detached process, so it needs neither runbook nor a network.
+ * A reboot cancels the timer, but also ends most faults. A full disk or a replaced certificate remains until `drill stop`.
  */
 export const injectFaultScript = `set -u
 id=$1 seconds=$2 kind=$3

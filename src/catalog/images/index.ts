@@ -23,7 +23,10 @@ export const images: Product = {
   model: imagesModel,
 }
 
-/** Fetches the UCP and DTR images before Docker Engine is upgraded. The regular `images` module runs only afterwards. */
+/**
+ * Fetches the UCP and DTR images before Docker Engine is upgraded.
+ * This is a separate plugin because the `images` plugin above runs after Docker's steps.
+ */
 export const imagesAhead: Product = {
   ...emptyProduct,
   name: 'imagesAhead',

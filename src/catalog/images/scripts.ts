@@ -24,8 +24,9 @@ said=$(docker image inspect --format there $names 2>&1 >/dev/null) ||
 const SAVE_IMAGE_LIST = `mkdir -p "$lists" && printf '%s\\n' "$names" >"$list.new" && mv -f "$list.new" "$list"`
 
 /**
- * Pulls all images of a release, eight at a time. Arguments: IMAGE MIRROR LIST-COMMAND…. Images from MIRROR are
- * retagged with the vendor's names; images that MIRROR lacks come from the vendor.
+ * Script that pulls all images of a UCP or DTR release, eight at a time.
+ * $1 is the installer image and $2 a private mirror. The other arguments are the command that lists the images.
+ * Images from the mirror are retagged with the vendor's names. Images that the mirror lacks are pulled from the vendor.
  */
 export const pullScript = `set -u
 ${FIND_IMAGE_LIST}
@@ -55,8 +56,12 @@ for lane in $lanes; do wait "$lane" || bad=1; done
 ${SAVE_IMAGE_LIST}`
 
 /**
- * Verifies, loads and deletes an image archive, then checks that no image is missing. Arguments: IMAGE ARCHIVE SHA256
- * OWN LIST-COMMAND…, where OWN is the installer's name in the archive.
+ * Script that verifies an image archive, loads it into Docker and deletes it. Then it checks that no image is missing.
+ * Arguments:
+ * - $1: the UCP or DTR installer image
+ * - $2 and $3: the archive's path and checksum
+ * - $4: the name that the installer image has inside the archive
+ * - the rest: the command that lists the required images
  */
 export const loadScript = `set -u
 ${FIND_IMAGE_LIST}

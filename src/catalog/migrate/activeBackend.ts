@@ -7,7 +7,10 @@ import { balancerPrograms } from '../loadBalancer/programs.ts'
 import { renderBalancerConfig } from '../loadBalancer/renderConfig.ts'
 import { mapRegistryHostsToEndpoints } from './registries.ts'
 
-/** Returns a copy of the configuration in which the load balancer sends DTR's clients to the given servers, or to DTR itself if omitted. */
+/**
+ * Returns a copy of the playbook in which the load balancer sends DTR's clients to `replacementServers`.
+ * Without that argument, the clients are sent to DTR itself.
+ */
 export function withDtrFrontendServers(
   topology: Topology,
   replacementServers?: { readonly [name: string]: string },

@@ -27,8 +27,9 @@ function parseRows({ code, stdout }: Exit): readonly (readonly string[])[] | und
 }
 
 /**
- * Script that counts each client's requests in the registry's log, on the host because the log may be large. Arguments: CONTAINER SECONDS.
- * Log lines (`key=value` or JSON) are grouped by request id, because only some lines of a request name the account.
+ * Script that counts each client's requests in the log of registry container $1 over the last $2 seconds.
+ * The counting happens on the host, because the log may be too large to download.
+ * Log lines are grouped by request id, because only some lines of a request name the account.
  */
 const registryLogScript = `docker inspect "$1" >/dev/null || exit
 { docker logs --since "$2s" "$1" 2>&1 && echo runbook-log-complete; } | awk '

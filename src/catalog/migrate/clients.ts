@@ -159,7 +159,10 @@ export function buildClientSteps(
 const joinCommands = (...commands: readonly (readonly string[])[]): string =>
   commands.map(words => words.map(word => quote(word)).join(' ')).join(' && ')
 
-/** Builds the command that switches a swarm service to a new image. It pulls first, since swarm would stop tasks even for an unpullable image. */
+/**
+ * Builds the command that switches a swarm service to a new image.
+ * It pulls the image first, so that a missing image fails the command before swarm stops any of the service's tasks.
+ */
 function buildServiceImageUpdateCommand({ name, image: oldImage }: Workload, image: string): object {
   const update = 'docker service update --quiet --no-resolve-image --with-registry-auth --image'.split(' ')
   return {

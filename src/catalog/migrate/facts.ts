@@ -2,7 +2,10 @@ import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
 import type { DtrTopology } from '../dtr/queries.ts'
 import { requireStringArg } from '../os/text.ts'
 
-/** File on DTR's hosts that records that clients have moved to the new registry. It stops a later copy from overwriting that registry's images. */
+/**
+ * Path of a file on DTR's hosts which records that clients have moved to the new registry.
+ * runbook then refuses to copy from DTR again, since that could overwrite images that clients have pushed to the new registry.
+ */
 export const CUTOVER_MARKER_PATH = '/etc/runbook-dtr-moved'
 
 /** The record of the last migration: whether clients moved to the new registry or back to DTR, and the new registry's URL. */
@@ -32,7 +35,10 @@ export const cutoverMarkerFact: Fact<CutoverMarker> = {
 export const cutoverMarkerQuery = (host: string): TypedQuery<CutoverMarker> =>
   factQuery(cutoverMarkerFact, host)
 
-/** Script that prints whether DTR or another registry answers at URL $1: only DTR's _ping says "Healthy". Tries three times, as both may answer. */
+/**
+ * Script that prints whether DTR or another registry answers at URL $1. DTR is recognised by the word "Healthy" in `/_ping`.
+ * It asks three times, because during a switchover the URL may lead to either registry.
+ */
 const answeredByScript = `for try in 1 2 3; do
   ping=$(curl -sk --max-time 4 -w ' %{http_code}' "$1/_ping")
   case $? in 126|127) exit 127 ;; esac

@@ -194,7 +194,7 @@ function buildMarkerSteps(
   }))
 }
 
-/** Plans pointing DTR's host name at the other registry, and waiting until every Docker host reaches that registry. */
+/** Builds the steps that point DTR's host name at the other registry, and that wait until every Docker host reaches it. */
 function planNameSwitch(context: Context, dtrTopology: DtrTopology, handover: Handover): CutoverSteps {
   const { servers: takeoverServers, way } = handover
   if (takeoverServers === undefined) return { before: [], then: () => [] }
@@ -213,7 +213,7 @@ function planNameSwitch(context: Context, dtrTopology: DtrTopology, handover: Ha
           ? { from: atTarget, to: atDtr, requires: dtrAnswers }
           : { from: atDtr, to: atTarget, requires: [] },
       )
-  // Only hosts that can reach DTR's host name now count as registry clients, so wait only for these.
+  // Wait for the switch only on hosts that can reach DTR's host name at planning time. The others do not use the registry.
   const clients = topology.docker.hosts.filter(
     host => lookUpAnswer(answeredByQuery(dtrTopology, host), context.facts)?.by !== 'nobody',
   )

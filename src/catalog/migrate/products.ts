@@ -28,7 +28,7 @@ import { buildRegistryEndpoint } from './registries.ts'
  */
 export function productsForOpenRegistryCutover(migration: Migration): readonly Product[] {
   const { way, registryTopology, spec } = migration
-  // Check this migration like a plain image copy, which is refused if an earlier migration has already moved DTR's clients elsewhere.
+  // Reuse the safety checks of a copy-only migration. They refuse to run if DTR's clients have already moved to another registry.
   const asCopy = {
     way: 'copy',
     target: buildRegistryEndpoint(registryTopology, spec),

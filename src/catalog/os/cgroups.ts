@@ -33,7 +33,7 @@ export const cgroupPage: RulePage = {
 const createFinding = createFindingFactory([cgroupPage])
 
 function listHostsWithOldEngine({ docker }: Topology): readonly HostName[] {
-  // Docker Engine supports cgroup v2 from 20.10 on. Compare with '20', because a playbook may abbreviate 20.10 to that.
+  // Docker Engine supports cgroup v2 from 20.10 on. The test uses '20', because a playbook may write version 20.10 as just '20'.
   return isVersionAtLeast(docker.version, '20') ? [] : docker.hosts
 }
 

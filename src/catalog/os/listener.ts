@@ -13,7 +13,7 @@ export type Listener = {
 
 /**
  * Script that prints the process that listens on port $1, or exits with 3 if the port is free. Needs neither ss nor lsof.
- * If systemd and a service share the socket, the highest PID is printed, which is the service's.
+ * With socket activation, both systemd (PID 1) and the service hold the socket, so the script picks the highest PID.
  */
 export const listenerScript = `[ -r /proc/net/tcp ] || exit 1
 socket=$(awk -v port="$1" '$4 == "0A" && $2 ~ sprintf(":%04X$", port) { print "socket:[" $10 "]"; exit }' /proc/net/tcp /proc/net/tcp6 2>/dev/null)

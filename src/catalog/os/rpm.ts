@@ -2,8 +2,10 @@
 export const HAS_APT = 'command -v apt-cache >/dev/null'
 
 /**
- * Defines the shell function `rpm_tool`, which runs zypper, dnf or yum non-interactively. zypper's exit codes 102, 103
- * (restart needed) and 106 (repository skipped) count as success. Code 6 means that no repository is defined [zypper(8)].
+ * Defines the shell function `rpm_tool`, which runs zypper, dnf or yum non-interactively.
+ * It treats some of zypper's exit codes specially [zypper(8)]:
+ * - 102 and 103 (restart needed) and 106 (repository skipped) count as success.
+ * - 6 is reported as "No repositories defined".
  */
 export const RPM_TOOL = `for tool in zypper dnf yum ''; do ! command -v "$tool" >/dev/null || break; done
 rpm_tool() {

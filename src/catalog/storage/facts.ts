@@ -11,7 +11,10 @@ interface MarksArgs {
   readonly target: DirectStorage
 }
 
-/** The marker files that a host sees in the shared storage, or the error message if access was refused. */
+/**
+ * The test files that a host sees in the shared storage (each registry host writes one), or the error message if
+ * access was refused.
+ */
 export const markersFact: Fact<
   | {
       readonly marks: Json

@@ -20,7 +20,8 @@ export const storage: Product = {
   plays: { converge: convergeStorage },
   healthy: topology => {
     const target = toDirectlyAccessibleStorage(topology.storage)
-    // S3 gets no health check here, because it is unknown whether the hosts' curl is new enough to sign S3 requests.
+    // S3 storage gets no health check. The check needs a curl that can sign S3 requests, and the hosts' curl
+    // version is unknown here.
     return target && target.kind !== 's3' ? buildSharedStorageChecks(topology, target) : []
   },
   status: storageStatus,

@@ -3,8 +3,9 @@ import type { Topology } from '../../playbook/topology.ts'
 import { replicaHosts } from './target.ts'
 
 /**
- * True if the load balancer must keep each client on one registry host, because NFS caching can hide a layer just stored by another.
- * Storage at a plain path is treated like such an NFS mount, since its mount options are unknown.
+ * True if the load balancer must keep each client on one registry host.
+ * That is needed if NFS caches lookups: one host may then not see an image layer that another host has just stored.
+ * Storage given as a plain path could be such an NFS mount, so it is treated the same.
  */
 export function storageNeedsStickySessions(topology: Topology): boolean {
   const { storage } = topology

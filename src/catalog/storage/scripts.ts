@@ -16,8 +16,9 @@ others
 echo end`
 
 /**
- * Shell code that writes this host's marker file into the registry's storage, unless another cluster uses that storage.
- * The check for other clusters is repeated here, because during planning the host may have had no NFS client yet.
+ * Shell code that writes a small file with this host's name into the registry's storage. It fails if another
+ * cluster uses the storage.
+ * Planning looks for other clusters too, but cannot do so on a host that has no NFS client yet.
  */
 const WRITE_MARKER = `${LIST_OTHER_CLUSTERS}
   if [ "$shared" != yes ] && [ -n "$(others)" ]; then
@@ -27,8 +28,10 @@ const WRITE_MARKER = `${LIST_OTHER_CLUSTERS}
   printf "%s\\n" "$text" > "$dir/.runbook-$name.$host.new" && mv -f "$dir/.runbook-$name.$host.new" "$dir/.runbook-$name.$host"`
 
 /**
- * Lists or writes marker files in a directory. Exits with 3 if the directory is missing, or if another cluster uses it
- * and SHARED is not 'yes'. Arguments: MODE (read or write) PATH CLUSTER [HOST TEXT [SHARED]].
+ * Script that lists or writes the small files with which hosts test that they share a directory.
+ * Usage: `read PATH CLUSTER` or `write PATH CLUSTER HOST TEXT [SHARED]`.
+ * Exits with 3 if the directory is missing. Writing also exits with 3 if another cluster uses the directory,
+ * unless SHARED is 'yes'.
  */
 export const pathScript = `set -u
 mode=$1 dir=$2 name=$3 host=\${4-} text=\${5-} shared=\${6-}
@@ -41,8 +44,9 @@ fi
 ${LIST_MARKERS}`
 
 /**
- * Lists or writes marker files on an NFS export. Mounts it in a private namespace, so the mount ends with the script.
- * Exits with 32 if the mount fails. Arguments: MODE (read or write) SERVER EXPORT OPTIONS CLUSTER [HOST TEXT [SHARED]].
+ * Script that lists or writes the small files with which hosts test that they share an NFS export.
+ * It mounts the export in a private namespace, so the mount ends with the script. Exits with 32 if the mount fails.
+ * Usage: `read SERVER EXPORT OPTIONS CLUSTER`, or `write` with the same arguments followed by `HOST TEXT [SHARED]`.
  */
 export const nfsScript = `exec timeout 20 unshare --mount sh -c '
 set -u
@@ -61,10 +65,15 @@ umount "$dir"
 ' "$0" "$@"`
 
 /**
- * Script that lists or writes the hosts' marker files in an S3 bucket. Needs curl 7.87 or later.
- * Arguments: read|write URL REGION INSECURE CLUSTER, then HOST… to read, or HOST TEXT to write. Stdin: access key, then secret key.
- * Reading also prints `other CLUSTER` for each other cluster in the bucket, or `unlisted` if the bucket cannot be listed.
- * The URL's query string is in canonical form, because older curl releases sign it unchanged (curl issue 9717).
+ * Script that lists or writes the small files with which hosts test that they share an S3 bucket. Needs curl 7.87 or later.
+ *
+ * Usage, with the access key and the secret key as two lines on stdin:
+ * - `read URL REGION INSECURE CLUSTER HOST…`
+ * - `write URL REGION INSECURE CLUSTER HOST TEXT`
+ *
+ * Reading also prints `other NAME` for each other cluster that uses the bucket, or `unlisted` if the bucket cannot be listed.
+ * S3 signatures need a sorted and encoded query string. The script writes it that way, because older curl does
+ * not (curl issue 9717).
  */
 export const s3Script = `set -u
 LC_ALL=C; export LC_ALL

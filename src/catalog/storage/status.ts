@@ -11,7 +11,8 @@ export function storageStatus(topology: Topology, facts: Facts): readonly Status
     return [{ item: 'storage', state: 'ok', detail: 'local: each replica its own disk' }]
   const target = toDirectlyAccessibleStorage(storage)
   const hosts = replicaHosts(topology)
-  // Show no storage status if only the registry can access the storage. The replicas' health checks cover it then.
+  // Show no storage status if runbook cannot access the storage directly (as with Azure). The replicas' health
+  // checks cover that case.
   if (!target) return []
   return hosts.map(host => {
     const listing = lookUpAnswer(storageMarkersQuery(topology, target, host), facts)

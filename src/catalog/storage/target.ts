@@ -19,8 +19,9 @@ export type DirectStorage =
     }
 
 /**
- * Returns how a host can access the shared storage without going through the registry. Undefined for local storage and
- * where curl cannot sign the requests: Azure, GCS, Swift, and S3 with an instance role or version 2 signatures.
+ * Returns how a host can access the shared storage directly, without going through the registry.
+ * Returns undefined if the storage is local, or if curl cannot sign requests for it.
+ * curl cannot sign for Azure, GCS and Swift, nor for S3 with an instance role or version 2 signatures.
  */
 export function toDirectlyAccessibleStorage(storage: StorageSpec): DirectStorage | undefined {
   if (storage.kind === 'path') return { kind: 'path', path: storage.path.replace(/\/+$/, '') }

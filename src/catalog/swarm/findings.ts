@@ -53,8 +53,8 @@ export function checkSwarm(topology: Topology, facts: Facts): readonly Finding[]
     ...checkSwarmOutages(topology, facts),
     ...checkQuorumCanReturn(topology, swarm, facts),
     ...lastManagerFindings,
-    // Skip the search for hosts in other swarms if none of the playbook's managers has joined yet: there is no swarm to
-    // compare with.
+    // Look for hosts in foreign swarms only if one of the playbook's managers has joined. Until then, "our"
+    // swarm cannot be identified.
     ...(lastManagerFindings.length > 0 ? [] : checkForeignSwarms(topology, swarm, primary, facts)),
     ...checkRenamedHosts(swarm, facts),
     ...checkDuplicateNodeNames(topology, swarm, primary, facts),

@@ -51,8 +51,8 @@ function isInForeignSwarm(
     return nodes !== undefined && !nodes.some(node => node.hostname === host)
   // The playbook's swarm does not exist yet, so this host must be in an unrelated swarm.
   if (getSwarmField(facts, primaryManager, 'state') === 'inactive') return true
-  // Detect a manager that `--force-new-cluster` removed from the swarm. It keeps the cluster id, so compare node lists
-  // instead.
+  // Detect a manager that `docker swarm init --force-new-cluster` has dropped from the swarm.
+  // It still has the same cluster id as the swarm, so only the managers' node lists reveal it.
   const isLeftBehind =
     getSwarmField(facts, host, 'quorum') === true &&
     !findManagersWithQuorum([primaryManager, host], facts).includes(host)
@@ -90,8 +90,8 @@ function createForeignSwarmFinding(
       help: `find out who uses the other swarm on host ${host}. If it is no longer needed, run there: docker swarm leave --force`,
     }
   const managerList = managers.length > 0 ? ` (managers: ${managers.join(', ')})` : ''
-  // If the playbook's first manager was rebuilt, this host may hold the last copy of the cluster's data.
-  // Only the operator can tell, so do not simply advise leaving the swarm.
+  // This host is in a swarm, but the playbook's first manager is not. That manager may have been reinstalled.
+  // This host could then hold the last copy of the cluster's data, so the advice must not simply be to leave the swarm.
   if (isPrimaryOutsideSwarm)
     return {
       ...common,
@@ -120,8 +120,8 @@ function checkUnlistedNodes(
   )
   const section = getClusterSectionName(topology)
   const installed = section === 'swarm' || getUcpVersion(primaryManager, facts) !== undefined
-  // Swarm nodes that the playbook does not name are an error until UCP is installed, because the installer would change them
-  // too.
+  // Swarm nodes that the playbook does not name are normally just a warning.
+  // If UCP is yet to be installed they are an error, because its installer would install UCP on those nodes too.
   const severity = installed ? 'warning' : 'error'
   const common = { code: 'RB0846', severity, path: [section], host: primaryManager } as const
   const formatNames = (listed: readonly Node[]): string => listed.map(node => node.hostname).join(', ')

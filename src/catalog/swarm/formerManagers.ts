@@ -26,7 +26,10 @@ export function listQueriesToDetectFormerManagers(topology: Topology): readonly 
   ])
 }
 
-/** Reports an error if a swarm would be created or restored while a host no longer listed as a manager still manages one. */
+/**
+ * Prevents creating or restoring a second swarm by mistake.
+ * Reports an error if none of the playbook's managers manages a swarm, but a host without a role in the playbook still does.
+ */
 export function checkFormerManagers(topology: Topology, facts: Facts): readonly Finding[] {
   const managers = getClusterSpec(topology)?.managers ?? []
   // A manager that was removed from the swarm while switched off keeps its old swarm state, but does not count as a manager.

@@ -8,8 +8,9 @@ import { findNodesToRemove, listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { type ClusterSpec, getClusterSectionName } from './clusterSpec.ts'
 
 /**
- * Reports a manager join that would endanger quorum because another manager is down. A joining manager counts as a
- * voter before it is up, so a failed join would lose the quorum permanently.
+ * Reports that adding a manager is unsafe while another manager is down.
+ * The new manager raises the size of the required majority before it can vote. If its join then fails, the
+ * quorum is lost for good.
  */
 export function checkJoinKeepsQuorum(
   topology: Topology,
@@ -25,8 +26,9 @@ export function checkJoinKeepsQuorum(
     host => !voterNames.includes(host) && getSwarmNodeOutageState(facts, host) === undefined,
   )
   if (joining === undefined) return []
-  // True if the plan brings a manager that is down back up before the new manager joins. This requires that the playbook
-  // lists it earlier, its host is reachable, and its swarm is not locked, failed or pending.
+  // True if the plan will repair this stopped manager before the new manager joins.
+  // Managers are handled in playbook order, so it must be listed earlier. It must also be reachable.
+  // The plan does not repair a swarm node that is locked, failed or pending.
   const isRestoredBeforeJoin = (name: HostName): boolean =>
     spec.managers.slice(0, spec.managers.indexOf(joining)).includes(name) &&
     lookUpAnswer(engineQuery(topology, name), facts) !== undefined &&

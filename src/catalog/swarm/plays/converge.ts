@@ -65,8 +65,8 @@ export const convergeSwarm: StepPlanner = ({ topology, facts, after }) => {
 }
 
 /**
- * Removing a swarm node erases its labels and availability. This function declares that effect on the last removal step, so
- * that the plan includes setting them again.
+ * Tells the planner that removing swarm nodes erases their labels and availability.
+ * Without this, the planner would see the old settings of a node that is removed and joined again, and would not set them anew.
  */
 function declareThatRemovalErasesNodeSettings(
   removalSteps: readonly Step[],
@@ -159,8 +159,8 @@ function buildConfigureNodeSteps(
   existingNodes: ReturnType<typeof indexCurrentSwarmNodesByHostname>,
 ): readonly Step[] {
   return joinSteps.flatMap(joinStep => {
-    // Find the node's host in the step's success checks. `joinStep.host` can be another host: a demotion runs on another
-    // manager.
+    // Find out which host this step joins or demotes: it is the one whose swarm state the step checks at the end.
+    // `joinStep.host` is only where the commands run, which for a demotion is another manager.
     const host = joinStep.goal.find(({ fact }) => fact === 'docker.swarm')?.host
     if (host === undefined || !settingsByHost[host]) return []
     const step = buildConfigureNodeStep(settingsByHost[host], host, primaryManager, [joinStep.id])

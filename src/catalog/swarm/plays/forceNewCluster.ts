@@ -43,8 +43,9 @@ export function buildForceNewClusterStep(
     section: SURVIVOR_SECTION,
     host,
     needs,
-    // Do not require an active swarm: a manager that was restarted alone stays 'pending'.
-    // The script checks repeatedly that there is no leader, because a single check could fall into a leader election.
+    // Require only that the host is a manager. Its swarm need not be 'active', since a manager that was
+    // restarted alone stays 'pending'.
+    // The missing leader is not checked here but by the script, which asks several times in case an election is under way.
     requires: [
       { fact: 'docker.swarm', host, is: { manager: true } },
       ...ucpDatabases.map(name => ({ fact: 'docker.container', host, args: { name }, is: {} })),
@@ -81,8 +82,9 @@ export function buildRemoveLostManagersStep(
 }
 
 /**
- * Wipes the old swarm from a former manager and joins it again. This is a single step so that only one former manager
- * runs at a time: two of them could revive the old swarm.
+ * Starts Docker on a former manager, wipes its old swarm state and joins it to the rebuilt swarm.
+ * All this is one step, so that two former managers never run with their old state at once. Together they could
+ * revive the old swarm.
  */
 export function buildRejoinManagerStep(
   { topology, host: primary }: SurvivingManager,
@@ -110,15 +112,15 @@ export function buildRejoinManagerStep(
       buildRemoveDeadNodesOp(primary, host),
       buildJoinSwarmOp(topology, host, primary, 'manager'),
     ],
-    // These success checks also run before the step, while Docker is still stopped on the host, so they must work without
-    // Docker.
+    // These checks confirm that the step succeeded. They also run beforehand, to see whether the step is needed.
+    // Docker is still stopped on the host at that point, so they must cope with that.
     goal: [
       engineRunningCheck(topology.docker, host),
       buildNodeByNameCheck(primary, host, readyManager),
       ...healthChecks(host),
     ],
-    // If a run resumes after a timeout, do not wipe a manager again that has rejoined the swarm but is slow to become
-    // healthy.
+    // A manager may have rejoined in an earlier run and just be slow to become healthy.
+    // If only its health checks fail, repeat them before running this step, so that the manager is not wiped again needlessly.
     ...(ucp && { mayFollow: { checks: healthChecks(host), hosts: [host] } }),
     // A join can take five minutes, even after the engine has reported a timeout.
     withinSeconds: 900,

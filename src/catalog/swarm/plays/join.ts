@@ -17,8 +17,9 @@ export const SWARM_LISTEN_ADDRESS = '0.0.0.0:2377'
 type Role = 'manager' | 'worker'
 
 /**
- * Returns the cluster without its locked, failed or pending nodes. Returns undefined if a manager is in such a state and no
- * manager sees a leader, because the plan would then create a second swarm.
+ * Returns the cluster without its unavailable nodes (those that are locked, failed or pending).
+ * Returns undefined if a manager is unavailable and none of the others sees a leader.
+ * The swarm could then seem not to exist, and the plan would create a second one.
  */
 export function dropUnavailableNodesIfSafe<Spec extends ClusterSpec>(
   cluster: Spec,
