@@ -89,7 +89,10 @@ export function adjustFindingToBackupState(finding: Finding, topology: Topology,
   }
 }
 
-/** Returns the name of the recent backup that allowed the plan's irreversible steps, or undefined if the plan relies on none. */
+/**
+ * Returns the name of the recent backup thanks to which the plan may run irreversible steps.
+ * Returns undefined if the plan relies on no backup.
+ */
 export function findBackupThatPlanReliesOn(
   topology: Topology,
   { findings, facts }: { readonly findings: readonly Finding[]; readonly facts: Facts },

@@ -21,7 +21,10 @@ import { getClusterSpec } from '../swarm/clusterSpec.ts'
 /** The products whose quorum is checked before a backup, because the backup briefly stops Docker on one swarm manager. */
 const quorumProducts = ['docker', 'ucp', 'swarm', 'dtr']
 
-/** Adapts the product plugins (Docker, UCP, DTR…) for `runbook backup create`: they install nothing, but still check their quorums. */
+/**
+ * Returns the product plugins (Docker, UCP, DTR…) that `runbook backup create` uses. They install nothing.
+ * The cluster's plugins keep their quorum checks, because the backup briefly stops a manager.
+ */
 export function productsForBackup(backupName: string, args: CreateBackupArgs): readonly Product[] {
   return products.map(product => {
     const { name } = product

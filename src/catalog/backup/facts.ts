@@ -92,7 +92,10 @@ export const backupSetsFact: Fact<readonly BackupRecord[]> = {
   },
 }
 
-/** Queries the names of all backups ever started. The answer is left out of a plan's checksum, so new backups keep saved plans valid. */
+/**
+ * Queries the names of all backups ever started, so that a new backup can get an unused name.
+ * The query is `volatile`: a saved plan stays valid when the answer changes.
+ */
 export const backupNamesFact: Fact<readonly string[]> = {
   name: 'backup.names',
   about: 'The names of all backup sets that were ever begun from here, sorted: a new set takes another.',

@@ -56,7 +56,7 @@ export function findNewestDtrBackupOfThisSwarm(topology: Topology, facts: Facts)
   )?.set
 }
 
-/** Returns the backup's version, such as 'UCP 3.2.6', if it differs from the running version and so cannot be restored. */
+/** Returns the backup's version, such as 'UCP 3.2.6', if another version runs now. Such a backup cannot be restored. */
 function findOutdatedVersion(
   topology: Topology,
   facts: Facts,
@@ -78,7 +78,10 @@ function findOutdatedVersion(
   return undefined
 }
 
-/** Names the backed-up swarm manager or DTR replica, such as 'manager m1', if it has since left both the playbook and the cluster. */
+/**
+ * A backup is made on one swarm manager and one DTR replica, and a restore needs both.
+ * Returns the one that is now gone from the playbook and the cluster, such as 'manager m1'.
+ */
 function findDepartedMember(
   topology: Topology,
   facts: Facts,

@@ -20,7 +20,7 @@ import type { BackupSet } from './set.ts'
 /** A component (swarm, UCP, DTR or images) that is missing on the hosts and may have to be restored from a backup. */
 export interface Loss {
   readonly recipe: RecipeName
-  /** The error code to report for the lost component. RB1122 (new images were pushed to a wiped storage) is only a warning. */
+  /** The code under which the loss is reported. RB1122 is only a warning: the storage was wiped, but has new images since. */
   readonly code: 'RB0806' | 'RB1120' | 'RB1122'
   /** What is missing, such as 'no manager has UCP'. The error message starts with this text. */
   readonly symptom: string
@@ -33,7 +33,10 @@ interface PlanWithFacts {
   readonly facts: Facts
 }
 
-/** Returns the missing components that the plan would reinstall without their data, in the order in which to restore them. */
+/**
+ * Finds the components that are gone from the hosts, and that the plan would reinstall empty.
+ * They are returned in the order in which they must be restored.
+ */
 export function findComponentsNeedingRestore(
   topology: Topology,
   planWithFacts: PlanWithFacts,
@@ -77,7 +80,7 @@ function findLostSwarmToRestore(
   }
 }
 
-/** Detects a restored swarm without UCP, as left by a restore that stopped after its first step. */
+/** Detects a half-finished restore: the swarm has been restored, but UCP has not. */
 function findLostUcpToRestore(topology: Topology, planWithFacts: PlanWithFacts): Loss | undefined {
   const { facts } = planWithFacts
   const swarmIds = listSwarmIds(topology, facts)
@@ -117,7 +120,10 @@ function findDtrLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | u
   }
 }
 
-/** Returns the registry if the plan would change it or back it up although runbook's test images have vanished from its storage. */
+/**
+ * Returns the registry's settings if its storage may have been wiped: no host finds the test image that runbook pushed.
+ * Returns undefined if the plan would neither change the registry nor back it up.
+ */
 function findPossiblyWipedRegistry(
   topology: Topology,
   planWithFacts: PlanWithFacts,

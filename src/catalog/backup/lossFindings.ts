@@ -37,7 +37,10 @@ export function warnOfWipedStorage({ code, symptom }: Loss, set: string): Findin
   }
 }
 
-/** Builds the error that tells the user to restore a backup instead of reinstalling, after fixing any `mismatches` in the playbook. */
+/**
+ * Builds the error that tells the user to restore a backup instead of reinstalling.
+ * @param mismatches differences between the playbook and the backup, which the user must fix first
+ */
 export function reportRestorableBackup(
   { code, symptom, part }: Loss,
   set: { readonly name: string; readonly keptAt?: string },

@@ -46,7 +46,8 @@ function simulateFileScript(
   const files = simulation.hosts[host]?.files ?? {}
   switch (scriptName) {
     case 'runbook-backup-part': {
-      // The file that marks the images as restored links into a DTR volume, so treat the file as missing once that volume is gone.
+      // On a real host, the "images restored" marker is a link into a DTR volume, and breaks when the volume is deleted.
+      // The simulated marker holds the volume's name instead, and counts as missing once that volume is gone.
       const { content: volume = '' } = files[`${folder}/${file}.kept`] ?? {}
       if (volume !== '' && !readEngineState(simulation, host).volumes[volume]?.files[folder])
         return exit(0, 'end=1\n')

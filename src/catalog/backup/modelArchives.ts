@@ -60,7 +60,7 @@ export function buildUcpArchive(simulation: Simulation): string {
     './ucp-backup/1/etcd.backup.db': toAsciiJsonWithoutMillisecondFields(ucp ?? {}),
     './ucp-backup/1/auth-store.tar.gz': 'auth\n',
     ...Object.fromEntries([...caFiles, ...serverFiles].map(name => [`./${name}`, 'pem\n'])),
-    // According to the manuals of UCP 3.1 and earlier, a valid backup has key.pem and over 100 files, so add that key and filler files.
+    // Add key.pem and filler files for UCP 3.0 and 3.1. Their manuals say that a valid backup has that key and over 100 files.
     ...(/^3\.[01]\./.test(ucp?.version ?? '') && {
       './ucp-node-certs/key.pem': 'pem\n',
       ...Object.fromEntries(Array.from({ length: 90 }, (_, i) => [`./ucp-kv/${String(i)}`, ''])),

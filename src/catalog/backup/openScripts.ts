@@ -32,8 +32,8 @@ tar -cf ../.papers.tar.tmp * || exit
 cd .. && mv -f .papers.tar.tmp papers.tar && rm -rf papers`
 
 /**
- * Perl script that prints the tags whose blobs are missing.
- * Garbage collection in registry 2.x leaves such tags, and they must not fail the backup.
+ * Perl script that prints the image tags whose data (blobs) is missing from the storage.
+ * Garbage collection in registry 2.x leaves such broken tags behind, so they must not fail the backup.
  * Argument: the blob folder. Stdin: lines of TAG MANIFEST.
  */
 const LIST_INCOMPLETE_TAGS = `
@@ -55,9 +55,11 @@ while (<STDIN>) { my ($tag, $name) = split; print "$tag\\n" if lacks($name) }
 `
 
 /**
- * Script that archives the registry's images while clients keep pushing. Arguments: OUTPUT-FOLDER STORAGE-FOLDER NFS-CACHE-SECONDS.
- * It reads the tags, waits for NFS caches to expire, then reads manifests and layers. A push writes them in the opposite order, so every
- * archived tag is complete. Half-written tags are read again. tar's exit code 1 (a file changed) is harmless.
+ * Script that archives the registry's images while clients keep pushing.
+ * A push writes an image's layers first and its tag last. The script therefore reads the tags first, waits for NFS caches to
+ * expire, and then reads the manifests and layers. That way, every archived tag has all its data.
+ * Half-written tags are read again. tar's exit code 1 (a file changed) is harmless.
+ * Arguments: OUTPUT-FOLDER STORAGE-FOLDER NFS-CACHE-SECONDS.
  */
 export const ARCHIVE_REGISTRY_IMAGES = `set -u; umask 077
 folder=$1 at=$2 seconds=$3
@@ -110,8 +112,9 @@ ${STORAGE_STATE_FUNCTIONS}
 held`
 
 /**
- * Script that unpacks backed-up images as the registry's user, since NFS may refuse root. Arguments: FOLDER STORAGE UID.
- * Success is recorded in the storage itself, so that the restore runs again if the storage is lost again.
+ * Script that unpacks backed-up images into the registry's storage. It runs as the registry's user, since NFS may refuse root.
+ * It leaves a "restored" marker file in the storage. If the storage is lost again, so is the marker, and the restore can rerun.
+ * Arguments: FOLDER STORAGE UID.
  */
 export const RESTORE_OPEN_IMAGES = `set -u
 folder=$1 at=$2 uid=$3

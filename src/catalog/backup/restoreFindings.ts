@@ -100,7 +100,8 @@ function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): 
     if (!spec.managers.includes(host) || isInBackedUpSwarm(host)) return findings
     const state = getSwarmField(facts, host, 'state')
     if (state === undefined) {
-      // Skip the host that is being restored, because the restore script checks its swarm state before changing anything.
+      // A manager that does not answer may still be in the old swarm, so report it.
+      // The manager being restored needs no report: the restore script itself refuses to run on a swarm member.
       if (survivors.length === 0 && host !== set.swarm.host)
         findings.push(...reportUnresponsiveManager(topology, host, facts))
     } else if (state !== 'inactive') {

@@ -11,7 +11,10 @@ import { asDtrTopology } from '../dtr/queries.ts'
 import { describeStorage } from '../dtr/storageFindings.ts'
 import type { BackupSet } from './set.ts'
 
-/** Reports an error if the backup contains no images and the playbook's storage is not the one in which DTR kept them. */
+/**
+ * A backup without images relies on the images still being in DTR's old storage.
+ * Reports an error if the playbook names a different storage.
+ */
 export function checkRestoreStorage(
   topology: Topology,
   backupSet: BackupSet,

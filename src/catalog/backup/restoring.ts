@@ -80,13 +80,16 @@ function isClusterFindingResolvedByRestore({ code, host }: Finding, source: Rest
   return isPodRangeMismatch || (isHostInOtherSwarm && isWorkerOfBackedUpManager(host, source, facts))
 }
 
-/** True for DTR errors that the restore will fix. For example, DTR refuses logins and seems to lack a quorum until UCP is restored. */
+/** True for DTR errors that the restore will fix. For example, DTR refuses logins for as long as UCP is missing. */
 function isDtrFindingResolvedByRestore({ code }: Finding, { set }: RestoreSource, facts: Facts) {
   const isUcpMissing = lookUpAnswer(ucpNodeQuery(set.swarm.host), facts) === null
   return code === 'RB0806' || (isUcpMissing && ['RB0854', 'RB0891'].includes(code))
 }
 
-/** True if DTR is running, so that restoring its image snapshot would delete newer images. False when an interrupted restore resumes. */
+/**
+ * True if the snapshot of DTR's images must not be restored: DTR is running, and images pushed since the backup would be lost.
+ * The exception is an interrupted restore, which may have started DTR and still needs the snapshot.
+ */
 function mustSkipImageSnapshotRestore(topology: Topology, facts: Facts, source: RestoreSource): boolean {
   const dtrTopology = asDtrTopology(topology)
   const { dtr, images } = source.set

@@ -1,6 +1,9 @@
 import { UCP_LOGIN_SCRIPT } from '../ucp/scripts.ts'
 
-/** Shell code that stops Docker and its socket unit, which would restart it on demand. Both start again when the script exits. */
+/**
+ * Shell code that stops Docker until the script exits.
+ * It also stops docker.socket, through which systemd would start Docker again at the next request.
+ */
 const STOP_DOCKER = `sockets=
 systemctl is-active --quiet docker.socket && sockets=docker.socket
 back() { systemctl start $sockets docker; }
@@ -162,8 +165,8 @@ export const PRINT_BACKUP_RECORD = `if [ -f "$1/$2.json" ]; then tr -d '\\n' <"$
 echo end=1`
 
 /**
- * Restores the swarm state and makes this host the only manager. Arguments: FOLDER ADDRESS. Refuses a host that is in a
- * swarm, unless this restore was interrupted there.
+ * Script that restores the swarm state and makes this host the only manager. Arguments: FOLDER ADDRESS.
+ * It refuses to run on a host that is already in a swarm, except to resume its own interrupted run.
  */
 export const RESTORE_SWARM = `set -u; umask 077
 root=$(docker info --format '{{.DockerRootDir}}') || exit
@@ -229,7 +232,10 @@ shift
 "$@" <"$file" || exit
 rm -f "$file"`
 
-/** Shell code that sets `$own` to the file that marks DTR's images as restored. The file is in a replica's volume and is lost with it. */
+/**
+ * Shell code that sets `$own` to the path of the marker file that says "DTR's images are restored".
+ * The file is kept in a volume of the DTR replica, so that it disappears if the replica is destroyed.
+ */
 const FIND_RESTORE_MARKER = `own=$(docker volume inspect --format '{{.Mountpoint}}' "dtr-ca-$id" 2>/dev/null)
 [ -d "$own" ] || own=$folder
 own=$own/.runbook-\${folder##*/}`
@@ -257,7 +263,10 @@ free=$(df -Pm "$1" | awk 'NR == 2 { print $4 }')
 [ "$free" -gt "$(($2 + ${String(SPARE_MB)}))" ] ||
   { echo "runbook: the archive takes $2 MB, and $free MB are free in $1: name a larger disk as backup.spool" >&2; exit 3; }`
 
-/** Script that records on the host that the image snapshot is not restored yet, so that the restore can be resumed from any computer. */
+/**
+ * Script that creates a marker file which says "the snapshot of the images still has to be restored".
+ * The file is on the host, so that an interrupted restore can be resumed from any computer.
+ */
 export const MARK_IMAGES_PENDING = `mkdir -p "$1" && : >"$1/images.wanted.kept"`
 
 /** Records that the image snapshot was restored for a replica. Arguments: FOLDER ID. */

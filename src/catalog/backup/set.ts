@@ -37,7 +37,7 @@ export interface BackupSet {
   readonly images?: NonNullable<BackupSpec['images']>
 }
 
-/** Returns an id that tells apart the backups of different clusters with the same name; '' if the backup has none. */
+/** Returns an id of the cluster that was backed up, or '' if the backup has none. Two clusters may have the same name. */
 export function clusterIdentityOf({ swarm, registry }: BackupSet): string {
   if (swarm.clusterId !== '') return swarm.clusterId
   return registry ? `${registry.externalUrl} ${registry.storage}` : ''

@@ -10,9 +10,10 @@ const SELINUX_FUNCTIONS = `enforced() { [ "$(getenforce 2>/dev/null)" = Enforcin
 allow() { case $(getsebool "$1") in *'--> on') ;; *) setsebool -P "$1" on ;; esac }`
 
 /**
- * Shell code that installs the load balancer's new configuration and reloads it, or restores the old one if that fails.
- * A reload seems to succeed even if the ports cannot be bound, so the check `is_loaded` must then pass three times in a row.
- * The including script defines `$cfg`, `$new`, `$unit`, `prepare CONFIG` and `is_loaded`.
+ * Shell code that installs the load balancer's new configuration and reloads it. On failure, it restores the old one.
+ * A reload reports success even if the ports cannot be bound. So the code also waits until the shell function `is_loaded` has
+ * confirmed the new configuration three times in a row.
+ * The surrounding script must define `$cfg`, `$new`, `$unit`, `prepare CONFIG` and `is_loaded`.
  */
 const SWAP_AND_LOAD = `next=$cfg; [ ! -e "$new" ] || next=$new
 prepare "$next" || { [ ! -e "$cfg" ] || prepare "$cfg" >/dev/null 2>&1; exit 1; }
@@ -40,7 +41,7 @@ while [ "$answers" -lt 3 ]; do
 done
 rm -f "$cfg.former"`
 
-/** Script that loads HAProxy's new configuration. It fails if a server name neither resolves nor has a last known address. */
+/** Script that loads HAProxy's new configuration. It fails if no IP address is known for the DNS name of a backend server. */
 export const haproxyActivate = `set -u
 unit=haproxy cfg=${haproxyPaths.config} new=${haproxyPaths.candidate}
 ${RUNTIME}

@@ -31,8 +31,9 @@ export interface CutoverSteps {
 }
 
 /**
- * Plans switching the load balancers to new servers. The switch cannot be undone, because clients push to those servers at once.
- * Each load balancer therefore first tests its new configuration and its connection to the new servers.
+ * Plans switching the load balancers to new servers. Clients push images to the new servers at once, and switching back would
+ * hide those images. So the switch has no undo, and each load balancer first tests its new configuration and its connection to
+ * the new servers.
  */
 export function planCutover(context: Context, { from, to, requires }: Cutover): CutoverSteps {
   const spec = to.loadBalancer
@@ -140,7 +141,10 @@ function buildCloseOldConnectionsStep(
   }
 }
 
-/** Builds the steps that add servers to an external load balancer or remove them: those in `sourcePools` but not in `excludedPools`. */
+/**
+ * Builds the steps that add servers to an external load balancer, or remove servers from it.
+ * They act on each server that is in `sourcePools` but not in `excludedPools`.
+ */
 function buildExternalServerSteps(
   spec: ExternalSpec,
   verb: 'add' | 'remove',

@@ -128,7 +128,7 @@ export function putBackIntoBalancers(
         : []
     const servers = listPoolEntriesOfHost(runtime, facts, balancerHost, host, products)
     if (servers.length === 0) return []
-    // After re-enabling the host, wait only for the pools in which it was not already down before it was drained.
+    // Wait for the host to be up again, but skip the pools in which it was already down before the drain.
     const serverStates = lookUpAnswer(factQuery(runtime.fact, balancerHost), facts)?.servers
     const pools = servers.map(getPoolName).filter(pool => serverStates?.[pool]?.[host] !== 'down')
     const upChecks = buildHostUpInPoolsChecks(runtime, balancerHost, pools, host)
@@ -179,7 +179,10 @@ export function buildInServiceChecks(
   })
 }
 
-/** True if this load balancer reaches no server of the pool while another one does, so waiting for its health checks is futile. */
+/**
+ * True if this load balancer reaches no server of the pool, although another load balancer does.
+ * The fault then lies with this load balancer, so it is pointless to wait until it reports a server as up.
+ */
 export function isBalancerCutOffFromPool(
   runtime: RuntimeApi,
   balancers: readonly HostName[],

@@ -11,12 +11,12 @@ export const haproxyPaths = {
 } as const
 
 /**
- * Renders a complete haproxy.cfg that every release from 1.8 on accepts, since the release is unknown when a fresh host is planned.
- * - Health checks use tcp-check: no syntax for `option httpchk` with a Host header works in all releases.
+ * Renders a complete haproxy.cfg. It must suit every release from 1.8 on, since HAProxy may not be installed yet.
+ * - Health checks use tcp-check, because the releases disagree on how `option httpchk` sends a Host header.
  * - The tunnel timeout is an hour, since DTR needs idle connections kept for more than ten minutes.
- * - Listeners and server states survive a reload. The description identifies the loaded configuration.
+ * - Listeners and server states survive a reload. The `description` line tells runbook which configuration is loaded.
  * - A refused connection is retried on another server, since DTR restarts replicas without notice during an upgrade.
- * - A DNS name starts with its last known address, since waiting for a dead DNS server can exceed systemd's start timeout.
+ * - At its start, HAProxy uses the last known address of each DNS name. Asking a dead DNS server could make the start time out.
  * @param statusFrontend an extra section for the end of the file
  */
 export function renderHaproxyConfig(
@@ -96,7 +96,10 @@ ${lines.join('\n')}
 `
 }
 
-/** Renders HAProxy's status endpoint for keepalived. The root path answers 200 while HAProxy runs; a product's path, while it has a server up. */
+/**
+ * Renders the local HTTP endpoint at which keepalived checks HAProxy's health.
+ * The root path always answers 200. A product's path, such as `/dtr`, answers 200 only if a server of that product is up.
+ */
 export function renderHaproxyStatusFrontend(pools: readonly Pool[]): string {
   const poolStatusRules = pools
     .filter(isMainPool)

@@ -5,8 +5,13 @@ export const RUNTIME = `runtime() { echo "$1" | socat -t5 - UNIX-CONNECT:${hapro
 
 /**
  * awk program that adapts HAProxy's saved server states (the output of `show servers state`) to a new configuration.
- * Columns: 2 backend, 4 server, 5 address, 6 health (2 up, 0 down), 7 admin state (1 maintenance, 8 drain), 11-12 last check, 18 DNS name, 19
- * port. Columns after 20 are dropped, as they would override the configuration (see HAProxy's server_state.c).
+ * It drops the columns after 20, which would override the new configuration (see HAProxy's server_state.c).
+ * The columns that it uses:
+ * - 2 and 4: names of the backend and the server
+ * - 5, 18 and 19: the server's IP address, DNS name and port
+ * - 6: health (2 up, 0 down)
+ * - 7: state set by an administrator (1 maintenance, 8 drain)
+ * - 11 and 12: result of the last health check
  */
 const RECONCILE = `BEGIN { print 1 }
 file != "state" && $1 == "backend" { pool = $2 }
@@ -22,12 +27,12 @@ file == "state" && NF >= 19 && (("next", $2, $4) in line) {
 }`
 
 /**
- * Shell function `save_state CONFIG [NAMES]`, which writes the state file that HAProxy loads at its next reload or start. Needs `RUNTIME`.
- * That file overrides the configuration, so only the following is kept:
- * - Drain and maintenance states.
- * - The health of servers whose line in CONFIG is unchanged. A changed server starts as up, or as down if it is drained.
- * - The addresses of unchanged DNS names, except for NAMES, which HAProxy resolves again.
- * If HAProxy is not running, the existing file is filtered by the same rules.
+ * Defines the shell function `save_state CONFIG [NAMES]`, which saves HAProxy's server states for its next reload or start.
+ * Saved states override the configuration file CONFIG, so the function saves only:
+ * - Which servers are drained or in maintenance.
+ * - The health of each server that CONFIG leaves unchanged. A changed server starts as up, or as down if it is drained.
+ * - The IP address of each unchanged DNS name. The DNS names in NAMES are left out, so that HAProxy resolves them again.
+ * If HAProxy is not running, the states come from the previously saved file. The script must also include `RUNTIME`.
  */
 export const SAVE_STATE = `save_state() (
   state=${haproxyPaths.state} former=${haproxyPaths.config}

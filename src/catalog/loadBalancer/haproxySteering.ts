@@ -9,8 +9,9 @@ const UNIT = 'runbook-steer'
 
 /**
  * Script that keeps HAProxy's clients away from DTR replicas while DTR's installer restarts them in an unknown order.
- * New connections go to FIRST-HOST, and later to replicas that have already restarted; if those are unhealthy, to any healthy one.
- * All replicas are re-enabled when the script ends: after the last restart, on timeout, or when it is stopped.
+ * At first, all new connections go to FIRST-HOST. Once some replicas have restarted, new connections go to those.
+ * If the chosen replicas are unhealthy, any healthy replica is used.
+ * The script ends after the last restart, on timeout, or when it is stopped. It then re-enables all replicas.
  * Arguments: TIMEOUT-SECONDS FIRST-HOST BACKEND/SERVER…
  */
 export const steeringLoopScript = `set -u

@@ -94,7 +94,7 @@ function simulateBalancerPackageInstall(
   packageLists: readonly string[],
   host: string,
 ): ReturnType<CommandModel> {
-  // Simulated hosts install Debian's packages, which come first in the arguments. The rest are for Red Hat and, in newer plans, SUSE.
+  // The arguments hold one package list per Linux distribution. Simulated hosts use Debian's list, which comes first.
   const debianPackages = packageLists.slice(0, packageLists.length / 2).flatMap(list => list.split(' '))
   return {
     tookMs: 15_000,

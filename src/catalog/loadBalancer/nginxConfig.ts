@@ -55,7 +55,9 @@ function renderUpstream(
   { name, bind, port, servers, isSticky }: Pool,
   drainedHosts: readonly HostName[],
 ): string {
-  // A pool's only server must never be marked as failed. NGINX ensures that itself, except next to the dummy server added for DNS names.
+  // max_fails=0 stops NGINX from marking a pool's only server as failed, which would leave clients with no server.
+  // NGINX normally spares a lone server by itself. But a pool with a DNS name also gets a dummy server
+  // (below), so NGINX sees two.
   const maxFails = servers.length === 1 && servers.every(server => isDnsName(server.address)) ? 0 : 2
   const options = (host: HostName) =>
     `max_fails=${maxFails} fail_timeout=30s${drainedHosts.includes(host) ? ' down' : ''}`
@@ -64,7 +66,8 @@ function renderUpstream(
       ? `# resolve ${name} ${server.address} ${server.port} ${options(server.host)}`
       : `server ${formatEndpoint(server.address, server.port)} ${options(server.host)};`,
   )
-  // Until DNS names are resolved, the included file is missing. A glob pattern and a dummy server keep the configuration valid meanwhile.
+  // Servers with DNS names go into an included file, which exists only once the names are resolved.
+  // NGINX rejects a missing file and an empty pool, so include the file by a glob pattern and add a dummy server.
   if (servers.some(server => isDnsName(server.address)))
     lines.push(`include ${nginxPaths.names}/${name}[.]conf;`, 'server 127.0.0.1:1 down;')
   return `    upstream ${name} {

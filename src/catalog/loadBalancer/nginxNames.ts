@@ -1,9 +1,10 @@
 import { nginxPaths } from './nginxConfig.ts'
 
 /**
- * Resolves the DNS names of upstream servers, since NGINX refuses to start if a name does not resolve. nginx.conf lists such servers as `#
- * resolve POOL NAME PORT OPTIONS`, and this script writes their `server` lines into an included file.
- * Argument: the configuration file. Exit 1: a name has never resolved.
+ * Script that resolves the DNS names of NGINX's backend servers. NGINX itself would refuse to start if a name did not resolve.
+ * The script reads the comments `# resolve POOL NAME PORT OPTIONS` in nginx.conf.
+ * For each, it writes `server` lines with IP addresses into a file that nginx.conf includes.
+ * Argument: the configuration file. Exits with 1 if a name has never resolved.
  */
 export const resolveNamesScript = `#!/bin/sh
 # Written by runbook. Looks up the names of NGINX's servers. A name that does not resolve keeps its last addresses.

@@ -46,7 +46,10 @@ export interface RuntimeApi {
   setState(state: 'ready' | 'drain', servers: readonly string[]): ExecOp
   /** Waits until the drained servers have no open sessions, for at most `seconds`. */
   waitUntilIdle(servers: readonly string[], seconds: number): ExecOp
-  /** Starts diverting new connections from servers that are about to restart. Until one has restarted, all clients go to the host `first`. */
+  /**
+   * Starts keeping new connections away from `servers` while they restart one by one.
+   * All clients go to the host `first` until one of the servers has finished its restart.
+   */
   startSteering(servers: readonly string[], first: HostName, seconds: number): ExecOp
   stopSteering(servers: readonly string[]): ExecOp
 }

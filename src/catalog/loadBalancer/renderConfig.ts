@@ -18,9 +18,9 @@ export interface RenderedConfig extends ConfigText {
 }
 
 /**
- * Renders the configuration of the playbook's balancer.
- * @param down hosts to mark as down, for programs that cannot drain servers at run time
- * @param allPools replaces the playbook's pools during a rolling change
+ * Renders the configuration of the playbook's load balancer.
+ * @param down hosts to mark as down in the file; for NGINX, which cannot drain servers at run time
+ * @param allPools the pools to use instead of the playbook's, while servers are changed one at a time
  */
 export function renderBalancerConfig(
   topology: Topology,

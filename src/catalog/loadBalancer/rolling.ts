@@ -30,7 +30,10 @@ export interface BalancerOps {
   readonly putBack: readonly Op[]
   /** Checks that the load balancer sends clients to the restarted server. */
   readonly inService: readonly Check[]
-  /** Checks that the load balancer has loaded the interim configuration for this restart. They are valid only until the next restart. */
+  /**
+   * Checks that the load balancer has loaded the temporary configuration written for this server's restart.
+   * They stop passing when the next server's restart replaces that configuration.
+   */
   readonly leaves: readonly Check[]
 }
 

@@ -20,8 +20,9 @@ echo "runbook: $old serves again" >&2
 exit 1`
 
 /**
- * Script that sets the state of HAProxy servers and saves it for restarts. Arguments: ready|drain|maint BACKEND/SERVER…
- * If HAProxy prints anything, it has refused a command (socat still exits with 0), and the servers are retried one by one.
+ * Script that sets the state of HAProxy servers, and saves it so that it survives a restart of HAProxy.
+ * socat exits with 0 even if HAProxy refuses a command, so any output counts as a refusal. The servers are then retried singly.
+ * Arguments: ready|drain|maint BACKEND/SERVER…
  */
 export const haproxySetStateScript = `set -u
 state=$1; shift
@@ -54,8 +55,10 @@ while :; do
 done`
 
 /**
- * Script that waits up to SECONDS for connections to the load balancer's former servers to close. It then kills the old processes that a
- * reload left running, provided that it can identify the new one. Arguments: SERVICE SECONDS ADDRESS:PORT…
+ * Script that closes the connections to servers that the load balancer no longer uses.
+ * After a reload, the load balancer's old processes keep these connections open. The script gives them SECONDS to finish, then
+ * kills the old processes. It kills nothing if it cannot tell the old processes from the new one.
+ * Arguments: SERVICE SECONDS ADDRESS:PORT…
  */
 export const closeOldConnectionsScript = `set -u
 service=$1 left=$2; shift 2

@@ -18,7 +18,7 @@ const IGNORED_FINDING_CODES = [
   'RB0809',
   // Ignore stopped Docker Engines here, because each recovery procedure checks for them itself, and some must leave them stopped.
   ...['RB1101', 'RB1102'],
-  // A recovery ignores errors about settings and image storage. It still refuses to write to a storage that unknown hosts use.
+  // Ignore errors about settings and image storage. The error for a storage that unknown hosts also use is not ignored.
   ...['RB0826', 'RB0829', 'RB0872', 'RB0879', 'RB0898', 'RB0899'],
   // Ignore the warning that a registry host has left the playbook, since a lost host would trigger it.
   'RB1054',

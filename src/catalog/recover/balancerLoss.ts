@@ -45,7 +45,10 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
     ),
 })
 
-/** True if a load balancer lacks or has drained one of its servers. False during an unfinished registry rollout, which drains on purpose. */
+/**
+ * True if a server is missing from a load balancer, or is drained there.
+ * Always false during an unfinished rolling restart of the registry, because that drains servers on purpose.
+ */
 function hasMissingOrDrainedBackends(topology: Topology, facts: Facts): boolean {
   const spec = topology.loadBalancer
   if (isRegistryRolloutUnfinished(topology, facts)) return false

@@ -76,7 +76,7 @@ export function findApplicableRecoveryRecipes(context: RecoveryContext): readonl
     recipe => !matching.some(other => other.includes?.includes(recipe.name)),
   )
   if (!notPartOfAnother.includes(quorumLoss)) return notPartOfAnother
-  // DTR's recovery procedures come last while the managers have no quorum, because DTR's installer must log in to UCP.
+  // The managers have lost their quorum, so UCP is down. List DTR's procedures last, because they must log in to UCP.
   return notPartOfAnother.toSorted(
     (a, b) => Number(a.name.startsWith('dtr-')) - Number(b.name.startsWith('dtr-')),
   )

@@ -25,7 +25,10 @@ function findLockedManagers({ topology, facts, lost }: RecoveryContext): readonl
   )
 }
 
-/** Plans unlocking all swarm managers in parallel. One at a time, the first would wait for a quorum that the locked ones cannot form. */
+/**
+ * Plans unlocking all swarm managers in parallel. An unlocked manager waits for a quorum.
+ * If they were unlocked one at a time, the first would wait in vain, because the others would still be locked.
+ */
 function planUnlockManagers(lost: readonly HostName[]): StepPlanner {
   return ({ topology, facts, after }) => {
     const unlockKeyOf = (host: HostName) => findSwarmUnlockKey(topology, facts, host) ?? UNLOCK_KEY_PROMPT

@@ -36,13 +36,15 @@ export function planDtrRepair(lostHosts: readonly HostName[]): StepPlanner {
   return ({ topology, facts, after }) => {
     const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
     if (!dtrTopology) return []
-    // Before the hosts are queried, runbook plans only to learn which secrets it needs. Assume then that the first replica survived.
+    // runbook plans once before it queries any host, only to learn which secrets it will need.
+    // No facts are known in that pass, so assume that the first replica survived.
     const survivor =
       facts.size === 0
         ? dtrTopology.dtr.replicas[0]
         : rankSurvivorsByLastWrite(dtrTopology, facts)[0]?.replica
     if (!survivor) return []
-    // A rebuilt host must join the swarm before its replica can join DTR. The next `apply` does both.
+    // Skip the replicas on hosts that are not in the swarm, such as reinstalled hosts: they cannot join DTR yet.
+    // The next `apply` adds these hosts to the swarm and then to DTR.
     const replicas = dtrTopology.dtr.replicas.filter(
       replica => replica === survivor || getSwarmField(facts, replica.host, 'state') !== 'inactive',
     )

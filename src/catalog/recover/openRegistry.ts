@@ -45,7 +45,10 @@ export function isOpenRegistryInstalled(context: RecoveryContext): boolean {
   return members !== undefined && members.uninstalled.length < members.all.length
 }
 
-/** Returns queries for the marker files that registry hosts leave in the shared storage. A lost host has such a file; a new host has none. */
+/**
+ * Returns queries for the marker files that registry hosts leave in the shared storage.
+ * The files tell a host that has lost its registry (it has a marker) from a host that never had one.
+ */
 function listStorageMarkerQueries(topology: Topology) {
   const target = toDirectlyAccessibleStorage(topology.storage)
   return target ? replicaHosts(topology).map(host => storageMarkersQuery(topology, target, host)) : []
@@ -61,7 +64,8 @@ export function withoutUninstalledRegistryHosts(topology: Topology, facts: Facts
   })
   const isUninstalled = (host: HostName): boolean => {
     const member = lookUpAnswer(registryMemberQuery(registry, host), facts)
-    // `--prune` stops a host's registry and deletes the host's marker file from the storage, so such a host counts as not installed too.
+    // A host without a marker file counts as not installed if it has no registry, or if its registry does not answer.
+    // `--prune` leaves a host in the second state: it stops the registry and deletes the marker file.
     return (
       (member === null || (member?.code === 0 && hostsWithMarker.length > 0)) &&
       !hostsWithMarker.includes(host)
@@ -96,7 +100,8 @@ function repairUnhealthyMembers(
       const { topology, facts } = context
       const members = groupHostsByState({ topology, facts, lost })
       const steps = part.play(context)
-      // Before the hosts are queried, runbook plans only to learn which secrets it needs. Keep every step then.
+      // runbook plans once before it queries any host, only to learn which secrets it will need.
+      // No facts are known in that pass, so keep every step.
       if (part.productName !== 'registry' || !members || facts.size === 0) return steps
       const unhealthy = [...members.uninstalled, ...members.unresponsive, ...members.withoutStorage]
       const needed = [

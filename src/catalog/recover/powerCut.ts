@@ -21,7 +21,10 @@ import { defineRecoveryRecipe } from './products.ts'
 import { isEngineDown, refuseRecovery, assessDtr } from './verdicts.ts'
 
 const STARTUP_TIMEOUT_SECONDS = 600
-/** Shorter wait for DTR when half or more of its replicas are missing. DTR then has a quorum only if the missing ones never joined. */
+/**
+ * Shorter timeout for DTR's start, used when half or more of the playbook's replicas are missing.
+ * DTR will then probably not reach a quorum. It can only if the missing replicas were never members.
+ */
 const MINORITY_TIMEOUT_SECONDS = 120
 
 /** Plans starting the stopped Docker Engines and waiting for the swarm managers. Nothing is installed or joined. */
@@ -30,7 +33,8 @@ function startEngines(lost: readonly HostName[]): StepPlanner {
     const topology = withoutLostHosts(fullTopology, lost)
     const stoppedEngines = findEnginesToStart(topology, facts)
     const isOff = (host: HostName): boolean => isEngineDown({ topology, facts, lost }, host) === true
-    // Also plan to start a stopped Docker Engine whose data folder is still unread, because planning that step makes runbook read it.
+    // Whether a stopped Docker Engine must start depends on the swarm state on its disk.
+    // If that state has not been read yet, plan the start anyway: the checks of that step make runbook read the state.
     const isNeeded = (host: HostName): boolean =>
       stoppedEngines.some(engine => engine.host === host) ||
       (isOff(host) && !facts.has(factKey(stoppedEngineQuery(host))))
@@ -79,7 +83,8 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
     const [first] = planned
     if (!first) return starts
     const members = Object.fromEntries(completeReplicas.map(({ id }) => [id, { fresh: true, present: true }]))
-    // Listing DTR's replicas needs a login that a UCP manager verifies, so find out which managers will be running.
+    // Listing DTR's replicas needs a login, which fails if the UCP manager that verifies it is down.
+    // So find out whether all managers will be running. If not, the list of replicas is not checked.
     const enginesToStart = findEnginesToStart(dtrTopology.topology, facts)
     const willManage = (host: HostName): boolean =>
       getSwarmField(facts, host, 'manager') === true ||
@@ -115,7 +120,11 @@ function isKnownNonManager(host: HostName, facts: Facts): boolean {
   return getSwarmField(facts, host, 'state') === 'inactive' || (disk?.readable === true && !disk.manager)
 }
 
-/** True if enough swarm managers remain for a majority. While there is no leader, rebuilt and former managers count as missing votes. */
+/**
+ * True if the remaining swarm managers are a majority, so that they can elect a leader.
+ * A swarm without a leader cannot drop members. So reinstalled managers, and stopped ones that have left the playbook, still
+ * count towards the total although they do not vote.
+ */
 function canElectLeader({ topology, facts, lost }: RecoveryContext): boolean {
   const managers = getClusterSpec(topology)?.managers ?? []
   const remaining = managers.filter(host => !lost.includes(host))

@@ -37,7 +37,10 @@ export function defineRecoveryRecipe({ parts, ...recipe }: RecipeDefinition): Re
   }
 }
 
-/** Returns the product plugins with recovery steps instead of their normal steps. The last plugin also checks the recovery's preconditions. */
+/**
+ * Returns the product plugins, with their normal steps replaced by the recovery's steps.
+ * The recovery's preconditions (`applies`) must be checked only once, so only the last plugin in `parts` checks them.
+ */
 function buildRecoveryProducts(
   parts: readonly RecipePart[],
   applies: Recipe['applies'],

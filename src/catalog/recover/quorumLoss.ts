@@ -73,7 +73,8 @@ function pickSurvivorToRebuildFrom(
   lost: readonly HostName[],
 ): SurvivingManager | undefined {
   const remainingTopology = withoutLostHosts(topology, lost)
-  // Before the hosts are queried, runbook plans only to learn which secrets it needs. Assume then that the first manager survived.
+  // runbook plans once before it queries any host, only to learn which secrets it will need.
+  // No facts are known in that pass, so assume that the first manager survived.
   const host =
     facts.size === 0
       ? getClusterSpec(remainingTopology)?.managers[0]
@@ -99,7 +100,8 @@ export function planNewManagerCluster(lostHosts: readonly HostName[]): StepPlann
     const spec = survivor && getClusterSpec(survivor.topology)
     if (!survivor || !spec) return []
     const { host } = survivor
-    // Rejoin the running managers before starting the stopped ones, so that the old swarm can never regain a quorum.
+    // Move the running managers to the new swarm first, and start the stopped ones afterwards.
+    // A stopped manager starts as a member of the old swarm, and could give that swarm a quorum together with the running ones.
     const isInSwarm = (candidate: HostName): boolean =>
       ['active', 'pending'].includes(getSwarmField(facts, candidate, 'state') ?? '')
     const others = spec.managers
@@ -153,7 +155,8 @@ export function checkNewClusterPreconditions(
   if (!isResuming && allManagers.some(host => getSwarmField(context.facts, host, 'quorum') === true))
     return refuseRecovery(recipe, 'a manager sees a leader', path)
   if (state === 'absent') return refuseRecovery(recipe, 'no host says that it is in a swarm', path)
-  // Refuse to reset locked or failed managers unless they are declared lost: they may have the newest Raft log.
+  // This recovery wipes the swarm state of the other managers. A locked or failed manager may have the newest state,
+  // so refuse to continue unless the operator has declared that manager lost.
   const outages = checkSwarmOutages(topology, context.facts).filter(
     ({ host }) => host !== undefined && allManagers.includes(host) && !lost.includes(host),
   )

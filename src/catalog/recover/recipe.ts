@@ -45,7 +45,10 @@ export interface Recipe {
   /** The recovery options to show to the operator, from the first thing to try to the last resort. */
   readonly ladder: readonly string[]
   readonly source: string
-  /** True if this procedure restores a backup. runbook never suggests such a procedure, because a total loss looks just like a new cluster. */
+  /**
+   * True if this procedure restores a backup after a total loss.
+   * runbook never suggests it, because hosts that have lost everything look just like new hosts that await installation.
+   */
   readonly restores?: true
   /** True if only this recovery procedure can repair the loss, and `runbook apply` cannot. */
   readonly beyondApply?: true

@@ -36,7 +36,8 @@ function withoutLostHostsLeavingWorkersInSwarm(topology: Topology, lostHosts: re
 function planManagerRecovery(lostHosts: readonly HostName[]): StepPlanner {
   return context => {
     const recovery = { topology: context.topology, facts: context.facts, lost: lostHosts }
-    // Before the hosts are queried, runbook plans only to learn which secrets it needs. Assume a lost quorum then, the worst case.
+    // runbook plans once before it queries any host, only to learn which secrets it will need.
+    // No facts are known in that pass, so assume the worst case: a lost quorum.
     if (context.facts.size === 0 || needsNewManagerCluster(recovery))
       return planNewManagerCluster(lostHosts)(context)
     const topology = withoutLostHostsLeavingWorkersInSwarm(context.topology, lostHosts)

@@ -107,7 +107,10 @@ function planNodeRejoin(lost: readonly HostName[]): StepPlanner {
   }
 }
 
-/** Makes a join step leave the host's old swarm first. The step still refuses a worker of an unrelated swarm. */
+/**
+ * Extends a step that joins a host to the swarm, so that the host first leaves its old swarm.
+ * The step fails if the host is a worker in an unrelated swarm.
+ */
 function withLeaveOldSwarmFirst(joinStep: Step, topology: Topology, facts: Facts): Step {
   const wasInThisSwarm = isConnectedToPlaybookManager(topology, joinStep.host, facts)
   const isNoWorker: Check = { fact: 'docker.swarm', host: joinStep.host, is: { worker: false } }

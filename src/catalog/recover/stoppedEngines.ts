@@ -67,7 +67,10 @@ function findReplicasOnStoppedHost({ host, containers }: StoppedEngineHost): rea
   })
 }
 
-/** Reports stopped Docker Engines: as a warning if the cluster members found on their disks match the playbook, otherwise as an error. */
+/**
+ * Reports stopped Docker Engines. This is normally a warning.
+ * It is an error if the swarm nodes or DTR replicas found on the hosts' disks differ from the playbook.
+ */
 export function checkStoppedEngines(topology: Topology, facts: Facts): readonly Finding[] {
   const stoppedHosts = findEnginesToStart(topology, facts)
   if (stoppedHosts.length === 0) return []

@@ -14,12 +14,15 @@ import {
 import { digestOf, testImage } from './image.ts'
 import { runningQuery } from './running.ts'
 
-/** Content of the test layer that `runbook status` pushes. It is uploaded in full, since registry 2.8 never cleans up a cancelled upload. */
+/**
+ * Content of the tiny image layer that `runbook status` uploads to test pushing.
+ * Starting an upload and cancelling it would be a test too, but registry 2.8 never cleans up a cancelled upload.
+ */
 const TEST_LAYER = 'runbook status'
 
 /**
- * Script that tests a pull and a push against the registry, and prints `pull=` and `push=` with `ok` or the HTTP error.
- * The push is skipped if the pull fails, so that a wiped storage stays empty for a restore.
+ * Script that tests a pull from the registry and a push to it. It prints `pull=` and `push=`, each with `ok` or the HTTP error.
+ * If the pull fails, the storage may have been wiped. The push is then skipped, because a restore needs an empty storage.
  * Arguments: URL HOST-HEADER MANIFEST-DIGEST CONFIG-DIGEST PUSH [REALM SERVICE]. Stdin: curl configuration with the login.
  */
 export const clientScript = `set -u

@@ -74,8 +74,9 @@ function mergeAdjacentStrings(parts: readonly Value[]): Value {
 }
 
 /**
- * Renders the registry's TLS settings and the form of its upload URLs. These are relative, which works behind any name, port or proxy.
- * Only a registry without TLS whose playbook sets `externalUrl` gets absolute URLs.
+ * Renders the registry's TLS settings, and the setting for the upload URLs that it sends to clients.
+ * Upload URLs are normally relative, so that they work behind any host name, port or proxy.
+ * They are absolute only if the registry has no TLS and the playbook sets `externalUrl`.
  */
 function renderTlsAndUrlYaml({ certificates, externalUrl, isUrlStated }: RegistrySpec): string {
   if (certificates === undefined) return isUrlStated ? `  host: ${externalUrl}` : '  relativeurls: true'

@@ -55,7 +55,8 @@ export function reportHostsBlockingGarbageCollection(topology: Topology, facts: 
 }
 
 function reportUnreadableStorageMarkers(topology: Topology, facts: Facts): readonly Finding[] {
-  // Ignore an unreadable S3 bucket, because runbook cannot detect former registry hosts in S3 anyway.
+  // Former registry hosts are detected by their marker files in the storage.
+  // That does not work with S3 in any case, so an unreadable bucket is no error here.
   if (topology.storage.kind === 's3') return []
   return listStorageMarkerFileQueries(topology).flatMap(query => {
     const listing = lookUpAnswer(query, facts)

@@ -44,7 +44,8 @@ function listRegistryHostsReachableByClients(simulation: Simulation): readonly s
     host => listUpServers(simulation, host, 'registry') !== undefined,
   )
   const balancers = hosts.filter(host => getSimulatedBalancer(simulation, host))
-  // NGINX checks no health. A former balancer may still run HAProxy beside it.
+  // NGINX has no health checks, so a client that reaches NGINX may be sent to any registry host.
+  // Count only the load balancers that clients reach, since a former one may still be running HAProxy.
   const reachesNginx = listBalancersReachableByClients(simulation, balancers).some(
     host => findRunningBalancer(simulation, host)?.kind === 'nginx',
   )

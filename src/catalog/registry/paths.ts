@@ -22,7 +22,10 @@ export const registryPaths = {
   shared: '/srv/docker-registry',
 } as const
 
-/** The registry's files, in the order of deletion. The systemd unit is last, so that an interrupted removal can be detected. */
+/**
+ * The registry's files, in the order in which they are deleted.
+ * The systemd unit goes last: as long as it exists, a later run knows that the removal is unfinished.
+ */
 export const managedFiles = [
   registryPaths.config,
   registryPaths.secrets,

@@ -96,8 +96,9 @@ export function isRegistryRolloutUnfinished(topology: Topology, facts: Facts): b
 }
 
 /**
- * Plans the load balancer operations around the restart of one registry host. Hosts that have yet to restart keep their old port.
- * Once an updated host is in service, outdated hosts are drained if they are stopped or incompatible with it.
+ * Plans the load balancer operations before and after the restart of one registry host.
+ * The load balancer keeps using the old port for hosts that have not restarted yet.
+ * After the first restart, it also drains the waiting hosts that are down, or whose old settings clash with the new ones.
  * @param order all registry hosts in restart order; empty if they all have the same settings
  */
 export function balancerOpsFor(

@@ -193,8 +193,9 @@ login=$(cat)
 call() { printf '%s\\n' "$login" | curl -sS -k --max-time 60 --config - "$@"; }`
 
 /**
- * Returns shell code that exchanges the registry login for a bearer token. `realm` and `service` are shell expressions.
- * To protect the password, it runs `onMismatch` instead if the registry points to a token server other than `realm`.
+ * Returns shell code that logs in at the token server `realm` and gets a bearer token for the registry.
+ * If the registry names a different token server, the code runs `onMismatch` and does not send the password.
+ * `realm` and `service` are shell expressions.
  */
 const tokenAuthPrelude = (
   realm: string,
@@ -268,8 +269,8 @@ if [ "$code" = 0 ]; then grep 'eligible for deletion$' "$said"; else tail -n 20 
 exit "$code"`
 
 /**
- * Script that runs the registry's garbage collection as the user id $1. It keeps untagged manifests, because registry 2.x would also delete
- * those that belong to a multi-platform image.
+ * Script that runs the registry's garbage collection as the user id $1. It does not delete untagged manifests.
+ * The parts of a multi-platform image have no tags of their own, and registry 2.x would delete them too.
  */
 export const collectScript =
   buildCollectScript(`systemd-run --quiet --wait --pipe --uid="$1" --gid="$1" --property=EnvironmentFile=${registryPaths.secrets} \\
@@ -280,7 +281,7 @@ export const collectInContainerScript = buildCollectScript('"$@"')
 
 /**
  * Script that disables the registry and deletes its files, but only if it was set up by the playbook named $1.
- * The unit file is deleted last, so that an interrupted removal is recognized as unfinished.
+ * The systemd unit is deleted last: as long as it exists, a later run knows that the removal is unfinished.
  */
 export const removeScript = `[ -e ${registryPaths.unit} ] || exit 0
 read -r first <${registryPaths.unit}

@@ -16,8 +16,10 @@ function listRegistryFiles({ certificates, users, tokenServer, image }: Registry
 }
 
 /**
- * Renders the registry's systemd unit. The unit copies the configuration at each start, so that a pending restart can be detected.
- * It refuses to start while the shared storage is unmounted, since the other hosts would not see the images pushed to it.
+ * Renders the registry's systemd unit.
+ * At each start, the unit copies the configuration files. If a file later differs from its copy, a restart is due.
+ * The unit refuses to start while the shared storage is unmounted. Pushed images would land on the
+ * local disk, where the other hosts cannot see them.
  */
 export function renderUnit(topology: Topology, spec: RegistrySpec, host: HostName): string {
   const { name, storage } = topology

@@ -122,7 +122,10 @@ function describeConfigBackup(
   }
 }
 
-/** Checks that the registry is writable. It is read-only during garbage collection, which may delete needed layers. */
+/**
+ * Builds a check that no garbage collection is running, since that could delete layers while they are being backed up.
+ * The registry is read-only during garbage collection, so the check requires a writable registry.
+ */
 function buildAcceptsPushesCheck({ spec, host }: RegistryBackup): Check {
   return { ...registryMemberQuery(spec, host), is: { serves: true, readOnly: false } }
 }

@@ -88,7 +88,8 @@ export function buildRestoreSwarmStep(
       scriptOp(EXTRACT_UNLOCK_KEY, 'runbook-restore-key', [folder], 60),
       buildFetchArchiveOp(source, 'swarm'),
       scriptOp(RESTORE_SWARM, 'runbook-restore-swarm', [folder, address], 900),
-      // Save the backup's record on the manager. `apply` then knows that DTR can be restored, and refuses to install an empty DTR.
+      // Record on the manager which backup is being restored. If the restore stops before DTR is back,
+      // a later `apply` finds this record and refuses to install an empty DTR.
       {
         write: `${BACKUP_RECORDS_DIR}/${source.set.set}.json`,
         content: `${JSON.stringify(buildBackupRecord(source.set, true))}\n`,
@@ -214,7 +215,7 @@ export function buildRestoreDtrStep(
   }
 }
 
-/** Builds a check that passes while a restore of DTR has begun on this host but the image snapshot is not restored yet. */
+/** Builds a check that passes if a DTR restore has begun on this host and still has to restore the snapshot of the images. */
 export function buildSnapshotPendingCheck(host: HostName, source: RestoreSource): Check {
   return buildArchiveUploadedCheck(host, restoreFolderOf(source), 'images.wanted')
 }
@@ -294,8 +295,8 @@ export function buildRestoreSnapshotStep(
 }
 
 /**
- * Returns the storage flag for `dtr restore`, which requires one from DTR 2.6 on.
- * That command takes no NFS mount options, so an export with options is attached afterwards by `dtr reconfigure`.
+ * Returns the flag that tells `dtr restore` where the images are stored. The flag is required from DTR 2.6 on.
+ * `dtr restore` accepts no NFS mount options. If the playbook sets some, `dtr reconfigure` attaches the NFS export afterwards.
  */
 function buildDtrRestoreStorageFlags({ storage, dtr }: Topology): readonly string[] {
   if (storage.kind === 'path') return ['--dtr-storage-volume', storage.path]

@@ -13,7 +13,10 @@ import {
 /** Timeout for operations on archives, which can be many gigabytes. */
 export const ARCHIVE_TIMEOUT_SECONDS = 12 * 3600
 
-/** Builds the JSON record of a backup that each manager keeps. With `restored`, the record does not count as a recent backup. */
+/**
+ * Builds the JSON record of a backup that each manager keeps.
+ * @param restored true if a restore writes the record; runbook then does not count it as a recent backup
+ */
 export function buildBackupRecord(set: BackupSet, restored?: true): { readonly [key: string]: Json } {
   return {
     set: set.set,

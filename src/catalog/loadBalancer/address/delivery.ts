@@ -25,7 +25,9 @@ export const undeliveredPage: RulePage = {
 
 /**
  * Script that tests whether this host can connect to the load balancers' shared IP address. Arguments: IP PORT.
- * Prints 'delivered', 'dropped', or 'untold' (inconclusive: a peer is unreachable too). Exits with 3 if keepalived is not set up.
+ * Prints 'delivered' if it can, and 'dropped' if it cannot.
+ * Prints 'untold' if another load balancer is unreachable too, because the shared address may then not be at fault.
+ * Exits with 3 if keepalived is not set up.
  */
 export const deliveryScript = `grep -qs "^# Written by runbook for .*: $1\\. " ${keepalivedPaths.config} || exit 3
 command -v socat >/dev/null || exit 127

@@ -79,7 +79,10 @@ type KeepalivedState = {
   readonly holds: boolean
 }
 
-/** Reads keepalived.conf. The answer is left out of the plan's checksum, because some plans read the file only with `--prune`. */
+/**
+ * Reads keepalived.conf. The query is `volatile`: its answer is not part of the checksum that identifies a plan.
+ * The reason is that the answer is not always there: some plans read the file only with `--prune`.
+ */
 export const keepalivedFact: Fact<KeepalivedState> = {
   name: 'loadBalancer.keepalived',
   about:

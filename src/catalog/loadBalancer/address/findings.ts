@@ -107,7 +107,8 @@ function reportAddressConflictsOnHost({ address }: SharedAddressSpec, facts: Fac
       'take a free address; or wait a minute if it was given up just now, until the ARP caches expire'
     findings.push(createFinding('RB0635', path, message, help))
   }
-  // A running keepalived keeps the address after its configuration file was deleted.
+  // If the host has the shared IP address without keepalived, someone has set it as a static address.
+  // A missing keepalived.conf does not prove that: keepalived may still be running after the file was deleted.
   const isRunning = checkHolds({ ...serviceRunningCheck(host, 'keepalived'), is: { active: true } }, facts)
   if (config === null && !isRunning && lookUpAnswer(holdsAddressQuery(address, host), facts)?.holds) {
     const message = `${host} has ${address.ip} as a static address, so keepalived could not move it`

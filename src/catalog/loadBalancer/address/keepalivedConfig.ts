@@ -22,10 +22,10 @@ export function parseVirtualIp(keepalivedConfig: string): string {
 
 /**
  * Renders keepalived.conf, which moves a shared IP address between the load balancers. Tested with keepalived 2.1 to 2.3.
- * - All hosts have the same priority, so a recovered host does not take the address back. It is below the 200 of earlier
- *   runbook versions, so an upgrade does not move the address either.
- * - A host loses priority for each product of which it reaches no server, and hands the address over after about six seconds.
- * - The holder announces the address every minute, for switches that missed it.
+ * - All hosts have the same priority, so a host that recovers from a failure does not take the address back.
+ * - Older runbook versions wrote priority 200. Today's is lower, so an updated host does not take the address from an old one.
+ * - A host that reaches no server of a product (such as DTR) loses priority. It gives up the address after about six seconds.
+ * - The host with the address announces it every minute, in case a network switch missed the move.
  * - VRRP uses unicast, as some networks lack multicast. VRRP 3 has no password [RFC 9568, section 9].
  */
 export function renderKeepalivedConfig(

@@ -80,11 +80,11 @@ interface UpdateOrder {
 }
 
 /**
- * Orders the load balancers for a keepalived update:
- * 1. Standbys, so that a failed change affects no client.
+ * Returns the order in which to update keepalived on the load balancers:
+ * 1. The standby hosts, where a failed update affects no client.
  * 2. The host that holds the shared IP address.
- * 3. New hosts, which would claim that address if the others did not know them yet.
- * If the address or the VRRP router ID changes, the holder goes first, and keepalived is stopped on the others.
+ * 3. New hosts. Started earlier, they would hear nothing from the others, and would claim the address too.
+ * If the address or the VRRP router ID changes, keepalived is stopped on the standby hosts, and the holder is updated first.
  */
 function planKeepalivedUpdateOrder({ hosts, address }: SharedAddressSpec, facts: Facts): UpdateOrder {
   const keepalivedStateOf = (host: HostName) => lookUpAnswer(keepalivedQuery(host), facts)
@@ -167,8 +167,9 @@ function startOrStopKeepalivedOp(verb: 'start' | 'stop'): Op {
 }
 
 /**
- * Lets the load balancer bind the shared IP address before its host holds that address (`ip_nonlocal_bind`).
- * While HAProxy replaces NGINX or the reverse, also stops keepalived, so that the address moves to another host.
+ * Extends the step that configures a load balancer, for hosts that share an IP address:
+ * - Sets `ip_nonlocal_bind`, so that a standby host can listen on the shared address without holding it.
+ * - Stops keepalived during a switch between HAProxy and NGINX, so that another host takes over the address and its clients.
  */
 function adaptConfigureStep({ facts }: Context, spec: SharedAddressSpec, step: Step): Step {
   const { host } = step

@@ -53,8 +53,9 @@ const ADDRESS_IN_USE_FUNCTION = `used() {
 }`
 
 /**
- * Script that looks for obstacles to a shared IP address. Arguments: IP INTERFACE (may be empty). It prints the hardware vendor, whether IP is
- * in use, and other VRRP routers; or just 'ours' if runbook has already set up keepalived for IP.
+ * Script that checks whether the load balancers can use IP as their shared address. Arguments: IP INTERFACE (may be empty).
+ * It prints the hardware vendor (some clouds do not support VRRP), whether IP is in use, and the network's other VRRP routers.
+ * If runbook has already set up keepalived for IP, it skips these checks and prints 'ours'.
  */
 export const surveyNetworkScript = `set -u
 ip=$1 dev=$2
@@ -77,9 +78,10 @@ trap 'rm -f "$1.test"' EXIT
 sed 's/^    script_user .*/    script_user root/' "$1" >"$1.test" && keepalived --config-test --use-file="$1.test"`
 
 /**
- * Script that installs keepalived's tested configuration, then starts or reloads keepalived. Arguments: IP IP-BYTES ROUTER-ID INTERFACE.
+ * Script that installs keepalived's new configuration, then starts or reloads keepalived.
  * Before the first start, it fails if another machine already uses the VRRP router ID or the IP address.
- * The new configuration file is deleted last, so that an interrupted run is recognized as unfinished.
+ * It deletes the staged copy of the configuration last. If that copy still exists, a later run knows that this one broke off.
+ * Arguments: IP IP-BYTES ROUTER-ID INTERFACE.
  */
 export const activateKeepalivedScript = `set -u
 ip=$1 bytes=$2 id=$3 dev=$4

@@ -21,10 +21,13 @@ import {
 const section = 'Garbage collection'
 /** Timeout for garbage collection, which takes hours in a large object store. */
 const LIMIT_SECONDS = 12 * 3600
-/** An empty undo, for steps that a rollback can skip: deleting garbage and re-enabling pushes. */
+/** An undo action that does nothing. It is for the steps that a rollback skips: deleting garbage and re-enabling pushes. */
 const NO_UNDO: Change = { run: [], goal: [], withinSeconds: 0 }
 
-/** Plans garbage collection with all registry hosts read-only meanwhile, since it would delete the layers of running pushes. */
+/**
+ * Plans the registry's garbage collection. All registry hosts are read-only while it runs, because the collector would delete the
+ * layers of an image that is still being pushed.
+ */
 export const planGarbageCollection: StepPlanner = context => {
   const { registry } = context.topology
   const [first] = registry?.hosts ?? []

@@ -42,7 +42,10 @@ import { buildRegistryReadyCheck, buildRegistryHostChecks, memberFiles } from '.
 /** The position of a registry host in the order of a rolling restart. */
 export interface MemberTurn {
   readonly host: HostName
-  /** The registry host that was restarted just before. Its test image must be readable here, which proves shared storage. */
+  /**
+   * The registry host that was restarted before this one.
+   * This host must be able to pull the test image pushed there, which proves that both use the same storage.
+   */
   readonly previous: HostName | undefined
   /** All registry hosts in restart order; empty if they all have the same settings. */
   readonly order: readonly MemberState[]
