@@ -31,7 +31,10 @@ export function canonicalJson(value: unknown): string {
 
 const MAY_NEED_ESCAPE = /["\\\u0000-\u001F\uD800-\uDFFF]/
 
-/** Gives the same result as `JSON.stringify`, which is slow to call for each of a plan's many short strings. */
+/**
+ * Quotes a string for JSON.
+ * It calls `JSON.stringify` only if escaping may be needed, because that is slow for many short strings.
+ */
 function quoteJson(text: string): string {
   return MAY_NEED_ESCAPE.test(text) ? JSON.stringify(text) : `"${text}"`
 }

@@ -81,7 +81,7 @@ function analyzeCommand(wrapped: readonly Value[]): AccessedPaths | undefined {
   const isFile = (path: string): boolean => path !== '/dev/null'
   const reads = pathsByCommand.flatMap(paths => paths.reads).filter(isFile)
   const writes = pathsByCommand.flatMap(paths => paths.writes).filter(isFile)
-  // Report the command's effects as unknown if a path is relative or has dot segments, or if it writes to a kernel file system.
+  // Give up on a path that is relative or has a `.` or `..` segment, because the file that it names is uncertain.
   if ([...reads, ...writes].some(path => !path.startsWith('/') || /\/\.\.?(?:\/|$)/.test(path)))
     return undefined
   if (writes.some(path => /^\/(?:proc|sys|dev)\//.test(path))) return undefined
@@ -100,8 +100,8 @@ function findPathsAccessedByProgram(argv: readonly string[]): AccessedPaths | un
     return onlyTestsPaths ? { reads: paths, writes: [] } : undefined
   }
   const operands = args.filter(arg => !SHORT_OPTION.test(arg))
-  // Treat the arguments as file names. Mistaking an option's value, such as `0755`, for a file only makes the result more cautious.
-  // A value like the `0755` of `mkdir -m` counts too, which only makes the prediction more cautious.
+  // Treat the arguments as file names. An option's value, like the `0755` of `mkdir -m`, is mistaken for a file too.
+  // That is safe: an extra file only makes the plan more cautious.
   const files = operands.slice(READING_PROGRAMS[program] ?? WRITING_PROGRAMS[program] ?? 0)
   if (Object.hasOwn(READING_PROGRAMS, program)) return { reads: files, writes: [] }
   if (Object.hasOwn(WRITING_PROGRAMS, program)) return { reads: [], writes: files }
@@ -142,7 +142,8 @@ export function commandMayTouchPath(commandText: string, path: string, mustExist
     const wildcard = /[*?[{$]/.exec(candidate)
     if (wildcard !== null) return path.startsWith(candidate.slice(0, wildcard.index))
     const mentioned = normalizePath(candidate)
-    // If `path` must not exist, also match files inside it, because writing such a file could create `path` as a folder.
+    // When a check expects `path` to be absent, a mention of a file inside `path` counts too.
+    // Writing that file could create `path` as a folder.
     return isInFolder(path, mentioned) || (!mustExist && isInFolder(mentioned, path))
   })
 }

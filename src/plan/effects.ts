@@ -57,7 +57,7 @@ export function computeEffects(step: Step): readonly (readonly [HostName, Effect
   return [...hosts].map(host => [host, effects] as const)
 }
 
-/** Returns a step's commands, without those that only maintain the marker files for `onChange`. */
+/** Returns a step's commands, except runbook's own commands that record whether an `onChange` step is pending. */
 export function listStepCommands({ run }: Pick<Step, 'run'>): readonly Command[] {
   return run.flatMap(op => ('exec' in op ? (stripHandlerBookkeeping(op.exec) ?? []) : []))
 }

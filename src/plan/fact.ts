@@ -13,7 +13,7 @@ export interface Exit {
   readonly timedOut?: true
   /** True if the user aborted the command. It was killed, so it has no exit code. */
   readonly aborted?: true
-  /** True if runbook found the command already aborted when it first looked, for example because an earlier run aborted it. */
+  /** True if the command had been aborted before runbook began to wait for it, for example by an earlier run. */
   readonly atOnce?: true
   /** True if runbook stopped waiting for a command that was still running long after its timeout. */
   readonly atWork?: true
@@ -51,9 +51,15 @@ export interface Fact<Answer extends Json = Json> {
   /** Explains to the user why the host has not reached the awaited state yet, or what to do about it. */
   reason?(answer: Answer | null, host: HostName): string | undefined
   probe(args: Json | undefined): Probe
-  /** Parses the command's output. Hide secrets with `masked` before truncating the output, because a cut secret is not recognized. */
+  /**
+   * Parses the command's output. An implementation that shortens the output must first pass it through `masked`,
+   * which hides secrets. A secret that has been cut in half would no longer be recognized.
+   */
   parse(exit: Exit, args: Json | undefined, masked?: (text: string) => string): Answer | null | undefined
-  /** Returns glob patterns with which the host's shell can test the command's output for `is`, which saves a round trip. */
+  /**
+   * Returns glob patterns that tell from the command's output whether the answer matches the expected value `is`.
+   * The host's shell can then decide the check by itself, which saves a round trip.
+   */
   shellCheck?(args: Json | undefined, is: Json): ShellCheck | undefined
 }
 
@@ -61,9 +67,9 @@ export interface Fact<Answer extends Json = Json> {
 export type Facts = ReadonlyMap<string, Json>
 
 /**
- * A host query with the type of its answer, which exists only at compile time.
+ * A host query that carries the TypeScript type of its answer. The field `answer` is never set at run time.
  * Declare `Answer` as a type alias, because an interface is not assignable to Json.
- * A field added to `Answer` later must be optional, because saved snapshots lack it.
+ * Make any new field of `Answer` optional, because snapshots saved by older versions lack it.
  */
 export type TypedQuery<Answer extends Json> = FactRef & { readonly answer?: Answer }
 

@@ -20,9 +20,9 @@ export class FailedHosts {
 }
 
 /**
- * Returns the steps that can still run after some hosts have failed.
- * A step that needs a failed host is postponed to the next run.
- * So are its dependents, unless the same step also runs on a healthy host.
+ * Returns the playbook steps that can still run after some hosts have failed.
+ * A step that needs a failed host is postponed to the next run, and so are the steps that depend on it.
+ * Exception: if the postponed step also runs on a healthy host, the steps that depend on it go ahead.
  * Built-in steps are always postponed, because each relies on all earlier steps.
  */
 export function listContinuableSteps(

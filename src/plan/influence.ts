@@ -8,7 +8,8 @@ export type Influence = 'none' | 'may' | 'makes' | 'breaks'
 
 /** Predicts whether a step's changes alter the result of a check that a later step makes on the same host. */
 export function predictEffectOnCheck(effects: Effects, check: Check, laterStep: Step): Influence {
-  // Skip two kinds of check: those for pending `onChange` handlers (predicted elsewhere) and preconditions (never a reason to run).
+  // Ignore a check for a pending `onChange` step, because other code predicts its result.
+  // Ignore a precondition too: it can stop a step, but never makes a step necessary.
   if (check.fact === PENDING_MARKERS_FACT || laterStep.requires.some(({ fact }) => fact === check.fact))
     return 'none'
   const { touches } = effects
@@ -17,7 +18,7 @@ export function predictEffectOnCheck(effects: Effects, check: Check, laterStep: 
   if (Array.isArray(argv))
     return mayChangeCommandResult(effects, argv as readonly string[], laterStep) ? 'may' : 'none'
   const path = getCheckedPath(check)
-  // Treat a check that has a path as a check of a file, unless the path is the mount point of a mount step.
+  // A check with a path is normally about a file. The exception is a mount step, whose path is a mount point.
   const isFileCheck = path !== undefined && laterStep.touches?.paths?.includes(path) !== true
   for (const result of isFileCheck ? effects.knownPathStates : []) {
     const verdict = compareResult(result, path ?? '', check)
@@ -40,7 +41,8 @@ function mayChangeCommandResult(
   const changedPaths = [...paths, ...knownPathStates.map(({ path }) => path)]
   if (accessed.reads.some(path => changedPaths.some(other => pathsOverlap(path, other)))) return true
   if (touches?.programs === undefined) return false
-  // Assume that programs started by the earlier step do not modify the files that the later step's own commands write.
+  // The earlier step starts programs, which could write to almost any file.
+  // Assume that they leave alone the files that the later step writes itself.
   const ownFiles = touches.commands
     ? []
     : listStepCommands(laterStep).flatMap(command => findAccessedPaths(command.argv)?.writes ?? [])
@@ -119,12 +121,12 @@ function compareResult(result: Effects['knownPathStates'][number], path: string,
   }
   if (!isWanted) return 'breaks'
   if (asksExistence) return 'makes'
-  // Assume that one line edit never undoes another in the same file, because validation rejects conflicting edits.
+  // Assume that an edit of a file leaves intact the lines that another step checks. Validation rejects edits that conflict.
   if (getMember(check.args, 'text') !== undefined) return result.is === 'same' ? 'none' : 'may'
   if (result.is === 'same' || check.is === 'same') return 'may'
   const verdicts = Object.entries(check.is as { readonly [name: string]: Json }).map(([name, wanted]) => {
     const value = getMember(result.is, name)
-    // Predict 'may' for the field `same`, which compares a file with secret content that is not available during planning.
+    // The field `same` compares a file with secret content. Planning cannot read secrets, so the result is uncertain ('may').
     return value === undefined || name === 'same' ? 'may' : value === wanted ? 'makes' : 'breaks'
   })
   return verdicts.includes('breaks') ? 'breaks' : verdicts.includes('may') ? 'may' : 'makes'

@@ -27,8 +27,9 @@ export interface BrokenQuorum {
 }
 
 /**
- * Returns the quorums that would lose their majority, or fall further below it, while the step runs.
- * A healthy quorum of one or two members may lose one member, since it could never be changed otherwise.
+ * Returns the quorums that would lose their majority while the step runs, or that already lack it and would lose more members.
+ * Exception: a healthy quorum of one or two members may lose one member. It has none to spare, so a stricter rule
+ * would forbid all maintenance on it.
  * @param otherOutages the outages caused by other steps that run at the same time
  */
 export function findBrokenQuorums(

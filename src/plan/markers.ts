@@ -8,7 +8,7 @@ import type { Check, Command, HostName, Op, Step } from './step.ts'
 
 /**
  * Name of the folder whose files record that an `onChange` step still has to run on a host.
- * A reboot step's name ends in '+boot', and its folder is in a location that every reboot clears.
+ * For a reboot step, the name ends in '+boot'. That folder is kept in a location that every reboot clears.
  */
 export type MarkerName = string
 
@@ -20,7 +20,10 @@ export const SET_MARKER_FOLDER =
   'runbook_owed=$HOME/.runbook/owed; [ ! -O /var/lib/runbook ] || runbook_owed=/var/lib/runbook/owed'
 export const REBOOT_MARKER_FOLDER = '/run/runbook/owed'
 
-/** Shell script that writes files to mark `onChange` steps as pending. An existing file is kept, so it names the earliest run. */
+/**
+ * Shell script that writes files to mark `onChange` steps as pending. Each file contains the id of the current run.
+ * An existing file is not overwritten, so it keeps the id of the run that first triggered the step.
+ */
 const WRITE_MARKERS_SCRIPT = `${SET_MARKER_FOLDER}
 run=$1 cause=$2
 shift 2

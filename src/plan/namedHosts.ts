@@ -10,7 +10,7 @@ export function listInvolvedHosts(plan: Pick<Plan, 'hosts' | 'steps' | 'quorums'
   return Object.keys(plan.hosts).filter(host => mentionedHosts.has(host))
 }
 
-/** Returns the hosts on which a run of this plan may have left a lock: all hosts except those used only as SSH jump hosts. */
+/** Returns all hosts of the plan except those used only as SSH jump hosts. These are the hosts that a run may have locked. */
 export function listHostsExceptPureJumpHosts(plan: Plan): readonly HostName[] {
   const involved = new Set(listInvolvedHosts(plan))
   const jumpHosts = new Set(Object.values(plan.hosts).flatMap(({ jump }) => jump ?? []))

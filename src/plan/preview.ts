@@ -74,7 +74,10 @@ export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] 
   })
 }
 
-/** Discards the predicted results of checks whose arguments are known only at run time. A prediction of "absent" is kept for goals. */
+/**
+ * Forgets the expected result of each check whose arguments are known only at run time, since the result depends on them.
+ * Exception: if the thing that the step sets up is expected to be missing, that expectation is kept.
+ */
 function dropPredictionsThatDependOnRuntimeValues(
   { goal, onlyFor = [] }: Step,
   expectedFacts: Map<string, Json>,
@@ -92,10 +95,16 @@ function containsRuntimeValue(value: Json | undefined): boolean {
 /** Tracks how the steps that will run affect the checks of later user-defined steps. */
 class EffectTracker {
   readonly #effectsByHost = new Map<HostName, Effects[]>()
-  /** For each host query, the number of changes made to its host before the query was last checked. Predictions skip those changes. */
+  /**
+   * For each host query: how many of the host's changes came before the last step that checks this query.
+   * That step leaves the result in a known state, so only the changes after it still matter.
+   */
   readonly #changeCountWhenVerified = new Map<string, number>()
 
-  /** Applies the effects of earlier steps to the predicted host state. Returns the steps whose effect on `step` is uncertain. */
+  /**
+   * Updates `expectedFacts` with what earlier steps will do to the things that `step` checks.
+   * Returns the earlier steps that might change those things in a way that cannot be predicted.
+   */
   applyEarlierEffects(step: Step, expectedFacts: Map<string, Json>): readonly StepId[] {
     if (!isPlaybookAction(step)) return []
     const changedBy = new Set<StepId>()
@@ -119,7 +128,8 @@ class EffectTracker {
   add(step: Step, isActive: boolean): void {
     for (const [host, effects] of isActive ? computeEffects(step) : [])
       getOrCompute(this.#effectsByHost, host, () => []).push(effects)
-    // Record that the step's checks pass at this point, so that later predictions for the same checks ignore earlier changes.
+    // Once this step has run, its checks pass, whatever earlier steps did to the host.
+    // Remember how many changes came so far, so that they are skipped when another step has the same check.
     for (const check of step.goal)
       this.#changeCountWhenVerified.set(factKey(check), this.#effectsByHost.get(check.host)?.length ?? 0)
   }
@@ -134,7 +144,10 @@ class TriggerTracker {
     return [...new Set(missing.flatMap(check => this.#triggeringStepsByFact.get(factKey(check)) ?? []))]
   }
 
-  /** Predicts that the step's `onChange` handlers become pending. If the step might not run, their state becomes unknown. */
+  /**
+   * Notes in `expectedFacts` that this step will trigger its `onChange` handlers.
+   * If the step itself might not run, it is unknown whether they are triggered.
+   */
   add({ id, leaves = [] }: Step, will: StepForecast['will'], expectedFacts: Map<string, Json>): void {
     if (will === 'hold') return
     for (const check of leaves) {
@@ -174,7 +187,8 @@ function predictIfRunConditionMet(
   effectTracker: EffectTracker,
 ): StepForecast['will'] {
   if (step.onlyFor === undefined) return 'run'
-  // Build a dummy step whose desired state is the run condition (`onlyFor`), so that the usual prediction code can evaluate it.
+  // The step is skipped if all checks in `onlyFor` pass. To predict that, reuse the code that predicts a step's `goal` checks:
+  // give it a copy of the step with `onlyFor` as the goal.
   const conditionStep = { ...step, kind: 'step.', goal: step.onlyFor }
   const earlierStepMayChangeIt = effectTracker.applyEarlierEffects(conditionStep, expectedFacts).length > 0
   const { will } = predictIfStepHasWork(conditionStep, expectedFacts, predictedFactKeys)

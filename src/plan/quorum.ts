@@ -5,7 +5,10 @@ import type { Check, Quorum } from './step.ts'
 export interface Margin {
   readonly up: number
   readonly members: number
-  /** How many more members can fail before the quorum loses its majority. Negative without a confirmed majority; 0 without members. */
+  /**
+   * How many more members can fail before the quorum loses its majority.
+   * Negative if fewer than a majority are known to be up. 0 if the quorum has no members.
+   */
   readonly spare: number
   /** Number of members whose state is unknown. They do not count as up. */
   readonly untold?: number
@@ -15,7 +18,7 @@ const NONE: ReadonlySet<string> = new Set()
 
 /**
  * Counts a quorum's members and how many are up. A host whose membership is unknown counts as a member that is down.
- * @param predictedKeys the facts that are only predicted, and so may lack fields
+ * @param predictedKeys the host queries whose answers were predicted instead of read from a host. Such answers may lack fields.
  */
 export function countQuorum(quorum: Quorum, facts: Facts, predictedKeys = NONE): Margin {
   let members = 0

@@ -40,10 +40,11 @@ export interface SavedPlan {
   /** The position of each host in the playbook, as `file:line:column`. */
   readonly places: { readonly [host: HostName]: string }
   /**
-   * Data for showing the plan's changes, with secrets and lines that only the file's owner may read masked. The key is:
-   * - `host:path` for the current content of a file, or null if the file is missing.
-   * - a step id for the diff of the file that the step edits.
-   * - the result of `getRemarkKey` for a note about a step.
+   * Text that is needed to display the plan's changes. Secrets are masked, as are lines that only a file's owner may read.
+   * There are three kinds of entry:
+   * - Key `host:path`: the current content of that file, or null if the file is missing.
+   * - A step id as key: the diff of the file that the step edits.
+   * - A key from `getRemarkKey`: a note about a step.
    */
   readonly present: { readonly [file: string]: string | null }
   /** The SSH host key of each host, as 'ssh-ed25519 SHA256:…'. A different key at apply time means a different host. */
@@ -61,7 +62,10 @@ export class InvalidSavedPlanError extends Error {
   override readonly name = 'NotSaved'
 }
 
-/** Builds a plan file. `facts` must be the exact host state that the plan was made from, or the file's digest check fails later. */
+/**
+ * Builds a plan file. `facts` must be exactly the host state from which the plan was made.
+ * Otherwise the file's digest will not match when it is verified later.
+ */
 export function createSavedPlan(
   parts: Omit<SavedPlan, 'format' | 'digest' | 'facts' | 'perHost'> & { readonly facts: Facts },
 ): SavedPlan {

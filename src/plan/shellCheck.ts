@@ -3,8 +3,8 @@ import type { Exit } from './fact.ts'
 
 /**
  * Glob patterns that let a host's shell decide whether a check passes, which saves a round trip.
- * They are matched against a command's result, written as `CODE|STDOUT|FIRST LINE OF STDERR` without trailing newlines.
- * A test ensures that they never contradict runbook's own parser of that result.
+ * The shell joins the result of the check's command as `CODE|STDOUT|FIRST LINE OF STDERR`, without trailing newlines,
+ * and matches the patterns against that text. A test ensures that they agree with runbook's own parser.
  */
 export interface ShellCheck {
   /** A glob pattern that matches the command's result only if the check passes. */

@@ -8,7 +8,8 @@ export interface HttpResponse {
 }
 
 /**
- * A faster way to answer a host query: HTTP requests in place of its command, which still runs if they fail.
+ * A faster way to answer a host query: send HTTP requests instead of running the query's command.
+ * If the requests fail, the command runs after all.
  * Requests with the same `curl` command and standard input share one process and one connection.
  */
 export interface Shortcut {

@@ -248,8 +248,9 @@ export interface Step extends Change {
   readonly takes: { readonly p50Seconds: number; readonly p90Seconds: number }
   readonly undo?: Change
   /**
-   * Checks that earlier steps on `hosts` may satisfy as a side effect, as when a balancer re-enables a restarted server.
-   * If no other check of this step fails, the plan shows the step as "only if still needed".
+   * Checks of this step that may start to pass as a side effect of earlier steps on `hosts`.
+   * For example, a load balancer re-enables a server by itself once the server has been restarted.
+   * If only these checks fail, the plan shows the step as "only if still needed".
    */
   readonly mayFollow?: { readonly checks: readonly Check[]; readonly hosts: readonly HostName[] }
   /** The marker files that this step leaves on the host to trigger later `onChange` handlers. */

@@ -15,15 +15,18 @@ export interface RuntimeValue {
   readonly usedBy: readonly StepId[]
 }
 
-/** Name prefixes of the host queries that work before any step has run: those about the operating system and the playbook's own. */
+/**
+ * Name prefixes of the host queries that can be answered before any step has run.
+ * 'os.' queries are about the operating system, and 'step.' queries belong to user-written steps.
+ */
 const PREEXISTING_FACT_PREFIXES = new Set(['os.', 'step.'])
 
 /**
- * Lists the values that are unknown until some step has run, in order of first use.
- * The step that provides a value is the first of these that exists:
- * - the step that uses the value, if its goal checks the same fact
- * - the first earlier step whose goal checks that fact
- * - the last earlier step whose goal checks the same software, such as UCP, on the same host
+ * Lists the values that are unknown until some step has run, such as a join token, in order of first use.
+ * Each value is attributed to a step, which is found by looking at what the steps check. In order of preference:
+ * - the step that uses the value, if it checks the host query that gives the value
+ * - the first earlier step that checks that query
+ * - the last earlier step that checks the same software, such as UCP, on the same host
  */
 export function findRuntimeValues(plan: Plan, forecasts: readonly StepForecast[]): readonly RuntimeValue[] {
   const skippedSteps = new Set(

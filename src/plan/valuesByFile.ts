@@ -5,7 +5,10 @@ import type { Json } from './step.ts'
 
 export type NamedValues = { readonly [name: string]: Json }
 
-/** The key that marks a variable whose file differs by host. The key contains `${{`, so it is evaluated per host like an expression. */
+/**
+ * The key that marks a variable whose value comes from a different file on each host.
+ * The key contains `${{` on purpose: the variable then looks like an expression, and expressions are evaluated per host.
+ */
 const CHOICE_KEY = '${{ varsFiles }}'
 
 /** The possible values of a variable that is read from a different file depending on the host, such as one per distribution. */

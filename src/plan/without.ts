@@ -40,7 +40,9 @@ export interface ReducedPlan {
 
 /**
  * Removes from a plan the steps that run on, query or name an excluded host.
- * Their dependents are removed too, unless their goal is already met or the same work continues on other hosts.
+ * A step that depends on a removed step is removed too, with two exceptions:
+ * - It has nothing to do.
+ * - The removed step also runs on other hosts, where it stays in the plan.
  * Excluded hosts remain quorum members and count as down.
  */
 export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], facts: Facts): ReducedPlan {
@@ -55,7 +57,7 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
   const blocksProductStep = createExcludedHostDependencyFinder(plan, excludedForProducts)
   const findSkipReason = (step: Step): string | undefined =>
     comesFromPlaybook(step) ? blocksPlaybookStep(step) : blocksProductStep(step)
-  /** True if a step with nothing to do can be dropped from the plan, because checking it again would involve an excluded host. */
+  /** True if verifying the step at run time would involve an excluded host. Such a step is dropped if it has nothing to do. */
   const needsNoRecheck = (step: Step): boolean =>
     excluded.includes(step.host) ||
     (only !== undefined &&
@@ -90,7 +92,8 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
       reasons.get(step.id) ?? (blocker === undefined || isMet(step) ? undefined : `needs ${blocker}`)
     if (reason === undefined) {
       steps.push({ ...step, needs: dependencies.filter(need => !skipped.has(need)) })
-      // This step stays in the plan but depends on a skipped step, so pass that dependency on to the steps that follow it.
+      // This step stays in the plan although a step that it depends on was skipped.
+      // Make the steps that follow it depend on the skipped step directly, so that they do not run without it.
       if (blocker !== undefined) bypassed.set(step.id, [step.id, blocker])
       continue
     }
@@ -167,12 +170,18 @@ export function createExcludedHostDependencyFinder(
   }
 }
 
-/** Returns a step's id without its host, such as 'web.join' for 'web.join@web-2'. Unlike the step's kind, it ignores host state. */
+/**
+ * Returns a step's id without its host, such as 'web.join' for 'web.join@web-2'. This identifies the same work on all hosts.
+ * The step's `kind` is not suitable for that, because it can vary with the state of the host.
+ */
 function stepIdPrefix({ id }: Step): string {
   return id.split('@')[0] ?? id
 }
 
-/** Returns the node ids of excluded cluster members. An id is recognized as a key that appears in only one member's check. */
+/**
+ * Returns the node ids of the excluded cluster members.
+ * Each member has a check that it belongs to the cluster. A key that only this member's check expects is taken as its node id.
+ */
 function listNodeIdsOfExcludedMembers({ voters }: Quorum, excluded: readonly HostName[]): readonly string[] {
   if (voters.length < 2) return []
   const listExpectedKeys = (check: Check): readonly string[] =>

@@ -26,7 +26,10 @@ export function listPlaybookStepCommands(step: Step): LabelledCommands {
   ]
 }
 
-/** Returns a step's user-written commands for display. A command that looks like one of runbook's own scripts is shown too. */
+/**
+ * Returns the commands that the user wrote in a step, for display in the plan.
+ * A user's command is never hidden just because it resembles one of runbook's own scripts.
+ */
 function listUserWrittenCommands(step: Step, commands: readonly Command[]): readonly Command[] {
   if (step.kind === 'steps.drain') return listUserDrainCommands(step)
   if (step.kind !== 'step.command') return []

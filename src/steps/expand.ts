@@ -38,7 +38,10 @@ import { undoableFact } from './kinds/undoRecord.ts'
 import { listUpgradeQueries, readAvailableUpgrades } from './kinds/upgrade.ts'
 import { type ValueReader, createValueReader } from './language/reader.ts'
 
-/** A precondition that always fails. It stops the run at a step that could not be built during planning. */
+/**
+ * A host query that serves as a precondition that always fails.
+ * It is attached to a step that could not be built during planning, so that the run stops there.
+ */
 export const decidedFact: Fact = {
   name: 'step.decided',
   about:
@@ -310,7 +313,10 @@ function buildHostStep(
   return [{ ...step, requires: [buildAlwaysFailingCheck(host, slug, null), ...step.requires], given }]
 }
 
-/** Builds a step. Returns undefined instead of throwing if a value is missing but the step's `when` condition may yet turn out false. */
+/**
+ * Builds a step. A missing value is normally an error. While the step's `when` condition is undecided,
+ * this returns undefined instead, because the step may be skipped and never need the value.
+ */
 function draftStepToleratingMissingValue(
   action: ActionSpec,
   context: HostContext,
@@ -340,7 +346,10 @@ function buildAlwaysFailingCheck(host: HostName, slug: string, secrets: Json): C
   return { fact: decidedFact.name, host, args, is: true }
 }
 
-/** Builds a temporary step for use until the host has been queried. It names the real step's secrets, so that they are loaded in time. */
+/**
+ * Builds a placeholder for a step that cannot be built until its host has been queried.
+ * The placeholder lists the secrets that the real step may use, so that runbook loads them in advance.
+ */
 function draftUndecidedStep(
   context: HostContext,
   action: ActionSpec,

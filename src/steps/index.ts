@@ -58,7 +58,8 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
     model: simulatePlaybookCommand,
     place: ({ topology, facts }, stepsByProduct) => [
       ...placeAndGuardReboots(topology, facts, stepsByProduct, products),
-      // Discard pending `onChange` actions whose step no longer exists. Skip this with `--only`, where the step may just be unselected.
+      // Add steps that discard pending `onChange` actions whose step was removed from the playbook.
+      // Do not do so with `--only`, because a step that was merely not selected would look removed.
       ...(topology.only === undefined ? buildMarkerCleanupSteps(topology, facts) : []),
     ],
     listUnselectedHandlers,

@@ -227,7 +227,8 @@ function checkUnitCanBeEnabled(check: Check, path: KeyPath, host: string, facts:
   const unit = requireStringArg(check.args, 'name')
   const unitFileState = lookUpAnswer(factQuery(serviceFact, host, { name: unit }), facts)?.fixed
   if (unitFileState === undefined) return []
-  // Advise against `enabled: false` for a unit generated from an init script, because it would no longer start at boot.
+  // The usual advice is to write `enabled: false`. That is wrong for a unit generated from an init script,
+  // because it would stop the service from starting at boot.
   const [reason, help] =
     unitFileState === 'generated'
       ? ['it has no unit file of its own', "write one for it; 'enabled: false' would disable it at boot"]

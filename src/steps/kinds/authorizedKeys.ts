@@ -15,9 +15,9 @@ import {
 const KEYS_SCRIPT_NAME = 'runbook-step-keys'
 
 /**
- * Shell script that checks (`look`) or updates (`set`) a user's authorized_keys. A new line replaces lines with the same key.
- * It accesses the file as that user and not as root, because the user could redirect the path with a symlink.
- * Its awk program exits with 10 if nothing changes.
+ * Shell script that checks (`look`) or updates (`set`) a user's authorized_keys. An added key replaces older lines with that key.
+ * It accesses the file as the user, not as root. Otherwise the user could plant a symlink and make root write to any file.
+ * The awk program in the script exits with 10 if nothing changes.
  */
 const KEYS_SCRIPT = `how=$1 name=$2 keys=$3
 user=$(getent passwd "$name")

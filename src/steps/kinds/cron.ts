@@ -42,7 +42,7 @@ function isValidCronListItem(item: string, field: ScheduleField): boolean {
   const [first = Number.NaN, last, ...extraBounds] = range
     .split('-')
     .map(bound => parseCronFieldValue(bound, field))
-  // Accept a single number followed by an interval, because some cron versions read the number as the start of a range.
+  // Accept a single number before the slash, as in `5/10`. Some cron versions read it as "every 10, starting at 5".
   if (last === undefined) return first >= min && first <= max
   return extraBounds.length === 0 && min <= first && first <= last && last <= max
 }

@@ -15,7 +15,10 @@ import { tempPathFor, VALIDATE_SECONDS, buildValidateArgv, VALIDATE_SCRIPT_NAME 
 import type { KeyPath } from '../errors.ts'
 import { scriptOp, parseComparisonScriptOutput, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
-/** The arguments of a file edit. An edit that has the key `with` is a search and replace. Any other edit changes whole lines. */
+/**
+ * The arguments of a file edit. If they include the key `with`, the edit is a search and replace.
+ * Otherwise it changes whole lines.
+ */
 export type Edit = { readonly [name: string]: string | true }
 
 const LINES_SCRIPT_NAME = 'runbook-step-line'

@@ -115,7 +115,10 @@ function draftExtractStep(
   return { goal, run: [send, op], withinSeconds: 30, takes: { p50Seconds: 5, p90Seconds: 60 } }
 }
 
-/** Selects the source file for this host when `source` contains an expression. @throws StepError, UndecidedError */
+/**
+ * Selects the source file for this host when `source` contains an expression.
+ * @throws StepError if no file matches, UndecidedError if the expression needs host details that are not known yet
+ */
 function resolveSourceFile(
   { sourceOf, ...spec }: FileSpec,
   { read }: HostContext,
@@ -125,7 +128,7 @@ function resolveSourceFile(
   const sourcePath = [...keyPath, 'source']
   const name = read.text(sourceOf.name, sourcePath)
   const source = sourceOf.files.find(({ file }) => posix.normalize(file) === posix.normalize(name))
-  // The choice of source file depends on a host that was not queried, so display the file's name as a stand-in for its content.
+  // The host was not queried, so it is not known which source file applies. Show the file's name in place of its content.
   if (source === undefined && 'unseen' in read) return { ...spec, content: name }
   if (source === undefined)
     throw invalidKeys(

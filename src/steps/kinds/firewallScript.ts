@@ -51,9 +51,9 @@ const FIREWALLD = `firewalld_rule() {
 }`
 
 /**
- * Shell function that tests, adds or removes an nftables rule, both live and in the configuration file. A packet must
- * pass every input chain, so each configured chain gets the rule. Tables of other programs, such as fail2ban, are left
- * alone.
+ * Shell function that tests, adds or removes an nftables rule, both live and in the configuration file.
+ * The rule goes into every input chain of that file, because any one chain could otherwise drop the packet.
+ * Tables of other programs, such as fail2ban, are left alone.
  */
 const NFTABLES = `nftables_rule() {
   config=/etc/nftables.conf
@@ -114,7 +114,10 @@ if [ "$enable" = yes ] && [ $active = no ]; then
 fi
 end_note`
 
-/** Rolls back firewall rules. If the step enabled the firewall, that is undone first, so that SSH is not locked out. */
+/**
+ * Shell script that rolls back firewall rules. If the step turned the firewall on, the script turns it off first.
+ * Removing the rules from an active firewall could block SSH.
+ */
 export const RESTORE_SCRIPT = `backend=$(cat "$note/backend") from=$1 || exit
 if [ -e "$note/enabled" ]; then
   if [ "$backend" = ufw ]; then ufw disable; else systemctl disable --now firewalld; fi || exit

@@ -72,7 +72,7 @@ function normalizeFsType(type: string): string {
   return type === 'nfs4' ? 'nfs' : type.replace(/^fuse\./, '')
 }
 
-/** True if the kernel lists this mount source under its device name instead, as for a UUID, label, symlink or image file. */
+/** True if the mount source is a UUID, label, symlink or image file. The kernel lists such a mount under the device's name. */
 function isReportedUnderOtherName(source: string): boolean {
   return /^[A-Z]+=|^\/(?!\/|dev\/(mapper\/)?[^/]+$)/.test(source)
 }

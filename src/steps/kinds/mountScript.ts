@@ -3,14 +3,13 @@ const REMOUNTABLE =
   'defaults|r[ow]|(no)?(suid|dev|exec|auto|atime|diratime|intr)|relatime|_netdev|nofail|x-.*|[bf]g|retry=.*|hard|(proto=)?tcp|sec=sys'
 
 /**
- * Mounts, remounts or unmounts a file system and updates /etc/fstab. Arguments: path, source, type and options. An empty
- * source unmounts.
+ * Shell script that mounts, remounts or unmounts a file system and updates /etc/fstab. An empty source ($2) means unmount.
  *
  * - The new fstab line is written only after the mount worked, because a line that cannot be mounted stops the next boot.
- * - systemd binds a mount to the device of the fstab line that it last read, and unmounts it if that device is missing. So the
- *   old line is dropped and systemd reloaded before mounting.
- * - A remount cannot change or drop options of NFS itself [nfs(5)]. The script then fails and does not unmount: a
- *   program that keeps running would write to the empty folder underneath.
+ * - Before mounting, the script drops the old fstab line and reloads systemd. Otherwise systemd would still expect the old
+ *   device, and would undo the new mount if that device is missing.
+ * - Options of NFS itself cannot be changed by a remount [nfs(5)], so the script fails if they differ. It does not unmount
+ *   the share to apply them, because running programs would then write to the empty folder underneath.
  */
 export const MOUNT_SCRIPT = `set -e
 path=$1 source=$2 type=$3 options=$4

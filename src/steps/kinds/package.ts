@@ -11,7 +11,10 @@ import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { rebootNeededFact } from './reboot.ts'
 import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
-/** Shell script that installs packages, retrying once with a fresh index. `--no-remove` keeps apt from removing Docker. */
+/**
+ * Shell script that installs packages. If apt fails, the script refreshes the package index and tries once more.
+ * `--no-remove` stops apt from resolving a conflict by removing other packages, such as Docker.
+ */
 const INSTALL_SCRIPT = `${APT}
 ${RPM_INSTALL}
 if ${HAS_APT}; then

@@ -89,7 +89,6 @@ function draftPackageSourceStep(spec: PackageSourceSpec, context: HostContext, k
         'enabled=1',
         ...(key ? ['gpgcheck=1', `gpgkey=file://${key.path}`] : ['gpgcheck=0']),
         // Make zypper verify package signatures but not the repository index, which is often unsigned. dnf does the same.
-        // expects.
         ...(isSuse ? ['autorefresh=1', ...(key ? ['repo_gpgcheck=0', 'pkg_gpgcheck=1'] : [])] : []),
       ]
     : suites.map(

@@ -16,8 +16,8 @@ const LIST_SCRIPT_NAME = 'runbook-step-others'
 const MAX_PRUNED_FILES = 200
 
 /**
- * Lists the unexpected entries of the folder in $1. Standard input lists the allowed names, where a trailing slash allows a
- * whole subtree. An unexpected folder is listed without its content.
+ * Shell script that lists the entries of the folder $1 that are not among the names on standard input.
+ * A name with a trailing slash covers everything below it too. A folder that is listed appears without its content.
  */
 const LIST_SCRIPT = `if ! said=$(LC_ALL=C stat -L -c %F -- "$1" 2>&1); then
   case $said in *'No such file or directory'*) echo end; exit ;; *) echo "$said" >&2; exit 3 ;; esac

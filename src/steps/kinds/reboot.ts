@@ -19,9 +19,9 @@ import { scriptOp, parseScriptCall } from './scripts.ts'
 
 /**
  * Shell script that prints `yes` if the host needs a reboot. The signs are:
- * - Debian and Ubuntu: the file `reboot-required`, or a kernel newer than the last boot.
+ * - Debian and Ubuntu: the file `reboot-required` exists, or a kernel was installed after the last boot.
  * - SUSE: `zypper needs-rebooting` exits with 102 [zypper(8)].
- * - Red Hat: `needs-restarting -r` exits with 1 and says so, since errors give 1 too [needs-restarting(1)].
+ * - Red Hat: `needs-restarting -r` exits with 1 [needs-restarting(1)]. Errors give 1 too, so its message is checked as well.
  */
 const REBOOT_NEEDED_SCRIPT = `if [ -e /run/reboot-required ]; then echo yes; exit; fi
 if command -v zypper >/dev/null; then
@@ -71,7 +71,10 @@ export const systemUpFact: Fact<{ readonly up: boolean; readonly state: string }
   },
 }
 
-/** Shell script that reboots the host. It first writes a file that the reboot erases, so that a missed reboot is detected. */
+/**
+ * Shell script that reboots the host. It first writes a file that a reboot erases.
+ * If the file is still there afterwards, runbook knows that the host did not reboot.
+ */
 const REBOOT_SCRIPT = `umask 077
 mkdir -p "${REBOOT_MARKER_FOLDER}/$1" && echo "$2" >"${REBOOT_MARKER_FOLDER}/$1/itself" && exec systemctl reboot`
 const REBOOT_SCRIPT_NAME = 'runbook-step-reboot'
@@ -102,8 +105,9 @@ function draftRebootStep({ withinSeconds }: RebootSpec, { host, trigger }: HostC
 }
 
 /**
- * Makes a reboot step count its host as down in its quorums, and wait until the host has rejoined them.
- * @param isLast true if the reboot follows all built-in steps. It then also waits for quorums that the host is yet to join.
+ * Extends a reboot step: its host counts as down during the reboot, and the step waits until the host is back in its clusters.
+ * @param isLast true if the reboot comes after all built-in steps. The host will then have joined all its clusters,
+ * so the step also waits for those in which the host is not up yet.
  */
 export function guardRebootWithQuorums(
   step: Step,

@@ -42,7 +42,10 @@ export function replaceAllMatches(
   return result + text.slice(position)
 }
 
-/** Returns the range of text between two patterns. Without a start pattern, it extends to the last match of the end pattern. */
+/**
+ * Returns the range of text between a start pattern and the next match of an end pattern.
+ * If there is no start pattern, the range runs from the start of the text to the last match of the end pattern.
+ */
 function findRangeBetweenPatterns(
   text: string,
   { after: startPattern, before: endPattern }: Replacement,

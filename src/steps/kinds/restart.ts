@@ -7,8 +7,8 @@ import { whenSimulatedCommandSucceeds, clearSimulatedPendingHandler } from '../p
 import { scriptOp, parseScriptCall } from './scripts.ts'
 
 /**
- * Shell script that restarts or reloads a systemd unit if it is stopped or a change has triggered it.
- * Runs daemon-reload first if the unit file has changed [org.freedesktop.systemd1(5), NeedDaemonReload].
+ * Shell script that restarts or reloads a systemd unit. It acts only if the unit is stopped or an `onChange` trigger is pending.
+ * It runs daemon-reload first if the unit file has changed [org.freedesktop.systemd1(5), NeedDaemonReload].
  */
 const RESTART_SCRIPT = `${SET_MARKER_FOLDER}
 [ -d "$runbook_owed/$4" ] || [ "$3" = elsewhere ] || ! systemctl is-active --quiet "$2" || exit 0

@@ -9,8 +9,8 @@ import { stepFinding } from '../pages.ts'
 
 /**
  * Returns the risk level of a user-defined step.
- * A step that deletes data is irreversible whatever its `risk:` says, so that users cannot bypass approvals.
- * Command steps are the exception: deletion is only guessed there, so `risk:` or `undo:` overrides the guess.
+ * A step that deletes data is always rated irreversible, so that a lower `risk:` cannot be used to avoid an approval.
+ * For a command step, runbook can only guess whether it deletes data. There, an explicit `risk:` or `undo:` wins.
  */
 export function determineStepRisk(
   declaredRisk: StepSpec['risk'],

@@ -11,8 +11,9 @@ import { scriptCommand, parseScriptCall } from './scripts.ts'
 const NOT_TO_BE_ENABLED = String.raw`have no (installation config|\[Install\])`
 
 /**
- * Enables or disables a systemd unit by its real name, because systemctl refuses aliases such as `sshd` on Debian.
- * Refuses to disable a unit by an alias in /etc, since that would delete the alias.
+ * Shell script that enables or disables a systemd unit.
+ * It looks up the unit's real name first, because systemctl refuses an alias such as `sshd` on Debian.
+ * It fails if asked to disable an alias that is a symlink in /etc/systemd/system, because disabling would delete that alias.
  */
 const SET_BOOT_SCRIPT = `unit=$(systemctl show --property=Id "$2" | sed -n 's/^Id=//p')
 case $unit in '' | "$2" | "$2.service") exec systemctl "$1" "$2" ;; esac

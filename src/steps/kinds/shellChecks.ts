@@ -24,7 +24,8 @@ export function pathShellCheck(expected: Json, isStatOnly: boolean): ShellCheck 
   const type = typeof kind === 'string' ? FILE_TYPE_GLOBS[kind] : undefined
   const contentLine = expectedOutputOfContentCheck(expected)
   if (type === undefined || contentLine === undefined) return undefined
-  // Build no pattern unless command and check agree on comparing content. `stat` alone cannot, and only regular files have content.
+  // Give up if the command's output does not fit the check. A plain `stat` fits only a check that ignores the file's content.
+  // A command that also reads the content fits only a content check of a regular file.
   if (isStatOnly ? contentLine !== '' : contentLine === '' || kind !== 'file') return undefined
   const mode = modeGlob(expected['mode'])
   const statGlobs = [type, mode, ...['owner', 'group'].map(name => accountGlob(expected[name]))]

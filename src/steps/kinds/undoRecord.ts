@@ -6,9 +6,10 @@ import { getMutableSimulatedHostState, readSimulatedHostState } from './simulate
 import { scriptOp, createScriptProbe, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 /**
- * Shell functions for undo records: folders on the host in which a step saves the old state for `runbook rollback`.
+ * Shell functions for undo records. A record is a folder on the host where a step saves the old state for `runbook rollback`.
  * - `open_note NAME` sets `$note` to the folder.
- * - `begin_note NAME` also discards the step's previous record, unless that attempt was interrupted before `end_note`.
+ * - `begin_note NAME` starts a new record in place of the previous one, and `end_note` marks it as complete.
+ * An incomplete record from an interrupted attempt is kept, because it holds the state from before that attempt.
  */
 export const UNDO_RECORD_FUNCTIONS = `open_note() { note=$HOME/.runbook/undo/$1; [ ! -O /var/lib/runbook ] || note=/var/lib/runbook/undo/$1; }
 begin_note() {

@@ -32,8 +32,9 @@ if [ "$(head -n 1 "$record")" = "$from" ] &&
 then echo same; else echo other; fi`
 
 /**
- * Extracts an archive member. Arguments: archive, path, digest, member, mode (optional), owner (optional). A file replaces the
- * old file. A folder is merged into the existing folder, and files that only the previous archive had are deleted.
+ * Shell script that extracts one file or folder (`member`) from an archive to `path`. `mode` and `owner` are optional.
+ * An extracted file replaces the old file. An extracted folder is merged into the existing folder.
+ * Files that came from the previous archive and are not in the new one are deleted.
  */
 const EXTRACT_SCRIPT = `part=$1 path=$2 from="$3 $4" member=$4 mode=$5 owner=$6
 ${LOCATE_RECORD}

@@ -18,8 +18,8 @@ const UPGRADE_SCRIPT_NAME = 'runbook-step-upgrade'
 
 /**
  * Shell script that lists the available package upgrades. It uses a temporary package index, so the host is unchanged.
- * - Red Hat: `check-update` exits with 100 if there are upgrades, and yum 3 wraps long rows onto indented lines.
- * - SUSE: only patches are marked as security fixes, so a dry run of those patches finds their packages.
+ * - Red Hat: `check-update` exits with 100 if there are upgrades. yum 3 wraps long rows onto indented lines.
+ * - SUSE marks patches as security fixes, but not packages. The script dry-runs those patches to see which packages they upgrade.
  */
 const LIST_UPGRADES_SCRIPT = `tmp=$(mktemp -d) || exit
 trap 'rm -rf -- "$tmp"' EXIT

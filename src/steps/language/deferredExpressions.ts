@@ -8,7 +8,10 @@ import type { Scope } from './scope.ts'
 /** A step's `when` condition that can be evaluated only during the run. `seen` holds the variables that it reads. */
 export type DeferredCondition = { readonly when: string; readonly seen: { readonly [name: string]: Json } }
 
-/** The names that an expression reads: variables, entries of `facts:` and top-level identifiers. '' stands for all of `facts:`. */
+/**
+ * The names that an expression reads: variables, entries of `facts:` and top-level identifiers.
+ * An empty name in `factNames` means that the expression may read any entry of `facts:`.
+ */
 interface ExpressionInputs {
   readonly varNames: readonly string[]
   readonly factNames: readonly string[]
@@ -33,7 +36,10 @@ export function findExpressionInputsKnownOnlyAtRunTime(
   return runtimeInputs
 }
 
-/** Turns an expression such as `facts.token` into a reference that is resolved at run time. Throws if it computes with that value. */
+/**
+ * Turns an expression such as `facts.token`, whose value is known only at run time, into a reference to that value.
+ * Throws if the expression does more than name the value, as in `facts.port + 1`.
+ */
 export function resolveRuntimeReference(
   source: string,
   runtimeInputs: ReadonlyMap<string, DeferredValue>,
@@ -84,7 +90,8 @@ export function snapshotInputs(
 function serializeConditionInputRejectingSecrets(value: Data): Json {
   if (isDeferred(value)) {
     const runtimeValue = value.value
-    // True if the expression names a whole entry of `facts:` rather than a field of it. A whole entry is passed as JSON to keep its type.
+    // True if the expression names a whole entry of `facts:` rather than one of its fields.
+    // A whole entry is passed as JSON, so that a number or a list does not turn into a string.
     const isWholeFact =
       typeof runtimeValue === 'object' && 'fact' in runtimeValue && runtimeValue.pick === value.reference
     if (isWholeFact && isKnownOnlyAtRunTime(runtimeValue))

@@ -35,7 +35,10 @@ export interface ExpressionLanguage {
 
 export const MAX_EXPRESSION_CHARS = 2_000
 const SECRET_REFERENCE = /^(env:[A-Za-z_][A-Za-z0-9_]*|(file|age|cmd|prompt):.+)$/
-/** Name of runbook's linear-time replacement for the CEL function `matches`, which can be very slow and cannot be overridden. */
+/**
+ * Name of runbook's own version of the CEL function `matches`. The built-in one can be very slow on some patterns.
+ * A separate name is needed because CEL does not allow overriding a built-in function.
+ */
 const SAFE_MATCHES = 'matches_in_bounded_time'
 
 /** Creates a CEL type checker and evaluator. Variable types are inferred from the playbook's and the hosts' `vars`. */

@@ -237,7 +237,10 @@ function findSourcePathOfLoopItem(
   return [...pathOfVariable(variable), ...memberPath.split('.').slice(1), itemKey]
 }
 
-/** Returns the label of one loop iteration: the step's evaluated name if that name uses `item`, otherwise the item's own name. */
+/**
+ * Returns the label of one loop iteration. If the step's name uses `item`, the label is that name, evaluated.
+ * Otherwise the label is derived from the item.
+ */
 function buildLoopItemLabel({ spec }: StepEntry, scope: Scope, { language }: LoopContext): string {
   const { item = null } = scope
   if (mentionsItem(spec.name))

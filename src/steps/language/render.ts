@@ -242,7 +242,10 @@ function hasSecret(value: Data): boolean {
   return value instanceof DeferredValue || Object.values(value).some(child => hasSecret(child as Data))
 }
 
-/** Drops the `facts:` values that are known only at run time and that the template never mentions, so it can be rendered now. */
+/**
+ * Removes the `facts:` values that are known only at run time, unless the template mentions them.
+ * Unused values then do not prevent the template from being rendered during planning.
+ */
 function dropUnusedRuntimeFacts(template: string, facts: DataMap): DataMap {
   const isNeeded = ([name, value]: readonly [string, Data]): boolean =>
     !(value instanceof DeferredValue && isKnownOnlyAtRunTime(value.value)) || template.includes(name)
@@ -255,7 +258,8 @@ function mentionsMachine(template: string): boolean {
 
 function replacePlaceholdersWithSecrets(renderedText: string, secrets: readonly DeferredValue[]): Value {
   if (secrets.length === 0) return renderedText
-  // A rendered secret is its index between two NUL characters, so every second part is an index into `secrets`.
+  // The template printed each secret as NUL, its index in `secrets`, NUL.
+  // Splitting at NUL therefore gives literal text and indexes in turn.
   const values = renderedText.split('\0').map((part, i): Value => {
     const isLiteralText = i % 2 === 0
     if (isLiteralText) return part

@@ -27,7 +27,7 @@ function splitJsonAroundRuntimeReferences(args: Json): Value {
 
 /**
  * A host query that evaluates `when` conditions during the run.
- * The host echoes their inputs, and runbook computes the result.
+ * The host only prints back the values that the conditions use. runbook then evaluates the conditions with those values.
  */
 export const conditionFact: Fact = {
   name: CONDITION_FACT,

@@ -40,7 +40,8 @@ export function draftUnresolvedOps(
   }
   const hasMode = 'mode' in action
   return placeholders.fill(draftOpsOrManualTask(action, context)).map(op => {
-    // A file with unevaluated expressions gets mode 0600, as if they were secrets. Display 0644 unless it contains a real secret.
+    // Unevaluated expressions are handled like secrets, so a file that contains one was given the private mode 0600.
+    // Show the usual default 0644 instead, unless the file really contains a secret.
     const isPublic = 'write' in op && !hasMode && !JSON.stringify(op.content).includes('"secret":')
     return isPublic ? { ...op, mode: '0644' } : op
   })

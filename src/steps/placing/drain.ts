@@ -28,7 +28,10 @@ import type { ValueReader } from '../language/reader.ts'
 /** Timeout of the user's own commands that take a host out of a load balancer and put it back. */
 const USER_COMMAND_SECONDS = 120
 
-/** Returns the user-written commands of a load balancer drain step. They are recognized by their timeout, which no other command has. */
+/**
+ * Returns the user-written commands of a step that drains a host from a load balancer.
+ * They are recognized by their timeout, because runbook's own commands in that step have other timeouts.
+ */
 export function listUserDrainCommands({ run }: Step): readonly Command[] {
   return run.flatMap(op => ('exec' in op && op.timeoutSeconds === USER_COMMAND_SECONDS ? [op.exec] : []))
 }

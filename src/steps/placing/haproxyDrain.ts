@@ -13,9 +13,12 @@ export interface BackendMember {
 }
 
 /**
- * Finds the matching servers. Arguments: backend, server, address. Tries the admin sockets of runbook, Debian and Red Hat.
- * Columns of `show servers state` [HAProxy management guide]: 4 name, 5 address, 6 operational state (2 is up), 7
- * administrative state (0 is none).
+ * Shell code that asks HAProxy for the servers in backend $1 that have the name $2 or the address $3.
+ * It tries the admin socket paths of runbook, Debian and Red Hat.
+ * It reads these columns of `show servers state` [HAProxy management guide]:
+ * - 4 and 5: name and address
+ * - 6: operational state, where 2 means up
+ * - 7: administrative state, where 0 means neither drained nor in maintenance
  */
 const FIND_SERVERS = `for sock in /var/lib/haproxy/runbook.sock /run/haproxy/admin.sock /var/lib/haproxy/stats; do [ ! -S "$sock" ] || break; done
 command -v socat >/dev/null || { echo 'socat is not installed on this host' >&2; exit 3; }
@@ -27,8 +30,9 @@ printf '%s\\n' "$servers" end`
 const STATE_SCRIPT_NAME = 'runbook-step-balancer'
 
 /**
- * Drains or enables a server. Arguments: `drain` or `ready`, backend, server, address. Draining waits up to 30 s for open
- * sessions. HAProxy replies with an empty line on success.
+ * Shell script that drains an HAProxy server or puts it back in service, depending on whether $1 is `drain` or `ready`.
+ * The other arguments identify the server: backend, name and address.
+ * Draining waits up to 30 s for open sessions to end. HAProxy replies with an empty line on success.
  */
 const SET_STATE_SCRIPT = `state=$1
 shift

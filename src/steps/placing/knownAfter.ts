@@ -19,7 +19,10 @@ interface RuntimeFact {
   readonly steps: readonly StepId[]
 }
 
-/** Links each step that uses a `facts:` value to the steps named by that value's `after` key, and reports uses that come too early. */
+/**
+ * A `facts:` entry with the key `after` can be read only once the steps that it names have run.
+ * Lists those steps in `knownAfter` of each step that uses the entry. Reports an error if a use could come before them.
+ */
 export function linkRuntimeFacts(
   allSteps: readonly Step[],
   expanded: readonly ExpandedEntry[],

@@ -80,7 +80,8 @@ function listEditsThatNeverConverge(edits: readonly Check['args'][]): readonly n
     applyAllAndListChanged()
     return applyAllAndListChanged()
   } catch {
-    // An edit throws if another edit removed its block's end marker. That step fails with its own error at run time, so report nothing.
+    // Editing a block of text throws if another edit has removed the block's end marker.
+    // Report no conflict here, because the block's step will fail with its own error at run time.
     return []
   }
 }

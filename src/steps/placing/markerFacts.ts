@@ -69,7 +69,10 @@ export const allMarkersFact: Fact<PendingMarkers> = {
   parse: parseRunIdsByName,
 }
 
-/** Lists the `onChange` actions still pending on a host after all `onChange` steps were deleted. Does not affect the plan's digest. */
+/**
+ * Finds `onChange` steps that are still pending on a host although the playbook no longer has any such step.
+ * The answer is left out of the plan's digest.
+ */
 export const leftoverMarkersFact: Fact<PendingMarkers> = {
   ...allMarkersFact,
   name: 'step.oldNotes',

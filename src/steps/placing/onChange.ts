@@ -58,7 +58,8 @@ function findEarlierStepsNamedInOnChange<Entry extends StepEntry>(
   const { spec, path } = handler
   const { onChange = [] } = spec
   if (onChange.length === 0) return []
-  // Find the steps above the `onChange` step in the playbook. Compare YAML positions, because a loop turns one step into several.
+  // Only steps written above the `onChange` step can trigger it.
+  // Order them by position in the YAML file, so that all iterations of a loop count as one step.
   const paths = new Set(entries.map(other => other.path.join()))
   const earlierPaths = [...paths].slice(0, [...paths].indexOf(path.join()))
   return entries.filter(
@@ -128,7 +129,10 @@ function addOpThatMarksHandlersPending(step: Step, slug: string, markerNames: re
   }
 }
 
-/** Inserts the operation that marks `onChange` steps as pending just before the first change, so a failed validation triggers nothing. */
+/**
+ * Inserts the operation that marks `onChange` steps as pending, just before the first operation that changes the host.
+ * If an earlier operation fails, such as the validation of a config file, no `onChange` step is triggered.
+ */
 function insertBeforeFirstChange(markerOp: Op, run: readonly Op[]): readonly Op[] {
   const index = run.findIndex(op => !isHarmlessOp(op))
   return index < 0 ? run : [...run.slice(0, index), markerOp, ...run.slice(index)]

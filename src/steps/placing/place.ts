@@ -14,11 +14,12 @@ export interface Placement {
 }
 
 /**
- * Inserts the user's steps among the built-in steps, by adding dependencies. X is a product, such as UCP, or a step kind:
- * - `before: X` runs after the dependencies of X and before X starts.
- * - `after: X` runs after X has finished and before the dependents of X.
+ * Inserts the user's steps among the built-in steps, by adding dependencies. Below, X is a product, such as UCP, or a step kind.
+ * - A step with `before: X` runs just before X, once everything that X depends on is done.
+ * - A step with `after: X` runs just after X, before anything that depends on X.
  * - A step with neither key runs last.
- * Steps at the same position keep their playbook order. A step on other hosts than the previous step waits for all hosts.
+ * Steps at the same position keep their playbook order.
+ * If two consecutive steps run on different hosts, the second waits until the first has finished on all its hosts.
  * @param kinds returns every step kind that a plan of this playbook can contain
  */
 export function insertPlaybookSteps(
@@ -86,7 +87,10 @@ interface InsertionWindow {
   readonly before?: readonly StepId[]
 }
 
-/** Finds the dependencies that place a step before or after the setup of, say, UCP. If that setup has no steps, the nearest one is used. */
+/**
+ * Finds where to insert a step that must run before or after the setup of a product, such as UCP.
+ * If the plan has no steps for that product, the step goes where they would have been, next to a neighboring product's steps.
+ */
 function findNeighbourStepsForInsertion(
   side: 'after' | 'before',
   productIndex: number,
@@ -183,7 +187,10 @@ class StepGraph {
     const step = this.#steps.get(id)
     if (step !== undefined) this.#steps.set(id, { ...step, needs: [...new Set([...step.needs, ...more])] })
   }
-  /** Replaces `ids` by one barrier step if many steps must wait for all of them, so the plan does not grow quadratically. */
+  /**
+   * Returns the steps to wait for: `ids`, or one new step that waits for all of `ids` if many steps depend on them.
+   * Without that extra step, the number of dependencies would grow quadratically.
+   */
   joinWithBarrierIfMany(
     ids: readonly StepId[],
     dependents: number,

@@ -5,8 +5,9 @@ const MAX_SLUG_CHARS = 60
 const HASH_CHARS = 12
 
 /**
- * Converts names to slugs for step ids and paths on hosts. A slug keeps only ASCII letters and digits.
- * A hash is appended if nothing remains or two slugs collide. A name without any letter or digit gives ''.
+ * Converts names to slugs, which are used in step ids and in paths on hosts. A slug keeps only ASCII letters and digits.
+ * If dropping the other letters leaves a slug empty or equal to another, a hash of the name is appended.
+ * A name without any letter or digit gives ''.
  */
 export function buildSlugs(allNames: readonly string[]): ReadonlyMap<string, string> {
   const names = [...new Set(allNames)]
