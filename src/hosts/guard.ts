@@ -10,7 +10,10 @@ export interface EffectGuard {
 
 /** Session methods that only read from the host or store run records. */
 type UnguardedMethod = 'probe' | 'hold' | 'lease' | 'keep' | 'audit' | 'hostKey' | 'read' | 'close'
-/** Session methods that change the host. The compiler forces every new method to be guarded or listed as unguarded. */
+/**
+ * The session methods that change the host.
+ * Derived from `Session`, so that a new method causes a compile error until it is either guarded or listed as unguarded.
+ */
 type GuardedMethods = { readonly [name in Exclude<keyof Session, UnguardedMethod>]: unknown }
 
 export function guardEffects(session: Session, { before, fence }: EffectGuard): Session {

@@ -19,8 +19,9 @@ interface BoundStep {
 
 /**
  * Runs several short steps on one host in one round trip. Returns the steps that must run individually instead.
- * If a step does not clearly succeed, the host stops the batch and runbook finishes that step on its own.
- * A batch is not run as a background job, which would take 1.1 to 1.5 times the CPU time (4 times for one step).
+ * If a step does not clearly succeed, the host stops the batch, and runbook finishes that step separately.
+ * To save CPU time, a batch runs directly in the remote shell. A background job would cost 1.1 to 1.5 times as much (4 times for
+ * a single step).
  * @param soon upcoming steps, whose working folders the host can create in advance
  */
 export async function runBatch(

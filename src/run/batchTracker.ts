@@ -34,7 +34,8 @@ export class BatchTracker {
     already: (index, exits, wasConnectionLost) =>
       this.handle(index, tracked => {
         this.verifyGoal(tracked.step, exits)
-        // After a reconnect, report the step as changed, because it may have run before the connection dropped.
+        // The host says that the step needs no change. After a reconnect, report the step as changed anyway, because it may have
+        // made its change just before the connection dropped.
         if (wasConnectionLost) this.startStep(tracked)
         this.completeStep(index, tracked.step, tracked.hasStarted ? 'changed' : 'already')
       }),

@@ -9,7 +9,8 @@ const MAX_BATCH_STEPS = 100
 
 /**
  * Selects consecutive steps to send to a host as one batch. Returns [] if the step `first` must run alone.
- * Only steps with short commands, checks that the host can evaluate, and no effect on quorums or locks qualify.
+ * A step can be batched if its commands are short and the host can evaluate its checks.
+ * Steps that affect a cluster's quorum or need a lock are never batched.
  */
 export function selectBatch(
   first: Step,

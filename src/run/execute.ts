@@ -25,7 +25,10 @@ export interface ExecuteOptions {
   readonly signal: AbortSignal
   /** The operator's decision (`--assume`) on whether a step with an unknown outcome has completed. */
   readonly assume?: { readonly step: StepId; readonly done: boolean; readonly by: string }
-  /** On a resume: the hosts that no other run has locked since the interruption, so their job records are intact. */
+  /**
+   * When resuming a run: the hosts that still have the records of this run's commands.
+   * A host qualifies only if no other run has locked it since the interruption.
+   */
   readonly continued?: ReadonlySet<HostName>
   /** If true, sends each step in its own message instead of batching steps. */
   readonly oneByOne?: boolean

@@ -6,12 +6,15 @@ import type { Sessions, World } from './world.ts'
 
 /** Caches query results (facts) about the hosts during a run, and tracks which results may be outdated. */
 export interface FactCache {
-  /** Returns all cached results, even outdated ones, which must not be the basis for changing a host. */
+  /** Returns all cached query results, including outdated ones. Never decide to change a host based on an outdated result. */
   latest(): Facts
   /** True if all these facts are cached, and no change made by this run can have affected them. */
   isFresh(refs: readonly FactRef[]): boolean
   ask(refs: readonly FactRef[]): Promise<Observed>
-  /** Caches the check results of a batch, but as outdated, because later steps may have changed the host. */
+  /**
+   * Caches the results of checks that ran inside a batch of steps.
+   * The results are marked as outdated at once, because later steps of the batch may have changed the host.
+   */
   store(answers: readonly { readonly ref: FactRef; readonly exit: Exit | undefined }[]): Facts
   /** Marks as stale the facts that a change on this host may affect. Call before and after each change. */
   invalidate(host: HostName): void
@@ -29,7 +32,10 @@ export function createFactCache(
   const hostEpochs = new Map<HostName, number>()
   const epochOf = (ref: FactRef): number =>
     world.facts.get(ref.fact)?.scope === 'host' ? (hostEpochs.get(ref.host) ?? 0) : clusterEpoch
-  /** For each cached query result, the number of host changes made before it was read. Any later change outdates it. */
+  /**
+   * For each cached query result, the value of the change counter when the result was read.
+   * The counter rises whenever the run changes a host, so a different value means that the result is outdated.
+   */
   const readInEpoch = new Map<string, number>()
   for (const ref of refs) if (observed.has(factKey(ref))) readInEpoch.set(factKey(ref), epochOf(ref))
   /** Sequence number of each fact's latest query, so that a slow old answer does not replace a newer one. */

@@ -95,7 +95,7 @@ function advanceRun(run: Run, event: Event, writable: ToWritable): Run {
 type StepMap = Map<StepId, StepRun>
 type EventOfKind<Kind extends Event['kind']> = Extract<Event, { kind: Kind }>
 
-/** Before a resume, marks steps that may have started as having an unknown outcome, and resets failed steps. */
+/** Prepares step states for a resume. A step that may have started gets an unknown outcome, and a failed step is reset. */
 function prepareUnfinishedStepsForResume(steps: StepMap): StepMap {
   for (const [id, step] of steps) {
     if (step.state === 'running' || step.state === 'in-doubt') {
@@ -128,7 +128,8 @@ function markBatchStepsNotStarted(run: Run, event: EventOfKind<'came-back'>, ste
     const wasSentInBatch = step.state === 'waiting' ? sent : previousInBatch !== undefined
     if (!wasSentInBatch)
       throw new Error(`${id} is reported as an unstarted step of a batch, but was not sent in a batch`)
-    // The step never ran, so undo the increase of its attempt number. The retry then uses the same job names.
+    // The step never ran, so do not count this attempt.
+    // Job names contain the attempt number, so the retry will use the same job names.
     const attempt = step.attempt - 1
     steps.set(id, step.state === 'waiting' ? step : { ...NOT_STARTED, attempt, touched: attempt > 0 })
   }
@@ -184,7 +185,7 @@ function advanceStep(
     }
     case 'step-done': {
       const step = getStepAndAssertState(run, event.step, event, ['waiting', 'running', 'in-doubt'])
-      // Record a step that needed no change as "changed" if an earlier attempt of the step may have made the change.
+      // The step found nothing to do, but an earlier attempt may have made the change. In that case, record it as "changed".
       const how = event.how === 'already' && step.touched ? 'changed' : event.how
       return { ...copyStepStateWithoutRunningOperation(step), state: 'done', how, endedAt: event.at }
     }

@@ -34,7 +34,7 @@ export interface Journal {
   close(): void
 }
 
-/** True for journal events that need no immediate fsync, because a resumed run can do without them. */
+/** True for journal events that need no immediate fsync, because the run can still be resumed if a crash loses them. */
 function canSkipSync(event: Event): boolean {
   if (event.kind === 'step-done') return event.how === 'already'
   return ['output', 'waiting', 'step-started', 'came-back'].includes(event.kind)
@@ -65,7 +65,10 @@ const SUM_BYTES = `,"sum":"${GENESIS}"}`.length
 export function openJournal(path: string, past?: JournalContents, defersSync = false): Journal {
   const file = openBufferedFile(path, past?.bytes)
   let lastSum = past?.last ?? GENESIS
-  /** The steps in each host's current batch. Their events need no fsync, because the batch as a whole is on disk. */
+  /**
+   * The steps in each host's current batch.
+   * Their journal events need no fsync, because an event that lists all steps of the batch was already synced.
+   */
   const batchedSteps = new Map<HostName, ReadonlySet<StepId>>()
   const isBatched = (event: Event): boolean =>
     'step' in event && [...batchedSteps.values()].some(steps => steps.has(event.step))

@@ -294,7 +294,9 @@ function createLease(
       return lost.find(host => host !== undefined)
     },
     async end(how, audit) {
-      /** Builds the record that releases a host's lock. The record restores a suspended change freeze. */
+      /**
+       * Builds the record that releases a host's lock. If this run suspended a change freeze, the record puts the freeze back.
+       */
       const recordFor = (host: HostName): string => {
         const frozen = how.how === 'released' ? suspended?.freezes.get(host) : undefined
         if (suspended === undefined || frozen === undefined) return JSON.stringify(how)
@@ -310,8 +312,9 @@ function createLease(
           try {
             const status = await sendLeaseRequest(host, sessions, { verb: 'end', epoch, record, audit: line })
             if (status.writeError !== undefined) unreleasedHosts.push(host)
-            // The lock was lost if another process ended or replaced it. Exception: if our release request was sent
-            // twice, a newer lock may have been taken legitimately after the first.
+            // Report the lock as lost if another process ended or replaced it.
+            // A newer lock is harmless if the release request was sent twice: the first request may have freed the host for
+            // another run.
             else if (status.epoch === epoch ? status.ended !== record : status.again !== true) lost.push(host)
           } catch (error) {
             if (!(error instanceof Unreachable)) throw error

@@ -20,7 +20,10 @@ export interface Holder {
   readonly from: string
   /** Link to the CI job, if a CI system started the run. */
   readonly ci?: string
-  /** The runbook process that holds the lock: its `pid`, and in `table` its machine's boot id and PID namespace. */
+  /**
+   * Identifies the runbook process that holds the lock.
+   * `table` says where the `pid` is valid: it holds the machine's boot id and the PID namespace.
+   */
   readonly process: { readonly table: string; readonly pid: number }
   /** Start time in RFC 3339. For display only, because the holder's clock may differ from other clocks. */
   readonly since: string
@@ -36,7 +39,7 @@ export interface Holder {
 export interface LeaseEnding {
   /** Why the lock ended. 'left': the run stopped unfinished. 'withdrawn': the run could not lock all its hosts. */
   readonly how: 'released' | 'left' | 'broken' | 'withdrawn'
-  /** The previous lock holder (an unfinished run or a change freeze), to which the host returns when this lock ends. */
+  /** The unfinished run or change freeze that held the lock before. It counts as the holder again once this lock ends. */
   readonly before?: Holder
   readonly at: string
   readonly who: string
@@ -52,7 +55,10 @@ export interface HostLease {
   readonly ageSeconds?: number
   /** Remaining duration of a time-limited freeze. */
   readonly leftSeconds?: number
-  /** Set if another process briefly held the lock after `holder`, so `ageSeconds` cannot reveal an earlier reboot. */
+  /**
+   * Set if another process has taken and released the lock since `holder` had it.
+   * `ageSeconds` then refers to that other process, and does not show whether the host rebooted after `holder` stopped.
+   */
   readonly since?: true
 }
 

@@ -14,7 +14,9 @@ export function createWakeableSleep({
   sessions,
   cache,
 }: Pick<StepContext, 'world' | 'sessions' | 'cache'>): (ms: number, ref: FactRef) => Promise<void> {
-  /** The pending wait for a host event (long poll) of each query. If the wait fails, its promise never resolves. */
+  /**
+   * For each query, a promise that resolves when the host reports an event (a long poll). It never resolves if the poll fails.
+   */
   const longPolls = new Map<string, Promise<void>>()
 
   const longPoll = async (ref: FactRef, argv: readonly string[]): Promise<void> => {

@@ -23,7 +23,7 @@ const SECRET_ANSWER_REASON = 'its answer is secret and was not as expected'
 /**
  * Queries all hosts in parallel, with one round trip per host. Host failures are returned, not thrown.
  * @param onLease receives each host's lock state from just before the queries
- * @param isNested true if the results are arguments of another query, which rules out further nesting
+ * @param isNested true if these queries supply arguments for another query. They must not depend on other queries themselves.
  */
 export async function readFactsFromHosts(
   refs: readonly FactRef[],
@@ -149,7 +149,10 @@ export function tryParseQueryOutput(
   }
 }
 
-/** Summarizes a failed query in one line. Masks before truncating, because a partial secret would not be recognized. */
+/**
+ * Summarizes a failed query in one line.
+ * Secrets are masked before the line is shortened, because the masking would not recognize a secret that was cut off.
+ */
 function describeFailedQuery(exit: Exit | undefined, { redact }: World): string {
   const output = exit?.stderr.trim() || exit?.stdout.trim()
   const lastLine = output

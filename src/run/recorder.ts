@@ -15,7 +15,10 @@ export class Recorder {
   /** Tells the scheduler that a step has failed, so that it drops the remaining steps of the failed host. */
   hasNewFailure = false
   private fatal: { readonly error: unknown } | undefined
-  /** Functions that reject all pending waits on a fatal error. Racing against one shared promise would leak memory. */
+  /**
+   * The reject functions of all pending waits, which are called on a fatal error.
+   * The alternative, `Promise.race` with one long-lived error promise, would leak memory on every wait.
+   */
   private readonly pendingWaits = new Set<(error: unknown) => void>()
   private readonly plan: Plan
   private readonly world: World

@@ -108,7 +108,10 @@ function buildSecretPatterns(secret: string): SecretPatterns {
 }
 
 const NO_KEYS: ReadonlySet<string> = new Set()
-/** Event fields that are never masked. With a password such as 'admin', masking these ids would corrupt the journal. */
+/**
+ * Fields of journal events that are exempt from secret masking, because they hold ids that a resume needs.
+ * A password such as 'admin' could also occur in a step id, and masking it there would corrupt the journal.
+ */
 const UNMASKED_EVENT_KEYS: ReadonlySet<string> = new Set(
   'at kind run plan step steps attempt op host stream code how outcome why fact elapsedSeconds afterSeconds'.split(
     ' ',
@@ -153,7 +156,10 @@ function buildRegexMatchingEscapedSecret(secret: string): string {
   ).join('')
 }
 
-/** Builds a pattern for one character and its leading backslashes. Matching them together limits backtracking. */
+/**
+ * Builds a regular expression for one character of a secret and the backslashes before that character.
+ * One pattern for both avoids slow backtracking.
+ */
 function buildEscapedCharPattern({ length: backslashCount }: string, char: string): string {
   if (/^[A-Za-z0-9]?$/.test(char)) return buildBackslashPattern(backslashCount) + char
   const bytes = [...Buffer.from(char)]

@@ -26,7 +26,7 @@ export function decodeJournalCopy(encoded: Buffer): Buffer {
 }
 
 const CHUNK_BYTES = 262_144
-/** Once this many journal bytes await upload, they are sent at once, so that little is left when the run ends. */
+/** When this many journal bytes are waiting, upload them immediately. This keeps the final upload at the end of the run small. */
 const URGENT_BACKLOG_BYTES = 65_536
 /** Minimum interval between journal uploads that are sent along with a command. */
 const PIGGYBACK_MS = 500

@@ -123,7 +123,8 @@ async function runEffect(
   if (exit.timedOut && 'exec' in op) {
     throw new StepFailed({ why: 'timeout', ...location, afterSeconds: op.timeoutSeconds, lastLines: output })
   }
-  // The command exited with 0 but printed a fatal error. Fail without recording the 0, or a resume would see success.
+  // The command exited with 0 but printed a fatal error, so the step fails.
+  // Keep the exit code out of the journal, because a resumed run would take the 0 for a success.
   if (exit.code === 0 && fatal !== undefined) {
     throw new StepFailed({ why: 'fatal-line', ...location, line: fatal, lastLines: output })
   }

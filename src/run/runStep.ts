@@ -35,8 +35,8 @@ const MAX_STARTS = 2
 export async function runStep(step: Step, before: StepRun, context: StepContext): Promise<void> {
   const { record, cache } = context
   try {
-    // Records that the step needs no change, or that it "changed" the host if an earlier attempt may have done the
-    // work.
+    // Records that the step is done without running it.
+    // The result is "changed" if an earlier attempt may have done the work, and "already" if not.
     const recordSkipped = (): void =>
       record({ kind: 'step-done', step: step.id, how: before.touched ? 'changed' : 'already' })
     const inDoubt = before.state === 'in-doubt'
@@ -62,8 +62,8 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     ).then(
       () => true,
       (error: unknown) => {
-        // Continue although the checks are unreadable: the interrupted command may still be running and disturbing
-        // them.
+        // If a command from an interrupted run may still be running, that command may be why the checks cannot be read.
+        // In that case, continue without the check results instead of failing.
         const isCommandOpen = open !== undefined && 'exec' in (step.run[open] ?? {})
         if (isCommandOpen && error instanceof StepFailed) return false
         throw error
@@ -88,7 +88,7 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
       }
       assertPreconditions(step, context)
     }
-    // Check preconditions only before the step's first change, because that change may itself invalidate them.
+    // Check the preconditions only if the step has changed nothing yet. The step's own changes may make them false.
     const isReady = hasEffects || step.requires.every(check => checkHolds(check, cache.latest()))
     const progress = {
       attempt,
@@ -171,7 +171,7 @@ async function runAttempts(
     try {
       const current = { ...progress, attempt, ended, open }
       const { unknownOutcome, unmetGoal } = await runStepAttempt(step, current, context)
-      // Done if all commands succeeded. If their result is unknown, the step's success checks decide instead.
+      // The step is done if all its commands succeeded. If a command's result is unknown, the step is done if its checks pass.
       if (!unknownOutcome || (step.goal.length > 0 && !unmetGoal)) return
       if (step.inDoubt === 'ask' || starts >= MAX_STARTS) throw new StepFailed(unknownOutcome)
       // If the success checks could not be read, fail instead of retrying, because the step may have succeeded.
@@ -217,8 +217,9 @@ function addStillRunningNote(
 }
 
 /**
- * Returns how long to wait for a step's desired state. After an operator's abort the wait is shortened, but only if the
- * step's preconditions would reveal a command that is still running.
+ * Returns how long to wait for a step's desired state.
+ * The wait is shorter if an operator aborted the step's command. However, the aborted work may continue on the host.
+ * So the full wait is kept for a step that has no precondition to detect such work before a retry.
  */
 function getDesiredStateTimeoutSeconds(step: Step, inDoubtFailure: InDoubtFailure | undefined): number {
   const canDetectRunningWork = step.requires.some(({ withinSeconds }) => withinSeconds !== undefined)
@@ -254,12 +255,16 @@ async function runOps(
 ): Promise<InDoubtFailure | undefined> {
   const { attempt, ended, open } = progress
   const lastEnded = Math.max(-1, ...filterEffectOps(step, ended))
-  /** Conditions that held just before the interrupted command. They must hold again before the command is resent. */
+  /**
+   * The conditions that the step waited for just before its command was interrupted.
+   * The command is resent only if these conditions still hold.
+   */
   const awaited: Check[] = []
   for (const [index, op] of step.run.entries()) {
     if (ended.includes(index)) continue
     if ('await' in op && index < Math.max(lastEnded, open ?? -1)) {
-      // Skip a wait that already passed in an earlier attempt, because later operations may have changed its condition.
+      // An earlier attempt already got past this wait, so do not wait again.
+      // The commands that ran after the wait may have made its condition false, and a second wait would then time out.
       if (index > lastEnded) awaited.push(...op.await)
       continue
     }

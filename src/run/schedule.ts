@@ -65,8 +65,8 @@ export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<St
     [...unresolved].filter(step => step.lane !== undefined || step.during.length > 0),
   )
   /**
-   * Returns a test for interrupted steps that must run after `step`: its dependents and the later steps of its batch.
-   * `step` must not wait for those steps, or the run would deadlock.
+   * Returns a function that tells whether an interrupted step has to run after `step`.
+   * That is the case if it depends on `step`, or comes later in the same batch. Waiting for such a step would deadlock the run.
    */
   const yieldsTo = (step: Step): ((other: Step) => boolean) => {
     const stepPosition = position.get(step)
@@ -109,9 +109,9 @@ export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<St
 }
 
 /**
- * Returns the later steps in the batch of an unfinished step, which can be treated as never started.
- * If the unfinished step has checks, the host may have skipped it and continued. In that case, returns only the steps
- * that are safe to run twice.
+ * Given a step that did not finish, returns the later steps of its batch that can safely be started again.
+ * If the step has no checks, the host cannot have skipped it, so no later step has started and all are returned.
+ * If the step has checks, the host may have skipped it and run later steps. Then only steps that are safe to repeat are returned.
  */
 export function findLaterBatchStepsSafeToRestart(
   unfinishedStep: Step,
@@ -133,8 +133,8 @@ export function findLaterBatchStepsSafeToRestart(
 const MAX_PREFETCHED_STEPS = 32
 
 /**
- * Creates a function that lists the checks of a host's upcoming steps, to prefetch with the current step's checks.
- * Without prefetching, every step would need its own round trip, because each change outdates the cached results.
+ * Creates a function that lists the checks of a host's upcoming steps.
+ * These checks are sent along with the current step's checks, which saves a round trip for each step that needs no change.
  */
 export function createGoalPrefetcher({
   steps,
@@ -174,8 +174,9 @@ export function listChecksOfQuorumsAtRisk(
 }
 
 /**
- * Returns the first quorum (majority of a cluster) that this step would break, or undefined if the step may start.
- * A healthy cluster of one or two members has no spare, so it may lose one member at a time (the plan warns).
+ * Returns the first cluster quorum (majority of members) that this step would break, or undefined if the step may start.
+ * A cluster of one or two members cannot keep its majority when a member goes down. If such a cluster is healthy, one member at a
+ * time may go down anyway, and the plan warns about it.
  */
 export function findQuorumThatStepWouldBreak(
   step: Step,
@@ -186,7 +187,7 @@ export function findQuorumThatStepWouldBreak(
   if (isGoalKnownToHold(step, cache)) return undefined
   const outagesOfActiveSteps = activeSteps.flatMap(other => other.during)
   const atRisk = findBrokenQuorums(step, outagesOfActiveSteps, plan.quorums, cache.latest()).find(
-    // A step that is allowed to break a quorum must not overlap with other disruptive steps.
+    // Even if the operator allows this quorum to be broken, hold the step back while another step causes an outage.
     ({ quorum }) => quorum.mayBreak === undefined || outagesOfActiveSteps.length > 0,
   )
   return atRisk && { step: step.id, quorum: atRisk.quorum.name, up: atRisk.up, members: atRisk.members }

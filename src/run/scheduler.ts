@@ -37,7 +37,10 @@ export class Scheduler {
   /** Updated dependencies of each step, after removing the steps that were cancelled because their host failed. */
   private readonly reducedNeeds = new Map<StepId, readonly StepId[]>()
   private droppedCount = 0
-  /** True if cluster health was rechecked for the steps that wait for a quorum, and no step has started since. */
+  /**
+   * True if the cluster's health has been read again since the last step started.
+   * Ensures that steps held back to protect a quorum trigger only one such recheck.
+   */
   private hasRecounted = false
   private readonly plan: Plan
   private readonly recorder: Recorder

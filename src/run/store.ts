@@ -8,7 +8,7 @@ export type Bytes = AsyncIterable<Uint8Array>
 
 /** Storage for backups. Files are written atomically, and encrypted if configured. All methods throw StoreError. */
 export interface Store {
-  /** Writes a file to the backup store. The callback `expected` estimates the file size after the first chunk. */
+  /** Writes a file to the backup store. `expected` returns the estimated file size, once the first chunk has been read. */
   put(name: string, bytes: Bytes, expected?: () => number | undefined): Promise<StoredFile>
   get(name: string): Bytes
   /** Decrypts a passphrase-protected OpenPGP message. */

@@ -12,8 +12,8 @@ export interface RollbackPlan {
 
 /**
  * Builds the plan that undoes a run's steps in reverse order, back to the last irreversible step.
- * Failed and interrupted steps are included, which is safe because an unnecessary undo is skipped.
- * The order comes from `events`, because timestamps from different machines are not comparable.
+ * Failed and interrupted steps are undone too. That is safe, because an undo is skipped if there is nothing to undo.
+ * Steps are ordered by their position in `events`, because timestamps from different machines are not comparable.
  */
 export function planRollback(plan: Plan, run: Run, events: readonly Event[]): RollbackPlan {
   const endOrder = mapStepsToEndEventIndex(run, events)

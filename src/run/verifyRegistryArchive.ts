@@ -14,7 +14,7 @@ const MAX_LISTED_TAGS = 5
 
 /**
  * Verifies a tar backup of a registry's storage, and reports image tags whose manifest or layers are missing.
- * In the tar, the registry's `link` files must precede the blobs, because they identify which blobs are manifests.
+ * The tar is read only once, so the `link` files, which say which blobs are manifests, must come before the blobs.
  * A corrupt manifest is only a warning: the damage predates the backup, and other images can still be restored.
  */
 export async function verifyRegistryArchive(bytes: Bytes): Promise<{

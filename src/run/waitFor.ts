@@ -14,7 +14,7 @@ const POLL_FIRST_MS = 500
 const POLL_MAX_MS = 5_000
 /** Growth factor of the polling interval. A change is noticed within 0.5 s plus a tenth of the time waited. */
 const POLL_GROWTH = 1.1
-/** Interval at which a waiting step polls all its checks for the progress display. Other polls read just one check. */
+/** How often a waiting step reads all of its checks, to update the progress display. In between, it polls only one check. */
 const FULL_POLL_MS = 30_000
 /** A sleep that overruns by this much counts as a clock jump. Shorter overruns occur on a busy machine. */
 const CLOCK_JUMP_MS = 10_000
@@ -206,8 +206,8 @@ function formatUnknownReason(check: Check, observed: Observed): string {
 const SELF_RECOVERY_SECONDS = 180
 
 /**
- * Waits for a step's failing checks to pass by themselves, as after a reboot, and returns true if they do.
- * Returns false immediately unless the step's `mayFollow` lists every failing check as self-recovering.
+ * Waits for a step's failing checks to pass without any action, as they may after a reboot. Returns true if they pass.
+ * Waits only if every failing check is listed in the step's `mayFollow`, the checks known to recover by themselves.
  */
 export async function waitForChecksToSelfRecover(step: Step, context: StepContext): Promise<boolean> {
   const { mayFollow: selfRecovery, goal, requires, withinSeconds } = step

@@ -97,10 +97,13 @@ function isJobOfCurrentOrFutureAttempt(job: string, run: Run): boolean {
   return Number(attempt) > step.attempt || (step.state !== 'waiting' && Number(attempt) === step.attempt)
 }
 
-/** Matches timestamp members in JSON: names that end in `Ms`, except durations such as `afterMs`. */
+/** Matches timestamp properties in JSON. Their names end in `Ms`. Durations such as `afterMs` are excluded. */
 const TIMESTAMP_MEMBER = /(?<!fter)Ms":(\d+)/g
 
-/** Makes simulated states comparable across time: recent timestamps become ages, and old timestamps become ranks. */
+/**
+ * Rewrites the timestamps in a simulated state, so that states from different times can be compared.
+ * A recent timestamp is replaced by its age, and an old one by its position in chronological order.
+ */
 function replaceJsonTimestampsWithAgeOrRank(json: string, nowMs: number): string {
   const isOld = (timestampMs: number, matchIndex: number): boolean =>
     timestampMs <= nowMs - SETTLED_MS && !json.endsWith('From', matchIndex)

@@ -4,7 +4,10 @@ export interface VirtualClock {
   sleep(ms: number): Promise<void>
 }
 
-/** Creates a clock that jumps to the next timer whenever the program is idle. `sleepers` counts the pending timers. */
+/**
+ * Creates a simulated clock that jumps to the next timer as soon as Node has no promise callbacks left to run.
+ * `sleepers` returns the number of pending timers.
+ */
 export function createVirtualClock(startMs: number): VirtualClock & { readonly sleepers: () => number } {
   let nowMs = startMs
   let count = 0
@@ -22,7 +25,7 @@ export function createVirtualClock(startMs: number): VirtualClock & { readonly s
   const schedule = (): void => {
     if (scheduled || sleepers.length === 0) return
     scheduled = true
-    // setImmediate runs after all pending promise callbacks, so time advances only when the program is idle.
+    // setImmediate fires after all pending promise callbacks, so simulated time advances only when they have all run.
     setImmediate(wakeNext)
   }
   return {
@@ -30,7 +33,7 @@ export function createVirtualClock(startMs: number): VirtualClock & { readonly s
     sleepers: () => sleepers.length,
     sleep: ms =>
       new Promise(resolve => {
-        // Round to whole milliseconds, because state hashing recognizes only integer timestamps.
+        // Round to whole milliseconds, because the code that compares simulated states recognizes only integer timestamps.
         sleepers.push({ atMs: nowMs + Math.round(ms), order: count++, wake: resolve })
         schedule()
       }),

@@ -116,7 +116,10 @@ export function injectFault(connect: Connect, calls: CallCounter, fault?: Fault)
   }
 }
 
-/** Maps equivalent faults to one, to avoid duplicate tests. For a read-only query, a lost reply equals a refusal. */
+/**
+ * Replaces a fault with an equivalent standard fault, so that the same case is not tested twice.
+ * For example, a read-only query changes nothing, so losing its reply has the same effect as refusing the query.
+ */
 export function canonicalizeFaultOnReadOnlyCall(fault: Fault, calls: Pick<CallCounter, 'probes'>): Fault {
   const hitsReadOnlyCall = calls.probes.has(fault.at)
   if (!hitsReadOnlyCall) return fault

@@ -94,7 +94,7 @@ async function compareWithPreview(
     const ran = whole.events.flatMap(event =>
       event.kind === 'op-started' && event.step === id ? [event.shown] : [],
     )
-    // A step's commands are expected if the plan said it would run, or if it was conditional and did run.
+    // Expect a step's commands to have run if the plan predicted so. For a conditional step, expect them only if any did run.
     const runs = forecasts.get(id) === 'run' || (forecasts.get(id) === 'depend' && ran.length > 0)
     const planned = runs ? run.filter(op => !('await' in op || 'ask' in op)).map(showOp) : []
     if (canonicalJson(ran) === canonicalJson(planned)) return []

@@ -133,7 +133,7 @@ export function serveShell(
   }
   const answerCall = async (call: AgentCall): Promise<void> => {
     const session = await connected
-    // A file upload (`take`) writes its start marker later, once the channel is ready to receive the file's bytes.
+    // Tell the client that the call has begun. A file upload (`take`) does this later, once it is ready to receive the file.
     if ('id' in call && call.call !== 'take') writeMarker('b', String(call.id))
     const reply = await handleCall(call, session)
     if (reply === undefined || !('id' in call)) return

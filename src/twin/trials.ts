@@ -69,7 +69,9 @@ export async function createTrials(plan: Plan, setup: SimulationSetup, twin: Twi
           if (!areAllFaultsInjected) return false
           const stateHash = hashIdleState(plan, state)
           const known = outcomes.get(stateHash)
-          // Reuse the outcome of an earlier test that reached the same state. Reuse a failure only in the last resume.
+          // If an earlier test reached the same state, stop and reuse that test's outcome.
+          // If that test did not finish its run, reuse the outcome only when no resume is left, since a resume might still
+          // succeed.
           if (known && (hasRunFinished(known.end) || part === faults.length)) {
             found.known = known
             return true
@@ -83,7 +85,8 @@ export async function createTrials(plan: Plan, setup: SimulationSetup, twin: Twi
       const secrets = new Set([...result.secrets, ...(known?.secrets ?? [])])
       for (const { stateHash, part } of visited)
         if (part === result.part) outcomes.set(stateHash, { end, secrets })
-      // The start and end of this run were reused from earlier tests, so search the output for their secrets too.
+      // This test skipped the start and the end of the run, because earlier tests had already simulated them.
+      // A secret from one part could leak in another, so search across the parts too.
       const secretsOfSkippedEnd = [...secrets].filter(secret => !result.secrets.has(secret))
       const newSecrets = [...secrets].filter(secret => !whole.secrets.has(secret))
       return {

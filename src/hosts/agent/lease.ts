@@ -1,4 +1,4 @@
-/** A fencing token that proves ownership of a host's lock (lease): the lease's sequence number and a random value. */
+/** Proof that a run holds a host's lock (a fencing token): the lock's sequence number and a random value. */
 export interface Fence {
   readonly epoch: number
   readonly nonce: string
@@ -29,7 +29,7 @@ export interface LeaseStatus {
   readonly nonce: string
   /** Seconds since the last heartbeat, by the host's clock. Undefined if the host has rebooted since. */
   readonly ageSeconds: number | undefined
-  /** The host's uptime, which is the lock's minimum age. Set only if the host rebooted after the last heartbeat. */
+  /** The host's uptime, set only if the host rebooted after the lock's last heartbeat. The heartbeat is at least this old. */
   readonly upSeconds?: number
   /** One line of JSON that describes the lease holder. Empty for epoch 0. */
   readonly record: string

@@ -33,8 +33,9 @@ const MODERN_ALGORITHMS = {
 } as const satisfies ssh2.Algorithms
 
 /**
- * Returns the SSH algorithms to offer. Prefers the host key type saved in the plan, then the types in known_hosts.
- * The order of lines in known_hosts is ignored, so that a host presents the same key to every client machine.
+ * Returns the SSH algorithms to offer to a host. The host key type saved in the plan comes first, then the types in known_hosts.
+ * The order of the lines in known_hosts is ignored. It differs between machines, and could make a host present a different key to
+ * each machine.
  */
 export function selectSshAlgorithms(
   knownAlgorithms: readonly string[],

@@ -30,7 +30,10 @@ function runExitHandlers(): void {
   for (const handler of exitHandlers) handler()
 }
 
-/** Node emits no 'exit' event when a signal kills the process, so clean up here unless another handler exists. */
+/**
+ * Cleans up when a signal arrives, because Node emits no 'exit' event if a signal kills the process.
+ * Does nothing if other code handles the signal.
+ */
 function cleanUpOnSignal(signal: 'SIGINT' | 'SIGTERM'): void {
   if (hasOtherSignalHandler(signal, cleanUpOnSignal)) return
   runExitHandlers()

@@ -10,5 +10,8 @@ socket.on('end', () => (answer === '' ? process.exit(1) : process.stdout.write(a
 socket.end(JSON.stringify([process.env.SSH_ASKPASS_PROMPT || '', process.argv[2] || '']))
 `
 
-/** Command-line flag that makes the single executable act as the askpass program, since it cannot run script files. */
+/**
+ * Command-line flag that makes runbook act as the password helper (askpass) of `ssh`.
+ * The standalone runbook binary needs this flag, because it cannot run the helper as a separate script.
+ */
 export const ASKPASS_FLAG = '--askpass'

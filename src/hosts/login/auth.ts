@@ -57,7 +57,8 @@ export async function listAuthAttempts(
     const path = expandHome(file, home)
     const keyAgent = agent === undefined ? undefined : await agentLimitedToKey(path, agent, ssh2Module)
     if (keyAgent !== undefined) {
-      // The ssh-agent already offers this key, unless the SSH option IdentitiesOnly is set.
+      // Skip this key file, because the ssh-agent offers the same key anyway.
+      // With the SSH option IdentitiesOnly, the agent's keys are not offered automatically, so the key must be added.
       if (!route.identitiesOnly) return
       addAgent(`${file} (held by the agent)`, keyAgent)
     } else {
@@ -113,7 +114,10 @@ function passwordAttempts(username: string, password: string, unusable: string[]
   ]
 }
 
-/** Wraps the ssh-agent to offer the keys of these files first, because servers disconnect after a few wrong keys. */
+/**
+ * Returns an ssh-agent that offers the keys from `paths` before its other keys.
+ * The order matters, because servers disconnect after a few wrong keys.
+ */
 async function agentPreferringKeys(
   paths: readonly string[],
   socket: string,

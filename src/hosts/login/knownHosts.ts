@@ -70,7 +70,7 @@ export function verifyHostKey(
   if (unmarked.some(line => line.key === base64Key)) return { ok: true }
   if (unmarked.length > 0) return { ok: false, why: 'changed', expected: unmarked }
   // For a non-standard port, also check the host's known_hosts entries for port 22, as OpenSSH does.
-  // A key that is revoked there is rejected (unlike in OpenSSH), so that `accept-new` cannot trust it as new.
+  // Unlike OpenSSH, reject a key that is revoked for port 22. Otherwise `accept-new` would trust the revoked key as a new one.
   const onDefaultPort = port === 22 ? undefined : verifyHostKey(knownHosts, address, 22, key)
   if (onDefaultPort?.ok === true || onDefaultPort?.why === 'revoked') return onDefaultPort
   const authority = lines.filter(line => line.marker === 'cert-authority')
@@ -78,7 +78,10 @@ export function verifyHostKey(
   return { ok: false, why: 'unknown' }
 }
 
-/** Returns the algorithms of the host's keys in known_hosts. Asking for these makes the server present a known key. */
+/**
+ * Returns the algorithms of the host's keys in known_hosts.
+ * The client requests these algorithms, so that a server with several keys presents one that is already known.
+ */
 export function listKnownHostKeyAlgorithms(
   knownHosts: readonly KnownHost[],
   address: string,

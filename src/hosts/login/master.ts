@@ -219,8 +219,8 @@ function buildMasterArgs(
 }
 
 /**
- * Answers a passphrase or password prompt from `ssh`. Returns undefined for a password prompt that may come from a jump
- * host, so that this host's password is never sent to another host.
+ * Answers a passphrase or password prompt from `ssh`.
+ * Returns undefined if the password prompt may come from a jump host, which must never receive the target host's password.
  */
 async function answerSshPrompt(
   prompt: string,

@@ -120,7 +120,7 @@ export function expandHome(file: string, home: string): string {
 }
 
 function assertSshConfigSupported(host: Host, config: SshConfig): void {
-  // Ignoring KnownHostsCommand is safe, because that setting can only add trusted keys.
+  // Do not fail on the unsupported setting KnownHostsCommand. It only adds trusted host keys, so ignoring it is safe.
   const unsupported = config.unsupportedSettings.filter(setting => !setting.startsWith('KnownHostsCommand'))
   if (unsupported.length === 0) return
   throw new Unreachable(

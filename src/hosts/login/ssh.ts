@@ -19,9 +19,9 @@ import { errorMessage } from '../errors.ts'
 import { resultWithinTimeout } from '../timeout.ts'
 
 /**
- * Creates the function that opens SSH sessions. All sessions of a host share one auto-reconnecting connection, which
- * closes with the last session. Host keys are verified before any secret is sent.
- * A sudo failure is thrown by a session's first request.
+ * Creates the function that opens SSH sessions.
+ * All sessions to a host share one connection, which reconnects automatically and closes with the last session.
+ * Host keys are verified before any secret is sent. If sudo fails, the session's first request throws the error.
  */
 export function connectSsh(options: SshOptions): Connect {
   const links = new Map<string, { readonly link: HostLink; users: number }>()
@@ -107,7 +107,8 @@ function createTargetLink(target: SshTarget, jumpChain: readonly string[], share
     const name = jumpHost?.host.name ?? route.address
     if (jumpHost !== undefined) {
       jumpLink ??= acquire(jumpHost, [...jumpChain, target.key])
-      // Connect to the jump host first. Otherwise the hosts waiting for it could take all handshake slots and deadlock.
+      // Connect to the jump host before taking one of the limited slots for concurrent SSH handshakes.
+      // The jump host needs a slot too, and would never get one if the hosts behind it held them all.
       await jumpLink.link.connection()
     }
     return limitHandshakes(jumpHost === undefined ? name : `through ${name}`, () =>
@@ -143,7 +144,7 @@ interface AcquiredLink {
 interface SshTarget {
   readonly key: string
   readonly host: Host
-  /** Which of user and port are missing from this jump host's entry in the ProxyJump setting. */
+  /** The settings (user, port) that the ProxyJump entry for this jump host leaves unspecified. */
   readonly open?: readonly UnsetSshField[]
   /** The earlier jump hosts in the ProxyJump list, through which this jump host is reached. */
   readonly hops?: readonly JumpHop[]
@@ -230,7 +231,7 @@ async function openTunnel(
 }
 
 function createShellStartError(host: Host, output: string): Unreachable {
-  // Blame sudo only if the output mentions it. Otherwise a login script probably ended the shell.
+  // Report a sudo error only if the output mentions sudo. In other cases, a login script probably ended the shell.
   if (host.sudo !== 'no' && /sudo/i.test(output)) return sudoRefusedError(host, output)
   return new Unreachable(
     host.name,

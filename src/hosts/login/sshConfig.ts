@@ -149,7 +149,10 @@ export function createSshConfigReader(
   }
 }
 
-/** Runs `ssh -G` on the given configuration text. Uses a pipe because there may be no writable folder. */
+/**
+ * Runs `ssh -G` on the given configuration text.
+ * The text is piped in instead of saved to a temporary file, because there may be no writable folder.
+ */
 function querySshSettingsFromConfigText(
   sshProgram: string,
   configText: string,
@@ -189,7 +192,8 @@ export function parseSshConfig(text: string, originalHost: string): SshConfig {
     const value = valuesByName.get(name)?.[0]
     return value === 'none' ? undefined : value
   }
-  // `ssh -G` prints paths unquoted, even with spaces, so split only where the next word starts like a path.
+  // `ssh -G` separates paths with spaces and does not quote paths that contain spaces.
+  // So split at a space only if the next word looks like the start of a path.
   const files = (name: string): string[] =>
     (valuesByName.get(name) ?? [])
       .flatMap(value => value.split(/ +(?=[/~%$]|none$)/))

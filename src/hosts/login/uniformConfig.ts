@@ -35,8 +35,7 @@ function appliesToAllHosts(line: string): boolean {
     case 'match':
     case 'hostname':
     case 'canonicalizehostname':
-    // A proxy setting makes the config host-specific, because `ssh` skips the proxy when connecting to the proxy
-    // itself.
+    // A proxy setting never applies to all hosts: `ssh` does not use the proxy when the target is the proxy host itself.
     case 'proxyjump':
     case 'proxycommand':
       return false

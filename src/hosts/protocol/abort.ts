@@ -85,7 +85,10 @@ export async function abortJob(
     : { state: state as Exclude<AbortResult['state'], 'ended'> }
 }
 
-/** Shell script that cancels a job before it starts, by creating the file `sup` that the job needs to create itself. */
+/**
+ * Shell script that cancels a job that has not started yet.
+ * A job starts only if it is the first to create its file `sup`, so the script creates that file first.
+ */
 const CANCEL_SCRIPT = `home=/var/lib/runbook
 [ "$(id -u)" = 0 ] || home=$HOME/.runbook
 set -C

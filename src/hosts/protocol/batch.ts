@@ -23,8 +23,8 @@ export interface BatchStep {
 
 /**
  * Callbacks that report the progress of each step in a batch.
- * `already` reports a step that needed no change. Its `lost` argument is true after a reconnect, when the step may
- * already have run.
+ * `already` is called for a step that needed no change. If `lost` is true, the connection dropped earlier, so the step may have
+ * made its change before the drop.
  */
 export interface BatchListener {
   already(index: number, results: readonly Exit[], lost: boolean): void

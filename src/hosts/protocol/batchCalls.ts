@@ -30,7 +30,10 @@ export type BatchCall =
       readonly known: readonly [string, string]
       readonly line: CommandLine
     }
-  /** Marks the end of a step's checks. With `always`, the step has no success checks, so its commands always run. */
+  /**
+   * Tells the host that all checks of a step have been sent and that the step's commands follow.
+   * `always` is set if the step has no checks that could show the commands to be unnecessary.
+   */
   | { readonly call: 'act'; readonly always?: true }
   | { readonly call: 'effect'; readonly name: string; readonly seconds: number; readonly line: CommandLine }
   | { readonly call: 'put'; readonly path: string; readonly mode: string; readonly bytes: Uint8Array }

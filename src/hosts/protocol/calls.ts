@@ -14,8 +14,10 @@ export type AgentCall =
   /** Initializes the remote shell. `env` overrides the login environment for all commands. */
   | { readonly call: 'hello'; readonly nonce: string; readonly env?: CommandLine['env'] }
   /**
-   * Runs a read-only command: a single query ('probe'), several merged into one ('joint'), or a query that runs only if
-   * the merged one failed ('fallback').
+   * Runs a read-only command on the host.
+   * - 'probe': a single query
+   * - 'joint': several queries merged into one command
+   * - 'fallback': a single query that runs only if the merged command failed
    */
   | {
       readonly call: 'probe' | 'joint' | 'fallback'

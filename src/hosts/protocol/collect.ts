@@ -47,7 +47,10 @@ function decodeUtf8(bytes: Uint8Array): string {
   return new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
 }
 
-/** Calls `onLine` for each line. An overlong line is replaced by a notice, since splitting it could expose a secret. */
+/**
+ * Splits a stream into lines and calls `onLine` for each. A line that is too long is replaced by a notice.
+ * Cutting the line instead could split a secret in two, and the halves would not be masked.
+ */
 export function createLineSplitter(
   onLine: (text: string) => void,
   limit = MAX_OUTPUT_BYTES,

@@ -44,7 +44,7 @@ export function splitCurlOutputIntoQueryResults(
   { urls, members }: CombinedCurlRequest,
   exit: Exit,
 ): readonly (Exit | undefined)[] {
-  // curl's exit code is that of the last URL. A failure of an earlier URL shows only on stderr.
+  // Require an empty stderr as well as exit code 0. With several URLs, curl's exit code reflects only the last URL.
   const responses = exit.code === 0 && exit.stderr === '' ? parseCurlResponses(urls, exit.stdout) : undefined
   return members.map(({ shortcut }) => {
     const queryResponses = shortcut?.urls.flatMap(url => responses?.get(url) ?? []) ?? []

@@ -104,8 +104,9 @@ export function createHostLink(
           losses += 1
           hasAnswered ||= error.greeted
           const isPastDeadline = performance.now() - lastProgressMs > options.reconnectSeconds * 1000
-          // Give up if the remote shell repeatedly fails to start. If a shell worked earlier, the host is probably just
-          // overloaded, so keep trying until the deadline.
+          // Give up if the remote shell repeatedly fails to start.
+          // But if a shell has worked on this host before, the host is probably just overloaded, so keep trying until the
+          // deadline.
           const isRefused = !error.greeted && !connection.closed()
           if (isRefused && losses > 1 && (!hasAnswered || isPastDeadline)) throw options.refused(error.noise)
           if (!hasAnswered && losses > 1 && isPastDeadline)

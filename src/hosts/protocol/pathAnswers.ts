@@ -11,7 +11,10 @@ export interface PathQuery {
 export const MAX_PATHS_PER_CALL = 1_000
 const PLAIN_ABSOLUTE_PATH = /^\/[\w@%+=:,./ -]*$/
 
-/** Parses a command that inspects one path, so that many can share one `stat` call. Skips paths `stat` escapes. */
+/**
+ * Recognizes a command that only inspects one path, so that many such commands can be merged into one `stat` call.
+ * Returns undefined for other commands, and for paths with special characters, which `stat` would print escaped.
+ */
 export function parseAsSimpleAbsolutePathQuery({ argv, env, stdin }: CommandLine): PathQuery | undefined {
   const query = parsePathQueryCommand(argv)
   const hasNoInput = stdin === undefined && Object.keys(env).length === 0
@@ -46,7 +49,7 @@ export function splitPathResults(
     if (asks === 'path') return success(`${stat}\n`)
     const sum = sums.get(path)
     if (sum !== undefined) return success(`${stat}\n${sum}  -\n`)
-    // A symlink or unreadable file has no checksum in the combined output. Return undefined to query it alone.
+    // The host sent no checksum for this path. For a file or symlink, return undefined so that the path is queried again alone.
     return /^(regular|symbolic)/.test(stat) ? undefined : success(`${stat}\n`)
   })
 }

@@ -30,7 +30,10 @@ interface Waiter {
 /** Opening a shell costs the host about ten processes, so short tasks wait this long for an existing shell. */
 const BRIEF_TASK_WAIT_MS = 2000
 
-/** Maximum number of shells per connection. Below sshd's default limit of 10, which also counts closing sessions. */
+/**
+ * Maximum number of shells per SSH connection.
+ * sshd allows 10 by default, but also counts sessions that are still closing, so this limit leaves a margin.
+ */
 export const MAX_SHELLS = 8
 
 /** Opens shells on demand, up to `maxShells`, and keeps them open. Lowers the limit if the server refuses a channel. */

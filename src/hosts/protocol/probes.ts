@@ -57,7 +57,10 @@ export async function runProbes(
   return lines.map(line => results.get(line) ?? repeated.get(line) ?? UNANSWERED)
 }
 
-/** Runs a command that blocks until an event occurs on the host. Returns 'failed' if SSH sessions are too scarce. */
+/**
+ * Runs a command that blocks until an event occurs on the host (a long poll).
+ * Returns 'failed' if the SSH server allows too few sessions to spare one for waiting.
+ */
 export async function runLongPollIfEnoughShells(
   link: HostLink,
   line: CommandLine,
@@ -115,7 +118,10 @@ function groupPathQueries(lines: readonly CommandLine[], timeoutMs: number): rea
   })
 }
 
-/** Runs queries in parallel on the idle shells. Uses one shell if the caller also reads the lock, to keep the order. */
+/**
+ * Runs queries in parallel on the host's idle shells.
+ * If the caller also wants the state of the host's lock, uses a single shell, so that the lock is read before any query.
+ */
 async function spreadOverShells(
   link: HostLink,
   groups: readonly CallGroup[],
@@ -148,7 +154,8 @@ async function sendProbes(
   if (calls.length === 0) return []
   const leaseCalls: readonly AgentCall[] =
     onLease === undefined ? [] : [{ call: 'lease', id: calls.length, act: { verb: 'look' } }]
-  // Add extra time for each curl call that serves several queries, so that it cannot use up other commands' time.
+  // Extend the timeout for each curl call that merges several queries.
+  // Without the extension, a slow curl call would leave the other commands too little time.
   const jointMs = calls.filter(({ call }) => call === 'joint').length * SHORTCUT_SECONDS * 1000
   return link.use(async shell => {
     const outputs = calls.map(() => ({ out: createOutputBuffer(), err: createOutputBuffer() }))

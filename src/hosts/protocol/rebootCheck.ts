@@ -1,7 +1,10 @@
 import { sendAndAwaitResponse, RESPONSE_GRACE_MS } from './request.ts'
 import type { Shell } from './shell.ts'
 
-/** A time on two clocks, because the monotonic clock stops during suspend and the wall clock can be set back. */
+/**
+ * A moment recorded on both the wall clock and the monotonic clock.
+ * Neither is reliable alone: the wall clock can be set back, and the monotonic clock stops while the machine is suspended.
+ */
 export interface Timestamp {
   readonly wallMs: number
   readonly awakeMs: number
@@ -12,8 +15,8 @@ export function currentTimestamp(): Timestamp {
 }
 
 /**
- * True unless the host's uptime proves that it has not rebooted since the command was sent.
- * After a reboot, resending is unsafe, because the host may have forgotten that it already started the command.
+ * Checks whether the host may have rebooted since a command was sent. Returns false only if the uptime rules out a reboot.
+ * A rebooted host may have forgotten that it started the command, so resending could run the command twice.
  */
 export async function hostMayHaveRebootedSince(shell: Shell, sent: Timestamp): Promise<boolean> {
   const now = currentTimestamp()

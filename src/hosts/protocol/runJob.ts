@@ -75,7 +75,8 @@ export async function runJob(target: JobHost, line: CommandLine, options: ExecOp
         if (options.attachOnly) return finish(undefined, NOTES.neverSeen)
         if (job.isStarted) return finish(undefined, NOTES.forgotten)
         if (performance.now() > startDeadline) {
-          // Cancel the job. Otherwise it could still start later, in parallel with a retry.
+          // The job has not started in time, so cancel it. If left pending, it could start later and run at the same time as a
+          // retry.
           if (await cancelUnstartedJob(target, options.job)) return finish(NOT_STARTED_CODE, NOTES.cancelled)
           startDeadline = Number.POSITIVE_INFINITY
         }
