@@ -174,8 +174,8 @@ export async function findNamedOrNewestBackupSet(
 }
 
 /**
- * Throws if the backup that a plan's irreversible steps rely on is missing or incomplete. Only warns if the backup store is
- * unreadable from this machine.
+ * Checks that a backup is still complete in the backup store, and throws if not. If this machine cannot read the store, only
+ * prints a warning.
  */
 export async function requireBackupInStore(set: string, playbook: ValidPlaybook, io: Io): Promise<void> {
   const { store } = requireBackupSpec(playbook)

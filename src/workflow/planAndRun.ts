@@ -73,7 +73,10 @@ export interface PlanRequest {
   readonly brief?: boolean
   /** Treat an interrupted run as failed, so that `--on-failure rollback` applies to it too. */
   readonly rollsBackIfInterrupted?: true
-  /** Called before the plan is shown. Returns true to skip this plan because another plan must run first. */
+  /**
+   * Called before the plan is shown. If it returns true, the plan is neither shown nor run, so that the caller can run
+   * another plan first.
+   */
   readonly defer?: (seen: Survey) => boolean
   readonly out?: string
   /** Compares the new plan with a previously saved plan, and throws if they differ. Also called in a dry run. */
@@ -131,8 +134,8 @@ async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): P
   const { playbook, optionalHosts } = request
   const hosts = await readHosts(playbook, request.products, args.dryRun ? 'look' : 'change', io, request.pins)
   try {
-    // Before a recovery, garbage collection or backup, check whether the hosts have lost data that a backup still has. These
-    // commands would hide such a loss.
+    // Check whether the hosts have lost data that could still be restored from a backup. Without this check, a recovery,
+    // garbage collection or new backup would succeed on the empty hosts, and nobody would notice the loss.
     const surveyed = ['recover', 'collect', 'backup'].includes(request.by?.verb ?? '')
       ? await addFindingIfLostDataIsInBackup(playbook, hosts.seen, hosts, io)
       : hosts.seen
@@ -175,7 +178,10 @@ function choosePlanStream({ output, dryRun }: RunArgs, io: Io): (text: string) =
   return output === 'json' && !dryRun ? io.err : io.out
 }
 
-/** Throws if a safety rule rejects the plan. If another run has locked the hosts, reports that as the likely cause. */
+/**
+ * Throws if the plan has errors. If another run has locked the hosts, throws an error about that lock instead, because that
+ * run's unfinished changes are the likely cause.
+ */
 async function rejectPlanIfItHasErrors(request: PlanRequest, hosts: HostsRead, args: RunArgs): Promise<void> {
   const { seen: survey, sessions } = hosts
   try {
@@ -253,7 +259,8 @@ function createRun(
     ...(command && { by: command }),
     ...(args.continues && { winds: args.continues }),
   }
-  // Record fingerprints of the playbook, to detect later edits. A migration has two playbooks, and gets no fingerprints.
+  // Store the playbook's digest and git commits, so that `runbook resume` can detect later edits. Skip this for a migration,
+  // because it has two playbooks.
   const inputs =
     command?.verb === 'migrate'
       ? undefined

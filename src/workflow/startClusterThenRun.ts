@@ -12,7 +12,8 @@ export async function startClusterThenRun(request: PlanRequest, args: RunArgs, i
   const { topology, without: lost } = request.playbook
   const cluster = { isStopped: false }
   const defer = ({ findings, facts, plan }: Survey): boolean => {
-    // A new DTR replica also needs a running cluster: dead replicas block its join, and a stopped cluster hides them.
+    // Start the cluster first if planning failed because it is stopped, or if a DTR replica is to join. A replica cannot
+    // join while another one is dead, and only a running cluster shows which replicas are dead.
     const needsRunningCluster =
       findings.some(({ code }) => STOPPED_CLUSTER_CODES.includes(code)) ||
       plan.steps.some(({ kind }) => kind === 'dtr.join')

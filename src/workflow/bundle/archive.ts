@@ -50,7 +50,10 @@ export async function readImageArchive(path: string): Promise<SavedImages | unde
   }
 }
 
-/** Returns a tar entry's size, plus its unpacked size if it is compressed. Docker Engine 29 and later compress layers. */
+/**
+ * Returns the disk space that one file of an image archive needs. For a compressed layer (Docker Engine 29 and later), this
+ * is the compressed size plus the unpacked size.
+ */
 async function estimatePackedPlusUnpackedSize(entry: ReadEntry): Promise<number> {
   const stream = entry.pipe(new PassThrough())
   const head = await peekStream(stream, ZSTD_MAGIC.length)

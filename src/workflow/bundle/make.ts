@@ -90,7 +90,8 @@ function createArchiveFinder(
     const listed = previousList?.archives.find(
       entry => entry.product === product && entry.version === version,
     )
-    // Distrust a recorded unpacked size that is close to the file size: older runbook versions recorded the compressed size.
+    // Older runbook versions wrongly stored an archive's file size as `unpackedBytes`. So reuse the stored entry only if
+    // `unpackedBytes` is clearly larger than the file.
     const isReusable = listed && listed.unpackedBytes > 1.1 * listed.bytes && files.includes(listed.file)
     if (isReusable && (await hashFile(join(folder, listed.file))) === listed.sha256) return listed
     for (const file of files) {

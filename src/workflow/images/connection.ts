@@ -18,7 +18,7 @@ export interface RegistryRequest {
   readonly isUnsafeToRetry?: true
   /** Timeout for receiving the response headers. */
   readonly timeoutMs?: number
-  /** Maximum total time that this request waits between retries. It can only shorten the connection's limit. */
+  /** Limit on the total wait between this request's retries. Ignored if the connection's own limit is lower. */
   readonly waitMs?: number
 }
 
@@ -47,7 +47,7 @@ const HEADERS_TIMEOUT_MS = 60_000
 /** Timeout for an open connection on which no body data arrives. */
 const BODY_TIMEOUT_MS = 120_000
 const DEFAULT_RETRY_WAIT_MS = 60_000
-/** Factor by which the total retry time grows if the registry answers 429 (rate limit). Gives 15 minutes by default. */
+/** If the registry answers 429 (rate limit), keep retrying this many times longer than usual: 15 minutes by default. */
 const RATE_LIMIT_PATIENCE = 15
 
 /**

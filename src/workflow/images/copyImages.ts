@@ -54,7 +54,8 @@ export function createImageCopier(clock: Clock, waitMs?: number): CopyImages {
     return withRegistry(request.copy, connection, async source => {
       if (request.last) await waitForMode('read-only', request.copy, source, connection)
       return withRegistry(request.into, connection, async target => {
-        // When a migration is reversed, the target registry has just left read-only mode, so wait until it accepts pushes.
+        // A reverse migration copies images back to the old registry, which was read-only until a moment ago. Wait until it
+        // accepts pushes.
         if (request.reverse && !options.look) await waitForMode('writable', request.into, target, connection)
         const pass = (): Promise<CopyResult> => copyAllImages(source, target, request, options)
         return request.quietSeconds === undefined
@@ -200,12 +201,13 @@ async function copyImage(job: ImageJob, pass: Pass): Promise<void> {
     if (!reference.includes(':')) return
     throw new IncompleteImageError('the source registry no longer has this image')
   }
-  // Do not rely on the tag list fetched earlier if clients already push to the target registry: the tag may exist by now.
+  // `keepsNewer` means that clients already push to the target registry. They may have created this tag after we listed the
+  // target's tags, so ask the target again.
   const mayExistInTarget =
     job.mayExistInTarget || (pass.keepsNewer && (await target.repositories.mayExist(names.target)))
   const targetDigest = mayExistInTarget ? await target.getDigest(names.target, reference) : null
-  // If the target's tag points to an image that the source registry lacks, a client has pushed a newer image. Keep that tag,
-  // and copy the older image without a tag.
+  // Do not overwrite a tag that a client has pushed to the target registry. Such a tag points to an image that the source
+  // registry does not have. In that case, copy the source's image by digest, without the tag.
   if (
     pass.keepsNewer &&
     targetDigest !== null &&

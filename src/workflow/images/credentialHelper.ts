@@ -24,7 +24,8 @@ export function askCredentialHelper(
         resolve({ username: stringOrEmpty(username), password })
         return
       }
-      // Credential helpers report errors on stdout. Use stdout only after a failure, because otherwise it may hold a secret.
+      // Credential helpers print their errors on stdout. On success they print the password there, so include stdout in the
+      // error message only if the helper failed.
       const output = error === null || answer !== undefined ? stderr : `${stderr}\n${stdout}`
       const reason = output.trim().split('\n').at(-1)?.slice(0, 200) ?? ''
       const [message, help] =

@@ -25,7 +25,8 @@ export async function downloadBlob(
   async function* readChunks(): AsyncIterable<Buffer> {
     let received = 0
     for (let attemptsLeft = MAX_CONTINUATIONS; ; attemptsLeft--) {
-      // Status 206 means that the download resumes. A server that ignores the `Range` header restarts at byte 0.
+      // 206 means that the server sends only the remaining bytes. Otherwise it ignored `Range` and sends the whole blob
+      // again.
       let position = reply.status === 206 ? received : 0
       try {
         for await (const chunk of reply.body as AsyncIterable<Buffer>) {

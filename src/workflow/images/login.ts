@@ -58,7 +58,7 @@ export interface AuthenticatedClient {
 
 /**
  * Creates a registry client that logs in with basic authentication or bearer tokens, whichever the registry asks for.
- * A streamed upload cannot be repeated after a 401, so callers must obtain its token with an earlier request.
+ * Before a streamed upload, send an ordinary request to obtain the token: a stream cannot be sent again after a 401.
  */
 export async function createAuthenticatedClient(
   connection: RegistryConnection,
@@ -106,7 +106,8 @@ export async function createAuthenticatedClient(
     async call(purpose, request) {
       if (new URL(request.at, registryUrl).origin !== registryUrl.origin) return connection.call(request)
       if (helper === undefined) return sendWithToken(purpose, request)
-      // Credential helper logins expire within hours, so renew a rejected login and retry. Amazon ECR rejects with 403.
+      // A login from a Docker credential helper expires within hours. If the registry rejects it, ask the helper for a new
+      // login and retry. Status 403 counts as a rejection too, because Amazon ECR uses it for expired logins.
       const usedLogin = login
       const result = await sendWithToken(purpose, request).catch((error: unknown) => {
         if (error instanceof RegistryError && [400, 401, 403].includes(error.status ?? 0)) return error

@@ -21,7 +21,10 @@ export interface Parts {
   readonly blobs: readonly Part[]
 }
 
-/** Accepted manifest types, best first. The list must be complete, or a registry converts the manifest and changes its digest. */
+/**
+ * Manifest types for the `Accept` header, best first. If an image's type were missing here, the registry would convert its
+ * manifest to another type, which changes the digest.
+ */
 export const MANIFEST_TYPES = [
   'application/vnd.oci.image.index.v1+json',
   'application/vnd.docker.distribution.manifest.list.v2+json',
@@ -36,8 +39,8 @@ export const MANIFEST_TYPES = [
 const DIGEST = /^[a-z0-9]+(?:[+._-][a-z0-9]+)*:[a-f0-9]{32,}$/
 
 /**
- * Computes a manifest's digest. Schema 1 signatures are excluded, because registries sign the manifest again for each
- * request.
+ * Computes a manifest's digest. In the old schema 1 format, the signatures are left out of the hash, because the registry
+ * creates new ones for each request.
  */
 export function computeManifestDigest(bytes: Buffer): string {
   return `sha256:${createHash('sha256')

@@ -47,7 +47,10 @@ function createReadOnlySwitchTimeoutError(wantedMode: Mode, host: string, member
   )
 }
 
-/** Tests whether a registry replica accepts pushes. An error that a restart could explain is returned, not thrown. */
+/**
+ * Tests whether a registry replica accepts pushes. If the replica may just be restarting, returns the error instead of
+ * throwing it.
+ */
 async function probeReplicaWritability(
   replica: OpenImageRegistry,
   repository: string,

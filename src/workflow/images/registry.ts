@@ -137,7 +137,8 @@ function createManifestApi(request: CheckedRequest): Pick<Registry, 'getDigest' 
         at: `/v2/${repository}/manifests/${reference}`,
         headers: { 'content-type': type },
         body: bytes,
-        // Retry only briefly, because Docker Registry 2 rejects unsupported manifests with status 500.
+        // If the manifest has a format that registries often reject, stop retrying after 2 seconds. Docker Registry 2
+        // rejects such a manifest with status 500, which looks like a temporary error.
         ...(getManifestRejectionAdvice({ bytes }) !== undefined && { waitMs: 2000 }),
       }
       const reply = await request(`${repository} push`, call, [201])

@@ -9,7 +9,10 @@ export interface RepositoryApi {
   readonly vendor: 'DTR' | 'Harbor' | 'other'
   /** Lists all repository names, such as 'team/app'. */
   readonly list: () => AsyncIterable<string>
-  /** Returns false if the repository is known to be missing. DTR and Harbor answer 401, not 404, for a missing repository. */
+  /**
+   * Returns false if the repository is known to be missing. Ask this before reading from a repository: DTR and Harbor answer
+   * such a read with a misleading 401 if the repository is missing.
+   */
   readonly mayExist: (repository: string) => Promise<boolean>
   /** Creates what the registry requires before the first push, such as a repository or project, with private visibility. */
   readonly prepare: (repository: string) => Promise<void>
@@ -73,7 +76,10 @@ function createDtrApi(request: CheckedRequest, path: string): RepositoryApi {
   }
 }
 
-/** Uses Harbor's own API, because its standard catalog is for administrators only and pushes need an existing project. */
+/**
+ * Lists repositories and creates projects through Harbor's own API. The standard registry API is not enough: Harbor lets
+ * only administrators list its catalog, and accepts pushes only into an existing project.
+ */
 function createHarborApi(request: CheckedRequest): RepositoryApi {
   const knownProjects = new Set<string>()
   const getProject = (repository: string): string => repository.split('/')[0] ?? ''

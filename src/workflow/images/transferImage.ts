@@ -14,7 +14,7 @@ import type { Registry } from './registry.ts'
 
 const PARALLEL_LAYERS = 3
 const MAX_UPLOAD_ATTEMPTS = 4
-/** Maximum number of uploaded layers to remember, so that other repositories can mount them instead of uploading them again. */
+/** Maximum number of uploaded layers to remember. A remembered layer is linked into other repositories, not sent again. */
 const MAX_CACHED_LAYERS = 50_000
 const MAX_MANIFEST_DEPTH = 4
 
@@ -45,7 +45,7 @@ export function createImageTransfer(source: Registry, target: Registry): ImageTr
     const { digest } = part
     const earlierTransfer = layerLocations.get(digest)
     const transfer = (async () => {
-      // If the same layer is already being uploaded, wait for that upload, which yields the repository that has the layer.
+      // Another image may be uploading the same layer. Wait for that upload; `holder` is the repository that received it.
       const holder = await earlierTransfer
       if (holder === repository || (await target.hasBlob(repository, digest))) return repository
       if (holder !== undefined && (await target.mount(repository, digest, holder))) return repository

@@ -93,7 +93,8 @@ export function createUploadApi(request: CheckedRequest, url: string, chunkBytes
         await cancelUpload(session)
         if (!hasStatus(error, ...CHUNKS_UNSUPPORTED_STATUSES)) throw error
         acceptsChunks = false
-        // The registry rejects chunked uploads. Throw an error without a status, which makes the caller retry without chunks.
+        // The registry does not support chunked uploads. Rethrow the error without its HTTP status: the caller then treats
+        // it as temporary and retries, and the retry sends the blob in one piece.
         throw new RegistryError(error.message, error.help)
       }
       return finishUpload(session, digest, Buffer.alloc(0))
@@ -138,9 +139,9 @@ async function sendChunk(
 }
 
 /**
- * Returns where to send an upload's next request. Uses only the path of the `Location` header, because a registry behind a
- * TLS proxy reports the wrong scheme or host.
- * @param url the registry's URL; if given, a location on a different HTTPS server is returned as a full URL
+ * Returns the address for an upload's next request, from the `Location` header. Normally returns only the path, because a
+ * registry behind a TLS proxy reports the wrong scheme or host.
+ * @param url the registry's URL; pass it to get a full URL when the header points to another HTTPS server
  */
 function resolveNextUploadUrl({ headers }: RegistryResponse, requestedPath: string, url?: string): string {
   const location = new URL(headers.get('location') ?? requestedPath, new URL(requestedPath, url ?? PATH_BASE))

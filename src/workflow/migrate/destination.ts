@@ -24,7 +24,7 @@ export interface Destination {
   readonly dtrPlaybook: ValidPlaybook
   readonly target: ImageRegistry
   readonly selection: Selection
-  /** Addresses of the servers that take over DTR's host name. Absent if clients switch to a new host name instead. */
+  /** Addresses of the new registry's servers, if they take over the old DTR registry's host name. Absent otherwise. */
   readonly servers?: Handover['servers']
   readonly openRegistry?: Omit<MigrationPlaybooks, 'dtrPlaybook'>
   readonly products: (way: Handover['way']) => readonly Product[]

@@ -172,8 +172,8 @@ async function planTagImmutabilityRule(harbor: Harbor, project: Project): Promis
 }
 
 /**
- * Plans Harbor's tag retention policy, but does not schedule it. Copied images have lost their original push dates, so the
- * policy would delete the wrong tags.
+ * Plans the creation of Harbor's tag retention policy. The policy gets no schedule, so it does not run by itself. It would
+ * delete the wrong tags, because Harbor takes the day of the migration as the push date of every copied image.
  */
 async function planRetention(
   harbor: Harbor,
@@ -260,7 +260,7 @@ function planMirror(
       override: true,
       filters: [{ type: 'name', value: source }],
       dest_namespace: destination.split('/').slice(0, -1).join('/'),
-      // In Harbor's API, -1 replaces all parts of the repository path except the last.
+      // In Harbor's API, -1 means: keep only the last part of the repository's path, and put it under the target namespace.
       dest_namespace_replace_count: -1,
       ...(direction === 'pull'
         ? {

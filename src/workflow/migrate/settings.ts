@@ -75,7 +75,8 @@ export function importSettings(
       if (!yes) await confirmAction(`Make ${pluralize(count, 'change')} in ${host}`, io)
       const creations = planned.filter(({ createsProject }) => createsProject)
       const failures = await applyHarborChangesAndListFailures(creations)
-      // After creating projects, plan the other changes again: they depend on the id and first member that Harbor assigned.
+      // If projects were just created, compute the remaining changes again. They depend on each new project's id and initial
+      // member, which Harbor assigns at creation.
       if (failures.length === 0)
         failures.push(
           ...(await applyHarborChangesAndListFailures(

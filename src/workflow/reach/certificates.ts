@@ -31,8 +31,8 @@ export function checkCustomCertificates(
 }
 
 /**
- * Reports certificate problems with the plan. A problem blocks the plan only if the plan installs that certificate or
- * adds a UCP manager that the certificate does not cover.
+ * Checks the playbook's TLS certificates and adds the problems to `findings`. A problem blocks the run in two cases only:
+ * the plan installs the faulty certificate, or it adds a UCP manager that the certificate does not cover.
  */
 export function addCertificateFindings<S extends Pick<Survey, 'plan' | 'facts' | 'findings'>>(
   surveyed: S,

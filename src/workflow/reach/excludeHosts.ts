@@ -32,7 +32,7 @@ export function parseWithoutFlag(text: string | undefined, { hosts }: Topology):
   return [...new Set(excluded)].sort()
 }
 
-/** Finding code for a step that cannot be planned because a host did not answer a query. */
+/** Code of the error "a step cannot be planned, because a host did not answer a query". */
 const UNDECIDED = 'RB0909'
 
 /** Removes the steps that need an excluded host from a plan, and reports which steps were removed. */

@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs'
 import { type Bytes, StoreError } from '../../run/store.ts'
 import type { FileRange } from '../../run/world.ts'
 
-/** Chunk size for reading a file to upload. Uploads do not share chunks, because that causes more garbage collection. */
+/** Chunk size for reading a file to upload. Each upload reads its own chunks: sharing them costs more garbage collection. */
 const PIECE_BYTES = 128 * 1024
 
 export async function* streamFileRange(range: Pick<FileRange, 'file' | 'from' | 'length'>): Bytes {

@@ -47,7 +47,7 @@ export async function loadValidPlaybook(
   const path = resolve(io.cwd, file)
   const set = io.set !== undefined && io.set.length > 0 ? io.set : getSetValues(path)
   rememberSetValues(path, file, set)
-  // Certificates are not checked here, because their severity depends on whether the plan installs them.
+  // TLS certificates are checked later, once the plan exists: a bad certificate matters only if the plan uses it.
   const loaded = await loadWithAllRules(rules =>
     loadPlaybook(io.cwd === workingFolder() ? file : path, rules, set),
   )

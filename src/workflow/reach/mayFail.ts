@@ -14,7 +14,10 @@ export function applyMayFailFlag(playbook: ValidPlaybook, mayFail: number | unde
   return { ...playbook, topology: { ...playbook.topology, mayFail } }
 }
 
-/** Removes the unreachable hosts from the plan if the playbook's `mayFail` setting tolerates the failure of all their steps. */
+/**
+ * Removes the unreachable hosts from the plan, but only if the playbook's `mayFail` setting allows all steps on those hosts
+ * to fail.
+ */
 export function excludeTolerableUnreachable(surveyed: Survey): Survey {
   const unreachable = [...surveyed.unreachable.keys()].sort()
   const failing = new FailedHosts()

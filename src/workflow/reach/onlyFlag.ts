@@ -132,7 +132,8 @@ function resolveOnlyTerm(word: string, topology: Topology): OnlyTerm {
     return isStep ? { word, step: name } : undefined
   }
   const [, kind, rest = ''] = /^(host|step):(.*)$/.exec(word) ?? []
-  // Look up the text with its 'host:' or 'step:' prefix first, because a step's name may itself start with that prefix.
+  // Try the whole word as a name first, because a step may really be named 'host:x'. Only then treat 'host:' or 'step:' as a
+  // prefix that says which kind of name follows.
   const term = resolve(undefined, word) ?? (kind === undefined ? undefined : resolve(kind, rest.trim()))
   if (term !== undefined) return term
   const candidates = kind === 'host' ? hostNames : kind === 'step' ? [...names] : [...hostNames, ...names]

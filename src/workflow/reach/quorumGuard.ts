@@ -8,8 +8,8 @@ import { excludeHosts } from './excludeHosts.ts'
 import type { Survey } from './survey.ts'
 
 /**
- * Reports an error for each step that would break a quorum, or is irreversible and lacks a recent backup.
- * Excluded hosts are removed from the plan first.
+ * Adds an error for each unsafe step of the plan. A step is unsafe if it would leave a cluster without a majority of its
+ * members. An irreversible step is also unsafe if there is no recent backup. Steps on excluded hosts are dropped first.
  * @param needsBackup false for plans that are themselves a recovery or a reset
  */
 export function addSafetyFindings<S extends Pick<Survey, 'plan' | 'facts' | 'findings' | 'refs'>>(

@@ -42,7 +42,7 @@ interface Connection {
   readonly sessions: Sessions
 }
 
-/** Detects that the plan would install an empty cluster or registry although the backup store still has its data. */
+/** Returns advice to restore a backup if the plan would install an empty cluster or registry whose data is in a backup. */
 async function findRestorable(
   playbook: ValidPlaybook,
   survey: Survey,
@@ -50,7 +50,8 @@ async function findRestorable(
   io: Io,
 ): Promise<Restorable | undefined> {
   const { topology, without } = playbook
-  // Error RB1210 means that the cluster still runs on managers that were removed from the playbook, so nothing is lost.
+  // Error RB1210 means that the cluster still runs, but on managers that the playbook no longer lists. Its data is then not
+  // lost, so no restore is suggested.
   const runsElsewhere = survey.findings.some(
     ({ code, severity }) => code === 'RB1210' && severity === 'error',
   )
@@ -117,7 +118,7 @@ async function listSets(
 /** Returns the mismatches between the playbook and a backup that would prevent restoring that backup. */
 function findRestoreBlockers(topology: Topology, backupSet: BackupSet, facts: Facts): readonly Finding[] {
   if (!backupSet.parts.includes('swarm')) return []
-  // Pass an empty host state to the swarm check, so that it compares only the playbook with the backup.
+  // The empty map stands for the hosts' current state. It makes `checkSwarmRestore` compare only playbook and backup.
   const findings = [
     ...checkSwarmRestore(topology, backupSet, new Map()),
     ...checkRestoreStorage(topology, backupSet, facts),

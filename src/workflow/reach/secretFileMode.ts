@@ -12,7 +12,7 @@ export function findSecretFilePermissionProblem(
   const mode = statSync(path).mode & 0o777
   if ((mode & 0o077) === 0) return undefined
   try {
-    // Detect a read-only mount: a chmod to the file's current mode changes nothing, but fails with EROFS there.
+    // Test for a read-only mount by setting the mode that the file already has. On such a mount, this fails with EROFS.
     chmod(path, mode)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EROFS') return undefined

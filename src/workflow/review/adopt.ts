@@ -89,7 +89,8 @@ export async function adoptCluster(options: AdoptOptions, createWorld: WorldFact
     first.facts.get(factKey({ fact: 'docker.swarm', host: options.address })),
     'nodeId',
   )
-  // The first manager keeps the address that the user gave. The other nodes get the addresses that Docker Swarm reports.
+  // For the manager that runbook connected to, keep the address that the user gave. For the other nodes, use the addresses
+  // that Docker Swarm reports.
   const nodeHosts = nodes
     .filter(node => node.os.toLowerCase() !== 'windows')
     .map((node): [HostName, HostSpec] => [

@@ -66,7 +66,7 @@ export function signText(text: string, key: string, namespace: string, io: Pick<
 export interface ApprovalContext {
   /** People whose review in a pull request approves the plan. */
   readonly reviewers?: readonly string[]
-  /** All names under which the author of the change appears in approvals.yml. */
+  /** The names in approvals.yml that belong to the person who requested the change. One person may have several entries. */
   readonly requesters?: readonly string[]
 }
 
@@ -161,8 +161,10 @@ export interface RequiredApprovals {
 }
 
 /**
- * Reads the approval rules from the base branch. Returns undefined if no branch is given and no approvals are needed.
- * @throws Quit if the branch has no rules, or if a CI job gives no branch although a rules file exists
+ * Reads the approval rules (approvals.yml) from the git branch given by `--approvals-from`. Returns undefined if no branch
+ * is given.
+ * @throws Quit if that branch has no approvals.yml
+ * @throws Quit if a CI job gives no branch although the playbook has an approvals.yml beside it
  */
 export function findRequiredApprovals(
   args: ApprovalArgs,

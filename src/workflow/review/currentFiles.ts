@@ -30,8 +30,8 @@ interface PlannedFile {
 }
 
 /**
- * Reads the current content of the files that the plan will write, to show diffs. Skips files with secrets, because the
- * old content may hold a previous secret that cannot be masked.
+ * Reads the files that the plan will overwrite on the hosts, to show diffs. Skips files that contain secrets: the host's
+ * copy may hold an old secret, which runbook does not know and so cannot mask.
  */
 export async function readCurrentFiles(
   survey: Survey,

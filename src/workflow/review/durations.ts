@@ -6,7 +6,7 @@ import { loadRun, listRunIds } from '../runs/runFolder.ts'
 
 /** Number of recent runs from which step durations are estimated. */
 const MAX_RUNS = 10
-/** Maximum size of a run journal that is used for duration estimates. A larger one takes longer to read than planning. */
+/** Duration estimates skip run journals above this size, because reading one would take longer than the planning itself. */
 const MAX_JOURNAL_BYTES = 8 * 1024 * 1024
 /** Duration estimates stop reading the journals of older runs once this many bytes have been read. */
 const ENOUGH_BYTES = 512 * 1024

@@ -32,7 +32,7 @@ export function suggestNextCommands(report: Omit<StatusReport, 'next'>, file: st
 
 function suggestExplainOrApply(report: Omit<StatusReport, 'next'>, target: string): readonly string[] {
   const errorCodes = report.findings.flatMap(({ severity, code }) => (severity === 'error' ? code : []))
-  // If the status has errors, suggest `runbook explain` for each of them, since they would block `runbook plan` too.
+  // Suggest `runbook explain` for each error. Suggesting `runbook plan` is useless, as the same errors would block it.
   if (errorCodes.length > 0) return [...new Set(errorCodes)].map(code => `runbook explain ${code}`)
   if (hasDriftOnReachableHosts(report)) return [`runbook plan ${target}`, `runbook apply ${target}`]
   return []

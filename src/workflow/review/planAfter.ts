@@ -52,8 +52,8 @@ export async function planAfter(
 }
 
 /**
- * Returns the success checks of the irreversible steps that the user has added since the earlier plan.
- * A simulation has no real data, so it cannot tell whether these steps would delete anything.
+ * Finds the user's irreversible steps that are new since the earlier plan, and returns their "already done" checks. The
+ * caller must not trust these checks on simulated hosts: with no real data there, a deletion would look already done.
  */
 function listChecksOfNewIrreversibleSteps(plan: Plan, earlier: Plan): readonly Check[] {
   const listGoals = ({ steps }: Plan): readonly Check[] =>

@@ -33,7 +33,7 @@ const MAX_PARALLEL_STEPS = 10
 export interface SimulatedHosts {
   readonly from: string
   readonly simulation: Simulation
-  /** Checks from the earlier playbook's steps that cannot be simulated, and are assumed to pass. */
+  /** Checks that the simulation cannot evaluate and assumes to pass. They come from the playbook given with `--after`. */
   readonly assumed?: readonly Check[]
 }
 
@@ -159,7 +159,8 @@ export async function rehearsePlan(
   const [simulatedIds, realIds] = [listPendingStepIds(simulated), listPendingStepIds(planned)]
   const extraIds = simulatedIds.filter(id => !realIds.includes(id))
   const missingIds = realIds.filter(id => !simulatedIds.includes(id))
-  // Count the steps that the simulated hosts do not need. An offline plan may have such steps, as it assumes empty hosts.
+  // A plan made offline assumes empty hosts, so it may contain steps that are already done on the simulated hosts. Count
+  // those steps in `held`, and tolerate them. Any other difference between the two plans is an error.
   const held = planned.level === 'offline' && extraIds.length === 0 ? missingIds.length : 0
   if (held === 0 && extraIds.length + missingIds.length > 0)
     throw new Quit(

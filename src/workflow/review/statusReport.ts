@@ -41,7 +41,7 @@ export async function buildStatusReport(
   const facts: Facts = new Map([...planned, ...more.facts])
   const nowMs = world.clock.now()
   const steps = new Map(plan.steps.map(step => [step.id, step]))
-  // Treat unreachable hosts as lost when choosing recovery procedures.
+  // When choosing which recovery procedures to suggest, assume that the unreachable hosts are permanently lost.
   const lost = [...unreachable.keys()].sort()
   const recipes = findApplicableRecoveryRecipes({ topology, facts, lost }).map(({ name }) => name)
   const health = wanted.flatMap(product => product.health?.(topology, facts) ?? [])
@@ -63,7 +63,8 @@ export async function buildStatusReport(
     quorums: computeQuorumMargins(plan.quorums, facts),
     drift: forecastPlan(plan, planned).flatMap(({ step: id, will, changedBy, because }) => {
       const step = steps.get(id)
-      // Do not report a step as drift if it always runs, or runs only in reaction to another step's change.
+      // Drift means that a host differs from the playbook. So leave out the steps that run every time, and those that run
+      // only because another step changes something.
       const isAsWanted = will === 'hold' || changedBy !== undefined || because !== undefined
       return isAsWanted || step === undefined || step.opaque ? [] : [{ step: id, title: step.title, will }]
     }),

@@ -20,7 +20,10 @@ const sectionByProduct: { readonly [product: string]: SupportedProduct } = {
   DTR: 'dtr',
 }
 
-/** Reports the end-of-support dates of the installed software. A passed date is never an error, so monitoring keeps passing. */
+/**
+ * Reports the end-of-support dates of the installed software. A date in the past is never an error, so that it does not make
+ * a monitoring job fail.
+ */
 export function reportSupportDates(
   topology: Topology,
   health: readonly ProductHealth[],
@@ -33,8 +36,8 @@ export function reportSupportDates(
     if (section === undefined) continue
     const ends = versions.map(version => findEndOfSupport(section, version, topology.support))
     for (const end of new Map(ends.map(entry => [entry.line, entry])).values()) {
-      // Without UCP, Docker may be the community edition, which has no support dates. Skip it unless the playbook gives a
-      // date.
+      // Skip Docker on a cluster without UCP: it may be the community edition, which has no end-of-support dates. If the
+      // playbook sets its own date for Docker, report that date anyway.
       const hasOverride = topology.support?.some(own => own.product === section && own.line === end.line)
       if (section === 'docker' && !topology.ucp && hasOverride !== true) continue
       rows.push(buildEndOfSupportRow(product, end, nowMs))

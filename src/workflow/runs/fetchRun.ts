@@ -37,7 +37,8 @@ async function* listJournalCopies(
     for (const { host: reachable } of (await readLeases(others, sessions)).seen) yield [reachable, run]
     return
   }
-  // Try the run that last locked this host first. Run ids do not reliably show the newest run, because clocks differ.
+  // Try the run that last locked this host first, since it is the newest. The timestamps in run ids are less reliable,
+  // because they come from the clocks of different machines.
   const ids = [...(await listRunsStoredOnHost(host, sessions))].reverse()
   for (const id of ids.sort((a, b) => Number(b === run) - Number(a === run))) yield [host, id]
 }

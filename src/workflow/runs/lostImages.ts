@@ -8,8 +8,9 @@ import { replayJournal } from './openCommands.ts'
 import { formatRunArgument, type StoredRun } from './runFolder.ts'
 
 /**
- * Refuses to resume a run if the open-source registry has meanwhile lost its images and a backup still has them.
- * Resuming would hide the loss, by pushing test images or by backing up the empty storage.
+ * Refuses to resume a run if the open-source registry has lost its images and a backup still has them. The user should
+ * restore that backup first. A resumed run could push test images or back up the empty storage, and the loss would go
+ * unnoticed.
  */
 export async function requireImagesNotLost(run: StoredRun, io: Io): Promise<void> {
   const { at, plan, origin } = run

@@ -153,8 +153,9 @@ export async function requireNewestCopy(
           ),
           `its changes may be gone; runbook plan ${origin.named} says what is left to do`,
         )
-      // Another machine has resumed the run if the host's copy of the journal has an extra 'run-started' event. A longer copy
-      // alone proves nothing, because a crash can truncate the local journal.
+      // Detect whether another machine has resumed this run. A resume appends a 'run-started' event to the host's copy of
+      // the journal, so look for one after the end of the local journal. Comparing lengths is not enough, because a crash
+      // can cut the local journal short.
       const isFurther =
         remoteJournal?.subarray(0, localJournal.length).equals(localJournal) === true &&
         remoteJournal.subarray(localJournal.length).includes('"kind":"run-started"')

@@ -82,7 +82,8 @@ function formatPlaybookArgument({ named, playbook }: RunOrigin, cwd: string): st
 /** Returns the command that replaces the rest of a failed run with a new plan. */
 function formatReplanCommand(startedRun: StartedRun, cwd: string): string {
   const { by: command } = startedRun.origin
-  // Suggest `resume --replan` if the run may have left hosts locked, or was started by a command other than apply or backup.
+  // Normally, suggest repeating the `apply` or `backup create` command. Use `resume --replan` for all other commands. Also
+  // use it if steps may still be running, because it takes over the host locks that the failed run kept.
   if (mayHaveStepsStillRunning(startedRun) || (command !== undefined && command.verb !== 'backup'))
     return `runbook resume ${formatRunArgument(startedRun.at, cwd)} --replan`
   return command === undefined

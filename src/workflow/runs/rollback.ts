@@ -170,7 +170,7 @@ async function showAndConfirmRollback(plan: Plan, facts: Facts, args: RollbackAr
     describer: stepDescriber,
   }
   const print = args.output === 'json' ? io.err : io.out
-  // A rollback has no dry run, so its steps are listed even with --yes.
+  // List the rollback's steps even with --yes. There is no dry run for a rollback, so the user cannot have seen them yet.
   print(renderPlanBeforeRun(report, { ...args, yes: false }, io))
   if (!args.yes)
     await requireTypedPlanConfirmation(plan.name, `\nType ${plan.name} to undo this: `, report, io)

@@ -120,7 +120,7 @@ export function discardRun({ folder, journal }: RunFolder): void {
 }
 
 /**
- * Stores a run that was fetched from a host. A longer local journal of the same run is kept.
+ * Saves a run that was downloaded from a host. If this machine already has a longer journal of that run, keeps that journal.
  * @throws Quit if the two journals diverge, or if writing fails
  */
 export function storeFetchedRun(
@@ -202,7 +202,7 @@ export function loadRun(runsDir: string, id: string | undefined): StoredRun {
 /** Number of recent runs that are searched for unfinished ones. */
 const RECENT_RUNS = 50
 
-/** Returns the id of the newest run. Throws if that choice is ambiguous because another playbook has an unfinished run. */
+/** Returns the id of the newest run. Throws if another playbook has an unfinished run, since the user may mean that one. */
 function findDefaultRunId(runsDir: string): string | undefined {
   const startedIds = new Set(listRunIds(runsDir))
   const all = existsSync(runsDir) ? readdirSync(runsDir).sort() : []
@@ -313,7 +313,8 @@ export function createIdFolder(parentFolder: string, label: string, nowMs: numbe
   const name = `${stamp}-${label.replaceAll(/[^A-Za-z0-9._-]/g, '-')}-`
   for (;;) {
     const number = readdirSync(parentFolder).filter(other => other.startsWith(name)).length + 1
-    // Hosts identify commands by run id. Random digits keep the id unique if two machines start a run in the same second.
+    // Add random digits, so that two machines that start a run in the same second get different ids. With equal ids, a host
+    // would confuse the commands of the two runs.
     const id = `${name}${number}${randomBytes(2).toString('hex')}`
     try {
       mkdirSync(join(parentFolder, id), { mode: 0o700 })

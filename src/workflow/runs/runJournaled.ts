@@ -62,7 +62,7 @@ export interface JournaledRun {
   readonly io: Io
   /** The operator's decision (`--assume`) on whether a step with an unknown outcome has completed. */
   readonly assume?: { readonly step: string; readonly done: boolean }
-  /** For a resumed run: the hosts that still remember every command that the run has sent them. */
+  /** For a resumed run: the hosts that have neither rebooted nor been locked by another run since the interruption. */
   readonly continued?: ReadonlySet<string>
   /** Keeps the host locks alive. Absent if the plan changes nothing and therefore needs no locks. */
   readonly guard?: LeaseHooks
@@ -170,7 +170,11 @@ function startLockRenewal({ guard: leaseHooks }: JournaledRun, display: Display)
   return { leaseLost: leaseLost.signal, stop: () => clearInterval(timer) }
 }
 
-/** Makes uploads and image copies wait until the journal is on disk, and pauses the progress display during prompts. */
+/**
+ * Wraps a run's access to the outside world (`World`) to add two things:
+ * - Uploads and image copies start only once the run's journal is on disk.
+ * - The progress display pauses while the user is prompted.
+ */
 function wrapWorld(world: World, journal: Journal, display: Display, interrupt: Interrupt): World {
   const syncJournal = (): Promise<void> => journal.settled()
   const { openStore, copyImages } = world
@@ -208,7 +212,8 @@ async function printSummary(
     run,
     tookSeconds: (world.clock.now() - startedMs) / 1000,
     ...(run.outcome === 'done' ? {} : await readQuorumMargins(job)),
-    // Compare the executed commands with the plan. For a resumed run, it is no longer known which steps were expected to run.
+    // Compare the executed commands with the plan. The third argument predicts which steps had to run. A resumed run omits
+    // it, because the hosts' state from before the first attempt is no longer known.
     fidelity: compareRunWithPlan(
       plan,
       startedOps,
@@ -241,7 +246,8 @@ function chooseExitCode(
 ): number {
   const wasFenced = [...run.steps.values()].some(step => step.failure?.why === 'fenced')
   if (wasFenced || (wasLeaseLost && run.outcome !== 'done')) return exits.locked
-  // A prompt that nobody answered, or a wait that the user cancelled, must not be reported as a cluster failure.
+  // A step also counts as failed if nobody answered its prompt, or if the user cancelled its wait. If those are the only
+  // failures, the cluster is fine, so do not exit with the code for a failed run.
   const isUnanswered = (step: Step): boolean =>
     run.steps.get(step.id)?.failure?.why === 'interrupted' &&
     (isWaitOnlyStep(step) || step.run.some(op => 'ask' in op))

@@ -212,10 +212,10 @@ async function lockScope(job: LockedRun): Promise<LockedHosts> {
 }
 
 /**
- * Releases the host locks at the end of a run. The hosts stay blocked for other runs if:
- * - commands may still be running,
- * - a rollback follows, or
- * - the interrupted run that this run should have replaced is still unfinished.
+ * Releases the host locks at the end of a run. In three cases the hosts stay locked against other runs:
+ * - Commands may still be running.
+ * - A rollback comes next.
+ * - This run was meant to replace an interrupted run, but failed before it started.
  */
 async function releaseHosts(held: LockedHosts, code: number, job: LockedRun): Promise<LeaseEndResult> {
   const { io, onFailure } = job
@@ -232,7 +232,8 @@ async function releaseHosts(held: LockedHosts, code: number, job: LockedRun): Pr
   )
   if (runToReplace === undefined || ended.lost.length > 0) return ended
   const lockOptions = { run: runToReplace.at.id, continues: [job.at.id], lockTimeoutSeconds: 0, io }
-  // Hand the host locks back to the interrupted run, host by host, so that an unreachable host cannot block the others.
+  // This run took over the locks of an interrupted run, but never started. Give the locks back to the interrupted run.
+  // Handle each host separately, so that one unreachable host does not affect the others.
   await Promise.allSettled(
     job.lockedHosts.map(async host =>
       unlockHosts(await lockHosts([host], runToReplace.plan, job.sessions, lockOptions), 'left', result, io),
@@ -252,7 +253,10 @@ function findUnfinishedRunAwaitingReplacement({
   return mayHaveStepsStillRunning(earlierRun) ? earlierRun : undefined
 }
 
-/** Prepares a step for comparing two plans: drops `mayFollow`, a display hint that depends on when the hosts were read. */
+/**
+ * Removes `mayFollow` from a step before two plans are compared. That field only affects how the step is displayed, and it
+ * can differ between two plans that do the same.
+ */
 function withoutMayFollow(step: Step): Omit<Step, 'mayFollow'> {
   const { mayFollow: _, ...rest } = step
   return rest
@@ -287,7 +291,8 @@ export async function lockAndRun(
   { lockTimeout, despiteFreeze, continues, onFailure, products: planProducts }: LockAndRunOptions,
   job: JournaledRun,
 ): Promise<number> {
-  // Run an empty plan without locks, unless it replaces an interrupted run whose leftover locks must be released.
+  // A plan without changes needs no host locks. The exception is a plan that replaces an interrupted run (`continues`): it
+  // must take over that run's locks in order to release them.
   if (countPendingSteps({ outlooks }) === 0 && continues === undefined) return runPlanWithJournal(job)
   return runLocked({
     ...job,

@@ -2,8 +2,9 @@ import { type Fact, factKey, type Facts } from '../../plan/fact.ts'
 import type { FactRef, Json } from '../../plan/step.ts'
 
 /**
- * True if the observed state cannot change by itself. That holds for facts about a single host, and for cluster facts only
- * while no cluster exists.
+ * True if the facts read from the hosts cannot change by themselves, so that they need not be read again. Facts about a
+ * single host count as stable. Facts about a cluster count as stable only if they are empty, which means that no cluster
+ * exists.
  */
 export function areAllFactsHostLocalOrEmpty(
   refs: readonly FactRef[],

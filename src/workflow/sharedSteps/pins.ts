@@ -56,8 +56,8 @@ export function listGitSources(path: string, pins: readonly Pin[]): readonly Git
 }
 
 /**
- * Records a commit for every git repository that the playbooks use.
- * Repeats until no new repository appears, since fetched files may use further ones.
+ * Pins each git repository that the playbooks import steps from to one commit. Imported files may import from further
+ * repositories, so this repeats until no new repository appears.
  */
 export function pinGitSourcesTransitively(
   playbooks: readonly string[],

@@ -45,7 +45,7 @@ export function appendSetFlagsToSuggestedCommands(text: string): string {
   let result = text
   for (const { named, set: assignments } of setValuesByPath.values()) {
     const flags = assignments.map(assignment => ` --set ${quote(assignment)}`).join('')
-    // JSON output contains commands inside strings, so the flags need JSON escaping there.
+    // If the text is JSON, the suggested commands are inside JSON strings, so escape the flags that are appended to them.
     const escapedFlags = /^\s*\{/.test(text) ? JSON.stringify(flags).slice(1, -1) : flags
     const file = quote(named).replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&')
     const command = new RegExp(

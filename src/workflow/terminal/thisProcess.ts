@@ -2,7 +2,7 @@ import { readFileSync, readlinkSync } from 'node:fs'
 
 /** Identifies a process across machines, reboots and containers. */
 export interface ProcessId {
-  /** Identifies the process table by the kernel's boot id and the PID namespace. Empty if those cannot be read. */
+  /** The kernel's boot id plus the PID namespace. A `pid` is unique only within these two. Empty if they cannot be read. */
   readonly table: string
   readonly pid: number
 }

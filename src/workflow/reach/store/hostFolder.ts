@@ -9,8 +9,8 @@ import type { RawStore } from './raw.ts'
 const PIECE_BLOCKS = (4 * 1024 * 1024) / BLOCK_BYTES
 
 /**
- * Opens a backup store in a folder on a remote host. A half-written file is never used, because a file counts only once its
- * metadata has been written too.
+ * Opens a backup store in a folder on a remote host. Files are written in place, not atomically. That is safe, because a
+ * backup file is treated as missing until its metadata file has been written after it.
  */
 export function openHostFolderStore(host: string, path: string, session: () => Promise<Session>): RawStore {
   const pathOf = (name: string): string => `${path}/${name}`

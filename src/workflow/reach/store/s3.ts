@@ -161,8 +161,9 @@ async function* downloadObject({ open, clock }: S3Client, url: string, name: str
 }
 
 /**
- * Returns the size of the next part of an S3 multipart upload. Parts are equal if the total size is known, as some servers
- * require. Otherwise they grow, to fit up to 5 TiB into S3's limit of 10,000 parts.
+ * Returns the size of the next part of an S3 multipart upload.
+ * If the total size is known, all parts have the same size, because some servers require that.
+ * If it is unknown, each part is sized by the bytes read so far, so that even 5 TiB fit into S3's limit of 10,000 parts.
  */
 export function partSize(readBytes: number, expected: number | undefined): number {
   const needed = expected === undefined ? readBytes / 1300 : (expected * 1.01) / 9900
