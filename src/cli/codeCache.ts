@@ -102,8 +102,8 @@ const MIN_BUFFER_BYTES = 1 << 20
 const CHECKSUM_BYTES = 32
 
 /**
- * Returns the cached code by chunk name. Ignores a cache that is damaged or that another user could have written,
- * because the content is executed.
+ * Reads V8's cached compiled code for each bundled JavaScript file. This code will be executed, so the cache is ignored if
+ * it is damaged or if another user could have written it.
  */
 function readCodeCache(cacheFile: string, hash: (bytes: Uint8Array) => Buffer): ReadonlyMap<string, Buffer> {
   const codeByChunk = new Map<string, Buffer>()

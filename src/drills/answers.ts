@@ -12,7 +12,7 @@ import { parseDurationSeconds } from './file/resolve.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 
-/** Prepared answers by phase id, written in the answers file as `ID: { by: alice, answer: …, after: 5m }`. */
+/** Answers to a drill's prompts, read from a file instead of being typed. The key is the id of the phase that asks. */
 export type Answers = ReadonlyMap<string, Answer>
 
 export function readAnswers(file: string | undefined, io: Io): Answers {
@@ -58,7 +58,7 @@ const placeholderValues: { readonly [type: string]: Json } = {
   boolean: true,
 }
 
-/** Builds placeholder answers for a planned or simulated drill: always yes, after the phase's planned duration. */
+/** Builds the operator's answers for a simulated drill. Each answer is "yes" and takes as long as the drill file plans. */
 export function buildSimulatedOperatorAnswers(drill: Drill): Answers {
   return new Map(
     drill.phases

@@ -48,7 +48,8 @@ export async function runDrillWithLocks(
         `${unreachable.join(', ')} cannot be reached`,
         'all hosts must be reachable when a drill starts; nothing was done',
       )
-    // A drill pushes images. On a registry that has lost its data, that would hide the loss from `status`.
+    // Refuse to start a drill if the registry has lost its images. The drill pushes test images, so the registry would no
+    // longer look empty and `runbook status` would stop reporting the loss.
     if (seen.restorable && job.past.length === 0)
       requireNoErrorFindings({ findings: [seen.restorable.finding] })
     const plan = compilePlan(playbook.topology, playbook.digest, products, seen.facts)

@@ -80,7 +80,8 @@ export async function buildPhasePlan(
   }
   const recipeProducts = findRecipeByName(recipe)?.products(lost) ?? products
   if (findRecipeByName(recipe)?.restores !== true) return planRecovery(recipeProducts)
-  // Verifying a backup is slow, so first plan the recovery without one, to confirm that the data is really lost.
+  // Plan the recovery once without a backup, as a quick check: planning fails if the cluster does not need a restore. Only
+  // then is the backup verified, which is slow.
   await planRecovery(recipeProducts, 'RB0866')
   const spec = requireBackupSpec(playbook)
   const store = world.openStore?.(spec.store, sessions)

@@ -57,7 +57,8 @@ export async function holdWorkerLock(url: string, workerId: string): Promise<Wor
     await connection.query(
       'SET tcp_keepalives_idle = 20; SET tcp_keepalives_interval = 10; SET tcp_keepalives_count = 4',
     )
-    // Retry until the lock is free. This worker's previous connection, or another worker testing it, may hold it briefly.
+    // Retry until the lock is free. It can be held briefly by this worker's old connection, or by another worker that is
+    // checking whether this one is alive.
     while (!(await tryWorkerLock(connection, workerId))) await sleep(POLL_INTERVAL_MS / 10)
     return { connection, backendPid: await readBackendPid(connection) }
   } catch (error) {
@@ -76,8 +77,8 @@ export async function countLiveWorkers(database: Database): Promise<number> {
 }
 
 /**
- * Keeps the database lock that shows this worker is alive, and takes over the workflows of dead workers. A mistaken
- * takeover is safe, because a host can be locked by only one run at a time.
+ * Holds the database lock that shows this worker is alive, and takes over the workflows of dead workers. Mistaking a live
+ * worker for dead is safe: hosts are locked during a run, so two workers cannot change them at once.
  * @throws if this worker can no longer hold its database lock
  */
 export async function watchWorkers(

@@ -36,7 +36,7 @@ export interface StageResult {
 /** The stages of a change request. Another worker must be able to restart each stage safely after a crash. */
 export interface ChangeStages {
   readonly plan: (id: string, request: ChangeRequest) => Promise<PlanResult>
-  /** Returns a result that lists the missing approvals, or null if the plan is fully approved. */
+  /** Checks a plan's approvals. Returns null if there are enough, or else a result that says which are missing. */
   readonly missing: (...args: ApprovedPlanArgs) => Promise<StageResult | null>
   readonly apply: (...args: ApprovedPlanArgs) => Promise<StageResult>
 }
@@ -66,8 +66,9 @@ const APPROVAL_TIMEOUT_SECONDS = 30 * 86_400
 const MAX_REPLANS = 20
 
 /**
- * Creates the durable workflow that plans a change, waits for approvals and applies the plan.
- * Adding a step here breaks changes in progress, because the workflow engine (DBOS) stores step results by position.
+ * Creates the workflow that plans a change request, waits for approvals and applies the plan. Take care when adding a
+ * step: the workflow engine (DBOS) stores each step's result by step number. Workflows already in progress would read the
+ * wrong results.
  */
 export function createChangeWorkflow(
   { DBOS }: Dbos,

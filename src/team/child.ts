@@ -31,8 +31,8 @@ const READ_ONLY_COMMANDS = [['plan'], ['lock', 'status'], ['drill', 'check'], ['
 const MAX_TRIES = 5
 
 /**
- * Runs runbook as a child process. During worker shutdown the promise stays pending on purpose, so that the work counts
- * as unfinished and another worker takes it over.
+ * Runs runbook as a child process. If the worker is shutting down, the promise never resolves. This leaves the task
+ * unfinished in the database, so that another worker takes it over.
  */
 export async function spawnRunbookRetryingReadOnly(
   args: readonly string[],
@@ -47,7 +47,7 @@ export async function spawnRunbookRetryingReadOnly(
   }
 }
 
-/** Runs a program and collects its output. During worker shutdown, the promise stays pending on purpose. */
+/** Runs a program and collects its output. Never resolves if the worker is shutting down, so another worker redoes the task. */
 export async function spawnProgram(
   program: string,
   args: readonly string[],

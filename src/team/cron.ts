@@ -11,8 +11,8 @@ export function parseCron(expression: string): NextDueTime {
 }
 
 /**
- * In cron, a day matches if either its day of month or its weekday does. The cron library requires both, so an
- * expression that restricts both fields is split in two.
+ * Splits a cron expression that sets both a day of month and a weekday into two expressions, one for each. Standard cron
+ * runs when either field matches, but the cron library used here would require both to match.
  */
 function splitCronIntoMonthDayAndWeekday(expression: string): readonly string[] {
   const fields = expression.trim().split(/\s+/)
@@ -22,7 +22,10 @@ function splitCronIntoMonthDayAndWeekday(expression: string): readonly string[] 
   return [`${time} ${dayOfMonth} ${month} *`, `${time} * ${month} ${weekday}`]
 }
 
-/** Finds a schedule's most recent due time. Searches backwards from now, as millions may have been missed. */
+/**
+ * Finds the last time that a schedule was due. Searches backwards from now, because searching forwards from `sinceMs`
+ * could mean stepping through millions of due times.
+ */
 export function findLastDueTime(
   nextDueTime: NextDueTime,
   sinceMs: number,

@@ -39,7 +39,7 @@ export function loadDbos(): Dbos {
 
 type CronMatcher = new (expression: string, timezone: string) => { nextWakeupTime(afterMs: number): Date }
 
-/** Loads the cron parser of the DBOS workflow engine. Other parsers would reject some schedules that teams already use. */
+/** Loads the cron parser of the DBOS workflow engine. Existing schedules rely on syntax that other parsers reject. */
 export function loadCronMatcher(): CronMatcher {
   return (loadPackageOrQuit(CRON_MODULE) as { readonly TimeMatcher: CronMatcher }).TimeMatcher
 }

@@ -57,7 +57,7 @@ export async function sendDueNotices(
       log(
         `"${notice.subject}" could not be sent: ${problem}; ${waitSeconds === null ? 'giving up' : `next try in ${waitSeconds} s`}\n`,
       )
-    // Keep the notification's row after delivery, so that a workflow step that is repeated cannot send it twice.
+    // Keep the row after delivery. If the same notification is queued again, its id already exists and it is not resent.
     await database.query(
       `UPDATE runbook.notices SET sent_to = $2, problem = $3, due_at = now() + $4::integer * interval '1 second',
          content = CASE WHEN $4::integer IS NOT NULL THEN content END WHERE id = $1`,

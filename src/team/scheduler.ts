@@ -32,8 +32,8 @@ export function createScheduleWorkflow(
 }
 
 /**
- * Creates a function that starts the scheduled tasks that are due and not already running. A task that missed several
- * due times runs only once, even if several workers call the function.
+ * Returns a function that starts each scheduled task that is due, unless the task is already running. A task that missed
+ * several runs is started only once. Several workers can safely call the function at the same time.
  */
 export function createScheduleStarter(
   { DBOS }: Dbos,

@@ -13,7 +13,7 @@ import { type ChildResult, formatOutputTail, spawnRunbookRetryingReadOnly } from
 export const TEAM_DIR = '.runbook/team'
 
 const LOCK_WAIT_MS = 3_600_000
-/** How long to wait for hosts that are still locked by a dead worker's attempt to apply the same change request. */
+/** How long a worker that takes over a change request waits for the previous worker's host locks to be released. */
 const OWN_RUN_WAIT_MS = 86_400_000
 /** How often to restart a runbook process that keeps getting killed, for example for lack of memory. */
 const MAX_KILLS = 20
@@ -75,7 +75,10 @@ export function createChangeStages(io: Io, rulesBranch: string): ChangeStages {
   }
 }
 
-/** Removes the plan preview from the output of `runbook apply`. Its "nothing was changed" is untrue after the run. */
+/**
+ * Removes the plan preview from the output of `runbook apply`. The preview says "nothing was changed", which would mislead
+ * someone who reads the output after the run.
+ */
 function dropPlanHeader(out: string, digest: string): string {
   return out.replace(new RegExp(`^(?:.*\\n)*?plan ${digest.slice(0, 12)}, .*\\n`), '')
 }
@@ -145,10 +148,10 @@ function buildPlanFlags({ prune, without, only }: ChangeRequest): readonly strin
 
 /** A runbook command that changes hosts and must be started at most once. */
 interface ResumableCommand {
-  /** Folder for run journals. No other command uses it, so any run found there is an earlier attempt of this command. */
+  /** Folder for this command's run journals. It is not shared, so any journal in it comes from an earlier attempt. */
   readonly runsDir: string
   readonly file: string
-  /** Hash of the saved plan. Compared with the hash in host locks, to detect that another machine started the plan. */
+  /** Hash of the saved plan. If a host's lock contains the same hash, another machine has already started this plan. */
   readonly digest?: string
   readonly startArgs: readonly string[]
 }
@@ -171,7 +174,7 @@ export async function runOrResume(command: ResumableCommand, io: Pick<Io, 'cwd'>
     const isWaiting =
       result.code === exits.locked && performance.now() - startMs < (isBegun ? OWN_RUN_WAIT_MS : LOCK_WAIT_MS)
     if (result.isKilled) kills += 1
-    // If a process left over from a dead worker has just started the same run, loop again to resume that run.
+    // A dead worker's child process may have started this same run a moment ago. If so, loop again and resume that run.
     if (
       result.code === exits.stale &&
       !isBegun &&
@@ -179,7 +182,8 @@ export async function runOrResume(command: ResumableCommand, io: Pick<Io, 'cwd'>
     )
       continue
     if (isAbandoned || (result.isKilled && kills < MAX_KILLS)) continue
-    // If the plan became outdated in mid-run, report a failure, because half-done work must not be replanned automatically.
+    // The exit code 'stale' (plan is outdated) makes the worker plan again automatically. That is unsafe once a run has
+    // begun to change hosts, so report 'failed' instead.
     if (!isWaiting) return isBegun && result.code === exits.stale ? { ...result, code: exits.failed } : result
     await sleep(RETRY_DELAY_MS)
   }

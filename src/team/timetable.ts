@@ -53,8 +53,9 @@ export async function mergeSchedulesIntoDatabase(
 }
 
 /**
- * Merges the schedules from a worker's team.yml into those shared by all workers. The newest Git commit wins. An
- * uncommitted team.yml cannot replace committed schedules, or remove schedules that came from another folder.
+ * Merges the schedules from one worker's team.yml into the list that all workers share. The schedules from the newest Git
+ * commit win. An uncommitted team.yml never replaces committed schedules, and can remove only the schedules that it added
+ * itself.
  */
 export function mergeTimetable(
   stored: Timetable,

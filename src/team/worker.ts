@@ -185,7 +185,8 @@ async function launchDbos(url: string, sdk: Dbos): Promise<void> {
   const connection = createDatabaseConnection(url)
   await connection.connect()
   try {
-    // Poll for the database setup lock, because a blocking wait would deadlock with another worker's CREATE INDEX.
+    // Poll for the setup lock instead of waiting in a query. The worker that holds the lock may run CREATE INDEX, which
+    // waits for open queries to finish, so the two workers would deadlock.
     while (!(await trySetupLock(connection))) await sleep(200)
     await createTables(connection)
     await sdk.DBOS.launch()

@@ -48,10 +48,11 @@ export function measureCriticalPath(
   }
   const last = findLastEnded([...timings.values()])
   if (last === undefined) return undefined
-  // Track the visited steps: two steps with identical timestamps could otherwise each count as the other's predecessor.
+  // Remember the steps already on the path. Two steps with identical timestamps could otherwise cause an endless loop.
   const visited = new Set<StepTiming>()
   for (const holders of timingsByResource.values()) holders.sort((a, b) => a.endedMs - b.endedMs)
-  // Finds the last step that used the resource (a host or lock) before `beforeMs`, and forgets the steps after it.
+  // Returns the last step that used a host or lock before the given time. Later steps are dropped from the list, because
+  // the critical path is traced backwards in time and will not need them again.
   const findPreviousHolder = (resource: string, beforeMs: number): StepTiming | undefined => {
     const holders = timingsByResource.get(resource) ?? []
     holders.length = holders.findLastIndex(holder => !(holder.endedMs > beforeMs || visited.has(holder))) + 1

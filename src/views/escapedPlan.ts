@@ -19,7 +19,7 @@ export function escapePlanForDisplay(plan: Plan): Plan {
   }
 }
 
-/** Escapes control characters in the names selected with `--only`. `hosts` holds lookup keys, so it stays as it is. */
+/** Escapes control characters in the names given to `--only`. Host names stay unchanged, as they are used for lookups. */
 function escapeSelectedNamesForDisplay({
   chosen: selectedNames,
   hosts,

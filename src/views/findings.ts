@@ -10,7 +10,10 @@ export interface FindingEntry extends Pick<Finding, 'code' | 'severity' | 'messa
   readonly where: string
 }
 
-/** Lists the plan's problems, most severe first. `withInherited` adds warnings that the previous playbook already had. */
+/**
+ * Lists the plan's errors and warnings, most severe first. Warnings that the previous version of the playbook also had are
+ * included only if `withInherited` is true.
+ */
 export function listFindings({ findings }: PlanReport, withInherited: boolean): readonly FindingEntry[] {
   const shown = findings.filter(placed => withInherited || !isPreexistingNonError(placed))
   return groupBy(shown, ({ finding: { code, severity, message, help, host } }) => {

@@ -22,8 +22,8 @@ interface TitleTemplate {
 }
 
 /**
- * Groups steps of the same kind and title, so that each group can be printed as one line. To keep the printed order
- * accurate, a group never spans another section or an irreversible step.
+ * Groups steps of the same kind and title, so that each group can be printed as one line. Steps are not grouped if an
+ * irreversible step or another section lies between them, because the printed order would then be misleading.
  * @param distinguish returns an extra grouping key for a step
  */
 export function groupSteps(
@@ -78,7 +78,7 @@ export function describeGroup(plan: Plan, steps: StepGroup['steps']): StepGroup 
     }
     title += part
   }
-  // If the group's title lists one value per host, keep the hosts in step order so that they line up with those values.
+  // The title may contain a list with one value per host. If so, print the hosts in the same order as those values.
   const hosts = (hasList ? formatHostsKeepingOrder : formatHostRanges)([
     ...new Set(steps.map(({ host }) => host)),
   ])

@@ -57,7 +57,8 @@ export function listPlanImpacts(report: PlanReport): readonly ImpactLine[] {
   const hasOwnCommands = changes.some(
     ({ steps: [step] }) => step.kind === 'step.command' && step.risk === 'none',
   )
-  // A user-defined step can declare only one risk, so 'irreversible' does not rule out that it also interrupts a service.
+  // Assume that an irreversible user-defined step may also interrupt a service. A playbook can declare only one risk per
+  // step, so its author had no way to state both.
   const mayInterrupt = irreversible.some(({ steps: [step] }) => isPlaybookAction(step))
   const harmless = [
     ...(interruptions.length === 0 && !mayInterrupt ? ['interrupts nobody'] : []),
@@ -121,7 +122,7 @@ function listIrreversible(report: PlanReport, entries: readonly OutlineEntry[]):
 function formatStepGroupWithHosts(report: PlanReport, { title, hosts, steps }: OutlineEntry): string {
   const [step] = steps
   const isUserDefined = isPlaybookAction(step)
-  // Name the host only if the step affects that host. A cluster-wide step runs on an arbitrary host.
+  // Show the host name only for a step that changes that host. For a cluster-wide step, the host it runs on is irrelevant.
   const isHostSpecific = isUserDefined || (title !== step.title && !hosts.startsWith('via '))
   // Also show the state that a user-defined step should reach, because its free-text title may not say what it does.
   const [goal] = isUserDefined ? (report.describer?.goalLines(step, report.facts, new Set()) ?? []) : []

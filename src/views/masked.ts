@@ -76,7 +76,7 @@ function isFalseSecretMatch(lineStart: string, prefix: string, matchedValue: str
 }
 
 /**
- * Masks the secrets in the old text of a diff, and marks each secret that differs from the new text as changed.
+ * Hides the secrets in the "before" side of a diff. A secret whose value changes is shown as '(hidden, differs)'.
  * @param isPrivate if true, removed lines are hidden completely
  */
 export function maskOldText(before: string, after: string, isPrivate = false): string {

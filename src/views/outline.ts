@@ -49,7 +49,8 @@ export function isCheck(step: Step): boolean {
 function buildOutlineEntries(report: PlanReport, steps: readonly Step[]): readonly OutlineEntry[] {
   const { plan } = report
   const groups = groupSteps(plan, steps, step => {
-    // Remove the numbers from conditions such as 'only if step 5 runs', so that steps on different hosts can be grouped.
+    // Steps are grouped only if they have the same run condition, such as 'only if step 5 runs'. Ignore the step numbers
+    // in the condition, because they differ from host to host.
     const condition = describeRunCondition(report, step).replaceAll(
       /steps? \d+(?:(?:, | and | to )\d+)*/g,
       '',

@@ -39,7 +39,7 @@ const CRITICAL_PATH_MIN_SECONDS = 300
 /** A list with more step numbers than this is shortened to a range, such as 'steps 5 to 12'. */
 const MAX_LISTED_STEPS = 3
 
-/** Returns the steps that will or may run, because the hosts are not known to be in the desired state yet. */
+/** Returns the steps that will or may run: all steps except those whose work is already done on the hosts. */
 export function listPendingSteps({ plan, outlooks }: Pick<PlanReport, 'plan' | 'outlooks'>): readonly Step[] {
   const satisfiedIds = new Set(outlooks.filter(({ will }) => will === 'hold').map(({ step }) => step))
   return plan.steps.filter(step => !satisfiedIds.has(step.id))
@@ -101,7 +101,8 @@ export function describeRunCondition(report: PlanReport, step: Step, siblings: r
   if (triggerRunId !== undefined)
     return `pending since ${triggerRunId === '' ? 'an earlier run' : `run ${triggerRunId}`}`
   if (triggeringSteps !== undefined) {
-    // Say which steps trigger this step. Draining a host from a load balancer is routine, so it gets no such explanation.
+    // Explain which earlier steps trigger this one. Removing a host from a load balancer is routine and gets a shorter
+    // note.
     if (step.kind !== 'steps.drain')
       return explainWhichStepsTriggerThisStep(report, triggeringSteps, will === 'run')
     return will === 'run' ? '' : `only if ${formatStepList(report, triggeringSteps)} runs`
@@ -147,7 +148,10 @@ function explainWhichStepsTriggerThisStep(
   return `because ${formatStepList(report, triggeringStepIds)} ${verb} ${subject}`
 }
 
-/** If an earlier run triggered this onChange handler but did not execute it, returns that run's id ('' if unknown). */
+/**
+ * An onChange handler stays pending if a run triggers it but ends before executing it. Returns the id of that run, '' if
+ * the id is unknown, or undefined if this step is not a pending handler.
+ */
 function findIdOfRunThatLeftHandlerPending({ goal, run: ops }: Step, facts: Facts): string | undefined {
   const isOnlyBookkeeping = ops.every(op => 'exec' in op && stripHandlerBookkeeping(op.exec) === undefined)
   if (isOnlyBookkeeping) return undefined

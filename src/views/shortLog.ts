@@ -15,7 +15,7 @@ const NEXT_HEARTBEAT_MS = 240_000
 export interface ShortLogOptions {
   readonly write: (text: string) => void
   readonly subjects: FactDescriptions
-  /** Predicts for each step whether it will run. The log omits steps that were correctly predicted to change nothing. */
+  /** Whether the plan expects each step to run. A step that does nothing, as expected, is left out of the log. */
   readonly forecasts: readonly StepForecast[]
   /** Steps that ended before this run was resumed. */
   readonly endedEarlier: ReadonlySet<StepId>

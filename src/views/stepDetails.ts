@@ -114,7 +114,7 @@ function describeFileChange(
       ? []
       : [file.isNew ? `new, ${pluralize(file.added, 'line')}` : `+${file.added} -${file.removed}`]
   const remarks = [...size, ...(file.note === undefined || isAssumedNew(report, file) ? [] : [file.note])]
-  // Hide the unchanged files of a built-in step: such a step rewrites all its files even if only one of them changed.
+  // Do not list a file that a built-in step rewrites with identical content, because that is not a change to review.
   if (remarks.length === 0 && !isPlaybookAction(step)) return []
   const heading = createNote(`${formatFileName(step, file)}: ${remarks.join(', ') || 'same text'}`)
   return file.diff === ''

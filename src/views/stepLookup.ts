@@ -1,7 +1,7 @@
 import type { StepForecast } from '../plan/preview.ts'
 import type { Plan, StepId } from '../plan/step.ts'
 
-/** Views look up every step by id, so without these cached indexes rendering would take quadratic time. */
+/** Caches for finding a step by its id. Searching the list for every step would make rendering take quadratic time. */
 const positionCache = new WeakMap<Plan['steps'], ReadonlyMap<StepId, number>>()
 const forecastCache = new WeakMap<readonly StepForecast[], ReadonlyMap<StepId, StepForecast>>()
 

@@ -147,8 +147,8 @@ export function createApiClient(
 }
 
 /**
- * Creates a check for whether the API token's own account wrote a comment. Without the check, another user could copy
- * runbook's hidden marker and have the plan written into a comment that they can edit.
+ * Returns a function that tells whether a pull request comment was written by runbook's own account (the API token's).
+ * runbook updates only its own comment, because another user could edit the plan shown in theirs.
  */
 export function createIsTokenOwnerCheck(
   callApi: CallApi,
@@ -222,7 +222,7 @@ function formatRootCauseSuffix(error: Error): string {
   return reason === error ? '' : ` (${reason.message})`
 }
 
-/** Returns the sanitized name, plus a hash of the original if they differ, so that distinct names stay distinct. */
+/** Returns the sanitized name. If sanitizing changed the name, appends a hash of the original to keep the result unique. */
 export function toUniqueIdentifier(name: string, sanitized: string): string {
   return sanitized === name ? name : `${sanitized}.${digest(name).slice(0, 8)}`
 }

@@ -100,7 +100,8 @@ function createIssueCommentApi(
       const url = `${base}/issues/${pullNumber}/comments?${pageSize}`
       for await (const comment of readPages(page => callApi('GET', `${url}&page=${page}`))) {
         const body = getStringField(comment, 'body')
-        // If the API token's account is unknown, as in GitHub Actions, treat any bot as runbook's own account.
+        // In GitHub Actions, runbook cannot look up which account it posts as. It then assumes that a bot's comment is its
+        // own.
         const isBot = getStringField(comment, 'user', 'type') !== 'User'
         if (body.startsWith(marker) && (await isOwnComment(comment['user'], isBot)))
           return { id: getStringField(comment, 'id'), body, editedMs: getTimeField(comment, 'updated_at') }

@@ -66,8 +66,9 @@ export function createGitlabForge(job: CiJob): Forge {
 }
 
 /**
- * Finds the merge request and its approvals. GitLab's approvals have no commit, and in older versions no time.
- * The time is read from the approval's system note, and the commit from the diff version that was current then.
+ * Finds the GitLab merge request of a commit, with its approvals. GitLab does not report which commit a reviewer approved,
+ * so the last commit pushed before the approval is used. Older GitLab versions also omit the time of an approval. That
+ * time is read from the note that GitLab posts for each approval.
  * @see https://docs.gitlab.com/api/merge_request_approvals/
  * @see https://docs.gitlab.com/api/merge_requests/#get-merge-request-diff-versions
  */

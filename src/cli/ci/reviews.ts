@@ -57,7 +57,8 @@ export async function requireReviewsOrSignatures(
 ): Promise<void> {
   if (listPendingSteps(getPlanReport(saved)).length === 0) return
   const change = await readReviewedChange(required, playbook, saved, io).catch((error: unknown) => {
-    // If the team approves plans only with SSH signatures, reviews are not needed, so ignore a rejected API request.
+    // Ignore a rejected API request if the approval rules name no account on the code hosting service. Such a team
+    // approves plans with SSH signatures, so it does not need the pull request's reviews.
     if (
       !(error instanceof Quit) ||
       error.exit !== 'unreachable' ||
@@ -75,7 +76,8 @@ export async function requireReviewsOrSignatures(
     requireSignatures(required, saved, io)
     return
   }
-  // A pull request must not weaken its own approval rules, so the earlier versions of the rules must be met too.
+  // Check the reviews against both the current and the earlier approval rules. This stops a pull request from getting
+  // itself approved by weakening the rules.
   for (const [source, rules] of [...change.earlierRules, [required.branch, required.rules] as const]) {
     const { reviewers, ignored } = judgeReviews(change, rules)
     const requesters = findPeopleByAccount(rules, change.forgeName, change.pull.author.names)
@@ -162,7 +164,7 @@ function readEarlierRules(
     '--',
     RULES_FILE,
   ])
-  // Leave out the newest commit, because the caller already checks its version of the approval rules.
+  // List the commits that hold earlier versions of approvals.yml. The last commit holds the current version, so drop it.
   const commits = [base, ...(laterCommits.match(/\w+/g) ?? [])].slice(0, -1)
   return new Map(
     commits.map(version => {

@@ -76,7 +76,8 @@ export async function apply(args: ApplyArgs, io: Io): Promise<number> {
       return args.yes ? undefined : confirmPlan(report, io)
     },
   }
-  // `apply` normally starts a stopped cluster first. Skip that for a saved plan or `--only`, which must run as given.
+  // If the cluster is stopped, `apply` normally starts it first. With a saved plan or `--only`, it does not, because the
+  // user has chosen exactly which steps to run.
   if (saved !== undefined || only !== undefined) return (await planAndRun(request, args, io)).code
   return startClusterThenRun(request, args, io)
 }

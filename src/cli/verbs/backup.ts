@@ -67,7 +67,7 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   return code
 }
 
-/** Returns a name like '20261122T223000Z-1c07'. The random suffix keeps clusters that share a backup store apart. */
+/** Returns a backup name like '20261122T223000Z-1c07'. The random suffix avoids name clashes between clusters. */
 function generateSetName(nowMs: number): string {
   const time = new Date(nowMs).toISOString().slice(0, 19).replaceAll(/[-:]/g, '')
   return `${time}Z-${randomBytes(2).toString('hex')}`

@@ -100,7 +100,10 @@ async function upsertComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<nu
   return exits.ok
 }
 
-/** Renders the pull request comment. Reuses the old text if the plan is unchanged, as an edit would void approvals. */
+/**
+ * Renders the pull request comment. If the plan is unchanged, returns the comment's current text. This avoids an edit,
+ * because runbook ignores approvals that are older than the comment's last edit.
+ */
 function renderComment(
   args: CiArgs,
   savedPlan: SavedPlan,

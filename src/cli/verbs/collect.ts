@@ -33,7 +33,8 @@ export async function collect(args: CollectArgs, io: Io): Promise<number> {
       'usage',
       'a mirror needs no garbage collection: it deletes cached images itself after a week',
     )
-  // No registry host may be skipped, because images pushed to it during garbage collection could be lost.
+  // Garbage collection must reach every registry host to make it read-only. A skipped host would still accept pushes, and
+  // the collection could delete those new images.
   const request: PlanRequest = {
     playbook,
     products: collectProducts,

@@ -123,7 +123,7 @@ class DrillContinuedElsewhere extends Quit {
   }
 }
 
-/** Throws if another playbook also has an unfinished drill, because the user might mean to resume that drill. */
+/** Throws if several playbooks have unfinished drills, because it is then unclear which drill the user wants to resume. */
 function requireNoUnfinishedDrillOfOtherPlaybook(
   newest: Pick<SavedDrill, 'at' | 'record'>,
   drills: readonly SavedDrill[],

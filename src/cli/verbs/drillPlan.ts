@@ -9,7 +9,7 @@ import { loadValidDrill } from '../../drills/load.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
-/** Previews a drill by running it on simulated hosts, with every prompt answered "yes" after its planned time. */
+/** Previews a drill by running it on simulated hosts. A simulated operator answers "yes" to every prompt. */
 export async function drillPlan(
   args: { readonly file: string; readonly mode?: string; readonly json: boolean },
   io: Io,

@@ -33,7 +33,7 @@ export function drillStatus(args: DrillsDirArgs & { readonly drill?: string }, i
   for (const { id, title } of record.drill.phases)
     io.out(`  ${state.done.has(id) ? 'done' : 'open'}  ${id}: ${title}\n`)
   for (const { fault, host } of state.faults) io.out(`  fault on: ${fault} on ${host}\n`)
-  // Warn if the drill stopped while injecting faults, because a fault may be active without being in the journal.
+  // Warn if the drill stopped while injecting a fault. That fault may be active on the host, although it was not recorded.
   const last = journal.events.findLast(({ kind }) => kind === 'phase-started' || kind === 'phase-ended')
   const isInFaultPhase =
     last?.kind === 'phase-started' &&

@@ -126,7 +126,7 @@ async function registerSecretsForRedaction(
     try {
       redact.add((await fetchSecrets([reference], { env: io.env, folder }))(reference))
     } catch (error) {
-      // Skip a secret that cannot be read: without its value, it cannot be masked in the output.
+      // Ignore a secret that cannot be read. The secrets are only needed here to mask them in the command's output.
       if (!(error instanceof Quit)) throw error
     }
   }

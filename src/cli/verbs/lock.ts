@@ -48,7 +48,7 @@ export async function lock(args: LockArgs, io: Io): Promise<number> {
 function mergeHostsWithSameLease(leases: readonly HostLease[]): readonly HostLease[] {
   const groups = new Map<string, HostLease>()
   for (const lease of leases) {
-    // Compare host locks without their times, because one run locks its hosts a few milliseconds apart.
+    // Group the hosts by who locked them. Ignore the lock times, which differ slightly between the hosts of one run.
     const holder = { ...lease.holder, since: '', ttlSeconds: 0 }
     const identity = [lease.state, holder, lease.ageSeconds === undefined]
     const key = lease.state === 'free' ? 'free' : JSON.stringify(identity)

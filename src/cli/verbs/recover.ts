@@ -139,7 +139,7 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
     },
     requireApproval(report, now) {
       requireApprovals({ ...args, file }, file, now, io)
-      // The user has already reviewed a saved plan or a resumed run, so `--yes` confirms even irreversible steps.
+      // `--yes` confirms irreversible steps only if the user has seen the plan before: it was saved, or is being resumed.
       const isReviewed = saved !== undefined || args.continues !== undefined
       if (args.yes && isReviewed) return undefined
       const irreversibleCount = countIrreversible(report)

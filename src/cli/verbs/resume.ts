@@ -60,7 +60,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   rememberSetValues(origin.playbook, origin.named, origin.set)
   if (args.replan === true) return replanRun(args, storedRun, io)
   if (!existsSync(at.journal)) {
-    // The run was killed after locking its hosts but before its first step, so plan again.
+    // The run was killed before its first step, so there is nothing to resume. Make a new plan instead.
     io.err(`run ${at.id} never began, so nothing was changed; making a new plan from the current state\n`)
     return replanRun(args, storedRun, io)
   }
@@ -81,8 +81,8 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   const isEdited = await hasPlaybookChanged(storedRun, io)
   const hasFailed =
     last?.kind === 'run-ended' && last.outcome === 'failed' && !mayHaveStepsStillRunning(storedRun)
-  // Refuse to resume a failed `apply` if the playbook was edited since. Runs of other commands, such as `recover`, may
-  // still resume, because a new plan may be impossible once they are half done.
+  // Refuse to resume a failed `apply` if the playbook has been edited, because the old plan would ignore the edit. Other
+  // commands, such as `recover`, are exempt: once they are half done, making a new plan may be impossible.
   if (isEdited && hasFailed && origin.by === undefined) return refuseToResumeOutdatedPlan(storedRun, io)
   await requireImagesNotLost(storedRun, io)
   await loadToolsToRun(plan)
@@ -152,7 +152,7 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
   const isInOriginalFolder = resolvePath(io.cwd, origin.named) === origin.playbook
   const { by } = origin
   const yes = args.yes === true
-  // If there is no terminal to confirm on, suggest `resume --yes`: the original command would fail on locked hosts.
+  // The new plan needs confirmation. Without a terminal to ask on, stop and tell the user to run `resume --yes`.
   if (!yes && !io.interactive && by?.verb !== 'backup')
     throw new Quit(
       'usage',

@@ -57,8 +57,8 @@ export async function approve(args: ApproveArgs, io: Io): Promise<number> {
 }
 
 /**
- * Throws unless the approver has seen the current plan: they gave its digest, confirmed it at the prompt, or the change
- * never had another plan.
+ * Prints a change request's current plan, and throws unless this is the plan that the approver means to sign. A new plan
+ * may have replaced the one they read. In that case they must confirm at the prompt or pass the new plan's digest.
  */
 export async function requirePlanSeen(
   { id, plans, approvals }: Pick<ChangeDetails, 'id' | 'plans' | 'approvals'>,

@@ -103,7 +103,8 @@ function listOldPinsToKeep(
   const unfetchedPins = oldPins.filter(old => !fetchedPins.some(pin => isSameSource(pin, old)))
   const sourcesPerPlaybook = playbooks.map(path => listGitSources(path, [...fetchedPins, ...unfetchedPins]))
   const isFetched = (source: GitSource): boolean => fetchedPins.some(pin => isSameSource(pin, source))
-  // Drop the old lock file entries only if every Git repository that the playbooks include was just fetched.
+  // Remove unused entries from runbook.lock only if this update fetched every repository that the playbooks include. After
+  // a partial update, a playbook may still need those entries.
   return sourcesPerPlaybook.every(sources => sources?.every(isFetched)) ? [] : unfetchedPins
 }
 

@@ -39,7 +39,10 @@ export interface DrillContext {
   /** Stops the drill immediately, without undoing the faults that it injected. */
   readonly signal: AbortSignal
   readonly width: number
-  /** For a resumed drill: the hosts that no other run has used meanwhile, so their command records are intact. */
+  /**
+   * For a resumed drill: the hosts that no other run has locked since the drill was interrupted. These hosts still have
+   * their records of which commands the drill ran.
+   */
   readonly continued?: ReadonlySet<HostName>
   /**
    * Builds the plan of a drill phase.

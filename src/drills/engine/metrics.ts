@@ -49,7 +49,7 @@ export interface DrillMetrics {
   readonly decisionSeconds: number | null
   /** Seconds from the start of the recovery until the last service was back. Null if all were back before it started. */
   readonly workSeconds: number | null
-  /** Seconds with reduced redundancy: from when all services worked again until all cluster members were up again. */
+  /** Seconds during which the services were working again, but some cluster members were still down. */
   readonly withoutSpareSeconds: number | null
   readonly redundancySeconds: number | null
   /** True if a quorum still had fewer members up at the last check than before the fault. */
@@ -150,11 +150,13 @@ function computeServiceMetrics(
       findLongestUnobservedGapMs(attempts, faultAt) <= maxGapMs
     return { ...counts, rtoSeconds: wasObserved ? 0 : null, outageSeconds: 0 }
   }
-  // If a drill injects several faults and the service fails again after the last one, ignore earlier recoveries.
+  // A service may recover from one injected fault and fail again after the drill's last fault. In that case, the recovery
+  // time is measured up to the later recovery.
   const isAfterLastFault = ({ at }: CanaryAttempt): boolean =>
     lastFaultAt !== undefined && Date.parse(at) > Date.parse(lastFaultAt)
   const brokeAgain = afterFault.some(attempt => isAfterLastFault(attempt) && attempt.ok === false)
-  // Pulling counts as recovered after several successful tests in a row. Other services are tested rarely and need one.
+  // Image pulls must succeed several times in a row to count as recovered. The registry's other services are tested less
+  // often, so one success is enough.
   const minSuccesses = service === 'pull' ? goodRun : 1
   const isSuccessStreak = (attempts: readonly CanaryAttempt[]): boolean =>
     attempts.length >= minSuccesses && attempts.every(attempt => attempt.ok)

@@ -102,7 +102,7 @@ async function executePhasePlan(phase: Phase, context: PhaseContext): Promise<vo
   })
   const faultsByStep = new Map(planned.faults.map(fault => [fault.step, fault]))
   const past = filterEventsOfRun(events, run)
-  // When resuming a drill, record any fault that was injected just before the interruption but never recorded.
+  // A drill can be interrupted between injecting a fault and recording it. When resuming, add those missing records.
   for (const event of past) {
     const injected = event.kind === 'step-done' ? faultsByStep.get(event.step) : undefined
     if (injected && !events.some(other => other.kind === 'fault' && other.fault === injected.fault))

@@ -154,7 +154,7 @@ async function prepareCanariesWithRetry(context: CanaryContext, sequence: number
   }
 }
 
-/** True if a resumed drill had already begun to inject a fault, so the cluster cannot be expected to be healthy. */
+/** True if the drill began to inject a fault before it was interrupted. If so, the cluster may be unhealthy on purpose. */
 function hasStartedInjectingFault({ id, drill, past }: DrillContext): boolean {
   return drill.phases.some(
     phase =>
@@ -163,7 +163,7 @@ function hasStartedInjectingFault({ id, drill, past }: DrillContext): boolean {
   )
 }
 
-/** True if the injected faults were undone from outside the drill before its recovery began, which spoils the drill. */
+/** True if a person or a timer undid the injected faults too early, so that the drill has nothing left to recover from. */
 function wereFaultsUndoneExternallyBeforeRecovery({ id, kind }: Phase, events: readonly Event[]): boolean {
   const hasRecoveryPlan = events.some(event => event.kind === 'planned' && event.phase === id)
   return (

@@ -20,7 +20,10 @@ export interface ActiveFault {
 export interface DrillState {
   readonly done: ReadonlySet<string>
   readonly faults: readonly ActiveFault[]
-  /** Hosts that the drill's recovery removed from the cluster. Until they rejoin, undoing a fault leaves them off. */
+  /**
+   * Hosts that were removed from the cluster during the drill's recovery. Undoing a fault on such a host does not restart
+   * what the fault stopped, because the cluster has carried on without that host.
+   */
   readonly off: readonly HostName[]
   /** Sequence number of the drill's next test request to each registry service. */
   readonly next: { readonly [service in Service]: number }
@@ -84,7 +87,7 @@ export function computeDrillState(events: readonly Event[]): DrillState {
   }
 }
 
-/** Returns the events of one run from a drill's journal, in which every phase has a run of its own. */
+/** Returns the events that belong to one run id. A drill's journal holds several runs, one for each phase. */
 export function filterEventsOfRun(events: readonly Event[], run: string): readonly Event[] {
   let currentRun = ''
   return events.filter(event => {

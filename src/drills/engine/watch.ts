@@ -108,7 +108,7 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
       }
       if (event.kind === 'quorums' && isFaultInjected)
         for (const [name, { up, members }] of Object.entries(event.groups)) {
-          // A quorum that is entirely down reports a size of zero, so use its size before the drill as the minimum.
+          // Expect at least as many members as before the drill. The current count is 0 if the whole cluster is down.
           const wanted = Math.max(members, baseline?.[name]?.members ?? 0)
           if (up < wanted) firstProblem ??= `${name}: ${up} of ${wanted} are up`
         }
