@@ -30,7 +30,10 @@ const skipReasons: { readonly [key: string]: string } = {
   tags: '`controls:` of the drill names what its report supports evidence for',
 }
 
-/** Converts a Chaos Toolkit experiment to a drill. Its actions and probes become manual phases, since runbook cannot undo them. */
+/**
+ * Converts a Chaos Toolkit experiment to a runbook drill (a rehearsed failure).
+ * The experiment's actions and probes become phases that a person carries out, because runbook could not undo their effects.
+ */
 export function importExperiment(
   text: string,
   paths: { readonly cluster: string; readonly file: string },

@@ -13,7 +13,7 @@ const secretPatterns: readonly RegExp[] = [
   /(\/\/[^/\s:@]{0,99}:)([^/\s@]+)(?=@)/g,
 ]
 
-/** Replaces secret values in free text with '(hidden)', except those for which `isKept` returns true. */
+/** Replaces secret values in free text with '(hidden)'. A value is kept if `isHarmless` returns true for it. */
 export function redactSecrets(text: string, isHarmless: (value: string) => boolean = () => false): string {
   const redactMatch = (whole: string, before: string, value: string): string =>
     isHarmless(value) ? whole : `${before}(hidden)`

@@ -109,7 +109,10 @@ const excerptMax = 120
 const CHARS_BEFORE_COLUMN = 40
 const SECRET_KEY_LOOKBEHIND = 500
 
-/** Cuts a long source line to the part around the error. Masks secrets first, since cutting could drop `password:`. */
+/**
+ * Cuts a long source line to the part around the error.
+ * Secrets are masked before the cut, because it could remove the label (such as `password:`) by which a secret is recognized.
+ */
 function extractMaskedExcerpt(line: string, column: number): Pick<Diagnostic, 'excerpt' | 'excerptColumn'> {
   const start = Math.max(0, Math.min(column - 1 - CHARS_BEFORE_COLUMN, line.length - excerptMax))
   const maskingStart = Math.max(0, start - SECRET_KEY_LOOKBEHIND)

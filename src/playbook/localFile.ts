@@ -94,7 +94,8 @@ function findContentProblem(text: string, file: string, kind: LocalFileKind): Un
       'is no certificate in PEM form',
       "it should have a line '-----BEGIN CERTIFICATE-----'; `openssl x509 -inform der` turns the binary form into it",
     )
-  // UCP and DTR store certificates with exactly one trailing newline. Any other ending would always show as a change.
+  // Require exactly one trailing newline, because UCP and DTR store certificates that way.
+  // A file that ends differently would never equal the stored copy, so every plan would try to replace the certificate.
   if (text === `${text.trim()}\n`) return undefined
   return problem(
     'has whitespace before or after the certificate',

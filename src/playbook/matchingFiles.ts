@@ -15,7 +15,8 @@ export function findFilesMatchingPathTemplate(
     const pattern = new RegExp(`^${part.split('\0').map(escapeRegExp).join('[^/]+')}$`, 's')
     const isLast = i === parts.length - 1
     matches = matches.flatMap(folder => {
-      // Do not check that the folders before the first wildcard exist, so that a later error can name the missing file.
+      // Path segments before the first wildcard are taken as they are. If one does not exist, a later error names the missing
+      // file.
       if (!parts.slice(0, i + 1).some(segment => segment.includes('\0')))
         return [`${folder}${part}${isLast ? '' : '/'}`]
       const names = list?.(folder === '' ? '.' : folder) ?? []
@@ -25,7 +26,10 @@ export function findFilesMatchingPathTemplate(
   return matches.slice(0, MAX_FILES)
 }
 
-/** Finds the files that a path with one `${{ … }}` expression could mean, by trying each string in the playbook. */
+/**
+ * Guesses which files a path such as `files/${{ name }}` can refer to.
+ * Puts each string from `values` in place of the expression, and returns the resulting paths that exist.
+ */
 export function findExistingFilesByFillingPathTemplate(
   pathTemplate: string,
   values: unknown,

@@ -203,7 +203,10 @@ function listFolder(folder: string): readonly string[] {
 /** Maximum number of folder entries to list. One more than the 1000 allowed, so that too many can be detected. */
 const MAX_ENTRIES = 1001
 
-/** Lists a folder recursively, except `.git`. Returns undefined on any error, as omitted files would look deleted. */
+/**
+ * Lists a folder recursively, except `.git`.
+ * Returns undefined on any error, because files missing from a partial list would be taken for deleted.
+ */
 function listFolderTree(folder: string): readonly TreeEntry[] | undefined {
   const tree: TreeEntry[] = []
   const visit = (subfolder: string): void => {

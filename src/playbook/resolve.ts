@@ -89,7 +89,8 @@ export function resolvePlaybook(
     ...(swarm !== undefined && { swarm }),
     ...(dtr !== undefined && { dtr }),
     ...(registry !== undefined && { registry }),
-    // Stop NFS from caching "file not found" results. DTR is exempt, because every replica would need reconfiguring.
+    // For the open-source registry, stop NFS from caching "file not found" results.
+    // DTR's mount options are left alone, because changing them means reconfiguring every replica.
     storage: registry === undefined ? storage : withoutNfsNegativeCache(storage),
     ...(loadBalancer !== undefined && { loadBalancer }),
     ...(playbook.bundle !== undefined && {

@@ -65,11 +65,13 @@ export function resolveSteps(
       sources.listContents(),
       given.map(assignment => assignment.replace(/^.*?=/, '')),
     ]
-    // Guess file names from the playbook's strings, but leave out files that must not be copied, such as private keys.
+    // Guess which files the path can refer to, by putting each of the playbook's strings in place of its `${{ … }}` expression.
+    // Leave out files that must not be copied, such as private keys.
     const named = findExistingFilesByFillingPathTemplate(name, values, read).filter(
       file => read(file) === 'too big' || inspectLocalFile(file, 'text', read).problem === undefined,
     )
-    // A path that is just `${{ … }}` would match every file. Then use only the files that the playbook names.
+    // Expressions normally act as wildcards. But a path that is only `${{ … }}` would match every file, so prefer the guessed
+    // files.
     const matching = /^\$\{\{[^/]*\}\}$/.test(name) && named.length > 0 ? [] : sources.listExisting(name)
     return [...new Set([...matching, ...named])]
   }

@@ -58,7 +58,9 @@ export class Sources {
     return undefined
   }
 
-  /** Steps included from git may only use files of their own repository, because the lock file covers no others. */
+  /**
+   * Checks that steps included from git use only files of their own repository. The lock file's checksum covers no other files.
+   */
   checkStaysInRepository(from: string, file: string, path: Path, report: ReportFinding): boolean {
     const folders = [...this.#checkouts.values()].filter(folder => typeof folder === 'string')
     const root = folders.find(folder => from.startsWith(`${folder}/`))

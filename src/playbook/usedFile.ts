@@ -60,7 +60,7 @@ export function loadStepFile(
     }
   const missing = Object.keys(vars).filter(name => vars[name] === null && !Object.hasOwn(passedVars, name))
   for (const name of missing) report('RB0226', here, `${file} needs '${name}'`, "add it under 'with'")
-  // The missing parameters are already reported. Set them to empty strings to avoid follow-up errors.
+  // An error has already been reported for each missing parameter. Set them to '', so that their uses cause no further errors.
   return { file, vars: { ...vars, ...Object.fromEntries(missing.map(name => [name, ''])) }, steps }
 }
 

@@ -57,7 +57,7 @@ function loadVariableFile(file: string, path: Path, { sources, report }: LoadCon
   return []
 }
 
-/** Loads every variable file that a path with `${{ … }}` could refer to. Each host's own file is selected later. */
+/** Loads all variable files that match a path such as `vars/${{ host.name }}.yml`. Which one a host uses is decided later. */
 function loadPerHostVariableFiles(
   pathTemplates: readonly string[],
   path: Path,

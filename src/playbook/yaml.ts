@@ -29,7 +29,7 @@ const PLAYBOOK_ONLY_CODES = new Set(['RB0110', 'RB0114', 'RB0115'])
 export function parseNonPlaybookYaml(
   text: string,
 ): { readonly root?: LocatedNode } | { readonly line: number; readonly message: string } {
-  // Comment out a leading directive such as `%YAML 1.1`. Replacing just the `%` keeps all text offsets valid.
+  // Turn a leading directive such as `%YAML 1.1` into a comment. Only `%` changes to `#`, so error positions stay correct.
   const withoutDirective = text.replace(/^(\uFEFF?(?:[ \t]*(?:#.*)?\r?\n)*)%/, '$1#')
   const { root, problems } = parseYaml(withoutDirective)
   const problem = problems.find(({ code }) => !PLAYBOOK_ONLY_CODES.has(code))

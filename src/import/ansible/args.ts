@@ -20,7 +20,7 @@ const ESCAPES: { readonly [char: string]: string } = { n: '\n', r: '\r', t: '\t'
 export class UndecidedArgumentError extends Error {
   readonly key: string
   readonly cel: string
-  /** Common values of the Ansible argument, such as 'present' and 'absent'. A step is generated for each, even if unused now. */
+  /** The argument's common values, such as 'present' and 'absent'. Each gets a step, even if no host uses that value yet. */
   readonly usual: readonly Json[]
 
   constructor(key: string, cel: string, usual: readonly Json[]) {
@@ -95,7 +95,10 @@ export class ModuleArgs {
     return value === null ? undefined : stringifyValue(value)
   }
 
-  /** Reads a boolean module argument. With `coversBothValues`, an argument set by a variable yields steps for true and false. */
+  /**
+   * Reads a boolean argument of an Ansible module.
+   * If a variable sets the argument, `coversBothValues` makes the importer generate one step for true and one for false.
+   */
   flag(keys: string | readonly string[], coversBothValues = false): boolean | undefined {
     const [key = '', ...aliases] = [keys].flat()
     const whole = this.#peekWhole([key, ...aliases])

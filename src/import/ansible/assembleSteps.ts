@@ -12,7 +12,10 @@ function canFollowChange({ command, reboot }: ConvertedStep): boolean {
   return (command ?? reboot) !== undefined
 }
 
-/** True if the step neither deletes nor overwrites content. An Ansible handler of this kind is safe to run without a trigger. */
+/**
+ * True if the step neither deletes nor overwrites content.
+ * An Ansible handler that becomes such a step can safely run every time, even if no task has notified it.
+ */
 function isNonDestructiveStep(step: ConvertedStep): boolean {
   const { waitFor, download, permissions, package: packages, file } = step
   if (typeof packages === 'object') return packages.names !== undefined && packages.state !== 'absent'

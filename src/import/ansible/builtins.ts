@@ -159,7 +159,10 @@ function resolveFact(name: string, scope: Scope): CelValue {
   }
 }
 
-/** Translates Ansible's `vars[expression]` to a CEL map lookup that covers the names the expression yields at import time. */
+/**
+ * Translates Ansible's `vars[expression]`, which reads a variable whose name is computed.
+ * The result is a lookup in a CEL map, which holds each variable that the expression can name with the current inventory.
+ */
 export function translateDynamicVariableLookup(key: CelValue, scope: Scope): CelValue {
   if (key.constant !== undefined) return scope.resolve(requireName(key))
   const names = scope.listValues(requireOperand(key).cel).map(stringifyValue)
@@ -181,7 +184,7 @@ function noEquivalent(name: string): UnsupportedError {
   return new UnsupportedError(`'${name}' is an Ansible variable without a runbook equivalent`)
 }
 
-/** Creates a value such as Ansible's `hostvars`, which expressions may only read field by field. */
+/** Creates a value that cannot be used as a whole, such as Ansible's `hostvars`. Expressions can only read its fields. */
 export function createFieldOnlyValue(member: (key: CelValue) => CelValue): CelValue {
   return { cel: '', member }
 }

@@ -27,7 +27,9 @@ export interface CelValue {
   readonly isSecret?: true
   /** Translates `value.field` for objects that have no CEL equivalent, such as an Ansible task's registered result. */
   readonly member?: (key: CelValue) => CelValue
-  /** Callback that records whether an undefined Ansible variable is read, or only tested with `is defined`. */
+  /**
+   * Set for an Ansible variable that has no definition. Called with 'read' when its value is used, or 'test' for `is defined`.
+   */
   readonly onUse?: (use: 'read' | 'test') => void
 }
 
@@ -106,7 +108,7 @@ export function fromPlaybookValue(value: Json): CelValue {
   return createCompound(stringOperands.join(' + '), 'text')
 }
 
-/** Edits a playbook string without touching its `${{ … }}` expressions, which `edit` sees as opaque words. */
+/** Applies `edit` to a playbook string. Its `${{ … }}` expressions are swapped for placeholders first, so they stay unchanged. */
 export function editAroundExpressions(text: string, edit: (masked: string) => string): string {
   const pieces = splitExpressions(text, [])
   const masked = pieces.map((piece, i) => (typeof piece === 'string' ? piece : `\u0001${i}\u0001`)).join('')

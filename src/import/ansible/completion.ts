@@ -31,7 +31,8 @@ export function completePlaybook(
     ...[...report.differences].map(([text, names]) => todo(['steps'], `${text}: ${names.join(', ')}`)),
     ...listTodosForUntranslatedTasks(steps, ['steps'], report),
   ]
-  // runbook rejects undeclared variables at load time, so rewrite them as `vars.?NAME.value()`, which fails only when evaluated.
+  // A playbook that mentions an undeclared `vars.NAME` fails to load, even if that expression is never evaluated.
+  // So write optional variables as `vars.?NAME.value()`, which fails only when it is evaluated.
   const optional = new Set([...store.undefined.keys()].filter(name => !asked.includes(name)))
   const readOptional = <T>(value: T): T =>
     JSON.parse(

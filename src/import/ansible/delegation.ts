@@ -7,14 +7,14 @@ import { UnsupportedError } from './unsupported.ts'
 
 export const EACH_HOST_FOR_ITSELF = "despite 'run_once', each host works out the value for itself"
 
-/** Ansible modules that can run on a managed host instead of on localhost. Only their network access may differ. */
+/** Ansible modules that do the same on any machine. A task that runs one on localhost can run on a managed host instead. */
 const RUNS_ANYWHERE = /^(assert|fail|pause|uri)$/
 
 /** Where an Ansible task runs, as determined by its `delegate_to` keyword. */
 export interface Placement {
   /** True if the Ansible task is delegated to localhost. */
   readonly isLocal: boolean
-  /** CEL condition that makes planning fail if the `delegate_to` expression later names a different host than at import time. */
+  /** CEL condition that checks that `delegate_to` still names the host it named during the import. If not, planning fails. */
   readonly guard: string
   /** The only host that runs the task, if the task is delegated to one. */
   readonly delegate?: string
@@ -54,7 +54,8 @@ export function applyDelegateToAndRunOnce(
   if (delegate === undefined && !runsOnce) return steps
   const host = delegate ?? targets?.[0]
   if (host === undefined) throw new UnsupportedError("'run_once' without an inventory")
-  // Reject host-specific values: Ansible takes them from the original host, but runbook would take them from the delegate.
+  // Reject a delegated task that uses values which differ between hosts.
+  // Ansible takes such values from the host that delegates, but runbook would take them from the host that runs the step.
   if (delegate !== undefined && usesHostSpecificValues(JSON.stringify(steps), scope))
     throw new UnsupportedError(
       "'delegate_to' with values of each host: write a step on that host, with 'forEach' over 'hosts'",

@@ -50,7 +50,8 @@ export class PlaybookFacts {
         mentions(name, text),
       )
       if (users.length === 0 && !isNeededEarly) continue
-      // Detect conditions such as `!facts.x`. If several steps share one, the first probably changes the fact, so it is read up front.
+      // A condition such as `!facts.installed` means "run if something is missing". If several steps use that fact, the first
+      // probably installs the thing, and re-reading the fact would skip the rest. So such a fact is read once, before the run.
       const asksForAbsence = users.some(({ when = '' }) =>
         new RegExp(`!\\(?facts\\.${name}\\b|facts\\.${name} (!=|>) 0`).test(when),
       )
@@ -77,7 +78,10 @@ function listLeafAndLoopSteps(steps: readonly OwnStep[]): readonly OwnStep[] {
   })
 }
 
-/** Serializes the parts of a step that must be known at planning time. `when`, file content and arguments may use facts read later. */
+/**
+ * Returns, as JSON, the parts of a step whose values must be known when the plan is made.
+ * Leaves out `when`, and facts inserted into file content or command arguments, because those can be evaluated during the run.
+ */
 function serializePartsNeededForPlanning({ when, ...step }: OwnStep): string {
   const omitDeferredFacts = (key: string, value: unknown): unknown =>
     key === 'content' || (key === 'argv' && Array.isArray(value))

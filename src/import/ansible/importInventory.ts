@@ -119,7 +119,10 @@ function buildPlaybook(
   }
 }
 
-/** Finds variables that a host's Ansible groups set to different values. runbook roles have no precedence, so the host gets the winner. */
+/**
+ * Finds the variables on which a host's Ansible groups disagree, and returns the value that Ansible would pick for each.
+ * These values are set on the host itself, because groups become runbook roles, and no role overrides another.
+ */
 function resolveGroupConflicts(
   groups: readonly string[],
   roles: ReadonlyMap<string, VariableMap>,

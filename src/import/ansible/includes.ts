@@ -10,7 +10,10 @@ import { convertString } from './strings.ts'
 import { MissingFileError, UnsupportedError } from './unsupported.ts'
 import { asList, asMap, type IncludedVariables } from './variables.ts'
 
-/** Passes the `vars` and `when` of an Ansible block or include on to its tasks. A dynamic include evaluates `when` only once. */
+/**
+ * Makes the tasks inside an Ansible block or include inherit its `vars` and `when`.
+ * The `when` of a dynamic include (`include_tasks`) is evaluated once, and not again for each task.
+ */
 export function inheritVarsAndCondition(
   task: VariableMap,
   inherited: InheritedContext,
@@ -152,7 +155,10 @@ function loadCandidates({ files }: Candidates, scope: Scope): IncludedVariables[
   }))
 }
 
-/** Loads an Ansible variable file. If it is vault-encrypted, returns nothing and notes that undefined variables may be secrets. */
+/**
+ * Loads an Ansible variable file. A file encrypted with Ansible Vault cannot be read, so it yields no variables.
+ * In that case `hasVault` is set, because any variable that seems undefined may be a secret from this file.
+ */
 export function loadVariablesUnlessEncrypted(path: string, { fields: { files, store } }: Scope): VariableMap {
   const isEncrypted = files.read(path)?.startsWith('$ANSIBLE_VAULT')
   if (!isEncrypted) return asMap(valueAt(loadYamlSourceFile(path, files)))

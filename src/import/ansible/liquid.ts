@@ -42,7 +42,7 @@ export function convertTemplateToLiquid(source: string, scope: Scope, defaults: 
   const options = { ...defaults, ...(settings !== undefined && parseJinjaHeaderOptions(settings)) }
   const nodes = parseTemplate(text.replace(/\n$/, ''), options)
   const liquid = new LiquidWriter(options).writeScope(nodes, scope)
-  // Reproduce the trailing newlines: Jinja drops the last one, and Ansible then restores as many as the template has.
+  // The output must end in at least as many newlines as the template. Jinja drops the last one, but Ansible adds it back.
   const trailingNewlines = getTrailingNewlines(text).length
   const lastNode = nodes.at(-1)
   if (trailingNewlines === 0) return liquid
@@ -70,7 +70,10 @@ class LiquidWriter {
     this.#options = options
   }
 
-  /** Converts a Jinja template or loop body to Liquid. Variables set inside an `if` are declared first, as they outlive the `if`. */
+  /**
+   * Converts a Jinja template or loop body to Liquid.
+   * In Jinja, a variable set inside an `if` is still visible after it, so such variables are declared at the top.
+   */
   writeScope(nodes: readonly TemplateNode[], around: Scope): string {
     let scope = around
     let text = ''

@@ -65,7 +65,10 @@ export function convertLoop(task: VariableMap, scope: Scope, guard: () => string
   }
 }
 
-/** Translates an Ansible loop to two CEL lists: the items that pass the task's `when`, and the result of `body` for each of them. */
+/**
+ * Translates an Ansible loop to two CEL lists. One holds the items for which the task's `when` is true.
+ * The other holds the result of `body` for each of these items.
+ */
 export function mapLoopItems(
   task: VariableMap,
   scope: Scope,
@@ -163,7 +166,10 @@ function chooseLabel(lists: readonly (readonly Json[])[]): string | undefined {
   return key === undefined ? 'label(item)' : `item.${key}`
 }
 
-/** Appends the loop item's label to a step name. runbook does not add its default label to names that already mention `item`. */
+/**
+ * Appends a label for the loop item to a step name, so that each iteration has its own name.
+ * runbook normally adds a default label itself, but not to a name that contains the word `item`. Such a name gets it here.
+ */
 export function appendLoopLabel(stepName: string, loop: Loop): string {
   const label = loop.label ?? (/\bitem\b/.test(stepName) ? 'label(item)' : undefined)
   return label === undefined ? stepName : `${stepName} \${{ ${label} }}`

@@ -78,7 +78,10 @@ function translateRangeOrLookup(name: string, call: CallArguments, scope: Scope)
   return kind === 'env' ? translateEnvLookup(text, scope) : createLiteral(readPublicKeyFile(text, scope))
 }
 
-/** Translates Ansible's `lookup('env', NAME)` to a variable that the user must set, since plans must not depend on the environment. */
+/**
+ * Translates Ansible's `lookup('env', NAME)` to a playbook variable that the user must set.
+ * The environment variable is not read, because a plan must be the same on whichever machine it is made.
+ */
 function translateEnvLookup(name: string, scope: Scope): CelValue {
   if (isSecretName(name)) return createSecret(name)
   const variable = `env_${name.replaceAll(/\W/g, '_')}`
@@ -91,7 +94,7 @@ function readPublicKeyFile(name: string, { fields: { files, role } }: Scope): st
   const file = files.find(name, 'files', role)
   const text = file && files.read(file.path)
   if (text === undefined) throw new UnsupportedError(`'${name}' cannot be read`)
-  // The file's text is copied into the playbook, so anything but public keys and certificates is refused as a possible secret.
+  // The file's text will be copied into the playbook. Accept only public keys and certificates: anything else may be a secret.
   const onlyPublicKeysAndCertificates =
     /^(\s*(#.*|.*\b(ssh|ecdsa|sk)-[\w@.-]+ AAAA.*|-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----)\n?)+$/
   if (!onlyPublicKeysAndCertificates.test(text.trimEnd()))

@@ -47,7 +47,7 @@ export interface LocatedTask {
 const CHANGED =
   /^\s*(\w+)(?:\.changed|\['changed'\]|\s+is\s+changed|\s*\|\s*changed)(?:\s*\|\s*bool|\s*==\s*[Tt]rue)?\s*$/
 
-/** Splits `result is changed` tests off an Ansible task's `when`, so that they can become `onChange` triggers. */
+/** Separates tests such as `result is changed` from the rest of an Ansible task's `when`. They become the step's `onChange`. */
 export function splitChangeTrigger(
   when: Json | undefined,
   { registered }: Conversion,

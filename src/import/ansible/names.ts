@@ -44,7 +44,10 @@ export function translateVariableReference(name: string, scope: Scope): CelValue
   )
 }
 
-/** On hosts that skipped a conditional `set_fact`, falls back to the value from a later `include_vars` or role. */
+/**
+ * A `set_fact` task with a `when` sets its variable on some hosts only.
+ * This gives the other hosts the value from an `include_vars` task or a role that comes later in the play.
+ */
 function addFallbackForSkippedSetFact(name: string, value: CelValue, scope: Scope): CelValue {
   const { store } = scope.fields
   const setFact = store.conditional.get(value)
@@ -99,7 +102,10 @@ function convertVariableValue(name: string, ansibleValue: Json, scope: Scope): C
   return singleExpression ?? { json: convertValue(ansibleValue, scope, [name]) }
 }
 
-/** A variable's definition is converted for all hosts, ignoring the task's `when`, so that all tasks can share the result. */
+/**
+ * Returns the scope for converting a variable's definition.
+ * It covers all hosts, even those that skip the current task, because other tasks reuse the converted variable.
+ */
 function createDefinitionScope(name: string, scope: Scope): Scope {
   return scope.onAllHosts().with({ locals: new Map(), resolving: [...scope.fields.resolving, name] })
 }

@@ -94,7 +94,10 @@ export function concatenateCelStrings(texts: readonly CelValue[]): CelValue {
   return createCompound(texts.map(asOperand).join(' + '), 'text')
 }
 
-/** True if the variable depends on the host's operating system and never holds an unsupported system's name, such as 'Windows'. */
+/**
+ * True if the variable is derived from the host's operating system, and is never an unsupported name such as 'Windows'.
+ * A comparison such as `os == 'Windows'` is then known to be false.
+ */
 function alwaysNamesSupportedOs({ cel }: CelValue, scope: Scope): boolean {
   return (
     /^vars\.\w+$/.test(cel) &&

@@ -171,7 +171,7 @@ class PlayConverter {
     this.#tasks.doneRoles.clear()
     handlers.register(childLocation(location, 'handlers'), inherited)
     const preTasks = this.#tasks.convertList(childLocation(location, 'pre_tasks'), inherited)
-    // Register the roles' handlers early, because `pre_tasks` may have notified them before the roles are converted.
+    // A task in `pre_tasks` may have notified a role's handler. The roles are not converted yet, so register their handlers now.
     if (handlers.pending.length > 0)
       for (const { name } of roles) registerRoleHandlers(name, inherited, handlers)
     const steps = [
@@ -264,7 +264,8 @@ class PlayConverter {
           'nobody is named who logs in: with Ansible it is whoever starts it, here root; name another one as in ssh: { user: ann, sudo: nopasswd }',
         ),
       )
-    // Drop the inventory import's warnings about secrets and Jinja values, because the task import has since converted those values.
+    // The inventory was imported first, with warnings about secrets and Jinja values that it had to skip.
+    // Importing the tasks has converted those values, so drop these warnings.
     const isSettled = (text: string): boolean => /a secret is not copied|more Jinja than/.test(text)
     const ofInventory = (hosts?.draft.remarks ?? []).filter(
       ({ path, text }) => path[0] !== 'steps' && !isSettled(text),

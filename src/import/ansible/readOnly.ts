@@ -23,7 +23,10 @@ const READ_ONLY_ARGUMENTS: { readonly [program: string]: RegExp } = {
   uniq: /^(-[cdu]\t)?$/,
 }
 
-/** Pairs of a program and the argument that makes it print its version. An unlisted program might ignore `--version` and start. */
+/**
+ * Programs and the argument that makes each print its version. Such a call changes nothing.
+ * Only listed programs are trusted, because another program might ignore `--version` and do its normal work.
+ */
 const VERSION_QUERIES: readonly (readonly [program: RegExp, word: RegExp])[] = [
   [/^(consul|docker|docker-compose|git|go|helm|nomad|openssl|terraform|vault)$/, /^(--)?version$/],
   [/^(apache2|apache2?ctl|haproxy|httpd|nginx|node|npm|perl|php[\d.]*|ruby)$/, /^-[vV]$/],

@@ -136,7 +136,8 @@ const readServices: Reader = (_, context) => {
 const readUri: Reader = (args, context) => {
   args.ignore('return_content', 'body_format', 'timeout')
   args.requireDefaults({ method: 'GET', status_code: 200, validate_certs: true })
-  // runbook reads facts on every host, so the script must evaluate the task's condition itself before it requests the URL.
+  // The request becomes a playbook fact, and runbook runs a fact's command on every host, whatever the task's `when` says.
+  // So pass the value of `when` to the script, which skips the request if it is false.
   const samples = context.scope.onAllHosts().sample(context.when)
   const isKnown = samples.every(
     ({ situation, value }) => value !== undefined && situation.system === undefined,
@@ -204,7 +205,8 @@ export function readModuleResult(
   { isHandler, isLocal }: { readonly isHandler: boolean; readonly isLocal: boolean },
 ): CelValue | undefined {
   const read = Object.hasOwn(READERS, module) ? READERS[module] : undefined
-  // A `uri` task becomes a fact only if it runs on localhost and registers the response. Most others become a step that waits for the URL.
+  // An Ansible `uri` task is converted here only if it fetches data: it runs once on localhost and saves the response.
+  // Most other `uri` tasks are converted elsewhere, to a step that waits for the URL.
   const wantsAnswer = isLocal && task['register'] !== undefined && task['until'] === undefined
   if (read === undefined || (module === 'uri' && !wantsAnswer)) return undefined
   if (read === readUnit && Object.keys(values).join() !== 'name') return undefined

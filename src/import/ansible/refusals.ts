@@ -51,7 +51,8 @@ export function refuseTask(
       ? Object.keys(typeof value === 'string' ? parseKeyValuePairs(value).pairs : asMap(value))
       : [],
   )
-  // Mark the unconverted task's variables as unusable. If it is conditional, `set_fact` variables stay valid for hosts that skip it.
+  // The task was not converted, so mark the variables that it sets as unusable for later tasks.
+  // Exception: the variables of a `set_fact` with a condition stay usable, because hosts that skip it keep their old values.
   for (const variable of [...asList(register).map(stringifyValue), ...(step.when === undefined ? facts : [])])
     scope.fields.store.assigned.set(variable, `is set by '${name}', which is not translated`)
   return [step]

@@ -66,7 +66,10 @@ export class ImportReport {
     }
   }
 
-  /** Creates a stub step for an unconvertible Ansible task. The stub fails validation or, if `when` is given, fails only on matching hosts. */
+  /**
+   * Creates a placeholder step for an Ansible task that cannot be converted.
+   * The step makes the playbook invalid until the user rewrites it. With `when`, it only fails on hosts where `when` is true.
+   */
   refuse(title: string, why: string, location: SourceLocation, when?: string): OwnStep {
     const name = this.takeName(title)
     const step = {

@@ -24,7 +24,9 @@ export interface ResultContext extends Pick<Reading, 'after' | 'remark'> {
 
 type Members = { readonly [name: string]: (() => CelValue) | undefined }
 
-/** Models the variable that an Ansible task sets with `register`. Most fields are undefined where the task is skipped. */
+/**
+ * Builds the result object that an Ansible task saves with `register`. On hosts that skip the task, most fields are undefined.
+ */
 export function createTaskResult(
   { name, when: runCondition }: Pick<ResultContext, 'name' | 'when'>,
   fieldTranslators: Members,

@@ -25,7 +25,9 @@ interface ScopeFields {
   /** The Ansible variables whose definitions are being converted, outermost first. Used to detect circular references. */
   readonly resolving: readonly string[]
   readonly situations: readonly Situation[]
-  /** True if the Ansible expression is always evaluated. Only then must the user supply values for its undefined variables. */
+  /**
+   * True if no condition can skip the Ansible expression. If so, the user is asked to set any undefined variable that it uses.
+   */
   readonly isCertain: boolean
 }
 

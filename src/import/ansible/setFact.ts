@@ -59,7 +59,7 @@ export function setFactInLoop(
   const [[name, raw] = ['', null], ...others] = Object.entries(values)
   const unsupported = new UnsupportedError("'set_fact' in a loop that does more than collect a list or a map")
   if (others.length > 0 || !/^[A-Za-z_]\w*$/.test(name)) throw unsupported
-  // Forbid reading the variable inside the loop that sets it, because the translation evaluates each item independently.
+  // The loop must not read the variable that it sets. In the converted loop, an iteration cannot see what earlier ones stored.
   const inLoop = scope.with({ loopVars: new Map([[name, 'is read in the loop that sets it']]) })
   const accumulation = parseAppendToVariable(name, raw)
   const { items, values: parts } = mapLoopItems(task, inLoop, inner => {

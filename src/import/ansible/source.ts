@@ -60,7 +60,7 @@ export function getRedactedSourceText({ source, path }: SourceLocation): string 
     })
   let text = source.text.slice(start, end)
   for (const [from, to] of masked.reverse()) {
-    // A multi-line YAML value ends in whitespace, which must survive the redaction to keep the following lines in place.
+    // Replace the secret but keep its trailing newline, if any. Without it, the next YAML line would be joined to this one.
     const value = text.slice(from - start, to - start)
     text = `${text.slice(0, from - start)}${HIDDEN}${value.slice(value.trimEnd().length)}${text.slice(to - start)}`
   }

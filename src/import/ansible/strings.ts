@@ -33,7 +33,7 @@ export function convertString(text: string, scope: Scope): string {
   if (parts.length === 1 && last?.mayBeOmitted) return toInterpolation(last)
   const print = (some: readonly CelValue[]): string =>
     some.map(part => toInterpolation(toPythonStyleText(part, scope))).join('')
-  // Reproduce the trailing newlines: Jinja drops the last one, and Ansible then restores as many as the string has.
+  // The result must end in at least as many newlines as the string. Jinja drops the last one, but Ansible adds it back.
   const solid = parts.findLastIndex(
     part =>
       part.isSecret ??

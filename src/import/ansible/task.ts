@@ -101,7 +101,7 @@ export function omitUndefined<T extends object>(
   return Object.fromEntries(Object.entries(members).filter(([, value]) => value !== undefined)) as never
 }
 
-/** Rejects a task that needs root but becomes another user. Tasks that run as the login user are accepted. */
+/** Throws if the Ansible task uses `become_user` to run as someone other than root or the SSH login user. */
 export function requireRootUser({ user }: TaskContext): void {
   if (user !== undefined && user !== LOGIN_USER)
     throw new UnsupportedError('this task must run as root to be converted')

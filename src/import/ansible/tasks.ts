@@ -133,7 +133,9 @@ export class TaskConverter {
     return candidates === undefined ? [] : this.#requireCandidate(title, when, candidates)
   }
 
-  /** Returns a step that fails on hosts for which none of the include's candidate files applies, as Ansible does. */
+  /**
+   * An include such as `setup-{{ os }}.yml` may have no file for some hosts. Returns a step that fails there, as Ansible does.
+   */
   #requireCandidate(title: string, when: string, { files, isRequired }: Candidates): readonly OwnStep[] {
     const noFile = allOf([when, negate(anyOf(files.map(file => file.when)))])
     if (!isRequired || noFile === 'false') return []
@@ -229,7 +231,8 @@ export class TaskConverter {
       findTaskFile(name, location, scope),
     )
     const steps = files.flatMap(({ path, when }, i) => {
-      // Ansible's `first_found` loads only the first match, so each file also requires that no earlier file matched.
+      // Ansible's `first_found` loads only the first file that matches. So add to each file's condition that no earlier one
+      // matched.
       const condition = allOf([
         ...(isFirstFound(task) ? files.slice(0, i).map(earlier => negate(earlier.when)) : []),
         when,

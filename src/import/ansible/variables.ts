@@ -27,7 +27,7 @@ export class PlaybookVariables {
   readonly included: IncludedVariables[] = []
   /** Variables set by Ansible's `set_fact` and `register`. For an unconvertible one, the entry is the error text. */
   readonly assigned = new Map<string, CelValue | string>()
-  /** For each value from a conditional `set_fact`: the condition, and the variable's expression on the hosts that skipped the task. */
+  /** Details of the values set by a `set_fact` task with a `when`: that condition, and the value to use where it is false. */
   readonly conditional = new WeakMap<
     CelValue,
     { readonly when: string; readonly otherwise: string | undefined }
@@ -64,7 +64,10 @@ export class PlaybookVariables {
     this.#inventoryNames = new Set([vars, ...this.hosts.map(host => host.vars)].flatMap(Object.keys))
   }
 
-  /** Adds a playbook variable and returns its name, numbered if already taken. With `yieldsToHosts`, the inventory may override it. */
+  /**
+   * Adds a playbook variable and returns its name. If the name is taken, a number is appended.
+   * With `yieldsToHosts`, a name from the inventory does not count as taken, so the inventory's value overrides this one.
+   */
   define(wanted: string, value: Json, yieldsToHosts = false): string {
     rejectOverlongExpressions(value)
     const base = wanted.replaceAll(/\W/g, '_')

@@ -62,7 +62,8 @@ function splitByValue(
     } catch (error) {
       if (!(error instanceof UnsupportedError)) throw error
       const holders = samples.filter(sample => sample.value === value)
-      // Tolerate a missing file that only some operating systems need. Planning fails later if a host runs one of those systems.
+      // Ignore a missing file that is specific to an operating system, such as `RedHat.conf`, because perhaps no host runs it.
+      // If a host does, planning fails later.
       const isOfOtherSystem =
         error instanceof MissingFileError && holders.every(({ situation }) => situation.system !== undefined)
       if (holders.length > 0 && !isOfOtherSystem) throw error

@@ -76,7 +76,8 @@ const convertUser: ModuleConverter = (args, task) => {
       shellScript(HAS_GROUPS_SCRIPT, name, ...(groups ?? [])),
     )
   return [
-    // Use useradd for a system account with a home folder, or a normal account without one. runbook's `user` step creates neither.
+    // runbook's `user` step creates a home folder for normal accounts and none for system accounts.
+    // If the Ansible task asks for the opposite, create the account with useradd first.
     ...(system === hasHome ? [addUser(name, account, system, task)] : []),
     { user: { name, ...(system && { system }), ...account, ...added, ...readPassword(args, task) } },
     ...(groups === undefined || appends ? [] : [{ purpose: 'groups', ...setGroups() }]),
@@ -144,7 +145,10 @@ const convertGroup: ModuleConverter = (args, task) => {
   return { group: { name, ...id, ...(args.flag('system') === true && { system: true }) } }
 }
 
-/** Script prefix that finds a user's authorized_keys file. It must not run as root: the user could plant a symlink there. */
+/**
+ * Start of a shell script that finds a user's authorized_keys file.
+ * Never run it as root: the user could replace that file with a symlink, and root would then write to the link's target.
+ */
 const FIND_KEYS = `file=$(getent passwd "$1" | cut -d: -f6)/.ssh/authorized_keys; shift; keys=$(printf '%s\\n' "$@" | grep -o 'AAAA[A-Za-z0-9+/=]*') || exit 3`
 
 const convertAuthorizedKey: ModuleConverter = (args, task) => {

@@ -12,7 +12,9 @@ export interface FileAttributes {
   readonly group?: string
 }
 
-/** Reads a path argument, collapsing repeated slashes and expanding `~` for root, because runbook rejects both. */
+/**
+ * Reads a path argument of an Ansible module. runbook rejects `//` and `~` in paths, so they become `/` and (for root) `/root`.
+ */
 export function readAbsolutePathArgument(
   args: ModuleArgs,
   task: TaskContext,
@@ -21,7 +23,8 @@ export function readAbsolutePathArgument(
   const writtenPath = args.requireText(...keys)
   const expanded = task.user === undefined ? writtenPath.replace(/^~(root)?(?=\/|$)/, '/root') : writtenPath
   const path = editAroundExpressions(expanded, text => text.replaceAll(/\/(\.?\/)+/g, '/'))
-  // Tolerate an empty path in a conditional task, since disabled tasks often have one. The step rejects it if it ever runs.
+  // Allow an empty path if the task has a condition, because a task that is switched off often has its path set to ''.
+  // If the step does run with an empty path, runbook rejects it then.
   const possiblePaths = task.scope
     .listTextsOf(path)
     .filter(value => value !== '' || task.scope.fields.isCertain)

@@ -43,7 +43,8 @@ const createCommandConverter =
       user: task.user,
     })
     const argv = [...(folder === undefined ? [] : ['env', `--chdir=${folder}`]), ...words]
-    // For a handler, test `creates` and `removes` inside the script. As step options, they would run the handler without a notification.
+    // An Ansible handler must run only when notified. But a runbook step with `creates` also runs whenever that path is missing.
+    // So for handlers, a wrapper script tests the `creates` and `removes` paths instead.
     if (task.isHandler && (createsPath ?? removesPath) !== undefined) {
       const check = `[ ! -e "$1" ] && { [ -z "$2" ] || [ -e "$2" ]; } || exit 0; shift 2; exec "$@"`
       return {
@@ -76,7 +77,7 @@ function readCommandArgv(line: string, args: ModuleArgs, task: TaskContext): rea
   return argv
 }
 
-/** Splits an Ansible command line into arguments. Ansible expands variables first, so one variable may give several. */
+/** Splits an Ansible command line into arguments. A variable whose value has spaces becomes several arguments, as in Ansible. */
 function splitCommandLine(line: string, { scope }: TaskContext): readonly string[] {
   if (redactLiteralSecrets(line) !== line) throw new UnsupportedError(SECRET_NOT_COPIED)
   const expressions: { readonly text: string; readonly isQuoted: boolean }[] = []
@@ -158,7 +159,8 @@ const convertGit: ModuleConverter = (args, task) => {
     task.scope.warn(
       'a checkout of another branch moves to the default branch, and stays on its own in Ansible',
     )
-  // Guess from its name whether the git version is a tag or a branch. A wrong guess is reported at planning time.
+  // Ansible's `version` may be a commit, a tag or a branch, but runbook must be told which. So guess from the name.
+  // A wrong guess is reported when the plan is made.
   const names = task.scope.listTextsOf(version)
   const isFixed = names.every(name => /^([0-9a-f]{40}|v?\d+(\.\d+)+[\w.-]*|refs\/tags\/.+)$/.test(name))
   const revision = isFixed ? { version } : { branch: version }

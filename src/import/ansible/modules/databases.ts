@@ -14,7 +14,10 @@ import { UnsupportedError } from '../unsupported.ts'
 
 type Environment = { readonly [name: string]: string }
 
-/** Turns Ansible module arguments into environment variables. The map gives each variable's argument and aliases, space-separated. */
+/**
+ * Turns Ansible module arguments into environment variables.
+ * The map's keys are variable names. Each value is the name of a module argument, followed by its aliases, separated by spaces.
+ */
 function readArgumentsAsEnv(args: ModuleArgs, argumentNamesByVariable: Environment): Environment {
   const entries = Object.entries(argumentNamesByVariable).map(([name, keys]) => {
     const [key = '', ...aliases] = keys.split(' ')
@@ -26,7 +29,7 @@ function readArgumentsAsEnv(args: ModuleArgs, argumentNamesByVariable: Environme
   return Object.fromEntries(entries.filter(([, value]) => value !== ''))
 }
 
-/** Builds a step from a change script and a check script. Values are passed in environment variables, since some are passwords. */
+/** Builds a step that runs the `change` script unless `check` succeeds. Inputs go in `env`, because some are passwords. */
 function createScriptStep(change: string, check: string, env: Environment, task: TaskContext): ConvertedStep {
   const { command } = checkedCommandAsUser(task, shellScript(change), shellScript(check))
   return { command: { ...command, env: { ...env } } }
@@ -43,7 +46,7 @@ const POSTGRESQL_LOGIN = {
 const PSQL = `case $PGHOST in '' | localhost) export PGHOST="\${SOCKET:-$PGHOST}" ;; esac
 sql() { printf '%s\\n' "$QUERY" | psql -qAtXw -U "\${PGUSER:-postgres}" -v ON_ERROR_STOP=1 -v "name=$NAME" "$@"; }`
 
-/** Builds a PostgreSQL step from queries that return SQL statements. The step executes those statements, if there are any. */
+/** Builds a PostgreSQL step. Each query returns the SQL statements that are still needed, and the step then executes them. */
 function createPsqlStep(queries: readonly string[], env: Environment, task: TaskContext): ConvertedStep {
   const QUERY = queries.map(query => `${query} :run`).join('\n')
   const variables = new Set(QUERY.match(/(?<=:')(?!name')\w+/g))

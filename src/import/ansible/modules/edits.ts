@@ -52,7 +52,10 @@ function requireRe2Pattern<Pattern extends string | undefined>(pattern: Pattern,
   return pattern
 }
 
-/** Ansible matches a line including its newline and runbook does not, so warn about patterns such as `^Port\s`. */
+/**
+ * Warns if a pattern could match the newline at the end of a line, as `^Port\s` does for the line "Port".
+ * Ansible includes the newline when it matches a line, but runbook does not.
+ */
 function checkLinePattern(pattern: string | undefined, task: TaskContext): string | undefined {
   if (listPossibleTexts(pattern, task).some(text => CAN_MATCH_NEWLINE.test(text)))
     task.scope.warn('the end of the pattern can match the line end in Ansible, and cannot here')

@@ -59,7 +59,7 @@ function buildSkipIfExistsCondition(
   return args.flag(['force', 'thirsty']) === false ? { when: negate(task.exists(path)) } : {}
 }
 
-/** Sets mode 0644 on a file that contains a secret, to match Ansible. runbook would otherwise let only the owner read it. */
+/** Returns mode 0644, Ansible's usual default, if the file contains a secret. runbook's default for such files is owner-only. */
 function forceDefaultModeIfSecret(text: string, { scope }: TaskContext): FileAttributes {
   const usesSecret = JSON.stringify([text, scope.fields.store.selectUsed([text])]).includes('secret(')
   return usesSecret ? { mode: '0644' } : {}
@@ -112,7 +112,7 @@ function convertFolderCopy(
   task.scope.warn(
     'in a copied folder, links stay links, and folders get their mode and owner in another way than in Ansible',
   )
-  // Set a fixed mode, because Ansible does not preserve executable bits by default.
+  // Default to mode 0644 for all copied files, because Ansible's `copy` does not keep their executable bits either.
   return { file: { path, source: source.path, mode: '0644', ...readNewFileAttributes(args, task) } }
 }
 
@@ -176,7 +176,7 @@ const convertGetUrl: ModuleConverter = (args, task) => {
   return { download: { url, path, ...omitUndefined({ sha256 }), ...attributes } }
 }
 
-/** Script that unpacks an archive. Arguments: path or URL of the archive, target folder, owner, group, mode, options for tar. */
+/** Shell script that unpacks the archive $1 (a path or URL) into the folder $2, and sets the files' owner and mode. */
 const UNPACK_SCRIPT = `name=$1 archive=$1 folder=$2 owner=$3\${4:+:$4} mode=$5; shift 5
 case $name in *://*) archive=$(mktemp) && trap 'rm -f "$archive"' EXIT && curl -fsSL -o "$archive" "$name" || exit ;; esac
 case $name in

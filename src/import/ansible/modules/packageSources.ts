@@ -46,7 +46,7 @@ const convertAptRepository: ModuleConverter = (args, task) => {
   return [{ line: edit }, ...(args.flag(['update_cache', 'update-cache']) === false ? [] : [APT_UPDATE])]
 }
 
-/** Shell helpers that fetch and look up an apt key. Arguments: keyring, key ID (both may be empty), and the key's file, URL or text. */
+/** Shell functions that fetch an apt signing key and look for it in a keyring. The key is given in $3, as a file, URL or text. */
 const FIND_APT_KEY = `keyring=$1 id=$2 source=$3
 apt_key() { apt-key \${keyring:+--keyring "$keyring"} "$@"; }
 fetch() { case $source in /*) cat "$source" ;; http*) curl -fsSL "$source" ;; *) printf '%s\\n' "$source" ;; esac; }

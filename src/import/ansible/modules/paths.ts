@@ -99,7 +99,8 @@ function convertDirectory(
     )
   if (isRecursive)
     task.scope.warn('links below the folder are skipped, and Ansible changes them and their targets')
-  // Use mkdir if the mode is relative, such as 'g+w', because a `file` step would reset the folder's mode on every run.
+  // A relative mode such as 'g+w' must keep the folder's other permission bits.
+  // A `file` step would reset those bits on every run, so create the folder with mkdir instead.
   const create = isRelative
     ? checkedCommandAsUser(task, ['mkdir', '-p', '--', path], ['test', '-d', path])
     : { file: { path, state: 'directory' as const, ...attributes } }
