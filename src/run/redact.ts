@@ -39,6 +39,11 @@ export function maskKnownSecrets(text: string): string {
   return redact.text(text)
 }
 
+/** For tests, which share one process: a secret of one test must not be masked in the output of the next. */
+export function forgetKnownSecrets(): void {
+  knownSecrets.clear()
+}
+
 export function createRedact(): Redact {
   const known = new Set<string>()
   const forms = new Map<string, SecretForm>()
