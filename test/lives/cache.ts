@@ -16,7 +16,7 @@ interface Call {
 }
 
 const NO_FACTS: Facts = new Map()
-const MOST_KEYS = 16
+const MOST_KEYS = 64
 const MOST_CALLS_PER_KEY = 8
 
 const jsonCache = new WeakMap<object, string>()

@@ -29,6 +29,8 @@ export interface Life {
   /** Answers that a person had to give. */
   readonly answered: readonly string[]
   readonly mishaps: number
+  /** Number of events after which the cluster was last seen well. */
+  readonly wellAfter: number
   readonly violation?: Violation
 }
 
@@ -48,12 +50,15 @@ export async function playLife(
     firstScreens: [] as number[],
     answered: [] as string[],
     screens,
+    wellAfter: 0,
   }
   try {
     for (let event; (event = nextEvent(site, life.events.length)) !== undefined;) {
       life.events.push(event)
       life.firstScreens.push(screens.length)
+      const { timesWell } = witness
       await playEvent(terminal, event, life.answered)
+      if (witness.timesWell > timesWell) life.wellAfter = life.events.length
     }
     life.firstScreens.push(screens.length)
     endOutages(site)
@@ -160,6 +165,7 @@ async function attend(terminal: Terminal, answered: string[]): Promise<void> {
     )
   witness.checkStoredSecrets()
   if (witness.violation) throw witness.violation
+  witness.timesWell++
   forgetOldRuns(site)
 }
 

@@ -79,6 +79,13 @@ function describeWaitInVain({ code, seconds, hadMishap, text }: Screen): readonl
   return [`after ${seconds} s ${/^failed: .*/m.exec(text)?.[0] ?? 'a command failed'}`]
 }
 
+/** Most faults need only the events since the cluster was last well, or those and the edits that were applied before. */
+function listLikelyCauses({ events, wellAfter }: Life): readonly (readonly string[])[] {
+  const recent = events.slice(wellAfter)
+  const edits = events.slice(0, wellAfter).filter(event => event.startsWith('set '))
+  return wellAfter === 0 ? [] : [recent, [...edits, 'follow-advice', ...recent]]
+}
+
 /** Counts a life. Prints a life that went wrong, shortened if it is the first with its fault. */
 async function record(life: Life, label: string): Promise<void> {
   const { kind, violation } = life
@@ -100,10 +107,12 @@ async function record(life: Life, label: string): Promise<void> {
   if (values['no-shrink'] || values.replay !== undefined || faultsSeen.has(fault)) return
   faultsSeen.add(fault)
   let shortest = life
-  await shrink(life.events, async events => {
+  const findFailing = async (events: readonly string[]): Promise<readonly string[] | undefined> => {
     const shorter = await replayLife(kind, events)
     return shorter.violation?.invariant === violation.invariant ? (shortest = shorter).events : undefined
-  })
+  }
+  for (const events of listLikelyCauses(life)) if (await findFailing(events)) break
+  await shrink(shortest.events, findFailing)
   console.log(`  shortest: npm run lives -- --replay '${kind.name}: ${shortest.events.join('; ')}'`)
   if (shortest.violation?.message !== violation.message)
     console.log(`  ends with: ${shortest.violation?.message}`)

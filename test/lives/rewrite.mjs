@@ -4,6 +4,12 @@ import { join, relative } from 'node:path'
 /** The cached functions by file, each with the comparison of its arguments (see cache.ts). */
 const cachedFunctions = {
   'src/catalog/compile.ts': { buildProductSteps: ['value', 'identity', 'facts'] },
+  'src/catalog/ownCertificates.ts': {
+    parseCertificatesOrError: ['value'],
+    checkPrivateKey: ['value', 'identity', 'identity'],
+  },
+  'src/catalog/registry/desiredState.ts': { buildRegistryHostChecks: ['value', 'value', 'value'] },
+  'src/views/fileChange.ts': { buildPatchWithSecretsMasked: ['value', 'value', 'value'] },
   'src/steps/expand.ts': { expandSteps: ['value', 'facts'] },
   'src/plan/preview.ts': { forecastPlan: ['identity', 'identity'] },
   'src/playbook/yaml.ts': { parseYaml: ['value'] },
@@ -16,13 +22,12 @@ export function rewrite(path, source) {
   if (functions === undefined || process.argv.includes('--no-cache')) return source
   let rewritten = `import { cacheResults } from ${JSON.stringify(join(import.meta.dirname, 'cache.ts'))}\n${source}`
   for (const [name, comparisons] of Object.entries(functions)) {
-    const head = `export function ${name}(`
-    if (!source.includes(head))
-      throw new Error(`${path} no longer exports ${name}: edit ${import.meta.filename}`)
+    const head = `function ${name}(`
+    if (!source.includes(head)) throw new Error(`${path} no longer has ${name}: edit ${import.meta.filename}`)
     rewritten = rewritten.replace(
       head,
-      `const cached$${name} = cacheResults(plain$${name}, ${JSON.stringify(comparisons)})
-      ${head}...args) { return cached$${name}(args) }
+      `${head}...args) { return cached$${name}(args) }
+      const cached$${name} = cacheResults(plain$${name}, ${JSON.stringify(comparisons)})
       function plain$${name}(`,
     )
   }

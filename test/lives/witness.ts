@@ -52,6 +52,7 @@ export class Witness {
   violation: Violation | undefined
   /** Number of events so far that changed the hosts from outside. */
   disturbances = 0
+  timesWell = 0
   private readonly site: Site
   private readonly plans = new Map<string, { readonly plan: PlanReport; readonly disturbances: number }>()
   /** Steps whose last command has succeeded, as 'RUN STEP', with the number of disturbances at that time. */
