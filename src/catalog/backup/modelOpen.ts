@@ -44,6 +44,9 @@ export function simulateRegistryBackupScript(
       resolveFolderStore(simulation, host, storageFolder),
     ).files
     if (storedFiles[`.runbook-restore-${set}`] !== undefined) return exit(0, 'restored\n')
+    const isBegun = (name: string): boolean =>
+      name.startsWith(`.runbook-restore-${set}`) && name.endsWith('.begun')
+    if (Object.keys(storedFiles).some(isBegun)) return exit(0, 'begun\n')
     return exit(0, Object.keys(filterImageFiles(storedFiles)).length > 0 ? 'some\n' : 'none\n')
   }
   if (scriptName === 'runbook-restore-open-images') {
@@ -52,14 +55,27 @@ export function simulateRegistryBackupScript(
     const name = resolveFolderStore(simulation, host, imageFolder)
     const store = getSimulatedStore(simulation, name)
     const marker = `.runbook-${folder.slice(folder.lastIndexOf('/') + 1)}`
-    if (store.files[marker] === undefined && Object.keys(filterImageFiles(store.files)).length > 0) {
+    const isOurs = marker in store.files || `${marker}.begun` in store.files
+    if (!isOurs && Object.keys(filterImageFiles(store.files)).length > 0) {
       const stderr = `runbook: there are images in ${imageFolder}, and a restore would mix two registries\n`
       return exit(3, '', stderr)
     }
     const restored = JSON.parse(state) as { readonly [name: string]: string }
-    setSimulatedStore(simulation, name, { ...store, files: { ...store.files, ...restored, [marker]: '' } })
-    Reflect.deleteProperty(files, `${folder}/images.tar`)
-    return exit(0)
+    const firstHalf = Object.fromEntries(Object.entries(restored).filter((_, i) => i % 2 === 1))
+    setSimulatedStore(simulation, name, {
+      ...store,
+      files: { ...store.files, ...firstHalf, [`${marker}.begun`]: '' },
+    })
+    return {
+      tookMs: 30_000,
+      finish(later) {
+        const current = getSimulatedStore(later, name)
+        const { [`${marker}.begun`]: _, ...others } = current.files
+        setSimulatedStore(later, name, { ...current, files: { ...others, ...restored, [marker]: '' } })
+        Reflect.deleteProperty(later.hosts[host]?.files ?? {}, `${folder}/images.tar`)
+        return exit(0)
+      },
+    }
   }
   return undefined
 }

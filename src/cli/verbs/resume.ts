@@ -19,6 +19,7 @@ import {
   hasPlaybookChanged,
   createNextCommandSuggesterForFailedRun,
 } from '../../workflow/runs/outdated.ts'
+import { requireNoRebuiltHost } from '../../workflow/runs/rebuiltHosts.ts'
 import { connectToContinueRun } from '../../workflow/runs/reconnect.ts'
 import { rollBackIfRequested } from '../../workflow/runs/rollback.ts'
 import {
@@ -90,6 +91,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   try {
     await requireNewestCopy(storedRun, sessions)
     await requireNoLaterRun(storedRun, sessions, io.cwd)
+    await requireNoRebuiltHost(storedRun, world, sessions, io.cwd)
     const changes = [
       ...(isEdited ? [describeEdit(storedRun)] : []),
       ...(await findMovedBranches(storedRun, world, sessions)),

@@ -18,7 +18,10 @@ export async function requireImagesNotLost(run: StoredRun, io: Io): Promise<void
   const usesRegistry = plan.steps.some(
     ({ id, kind }) => steps.get(id)?.state !== 'done' && /^(registry\.|backup\.(images|snapshot))/.test(kind),
   )
-  if (!usesRegistry || origin.by?.verb === 'restore' || origin.by?.verb === 'migrate') return
+  const willRestoreImages = plan.steps.some(
+    ({ id, kind }) => kind.startsWith('restore.') && steps.get(id)?.state !== 'done',
+  )
+  if (!usesRegistry || willRestoreImages || origin.by?.verb === 'migrate') return
   const quiet = { ...io, err: () => undefined }
   const playbook = await loadValidPlaybook(
     origin.playbook,

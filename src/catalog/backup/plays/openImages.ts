@@ -6,7 +6,8 @@ import { scriptOp } from '../../../steps/kinds/scripts.ts'
 import type { Context, StepPlanner } from '../../product.ts'
 import { getStorageFolder } from '../../registry/config.ts'
 import { registryMemberQuery } from '../../registry/facts.ts'
-import { folderScript } from '../../registry/scripts.ts'
+import { findOutdatedNfsExport, planNfsMount } from '../../registry/mount.ts'
+import { folderScript, registryScriptOp, unmountScript } from '../../registry/scripts.ts'
 import { getClusterSpec } from '../../swarm/clusterSpec.ts'
 import { storedImagesFact } from '../facts.ts'
 import { RESTORE_OPEN_IMAGES } from '../openScripts.ts'
@@ -135,6 +136,8 @@ function buildImageRestoreStep(
     : imagesQuery
   const folder = restoreFolderOf(source)
   const uid = String(registry.uid)
+  const mount = planNfsMount(topology, host)?.change
+  const remount = findOutdatedNfsExport(topology, facts, host) === undefined ? undefined : mount
   return {
     ...imageRestoreDefaults,
     needs,
@@ -142,8 +145,13 @@ function buildImageRestoreStep(
     kind: 'restore.images',
     title: `Put the images of set ${source.set.set} into the ${mayHaveSurvived ? 'storage, unless it still has images' : 'empty storage'}`,
     host,
+    // Without the playbook's export in that place, the images would land on the host's own disk or in a former export.
+    requires: remount ? [] : (mount?.goal ?? []),
     run: [
       buildRequireDiskSpaceOp(source),
+      ...(remount
+        ? [registryScriptOp(unmountScript, 'unmount', [], { timeoutSeconds: 150 }), ...remount.run]
+        : []),
       scriptOp(folderScript, 'runbook-registry-folder', [imageFolder, uid], 60),
       buildFetchArchiveOp(source, 'images'),
       scriptOp(
@@ -153,7 +161,7 @@ function buildImageRestoreStep(
         ARCHIVE_TIMEOUT_SECONDS,
       ),
     ],
-    goal: [{ ...progressQuery, is: 'restored' }],
+    goal: [...(mount?.goal ?? []), { ...progressQuery, is: 'restored' }],
     withinSeconds: 10,
   }
 }
