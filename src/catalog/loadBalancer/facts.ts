@@ -1,6 +1,8 @@
 import { lookUpAnswer, factQuery, type Fact, type Facts, type TypedQuery } from '../../plan/fact.ts'
 import type { Check, Command, HostName, Op } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
 import { haproxyFact } from './haproxy.ts'
+import { nginxFact } from './nginx.ts'
 import type { ExternalSpec, ManagedSpec, Pool, Server } from './pools.ts'
 import type { LoadedConfig, RuntimeApi, RuntimeState, ServerState } from './program.ts'
 import { type ProgramName, programNames, balancerPrograms } from './programs.ts'
@@ -41,6 +43,22 @@ export function readBalancerServerStates(
   if (spec === undefined || spec.kind === 'external') return []
   const { runtime } = balancerPrograms[spec.kind]
   return runtime ? spec.hosts.map(host => lookUpAnswer(factQuery(runtime.fact, host), facts)) : []
+}
+
+/** Lists the servers that any running balancer has in a pool. NGINX knows only addresses, which are mapped to host names if possible. */
+export function listServersInBalancers(
+  { loadBalancer, hosts }: Topology,
+  facts: Facts,
+  pool: string,
+): readonly string[] {
+  if (loadBalancer === undefined || loadBalancer.kind === 'external') return []
+  const toHostName = (address: string): string =>
+    Object.keys(hosts).find(name => hosts[name]?.address === address) ?? address
+  const servers = loadBalancer.hosts.flatMap(host => [
+    ...Object.keys(lookUpAnswer(haproxyQuery(host), facts)?.servers[pool] ?? {}),
+    ...(lookUpAnswer(factQuery(nginxFact, host), facts)?.upstreams?.[pool] ?? []).map(toHostName),
+  ])
+  return [...new Set(servers)].sort()
 }
 
 /** Builds the query for the configuration that a balancer program has loaded. The answer is null if the program is not running. */

@@ -31,7 +31,7 @@ export function checkBalancerState(topology: Topology, facts: Facts): readonly F
   return downgradeAcceptedFindings(topology, balancerFindingPages, [
     ...findOverwrittenConfigs(topology, spec, facts),
     ...findTakenPorts(topology, spec, facts),
-    ...checkSharedAddress(topology, facts),
+    ...checkSharedAddress(topology, spec, facts),
     ...CHECKS_BY_PROGRAM[spec.kind].flatMap(check => check(topology, spec, facts)),
     ...findCutOffClients(topology, spec, facts),
   ])

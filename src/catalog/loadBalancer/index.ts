@@ -2,7 +2,8 @@ import type { Check } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { Product } from '../product.ts'
 import { deliveryFact } from './address/delivery.ts'
-import { keepalivedQuery, sharedAddressFacts } from './address/facts.ts'
+import { sharedAddressFacts } from './address/facts.ts'
+import { listKeepalivedQueries } from './address/formerBalancers.ts'
 import { listSharedAddressQueries, hasSharedAddress } from './address/plan.ts'
 import {
   queriesForUnchosenBalancerPrograms,
@@ -29,11 +30,11 @@ export const loadBalancer: Product = {
   listPlanningQueries: topology => {
     const spec = topology.loadBalancer
     if (!spec || spec.kind === 'external') return []
-    const pruneQuestions = topology.prune ? spec.hosts.map(keepalivedQuery) : []
     return [
       ...spec.hosts.flatMap(host => queriesForUnchosenBalancerPrograms(spec, host)),
       ...listPortListenerQueries(topology, spec),
-      ...(hasSharedAddress(spec) ? listSharedAddressQueries(spec) : pruneQuestions),
+      ...listKeepalivedQueries(topology, spec),
+      ...(hasSharedAddress(spec) ? listSharedAddressQueries(spec) : []),
     ]
   },
   plays: { converge: convergeBalancer },

@@ -3,7 +3,7 @@ import type { Topology } from '../../playbook/topology.ts'
 
 import type { StatusRow } from '../product.ts'
 import { hasSharedAddress } from './address/plan.ts'
-import { sharedAddressStatus } from './address/status.ts'
+import { leftoverAddressStatus, sharedAddressStatus } from './address/status.ts'
 import { balancerQuery, externalMembersQuery } from './facts.ts'
 import { isMainPool, listPools } from './pools.ts'
 import { balancerPrograms } from './programs.ts'
@@ -23,7 +23,9 @@ export function balancerStatus(topology: Topology, facts: Facts): readonly Statu
         : { ...row, state: 'degraded', detail: `missing: ${missing.join(', ')}` }
     })
   }
-  const address = hasSharedAddress(spec) ? [sharedAddressStatus(spec, facts)] : []
+  const address = hasSharedAddress(spec)
+    ? [sharedAddressStatus(spec, facts)]
+    : leftoverAddressStatus(spec, facts)
   const rows = spec.hosts.flatMap((host): readonly StatusRow[] => {
     const loadedConfig = lookUpAnswer(balancerQuery(spec.kind, host), facts)
     const row = { item: `load balancer: ${spec.kind}`, host }

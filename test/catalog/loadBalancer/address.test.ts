@@ -347,6 +347,7 @@ it('reads its own configuration back, and knows another', () => {
   )
   expect(keepalivedFact.parse(ended(text), undefined)).toEqual({
     ours: true,
+    playbook: 'x',
     ip: IP,
     routerId: 51,
     peers: ['lb2'],

@@ -73,6 +73,8 @@ export const holdsAddressFact: Fact<{ readonly holds: boolean }> = {
 /** The state of keepalived on a host. `ours`: runbook wrote its configuration. `holds`: the host has the shared IP address now. */
 type KeepalivedState = {
   readonly ours: boolean
+  /** The name of the playbook for which runbook wrote the configuration. */
+  readonly playbook?: string
   readonly ip: string
   readonly routerId: number
   readonly peers: readonly HostName[]
@@ -81,12 +83,12 @@ type KeepalivedState = {
 
 /**
  * Reads keepalived.conf. The query is `volatile`: its answer is not part of the checksum that identifies a plan.
- * The reason is that the answer is not always there: some plans read the file only with `--prune`.
+ * The reason is that the answer is not always there: some hosts are asked only with `--prune`.
  */
 export const keepalivedFact: Fact<KeepalivedState> = {
   name: 'loadBalancer.keepalived',
   about:
-    'What keepalived is configured for: {ours, ip, routerId, peers, holds}. ours: by runbook. peers: the other balancers. holds: the host has the address now. null: it has no configuration.',
+    'What keepalived is configured for: {ours, playbook, ip, routerId, peers, holds}. ours: by runbook, for that playbook. peers: the other balancers. holds: the host has the address now. null: it has no configuration.',
   scope: 'host',
   volatile: true,
   probe: () => ({ argv: ['sh', '-c', readKeepalivedScript, 'runbook-keepalived-config'] }),
@@ -95,8 +97,10 @@ export const keepalivedFact: Fact<KeepalivedState> = {
     if (exit.code !== 0) return undefined
     const ip = parseVirtualIp(exit.stdout)
     const peers = /unicast_peer \{([^}]*)\}/.exec(exit.stdout)?.[1] ?? ''
+    const playbook = /^# Written by runbook for (.*?): /.exec(exit.stdout)?.[1]
     return {
       ours: exit.stdout.startsWith('# Written by runbook'),
+      ...(playbook !== undefined && { playbook }),
       ip,
       routerId: Number(/^\s*virtual_router_id (\d+)/m.exec(exit.stdout)?.[1] ?? 0),
       peers: [...peers.matchAll(/ # (\S+)$/gm)].map(([, name = '']) => name),

@@ -6,6 +6,7 @@ import { parseIpBytes, isSameIp } from '../../../plan/ip.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { serviceRunningCheck } from '../../os/steps.ts'
+import type { ManagedSpec } from '../pools.ts'
 import { findUndeliveredAddress, undeliveredPage } from './delivery.ts'
 import {
   keepalivedQuery,
@@ -14,8 +15,8 @@ import {
   networkQuery,
   networkSurveyQuery,
 } from './facts.ts'
+import { listFormerBalancers } from './formerBalancers.ts'
 import {
-  listFormerBalancers,
   listFrontends,
   mapBalancersToNetworkAddresses,
   type SharedAddressSpec,
@@ -35,7 +36,7 @@ export const addressFindingPages: readonly RulePage[] = [
     severity: 'error',
     title: "The load balancers' shared IP address is already in use",
     why: "The load balancers' shared IP address is already assigned to a machine. Client connections would go at random to that machine or to the active load balancer.",
-    fix: 'Choose a free address, or remove this one from the machine that has it.',
+    fix: 'Choose a free address, or remove this one from the machine that has it. `runbook apply FILE --prune` removes it from a former balancer that is still listed under `hosts`.',
   },
   {
     code: 'RB0636',
@@ -74,11 +75,11 @@ export const addressFindingPages: readonly RulePage[] = [
 const createFinding = createFindingFactory(addressFindingPages)
 const path = ['loadBalancer', 'address']
 
-export function checkSharedAddress(topology: Topology, facts: Facts): readonly Finding[] {
-  const { loadBalancer: spec } = topology
-  if (!hasSharedAddress(spec) || parseIpBytes(spec.address.ip) === undefined) return []
+export function checkSharedAddress(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
+  if (!hasSharedAddress(spec)) return reportFormerBalancers(topology, spec, facts)
+  if (parseIpBytes(spec.address.ip) === undefined) return []
   return [
-    ...spec.hosts.flatMap(host => reportAddressConflictsOnHost(spec, facts, host)),
+    ...spec.hosts.flatMap(host => reportAddressConflictsOnHost(topology, spec, facts, host)),
     ...findUndeliveredAddress(spec, facts),
     ...reportBalancersWithUnknownIp(spec, facts),
     ...reportNamesNotResolvingToAddress(spec, facts),
@@ -86,7 +87,16 @@ export function checkSharedAddress(topology: Topology, facts: Facts): readonly F
   ]
 }
 
-function reportAddressConflictsOnHost({ address }: SharedAddressSpec, facts: Facts, host: HostName) {
+function reportAddressConflictsOnHost(
+  topology: Topology,
+  spec: SharedAddressSpec,
+  facts: Facts,
+  host: HostName,
+) {
+  const { address } = spec
+  const mayBeHeldByFormer = listFormerBalancers(topology, spec, facts).some(({ ip }) =>
+    isSameIp(ip, address.ip),
+  )
   // A load balancer that did not answer may be the one that holds the shared IP address.
   const mayBeHeldByBalancer = address.members.some(
     member => lookUpAnswer(holdsAddressQuery(address, member.host), facts)?.holds !== false,
@@ -101,10 +111,10 @@ function reportAddressConflictsOnHost({ address }: SharedAddressSpec, facts: Fac
     const help = "choose a free address in the balancers' network, or set 'interface'"
     findings.push(createFinding('RB0634', path, message, help))
   }
-  if (survey?.used && !mayBeHeldByBalancer) {
+  if (survey?.used && !mayBeHeldByBalancer && !mayBeHeldByFormer) {
     const message = `another machine in the network of ${host} already has ${address.ip}`
     const help =
-      'take a free address; or wait a minute if it was given up just now, until the ARP caches expire'
+      'if a former balancer has it, run `runbook apply FILE --prune`. Otherwise take a free address, or wait a minute if it was given up just now'
     findings.push(createFinding('RB0635', path, message, help))
   }
   // If the host has the shared IP address without keepalived, someone has set it as a static address.
@@ -127,20 +137,16 @@ function reportAddressConflictsOnHost({ address }: SharedAddressSpec, facts: Fac
 }
 
 /** Reports hosts that are no longer load balancers but still run keepalived, unless this plan stops it (`--prune`). */
-function reportFormerBalancers(
-  topology: Topology,
-  spec: SharedAddressSpec,
-  facts: Facts,
-): readonly Finding[] {
-  return listFormerBalancers(spec, facts)
-    .filter(host => !topology.prune || !topology.hosts[host])
-    .map(host =>
+function reportFormerBalancers(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
+  return listFormerBalancers(topology, spec, facts)
+    .filter(({ host }) => !topology.prune || !topology.hosts[host])
+    .map(({ host, ip }) =>
       createFinding(
         'RB0639',
         path,
-        `${host} is no longer a balancer, but is still set up for ${spec.address.ip}: it would claim the address too`,
+        `${host} is no longer a balancer, but is still set up for ${ip}: it would claim the address too`,
         topology.hosts[host]
-          ? 'apply with --prune, which stops keepalived there first'
+          ? 'run `runbook apply FILE --prune`, which stops keepalived there first'
           : 'stop keepalived there: systemctl disable --now keepalived. If the host is gone for good, accept RB0639',
       ),
     )

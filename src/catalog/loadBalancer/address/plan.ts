@@ -16,6 +16,7 @@ import {
   networkQuery,
   networkSurveyQuery,
 } from './facts.ts'
+import { listFormerBalancers } from './formerBalancers.ts'
 import {
   renderKeepalivedConfig,
   keepalivedPaths,
@@ -43,7 +44,6 @@ export function listSharedAddressQueries(spec: SharedAddressSpec): readonly Fact
     ...hosts.flatMap(host => [
       networkQuery(address, host),
       holdsAddressQuery(address, host),
-      keepalivedQuery(host),
       networkSurveyQuery(address, host),
       addressDeliveryQuery(spec, host),
     ]),
@@ -115,11 +115,13 @@ export function addSharedAddressSteps(
   steps: readonly Step[],
 ): readonly Step[] {
   const { topology, facts, after } = context
+  const former = listFormerBalancers(topology, spec, facts).flatMap(({ host }) =>
+    topology.prune && topology.hosts[host] ? host : [],
+  )
   if (!hasSharedAddress(spec)) {
-    const hostsToPrune = topology.prune ? listKeepalivedHostsWithIpHolderLast(spec.hosts, facts) : []
-    return [...steps, ...buildRemoveAddressSteps(hostsToPrune, after, facts)]
+    const current = topology.prune ? listKeepalivedHostsWithIpHolderLast(spec.hosts, facts) : []
+    return [...steps, ...buildRemoveAddressSteps([...former, ...current], after, facts)]
   }
-  const former = topology.prune ? listFormerBalancers(spec, facts).filter(host => topology.hosts[host]) : []
   const removals = buildRemoveAddressSteps(former, after, facts)
   const order = planKeepalivedUpdateOrder(spec, facts)
   return [
@@ -132,18 +134,6 @@ export function addSharedAddressSteps(
     }),
     ...order.hosts.map(host => buildConfigureKeepalivedStep(context, spec, host, order)),
   ]
-}
-
-/** Returns hosts that keepalived's configuration still lists as peers but that are no longer balancers in the playbook. */
-export function listFormerBalancers(
-  { address, hosts }: SharedAddressSpec,
-  facts: Facts,
-): readonly HostName[] {
-  const allPeers = hosts.flatMap(host => {
-    const { ours: isWrittenByRunbook, peers = [] } = lookUpAnswer(keepalivedQuery(host), facts) ?? {}
-    return isWrittenByRunbook ? peers : []
-  })
-  return [...new Set(allPeers)].filter(name => !address.members.some(({ host }) => host === name)).sort()
 }
 
 /** Lists the hosts where runbook set up keepalived. The host with the shared IP is last, so that uninstalling causes no failover. */

@@ -1,8 +1,9 @@
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { StatusRow } from '../../product.ts'
+import type { ManagedSpec } from '../pools.ts'
 import { listBalancersCutOffFromSharedIp } from './delivery.ts'
-import { holdsAddressQuery } from './facts.ts'
+import { holdsAddressQuery, keepalivedQuery } from './facts.ts'
 import type { SharedAddressSpec } from './plan.ts'
 
 export function sharedAddressStatus(spec: SharedAddressSpec, facts: Facts): StatusRow {
@@ -27,4 +28,17 @@ export function sharedAddressStatus(spec: SharedAddressSpec, facts: Facts): Stat
     return { item, state: 'unknown', detail }
   }
   return { item, state: 'degraded', detail: 'no balancer has it' }
+}
+
+/** Reports a shared address that has left the playbook, but not the balancers. Clients may still use it. */
+export function leftoverAddressStatus({ hosts }: ManagedSpec, facts: Facts): readonly StatusRow[] {
+  const configs = hosts.flatMap(host => {
+    const config = lookUpAnswer(keepalivedQuery(host), facts)
+    return config?.ours ? { ...config, host } : []
+  })
+  const holder = configs.find(({ holds }) => holds)
+  const { ip } = holder ?? configs[0] ?? {}
+  if (ip === undefined) return []
+  const detail = `${holder?.host ?? 'no balancer'} has it; it has left the playbook, and apply --prune removes it`
+  return [{ item: `load balancer: ${ip}`, state: holder ? 'ok' : 'degraded', detail }]
 }
