@@ -19,8 +19,21 @@ import { backupsFolder, listManagers, savePlaybook, type Site } from './site.ts'
 
 const REPOSITORY = 'team/app'
 
+/** Once neither the playbook nor its balancers have a shared address, clients no longer go to a former balancer that has one. */
+function withoutForgottenBalancers({ simulation, playbook }: Site): Site['simulation'] {
+  const { address, hosts: balancers = [] } = playbook.loadBalancer ?? {}
+  const sharesAddress = (host: string): boolean => simulation.hosts[host]?.state['keepalived'] !== undefined
+  if (address !== undefined || balancers.some(sharesAddress)) return simulation
+  return {
+    ...simulation,
+    hosts: Object.fromEntries(Object.entries(simulation.hosts).filter(([host]) => !sharesAddress(host))),
+  }
+}
+
 /** Sends a client's request through the balancers. Returns true if the registry answers with success. */
-function requestAsClient({ simulation, playbook, env }: Site, verb: 'push' | 'find', tag: string): boolean {
+function requestAsClient(site: Site, verb: 'push' | 'find', tag: string): boolean {
+  const { playbook, env } = site
+  const simulation = withoutForgottenBalancers(site)
   const client = Object.keys(simulation.hosts).find(host => simulation.hosts[host]?.up) ?? ''
   const digest = `sha256:${createHash('sha256').update(`${REPOSITORY}:${tag}`).digest('hex')}`
   const answer = (playbook.dtr ? simulateDtrCanary : simulateRegistryCanary)(

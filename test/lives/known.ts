@@ -5,6 +5,18 @@ export const knownLives: { readonly [promise: string]: string } = {
     'swarm-ha: set swarm.managers ["m1","m2","m4"]; days-pass 40; apply --prune',
   'status names the recipe for two managers that return after they were given up':
     'swarm-ha: power-off m1; power-off m2; follow-advice',
+  'former balancers are pruned even if the address has left the playbook':
+    'registry-ha: set loadBalancer.address null; set loadBalancer.hosts ["lb2"]; set registry.certificates null',
+  'status reports a leftover address that no balancer has':
+    'registry-ha: set loadBalancer.address null; stop lb2 keepalived; replace-disk lb1',
+  'a former balancer is pruned although no balancer remembers it':
+    'registry-ha: set loadBalancer.hosts ["lb2"]; replace-disk lb2',
+  'removing configuration needs no backup':
+    'registry-ha: set registry.hosts ["r3","r4"]; follow-advice; set loadBalancer.hosts ["lb1","lb3"]; replace-disk r3; set registry.port 5001',
+  'no restore is advised while former members have the images':
+    'registry-ha: replace-disk r3; set registry.hosts ["r3","r4"]; set storage.url "nfs://198.51.100.41/export/registry"',
+  'no restore is resumed on a host that was rebuilt':
+    'registry-ha: lose-storage; replace-disk r1; next-run host-dies 7 1; follow-advice; replace-disk r1',
   'a lost controller is resumed from whichever host has the copy':
     'registry-ha: set registry.port 5001; next-run controller-lost 9 0; apply; replace-disk lb1',
   'a run without any copy ends with a way out':

@@ -93,7 +93,8 @@ export async function typeCommand(terminal: Terminal, line: string): Promise<Scr
     throw new Violation('advice', 'a refusal advises a command with FILE in place of the playbook')
   const kinds = screen.plan?.plan.steps.map(({ kind }) => kind) ?? []
   const isRefused = screen.plan?.findings.some(({ finding }) => finding.severity === 'error') !== false
-  const isApply = /^runbook apply |--replan/.test(line) && !kinds.some(kind => kind.endsWith('.awake'))
+  const isApply =
+    /^runbook (apply|restore) |--replan/.test(line) && !kinds.some(kind => kind.endsWith('.awake'))
   if (isApply && !isRefused) terminal.site.acceptedPlaybook = terminal.site.playbook
   return screen
 }

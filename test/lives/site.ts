@@ -15,7 +15,7 @@ export interface Playbook {
   readonly swarm?: SwarmKeys
   readonly dtr?: { readonly version: string; readonly replicas: readonly { readonly host: string }[] }
   readonly registry?: { readonly hosts: readonly string[]; readonly port?: number }
-  readonly loadBalancer?: { readonly hosts: readonly string[] }
+  readonly loadBalancer?: { readonly hosts: readonly string[]; readonly address?: string }
   readonly storage?: { readonly url: string }
   readonly backup?: object
   readonly accept?: readonly { readonly code: string; readonly reason: string }[]

@@ -31,6 +31,8 @@ export const backupRequiredPages: readonly RulePage[] = [
 
 /** The upgrade steps of UCP and DTR. They have their own check for a recent backup, so the general check skips them. */
 const UPGRADE_KINDS = ['ucp.upgrade', 'ucp.upgradeWorker', 'dtr.upgrade']
+/** These steps delete only configuration that a playbook can write again, so no backup would help. */
+const STATELESS_KINDS = ['registry.remove', 'loadBalancer.addressGone']
 /** Switching DTR's storage can lose all tags, so it needs a backup even without a `backup` section. */
 const STORAGE_SWITCH_KIND = 'dtr.migrate'
 
@@ -116,7 +118,7 @@ export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts
       // Do not demand a backup for user-defined steps that delete data, because runbook's backups do not cover that data.
       step.inferredRisk !== true &&
       stepsToRun.some(forecast => forecast.step === step.id) &&
-      !UPGRADE_KINDS.includes(step.kind) &&
+      ![...UPGRADE_KINDS, ...STATELESS_KINDS].includes(step.kind) &&
       (topology.backup !== undefined || step.kind === STORAGE_SWITCH_KIND),
   )
   const [first] = steps

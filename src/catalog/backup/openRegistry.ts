@@ -1,10 +1,12 @@
+import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding } from '../../plan/finding.ts'
-import type { HostName } from '../../plan/step.ts'
+import type { Check, HostName } from '../../plan/step.ts'
 import type { BackupSpec, RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { getStorageFolder } from '../registry/config.ts'
 import { registryMemberQuery } from '../registry/facts.ts'
+import { runningQuery } from '../registry/running.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { backupPages, restorePages } from './pages.ts'
 import type { BackupSet } from './set.ts'
@@ -15,6 +17,8 @@ const createFinding = createFindingFactory([...backupPages, ...restorePages])
 export interface RegistryBackup {
   readonly spec: RegistrySpec
   readonly host: HostName
+  /** Fails during a garbage collection, which makes the registry read-only and could delete layers under the backup. */
+  readonly acceptsPushes: Check
   readonly images: NonNullable<BackupSpec['images']>
   /** The registry's description in `set.json`. */
   readonly description: NonNullable<BackupSet['registry']>
@@ -35,11 +39,20 @@ export function planRegistryBackup(topology: Topology, facts: Facts): RegistryBa
   if (!spec || spec.mirrorOf || !images) return undefined
   if (getClusterSpec(topology) && backup?.images === undefined) return undefined
   const stateOf = (host: HostName) => lookUpAnswer(registryMemberQuery(spec, host), facts)
+  const endpointOf = (host: HostName) => lookUpAnswer(runningQuery(spec, host), facts) ?? undefined
+  // A member that has not been restarted since an edit of the playbook still answers at its former port or scheme.
   const host =
-    spec.hosts.find(member => stateOf(member)?.serves && !stateOf(member)?.readOnly) ?? spec.hosts[0] ?? ''
+    spec.hosts.find(member => stateOf(member)?.serves && !stateOf(member)?.readOnly) ??
+    spec.hosts.find(endpointOf) ??
+    spec.hosts[0] ??
+    ''
   return {
     spec,
     host,
+    acceptsPushes: {
+      ...registryMemberQuery(spec, host, endpointOf(host)),
+      is: { serves: true, readOnly: false },
+    },
     images,
     description: {
       host,
@@ -57,7 +70,7 @@ export function listReachableRegistryHosts({ spec }: RegistryBackup, facts: Fact
   )
 }
 
-/** Checks that the registry exists, and that the playbook says how to back up images in object storage. */
+/** Checks that the registry works, and that the playbook says how to back up images in object storage. */
 export function checkRegistryBackup(topology: Topology, facts: Facts): readonly Finding[] {
   const { registry, storage, backup } = topology
   if (!registry || registry.mirrorOf) return []
@@ -69,6 +82,13 @@ export function checkRegistryBackup(topology: Topology, facts: Facts): readonly 
     const help =
       'run `runbook apply` to install the registry, or `runbook restore` to recover a lost registry'
     return [createFinding('RB0537', ['backup'], message, help)]
+  }
+  const source = planRegistryBackup(topology, facts)
+  const sourceState = source && lookUpAnswer(source.acceptsPushes, facts)
+  if (source && sourceState !== undefined && !checkHolds(source.acceptsPushes, facts)) {
+    const message = `the registry cannot be backed up: none of ${registry.hosts.join(', ')} serves and accepts pushes`
+    const help = 'repair the registry first, as `runbook status FILE` advises; then make a new backup'
+    return [createFinding('RB0538', ['backup'], message, help)]
   }
   if (getStorageFolder(storage) !== undefined) return []
   const kind = backup?.images?.kind

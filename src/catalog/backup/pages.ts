@@ -112,9 +112,9 @@ export const restorePages: readonly RulePage[] = [
   },
   {
     code: 'RB0538',
-    title: 'The DTR replica chosen for the backup is not working',
+    title: 'The registry host chosen for the backup is not working',
     severity: 'error',
-    why: "DTR's metadata is read through one replica: the one in `backup.replica`, or else a healthy one. That replica is stopped or has no working database, so the backup could not complete.",
-    fix: 'Repair DTR as `runbook status FILE` advises, then make a new backup.',
+    why: "DTR's metadata is read through one replica: the one in `backup.replica`, or else a healthy one. That replica is stopped or has no working database, so the backup could not complete. The open-source registry is read through a member that accepts pushes.",
+    fix: 'Repair the registry as `runbook status FILE` advises, then make a new backup.',
   },
 ]

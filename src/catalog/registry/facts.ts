@@ -7,6 +7,7 @@ import { parseKeyValueLines, getProperty, objectOrEmpty, requireStringArg } from
 import { testImage } from './image.ts'
 import { registryPaths } from './paths.ts'
 import { settingsFact } from './settings.ts'
+import type { Endpoint } from './pool.ts'
 import { memberScript, pulledScript, readByTokenScript, readScript, usersScript } from './scripts.ts'
 
 type Member = {
@@ -139,9 +140,14 @@ export const registryFacts: readonly Fact[] = [
   settingsFact,
 ]
 
-export function registryMemberQuery(spec: RegistrySpec, host: HostName): TypedQuery<Member> {
-  const { port, version } = spec
-  return factQuery(memberFact, host, { port, scheme: getUrlScheme(spec), version })
+/** @param endpoint the port and scheme to ask at, if not the playbook's */
+export function registryMemberQuery(
+  spec: RegistrySpec,
+  host: HostName,
+  endpoint?: Endpoint,
+): TypedQuery<Member> {
+  const { port = spec.port, scheme = getUrlScheme(spec) } = endpoint ?? {}
+  return factQuery(memberFact, host, { port, scheme, version: spec.version })
 }
 
 export function getUrlScheme({ certificates }: RegistrySpec): 'http' | 'https' {

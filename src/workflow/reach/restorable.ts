@@ -50,10 +50,9 @@ async function findRestorable(
   io: Io,
 ): Promise<Restorable | undefined> {
   const { topology, without } = playbook
-  // Error RB1210 means that the cluster still runs, but on managers that the playbook no longer lists. Its data is then not
-  // lost, so no restore is suggested.
+  // These errors mean that the data is not lost, but on hosts or in a storage that the playbook no longer names.
   const runsElsewhere = survey.findings.some(
-    ({ code, severity }) => code === 'RB1210' && severity === 'error',
+    ({ code, severity }) => ['RB1210', 'RB1057'].includes(code) && severity === 'error',
   )
   if (topology.backup === undefined || runsElsewhere) return undefined
   const queries = listLossQueries(topology, survey).filter(

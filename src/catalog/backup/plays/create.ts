@@ -15,7 +15,6 @@ import { pullImageScript } from '../../dtr/scripts.ts'
 import { putBackIntoBalancers, takeOutOfBalancers } from '../../loadBalancer/drain.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { getStorageFolder } from '../../registry/config.ts'
-import { registryMemberQuery } from '../../registry/facts.ts'
 import {
   buildUcpDatabasesDownCheck,
   buildUcpHealthyCheck,
@@ -104,7 +103,7 @@ function describeConfigBackup(
   if (swarmHost === undefined)
     return {
       title: 'Save the playbook, the certificate and the users',
-      requires: openRegistry ? [buildAcceptsPushesCheck(openRegistry)] : [],
+      requires: openRegistry ? [openRegistry.acceptsPushes] : [],
       script: ['sh', '-c', ARCHIVE_REGISTRY_CONFIG, 'runbook-backup-open-papers', folder],
     }
   return {
@@ -120,14 +119,6 @@ function describeConfigBackup(
       ? ['sh', '-c', ARCHIVE_UCP_CONFIG, 'runbook-backup-papers', folder, String(ucp.controllerPort)]
       : ['sh', '-c', ARCHIVE_SWARM_CONFIG, 'runbook-backup-papers', folder],
   }
-}
-
-/**
- * Builds a check that no garbage collection is running, since that could delete layers while they are being backed up.
- * The registry is read-only during garbage collection, so the check requires a writable registry.
- */
-function buildAcceptsPushesCheck({ spec, host }: RegistryBackup): Check {
-  return { ...registryMemberQuery(spec, host), is: { serves: true, readOnly: false } }
 }
 
 function buildBackUpConfigStep(backup: BackupContext, { playbook }: CreateBackupArgs): Step {
@@ -319,7 +310,7 @@ function buildBackUpRegistryImagesStep(backup: BackupContext, openRegistry: Regi
   return buildStepForBackupPart(backup, 'images', openRegistry.host, {
     kind: 'backup.images',
     title: `Archive the images as ${openRegistry.host} sees them`,
-    requires: [buildAcceptsPushesCheck(openRegistry)],
+    requires: [openRegistry.acceptsPushes],
     run: [
       scriptOp(ARCHIVE_REGISTRY_IMAGES, 'runbook-backup-open-images', scriptArgs, ARCHIVE_TIMEOUT_SECONDS),
       ...buildUploadArchiveOps(backup, 'images'),
