@@ -66,6 +66,11 @@ const requests: readonly Request[] = [
     pattern: /created with the setting (\w+) = (\d+)/g,
     act: (site, key, value) => editAccepted(site, `swarm.${key}`, Number(value)),
   },
+  {
+    answer: 'takes back a refused edit',
+    pattern: /the registry keeps its images in nfs \((\S+)\), the playbook says/g,
+    act: (site, url) => site.playbook.storage?.url !== url && editAccepted(site, 'storage.url', url),
+  },
 ]
 
 /** Does the first thing that the screens ask of a person and that needs no runbook command. Returns the answer's name. */

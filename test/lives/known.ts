@@ -82,4 +82,22 @@ export const knownLives: { readonly [promise: string]: string } = {
     'registry-ha: set loadBalancer.hosts ["lb2"]; set loadBalancer.kind "nginx"; set registry.certificates null',
   'no swarm is started beside stopped managers that await an upgrade':
     'swarm-ha: set docker {"version":"24.0","install":{"manager":"apt","packages":["docker.io=24.0.6"]}}; stop-engines; replace-disk m1',
+  'a backup is restored if the last replica is older':
+    'dtr-ha: power-off d3; follow-advice; backup create; wipe-replica d1; wipe-replica d2',
+  'DTR is repaired from a removed replica that is newer than the backup':
+    'dtr-ha: power-off d3; follow-advice; wipe-replica d1; wipe-replica d2',
+  'a removed host rejoins the swarm before DTR is repaired':
+    'dtr-ha: power-off d1; follow-advice; wipe-replica d2; power-cut',
+  'a rebuilt manager and DTR host are repaired before an upgrade':
+    'dtr-ha: set dtr.version "2.7.8"; days-pass 40; replace-disk d2; replace-disk m1; replace-disk lb1',
+  'dead members are removed without a backup':
+    'dtr-ha: days-pass 40; replace-disk m2; wipe-replica d1; replace-disk w1; replace-disk lb1; set ucp.sans ["one.example.com"]',
+  'an edited storage is refused while DTR cannot name its own':
+    'dtr-ha: set storage.url "nfs://198.51.100.41/export/dtr"; power-off m1; apply --without m1',
+  'UCP is restored although DTR has lost its majority':
+    'dtr-ha: replace-disk m1; replace-disk m2; replace-disk m3; wipe-replica d1; replace-disk d2',
+  'UCP is restored beside workers with a newer version':
+    'dtr-ha: set ucp.version "3.2.7"; apply; replace-disk m1; replace-disk m2; replace-disk m3',
+  'DTR is restored into a UCP that has changed since the backup':
+    'dtr-ha: set ucp.version "3.2.7"; apply; replace-disk m3; wipe-replica d1; wipe-replica d2; wipe-replica d3',
 }

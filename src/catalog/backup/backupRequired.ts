@@ -8,6 +8,9 @@ import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { planInterleavedUpgrade } from '../upgrades/interleaved.ts'
 import { listBackupRecordQueries, rateNewestBackup, type BackupFreshness } from './freshness.ts'
 import { lossPages } from './lossFindings.ts'
+import { readDtrMembership } from '../dtr/members.ts'
+import { asDtrTopology } from '../dtr/queries.ts'
+import { findNodesToRemove } from '../ucp/nodesToRemove.ts'
 
 export const backupRequiredPages: readonly RulePage[] = [
   {
@@ -33,6 +36,7 @@ export const backupRequiredPages: readonly RulePage[] = [
 const UPGRADE_KINDS = ['ucp.upgrade', 'ucp.upgradeWorker', 'dtr.upgrade']
 /** These steps delete only configuration that a playbook can write again, so no backup would help. */
 const STATELESS_KINDS = ['registry.remove', 'loadBalancer.addressGone']
+const REMOVAL_KINDS = ['ucp.strike', 'swarm.strike', 'dtr.remove']
 /** Switching DTR's storage can lose all tags, so it needs a backup even without a `backup` section. */
 const STORAGE_SWITCH_KIND = 'dtr.migrate'
 
@@ -110,8 +114,19 @@ export function findBackupThatPlanReliesOn(
   return wasDowngraded ? freshness.set : undefined
 }
 
+/** Returns the ids of the swarm nodes that are down, and of the DTR replicas whose containers are gone. */
+function listDeadMemberIds(topology: Topology, facts: Facts): readonly string[] {
+  const dtrTopology = asDtrTopology(topology)
+  const replicas = dtrTopology ? readDtrMembership(dtrTopology, facts).members : []
+  return [
+    ...findNodesToRemove(topology, facts).filter(({ alive }) => !alive),
+    ...replicas.filter(({ state }) => state === 'ghost' || state === 'half'),
+  ].map(({ id }) => id)
+}
+
 export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts): readonly Finding[] {
   const stepsToRun = forecastPlan(plan, facts).filter(forecast => forecast.will !== 'hold')
+  const deadIds = listDeadMemberIds(topology, facts)
   const steps = plan.steps.filter(
     step =>
       step.risk === 'irreversible' &&
@@ -119,6 +134,8 @@ export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts
       step.inferredRisk !== true &&
       stepsToRun.some(forecast => forecast.step === step.id) &&
       ![...UPGRADE_KINDS, ...STATELESS_KINDS].includes(step.kind) &&
+      // Removing a dead member is a repair. A backup may be impossible until it is done.
+      !(REMOVAL_KINDS.includes(step.kind) && deadIds.some(id => step.id.endsWith(`:${id}`))) &&
       (topology.backup !== undefined || step.kind === STORAGE_SWITCH_KIND),
   )
   const [first] = steps

@@ -3,7 +3,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
-import type { Topology } from '../../playbook/topology.ts'
+import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { engineQuery, getSwarmField } from '../docker/preflight.ts'
 import { dtrPingQuery, getReplicaRunState } from '../dtr/queries.ts'
 import { products } from '../index.ts'
@@ -101,19 +101,27 @@ function checkManagersCanBeBackedUp(topology: Topology, facts: Facts, set: strin
   return [{ code: 'RB0539', severity: 'error', path: ['backup'], message, help }]
 }
 
+function describeReplicaProblem(replica: ReplicaSpec, facts: Facts): string | undefined {
+  const state = getReplicaRunState(replica, facts)
+  if (state === 'stopped' || state === 'absent') return `is ${state}`
+  const ping = lookUpAnswer(dtrPingQuery(replica), facts)
+  if (ping === undefined || ping?.healthy === true) return undefined
+  return ping?.database === true ? `is not healthy (${ping.error})` : 'has no working database'
+}
+
 function checkDtrReplicaCanBeBackedUp(
   topology: Topology,
   facts: Facts,
   backupName: string,
 ): readonly Finding[] {
   const backup = createBackupContext(topology, facts, backupName)
-  if (!backup?.dtrSource) return []
+  if (!backup?.dtrSource || checkSwarmExists(topology, facts).length > 0) return []
   const { replica } = backup.dtrSource
   const metadataUploaded = buildArchiveUploadedCheck(replica.host, backup.folder, archiveFileName('dtr'))
   if (checkHolds(metadataUploaded, facts)) return []
-  const isStopped = getReplicaRunState(replica, facts) === 'stopped'
-  if (!isStopped && lookUpAnswer(dtrPingQuery(replica), facts)?.database !== false) return []
-  const message = `DTR cannot be backed up: replica ${replica.id} on ${replica.host} ${isStopped ? 'is stopped' : 'has no working database'}`
+  const problem = describeReplicaProblem(replica, facts)
+  if (problem === undefined) return []
+  const message = `DTR cannot be backed up: replica ${replica.id} on ${replica.host} ${problem}`
   const help = 'repair DTR first, as `runbook status FILE` advises; then make a new backup'
   return [createFinding('RB0538', ['backup'], message, help)]
 }

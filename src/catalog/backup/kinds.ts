@@ -77,7 +77,7 @@ export const backupStepKinds: readonly KindPage[] = [
     title: "Restore the registry's metadata",
     when: '`runbook restore`, after UCP and its nodes.',
     does: "Restores DTR from the backup, using the DTR installer of the backup's version. DTR then has one replica, with its original id, and uses the storage from the playbook.",
-    care: 'No replica may exist. Download the vulnerability database again afterwards.',
+    care: 'No replica may exist, except those that stopped writing before the backup was made: they are deleted first. Download the vulnerability database again afterwards.',
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/restore.md'],
   },
   {

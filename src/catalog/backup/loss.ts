@@ -16,12 +16,17 @@ import { ucpNodeQuery } from '../ucp/facts.ts'
 import { listSwarmIds } from './freshness.ts'
 import { storedImagesQuery } from './plays/openImages.ts'
 import type { BackupSet } from './set.ts'
+import {
+  findReplicasOlderThanBackup,
+  listRemainsOfBrokenDtr,
+  listReplicaAgeQueries,
+} from '../dtr/outdatedReplicas.ts'
 
 /** A component (swarm, UCP, DTR or images) that is missing on the hosts and may have to be restored from a backup. */
 export interface Loss {
   readonly recipe: RecipeName
   /** The code under which the loss is reported. RB1122 is only a warning: the storage was wiped, but has new images since. */
-  readonly code: 'RB0806' | 'RB1120' | 'RB1122'
+  readonly code: 'RB0550' | 'RB0806' | 'RB1120' | 'RB1122'
   /** What is missing, such as 'no manager has UCP'. The error message starts with this text. */
   readonly symptom: string
   readonly part: 'cluster' | 'registry'
@@ -46,14 +51,18 @@ export function findComponentsNeedingRestore(
     findLostSwarmToRestore(topology, planWithFacts, excludedHosts),
     findLostUcpToRestore(topology, planWithFacts),
     findDtrLoss(topology, planWithFacts),
+    findOutdatedDtr(topology, planWithFacts),
     findImageLoss(topology, planWithFacts),
   ].filter(loss => loss !== undefined)
 }
 
-/** Returns the extra host queries needed to detect that the registry's images were lost. Empty if the registry is healthy. */
+/** Returns the extra host queries needed to detect that the registry's data was lost. Empty if the registry is healthy. */
 export function listLossQueries(topology: Topology, planWithFacts: PlanWithFacts): readonly FactRef[] {
   const registry = findPossiblyWipedRegistry(topology, planWithFacts)
-  return registry?.hosts.flatMap(host => storedImagesQuery(topology, '', host) ?? []) ?? []
+  return [
+    ...(registry?.hosts.flatMap(host => storedImagesQuery(topology, '', host) ?? []) ?? []),
+    ...listReplicaAgeQueries(listRemainsOfBrokenDtr(topology, planWithFacts.facts)),
+  ]
 }
 
 function wouldRunStepOfKind({ plan, facts }: PlanWithFacts, kindPattern: RegExp): boolean {
@@ -117,6 +126,23 @@ function findDtrLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | u
     // Only a backup of this same swarm can restore DTR into it.
     isRestorableFrom: backupSet =>
       backupSet.parts.includes('dtr') && swarmIds.includes(backupSet.swarm.clusterId),
+  }
+}
+
+/** Detects that a backup may have newer data than all replicas that are left of DTR. */
+function findOutdatedDtr(topology: Topology, planWithFacts: PlanWithFacts): Loss | undefined {
+  const { facts } = planWithFacts
+  const hosts = listRemainsOfBrokenDtr(topology, facts).map(({ host }) => host)
+  if (hosts.length === 0 || !wouldRunStepOfKind(planWithFacts, /^dtr\.(install|join|repair)$/))
+    return undefined
+  return {
+    recipe: 'dtr-total-loss',
+    code: 'RB0550',
+    symptom: `DTR has a replica only on ${hosts.join(', ')}`,
+    part: 'registry',
+    isRestorableFrom: backupSet =>
+      listSwarmIds(topology, facts).includes(backupSet.swarm.clusterId) &&
+      findReplicasOlderThanBackup(topology, facts, backupSet).length > 0,
   }
 }
 

@@ -11,6 +11,15 @@ export const lossPages: readonly RulePage[] = [
     fix: 'Run the `runbook restore` command that the finding names. If the images are only not mounted, mount them first. To start empty, accept the finding with the reason, and delete that entry after the install: it would hide the next loss.',
   },
   {
+    code: 'RB0550',
+    severity: 'error',
+    title: 'The remaining DTR replicas are older than the newest backup',
+    acceptable: true,
+    why: 'DTR has lost its majority, and every remaining replica stopped writing before the newest backup was made, for example because it was removed while its host was off. An emergency repair would lose more data than a restore.',
+    fix: 'Run the `runbook restore` command that the finding names: it deletes these replicas and restores the backup. To keep their older data instead, accept the finding and run `runbook recover dtr-majority-loss FILE`.',
+    sources: ['https://docs.mirantis.com/msr/2.9/ops/disaster-recovery/repair-a-cluster/'],
+  },
+  {
     code: 'RB1121',
     severity: 'error',
     title: 'The hosts are empty, and runbook cannot read the backup store to look for a backup',
@@ -51,12 +60,20 @@ export function reportRestorableBackup(
   const firstEdit = edits === '' ? '' : `first make the playbook fit the backup, because ${edits}Then `
   const creationTime =
     set.keptAt === undefined ? '' : ` (made ${set.keptAt.slice(0, 16).replace('T', ' ')} UTC)`
+  const backup = `backup set ${set.name}${creationTime}`
+  const [risk, alternative] =
+    code === 'RB0550'
+      ? [`Its data is older than ${backup}`, 'repair DTR from the older data']
+      : [
+          `apply would make a new, empty installation, although ${backup} can restore the lost ${part}`,
+          `start with an empty ${part}`,
+        ]
   return {
     code,
     severity: 'error',
     path: ['backup'],
-    message: `${symptom}. apply would make a new, empty installation, although backup set ${set.name}${creationTime} can restore the lost ${part}`,
-    help: `to restore the backup, ${firstEdit}run \`${restoreCommand}\`. To start with an empty ${part} instead, accept ${code} in the playbook`,
+    message: `${symptom}. ${risk}`,
+    help: `to restore the backup, ${firstEdit}run \`${restoreCommand}\`. To ${alternative} instead, accept ${code} in the playbook`,
   }
 }
 

@@ -90,6 +90,13 @@ export const restorePages: readonly RulePage[] = [
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/restore/restore-ucp.md'],
   },
   {
+    code: 'RB0551',
+    severity: 'warning',
+    title: 'DTR has outlived UCP, and the restore leaves it as it is',
+    why: 'Hosts still have replicas of DTR, whose data is newer than the backup. They differ from the playbook, or some are missing. Without UCP, DTR cannot list its members, so no change to it can be planned yet.',
+    fix: 'Let the restore bring back swarm and UCP. Then follow the advice of `runbook status FILE`.',
+  },
+  {
     code: 'RB0535',
     title: 'The image snapshot is not restored, because the registry still exists',
     severity: 'warning',

@@ -12,6 +12,7 @@ import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { ucpNodeQuery, getUcpVersion } from '../ucp/facts.ts'
 import { restorePages } from './pages.ts'
 import type { BackupSet } from './set.ts'
+import { hasDtrSurvived, hasUcpSurvived } from './restoreScope.ts'
 
 export const createFinding = createFindingFactory(restorePages)
 
@@ -27,7 +28,24 @@ export function listRestoreQueries(topology: Topology): readonly FactRef[] {
 
 /** Checks that the playbook's versions and addresses match the backup, and that no other cluster runs on the hosts. */
 export function checkSwarmRestore(topology: Topology, set: BackupSet, facts: Facts): readonly Finding[] {
-  const { ucp, dtr, storage, hosts } = topology
+  const mismatches = checkPlaybookFitsBackup(topology, set, facts)
+  const isOtherKind = set.parts.includes('ucp') !== (topology.ucp !== undefined)
+  const restoresOnlyDtr =
+    set.dtr && hasUcpSurvived(topology, facts, set) && !hasDtrSurvived(topology, facts, set)
+  return isOtherKind || restoresOnlyDtr
+    ? mismatches
+    : [...mismatches, ...checkRunningCluster(topology, set, facts)]
+}
+
+/** Compares the playbook with the backup, for the parts that have to be restored. */
+export function checkPlaybookFitsBackup(
+  topology: Topology,
+  set: BackupSet,
+  facts: Facts,
+): readonly Finding[] {
+  const { ucp, storage, hosts } = topology
+  const restoresCluster = !hasUcpSurvived(topology, facts, set)
+  const dtr = restoresCluster && hasDtrSurvived(topology, facts, set) ? undefined : topology.dtr
   const findings: Finding[] = []
   const checkVersion = (product: 'UCP' | 'DTR', declared: string, archived: string): void => {
     if (archived === '' || declared === archived) return
@@ -44,7 +62,7 @@ export function checkSwarmRestore(topology: Topology, set: BackupSet, facts: Fac
     return [createFinding('RB0531', [], message, help)]
   }
   const path = [getClusterSectionName(topology), 'managers']
-  if (ucp) checkVersion('UCP', ucp.version, set.versions.ucp)
+  if (ucp && restoresCluster) checkVersion('UCP', ucp.version, set.versions.ucp)
   if (dtr) checkVersion('DTR', dtr.version, set.versions.dtr)
   if (set.cluster !== topology.name) {
     const message = `backup set ${set.set} belongs to the cluster ${set.cluster}, but the playbook is for ${topology.name}`
@@ -53,7 +71,7 @@ export function checkSwarmRestore(topology: Topology, set: BackupSet, facts: Fac
   }
   const { host, address } = set.swarm
   const currentAddress = hosts[host]?.address
-  if (!spec.managers.includes(host) || currentAddress !== address) {
+  if (restoresCluster && (!spec.managers.includes(host) || currentAddress !== address)) {
     const message = `the swarm was archived on ${host} at ${address}, and ${currentAddress === undefined ? 'the playbook has no such host' : `${host} is ${spec.managers.includes(host) ? `at ${currentAddress}` : 'no manager'}`}`
     const help =
       'give a manager that name and address: the raft log of the swarm only works with the original address'
@@ -70,7 +88,7 @@ export function checkSwarmRestore(topology: Topology, set: BackupSet, facts: Fac
       'this backup cannot be restored with 2.6.4: restore onto a volume that you mount yourself (storage: {kind: path})'
     findings.push(createFinding('RB0533', ['storage'], message, help))
   }
-  return [...findings, ...checkRunningCluster(topology, set, facts)]
+  return findings
 }
 
 function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): readonly Finding[] {

@@ -24,34 +24,21 @@ import {
 } from './plays/restore.ts'
 import { ucpNodeQuery } from '../ucp/facts.ts'
 import { substituteSetName } from './set.ts'
+import { findReplicasOlderThanBackup, listReplicaAgeQueries } from '../dtr/outdatedReplicas.ts'
+import { deleteOutdatedReplicasFirst, factsWithoutReplicas } from './plays/replaceOutdated.ts'
+import { hasUcpSurvived, mustPostponeDtr } from './restoreScope.ts'
+import { withRunningUcpVersion } from '../recover/remainingTopology.ts'
 
 /** Returns the product definitions for `runbook restore`: those of `apply`, with install steps replaced by restore steps. */
 export function productsForRestore(source: RestoreSource): readonly Product[] {
   return products.map(product => {
     const { converge } = product.plays
-    const withPlanner = (planner: StepPlanner): Product => ({
-      ...product,
-      plays: { ...product.plays, converge: planner },
-    })
-    if (product.name === 'ucp' || product.name === 'swarm')
-      return {
-        ...withPlanner(replaceSteps(source, converge, replaceClusterInstall)),
-        findings: (topology, facts) =>
-          product
-            .findings(putBackedUpManagerAndReplicaFirst(topology, source), facts)
-            .filter(finding => !isClusterFindingResolvedByRestore(finding, source, facts)),
-      }
-    if (product.name === 'dtr')
-      return {
-        ...withPlanner(replaceSteps(source, converge, replaceDtrInstall)),
-        findings: (topology, facts) =>
-          product
-            .findings(topology, facts)
-            .filter(finding => !isDtrFindingResolvedByRestore(finding, source, facts)),
-      }
+    if (product.name === 'ucp' || product.name === 'swarm') return adaptClusterToRestore(product, source)
+    if (product.name === 'dtr') return adaptDtrToRestore(product, source)
     if (product.name === 'registry' && source.set.registry)
       return { ...product, plays: { converge: withImageRestoreStep(source, converge) } }
-    if (product.name === 'acceptance') return withPlanner(markStepsAsPossiblyDoneByRestore(source, converge))
+    if (product.name === 'acceptance')
+      return withPlanner(product, markStepsAsPossiblyDoneByRestore(source, converge))
     if (product.name !== 'backup') return product
     return {
       ...product,
@@ -59,6 +46,7 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
       listPlanningQueries: topology => [
         ...listRestoreQueries(topology),
         ...listImageRestoreQueries(topology, source),
+        ...listReplicaAgeQueries(topology.dtr?.replicas ?? []),
         ...(source.set.dtr && topology.hosts[source.set.dtr.host]
           ? [buildSnapshotPendingCheck(source.set.dtr.host, source)]
           : []),
@@ -73,11 +61,65 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
   })
 }
 
+function withPlanner(product: Product, converge: StepPlanner): Product {
+  return { ...product, plays: { ...product.plays, converge } }
+}
+
+function adaptClusterToRestore(product: Product, source: RestoreSource): Product {
+  const { converge } = product.plays
+  const restore = replaceSteps(source, converge, replaceClusterInstall)
+  return {
+    ...withPlanner(product, context =>
+      hasUcpSurvived(context.topology, context.facts, source.set)
+        ? converge({ ...context, topology: withRunningUcpVersion(context.topology, context.facts) })
+        : restore(context),
+    ),
+    findings(topology, facts) {
+      const adapted = hasUcpSurvived(topology, facts, source.set)
+        ? withRunningUcpVersion(topology, facts)
+        : putBackedUpManagerAndReplicaFirst(topology, source)
+      return product
+        .findings(adapted, facts)
+        .filter(finding => !isClusterFindingResolvedByRestore(finding, source, facts))
+    },
+  }
+}
+
+function adaptDtrToRestore(product: Product, source: RestoreSource): Product {
+  const restore = replaceSteps(source, product.plays.converge, replaceDtrInstall)
+  return {
+    ...withPlanner(product, ({ topology, facts, after }) => {
+      if (mustPostponeDtr(topology, facts, source.set)) return []
+      const outdated = findReplicasOlderThanBackup(topology, facts, source.set)
+      const steps = restore({ topology, facts: factsWithoutReplicas(facts, outdated), after })
+      return steps.map(step => deleteOutdatedReplicasFirst(step, outdated))
+    }),
+    findings(topology, facts) {
+      if (mustPostponeDtr(topology, facts, source.set)) {
+        const message = 'replicas of DTR have outlived UCP: they are kept, and this plan does not change them'
+        return [
+          createFinding(
+            'RB0551',
+            ['dtr'],
+            message,
+            'after the restore, `runbook status FILE` says what DTR needs',
+          ),
+        ]
+      }
+      const outdated = findReplicasOlderThanBackup(topology, facts, source.set)
+      return product
+        .findings(topology, factsWithoutReplicas(facts, outdated))
+        .filter(finding => !isDtrFindingResolvedByRestore(finding, source, facts))
+    },
+  }
+}
+
 function isClusterFindingResolvedByRestore({ code, host }: Finding, source: RestoreSource, facts: Facts) {
   // RB0829 (the Kubernetes pod range differs from the playbook) does not matter, because a restore takes that range from the backup.
   const isPodRangeMismatch = code === 'RB0829'
-  const isHostInOtherSwarm = code === 'RB0840' && host !== undefined
-  return isPodRangeMismatch || (isHostInOtherSwarm && isWorkerOfBackedUpManager(host, source, facts))
+  // A surviving worker finds the restored swarm (RB0840), whose agent then sets the worker's version of UCP (RB0841).
+  const isAboutWorker = ['RB0840', 'RB0841'].includes(code) && host !== undefined
+  return isPodRangeMismatch || (isAboutWorker && isWorkerOfBackedUpManager(host, source, facts))
 }
 
 /** True for DTR errors that the restore will fix. For example, DTR refuses logins for as long as UCP is missing. */
@@ -124,7 +166,12 @@ const RESTORED_SETTING_KINDS =
 /** Marks the steps that push a test image as possibly unnecessary, because the restored backup may already contain that image. */
 function markStepsAsPossiblyDoneByRestore({ set }: RestoreSource, planSteps: StepPlanner): StepPlanner {
   return context =>
-    planSteps(context).map(step => ({ ...step, mayFollow: { checks: step.goal, hosts: [set.swarm.host] } }))
+    mustPostponeDtr(context.topology, context.facts, set)
+      ? []
+      : planSteps(context).map(step => ({
+          ...step,
+          mayFollow: { checks: step.goal, hosts: [set.swarm.host] },
+        }))
 }
 
 type StepReplacer = (context: Context, source: RestoreSource, step: Step) => readonly Step[] | undefined

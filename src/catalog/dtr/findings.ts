@@ -12,7 +12,7 @@ import { readDtrMembership } from './members.ts'
 import { checkClockSkew } from './clockFindings.ts'
 import { type DtrChanges, computeDtrChanges, isImageCopyConfirmed } from './changes.ts'
 import { queryStorageCopyComparison } from './copyComparison.ts'
-import { buildMountOptionsCheck } from './mount.ts'
+import { mountQuery } from './mount.ts'
 import { adviseOnDtrInstallerContainer } from './facts.ts'
 import { createDtrFinding } from './createFinding.ts'
 import { checkMovedReplicas, checkRegistryOnUnlistedNodes, checkReplicaPorts } from './placementFindings.ts'
@@ -34,6 +34,7 @@ import {
   asDtrTopology,
 } from './queries.ts'
 import { allowsRemovingMembers, checkMembership, checkForbiddenSteps } from './membershipFindings.ts'
+import { ucpPingQuery } from '../ucp/facts.ts'
 
 export function listDtrQueries(topology: Topology): readonly FactRef[] {
   const dtrTopology = asDtrTopology(topology)
@@ -63,7 +64,7 @@ export function listDtrQueries(topology: Topology): readonly FactRef[] {
   const copies = replicas.flatMap(replica =>
     isImageCopyConfirmed(topology) ? (queryStorageCopyComparison(topology.storage, replica) ?? []) : [],
   )
-  const mounts = replicas.flatMap(replica => buildMountOptionsCheck(topology.storage, replica) ?? [])
+  const mounts = topology.storage.kind === 'nfs' ? replicas.map(mountQuery) : []
   const keys = replicas.flatMap(replica => s3AccessKeyQuery(dtrTopology, replica) ?? [])
   const clocks = replicas.length > 1 ? replicas.map(({ host }) => factQuery(clockFact, host)) : []
   return [
@@ -72,6 +73,7 @@ export function listDtrQueries(topology: Topology): readonly FactRef[] {
     ...stoppedEngines,
     ...clocks,
     ...replicaQueries,
+    ...dtrTopology.ucp.managers.map(host => ucpPingQuery(dtrTopology.ucp, host)),
     ...loginManagers,
     ...copies,
     ...mounts,

@@ -78,10 +78,9 @@ function simulateScript(
     case 'runbook-dtr-sweep':
       return simulateRemoveDtrContainersAndVolumes(host, simulation)
     case 'runbook-dtr-mount': {
-      const options = readEngineState(simulation, host).volumes[`dtr-registry-nfs-${args[0] ?? ''}`]?.options[
-        'o'
-      ]
-      return exit(0, `${options === undefined ? 'none=1' : `options=${options}`}\nend=1\n`)
+      const { o, device = '' } =
+        readEngineState(simulation, host).volumes[`dtr-registry-nfs-${args[0] ?? ''}`]?.options ?? {}
+      return exit(0, `${o === undefined ? 'none=1' : `options=${o}\ndevice=${device}`}\nend=1\n`)
     }
     case 'runbook-dtr-copied':
       return simulateStorageComparison(args, host, simulation)

@@ -19,6 +19,7 @@ import {
   successExit,
 } from './modelReplica.ts'
 import { isReplicaRunning, getSimulatedDtr } from './simulatedState.ts'
+import { keepFormerMember } from './modelRepair.ts'
 
 /** Simulates DTR's `remove` and `destroy` commands. Both clean the host, but only `remove` updates the database. */
 export function simulateRemoval(
@@ -48,6 +49,7 @@ export function simulateRemoval(
         deleteKeysWhere(containers, belongsToReplica)
         deleteKeysWhere(volumes, belongsToReplica)
       }
+      keepFormerMember(current, id)
       if (verb === 'remove') Reflect.deleteProperty(getSimulatedDtr(current)?.members ?? {}, id)
       const heading = `Beginning Docker Trusted Registry replica ${verb}`
       return successExit(heading, 'Force removing replica', 'Replica removed.')

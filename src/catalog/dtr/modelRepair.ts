@@ -11,7 +11,7 @@ import {
   listStoppedReplicaIds,
   successExit,
 } from './modelReplica.ts'
-import { hostUnixTime, getSimulatedDtr } from './simulatedState.ts'
+import { hostUnixTime, getSimulatedDtr, type SimulatedDtrMember } from './simulatedState.ts'
 
 /** Simulates DTR's `emergency-repair`, which drops all replicas but one. Only `--prune` deletes their volumes. */
 export function simulateEmergencyRepair(
@@ -21,7 +21,7 @@ export function simulateEmergencyRepair(
 ): Exit | PendingCommand {
   const id = flags.get('--existing-replica-id') ?? ''
   const dtr = getSimulatedDtr(simulation)
-  const member = dtr?.members[id]
+  const member = findCurrentOrFormerMember(simulation, id)
   if (!flags.has('--yes')) return fatalExit('cannot prompt for a confirmation, the input device is not a TTY')
   if (!dtr || !member || !isEngineUp(simulation, member.host)) return fatalExit(`Replica ${id} was not found`)
   if (readEngineState(simulation, member.host).volumes[`dtr-rethink-${id}`] === undefined)
@@ -34,7 +34,7 @@ export function simulateEmergencyRepair(
     tookMs: COMMAND_DURATION_MS['emergency-repair'],
     finish: current => {
       const repairedDtr = getSimulatedDtr(current)
-      const survivor = repairedDtr?.members[id]
+      const survivor = findCurrentOrFormerMember(current, id)
       if (!repairedDtr || !survivor) return fatalExit(`Replica ${id} was not found`)
       const lastWriteMs = getLastDatabaseWriteMs(current, id)
       for (const host of Object.keys(current.hosts).filter(other => isEngineUp(current, other))) {
@@ -44,10 +44,12 @@ export function simulateEmergencyRepair(
         deleteKeysWhere(containers, belongsToOtherReplica)
         if (flags.has('--prune')) deleteKeysWhere(volumes, belongsToOtherReplica)
       }
+      for (const otherId of Object.keys(repairedDtr.members))
+        if (otherId !== id) keepFormerMember(current, otherId)
       createReplicaContainers(current, survivor.host, id, image, installerVersion)
       Reflect.deleteProperty(survivor, 'downFromMs')
       Reflect.deleteProperty(survivor, 'unwrittenFromMs')
-      repairedDtr.members = { [id]: survivor }
+      Object.assign(repairedDtr, { members: { [id]: survivor }, version: installerVersion, image })
       // Image tags pushed after the surviving DTR replica's last database write are lost with the dropped replicas.
       for (const [tag, { pushedMs }] of Object.entries(repairedDtr.tags))
         if (pushedMs !== undefined && pushedMs > lastWriteMs) Reflect.deleteProperty(repairedDtr.tags, tag)
@@ -56,10 +58,33 @@ export function simulateEmergencyRepair(
   }
 }
 
+/** Notes what a replica that leaves DTR keeps in its database volume, if that volume stays on its host. */
+export function keepFormerMember(simulation: Simulation, id: string): void {
+  const member = getSimulatedDtr(simulation)?.members[id]
+  const volume = member && readEngineState(simulation, member.host).volumes[`dtr-rethink-${id}`]
+  if (volume)
+    Object.assign(volume, {
+      formerMember: { ...member, unwrittenFromMs: getLastDatabaseWriteMs(simulation, id) },
+    })
+}
+
+/** An emergency repair needs only a replica's volumes, so it also works on a replica that the others have removed. */
+function findCurrentOrFormerMember(simulation: Simulation, id: string): SimulatedDtrMember | undefined {
+  const volumes = Object.keys(simulation.hosts).map(
+    host =>
+      readEngineState(simulation, host).volumes[`dtr-rethink-${id}`] as
+        | { formerMember?: SimulatedDtrMember }
+        | undefined,
+  )
+  return (
+    getSimulatedDtr(simulation)?.members[id] ?? volumes.find(volume => volume?.formerMember)?.formerMember
+  )
+}
+
 /** Returns when a simulated DTR replica last wrote to its database: when it stopped, or when quorum was lost. */
 function getLastDatabaseWriteMs(simulation: Simulation, id: string): number {
   const dtr = getSimulatedDtr(simulation)
-  const member = dtr?.members[id]
+  const member = findCurrentOrFormerMember(simulation, id)
   if (!dtr || !member) return 0
   const { unwrittenFromMs: presetLastWriteMs } = member
   if (presetLastWriteMs !== undefined) return presetLastWriteMs

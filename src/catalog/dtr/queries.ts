@@ -132,7 +132,7 @@ export function buildReplicaMinVersionChecks(
 export function buildClusterHealthyCheck(
   dtrTopology: DtrTopology,
   replica: ReplicaSpec,
-  expectedMembers?: readonly ReplicaSpec[],
+  expectedMembers?: readonly Pick<ReplicaSpec, 'id'>[],
 ): Check {
   const ids = expectedMembers?.map(member => member.id).sort()
   return { ...dtrClusterQuery(dtrTopology, replica), is: { whole: true, ...(ids && { ids }) } }

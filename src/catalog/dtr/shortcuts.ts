@@ -50,7 +50,11 @@ export function readNfsMountOptionsViaApi(replicaId: string): Shortcut {
     )
     if (nfsVolume === undefined) return ['none=1', 'end=1']
     return duplicate === undefined
-      ? [`options=${requireStringField(nfsVolume, 'Options.o')}`, 'end=1']
+      ? [
+          `options=${requireStringField(nfsVolume, 'Options.o')}`,
+          `device=${stringOrEmpty(getProperty(getProperty(nfsVolume, 'Options'), 'device'))}`,
+          'end=1',
+        ]
       : undefined
   })
 }

@@ -177,6 +177,12 @@ export function hostUnixTime(simulation: Simulation, host: string): number {
   return Math.floor((SIMULATION_EPOCH_MS + simulation.clockMs + getOsState(simulation, host).skewMs) / 1000)
 }
 
+/** Forgets when the replicas that run again had stopped. */
+export function noteRunningReplicas(simulation: Simulation): void {
+  for (const [id, member] of Object.entries(getSimulatedDtr(simulation)?.members ?? {}))
+    if (isReplicaRunning(simulation, id, member.host)) delete member.downFromMs
+}
+
 /** Kills a simulated replica's containers, for tests and drills. */
 export function simulateReplicaCrash(simulation: Simulation, id: string): void {
   const member = getSimulatedDtr(simulation)?.members[id]

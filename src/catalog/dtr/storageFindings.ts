@@ -16,11 +16,15 @@ import {
   canMigrateStorage,
   STORAGE_DIFFERS,
   isImageCopyConfirmed,
+  isSameStorageLocation,
 } from './changes.ts'
 import { buildStorageLocationSettings } from './plays/objectStorage.ts'
 import { s3AccessKeyQuery } from './storeKey.ts'
 import { dtrSettingsQuery, chooseContactReplica, type DtrTopology } from './queries.ts'
-import type { SettingsAnswer } from './settings.ts'
+import type { SettingsAnswer, StorageSettings } from './settings.ts'
+import { mountQuery } from './mount.ts'
+import { parseNfsUrl } from '../storage/target.ts'
+import { isIpAddress } from '../ucp/address.ts'
 
 const path = ['storage']
 
@@ -30,9 +34,11 @@ export function checkStorageSettings(
   changes: DtrChanges,
   facts: Facts,
 ): readonly Finding[] {
-  const contactReplica = chooseContactReplica(dtrTopology, facts)
+  const contactReplica = changes.membership.reportingReplica ?? chooseContactReplica(dtrTopology, facts)
   const target = dtrTopology.topology.storage
   const settings = lookUpAnswer(dtrSettingsQuery(dtrTopology, contactReplica), facts)
+  if (!settings?.storage && !isImageCopyConfirmed(dtrTopology.topology))
+    return checkMountedExports(dtrTopology, facts)
   if (!settings?.storage || !needsStorageMigration(target, settings))
     return [
       ...checkStorageConnection(target, settings, contactReplica.host),
@@ -40,13 +46,7 @@ export function checkStorageSettings(
       ...checkMountOptions(dtrTopology, changes, contactReplica.host),
       ...checkReadOnlyMode(settings, contactReplica.host),
     ]
-  const mismatch = createDtrFinding(
-    STORAGE_DIFFERS,
-    path,
-    `the registry keeps its images in ${describeStorage(settings.storage)}, the playbook says ${describeStorage(buildStorageLocationSettings(target))}`,
-    'set the current storage in the playbook; or make the registry read-only, copy the image files, and accept this finding with the place and time of the copy: the switch then keeps the tags',
-    contactReplica.host,
-  )
+  const mismatch = reportOtherStorage(settings.storage, target, contactReplica.host)
   if (!isImageCopyConfirmed(dtrTopology.topology)) return [mismatch]
   if (changes.migrationOrder !== undefined)
     return [mismatch, ...checkMigrationReadiness(dtrTopology, settings, facts)]
@@ -59,6 +59,35 @@ export function checkStorageSettings(
     ? 'set the storage that the registry currently uses in the playbook'
     : `upgrade to ${minVersionKeepingTags(target)} or later first`
   return [mismatch, createDtrFinding('RB0887', path, message, help, contactReplica.host)]
+}
+
+function reportOtherStorage(current: StorageSettings, target: StorageSpec, host: string): Finding {
+  return createDtrFinding(
+    STORAGE_DIFFERS,
+    path,
+    `the registry keeps its images in ${describeStorage(current)}, the playbook says ${describeStorage(buildStorageLocationSettings(target))}`,
+    'set the current storage in the playbook; or make the registry read-only, copy the image files, and accept this finding with the place and time of the copy: the switch then keeps the tags',
+    host,
+  )
+}
+
+/** Compares the playbook with the replicas' NFS volumes, for a DTR that cannot report its settings. */
+function checkMountedExports({ topology, dtr }: DtrTopology, facts: Facts): readonly Finding[] {
+  const target = topology.storage
+  if (target.kind !== 'nfs') return []
+  const { server = '' } = parseNfsUrl(target.url) ?? {}
+  const mounts = dtr.replicas.flatMap(replica => {
+    const url = lookUpAnswer(mountQuery(replica), facts)?.url
+    if (url === undefined) return []
+    // A volume has the server's address, which cannot be compared with a name.
+    const isComparable = isIpAddress(server) && isIpAddress(parseNfsUrl(url)?.server ?? '')
+    const storage = { kind: 'nfs', url: isComparable ? url : url.replace(/\/\/[^/]+/, `//${server}`) }
+    return [{ host: replica.host, storage }]
+  })
+  // A replica that was removed before a move of the storage still has the old export, so one match is enough.
+  const [first] = mounts
+  if (!first || mounts.some(({ storage }) => isSameStorageLocation(target, storage))) return []
+  return [reportOtherStorage(first.storage, target, first.host)]
 }
 
 /** Reports DTR replicas whose removal would delete images that exist only on their local disk. */

@@ -3,7 +3,12 @@ import type { Exit } from '../../plan/fact.ts'
 import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
 import { isAdminLogin } from '../dtr/modelApi.ts'
 import { normalizeHostName } from '../dtr/settings.ts'
-import { simulateDtrHealthCheck, getBlobStoreId, getSimulatedDtr } from '../dtr/simulatedState.ts'
+import {
+  simulateDtrHealthCheck,
+  getBlobStoreId,
+  getSimulatedDtr,
+  noteRunningReplicas,
+} from '../dtr/simulatedState.ts'
 import { exit } from '../os/model.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { CLIENT_TIMEOUT_MS, pickBalancerBackend, REQUEST_MS } from './clientRouting.ts'
@@ -51,6 +56,7 @@ function answerCanaryRequest(
       if (getOsState(simulation, replicaHost).freeDiskMb < FULL_BELOW_MB) return exit(22, '', 'status 500\n')
       const pushedDigest = `sha256:${createHash('sha256').update(`${repository}:${target}`).digest('hex')}`
       dtr.tags[`${repository}:${target}`] = { digest: pushedDigest, stores: [storeId] }
+      noteRunningReplicas(simulation)
       return exit(0, `digest ${pushedDigest}\n`)
     }
     case 'pull': {

@@ -8,7 +8,7 @@ import {
   findNodeOfHost,
   readEngineState,
 } from '../docker/simulatedState.ts'
-import { getSimulatedDtr } from '../dtr/simulatedState.ts'
+import { getSimulatedDtr, noteRunningReplicas } from '../dtr/simulatedState.ts'
 import { updateSharedIpHeldSinceTimes } from '../loadBalancer/address/state.ts'
 import { programNames } from '../loadBalancer/programs.ts'
 import { getOsState } from '../os/bareHost.ts'
@@ -351,6 +351,5 @@ export function simulateContainerRestart(
   }
   const swarmNode = findNodeOfHost(simulation, host)
   if (swarmNode) Reflect.deleteProperty(swarmNode.node, 'silentMs')
-  for (const replica of Object.values(getSimulatedDtr(simulation)?.members ?? {}))
-    if (replica.host === host) Reflect.deleteProperty(replica, 'downFromMs')
+  noteRunningReplicas(simulation)
 }

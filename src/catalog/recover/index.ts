@@ -75,9 +75,9 @@ export function findApplicableRecoveryRecipes(context: RecoveryContext): readonl
   const notPartOfAnother = matching.filter(
     recipe => !matching.some(other => other.includes?.includes(recipe.name)),
   )
-  if (!notPartOfAnother.includes(quorumLoss)) return notPartOfAnother
-  // The managers have lost their quorum, so UCP is down. List DTR's procedures last, because they must log in to UCP.
-  return notPartOfAnother.toSorted(
-    (a, b) => Number(a.name.startsWith('dtr-')) - Number(b.name.startsWith('dtr-')),
-  )
+  // DTR's procedures need a working UCP and hosts that are in the swarm. A load balancer needs something to serve.
+  const needsSwarmRepair = notPartOfAnother.includes(quorumLoss) || notPartOfAnother.includes(siteRejoin)
+  const rank = ({ name }: Recipe): number =>
+    name === 'lb-loss' && context.topology.ucp ? 2 : Number(needsSwarmRepair && name.startsWith('dtr-'))
+  return notPartOfAnother.toSorted((a, b) => rank(a) - rank(b))
 }

@@ -20,7 +20,6 @@ import {
   asDtrTopology,
 } from '../dtr/queries.ts'
 import type { StepPlanner } from '../product.ts'
-import { ucpPingQuery } from '../ucp/facts.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
 import { recoveryFinding } from './pages.ts'
@@ -77,7 +76,6 @@ export function buildDtrRepairPart(lostHosts: readonly HostName[]): RecipePart {
       return [
         ...listDtrQueries(dtrTopology.topology),
         ...replicas.flatMap(replica => [lastWriteQuery(replica), databaseWorksQuery(dtrTopology, replica)]),
-        ...dtrTopology.ucp.managers.map(host => ucpPingQuery(dtrTopology.ucp, host)),
       ]
     },
     quorums: (topology, facts) => {

@@ -13,6 +13,7 @@ import {
   formatHostList,
   refuseRecovery,
   assessDtr,
+  withoutUnjoinedMembers,
 } from './verdicts.ts'
 
 const SOURCE =
@@ -68,10 +69,8 @@ export const replicaLoss: Recipe = defineRecoveryRecipe({
     ]
   },
   parts: lostHosts =>
-    reuseApplySteps(
-      { docker: ['docker.start'], dtr: dtrMembershipKinds },
-      lostHosts,
-      markFailedReplicasForRemoval,
+    reuseApplySteps({ docker: ['docker.start'], dtr: dtrMembershipKinds }, lostHosts, (topology, facts) =>
+      markFailedReplicasForRemoval(withoutUnjoinedMembers({ topology, facts, lost: [] }), facts),
     ),
 })
 

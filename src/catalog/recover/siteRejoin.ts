@@ -4,11 +4,7 @@ import type { Check, HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getSwarmNodeOutageState, hasUnfinishedSwarmJoin, getSwarmField } from '../docker/preflight.ts'
 import { buildStopEngineOp } from '../docker/forceNewCluster.ts'
-import { buildJoinReplicaStep } from '../dtr/plays/join.ts'
-import { createDtrContext } from '../dtr/plays/converge.ts'
-import { buildStartReplicaStep } from '../dtr/plays/start.ts'
-import { buildVerifyClusterStep } from '../dtr/plays/verify.ts'
-import { asDtrTopology } from '../dtr/queries.ts'
+import { planDtrSteps } from '../dtr/plays/converge.ts'
 import type { StepPlanner } from '../product.ts'
 import { convergeSwarm } from '../swarm/plays/converge.ts'
 import { buildLeaveStaleSwarmOp, buildRejoinManagerStep } from '../swarm/plays/forceNewCluster.ts'
@@ -17,7 +13,7 @@ import { pickPrimaryManager } from '../ucp/cluster.ts'
 import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { convergeUcp } from '../ucp/plays/converge.ts'
 import { buildDtrRepairPart } from './majorityLoss.ts'
-import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
+import { reuseApplySteps, hostSetupKinds, dtrMembershipKinds } from './applySteps.ts'
 import { withRunningUcpVersion, withoutLostHosts, filterStepsByKind } from './remainingTopology.ts'
 import { recoveryFinding } from './pages.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
@@ -125,22 +121,12 @@ function withLeaveOldSwarmFirst(joinStep: Step, topology: Topology, facts: Facts
   }
 }
 
-/** Starts the stopped DTR replicas. Replicas that DTR no longer lists as members are wiped and joined again. */
+/** Wipes and joins the replicas that DTR no longer lists. A DTR that does not work is left to its own procedures. */
 function planReplicaRejoin(lostHosts: readonly HostName[]): StepPlanner {
-  return ({ topology, facts, after }) => {
-    const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
-    if (!dtrTopology) return []
-    const context = createDtrContext(dtrTopology, facts)
-    const { membership } = context.changes
-    const [isReplacement, wipeLeftovers] = [false, true]
-    const steps = dtrTopology.dtr.replicas
-      .filter(replica => replica !== context.contactReplica)
-      .map(replica =>
-        membership.members.some(member => member.id === replica.id)
-          ? buildStartReplicaStep(context, replica, [])
-          : buildJoinReplicaStep(context, replica, [], isReplacement, wipeLeftovers),
-      )
-    return chainSteps(after, [...steps, buildVerifyClusterStep(context, [])])
+  return context => {
+    const topology = withoutLostHosts(context.topology, lostHosts)
+    if (assessDtr({ topology, facts: context.facts, lost: [] })?.membership.acceptsWrites !== true) return []
+    return filterStepsByKind(planDtrSteps({ ...context, topology }, true), dtrMembershipKinds)
   }
 }
 

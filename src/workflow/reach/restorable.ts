@@ -6,7 +6,7 @@ import {
   reportUnreadableBackupStore,
   warnOfWipedStorage,
 } from '../../catalog/backup/lossFindings.ts'
-import { checkSwarmRestore } from '../../catalog/backup/restoreFindings.ts'
+import { checkPlaybookFitsBackup } from '../../catalog/backup/restoreFindings.ts'
 import { checkRestoreStorage } from '../../catalog/backup/restoreStorage.ts'
 import type { BackupSet } from '../../catalog/backup/set.ts'
 import { dtrFindingPages } from '../../catalog/dtr/pages.ts'
@@ -117,9 +117,8 @@ async function listSets(
 /** Returns the mismatches between the playbook and a backup that would prevent restoring that backup. */
 function findRestoreBlockers(topology: Topology, backupSet: BackupSet, facts: Facts): readonly Finding[] {
   if (!backupSet.parts.includes('swarm')) return []
-  // The empty map stands for the hosts' current state. It makes `checkSwarmRestore` compare only playbook and backup.
   const findings = [
-    ...checkSwarmRestore(topology, backupSet, new Map()),
+    ...checkPlaybookFitsBackup(topology, backupSet, facts),
     ...checkRestoreStorage(topology, backupSet, facts),
   ]
   return findings.filter(({ severity }) => severity === 'error')
@@ -137,7 +136,7 @@ function judgeLoss(
     return finding.severity === 'error' ? restorable : { finding }
   }
   if ('unreadable' in sets) {
-    if (loss.code === 'RB1122') return undefined
+    if (loss.code === 'RB1122' || loss.code === 'RB0550') return undefined
     // The playbook explicitly accepts starting with an empty cluster, so an unreadable backup store does not matter.
     if (topology.accepts?.some(({ code }) => code === loss.code)) return undefined
     const next = `runbook backup list ${quote(file)}`

@@ -1,6 +1,9 @@
 import { findRecipeByName } from '../../catalog/recover/index.ts'
 import { getOverallState, type StatusReport } from '../../views/status.ts'
 
+/** Codes of the errors that an upgrade of UCP or DTR needs a recent backup. */
+const UPGRADE_BACKUP_CODES = ['RB0830', 'RB0882']
+
 /** Suggests commands for a status report, most urgent first. Returns none if the cluster matches the playbook. */
 export function suggestNextCommands(report: Omit<StatusReport, 'next'>, file: string): readonly string[] {
   const unreachableHosts = Object.keys(report.unreachable).sort()
@@ -15,13 +18,20 @@ export function suggestNextCommands(report: Omit<StatusReport, 'next'>, file: st
   if (states.includes('lost')) return [...recoveries, ...suggestExplainOrApply(report, file + withoutFlag)]
   const isDegraded = states.includes('degraded')
   const isBackedUp = !report.rows.some(({ item, state }) => item === 'backup' && state === 'degraded')
-  const isApplyRefused = report.findings.some(({ severity }) => severity === 'error')
-  const first = recipes.filter(name => isApplyRefused || findRecipeByName(name)?.beyondApply).map(commandOf)
+  const errors = report.findings.filter(({ severity }) => severity === 'error')
+  // If only a backup is missing for an upgrade, `apply` repairs the rest afterwards. But a backup needs all managers.
+  const needsOnlyBackup = errors.length > 0 && errors.every(({ code }) => UPGRADE_BACKUP_CODES.includes(code))
+  const mustPrecedeApply = (name: string): boolean =>
+    findRecipeByName(name)?.beyondApply ??
+    (needsOnlyBackup ? name.endsWith('manager-loss') : errors.length > 0)
+  const first = recipes.filter(mustPrecedeApply).map(commandOf)
+  const backup = `runbook backup create ${file}`
   const commands = [
     ...first,
+    ...(needsOnlyBackup && isDegraded && !isBackedUp ? [backup] : []),
     ...suggestExplainOrApply(report, file + withoutFlag),
     ...(isDegraded ? recoveries.filter(command => !first.includes(command)) : []),
-    ...(isDegraded || isBackedUp ? [] : [`runbook backup create ${file}`]),
+    ...(isDegraded || isBackedUp ? [] : [backup]),
   ]
   const [overdueDrill] = report.overdue ?? []
   // If the cluster is healthy and a recovery drill is overdue, suggest `runbook drill plan`, which changes nothing.

@@ -10,10 +10,10 @@ const ask = async (docker: string) => {
   return mountFact.parse({ ...said, code: said.code ?? undefined }, undefined)
 }
 const volume = (name: string) =>
-  `case "$*" in "volume ls"*) echo dtr-ca-${ID}; echo ${name} ;; *" ${name}") echo addr=10.0.0.9,rw,nfsvers=4 ;; *) exit 1 ;; esac`
+  `case "$*" in "volume ls"*) echo dtr-ca-${ID}; echo ${name} ;; *device*" ${name}") echo :/images ;; *" ${name}") echo addr=10.0.0.9,rw,nfsvers=4 ;; *) exit 1 ;; esac`
 
 it.each([`dtr-registry-nfs-${ID}`, `dtr-nfs-registry-${ID}`])('reads the options of %s', async name => {
-  expect(await ask(volume(name))).toEqual({ options: ['nfsvers=4', 'rw'] })
+  expect(await ask(volume(name))).toEqual({ options: ['nfsvers=4', 'rw'], url: 'nfs://10.0.0.9/images' })
 })
 
 it('tells no such volume from an engine that does not answer', async () => {

@@ -2,7 +2,7 @@ import { usedHosts } from '../../usedHosts.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { Check, Step } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
-import type { StepPlanner } from '../../product.ts'
+import type { Context, StepPlanner } from '../../product.ts'
 import type { BootstrapperContext } from '../commands.ts'
 import { withDtrVersion } from '../upgradePath.ts'
 import { isEngineStopped, type ObservedMember } from '../members.ts'
@@ -33,6 +33,8 @@ import { planInterleavedUpgrade } from '../../upgrades/interleaved.ts'
 import { planDtrUpgrade } from './upgrade.ts'
 import { buildVerifyClusterStep } from './verify.ts'
 
+export const convergeDtr: StepPlanner = context => planDtrSteps(context, false)
+
 /**
  * Plans the steps that bring the registry to the playbook's state, one installer run at a time:
  * 1. Start stopped replicas.
@@ -40,8 +42,12 @@ import { buildVerifyClusterStep } from './verify.ts'
  * 3. Install the first replica, set its object storage, and join the others.
  * 4. Remove members that left the playbook. Doing so after the joins preserves redundancy.
  * 5. Upgrade, reconfigure and verify.
+ * @param wipesStrays true to delete the old data of a replica that is no member before it joins
  */
-export const convergeDtr: StepPlanner = ({ topology, facts: observedFacts, after }) => {
+export function planDtrSteps(
+  { topology, facts: observedFacts, after }: Context,
+  wipesStrays: boolean,
+): readonly Step[] {
   const facts = planInterleavedUpgrade(topology, observedFacts)?.facts ?? observedFacts
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
@@ -100,7 +106,13 @@ export const convergeDtr: StepPlanner = ({ topology, facts: observedFacts, after
       if (member.host === replica.host) removeMember(joinContext, member)
     if (replica !== contactReplica && !toStart.includes(replica) && !hasId(changes.portChanges, replica.id))
       steps.push(
-        buildJoinReplicaStep(joinContext, replica, needs(), reusesRemovedIdOrAddress(changes, replica)),
+        buildJoinReplicaStep(
+          joinContext,
+          replica,
+          needs(),
+          reusesRemovedIdOrAddress(changes, replica),
+          wipesStrays,
+        ),
       )
     memberIds.add(replica.id)
   }

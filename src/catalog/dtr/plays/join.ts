@@ -125,6 +125,6 @@ function undoJoin(context: DtrContext, replica: ReplicaSpec): Change {
   }
 }
 
-function buildWipeReplicaOp({ id }: ReplicaSpec): Op {
+export function buildWipeReplicaOp({ id }: ReplicaSpec): Op {
   return { exec: { argv: ['sh', '-c', wipeScript, 'runbook-dtr-wipe', id] }, timeoutSeconds: 300 }
 }
