@@ -26,6 +26,8 @@ export type Probe = Command & {
   readonly shortcut?: Shortcut
   /** A command that blocks until the host's state may have changed, so that polling need not wait for its interval. */
   readonly wake?: readonly string[]
+  /** True if `wake` misses some changes, so that the query is polled as often as one without it. */
+  readonly isWakePartial?: true
 }
 
 /**
@@ -44,6 +46,8 @@ export interface Fact<Answer extends Json = Json> {
   readonly volatile?: true
   /** True if the command returns immediately and so needs no timeout. A timeout would cost the host two extra processes. */
   readonly quick?: true
+  /** True if each query uses something up on the host, such as a login session. A wait then polls it less and less often. */
+  readonly costly?: true
   /** For each field of the query's result, a shell command that extracts it. Shown to operators who run a plan by hand. */
   readonly picks?: { readonly [pick: string]: string }
   /** Names what is being waited for in progress messages, such as 'UCP on m2'. */

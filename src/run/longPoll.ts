@@ -7,35 +7,47 @@ import { getOrCompute } from '../plan/cached.ts'
 const HOLD_MS = 5_000
 /** Minimum pause between two polls, so that a burst of events does not keep a host busy. */
 const MIN_PAUSE_MS = 250
+/** With this pause and a query of 100 ms, a change is noticed within half a second. */
+export const MAX_POLL_PAUSE_MS = 400
 
-/** Creates a sleep function that wakes early when the host reports an event. Used between polls. */
-export function createWakeableSleep({
-  world: { clock, facts },
+/**
+ * Pauses between two polls of a query, for at most `ms`.
+ * @param lastPollMs how long the last poll took. A slow query gets an equally long pause, to spare the host.
+ */
+type PollPause = (ms: number, ref: FactRef, lastPollMs: number) => Promise<void>
+
+/** Creates a pause that ends when the host reports an event. Without events, the pause is kept short instead. */
+export function createPollPause({
+  world: { clock, facts, maxPollPauseMs = Infinity },
   sessions,
   cache,
-}: Pick<StepContext, 'world' | 'sessions' | 'cache'>): (ms: number, ref: FactRef) => Promise<void> {
-  /**
-   * For each query, a promise that resolves when the host reports an event (a long poll). It never resolves if the poll fails.
-   */
+}: Pick<StepContext, 'world' | 'sessions' | 'cache'>): PollPause {
+  /** For each query, the long poll in progress. It never ends if the session has no long polls. */
   const longPolls = new Map<string, Promise<void>>()
+  const queriesWithoutEvents = new Set<string>()
 
   const longPoll = async (ref: FactRef, argv: readonly string[]): Promise<void> => {
     const outcome = await sessions
       .to(ref.host)
       .then(session => session.hold?.({ argv, env: {} }, HOLD_MS))
-      .catch(() => undefined)
-    if (outcome !== 'ended' && outcome !== 'expired') return new Promise(() => undefined)
+      .catch(() => 'failed')
+    if (outcome !== 'ended' && outcome !== 'expired') queriesWithoutEvents.add(factKey(ref))
+    if (outcome === undefined) return new Promise(() => undefined)
     longPolls.delete(factKey(ref))
   }
 
-  return async (ms, ref) => {
-    const wake = facts.get(ref.fact)?.probe(ref.args).wake
-    // Use a plain sleep if the query does not support long polling, the pause is short, or the last query failed.
-    if (wake === undefined || ms <= MIN_PAUSE_MS || !cache.latest().has(factKey(ref))) return clock.sleep(ms)
-    const woken = getOrCompute(longPolls, factKey(ref), () => longPoll(ref, wake))
+  return async (ms, ref, lastPollMs) => {
+    const key = factKey(ref)
+    const fact = facts.get(ref.fact)
+    const { wake, isWakePartial } = fact?.probe(ref.args) ?? {}
+    const shortMs = fact?.costly ? ms : Math.min(ms, Math.max(maxPollPauseMs, lastPollMs))
+    const hasEvents = wake !== undefined && !queriesWithoutEvents.has(key) && cache.latest().has(key)
+    if (!hasEvents || ms <= MIN_PAUSE_MS) return clock.sleep(shortMs)
+    const woken = getOrCompute(longPolls, key, () => longPoll(ref, wake))
     const earliestMs = clock.now() + MIN_PAUSE_MS
     const timer = new AbortController()
-    const isEarly = await Promise.race([woken.then(() => true), clock.sleep(ms, timer.signal)])
+    const paused = clock.sleep(isWakePartial ? shortMs : ms, timer.signal)
+    const isEarly = await Promise.race([woken.then(() => true), paused])
     if (!isEarly) return
     timer.abort()
     await clock.sleep(Math.min(MIN_PAUSE_MS, Math.max(0, earliestMs - clock.now())))

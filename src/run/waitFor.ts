@@ -6,13 +6,13 @@ import type { Check, Json, Step } from '../plan/step.ts'
 import type { Failure } from './event.ts'
 import type { Observed } from './observe.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
-import { createWakeableSleep } from './longPoll.ts'
+import { createPollPause } from './longPoll.ts'
 
 /** How long to retry a failing host query, so that a restarted service has time to respond. */
 const READ_RETRY_MS = 30_000
 const POLL_FIRST_MS = 500
 const POLL_MAX_MS = 5_000
-/** Growth factor of the polling interval. A change is noticed within 0.5 s plus a tenth of the time waited. */
+/** Growth factor of the polling interval. On real hosts, `createPollPause` ends most pauses earlier. */
 const POLL_GROWTH = 1.1
 /** How often a waiting step reads all of its checks, to update the progress display. In between, it polls only one check. */
 const FULL_POLL_MS = 30_000
@@ -62,7 +62,8 @@ export async function waitUntil(
   let pauseMs = POLL_FIRST_MS
   let lastStatus = ''
   const isReadOnly = isWaitOnlyStep(step)
-  const sleep = createWakeableSleep(context)
+  const pause = createPollPause(context)
+  let pollBeganMs = startedMs
   for (;;) {
     if (isReadOnly && context.stop.aborted) throw new StepFailed(createStopFailure(step))
     const observed = await context.unlessBroken(context.cache.ask([...checks, ...alternative]))
@@ -99,10 +100,11 @@ export async function waitUntil(
       const sleepMs = Math.min(pauseMs, deadlineMs() - clock.now())
       startedMs += await sleepAndMeasureClockJumpMs(
         sleepMs,
-        ms => sleep(ms, lastFailing),
+        ms => pause(ms, lastFailing, clock.now() - pollBeganMs),
         context,
         isReadOnly,
       )
+      pollBeganMs = clock.now()
       pauseMs = Math.min(pauseMs * POLL_GROWTH, POLL_MAX_MS)
     } while (
       pollsLastOnly &&

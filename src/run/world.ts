@@ -41,6 +41,11 @@ export interface World {
   readonly stream?: (range: FileRange) => Bytes
   readonly ask: (question: string, answer: Json) => Promise<{ readonly by: string; readonly answer: Json }>
   readonly clock: Clock
+  /**
+   * Longest pause between two polls of a query that no event announces. Unset for simulated hosts, whose pauses keep growing
+   * because their time is free.
+   */
+  readonly maxPollPauseMs?: number
   readonly redact: Redact
   /** Opens a backup store. Required for backup and restore steps. @throws StoreError if the store is unusable */
   readonly openStore?: (store: StoreAddress, sessions: Sessions) => Store

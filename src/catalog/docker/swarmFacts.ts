@@ -124,6 +124,8 @@ const LIST_NODES = {
   argv: ['docker', 'node', 'ls', '--format', '{{json .}}'],
   shortcut: nodeListShortcut,
   wake: WAKE_ON_NODE_EVENT,
+  // Reachability and leadership come from Raft, and change without a node event.
+  isWakePartial: true,
 } as const
 
 export const nodeListFact: Fact<readonly Node[]> = {
@@ -157,11 +159,20 @@ export const swarmNodeFact: Fact<Omit<Node, 'hostname'> & { readonly doubles: nu
   },
 }
 
+/** The latest node list. One query per node reads the same output, so parsing it each time would take quadratic time. */
+let lastParsed: { readonly stdout: string; readonly nodes: readonly Node[] | undefined } | undefined
+
 function parseNodeList(exit: Exit): readonly Node[] | null | undefined {
   if (isNotSwarmManager(exit)) return null
   if (exit.code !== 0) return undefined
+  const { stdout } = exit
+  if (lastParsed?.stdout !== stdout) lastParsed = { stdout, nodes: parseNodeRows(stdout) }
+  return lastParsed.nodes
+}
+
+function parseNodeRows(stdout: string): readonly Node[] | undefined {
   const nodes: Node[] = []
-  for (const line of exit.stdout.split('\n').filter(text => text.trim() !== '')) {
+  for (const line of stdout.split('\n').filter(text => text.trim() !== '')) {
     const row = objectOrEmpty(parseJson(line))
     const { ID: id, Hostname: hostname, Status: state, ManagerStatus: managerStatus } = row
     if (typeof id !== 'string' || typeof hostname !== 'string') return undefined

@@ -106,6 +106,7 @@ export const ucpConfigFact: Fact<Config> = {
   about:
     "One section of UCP's configuration, args {port, username, password, section}: null, {login: 'refused'} or {login: 'ok', settings, podCidr}. podCidr: the address range of the pods, whatever the section.",
   scope: 'cluster',
+  costly: true,
   probe: args => ({
     ...buildGetConfigCommand(Number(requireStringArg(args, 'port')), requireStringArg(args, 'section'), {
       username: requireStringArg(args, 'username'),

@@ -138,13 +138,13 @@ export SSL_CERT_FILE=/dev/null`
 /** Prints the expiry and alternative names of the certificate served on port $1. */
 export const WEB_CERTIFICATE = `${REQUIRE_OPENSSL}
 text=$(openssl s_client -connect "127.0.0.1:$1" </dev/null 2>/dev/null | LC_ALL=C openssl x509 -noout -text 2>/dev/null) || { echo 'nothing answers with a certificate' >&2; exit 4; }
-printf '%s\\n' "$text" | sed -n 's/^ *Not After *: */notAfter=/p'
-printf '%s\\n' "$text" | sed -n '/Subject Alternative Name/{n;s/^ */names=/p;}'
+printf '%s\\n' "$text" | sed -n 's/^ *Not After *: */notAfter=/p; /Subject Alternative Name/{n;s/^ */names=/p;}'
 echo end=1`
 
-/** Polls the health check of UCP or DTR on port $1. Exits as soon as it succeeds, or after about 5 seconds. */
+/** Polls the health check of UCP or DTR on port $1. Exits as soon as it succeeds or its HTTP status changes, or after about 5 seconds. */
 export const AWAIT_PING_SCRIPT = `command -v curl >/dev/null || exit
 for try in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16; do
   sleep 0.3 || exit
-  ! curl -sfk -o /dev/null --max-time 5 "https://127.0.0.1:$1/_ping" || exit 0
+  status=$(curl -sk -o /dev/null -w '%{http_code}' --max-time 5 "https://127.0.0.1:$1/_ping")
+  [ "$status" != 200 ] && [ "$status" = "\${first=$status}" ] || exit 0
 done`

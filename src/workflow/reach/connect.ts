@@ -11,6 +11,7 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Digest, HostName, Json, Plan } from '../../plan/step.ts'
 import type { SshSpec } from '../../playbook/topology.ts'
 import { createRedact } from '../../run/redact.ts'
+import { MAX_POLL_PAUSE_MS } from '../../run/longPoll.ts'
 import type { World } from '../../run/world.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
@@ -63,6 +64,7 @@ export function connectWorld(options: WorldOptions): World {
     stream: range => streamFileRange({ ...range, file: pathOf(range.file) }),
     ask: (question, answer) => promptOperator(question, answer, io),
     clock: io.clock,
+    ...(io.simulation === undefined && detour === undefined && { maxPollPauseMs: MAX_POLL_PAUSE_MS }),
     redact,
     openStore: (store, sessions) => openStore(store, { folder, secret: masked, sessions, env: io.env }),
     copyImages: async (...args) =>
