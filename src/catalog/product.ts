@@ -62,6 +62,8 @@ export interface Product {
   readonly health?: (topology: Topology, facts: Facts) => ProductHealth
   /** Returns extra host queries for `runbook status`. Plans exclude them, because answers such as ages change over time. */
   readonly listStatusQueries?: (topology: Topology, facts: Facts) => readonly FactRef[]
+  /** Returns the status queries that a healthy cluster will need. They are sent with the plan's queries, to save a round. */
+  readonly listExpectedStatusQueries?: (topology: Topology) => readonly FactRef[]
   /** Validates the playbook without contacting any host (sizing, versions, names). */
   rules(topology: Topology): readonly Finding[]
   /** Reports problems found in host facts (too little memory, a foreign swarm, missing curl). */

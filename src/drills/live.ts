@@ -34,7 +34,7 @@ export async function runDrillWithLocks(
     world: base,
     sessions,
     seen,
-  } = await readHosts(playbook, products, 'change', io, undefined, backupSpec)
+  } = await readHosts(playbook, products, 'change', io, { alsoNeeded: backupSpec })
   // A drill may run any recovery procedure, so add the queries with which those procedures inspect hosts.
   const world = {
     ...base,

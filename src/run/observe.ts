@@ -12,6 +12,8 @@ export interface Observed {
   readonly facts: Facts
   /** For each query that gave no usable answer, the reason. */
   readonly failureReasons: ReadonlyMap<string, string>
+  /** The queries whose command ran to its end, whether or not its output was usable. */
+  readonly completed: ReadonlySet<string>
   readonly unreachable: ReadonlyMap<HostName, Unreachable>
 }
 
@@ -34,6 +36,7 @@ export async function readFactsFromHosts(
 ): Promise<Observed> {
   const facts = new Map<string, Json>()
   const failureReasons = new Map<string, string>()
+  const completed = new Set<string>()
   const unreachable = new Map<HostName, Unreachable>()
   const byHost = new Map<HostName, FactRef[]>()
   for (const ref of uniqueQueries(refs)) getOrCompute(byHost, ref.host, () => []).push(ref)
@@ -73,6 +76,7 @@ export async function readFactsFromHosts(
         const exitsByCommand = new Map([...distinct.keys()].map((commandKey, i) => [commandKey, exits[i]]))
         for (const { ref, key, fact, commandKey } of queries) {
           const exit = exitsByCommand.get(commandKey)
+          if (exit?.code !== undefined) completed.add(key)
           const answer =
             exit?.code === undefined
               ? undefined
@@ -91,7 +95,7 @@ export async function readFactsFromHosts(
       }
     }),
   )
-  return { facts, failureReasons, unreachable }
+  return { facts, failureReasons, completed, unreachable }
 }
 
 export function getQueryResultOrThrow(observed: Observed, ref: FactRef, fieldPath: string): Json | undefined {

@@ -132,7 +132,9 @@ export async function planAndRun(
 /** Reads the hosts. Throws if a required host is unreachable or is still running a command of an interrupted run. */
 async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): Promise<HostsRead> {
   const { playbook, optionalHosts } = request
-  const hosts = await readHosts(playbook, request.products, args.dryRun ? 'look' : 'change', io, request.pins)
+  const hosts = await readHosts(playbook, request.products, args.dryRun ? 'look' : 'change', io, {
+    pins: request.pins,
+  })
   try {
     // Check whether the hosts have lost data that could still be restored from a backup. Without this check, a recovery,
     // garbage collection or new backup would succeed on the empty hosts, and nobody would notice the loss.

@@ -64,13 +64,16 @@ export const clientPullFact: Fact<PullResult> = {
 }
 
 /** Returns the query that pulls the test image as a client would, through DTR's public name. Undefined if that test cannot run. */
-export function buildClientPullQuery(topology: Topology, facts: Facts) {
+export function buildClientPullQuery(
+  topology: Topology,
+  facts: Facts,
+  hasDocker = (host: string): boolean => Boolean(lookUpAnswer(engineQuery(topology, host), facts)),
+) {
   const dtrTopology = asDtrTopology(topology)
   const isDtrReplacedByOtherRegistry = topology.loadBalancer?.dtr?.servedBy
   if (!dtrTopology || isDtrReplacedByOtherRegistry || !hasOrWillGetLicense({ topology, facts }))
     return undefined
   const replica = chooseContactReplica(dtrTopology, facts)
-  const hasDocker = (host: string) => lookUpAnswer(engineQuery(topology, host), facts)
   const clientHost = [pickClientHost(topology, replica), replica.host].find(hasDocker)
   if (clientHost === undefined) return undefined
   const port = Number(new URL(dtrTopology.dtr.externalUrl).port || 443)

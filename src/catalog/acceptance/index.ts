@@ -40,6 +40,7 @@ export const acceptance: Product = {
         ]
       : [],
   listStatusQueries: (topology, facts) => [buildClientPullQuery(topology, facts) ?? []].flat(),
+  listExpectedStatusQueries: topology => [buildClientPullQuery(topology, new Map(), () => true) ?? []].flat(),
   findings: (topology, facts) => (hasOrWillGetLicense({ topology, facts }) ? [] : [NO_LICENSE_FINDING]),
   pages: [
     {

@@ -1,3 +1,5 @@
+import { createHash } from 'node:crypto'
+
 /**
  * Creates a DTR repository, because DTR accepts pushes only to existing repositories.
  * Arguments: PORT NAMESPACE NAME. Stdin: a curl configuration with the login.
@@ -39,17 +41,32 @@ name=\${registry%:*}
 own=https://$registry url=https://$name:$port`
 
 /**
+ * Shell functions that take responses apart without starting a process, because these scripts run on every replica in every plan.
+ * - `header PATTERN` sets `$value` to the value of the matching line in `$head`.
+ * - `parameter NAME` sets `$value` to the quoted parameter in `$challenge`.
+ */
+const READ_HEADERS = `set -f
+header() {
+  value= IFS='
+'
+  for line in $head; do case $line in $1) value=\${line#*:}; value=\${value# }; value=\${value%[[:cntrl:]]} ;; esac; done
+  unset IFS
+}
+parameter() { case $challenge in *"$1"=\\"*) value=\${challenge##*"$1"=\\"}; value=\${value%%\\"*} ;; *) value= ;; esac; }`
+
+/**
  * Returns shell code that gets a registry token for the given actions, such as 'pull'.
  * The script that includes this code must first define:
  * - `get`: a shell function that runs curl
- * - `$challenge`: the registry's response headers, which say where to request the token
+ * - `$head`: the registry's response headers, which say where to request the token
  */
-const logIn = (actions: string): string => `denied='status 404'
-challenge=$(printf '%s' "$challenge" | tr -d '\\r' | grep -i '^www-authenticate:')
+const logIn = (actions: string): string => `${READ_HEADERS}
+denied='status 404'
+header '[Ww][Ww][Ww]-[Aa]*:*[Bb]earer*'; challenge=$value
 case $challenge in
-  *[Bb]earer*)
-    realm=$(printf '%s' "$challenge" | sed -n 's/.*realm="\\([^"]*\\)".*/\\1/p')
-    service=$(printf '%s' "$challenge" | sed -n 's/.*service="\\([^"]*\\)".*/\\1/p')
+  ?*)
+    parameter realm; realm=$value
+    parameter service; service=$value
     case $realm in "$own"/*) ;; *) echo "runbook: tokens come from $realm, which is not $own" >&2; exit 4 ;; esac
     said=$(printf '%s\\n' "$config" | get --config - -G --data-urlencode "service=$service" --data-urlencode "scope=repository:$repository:${actions}" "$url\${realm#"$own"}") || exit
     token=$(printf '%s' "$said" | tr -d '\\n' | sed -n 's/.*"\\(access_\\)\\{0,1\\}token" *: *"\\([^"]*\\)".*/\\2/p')
@@ -60,7 +77,7 @@ case $challenge in
 esac
 as() { printf '%s\\n' "$config" | get --config - "$@"; }
 accept='Accept: application/vnd.docker.distribution.manifest.v2+json, application/vnd.oci.image.manifest.v1+json, application/vnd.docker.distribution.manifest.list.v2+json, application/vnd.oci.image.index.v1+json'
-# Of a list, as for several platforms, the digest of its first image; nothing of an image.
+# Prints the digest of the first image in a manifest list. Prints nothing for a single image.
 first_of() { tr -d '\\n' | sed -n 's/.*"manifests" *: *\\[//p' | grep -o 'sha256:[0-9a-f]\\{64\\}' | head -n 1; }`
 
 /**
@@ -70,7 +87,7 @@ first_of() { tr -d '\\n' | sed -n 's/.*"manifests" *: *\\[//p' | grep -o 'sha256
  */
 export const LOG_IN_TO_LOCAL_REPLICA = `${READ_ARGUMENTS}
 get() { curl -sS -k --max-time 10 --resolve "$name:$port:127.0.0.1" -H "Host: $registry" "$@"; }
-challenge=$(get -o /dev/null -D - "$url/v2/") || {
+head=$(get -o /dev/null -D - "$url/v2/") || {
   code=$?
   # Nobody listens: no replica is here (70), or one that is down (7), of which nothing can be told.
   [ "$code" != 7 ] || { command -v docker >/dev/null && [ -n "$(docker ps -aq --filter name=dtr-nginx- 2>&1)" ]; } || code=70
@@ -80,14 +97,13 @@ ${logIn('pull')}`
 
 /** Shell code that sets `$digest` to the digest of the image's tag. If the tag is missing, prints `absent` and exits. */
 const READ_TAG = `head=$(as -o /dev/null -D - -w 'status %{http_code}\\n' -H "$accept" "$url/v2/$repository/manifests/$ref") || exit
-head=$(printf '%s' "$head" | tr -d '\\r')
 case $head in
   *$denied*) echo absent; exit 0 ;;
   *'status 401'*) [ -z "\${token-}" ] || { echo absent; exit 0; }; echo 'status 401' >&2; exit 22 ;;
   *'status 200'*) ;;
   *) printf '%s\\n' "$head" | tail -n 1 >&2; exit 22 ;;
 esac
-digest=$(printf '%s\\n' "$head" | sed -n 's/^[Dd]ocker-[Cc]ontent-[Dd]igest: *//p')
+header '[Dd]ocker-[Cc]ontent-[Dd]igest:*'; digest=$value
 [ -n "$digest" ] || exit 22`
 
 /**
@@ -101,19 +117,18 @@ echo "digest $digest"
 case \${5-} in '') ;; "$digest") echo same ;; *) echo other ;; esac`
 
 /** Shell code that downloads an image's manifest and blobs and verifies their checksums. Must follow `READ_TAG`. */
-const CHECK_IMAGE = `sum() { echo "sha256:$(sha256sum | cut -d ' ' -f 1)"; }
-# A shell takes away the line ends behind a text.
+const CHECK_IMAGE = `verify() { [ "sha256:\${2%% *}" = "$1" ] || { echo "broken $1"; exit 0; }; }
+# The dot keeps the shell from removing line ends at the end of the manifest.
 fetch() {
   body=$(as -H "$accept" "$url/v2/$repository/manifests/$1"; echo .)
   body=\${body%.}
-  [ "$(printf %s "$body" | sum)" = "$1" ] || { echo "broken $1"; exit 0; }
+  verify "$1" "$(printf %s "$body" | sha256sum)"
 }
 fetch "$digest"
-image=$(printf %s "$body" | first_of)
-[ -z "$image" ] || fetch "$image"
+case $body in *'"manifests"'*) image=$(printf %s "$body" | first_of); [ -z "$image" ] || fetch "$image" ;; esac
 count=0
 for blob in $(printf %s "$body" | grep -o 'sha256:[0-9a-f]\\{64\\}' | sort -u); do
-  [ "$(as -L "$url/v2/$repository/blobs/$blob" | sum)" = "$blob" ] || { echo "broken $blob"; exit 0; }
+  verify "$blob" "$(as -L "$url/v2/$repository/blobs/$blob" | sha256sum)"
   count=$((count + 1))
 done
 echo "digest $digest blobs $count"`
@@ -128,14 +143,16 @@ export const pullScript = `${LOG_IN_TO_LOCAL_REPLICA}
 ${READ_TAG}
 ${CHECK_IMAGE}`
 
+const TEST_LAYER = 'runbook status'
+
 /** Shell code that tests pushing: uploads a 14-byte layer, then prints `push` and the HTTP status. Must follow `CHECK_IMAGE`. */
-const PUSH_LAYER = `layer='runbook status'
-head=$(as -o /dev/null -D - -w 'status %{http_code}' -d '' "$url/v2/$repository/blobs/uploads/" | tr -d '\\r')
-upload=$(printf '%s\\n' "$head" | sed -n 's|^[Ll]ocation: *\\([a-z]*://[^/]*\\)\\{0,1\\}/|/|p')
+const PUSH_LAYER = `head=$(as -o /dev/null -D - -w 'status %{http_code}' -d '' "$url/v2/$repository/blobs/uploads/")
+header '[Ll]ocation:*'
+case $value in /*) upload=$value ;; *://*/*) upload=/\${value#*://*/} ;; *) upload= ;; esac
 case $upload in *\\?*) upload="$upload&" ;; *) upload="$upload?" ;; esac
 case $head in *'status 202')
   head=$(as -o /dev/null -w 'status %{http_code}' -X PUT -H 'Content-Type: application/octet-stream' \\
-    --data-binary "$layer" "$url\${upload}digest=$(printf %s "$layer" | sum)") ;;
+    --data-binary '${TEST_LAYER}' "$url\${upload}digest=sha256:${createHash('sha256').update(TEST_LAYER).digest('hex')}") ;;
 esac
 echo "push \${head##*status }"`
 
@@ -151,7 +168,7 @@ get() {
   if [ -n "\${token-}" ]; then set -- -k "$@"; elif [ -r "$ca" ]; then set -- --cacert "$ca" "$@"; fi
   curl -sS --max-time 10 -H "Host: $registry" "$@"
 }
-challenge=$(get -o /dev/null -D - "$url/v2/") || exit
+head=$(get -o /dev/null -D - "$url/v2/") || exit
 ${logIn('$5')}
 ${READ_TAG}
 ${CHECK_IMAGE}

@@ -61,6 +61,7 @@ export const dtr: Product = {
   status: dtrStatus,
   health: assessDtrHealth,
   listStatusQueries: listDtrStatusQueries,
+  listExpectedStatusQueries: topology => listDtrStatusQueries(topology, new Map()),
   rules: checkDtrSpec,
   findings: listDtrFindings,
   pages: [...rulePages, ...dtrFindingPages],

@@ -6,10 +6,10 @@ import { parseKeyValueLines, getProperty, formatJsonValue, requireStringArg } fr
 /** Script that prints the machine's properties. Uses only shell built-ins, since it runs on every host in every run. */
 const MACHINE = `read -r name </proc/sys/kernel/hostname; echo "hostname=$name"
 cpus=0
-while read -r name kb; do case $name in cpu[0-9]*) cpus=$((cpus + 1)) ;; esac; done </proc/stat
+while read -r name kb; do case $name in cpu[0-9]*) cpus=$((cpus + 1)) ;; cpu) ;; *) break ;; esac; done </proc/stat
 echo "cpus=$cpus"
 read -r name kb unit </proc/meminfo; echo "memoryKb=$kb"
-while read -r name kb uid unit; do if [ "$name" = Uid: ]; then echo "uid=$uid"; fi; done </proc/self/status
+while read -r name kb uid unit; do if [ "$name" = Uid: ]; then echo "uid=$uid"; break; fi; done </proc/self/status
 if command -v curl >/dev/null; then echo curl=yes; else echo curl=no; fi
 ( . /etc/os-release; echo "distribution=$ID"; echo "release=$VERSION_ID" ) 2>/dev/null
 echo end=1`

@@ -32,6 +32,7 @@ export const ucp: Product = {
   status: buildUcpStatusRows,
   health: assessUcpHealth,
   listStatusQueries: listUcpStatusQueries,
+  listExpectedStatusQueries: topology => listUcpStatusQueries(topology, new Map()),
   rules: checkUcpSpec,
   findings: checkUcp,
   pages: [...rulePages, ...ucpFindingPages],

@@ -11,7 +11,11 @@ import { addUnfinishedRun } from '../../workflow/review/unfinishedRun.ts'
 import { RUNS_DIR } from '../../workflow/terminal/options.ts'
 import { parseDurationFlag } from '../../workflow/terminal/seconds.ts'
 import { handleInterrupts } from '../../workflow/terminal/signals.ts'
-import { statusExitCode, buildStatusReport } from '../../workflow/review/statusReport.ts'
+import {
+  statusExitCode,
+  buildStatusReport,
+  listExpectedStatusQueries,
+} from '../../workflow/review/statusReport.ts'
 import { type Survey, surveyHosts } from '../../workflow/reach/survey.ts'
 import { watchStatus } from '../../workflow/review/watch.ts'
 
@@ -33,7 +37,8 @@ export async function status(args: StatusArgs, io: Io): Promise<number> {
   const { digest } = playbook
   const topology = { ...playbook.topology, ...(args.withoutPush && { withoutPush: true as const }) }
   const overdue = findOverdueDrills(playbook.path, topology.hosts, args.drillsDir ?? '.runbook/drills', io)
-  const firstRead = await readHosts(playbook, products, 'look', io)
+  const prefetch = listExpectedStatusQueries(topology)
+  const firstRead = await readHosts(playbook, products, 'look', io, { prefetch })
   const { world, sessions } = firstRead
   let unusedFirstSurvey: Survey | undefined = firstRead.seen
   const collectReport = async (): Promise<StatusReport> => {
@@ -41,7 +46,7 @@ export async function status(args: StatusArgs, io: Io): Promise<number> {
       unusedFirstSurvey ??
       (await addFindingIfLostDataIsInBackup(
         playbook,
-        await surveyHosts(topology, digest, products, world, sessions),
+        await surveyHosts(topology, digest, products, world, sessions, [], prefetch),
         firstRead,
         io,
       ))

@@ -107,10 +107,15 @@ rb_probe() {
   rb_id=$1 rb_seconds=$2 rb_in=$3 rb_then=rb_limited
   shift 3
   rb_mark b "$rb_id"
-  case $rb_in in
-  -) (rb_env "$@") </dev/null ;;
-  *) printf %b "$rb_in" | (rb_env "$@") ;;
-  esac
+  if [ "$rb_in" != - ]; then
+    printf %b "$rb_in" | (rb_env "$@")
+  elif [ "$1" = 0 ] && [ "$rb_seconds" != 0 ] && [ -n "$rb_timeout" ]; then
+    # Without variables to set, no copy of this shell is needed.
+    shift
+    "$rb_timeout" -k 2 "$rb_seconds" "$@" </dev/null
+  else
+    (rb_env "$@") </dev/null
+  fi
   rb_probed=$?
   rb_mark e "$rb_id" "$rb_probed"
 }

@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import type ssh2 from 'ssh2'
 import { decodeText } from '../../plan/encoding.ts'
@@ -204,7 +204,7 @@ async function readPrivateKey(
 ): Promise<ssh2.ParsedKey | string> {
   let text: string
   try {
-    text = decodeText(await readFile(path))
+    text = decodeText(readFileSync(path))
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code
     return `${shown}: ${code === 'ENOENT' ? 'no such file' : `cannot be read (${code ?? String(error)})`}`

@@ -32,7 +32,7 @@ export function createHostKeyStore(extraLines = ''): HostKeyStore {
   const lines = new Map<string, KnownHost[]>([['', parseKnownHosts(extraLines, 'given')]])
   const read = (file: string): KnownHost[] =>
     getOrCompute(lines, file, () => parseKnownHosts(readFileOrEmpty(file), file))
-  const linesOfRoute = (route: SshRoute): KnownHost[] => ['', ...route.knownHostsFiles].flatMap(read)
+  const linesOfRoute = (route: SshRoute): KnownHost[] => read('').concat(...route.knownHostsFiles.map(read))
 
   return {
     algorithms: route =>

@@ -74,6 +74,11 @@ interface PendingMessage {
 
 const MAX_NOISE_CHARS = 2000
 const MAX_WRITE_CHARS = 256 * 1024
+/**
+ * Size of the first write of a new shell's queries. A host can read an SSH packet only when it is complete, and a new TCP connection carries
+ * only 14 kB in its first round trip. With a short first packet, the host starts to work while the rest is on its way.
+ */
+const FIRST_WRITE_CHARS = 4096
 
 /**
  * Wraps an SSH channel to a remote `sh`. Several messages may be in flight, and are answered in order.
@@ -183,7 +188,8 @@ export function openShell(channel: ShellChannel, nonce: string, env: CommandLine
         },
       }
       pendingMessages.push(message)
-      sendWithBackpressure(channel, parts)
+      const isFirstLook = !greeted && calls.some(({ call }) => call === 'probe')
+      sendWithBackpressure(channel, parts, isFirstLook ? FIRST_WRITE_CHARS : MAX_WRITE_CHARS)
     })
   }
 
@@ -239,11 +245,16 @@ async function streamToChannel(channel: ShellChannel, bytes: AsyncIterable<Uint8
 }
 
 /** Joins small calls into one write, and waits for 'drain' on large messages to keep memory use low. */
-function sendWithBackpressure(channel: ShellChannel, parts: readonly (string | AgentCall)[]): void {
+function sendWithBackpressure(
+  channel: ShellChannel,
+  parts: readonly (string | AgentCall)[],
+  firstWriteChars: number,
+): void {
   let nextIndex = 0
   const writeNextParts = (): void => {
+    const maxChars = nextIndex === 0 ? firstWriteChars : MAX_WRITE_CHARS
     let text = ''
-    while (nextIndex < parts.length && text.length < MAX_WRITE_CHARS) {
+    while (nextIndex < parts.length && text.length < maxChars) {
       const part = parts[nextIndex++] ?? ''
       text += typeof part === 'string' ? part : encodeCall(part)
     }

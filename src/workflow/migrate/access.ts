@@ -36,14 +36,9 @@ export async function loadDtrAccess(
   io: Io,
 ): Promise<{ readonly dtr: OpenImageRegistry; readonly used: readonly string[] | undefined }> {
   const dtrTopology = requireDtr(playbook)
-  const { world, sessions, seen } = await readHosts(
-    playbook,
-    products,
-    'look',
-    io,
-    undefined,
-    dtrTopology.ucp.adminPassword,
-  )
+  const { world, sessions, seen } = await readHosts(playbook, products, 'look', io, {
+    alsoNeeded: dtrTopology.ucp.adminPassword,
+  })
   await sessions.closeAll()
   // Unreachable replicas are acceptable, since any running replica can serve the images.
   requireReachable(

@@ -2,6 +2,7 @@ import { products as whole } from '../../catalog/index.ts'
 import type { Product } from '../../catalog/product.ts'
 import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
 import { insertPlaybookPath } from '../../plan/quote.ts'
+import type { FactRef } from '../../plan/step.ts'
 import { openSessions, type Sessions, type World } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { prefixWithHost } from '../../views/layout.ts'
@@ -26,6 +27,14 @@ export interface HostsRead {
   readonly hostKeys: PinnedHostKeys
 }
 
+interface ReadOptions {
+  readonly pins?: PinnedHostKeys | undefined
+  /** Data with further secret references to load. */
+  readonly alsoNeeded?: unknown
+  /** Queries to send along with the plan's. Their answers are in `seen.firstRound`. */
+  readonly prefetch?: readonly FactRef[]
+}
+
 /**
  * Connects to the hosts, reads their state and compiles the plan. Changes nothing.
  * @param access 'look' opens read-only sessions; 'change' also loads the secrets that the run will need
@@ -35,8 +44,7 @@ export async function readHosts(
   products: readonly Product[],
   access: 'look' | 'change',
   io: Io,
-  pins?: PinnedHostKeys,
-  alsoNeeded?: unknown,
+  { pins, alsoNeeded, prefetch }: ReadOptions = {},
 ): Promise<HostsRead> {
   const { topology, folder, without } = playbook
   const { hosts } = topology
@@ -53,7 +61,7 @@ export async function readHosts(
   for (const host of new Set(offlineSurvey.refs.map(ref => ref.host)))
     if (!without.includes(host)) sessions.to(host).catch(() => undefined)
   const seen = await reportSlowHostsDuring(sessions, io.err, watched =>
-    surveyHosts(topology, playbook.digest, products, world, watched, without),
+    surveyHosts(topology, playbook.digest, products, world, watched, without, prefetch),
   )
   const guarded = addValidationAndCertificateFindings(
     addSafetyFindings(seen, without, topology, products === whole),

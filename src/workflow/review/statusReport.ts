@@ -1,9 +1,10 @@
 import { products } from '../../catalog/index.ts'
 import { findApplicableRecoveryRecipes } from '../../catalog/recover/index.ts'
-import type { Facts } from '../../plan/fact.ts'
+import { factKey, type Facts } from '../../plan/fact.ts'
 import { forecastPlan } from '../../plan/preview.ts'
 import { computeQuorumMargins } from '../../plan/quorum.ts'
 import { quote, insertPlaybookPath } from '../../plan/quote.ts'
+import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import type { Sessions, World } from '../../run/world.ts'
@@ -23,9 +24,15 @@ export function statusExitCode(report: StatusReport): number {
   return Object.keys(report.unreachable).length > 0 ? exits.unreachable : exits.unsteady
 }
 
+export function listExpectedStatusQueries(topology: Topology): readonly FactRef[] {
+  return products
+    .filter(product => product.wanted(topology))
+    .flatMap(product => product.listExpectedStatusQueries?.(topology) ?? [])
+}
+
 export async function buildStatusReport(
   topology: Topology,
-  { plan, facts: planned, unreachable }: Survey,
+  { plan, facts: planned, unreachable, firstRound }: Survey,
   file: string,
   world: World,
   sessions: Sessions,
@@ -33,12 +40,14 @@ export async function buildStatusReport(
 ): Promise<StatusReport> {
   const wanted = products.filter(product => product.wanted(topology))
   const refs = wanted.flatMap(product => product.listStatusQueries?.(topology, planned) ?? [])
+  const neededKeys = new Set(refs.map(factKey))
+  const prefetched = [...(firstRound?.facts ?? [])].filter(([key]) => neededKeys.has(key))
   const more = await readFactsFromHosts(
-    refs.filter(ref => !unreachable.has(ref.host)),
+    refs.filter(ref => !unreachable.has(ref.host) && !firstRound?.completed.has(factKey(ref))),
     world,
     sessions,
   )
-  const facts: Facts = new Map([...planned, ...more.facts])
+  const facts: Facts = new Map([...planned, ...prefetched, ...more.facts])
   const nowMs = world.clock.now()
   const steps = new Map(plan.steps.map(step => [step.id, step]))
   // When choosing which recovery procedures to suggest, assume that the unreachable hosts are permanently lost.

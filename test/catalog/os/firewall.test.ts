@@ -2,10 +2,12 @@ import { describe, expect, it } from 'vitest'
 import { firewallFact } from '../../../src/catalog/os/firewall/fact.ts'
 import { listFirewallQueries, findClosedPorts } from '../../../src/catalog/os/firewall/findings.ts'
 import { factKey } from '../../../src/plan/fact.ts'
+import { quote } from '../../../src/plan/quote.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { step } from '../../steps/toy.ts'
 import { example } from '../dtr/onTwin.ts'
+import { bench } from '../sh.ts'
 import { recorded } from './recorded.ts'
 
 const rulesOf = (name: string): string => recorded('os', `firewall-${name}`).exit.stdout
@@ -59,6 +61,43 @@ describe('closed ports', () => {
     const cut = rulesOf('firewalld').slice(0, 5000)
     for (const output of [cut, `${cut}\nend\n`]) expect(listClosed(output, 'any', '443/tcp')).toBeUndefined()
     expect(listClosed('end\n', 'any', '443/tcp')).toBe('')
+  })
+})
+
+describe('the script', () => {
+  const NO_INPUT_RULES = '*filter\n:INPUT ACCEPT [0:0]\n:FORWARD DROP [0:0]\nCOMMIT\n'
+
+  /** Runs the script on a host whose ip, iptables-save and nft print their parts of `output`. */
+  async function runScript(output: string): Promise<string> {
+    const lines = output.split('\n')
+    const tables = lines.filter(line => line.startsWith('{'))
+    const print = (text: string): string => `printf '%s\\n' ${quote(text)}`
+    const host = bench({
+      ip: `[ $1 = route ] || ${print(lines.filter(line => /^(\d+:|default) /.test(line)).join('\n'))}`,
+      'iptables-save': print(/^\*filter[^]*^COMMIT/m.exec(output)?.[0] ?? ''),
+      nft: `case $1$5 in
+list) ${print(tables.map((_, i) => `table inet t${i}`).join('\n'))} ;;
+${tables.map((table, i) => `-jt${i}) ${print(table)} ;;`).join('\n')}
+esac`,
+    })
+    const { argv } = firewallFact.probe({ address: '10.85.1.1' })
+    const { stdout } = await host.run('exec "$@"', argv as string[])
+    host.done()
+    return stdout
+  }
+
+  it.each(['firewalld', 'firewalld-iptables', 'nftables'])('prints all that decides under %s', async name => {
+    const ports = '22/tcp 443/tcp 7946/tcp 12382/tcp vrrp'
+    const closed = listClosed(await runScript(rulesOf(name)), '10.85.1.2', ports)
+    expect(closed).toBe(listClosed(rulesOf(name), '10.85.1.2', ports))
+    expect(closed).toContain('12382/tcp')
+  })
+
+  it('reads the addresses only where incoming packets can be dropped', async () => {
+    const address = '2: eth0    inet 10.85.1.1/16\n'
+    expect(await runScript(address + NO_INPUT_RULES)).toBe('end\n')
+    const dropping = NO_INPUT_RULES.replace('ACCEPT', 'DROP')
+    expect(await runScript(address + dropping)).toBe(`${address}${dropping}end\n`)
   })
 })
 

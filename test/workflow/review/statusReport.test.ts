@@ -7,8 +7,13 @@ import { ensureEngineState, findSwarmOfHost } from '../../../src/catalog/docker/
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
 import { suggestNextCommands } from '../../../src/workflow/review/nextCommands.ts'
-import { statusExitCode, buildStatusReport } from '../../../src/workflow/review/statusReport.ts'
+import {
+  statusExitCode,
+  buildStatusReport,
+  listExpectedStatusQueries,
+} from '../../../src/workflow/review/statusReport.ts'
 import { surveyHosts } from '../../../src/workflow/reach/survey.ts'
+import type { Connect } from '../../../src/hosts/session.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions } from '../../../src/run/world.ts'
@@ -27,16 +32,30 @@ beforeAll(async () => {
   whole = await built('three')
 })
 
-async function reported(simulation: Simulation, of: Topology = topology): Promise<StatusReport> {
+async function reported(
+  simulation: Simulation,
+  of: Topology = topology,
+  prefetch = listExpectedStatusQueries(of),
+  askedHosts: string[] = [],
+): Promise<StatusReport> {
   const stage = stageOf(simulation)
   const clock = createVirtualClock(simulation.clockMs)
-  const connect = connectTwin(simulation, stage.models, clock, { guardProbes: true })
+  const connect: Connect = async host => {
+    const session = await connectTwin(simulation, stage.models, clock, { guardProbes: true })(host)
+    return {
+      ...session,
+      probe(...args) {
+        askedHosts.push(host.name)
+        return session.probe(...args)
+      },
+    }
+  }
   const ask = (): Promise<never> => Promise.reject(new Error('status asks nobody'))
   const world = { ...stage, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
   const sessions = openSessions(of.hosts, connect)
   return await buildStatusReport(
     of,
-    await surveyHosts(of, 'x', products, world, sessions),
+    await surveyHosts(of, 'x', products, world, sessions, [], prefetch),
     'site.yml',
     world,
     sessions,
@@ -56,6 +75,23 @@ async function after(name: string, seconds = 300): Promise<StatusReport> {
 const validate = new Ajv2020({ strict: true, strictRequired: false }).compile(
   JSON.parse(readFileSync(join(findPackageRoot(), 'schemas/status.schema.json'), 'utf8')) as object,
 )
+
+describe('status queries that are sent with the first round', () => {
+  it('leave a healthy cluster one message per host', async () => {
+    const askedHosts: string[] = []
+    await reported(structuredClone(whole), topology, undefined, askedHosts)
+    expect(askedHosts.toSorted()).toEqual(Object.keys(topology.hosts).sort())
+  })
+
+  it('do not change the report of any broken cluster', async () => {
+    for (const start of starts.filter(({ from }) => from === 'three')) {
+      const simulation = structuredClone(whole)
+      start.change?.(simulation)
+      const inTwoRounds = await reported(structuredClone(simulation), topology, [])
+      expect(await reported(simulation), start.name).toEqual(inTwoRounds)
+    }
+  })
+})
 
 describe('reportOf', () => {
   it('calls a cluster healthy that is as declared, with versions, ages, ends and margins', async () => {

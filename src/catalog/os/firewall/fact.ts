@@ -5,18 +5,26 @@ import { parseNftTable } from './nftables.ts'
 import type { Packet } from './rules.ts'
 
 /**
- * Prints the host's IP addresses, default route and firewall rules. Skips the NAT tables, which can be very large.
- * Argument: `iptables` or `ip6tables`.
+ * Prints the firewall rules that can drop incoming packets and, if there are any, the host's IP addresses and default route.
+ * Skips the NAT tables, which can be very large. Argument: `iptables` or `ip6tables`.
  */
 const PROBE = `PATH=$PATH:/usr/sbin:/sbin
-ip -o address 2>/dev/null; ip route show default 2>/dev/null
+filters=
 if command -v "$1-save" >/dev/null; then
   saved=$("$1-save") || exit
-  printf '%s\\n' "$saved" | sed -n '/^[*]filter/,/^COMMIT/p'
+  case $saved in *':INPUT DROP'* | *'-A INPUT'*) filters=$(printf '%s\\n' "$saved" | sed -n '/^[*]filter/,/^COMMIT/p') ;; esac
 fi
-nft list tables 2>/dev/null | while read -r word family name; do
-  case $family:$name in ip*:nat | ip*:mangle | ip*:raw) ;; *) nft -j list table "$family" "$name"; echo ;; esac
-done
+if command -v nft >/dev/null; then
+  filters=$filters$(nft list tables 2>/dev/null | while read -r word family name; do
+    case $family:$name in (ip*:nat | ip*:mangle | ip*:raw) continue ;; esac
+    table=$(nft -j list table "$family" "$name")
+    case $table in (*'"input"'*) printf '\\n%s' "$table" ;; esac
+  done)
+fi
+if [ -n "$filters" ]; then
+  ip -o address 2>/dev/null; ip route show default 2>/dev/null
+  printf '%s\\n' "$filters"
+fi
 echo end`
 
 export type FirewallArgs = {
