@@ -31,7 +31,8 @@ shift
 while case $1 in --*=*) ;; *) false ;; esac; do export "\${1#--}"; shift; done
 ${UNDO_RECORD_FUNCTIONS}
 file=$path
-if ! said=$(LC_ALL=C stat -L -c %F -- "$path" 2>&1); then
+if [ -f "$path" ]; then :
+elif ! said=$(LC_ALL=C stat -L -c %F -- "$path" 2>&1); then
   case $said in *'No such file or directory'*) ;; *) echo "$said" >&2; exit 3 ;; esac
   if [ "$state" = absent ]; then [ "$how" != look ] || echo same; exit 0; fi
   if [ "$create" = no ]; then
@@ -52,7 +53,8 @@ show)
   ;;
 try | set)
   trap 'rm -f -- "$part"' EXIT
-  mkdir -p -- "\${path%/*}/" && real=$(readlink -f -- "$path") || exit 3
+  real=$path
+  { [ "$file" = "$path" ] || mkdir -p -- "\${path%/*}/"; } && { [ ! -L "$path" ] || real=$(readlink -f -- "$path"); } || exit 3
   if [ "$file" = "$path" ]; then cp -a -- "$real" "$part"; else (umask 022 && : >"$part"); fi || exit 3
   edit >"$part"
   ;;
@@ -81,7 +83,10 @@ try0 | try10 | set0 | set10)
 esac`
 }
 
-/** Shell script that edits one line of a file, or the block between the marker comments `begin` and `end`. */
+/**
+ * Shell script that edits one line of a file, or the block between the marker comments `begin` and `end`.
+ * Each line is made a string, because awk would compare the lines '1' and '01' as equal numbers.
+ */
 export const EDIT_LINES_SCRIPT = buildEditScript(`numbers() {
   [ -n "$1" ] || return 0
   found=$(LC_ALL=C.UTF-8 grep -naP -e "$1" -- "$file") || [ $? = 1 ] || return 3
@@ -94,7 +99,7 @@ edit() {
     begin=\${begin:-\${name:+# BEGIN $name}} end=\${end:-# END $name} awk '
 function set(words, into,  n, parts) { n = split(words, parts, "\\n"); for (; n > 0; n--) into[parts[n]] = 1 }
 function head(words) { return match(words, /^[ \\t]*\\[[^]]*\\]/) ? substr(words, index(words, "[") + 1, RLENGTH - index(words, "[") - 1) : "" }
-{ line[NR] = $0 }
+{ line[NR] = $0 "" }
 END {
   section = ENVIRON["section"]; text = ENVIRON["text"]; begin = ENVIRON["begin"]; end = ENVIRON["end"]; occurrence = ENVIRON["occurrence"]
   set(ENVIRON["hits"], hit); set(ENVIRON["anchors"], anchor)

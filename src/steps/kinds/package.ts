@@ -11,12 +11,21 @@ import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { rebootNeededFact } from './reboot.ts'
 import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
+/** Shell function that tests for a package without a version. Every package manager upgrades an installed package that it is told to install. */
+const IS_INSTALLED = `is_installed() {
+  case $1 in *=*) return 1 ;; esac
+  if ${HAS_APT}; then [ "$(dpkg-query -W -f='\${db:Status-Status}' "$1" 2>/dev/null)" = installed ]; else rpm -q --quiet "$1"; fi
+}`
+
 /**
  * Shell script that installs packages. If apt fails, the script refreshes the package index and tries once more.
  * `--no-remove` stops apt from resolving a conflict by removing other packages, such as Docker.
  */
 const INSTALL_SCRIPT = `${APT}
 ${RPM_INSTALL}
+${IS_INSTALLED}
+for name do shift; is_installed "$name" || set -- "$@" "$name"; done
+[ $# != 0 ] || exit 0
 if ${HAS_APT}; then
   export DEBIAN_FRONTEND=noninteractive
   install() { apt -q -y -o Dpkg::Options::=--force-confold --no-install-recommends --no-remove install "$@"; }
