@@ -43,7 +43,8 @@ export function convertTemplateToLiquid(source: string, scope: Scope, defaults: 
   const nodes = parseTemplate(text.replace(/\n$/, ''), options)
   const liquid = new LiquidWriter(options).writeScope(nodes, scope)
   // The output must end in at least as many newlines as the template. Jinja drops the last one, but Ansible adds it back.
-  const trailingNewlines = getTrailingNewlines(text).length
+  // Ansible counts them before it converts Windows line ends.
+  const trailingNewlines = Math.min(getTrailingNewlines(text).length, getTrailingNewlines(source).length)
   const lastNode = nodes.at(-1)
   if (trailingNewlines === 0) return liquid
   if (lastNode?.is !== 'text' || !/[^\n]/.test(lastNode.text))

@@ -66,7 +66,7 @@ const readFind: Reader = (args, context) => {
     ...(args.flag('hidden') === true ? [] : ['!', '-name', '.*']),
     ...(patterns.length > 0 ? matchAny(patterns) : []),
     ...(excludes === undefined ? [] : ['!', ...matchAny(excludes)]),
-    ...(contains && type === 'file' ? ['-exec', 'grep', '-qP', `^(?:${contains})`, '{}', ';'] : []),
+    ...(contains && type === 'file' ? ['-exec', 'grep', '-qP', `(*ANYCRLF)^(?:${contains})`, '{}', ';'] : []),
   ]
   const paths = defineFact(context, '', shellScript('find "$@" -print | sort', ...words), 'text')
   context.scope.warn(

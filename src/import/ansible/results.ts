@@ -89,7 +89,9 @@ export const STAT_SCRIPT = `if ! found=$(stat $2 -c '%F|%04a|%s|%u|%g|%U|%G' -- 
 test -x "$1" && runs=true || runs=false
 echo "$found" | awk -F '|' -v runs=$runs 'function is(kind) { return $1 ~ kind ? "true" : "false" } {
   printf "{\\"exists\\": true, \\"isdir\\": %s, \\"isreg\\": %s, \\"islnk\\": %s, \\"executable\\": %s, ", is("^directory"), is("^regular"), is("^symbolic"), runs
-  printf "\\"mode\\": \\"%s\\", \\"size\\": %s, \\"uid\\": %s, \\"gid\\": %s, \\"pw_name\\": \\"%s\\", \\"gr_name\\": \\"%s\\"}\\n", $2, $3, $4, $5, $6, $7 }'`
+  if ($6 != "UNKNOWN") printf "\\"pw_name\\": \\"%s\\", ", $6
+  if ($7 != "UNKNOWN") printf "\\"gr_name\\": \\"%s\\", ", $7
+  printf "\\"mode\\": \\"%s\\", \\"size\\": %s, \\"uid\\": %s, \\"gid\\": %s}\\n", $2, $3, $4, $5 }'`
 
 const STAT_KINDS = new Map([
   ...['isdir', 'isreg', 'islnk', 'executable'].map(name => [name, 'truth'] as const),
@@ -110,9 +112,13 @@ export function convertStatTask(context: ResultContext, path: string, followsLin
     const name = requireName(key)
     const kind = STAT_KINDS.get(name)
     if (name === 'exists') return { ...exists, ...(context.when !== 'true' && { definedIf: context.when }) }
-    if (name === 'path') return fromPlaybookValue(path)
+    if (name === 'path') return { ...fromPlaybookValue(path), definedIf: exists.cel }
     if (kind === undefined) throw new UnsupportedError(`'${name}' of the module 'stat'`)
-    return { cel: `${stat}.${name}`, kind, definedIf: `${stat}.exists` }
+    return {
+      cel: `${stat}.${name}`,
+      kind,
+      definedIf: name.endsWith('_name') ? `has(${stat}.${name})` : `${stat}.exists`,
+    }
   }
   return createTaskResult(context, {
     stat: () => createFieldOnlyValue(translateStatField),

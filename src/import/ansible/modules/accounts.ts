@@ -170,6 +170,9 @@ const convertAuthorizedKey: ModuleConverter = (args, task) => {
     return { command: { argv: shellScript(filterKeys, name, ...keys), unless, user: name } }
   }
   task.scope.warn('lines of keys stay as and where they are written: Ansible rewrites and reorders them')
+  task.scope.warn(
+    'an existing .ssh folder keeps its mode, and a last line without a line end gets one: Ansible sets 0700, and joins a key to that line',
+  )
   const isExclusive = args.flag('exclusive') === true
   if (args.isStateAbsent()) return edit('-vF')
   return [

@@ -2,7 +2,13 @@ import type { ModuleArgs } from '../args.ts'
 import { translateCondition } from '../cel.ts'
 import { createLiteral, negate, stringifyValue } from '../celValue.ts'
 import { redactLiteralSecrets } from '../secretValues.ts'
-import { omitUndefined, type ModuleConverter, type ModuleTable, refuseWhere } from '../task.ts'
+import {
+  type ConvertedStep,
+  omitUndefined,
+  type ModuleConverter,
+  type ModuleTable,
+  refuseWhere,
+} from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 
 const MAX_MESSAGE_LENGTH = 500
@@ -25,8 +31,18 @@ function readSeconds(args: ModuleArgs, key: string): { readonly withinSeconds?: 
   return seconds === undefined ? {} : { withinSeconds: Number(seconds) }
 }
 
-const convertWaitFor: ModuleConverter = args => {
-  args.ignore('msg', 'sleep', 'connect_timeout', 'delay')
+const COMMAND_TIMEOUT_SECONDS = 600
+
+function createSleepStep(seconds: number): ConvertedStep {
+  if (!Number.isInteger(seconds)) throw new UnsupportedError('the time to wait is not a number')
+  const timeoutSeconds = seconds + 60
+  const limit = timeoutSeconds > COMMAND_TIMEOUT_SECONDS && { timeoutSeconds }
+  return { command: { argv: ['sleep', String(seconds)], ...limit } }
+}
+
+const convertWaitFor: ModuleConverter = (args, { scope }) => {
+  args.ignore('msg', 'sleep', 'connect_timeout')
+  if (args.take('delay')) scope.warn("'delay' is left out: the step looks at once")
   const state = args.choice('state') ?? 'started'
   const [address, port, path] = [args.text('host'), args.text('port'), args.text('path')]
   const limit = readSeconds(args, 'timeout')
@@ -34,7 +50,7 @@ const convertWaitFor: ModuleConverter = args => {
   if (path !== undefined && state !== 'drained')
     return { waitFor: { command: { argv: ['test', ...(isWanted ? [] : ['!']), '-e', path] }, ...limit } }
   if (!isWanted) throw new UnsupportedError(`'state: ${state}'`)
-  if (port === undefined) return { command: { argv: ['sleep', String(limit.withinSeconds ?? 300)] } }
+  if (port === undefined) return createSleepStep(limit.withinSeconds ?? 300)
   const other = /^(127\.0\.0\.1|localhost)$/.test(address ?? '') ? undefined : address
   const portValue = /^\d+$/.test(port) ? Number(port) : port
   return { waitFor: { port: portValue, ...omitUndefined({ address: other }), ...limit } }
@@ -51,16 +67,19 @@ const convertUri: ModuleConverter = (args, { scope }) => {
     ...(args.flag('validate_certs') === false && { insecure: true }),
   }
   scope.warn(
-    'the address is asked when the plan is made, and until it answers with the status, so it must not change anything',
+    'the address is asked when the plan is made, and until it answers with the status, so it must not change anything; redirects are not followed',
   )
   return { waitFor: { http } }
 }
 
 const convertPause: ModuleConverter = args => {
-  const [seconds, minutes, message] = [args.text('seconds'), args.text('minutes'), args.text('prompt')]
+  const [seconds, minutes, message] = [args.choice('seconds'), args.choice('minutes'), args.text('prompt')]
   if (seconds === undefined && minutes === undefined)
     return { pause: { message: message ?? 'Go on?', always: true } }
-  return { command: { argv: ['sleep', seconds ?? `${minutes}m`] } }
+  // Ansible drops fractions, and waits for at least a second.
+  return createSleepStep(
+    Math.max(1, Math.trunc(Number(seconds ?? minutes)) * (seconds === undefined ? 60 : 1)),
+  )
 }
 
 const skipWithReason =

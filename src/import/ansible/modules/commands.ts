@@ -16,6 +16,10 @@ import { MissingFileError, UnsupportedError } from '../unsupported.ts'
 
 const OPTIONS = /^(chdir|creates|removes|executable|warn|stdin|stdin_add_newline|strip_empty_ends)$/
 
+/** Common signs that a command line reads or writes in the working folder. */
+const USES_WORKING_FOLDER =
+  /(^|\s)\.{1,2}\/|[\s\d]>>? *\w|(^|[;&|] *)((touch|mkdir|rm|cp|mv)( +-\S+)* +\w|make\b(?!.* -C)|wget\b(?!.* -\w*[OP])|curl\b.* -\w*O|unzip\b(?!.* -d)|tar +-?\w*x(?!.* (-C|--directory)))/m
+
 const createCommandConverter =
   (isShell: boolean): ModuleConverter =>
   (args, task) => {
@@ -34,6 +38,10 @@ const createCommandConverter =
       path => path && resolveCreatesOrRemovesPath(path, folder),
     )
     const line = rest === '' ? stringifyValue(args.take('cmd')) : rest
+    if (folder === undefined && USES_WORKING_FOLDER.test(line) && !/\bcd\s/.test(line))
+      task.scope.warn(
+        'relative paths start at /, and at the home folder of the login in Ansible: write them in full',
+      )
     const script = isShell ? convertString(line, task.scope) : undefined
     const words = script === undefined ? readCommandArgv(line, args, task) : [program ?? 'sh', '-c', script]
     if (words.length === 0 || script === '') throw new UnsupportedError('there is no command')
@@ -118,9 +126,9 @@ function splitCommandLine(line: string, { scope }: TaskContext): readonly string
   })
 }
 
-/** Runs a script that is passed on standard input, and forwards all arguments to that script. */
+/** Runs a script that is passed on standard input. Its arguments follow as shell words, since Ansible gives them to a shell too. */
 const RUN_SCRIPT =
-  'script=$(mktemp) && trap \'rm -f "$script"\' EXIT && cat >"$script" && chmod 700 "$script" && "$script" "$@"'
+  'script=$(mktemp) && trap \'rm -f "$script"\' EXIT && cat >"$script" && chmod 700 "$script" && "$script"'
 
 const convertScript: ModuleConverter = (args, task) => {
   const { files, role } = task.scope.fields
@@ -128,7 +136,10 @@ const convertScript: ModuleConverter = (args, task) => {
     stringifyValue(args.take('_raw_params', 'cmd')),
     key => key === 'creates',
   )
-  const [name = '', ...words] = splitCommandLine(stripRoleOrPlaybookFolder(rest), task)
+  if (redactLiteralSecrets(rest) !== rest) throw new UnsupportedError(SECRET_NOT_COPIED)
+  const [, first = '', words = ''] =
+    /^((?:\{\{.*?\}\}|"[^"]*"|'[^']*'|\S)*)([^]*)$/.exec(stripRoleOrPlaybookFolder(rest)) ?? []
+  const [name = ''] = splitCommandLine(first, task)
   const found = files.find(name, 'files', role)
   const text = found && files.read(found.path)
   if (text === undefined) throw new MissingFileError(name)
@@ -143,7 +154,9 @@ const convertScript: ModuleConverter = (args, task) => {
     env: task.env && { ...task.env },
     user: task.user,
   })
-  return { command: { argv: shellScript(RUN_SCRIPT, ...words), stdin: text, ...options } }
+  return {
+    command: { argv: shellScript(RUN_SCRIPT + convertString(words, task.scope)), stdin: text, ...options },
+  }
 }
 
 const convertGit: ModuleConverter = (args, task) => {
@@ -175,6 +188,9 @@ const convertReboot: ModuleConverter = (args, task) => {
     throw new UnsupportedError(
       "a reboot in every run: 'reboot: {}' reboots where the system asks for it, and 'onChange' after certain steps",
     )
+  task.scope.warn(
+    "the step waits for the host in its own way, without 'test_command' and delays: no test compares it with Ansible's reboot",
+  )
   return {
     reboot: seconds === undefined ? {} : { withinSeconds: Math.min(7200, Math.max(30, Number(seconds))) },
   }

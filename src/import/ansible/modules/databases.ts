@@ -82,8 +82,9 @@ const SET_ROLE_FLAGS = `SELECT format('ALTER USER %I %s', rolname, flag) FROM pg
 WHERE rolname = :'name' AND flag <> ''
 AND (to_jsonb(pg_roles) ->> ('rol' || replace(replace(lower(regexp_replace(flag, '^NO', '')), 'superuser', 'super'), 'login', 'canlogin')))::bool IS DISTINCT FROM (flag !~ '^NO')`
 
+/** As in Ansible, only the last of several lists that '/' separates counts. */
 const GRANT_ON_DATABASE = `SELECT format('GRANT %s ON DATABASE %I TO %I', privilege, datname, :'name')
-FROM pg_database, regexp_split_to_table(replace(upper(:'priv'), 'ALL', 'CREATE,CONNECT,TEMPORARY'), '[,/]') AS privilege
+FROM pg_database, regexp_split_to_table(replace(upper(regexp_replace(:'priv', '.*/', '')), 'ALL', 'CREATE,CONNECT,TEMPORARY'), ' *, *') AS privilege
 WHERE datname = current_database() AND privilege <> '' AND NOT EXISTS (
   SELECT FROM aclexplode(datacl) WHERE pg_get_userbyid(grantee) = :'name' AND privilege_type LIKE privilege || '%')`
 
@@ -159,15 +160,16 @@ const MYSQL_LOGIN = {
   CONFIG_FILE: 'config_file',
 }
 
-/** Shell helpers for MySQL: `sql` runs the client, passing the credentials through a pipe, and `text` quotes a value for SQL. */
+/** Shell helpers for MySQL: `sql` runs the client, passing the credentials through a pipe. `text` and `name` quote for SQL. */
 const MYSQL = String.raw`option() { [ -z "$2" ] || printf '%s="%s"\n' "$1" "$(printf %s "$2" | sed 's/[\\"]/\\&/g')"; }
 options() {
   cat "$(printenv CONFIG_FILE | grep . || echo ~/.my.cnf)" 2>/dev/null; printf '\n[client]\n'
   option user "$LOGIN_USER"; option password "$LOGIN_PASSWORD"; option socket "$LOGIN_SOCKET"
   [ -n "$LOGIN_SOCKET" ] || { option host "$LOGIN_HOST"; option port "$LOGIN_PORT"; }
 }
-sql() { { options | mysql --defaults-file=/dev/fd/3 --default-character-set=utf8mb4 -NBr 3<&0 <&4; } 4<&0; }
-text() { printf "CONVERT(X'%s' USING utf8mb4) COLLATE utf8mb4_bin" "$(printf %s "$1" | od -An -v -tx1 | tr -d ' \n')"; }`
+sql() { { options | mysql --defaults-file=/dev/fd/3 --default-character-set=utf8mb4 --binary-mode -NBr 3<&0 <&4; } 4<&0; }
+text() { printf "CONVERT(X'%s' USING utf8mb4) COLLATE utf8mb4_bin" "$(printf %s "$1" | od -An -v -tx1 | tr -d ' \n')"; }
+name() { mark=$(printf '\140'); printf '%s' "$mark$(printf %s "$1" | sed "s/$mark/&&/g")$mark"; }`
 
 /** Builds a MySQL step that executes the SQL statements printed by the given shell code. It is skipped if none are printed. */
 function createMysqlStep(printPendingSql: string, env: Environment, task: TaskContext): ConvertedStep {
@@ -182,19 +184,23 @@ const convertMysqlDatabase: ModuleConverter = (args, task) => {
     ENCODING: 'encoding',
     COLLATION: 'collation',
   })
-  if (task.scope.listTextsOf(env['NAME'] ?? '').some(name => /[,[]/.test(name)))
-    throw new UnsupportedError('several databases in one task')
+  if (task.scope.listTextsOf(env['NAME'] ?? '').some(name => /[,[]|^[\s`]|\s$/.test(name)))
+    throw new UnsupportedError('several databases in one task, or a name with quotes or blanks around it')
   if (args.text('target') !== undefined) throw new UnsupportedError("'target' has no runbook equivalent")
   const count =
     'count=$(echo "SELECT count(*) FROM information_schema.schemata WHERE schema_name = $(text "$NAME")" | sql) || exit'
   if (args.isStateAbsent())
     return {
       risk: 'irreversible',
-      ...createMysqlStep(`${count}\n[ "$count" = 0 ] || echo "DROP DATABASE \\\`$NAME\\\`"`, env, task),
+      ...createMysqlStep(
+        `${count}\n[ "$count" = 0 ] || printf %s "DROP DATABASE $(name "$NAME")"`,
+        env,
+        task,
+      ),
     }
-  const options = "${ENCODING:+CHARACTER SET '$ENCODING'} ${COLLATION:+COLLATE '$COLLATION'}"
+  const options = '${ENCODING:+CHARACTER SET $(name "$ENCODING")} ${COLLATION:+COLLATE $(name "$COLLATION")}'
   return createMysqlStep(
-    `${count}\n[ "$count" != 0 ] || echo "CREATE DATABASE \\\`$NAME\\\` ${options}"`,
+    `${count}\n[ "$count" != 0 ] || printf %s "CREATE DATABASE $(name "$NAME") ${options}"`,
     env,
     task,
   )
@@ -204,15 +210,17 @@ const FIND_ACCOUNT = `account=$(echo "SELECT concat(quote($(text "$NAME")), '@',
 row="FROM mysql.user WHERE user = $(text "$NAME") AND host = lower($(text "$ACCOUNT_HOST"))"`
 
 /** Shell script that prints a GRANT statement for each privilege in $PRIV that the MySQL account does not have yet. */
-const LIST_GRANTS = String.raw`{ echo "SHOW GRANTS FOR $account" | sql 2>/dev/null; } | account=$account awk '
+const LIST_GRANTS = String.raw`{ printf '%s\n' "SHOW GRANTS FOR $account" | sql 2>/dev/null; } | account=$account awk '
+function name(word) { gsub(/^\140|\140$/, "", word); if (word == "*") return word; gsub(/\140\140?/, "\140\140", word); return "\140" word "\140" }
 { held[NR] = $0 }
 END { for (count = split(ENVIRON["PRIV"], entries, "/"); count > 0; count--) {
-  split(entries[count], parts, ":"); gsub(/[ \140]/, "", parts[1]); split(parts[1], names, ".")
-  object = (names[1] == "*" ? "*" : "\140" names[1] "\140") "." (names[2] == "*" ? "*" : "\140" names[2] "\140")
+  entry = entries[count]; gsub(/^[ \t\n]+|[ \t\n]+$/, "", entry)
+  match(entry, /:[^:]*$/); privileges = substr(entry, RSTART + 1); entry = substr(entry, 1, RSTART - 1)
+  object = match(entry, /[.][^.]*$/) ? name(substr(entry, 1, RSTART - 1)) "." name(substr(entry, RSTART + 1)) : name(entry)
   has = ","
   for (i in held) if (at = index(held[i], " ON " object " TO ")) has = has substr(held[i], 7, at - 7) (held[i] ~ /GRANT OPTION/ ? ",GRANT," : ",")
   gsub(/, /, ",", has); sub(/ALL PRIVILEGES|CREATE TABLESPACE/, "ALL", has)
-  for (i = split(toupper(parts[2]), wanted, ", *"); i > 0; i--) {
+  for (i = split(toupper(privileges), wanted, ", *"); i > 0; i--) {
     sub(/ PRIVILEGES/, "", wanted[i])
     if (wanted[i] == "USAGE" || index(has, "," wanted[i] ",") || wanted[i] != "GRANT" && index(has, ",ALL,")) continue
     print "GRANT " (wanted[i] == "GRANT" ? "GRANT OPTION" : wanted[i]) " ON " object " TO " ENVIRON["account"] ";"
@@ -244,8 +252,16 @@ const convertMysqlUser: ModuleConverter = (args, task) => {
         task,
       ),
     }
-  if (task.scope.listTextsOf(given['PRIV'] ?? '').some(text => /[({]|REQUIRE/i.test(text)))
-    throw new UnsupportedError("privileges on columns, or as a map: write them as in 'shop.*:SELECT,INSERT'")
+  if (
+    task.scope
+      .listTextsOf(given['PRIV'] ?? '')
+      .some(text => /[({]|REQUIRE|(^|\/) *(FUNCTION|PROCEDURE) /i.test(text))
+  )
+    throw new UnsupportedError(
+      "privileges on columns or routines, or as a map: write them as in 'shop.*:SELECT,INSERT'",
+    )
+  if (task.scope.listTextsOf(given['NAME'] ?? '').some(name => name.includes('\\')))
+    task.scope.warn('with a backslash in the name, Ansible sets the password again in every run')
   if (given['PRIV'] !== undefined && !appends)
     task.scope.warn('other privileges of an existing account are not revoked')
   const printPendingSql = `${findAccount}

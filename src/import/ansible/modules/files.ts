@@ -124,8 +124,13 @@ function convertCopyWithinHost(
   const source = readAbsolutePathArgument(args, task, 'src')
   if (source.endsWith('/')) throw new UnsupportedError('a copy of a folder that is on the host')
   const path = resolveCopyDestination(destination, source, task)
-  const check = args.flag('force') === false ? ['test', '-e', path] : ['cmp', '-s', '--', source, path]
-  const copy = checkedCommandAsUser(task, ['cp', '-T', '--no-preserve=mode', '--', source, path], check)
+  // Like Ansible, replace a link at the destination instead of writing to its target.
+  const isCopied = shellScript('[ ! -L "$2" ] && cmp -s -- "$1" "$2"', source, path)
+  const copy = checkedCommandAsUser(
+    task,
+    shellScript('{ [ ! -L "$2" ] || rm -- "$2"; } && cp -T --no-preserve=mode -- "$1" "$2"', source, path),
+    args.flag('force') === false ? ['test', '-e', path] : isCopied,
+  )
   return [copy, ...createPermissionSteps(path, readModeAndOwnership(args, task), task)]
 }
 
@@ -162,8 +167,16 @@ const convertGetUrl: ModuleConverter = (args, task) => {
   args.requireDefaults({ validate_certs: true, decompress: true, use_proxy: true, use_netrc: true })
   remarkOnBackup(args, task)
   const url = args.requireText('url')
-  const urlWithoutQuery = editAroundExpressions(url, text => text.replace(/\?.*$/, ''))
-  const path = resolveCopyDestination(readAbsolutePathArgument(args, task, 'dest'), urlWithoutQuery, task)
+  const withoutQuery = editAroundExpressions(url, text => text.replace(/\?.*$/, ''))
+  const source = task.scope.listTextsOf(withoutQuery).some(text => text.includes('?'))
+    ? `\${{ replaceMatches(${fromPlaybookValue(url).cel}, "[?].*", "") }}`
+    : withoutQuery
+  const destination = readAbsolutePathArgument(args, task, 'dest')
+  const path = resolveCopyDestination(destination, source, task)
+  if (path !== destination)
+    task.scope.warn(
+      "the file is named after the address: Ansible prefers the name of a redirect or of the server's answer",
+    )
   const [, sha256, other] =
     /^(?:sha256:([0-9a-fA-F]{64}|\$\{\{[^}]*\}\})|([^]+))$/.exec(args.text('checksum') ?? '') ?? []
   if (other !== undefined)
@@ -200,6 +213,8 @@ const convertUnarchive: ModuleConverter = (args, task) => {
     task.scope.warn(
       'the archive is unpacked once: files that are changed afterwards are not put back, and owners in the archive are not kept',
     )
+    if (Object.keys(owners).length > 0)
+      task.scope.warn("the folder under 'dest' gets the owner and group too")
     return {
       ...(creates !== undefined && { when: negate(task.exists(creates)) }),
       file: { path, source, extract: '.', ...omitUndefined({ owner: task.user }), ...owners },

@@ -104,7 +104,10 @@ function convertYumRepository(args: ModuleArgs, task: TaskContext): ConvertedTas
     const value = flag === undefined ? text() : String(Number(flag))
     return value === undefined ? [] : [`${key} = ${value}\n`]
   })
-  const mode = args.text('mode') ?? '0644'
+  const given = args.text('mode')
+  const mode = given ?? '0644'
+  if (given === undefined && state !== 'absent')
+    task.scope.warn('no mode is given, and Ansible keeps that of an existing file: here it becomes 0644')
   task.scope.warn('the file holds this source alone: Ansible keeps other sources in it')
   return {
     file: state === 'absent' ? { path, state } : { path, content: `[${id}]\n${lines.join('')}\n`, mode },
@@ -114,7 +117,9 @@ function convertYumRepository(args: ModuleArgs, task: TaskContext): ConvertedTas
 const convertRpmKey: ModuleConverter = (args, task) => {
   requireRootUser(task)
   args.requireDefaults({ state: 'present', validate_certs: true })
-  task.scope.warn('the key is imported in every run')
+  task.scope.warn(
+    'all keys of the file are imported in every run: Ansible skips a file whose first key is there',
+  )
   return { command: { argv: ['rpm', '--import', args.requireText('key')] } }
 }
 

@@ -1,4 +1,4 @@
-import { HAS_APT } from '../../../catalog/os/rpm.ts'
+import { HAS_APT, RPM_TOOL } from '../../../catalog/os/rpm.ts'
 import { splitShellWords } from '../../shellWords.ts'
 import type { ModuleArgs } from '../args.ts'
 import { fromPlaybookValue, stringifyValue } from '../celValue.ts'
@@ -92,7 +92,15 @@ const createPackageConverter =
         listed.some(name => !PACKAGE_NAME.test(name) && !FILE_OR_VERSION_PATTERN.test(name))
       )
         throw new UnsupportedError(`'${special}' is not a valid package name`)
-      return [createPackageInstallCommand(names, recommends !== false, task), ...cleanUp]
+      // Ansible installs the packages that a .deb file recommends only if asked to.
+      if (deb !== undefined && recommends === undefined)
+        task.scope.warn(
+          'no recommended packages are installed: Ansible installs those of missing dependencies',
+        )
+      if (deb !== undefined)
+        task.scope.warn('new dependencies are marked as such, and as manually installed by Ansible')
+      if (names.length > 1) task.scope.warn('if one of the packages is missing, the others are upgraded')
+      return [createPackageInstallCommand(names, recommends ?? deb === undefined, task), ...cleanUp]
     }
     const condition = buildNonEmptyPackagesCondition(names, task)
     const installsRecommended = mayBeApt && state !== 'absent' && recommends !== false
@@ -135,8 +143,9 @@ function createPackageInstallCommand(
 ): ConvertedStep {
   const apt = `DEBIAN_FRONTEND=noninteractive apt-get -qy -o Dpkg::Options::=--force-confold --no-remove${installsRecommended ? '' : ' --no-install-recommends'} install "$@"`
   const install = `${FETCH_PACKAGES}
+${RPM_TOOL}
 install() { ${apt}; }
-if [ $ending = deb ]; then install "$@" || { apt-get -q update && install "$@"; }; else "$(command -v dnf || command -v yum)" -qy install "$@"; fi`
+if [ $ending = deb ]; then install "$@" || { apt-get -q update && install "$@"; }; else rpm_tool install "$@"; fi`
   return checkedCommand(task, shellScript(install, ...names), shellScript(ARE_INSTALLED, ...names))
 }
 

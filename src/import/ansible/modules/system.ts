@@ -123,7 +123,8 @@ const convertSysctl: ModuleConverter = (args, task) => {
   task.scope.warn(
     'the parameter is set at once and gets a file of its own in /etc/sysctl.d, instead of a line in the file that Ansible edits',
   )
-  const given = args.requireText('name', 'key').trim()
+  const written = args.requireText('name', 'key').trim()
+  const given = written.includes('.') ? written : written.replaceAll('/', '.')
   const hasBlanks = task.scope.listTextsOf(given).some(text => text !== text.trim())
   const name = hasBlanks ? `\${{ toText(${fromPlaybookValue(given).cel}).trim() }}` : given
   return { sysctl: { name, value: /^\d{1,15}$/.test(value) ? Number(value) : value } }
@@ -137,6 +138,7 @@ const convertMount: ModuleConverter = (args, task) => {
   const [source, type, options] = [args.text('src'), args.text('fstype'), args.text('opts')]
   if (state === 'absent') {
     task.scope.warn('the empty folder stays after the file system is unmounted')
+    task.scope.warn('an entry with fewer than six fields is removed too: Ansible overlooks it')
     return { mount: { path, state } }
   }
   if (state !== 'mounted' && state !== 'present') throw new UnsupportedError(`'state: ${state ?? ''}'`)
@@ -144,6 +146,14 @@ const convertMount: ModuleConverter = (args, task) => {
     throw new UnsupportedError("there is no 'src' or no 'fstype'")
   task.scope.warn('an equal entry in /etc/fstab gets single blanks between its fields')
   if (state === 'mounted') return { mount: { path, source, type, ...omitUndefined({ options }) } }
+  if (
+    [source, path, options ?? '']
+      .flatMap(field => task.scope.listTextsOf(field))
+      .some(text => /[\s\\&]/.test(text))
+  )
+    throw new UnsupportedError(
+      "a blank, '\\' or '&' in a field of /etc/fstab: write the line with its escapes",
+    )
   // Swap entries in fstab all have the mount point 'none', so match them by their device too.
   const fields = [
     path === 'none' ? escapeRegexCharacters(source) : String.raw`[^#\s]\S*`,
@@ -177,7 +187,7 @@ const convertAlternatives: ModuleConverter = (args, task) => {
 update-alternatives --set "$1" "$2"`
   const isSelected =
     'now=$(update-alternatives --query "$1") && echo "$now" | grep -qxF -e "Value: $2" && echo "$now" | grep -qx "Status: manual"'
-  task.scope.warn('an alternative that is installed already keeps its priority')
+  task.scope.warn('an alternative that is installed already keeps its priority and its link')
   return checkedCommand(
     task,
     shellScript(select, name, path, link, priority),
@@ -190,7 +200,10 @@ const convertSeBoolean: ModuleConverter = (args, task) => {
   const name = args.requireText('name')
   const value = args.flag('state', true) === true ? 'on' : 'off'
   const isPersistent = args.flag('persistent') === true
-  if (isPersistent) task.scope.warn('a boolean that has the value now is not stored again for the next boot')
+  if (isPersistent)
+    task.scope.warn(
+      'the boolean is set if its current value differs: Ansible looks at the value for the next boot',
+    )
   return checkedCommand(
     task,
     ['setsebool', ...(isPersistent ? ['-P'] : []), name, value],
