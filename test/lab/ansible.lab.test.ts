@@ -2,7 +2,13 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { loadStepTools } from '../../src/steps/language/interpreters.ts'
 import { Comparison } from '../import/differential/compareCases.ts'
 import { hasAnsible } from '../import/differential/compareJinja.ts'
-import { callModule, printTask, type Subject, writeFile } from '../import/differential/subject.ts'
+import {
+  type Arguments,
+  callModule,
+  printTask,
+  type Subject,
+  writeFile,
+} from '../import/differential/subject.ts'
 import { must } from './command.ts'
 import { labDown, labUp } from './harness.ts'
 import { initOf } from './host.ts'
@@ -18,11 +24,15 @@ const LIBRARIES = '/usr/lib/python3/dist-packages'
 const UNIT = `[Unit]\nStartLimitIntervalSec=0\n[Service]\nExecStartPre=sh -c "echo start >>/run/ours.log"\nExecStart=sleep 1h\nExecReload=sh -c "echo reload >>/run/ours.log"\n[Install]\nWantedBy=multi-user.target\n`
 
 const drawStart: (...args: Parameters<Subject['draw']>) => string = draw =>
-  `systemctl -q ${draw.pick('enable', 'disable')} ours; systemctl ${draw.pick('start', 'stop')} ours; : >/run/ours.log`
+  `systemctl -q unmask ours; systemctl -q ${draw.pick('enable', 'disable')} ours; systemctl ${draw.pick('start', 'stop')} ours; : >/run/ours.log`
 
-const compareUnits = (module: string, keys: object): Subject => ({
+const compareUnits = (module: string, keys: object, rareArguments: readonly Arguments[]): Subject => ({
   inspect: { unit: 'systemctl show -p ActiveState,UnitFileState ours; cat /run/ours.log' },
   draw(draw) {
+    if (draw.chance(20)) {
+      const start = `${drawStart(draw)}; ${draw.pick(':', 'systemctl -q mask ours')}`
+      return callModule(module, { name: 'ours.service', ...keys, ...draw.pick(...rareArguments) }, start)
+    }
     const args = draw.someKeys(70, {
       state: ['started', 'stopped', 'restarted', 'reloaded'],
       enabled: [true, false],
@@ -32,18 +42,23 @@ const compareUnits = (module: string, keys: object): Subject => ({
 })
 
 const SUBJECTS: { readonly [name: string]: Subject } = {
-  systemd: compareUnits('systemd', {}),
-  service: compareUnits('service', { use: 'systemd' }),
+  systemd: compareUnits('systemd', {}, [
+    { masked: true },
+    { masked: 'no', state: 'started' },
+    { daemon_reload: true, enabled: 'no' },
+  ]),
+  service: compareUnits('service', { use: 'systemd' }, [{ state: 'stopped', enabled: 'no' }]),
   hostname: {
     inspect: { name: 'uname -n; cat /etc/hostname' },
     draw: draw =>
       callModule(
         'hostname',
-        { name: draw.pick('old', 'web-1', 'a.example.org'), use: 'systemd' },
+        { name: draw.pick('old', 'web-1', 'Web-1', '1', 'a.example.org'), use: 'systemd' },
         `hostnamectl set-hostname old; hostname ${draw.pick('old', 'web-1')}`,
       ),
   },
   status: {
+    onlyReads: true,
     draw: draw => ({
       setup: [drawStart(draw)],
       tasks: [
@@ -53,6 +68,7 @@ const SUBJECTS: { readonly [name: string]: Subject } = {
     }),
   },
   service_facts: {
+    onlyReads: true,
     draw: draw => ({
       setup: [drawStart(draw)],
       tasks: [
@@ -71,7 +87,7 @@ describe.skipIf(reason !== undefined)('an imported task leaves a host as Ansible
     await labDown()
     const lab = await labUp({ hosts: ['a1'], images: false })
     const host = lab.host('a1')
-    await host.must(`mkdir -p ${LIBRARIES}; ${writeFile('/etc/systemd/system/ours.service', UNIT)}`)
+    await host.must(`mkdir -p ${LIBRARIES}; ${writeFile('/usr/lib/systemd/system/ours.service', UNIT)}`)
     const libraries = ['ansible', 'jinja2', 'markupsafe', 'packaging', 'resolvelib', 'yaml']
     await must(['cp', '-a', ...libraries.map(name => `${LIBRARIES}/${name}`), host.path(LIBRARIES)])
     comparison = await Comparison.open({}, initOf(lab.layout, hostNamed(lab.layout, 'a1'))?.pid)

@@ -1,14 +1,19 @@
 // Compares imported tasks with Ansible itself: npm run test:ansible -- [--cases N] [--seconds N] [--seed N] [--sample] [SUBJECT …]
+import { readdirSync, readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
+import { ACCOUNT_CASES } from './accountCases.ts'
+import { COMMAND_CASES } from './commandCases.ts'
 import { Comparison } from './compareCases.ts'
 import { hasAnsible } from './compareJinja.ts'
 import { DATABASE_CASES } from './databaseCases.ts'
 import { Draw } from './draw.ts'
+import { EDIT_CASES } from './editCases.ts'
 import { FILE_CASES } from './fileCases.ts'
+import { FIREWALL_CASES } from './firewallCases.ts'
 import { PACKAGE_CASES } from './packageCases.ts'
-import { PLAYBOOK_CASES } from './playbookCases.ts'
 import { canIsolate } from './sandbox.ts'
+import { SOURCE_CASES } from './sourceCases.ts'
 import type { Subject } from './subject.ts'
 import { SYSTEM_CASES } from './systemCases.ts'
 import { VALUE_CASES } from './valueCases.ts'
@@ -17,6 +22,23 @@ const SAMPLE_CASES = 3
 
 function print(line: string): void {
   process.stdout.write(`${line}\n`)
+}
+
+/** Returns the processor time of a process and all that it has started. The kernel counts in hundredths of a second. */
+function readCpuSeconds(pid: string): number {
+  try {
+    const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
+      .replace(/^.*\) /s, '')
+      .split(' ')
+    const children = readdirSync(`/proc/${pid}/task`).flatMap(
+      task => readFileSync(`/proc/${pid}/task/${task}/children`, 'utf8').match(/\d+/g) ?? [],
+    )
+    const own = fields.slice(11, 15).map(ticks => Number(ticks) / 100)
+    return [...own, ...children.map(readCpuSeconds)].reduce((sum, seconds) => sum + seconds)
+  } catch {
+    // The process has ended meanwhile.
+    return 0
+  }
 }
 
 const { values, positionals } = parseArgs({
@@ -36,19 +58,25 @@ if (!hasAnsible() || !canIsolate()) {
 await loadStepTools()
 
 const all = Object.entries({
+  ...EDIT_CASES,
   ...FILE_CASES,
-  ...PLAYBOOK_CASES,
+  ...COMMAND_CASES,
   ...VALUE_CASES,
+  ...ACCOUNT_CASES,
   ...SYSTEM_CASES,
+  ...FIREWALL_CASES,
   ...PACKAGE_CASES,
+  ...SOURCE_CASES,
   ...DATABASE_CASES,
 })
 const unknown = positionals.find(name => !all.some(([known]) => known === name))
 if (unknown !== undefined)
   throw new Error(`'${unknown}' has no cases: name one of ${all.map(([name]) => name).join(' ')}`)
 /** The sample needs no package besides ansible-core, so it leaves out the modules of collections. */
-const isInSample = ({ isSlow, draw }: Subject): boolean =>
-  !isSlow && !Object.keys(draw(new Draw('')).tasks[0] ?? {}).some(module => module.includes('.'))
+const isInSample = ({ isSlow, machine, draw }: Subject): boolean =>
+  !isSlow &&
+  machine?.python === undefined &&
+  !Object.keys(draw(new Draw('')).tasks[0] ?? {}).some(module => module.includes('.'))
 const subjects = all.filter(([name, subject]) =>
   positionals.length > 0 ? positionals.includes(name) : !values.sample || isInSample(subject),
 )
@@ -57,7 +85,7 @@ const cases = values.sample ? SAMPLE_CASES : Number(values.cases)
 for (const machine of new Set(subjects.map(([, subject]) => subject.machine))) {
   const comparison = await Comparison.open(machine)
   for (const [name, subject] of subjects.filter(([, other]) => other.machine === machine)) {
-    const start = performance.now()
+    const [start, cpuAtStart] = [performance.now(), readCpuSeconds('self')]
     const getSeconds = (): number => (performance.now() - start) / 1000
     const goesOn = (draws: number): boolean => draws < cases && getSeconds() < Number(values.seconds)
     const { draws, same, remarked, ...lists } = await comparison.compare(
@@ -66,8 +94,10 @@ for (const machine of new Set(subjects.map(([, subject]) => subject.machine))) {
       goesOn,
     )
     const { refused, ansibleFails, silent } = lists
+    const distinct = same + remarked + Object.values(lists).flat().length
+    const cpuSeconds = readCpuSeconds('self') - cpuAtStart
     print(
-      `${name}: ${draws} draws: ${same} same, ${remarked} remarked, ${silent.length} silent, ${refused.length} refused, ${ansibleFails.length} fail in Ansible (${getSeconds().toFixed(1)} s)`,
+      `${name}: ${draws} draws, ${distinct} distinct: ${same} same, ${remarked} remarked, ${silent.length} silent, ${refused.length} refused, ${ansibleFails.length} fail in Ansible (${getSeconds().toFixed(1)} s, ${cpuSeconds.toFixed(1)} CPU-s)`,
     )
     const comparedNothing = same + remarked === 0
     for (const [kind, list] of Object.entries(values.verbose || comparedNothing ? lists : { silent }))

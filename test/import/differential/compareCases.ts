@@ -1,9 +1,12 @@
+import { execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { stringify } from 'yaml'
 import { products } from '../../../src/catalog/index.ts'
 import { importAnsiblePlaybook, writeTemplates } from '../../../src/cli/verbs/importPlaybook.ts'
+import type { Session } from '../../../src/hosts/session.ts'
+import { quote } from '../../../src/plan/quote.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
@@ -12,11 +15,13 @@ import { openSessions } from '../../../src/run/world.ts'
 import { connectWorld } from '../../../src/workflow/reach/connect.ts'
 import { surveyHosts } from '../../../src/workflow/reach/survey.ts'
 import type { Io } from '../../../src/workflow/terminal/io.ts'
+import { createDirectSession } from './directSession.ts'
+import { disguiseCase } from './disguise.ts'
 import { Draw } from './draw.ts'
-import { PLAYBOOK_FILES } from './playbookCases.ts'
+import { FINISH_FILES, PLAYBOOK_FILES } from './fixtures.ts'
 import { isNamedByRemark } from './remarks.ts'
 import { type Machine, openSandbox, type Sandbox } from './sandbox.ts'
-import { type Case, type Subject, writeFile } from './subject.ts'
+import { type Case, FOLDER, type Subject, writeFile } from './subject.ts'
 
 export interface Tally {
   /** The number of random draws. A case that is drawn again is run only once. */
@@ -36,11 +41,14 @@ type Result = { readonly failure: string } | { readonly state: State }
 const NEVER_COMPARED = /^\/var\/(lib\/runbook|log|cache)$|^\/etc\/([a-z]+-|\.pwd\.lock)$/
 
 /** A step waits seconds for a goal that a failing case never reaches, so this clock runs fast. */
-const SPEED = 10
+const SPEED = 500
 const clock = {
   now: () => performance.now() * SPEED,
   sleep: (ms: number) => new Promise<void>(resolve => void setTimeout(resolve, ms / SPEED).unref()),
 }
+
+/** The first cases of each subject go through runbook's jobs and batches. Later ones save these processes. */
+const CASES_WITH_JOBS = 3
 
 /** Runs cases by Ansible and by runbook in one sandbox, each from the same starting state, and compares the results. */
 export class Comparison {
@@ -55,13 +63,14 @@ export class Comparison {
       mkdirSync(dirname(join(this.#folder, path)), { recursive: true })
       writeFileSync(join(this.#folder, path), text)
     }
+    execFileSync('sh', ['-ec', FINISH_FILES], { cwd: this.#folder })
   }
 
   static async open(machine: Machine = {}, labHost?: number): Promise<Comparison> {
     const files = Object.entries(PLAYBOOK_FILES).map(
       ([path, text]) => `mkdir -p ${dirname(path)}; ${writeFile(path, text)}`,
     )
-    return new Comparison(await openSandbox(machine, files.join('\n'), labHost))
+    return new Comparison(await openSandbox(machine, [...files, FINISH_FILES].join('\n'), labHost))
   }
 
   close(): void {
@@ -75,31 +84,55 @@ export class Comparison {
     while (goesOn(tally.draws)) {
       const drawn = subject.draw(new Draw(`${seed}/${tally.draws++}`))
       const key = JSON.stringify(drawn)
-      if (!seen.has(key)) await this.#compareCase(subject, drawn, tally)
+      if (seen.has(key)) continue
       seen.add(key)
+      const { session } = this.#sandbox
+      const disguised = disguiseCase(drawn, subject, new Draw(`${seed}/${key}`))
+      const link = seen.size > CASES_WITH_JOBS ? createDirectSession(session) : session
+      await this.#compareCase(subject, drawn, disguised, link, tally)
     }
     return tally
   }
 
-  async #compareCase(subject: Subject, drawn: Case, tally: Tally): Promise<unknown> {
+  async #compareCase(
+    subject: Subject,
+    plain: Case,
+    { fileName, ...drawn }: Case & { readonly fileName: string },
+    session: Session,
+    tally: Tally,
+  ): Promise<unknown> {
     const { setup, ...keys } = drawn
     const play = { hosts: 'all', ...keys }
     const imported = this.#importPlay(play)
     if ('failure' in imported) return tally.refused.push({ ...drawn, ...imported })
     const start = { folders: ['/srv', '/var', ...(subject.folders ?? [])], setup }
     const ignored = [NEVER_COMPARED, subject.ignored].flatMap(pattern => pattern?.source ?? []).join('|')
-    const observe = { ignored, inspect: subject.inspect ?? {} }
-    const theirs = await this.#sandbox.ask<Result>('ansible', { play, start, observe })
+    const inspect = Object.entries(subject.inspect ?? {}).map(
+      ([aspect, script]) => [aspect, `file=${quote(`${FOLDER}/${fileName}`)}\n${script}`] as const,
+    )
+    const observe = { ignored, inspect: Object.fromEntries(inspect) }
+    const runsTwice = subject.onlyReads !== true
+    const request = { play, start, observe, forks: subject.isSlow === true, runs_twice: runsTwice }
+    const theirs = await this.#sandbox.ask<Result>('ansible', request)
     if ('failure' in theirs && !subject.failsAlike) return tally.ansibleFails.push({ ...drawn, ...theirs })
     await this.#sandbox.ask('reset', start)
-    const ours = await this.#applyTwice(imported.topology, drawn, observe)
+    const apply = (): Promise<boolean | string> => this.#apply(imported.topology, drawn, session)
+    const first = await apply()
     if ('failure' in theirs)
-      return 'failure' in ours ? tally.same++ : tally.silent.push({ ...drawn, ...theirs })
-    if ('failure' in ours) return tally.refused.push({ ...drawn, ...ours })
-    const differences = Object.keys({ ...theirs.state, ...ours.state })
-      .map(aspect => ({ aspect, ansible: theirs.state[aspect], runbook: ours.state[aspect] }))
-      .filter(({ ansible, runbook }) => ansible !== runbook)
-    const unnamed = differences.filter(({ aspect }) => !isNamedByRemark(aspect, imported.remarks, drawn))
+      return typeof first === 'string' ? tally.same++ : tally.silent.push({ ...drawn, ...theirs })
+    if (typeof first === 'string') return tally.refused.push({ ...drawn, failure: first })
+    const ours: State = {
+      ...(await this.#sandbox.ask<State>('snapshot', observe)),
+      'second run': first && runsTwice && (await apply()) !== false,
+    }
+    const differences = Object.keys({ ...theirs.state, ...ours })
+      .filter(aspect => theirs.state[aspect] !== ours[aspect])
+      .map(aspect => ({
+        aspect: aspect.startsWith(fileName) ? `f${aspect.slice(fileName.length)}` : aspect,
+        ansible: theirs.state[aspect],
+        runbook: ours[aspect],
+      }))
+    const unnamed = differences.filter(({ aspect }) => !isNamedByRemark(aspect, imported.remarks, plain))
     if (unnamed.length > 0) return tally.silent.push({ ...drawn, differences: unnamed })
     return tally[differences.length === 0 ? 'same' : 'remarked']++
   }
@@ -121,20 +154,13 @@ export class Comparison {
     return { topology, remarks: imported.said.map(({ text }) => text) }
   }
 
-  async #applyTwice(topology: Topology, drawn: Case, observe: object): Promise<Result> {
-    const first = await this.#apply(topology, drawn)
-    if (typeof first === 'string') return { failure: first }
-    const state = await this.#sandbox.ask<State>('snapshot', observe)
-    return { state: { ...state, 'second run': (await this.#apply(topology, drawn)) !== false } }
-  }
-
   /** Returns whether a step has changed something, or the reason why the run failed. */
-  async #apply(topology: Topology, { vars = {} }: Case): Promise<boolean | string> {
+  async #apply(topology: Topology, { vars = {} }: Case, session: Session): Promise<boolean | string> {
     const { hosts, ssh } = topology
     const io = {
       env: {},
       clock,
-      simulation: { connect: () => Promise.resolve(this.#sandbox.session) },
+      simulation: { connect: () => Promise.resolve(session) },
     } as unknown as Io
     const secret = (reference: string): string => vars[reference.replace('env:', '').toLowerCase()] as string
     const world = connectWorld({ hosts, ssh, folder: this.#folder, products, secret, may: 'change', io })

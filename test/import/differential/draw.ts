@@ -40,4 +40,13 @@ export class Draw {
       ),
     )
   }
+
+  /** Returns up to `most` of the keys, each with one of its values. Slow modules use this, since it gives few distinct cases. */
+  fewKeys(most: number, options: { readonly [key: string]: readonly Json[] }): { [key: string]: Json } {
+    const pairs = Object.entries(options).flatMap(([key, values]) =>
+      values.map(value => [key, value] as const),
+    )
+    const chosen = new Set(this.several(most, () => this.pick(...pairs)))
+    return Object.fromEntries(pairs.filter(pair => chosen.has(pair)))
+  }
 }

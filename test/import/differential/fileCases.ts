@@ -1,229 +1,155 @@
 import type { Draw } from './draw.ts'
-import { type Arguments, callModule, FOLDER, type Subjects, writeFile } from './subject.ts'
+import { drawAttributes, drawFile } from './editCases.ts'
+import { URL, WITH_FIXTURES } from './fixtures.ts'
+import {
+  type Arguments,
+  AWKWARD_TEXTS,
+  callModule,
+  type Case,
+  FILE,
+  FOLDER,
+  type Subjects,
+  writeFile,
+} from './subject.ts'
 
-const LINES = [
-  'Port 22',
-  'Port 2222',
-  '#Port 22',
-  'Port',
-  'pool a',
-  'pool b',
-  '',
-  '  key = 1',
-  'key=2',
-  '[main]',
-  '# end',
-  'é ü',
-  'a\\b',
-  'Port 22\r',
-]
-const PATTERNS = [
-  '^Port',
-  '^#?Port ',
-  '^pool',
-  'key\\s*=',
-  '22$',
-  '^\\[main\\]',
-  'nothing',
-  '(?i)^port\\b',
-  '^Port\\s',
-  '^$',
-]
-const MODES = ['0600', '644', '0755', '2750', 'u=rw,g=r,o=']
-const RELATIVE_MODES = ['u+x', 'go-w,o-r', 'u=rwX,g=rX,o=']
+const SHA256_OF_A = '87428fc522803d31065e7bce3cf03fe475096631e5e07bbd7a0fde60c4cf25c7'
 
-/** Makes `f` a file, a link to one, or nothing. */
-export function drawFile(draw: Draw, lines: readonly string[] = LINES): readonly string[] {
-  if (draw.chance(10)) return []
-  const text = draw.several(6, () => draw.pick(...lines)).join('\n') + draw.pick('\n', '\n', '\n', '')
-  const path = draw.chance(10) ? 'real' : 'f'
-  return [
-    writeFile(path, text.replace(/\r$/, '\r\n')),
-    ...(draw.chance(30) ? [`chmod 640 ${path}; chown daemon:adm ${path}`] : []),
-    ...(path === 'real' ? ['ln -s real f'] : []),
+function drawWrite(draw: Draw, module: string, source: Arguments): Case {
+  const dest = 'content' in source ? FILE : draw.pick(FILE, FILE, FILE, FILE, `${FOLDER}/`, `${FOLDER}//./f`)
+  const options = {
+    ...draw.someKeys(8, { force: [false], validate: ['test -f %s'], backup: [true] }),
+    ...('src' in source && draw.someKeys(5, { mode: ['preserve'] })),
+  }
+  const before = drawFile(draw, ['a', 'plain {{ text }}', 'no variables'])
+  return callModule(module, { dest, ...source, ...drawAttributes(draw, 40), ...options }, ...before)
+}
+
+function drawPathTask(draw: Draw): Case {
+  const state = draw.pick('directory', 'directory', 'link', 'absent', 'touch', 'file')
+  const folder = [
+    'mkdir -m 2700 f',
+    writeFile('f/inner', 'x'),
+    draw.pick(':', 'chmod 766 f/inner', 'ln -s ../target f/link', "mkdir 'f/-é d'"),
   ]
+  const path = state === 'directory' ? draw.pick(FILE, FILE, `${FILE}/`, `${FOLDER}/a/b/f`) : FILE
+  const args = {
+    [draw.pick('path', 'path', 'dest', 'name')]: path,
+    ...((state !== 'file' || draw.chance(50)) && { state }),
+    ...(state === 'link' && {
+      src: draw.pick('target', `${FOLDER}/target`, './target', '../case/target', "-no 'where'"),
+      ...draw.someKeys(50, { force: [true] }),
+      ...draw.someKeys(10, { follow: [false] }),
+    }),
+    ...(state === 'directory' && draw.someKeys(25, { recurse: [true, 'no'] })),
+    ...(state === 'touch' &&
+      draw.someKeys(40, { modification_time: ['preserve'], access_time: ['preserve'] })),
+    ...drawAttributes(draw, state === 'link' ? 10 : 45),
+  }
+  const file = drawFile(draw, ['a', 'b'])
+  const before = draw.pick(file, file, [], folder, ['mkdir real; ln -s real f'], ['ln -s nowhere f'])
+  return callModule('file', args, writeFile('target', 'x'), ...before)
 }
 
-export function drawAttributes(
-  draw: Draw,
-  percent: number,
-  modes = [...MODES, ...RELATIVE_MODES],
-): Arguments {
-  return draw.someKeys(percent, { mode: modes, owner: ['daemon', 'root'], group: ['adm', 'root'] })
-}
+const onFile = { renamesFile: true, ignored: /~$/ } as const
 
-function drawPosition(draw: Draw): Arguments {
-  return draw.pick<Arguments[]>(
-    {},
-    {},
-    { insertafter: draw.pick('EOF', ...PATTERNS) },
-    { insertbefore: draw.pick('BOF', ...PATTERNS) },
-  )
-}
-
-/** Most lines match their pattern, as in real tasks. With any other, Ansible may change the file in every run. */
-function drawLine(draw: Draw): Arguments {
-  const line = draw.pick('Port 22', 'Port 80', 'pool c', '  key = 1', 'a\\b', 'é ü')
-  const fitting = PATTERNS.filter(pattern => new RegExp(pattern.replace('(?i)', ''), 'i').test(line))
-  const regexp =
-    fitting.length === 0 || draw.chance(3)
-      ? draw.pick('nothing', 'nothing', '^\\[main\\]')
-      : draw.pick(...fitting)
-  return { line, ...draw.pick<Arguments[]>({}, { regexp }, { regexp }, { search_string: line.slice(0, 5) }) }
-}
-
-const path = `${FOLDER}/f`
-
-const BLOCK = '# BEGIN ANSIBLE MANAGED BLOCK\nold\n# END ANSIBLE MANAGED BLOCK'
-
-/** The modules that Ansible runs on a file of the host, without an action plugin. */
+/** The modules that make whole files and folders. */
 export const FILE_CASES: Subjects = {
-  lineinfile: {
+  file: { ...onFile, draw: drawPathTask },
+  copy: {
+    ...onFile,
     draw: draw =>
-      callModule(
-        'lineinfile',
-        {
-          path,
-          ...drawLine(draw),
-          ...draw.someKeys(25, { state: ['absent', 'present'], create: [true], firstmatch: [true] }),
-          ...draw.someKeys(5, { backrefs: [true], validate: ['grep -q . %s'] }),
-          ...drawPosition(draw),
-          ...drawAttributes(draw, 15, MODES),
-        },
-        ...drawFile(draw),
-      ),
-  },
-  blockinfile: {
-    draw: draw =>
-      callModule(
-        'blockinfile',
-        {
-          path,
-          block: draw.pick('a', 'a\nb\n', 'old\n', '  a\n\n  b\n\n', '', 'a\\1 $x'),
-          ...draw.someKeys(25, { state: ['absent', 'present'], create: [true], marker: ['; {mark} x'] }),
-          ...draw.someKeys(8, { marker_begin: ['FROM'], marker_end: ['TO'] }),
-          ...drawPosition(draw),
-          ...drawAttributes(draw, 15, MODES),
-        },
-        ...drawFile(draw, [...LINES, ...Array<string>(4).fill(BLOCK), '; BEGIN x\na\n; END x']),
-      ),
-  },
-  replace: {
-    draw: draw =>
-      callModule(
-        'replace',
-        {
-          path,
-          ...draw.pick<Arguments[]>(
-            {
-              regexp: draw.pick(...PATTERNS),
-              ...draw.someKeys(80, { replace: ['x', '# $1 @y', 'l\\nm', 'c\\\\d', 'ö'] }),
-            },
-            {
-              regexp: draw.pick('^(pool) .*$', '^#(Port.*)', '^\\s+(key)', '^(\\w) '),
-              replace: draw.pick('\\1', '<\\g<1>>'),
-            },
+      draw.chance(4)
+        ? callModule('copy', { src: draw.pick('tree', 'tree/'), dest: FILE, ...drawAttributes(draw, 30) })
+        : drawWrite(
+            draw,
+            'copy',
+            draw.pick<Arguments[]>(
+              { src: draw.pick('plain', 'plain', 'empty', 'windows', 'binary', 'tree/sub/b c') },
+              { content: draw.pick('a', 'a\n', '', '{{ 1 + 1 }}\n', 'a\r\n\n', 5, ...AWKWARD_TEXTS) },
+              { src: draw.pick('/etc/debian_version', '/tmp/playbook/files/windows'), remote_src: true },
+            ),
           ),
-          ...draw.someKeys(20, { after: ['\\[main\\]', 'pool a'], before: ['# end', 'key'] }),
-          ...drawAttributes(draw, 15, MODES),
-        },
-        ...drawFile(draw),
-      ),
   },
-  ini_file: {
-    inspect: {
-      options: String.raw`[ ! -e ${path} ] || awk '/^\[/ { section = $0; next } !/^[#;]|^$/ { gsub(/ /, ""); print section, $0 | "sort" }' ${path}`,
-    },
+  template: {
+    ...onFile,
+    draw: draw => ({
+      ...drawWrite(draw, 'template', {
+        src: draw.pick('page.j2', 'text.j2', 'windows.j2', 'fixed.j2'),
+        ...draw.someKeys(30, { lstrip_blocks: [true], trim_blocks: [false] }),
+      }),
+      vars: { text: draw.pick('', 'a\n', 0, ...AWKWARD_TEXTS) },
+    }),
+  },
+  get_url: {
+    ...onFile,
+    machine: WITH_FIXTURES,
     draw: draw =>
       callModule(
-        'community.general.ini_file',
+        'get_url',
         {
-          path,
-          section: draw.pick('main', 'main', 'other'),
-          option: draw.pick('key', 'a.b'),
-          value: draw.pick('1', 2, 'x y', ''),
-          ...draw.someKeys(20, { state: ['absent'], no_extra_spaces: [true], create: [false] }),
-          ...drawAttributes(draw, 10, MODES),
+          url: `${URL}/${draw.pick('app/bin/../../a%20b', 'a%20b?v=1&w')}`,
+          dest: draw.pick(FILE, FILE, `${FOLDER}/`),
+          ...draw.someKeys(50, { checksum: [`sha256:${SHA256_OF_A}`] }),
+          ...draw.fewKeys(2, {
+            force: [true],
+            backup: [true],
+            mode: ['0600', 'u+x'],
+            owner: ['daemon'],
+            group: ['adm'],
+          }),
         },
-        ...drawFile(draw, [
-          '[main]',
-          '[main]',
-          '[other]',
-          'key = 1',
-          'key=2',
-          ';key = 3',
-          '  key = 1',
-          'key',
-          'keys = 1',
-          'a.b = 1',
-          'axb = 1',
-          '',
-        ]),
+        ...draw.pick(
+          [],
+          ['echo a >f'],
+          ['echo old >f; chmod 640 f; chown daemon:adm f'],
+          ['echo old >real; ln -s real f'],
+        ),
       ),
   },
-  pam_limits: {
-    inspect: { limits: `awk '{ sub(/#.*/, "") } NF { $1 = $1; print | "sort -u" }' ${path}` },
-    draw: draw =>
-      callModule(
-        'community.general.pam_limits',
-        {
-          dest: path,
-          domain: draw.pick('*', '@ops', 'ann'),
-          limit_type: draw.pick('soft', '-'),
-          limit_item: 'nofile',
-          value: draw.pick(1024, 'unlimited'),
-          ...draw.someKeys(20, { comment: ['ours'] }),
-        },
-        ...drawFile(draw, [
-          '* soft nofile 1024',
-          '*\tsoft\tnofile\t2 # old',
-          ' ann - nofile 9',
-          '#@ops soft nofile 1',
-          '@ops hard nofile 1',
-          '',
-        ]),
-      ),
-  },
-  file: {
+  unarchive: {
+    machine: WITH_FIXTURES,
     draw(draw) {
-      const state = draw.pick('directory', 'directory', 'link', 'absent', 'touch', 'file')
-      const folder = [
-        'mkdir -m 2700 f',
-        writeFile('f/inner', 'x'),
-        draw.pick(':', 'chmod 766 f/inner', 'ln -s ../target f/link'),
-      ]
-      const args = {
-        path: `${FOLDER}/${state === 'directory' ? draw.pick('f', 'f', 'f/', 'a/b/f') : 'f'}`,
-        state,
-        ...(state === 'link' && {
-          src: draw.pick('target', `${FOLDER}/target`),
-          ...draw.someKeys(50, { force: [true] }),
-        }),
-        ...(state === 'directory' && draw.someKeys(25, { recurse: [true] })),
-        ...drawAttributes(draw, state === 'link' ? 10 : 45),
-      }
-      const before = draw.pick(drawFile(draw), [], folder, ['mkdir real; ln -s real f'], ['ln -s nowhere f'])
-      return callModule('file', args, writeFile('target', 'x'), ...before)
+      const src = draw.pick(
+        '/tmp/www/app.tgz',
+        '/tmp/www/app.zip',
+        '/tmp/www/flat.tar',
+        `${URL}/app.tgz`,
+        'tree.tgz',
+      )
+      const options = draw.fewKeys(2, {
+        creates: [`${FOLDER}/${src.endsWith('tar') ? 'bin' : 'app'}`],
+        ...(src.endsWith('app.tgz') && { extra_opts: [['--strip-components=1'], '--exclude=bin'] }),
+        mode: ['0750', 'go-r'],
+        owner: ['daemon'],
+        group: ['adm'],
+      })
+      return callModule(
+        'unarchive',
+        { src, dest: FOLDER, ...(src !== 'tree.tgz' && { remote_src: true }), ...options },
+        ...draw.pick([], ['mkdir app; echo old >app/a']),
+      )
     },
   },
-  command: {
+  git: {
+    machine: WITH_FIXTURES,
+    renamesFile: true,
+    ignored: /\/\.git$/,
+    inspect: { commit: 'git -C "$file" rev-parse HEAD' },
     draw: draw =>
       callModule(
-        'command',
+        'git',
         {
-          ...draw.pick<Arguments[]>(
-            { _raw_params: draw.pick('touch made', "touch made 'a b' \"c'd\" e\\ f") },
-            { _raw_params: draw.pick('touch made #x a=b *', 'mkdir -p made ";" "|"') },
-            {
-              _raw_params: 'tee made',
-              stdin: draw.pick('text', 'a\nb\n'),
-              stdin_add_newline: draw.chance(70),
-            },
-          ),
-          chdir: FOLDER,
-          ...draw.someKeys(40, { creates: ['made', `${FOLDER}/made`] }),
+          repo: 'file:///tmp/www/app',
+          dest: FILE,
+          ...draw.someKeys(80, { version: ['main', 'old', 'fix/a-1', 'v1.0', '2.0.1'] }),
+          ...draw.fewKeys(1, { force: [true], depth: [1], single_branch: [true], recursive: [false] }),
         },
-        ...draw.pick([], [writeFile('made', '')]),
+        ...draw.pick(
+          [],
+          ['git clone -q --template= file:///tmp/www/app f'],
+          ['git clone -qb old --template= file:///tmp/www/app f'],
+          ['git clone -q --template= file:///tmp/www/app f; echo changed >f/bin/b'],
+        ),
       ),
   },
 }

@@ -1,14 +1,13 @@
 """The host on which cases run: this process, in namespaces of its own. Answers one JSON request in each line.
 
 The machine's files are read-only here. Each case gets fresh overlays on the folders that it may change, so the upper
-layers hold exactly what the case has changed. Ansible's modules are imported once, and run without a new interpreter.
+layers hold exactly what the case has changed.
 """
 import ctypes
 import gc
 import grp
 import hashlib
 import importlib
-import io
 import json
 import os
 import pwd
@@ -17,22 +16,8 @@ import stat
 import subprocess
 import sys
 import tempfile
-import traceback
-from contextlib import redirect_stdout
 
-from ansible import context
-from ansible.executor.task_queue_manager import TaskQueueManager
-from ansible.inventory.manager import InventoryManager
-from ansible.module_utils import basic
-from ansible.module_utils.common.collections import ImmutableDict
-from ansible.parsing.dataloader import DataLoader
-from ansible.playbook.play import Play
-from ansible.plugins import loader
-from ansible.plugins.action import ActionBase
-from ansible.plugins.callback import CallbackBase
-from ansible.vars.manager import VariableManager
-
-CASE, LAYERS, PLAYBOOK = '/srv/case', '/tmp/layers', '/tmp/playbook'
+CASE, LAYERS, PLAYBOOK, OWN_FILES = '/srv/case', '/tmp/layers', '/tmp/playbook', '/dev/shm/own'
 MS_RDONLY, MS_REMOUNT, MS_BIND, MNT_DETACH = 1, 32, 4096, 2
 libc = ctypes.CDLL(None, use_errno=True)
 # For each folder with an overlay: a descriptor of the folder below it.
@@ -45,7 +30,7 @@ def mount(kind, path, flags=0, options=''):
 
 
 def run_shell(script):
-    with tempfile.TemporaryFile('w+') as output:
+    with tempfile.TemporaryFile('w+', errors='backslashreplace', newline='') as output:
         code = subprocess.call(['/bin/sh', '-ec', script], stdin=subprocess.DEVNULL, stdout=output, stderr=output)
         output.seek(0)
         if code:
@@ -53,11 +38,17 @@ def run_shell(script):
         return output.read()
 
 
-def prepare(script, programs, hidden):
+def prepare(script, python, layers, files, hidden):
     if os.readlink('/proc/self/ns/mnt') == sys.argv[1]:
         raise RuntimeError("this is the machine's own mount namespace")
-    for folder in ['/usr', '/etc'] if programs else []:
-        mount('overlay', folder, MS_RDONLY, f'lowerdir={programs}{folder}:{folder}')
+    for path, text in files.items():
+        os.makedirs(os.path.dirname(OWN_FILES + path), exist_ok=True)
+        with open(os.open(OWN_FILES + path, os.O_WRONLY | os.O_CREAT, 0o755), 'w') as file:
+            file.write(text)
+    for folder in ['/usr', '/etc']:
+        lower = [layer + folder for layer in [OWN_FILES, *layers, ''] if os.path.isdir(layer + folder)]
+        if len(lower) > 1:
+            mount('overlay', folder, MS_RDONLY, f"lowerdir={':'.join(lower)}")
     mount('none', '/', MS_REMOUNT | MS_BIND | MS_RDONLY)
     for folder in hidden:
         mount('tmpfs', folder)
@@ -66,6 +57,10 @@ def prepare(script, programs, hidden):
     os.chdir(PLAYBOOK)
     importlib.invalidate_caches()
     run_shell(script)
+    sys.path.append(OWN_FILES)
+    importlib.import_module('ansible_side')
+    exec(python, {})
+    gc.freeze()
 
 
 def reset(folders, setup):
@@ -127,108 +122,17 @@ def snapshot(ignored, inspect):
     return {**state, **{aspect: run_shell(script) for aspect, script in inspect.items()}}
 
 
-def import_module(name):
-    path = loader.module_loader.find_plugin(name, mod_type='.py')
-    return importlib.import_module(path.split('dist-packages/')[1].removesuffix('.py').replace('/', '.'))
-
-
-def call_module(name, args):
-    basic._ANSIBLE_ARGS = json.dumps({'ANSIBLE_MODULE_ARGS': {'_ansible_tmpdir': '/tmp', **args}}).encode()
-    output = io.StringIO()
-    try:
-        with redirect_stdout(output):
-            import_module(name).main()
-    except SystemExit:
-        pass
-    except Exception:
-        return {'failed': True, 'msg': traceback.format_exc()}
-    finally:
-        os.chdir('/')
-    return json.loads(output.getvalue().strip().splitlines()[-1])
-
-
-execute_in_interpreter = ActionBase._execute_module
-
-
-def execute_in_worker(self, module_name=None, module_args=None, task_vars=None, **options):
-    """Ansible's worker is a process of its own already. Another user or environment needs the usual way."""
-    if self._task.become or any(self._task.environment or []):
-        return execute_in_interpreter(self, module_name, module_args, task_vars=task_vars, **options)
-    name, args = module_name or self._task.action, self._task.args if module_args is None else module_args
-    self._update_module_args(name, args, task_vars)
-    result = call_module(name, args)
-    return {**result, **{f'{key}_lines': result[key].splitlines() for key in ['stdout', 'stderr'] if key in result}}
-
-
-ActionBase._execute_module = execute_in_worker
-
-
-class Outcome(CallbackBase):
-    result = {}
-
-    def v2_runner_on_ok(self, result):
-        if result.is_changed():
-            self.result = {'changed': True}
-
-    def v2_runner_on_failed(self, result, ignore_errors=False):
-        if not ignore_errors:
-            self.result = {'failed': True, 'msg': str(result._result)[:500]}
-
-
-def run_play(play):
-    files = DataLoader()
-    files.set_basedir(PLAYBOOK)
-    inventory = InventoryManager(files, 'h1,')
-    variables, outcome = VariableManager(files, inventory), Outcome()
-    variables.set_host_variable('h1', 'ansible_python_interpreter', sys.executable)
-    queue = TaskQueueManager(inventory, variables, files, {}, outcome, run_additional_callbacks=False, forks=1)
-    try:
-        queue.run(Play.load({**play, 'gather_facts': False}, variable_manager=variables, loader=files))
-    finally:
-        queue.cleanup()
-    return outcome.result
-
-
-def run_twice(run, observe):
-    first = run()
+def ansible(play, start, observe, forks, runs_twice):
+    from ansible_side import run_play
+    reset(**start)
+    first = run_play(play, forks)
     if first.get('failed') or first.get('rc'):
         return {'failure': str(first.get('msg'))}
-    state, second = snapshot(**observe), run()
+    state = snapshot(**observe)
+    second = run_play(play, forks) if runs_twice and first.get('changed') else {}
     return {'state': {**state, 'second run': bool(second.get('changed') or second.get('failed'))}}
 
 
-def ansible(play, start, observe):
-    reset(**start)
-    (name, args), *keywords = play['tasks'][0].items()
-    is_plain = len(play['tasks']) == 1 and not keywords and '{{' not in json.dumps(args)
-    if not is_plain or name != 'command' and loader.action_loader.has_plugin(name):
-        return run_twice(lambda: run_play(play), observe)
-    return run_twice(lambda: call_module_in_child(name, args), observe)
-
-
-def call_module_in_child(name, args):
-    import_module(name)
-    reader, writer = os.pipe()
-    if (pid := os.fork()) == 0:
-        try:
-            os.write(writer, json.dumps(call_module(name, args)).encode())
-        finally:
-            os._exit(0)
-    os.close(writer)
-    with open(reader) as answer:
-        text = answer.read()
-    os.waitpid(pid, 0)
-    return json.loads(text)
-
-
-context.CLIARGS = ImmutableDict(connection='local', become_method='sudo', verbosity=0)
-for plugins, names in [(loader.connection_loader, 'local'), (loader.shell_loader, 'sh'), (loader.action_loader, 'normal command copy')]:
-    for name in names.split():
-        plugins.get(name, class_only=True)
-for name in ['stat', 'copy', 'file', 'command']:
-    import_module(f'ansible.legacy.{name}')
-list(loader.filter_loader.all()), list(loader.test_loader.all())
-gc.freeze()
 requests, answers = os.fdopen(os.dup(0)), os.fdopen(os.dup(1), 'w')
 os.dup2(os.open(os.devnull, os.O_RDWR), 0)
 os.dup2(0, 1)

@@ -8,8 +8,14 @@ import { localLink } from '../../hosts/localShell.ts'
 
 /** The things that all cases of a subject share. */
 export interface Machine {
-  /** Debian packages that are unpacked into a layer over /usr and /etc. */
+  /** Debian packages that are unpacked, with their missing dependencies, into a layer over /usr and /etc. */
   readonly packages?: string
+  /** Packages of Debian 13 for another layer, without their dependencies. */
+  readonly newerPackages?: string
+  /** Scripts by their path below /usr, in place of programs that cannot work in the sandbox. */
+  readonly standIns?: { readonly [path: string]: string }
+  /** Python lines that run once on Ansible's side, for a stand-in that is no program. */
+  readonly python?: string
   /** Shell lines that run once. They can write to /tmp and /run. */
   readonly prepare?: string
 }
@@ -57,21 +63,36 @@ export function canIsolate(): boolean {
   )
 }
 
-/** Unpacks packages and their missing dependencies into a cached folder, so that this machine need not install them. */
-function unpackPackages(packages: string): string {
-  const layer = join(
-    import.meta.dirname,
-    '../../../node_modules/.cache/ansible',
-    packages.replaceAll(' ', '+'),
-  )
+const APT_GET = 'apt-get -qq -o APT::Sandbox::User=root -o Debug::NoLocking=1'
+
+const DOWNLOAD = `${APT_GET} -o Dir::Cache::archives="$PWD/debs" --no-install-recommends --download-only install "$@"`
+
+const DOWNLOAD_NEWER = `cd debs; mkdir -p lists/partial; mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | head -n 1)
+echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror trixie main" >list
+for action in update "download $*"; do
+  ${APT_GET} -o Dir::Etc::SourceList="$PWD/list" -o Dir::Etc::SourceParts="$PWD/partial" -o Dir::State::Lists="$PWD/lists" -o Dir::Cache="$PWD" $action
+done; cd ..`
+
+/** Unpacks packages into a cached folder, so that this machine need not install them. */
+function unpackPackages(packages: string, download: string): string {
+  const names = packages.split(' ')
+  const layer = join(import.meta.dirname, '../../../node_modules/.cache/ansible', names.join('+'))
   if (existsSync(layer)) return layer
   mkdirSync(`${layer}.new/debs/partial`, { recursive: true })
-  const script = `apt-get -qq -o Dir::Cache::archives="$PWD/debs" -o APT::Sandbox::User=root -o Debug::NoLocking=1 --no-install-recommends --download-only install ${packages}
+  const script = `${download}
 mkdir -p etc; for name in bin lib sbin; do mkdir -p usr/$name; ln -sfn usr/$name $name; done
-for deb in $(find debs -name '*.deb'); do dpkg-deb --fsys-tarfile $deb | tar -x --keep-directory-symlink; done; rm -r debs`
-  execFileSync('sh', ['-ec', script], { cwd: `${layer}.new`, stdio: ['ignore', 'ignore', 'inherit'] })
+for deb in $(find debs -name '*.deb'); do dpkg-deb --fsys-tarfile $deb | tar -x --keep-directory-symlink; done; rm -r debs
+/usr/bin/python3 -m compileall -qq -x ansible_test usr/lib/python3 || :`
+  execFileSync('sh', ['-ec', script, 'sh', ...names], {
+    cwd: `${layer}.new`,
+    stdio: ['ignore', 'ignore', 'inherit'],
+  })
   renameSync(`${layer}.new`, layer)
   return layer
+}
+
+function readOwnFile(name: string): string {
+  return readFileSync(join(import.meta.dirname, name), 'utf8')
 }
 
 function findInnermostChild(pid: number): number {
@@ -84,7 +105,7 @@ function findInnermostChild(pid: number): number {
 export async function openSandbox(machine: Machine, files: string, labHost?: number): Promise<Sandbox> {
   const isolate =
     labHost === undefined ? ISOLATE : ['nsenter', '--all', '-t', String(labHost), 'unshare', '--mount']
-  const python = ['/usr/bin/python3', '-c', readFileSync(join(import.meta.dirname, 'host.py'), 'utf8')]
+  const python = ['/usr/bin/python3', '-c', readOwnFile('host.py')]
   // The shell stays as the first process of the namespace, and collects orphans.
   const shell = ['sh', '-c', 'mount -t tmpfs none /dev/shm && "$@"; exit', 'sh']
   const [program, ...words] = [
@@ -101,12 +122,18 @@ export async function openSandbox(machine: Machine, files: string, labHost?: num
   const ask = async <T>(action: string, request: object): Promise<T> => {
     child.stdin.write(`${JSON.stringify([action, request])}\n`)
     const answer = await answers.next()
-    if (answer.done === true) throw new Error(`the sandbox ended at ${JSON.stringify(request)}:\n${errors}`)
+    if (answer.done === true)
+      throw new Error(`the sandbox ended at ${action} ${JSON.stringify(request).slice(0, 1000)}:\n${errors}`)
     return JSON.parse(answer.value) as T
   }
   await ask('prepare', {
     script: `${files}\nip link set lo up\n${machine.prepare ?? ''}`,
-    programs: machine.packages === undefined ? null : unpackPackages(machine.packages),
+    python: machine.python ?? '',
+    layers: [
+      ...(machine.newerPackages ? [unpackPackages(machine.newerPackages, DOWNLOAD_NEWER)] : []),
+      ...(machine.packages ? [unpackPackages(machine.packages, DOWNLOAD)] : []),
+    ],
+    files: { '/ansible_side.py': readOwnFile('ansible_side.py'), ...machine.standIns },
     hidden: labHost === undefined ? ['/tmp', '/run'] : ['/tmp'],
   })
   const link = localLink([

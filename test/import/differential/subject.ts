@@ -8,6 +8,24 @@ export type Arguments = { readonly [key: string]: Json }
 /** Each case starts in this folder, which is empty. */
 export const FOLDER = '/srv/case'
 
+/** The path that most cases work on. */
+export const FILE = `${FOLDER}/f`
+
+/** Texts that a shell, a pattern or an option parser could misread. */
+export const AWKWARD_TEXTS = [
+  'a b',
+  "it's",
+  'say "hi"',
+  '`id`',
+  '-n',
+  'é ü',
+  'a\\nb',
+  '#x',
+  '50%',
+  'a;b&c',
+  '*',
+]
+
 export interface Case {
   /** Shell lines that make the starting state. */
   readonly setup: readonly string[]
@@ -28,7 +46,11 @@ export interface Subject {
   readonly ignored?: RegExp
   /** True if runbook must also fail where Ansible does. */
   readonly failsAlike?: true
-  /** True if a case takes too long for the sample. */
+  /** True if the module only reads or sets values, so that a second run has nothing to show. */
+  readonly onlyReads?: true
+  /** True if the path `f` of a case may get an awkward name. */
+  readonly renamesFile?: true
+  /** True if the sample leaves the module out, and Ansible's side forks for each case. */
   readonly isSlow?: true
 }
 
@@ -39,10 +61,11 @@ export function callModule(module: string, args: Arguments, ...setup: readonly s
 }
 
 export function writeFile(path: string, text: string): string {
-  return `printf %s ${quote(text)} >${path}`
+  return `printf %s ${quote(text)} >${quote(path)}`
 }
 
 /** A task that writes a text to a file, which makes the value of an expression comparable. */
 export function printTask(content: string): Arguments {
-  return { copy: { dest: `${FOLDER}/printed`, content: `is ${content}`, mode: '0644' } }
+  const path = `${FOLDER}/printed`
+  return { command: { cmd: `tee ${path}`, stdin: `is ${content}`, creates: path } }
 }

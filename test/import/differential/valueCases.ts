@@ -1,149 +1,236 @@
 import type { Draw } from './draw.ts'
-import { URL, WITH_DOWNLOADS } from './playbookCases.ts'
-import { type Arguments, callModule, type Case, FOLDER, printTask, type Subjects } from './subject.ts'
+import { TREE, URL, WITH_FIXTURES } from './fixtures.ts'
+import {
+  type Arguments,
+  AWKWARD_TEXTS,
+  callModule,
+  type Case,
+  FILE,
+  printTask,
+  type Subjects,
+  writeFile,
+} from './subject.ts'
 
-const TREE =
-  'mkdir -p d/sub d/.hidden; echo one >d/a.conf; echo two >d/sub/b.conf; touch d/.c.conf d/.hidden/d.conf d/e.txt; ln -s a.conf d/l.conf'
+const NAMES = [
+  '',
+  'sub/',
+  'a.conf',
+  'l.conf',
+  'e.txt',
+  '.c.conf',
+  "-é 'q'.conf",
+  'b"[1].txt',
+  'pipe',
+  'folder',
+  'broken',
+  'none',
+]
+const STAT_KEYS = 'exists isdir islnk isreg mode size uid gid pw_name gr_name executable path'
 
-function drawReading(draw: Draw, task: Arguments, ...expressions: readonly string[]): Case {
+const onValues = { onlyReads: true, machine: WITH_FIXTURES } as const
+
+function printResult(task: Arguments, expression: string, ...setup: readonly string[]): Case {
+  return { setup, tasks: [{ ...task, register: 'r' }, printTask(`{{ ${expression} }}`)] }
+}
+
+function drawCondition(draw: Draw): string {
+  const drawTest = (): string =>
+    draw.pick(
+      'n > 1',
+      'n',
+      'not n',
+      'n != 2',
+      'm is defined',
+      'text',
+      'text | bool',
+      "'a' in text",
+      'text | length',
+      'n in [0, 2]',
+    )
+  return draw.pick(drawTest(), `${drawTest()} ${draw.pick('and', 'or')} ${drawTest()}`)
+}
+
+function drawVariables(draw: Draw): Arguments {
+  return { n: draw.below(3), text: draw.pick('', 'yes', 'no', 'a b', 'é') }
+}
+
+function drawSetFact(draw: Draw): Case {
+  const collected = draw.pick(
+    '{{ x | default([]) + [item ~ "!"] }}',
+    '{{ item }}',
+    'yes',
+    '{{ x | default({}) | combine({item: 1}) }}',
+  )
+  const loop = {
+    loop: draw.several(3, () => draw.pick('a', 'b', 'c', "é 'd'")),
+    ...draw.someKeys(50, { when: ['item != "a"'] }),
+  }
+  const drawPlain = (): Arguments => ({
+    set_fact: {
+      x: draw.pick(
+        'no',
+        'True',
+        '',
+        '010',
+        1.5,
+        '{{ n + 1 }}',
+        '{{ text }}',
+        [1],
+        { a: 'b' },
+        draw.pick(...AWKWARD_TEXTS),
+      ),
+      ...draw.someKeys(10, { cacheable: [true], y: ['{{ n }}'] }),
+    },
+    ...draw.someKeys(30, { when: ['n > 1', 'text'] }),
+  })
+  const tasks = draw.chance(30)
+    ? [{ set_fact: { x: collected }, ...loop }]
+    : [drawPlain(), ...draw.several(1, drawPlain)]
   return {
-    setup: [TREE],
-    tasks: [{ ...task, register: 'r' }, printTask(`{{ ${draw.pick(...expressions)} }}`)],
+    setup: [],
+    vars: drawVariables(draw),
+    tasks: [...tasks, printTask("{{ x | default('undefined') }}")],
   }
 }
 
-/** The modules that read or set values. A second task prints the value to a file. */
+/** The modules that read, test or set values. A last task prints the value to a file. */
 export const VALUE_CASES: Subjects = {
   stat: {
+    ...onValues,
     draw(draw) {
-      const options = draw.someKeys(50, { follow: [true] })
-      const paths = ['d', 'd/a.conf', 'd/l.conf', 'none'].map(name => `${FOLDER}/${name}`)
-      const key = draw.pick('exists', 'isdir', 'islnk', 'isreg', 'mode', 'pw_name', 'executable')
-      return draw.chance(30)
-        ? drawReading(
-            draw,
-            { stat: { path: '{{ item }}', ...options }, loop: paths },
-            `r.results | map(attribute='stat.${key}', default=0) | list`,
-            'r.results[1].item',
+      const options = {
+        get_mime: false,
+        get_attributes: false,
+        ...draw.someKeys(60, { follow: [true, 'no'] }),
+      }
+      const drawPath = (): string => `${TREE}/${draw.pick(...NAMES)}`
+      const key = draw.pick(...STAT_KEYS.split(' '))
+      return draw.chance(15)
+        ? printResult(
+            { stat: { path: '{{ item }}', ...options }, loop: [drawPath(), drawPath()] },
+            draw.pick(`r.results | map(attribute='stat.${key}', default=0) | list`, 'r.results[1].item'),
           )
-        : drawReading(
-            draw,
-            { stat: { path: draw.pick(...paths), ...options } },
-            `r.stat.${key} | default('undefined')`,
-          )
+        : printResult({ stat: { path: drawPath(), ...options } }, `r.stat.${key} | default('undefined')`)
     },
   },
   slurp: {
-    draw: draw =>
-      drawReading(
-        draw,
-        { slurp: { src: `${FOLDER}/d/${draw.pick('l.conf', 'e.txt')}` } },
-        'r.content',
-        'r.content | b64decode',
-      ),
+    ...onValues,
+    renamesFile: true,
+    draw(draw) {
+      const text = draw
+        .several(2, () => draw.pick('\n', '\r\n', ' ', 'long '.repeat(20), ...AWKWARD_TEXTS))
+        .join('')
+      return printResult(
+        { slurp: { [draw.pick('src', 'path')]: FILE } },
+        draw.pick('r.content', 'r.content | b64decode', "r['content'] | b64decode | trim"),
+        draw.chance(90) ? writeFile('f', text) : `${writeFile('real', text)}; ln -s real f`,
+      )
+    },
   },
   find: {
+    ...onValues,
     draw(draw) {
       const args = draw.someKeys(30, {
-        patterns: ['*.conf', 'a*,e*', ['?.txt']],
-        excludes: ['a*'],
-        file_type: ['any', 'directory', 'link'],
+        patterns: ['*.conf', 'a*,e*', ['?.txt'], '[!a-c]*', '*[[]1*', '-? *'],
+        excludes: ['a*', ['sub', '*.txt']],
+        file_type: ['any', 'directory', 'link', 'file'],
         recurse: [true],
         hidden: [true],
         depth: [1, 2],
-        contains: ['t.o', 'ne'],
+        contains: ['t.o', 'ne', 'x$', '.*e'],
       })
-      const paths = draw.pick(`${FOLDER}/d`, `${FOLDER}/d/`, [`${FOLDER}/d/sub`, '/none'])
-      return drawReading(
-        draw,
-        { find: { paths, ...args } },
-        'r.matched',
-        "r.files | map(attribute='path') | sort",
+      const paths = draw.pick(
+        TREE,
+        TREE,
+        `${TREE}/`,
+        `${TREE}/folder`,
+        [`${TREE}/sub`, '/none'],
+        `${TREE}/sub,${TREE}/.hidden`,
       )
+      return printResult({ find: { paths, ...args } }, "[r.matched, r.files | map(attribute='path') | sort]")
     },
   },
   getent: {
+    ...onValues,
     draw(draw) {
       const database = draw.pick('passwd', 'group')
-      const args = { database, ...draw.someKeys(60, { key: ['daemon', 'none'], fail_key: [false] }) }
-      return drawReading(
-        draw,
+      const keys = ['root', 'daemon', 'www-data', 'adm', 'none', 1, 'é b']
+      const args = { database, ...draw.someKeys(70, { key: keys, fail_key: [false, false, true] }) }
+      const map = `${draw.pick('', 'ansible_facts.')}getent_${database}`
+      return printResult(
         { getent: args },
-        `getent_${database}.daemon | default(0)`,
-        `ansible_facts.getent_${database}`,
+        draw.pick(map, `${map}.daemon | default(0)`, `'root' in ${map}`, `${map}['www-data'][1]`),
       )
     },
   },
-  set_fact: {
-    draw(draw) {
-      const value = draw.pick(
-        '{{ x | default([]) + [item ~ "!"] }}',
-        '{{ item }}',
-        'yes',
-        '{{ x | default({}) | combine({item: 1}) }}',
-      )
-      const loop = {
-        loop: draw.several(3, () => draw.pick('a', 'b', 'c')),
-        ...draw.someKeys(50, { when: ['item != "a"'] }),
-      }
-      const task = draw.chance(80)
-        ? { set_fact: { x: value }, ...loop }
-        : { set_fact: { x: draw.pick('no', '{{ 1 + 1 }}', [1]) } }
-      return { setup: [], tasks: [task, printTask("{{ x | default('undefined') }}")] }
-    },
-  },
+  set_fact: { ...onValues, draw: drawSetFact },
   include_vars: {
-    draw: draw => ({
-      setup: [],
-      vars: { ...draw.someKeys(50, { by_system: ['none'] }), family: draw.pick('Debian', 'RedHat') },
-      tasks: [
-        ...draw.several(2, () => ({
-          set_fact: { by_system: draw.pick('a', 'b') },
-          when: `family == '${draw.pick('Debian', 'RedHat')}'`,
-        })),
-        { include_vars: '{{ family }}.yml', ...draw.someKeys(50, { when: ['family == "Debian"'] }) },
-        printTask('{{ by_system }}'),
-      ],
-    }),
+    ...onValues,
+    draw(draw) {
+      const drawFamily = (): string => draw.pick('Debian', 'RedHat', 'Suse', 'Empty')
+      const drawInclude = (): Arguments => ({
+        include_vars: draw.pick('{{ family }}.yml', { file: `vars/${drawFamily()}.yml` }),
+        ...draw.someKeys(30, { when: ['family == "Debian"'] }),
+      })
+      const setFact = { set_fact: { by_system: 'a' }, when: `family == '${drawFamily()}'` }
+      return {
+        setup: [],
+        vars: { ...draw.someKeys(50, { by_system: ['none'] }), family: drawFamily() },
+        tasks: [
+          ...draw.several(1, () => draw.pick(setFact, drawInclude())),
+          drawInclude(),
+          printTask('{{ by_system | default(0) }} {{ other | default(0) }} {{ ports | default(0) }}'),
+        ],
+      }
+    },
   },
   setup: {
+    ...onValues,
     isSlow: true,
     draw: () => ({
       setup: [],
       tasks: [
         { setup: { gather_subset: ['min', 'hardware', 'network'] } },
-        { template: { src: 'facts.j2', dest: `${FOLDER}/f`, mode: '0644' } },
+        { template: { src: 'facts.j2', dest: FILE, mode: '0644' } },
       ],
     }),
   },
   assert: {
+    ...onValues,
     failsAlike: true,
     draw: draw => ({
-      setup: [],
-      vars: { n: draw.below(3) },
-      tasks: [{ assert: { that: draw.pick('n > 1', ['n', 'n != 2'], 'm is defined') } }],
+      ...callModule('assert', {
+        that: draw.pick(drawCondition(draw), [drawCondition(draw), drawCondition(draw)]),
+        ...draw.someKeys(15, { fail_msg: AWKWARD_TEXTS, success_msg: ['fine'], quiet: [true] }),
+      }),
+      vars: drawVariables(draw),
     }),
   },
   fail: {
+    ...onValues,
     failsAlike: true,
     draw: draw => ({
       setup: [],
-      vars: { n: draw.below(3) },
-      tasks: [{ fail: { msg: 'no' }, when: draw.pick('n > 1', 'not n') }],
+      vars: drawVariables(draw),
+      tasks: [
+        { fail: draw.someKeys(80, { msg: ['n is {{ n }}', ...AWKWARD_TEXTS] }), when: drawCondition(draw) },
+      ],
     }),
   },
   uri: {
-    machine: WITH_DOWNLOADS,
-    draw: draw =>
-      draw.chance(50)
-        ? drawReading(
-            draw,
-            { uri: { url: `${URL}/latest`, return_content: true }, delegate_to: 'localhost' },
-            'r.content | trim',
-          )
-        : callModule(
-            'uri',
-            draw.pick<Arguments[]>({ url: `${URL}/latest` }, { url: `${URL}/none`, status_code: 404 }),
-          ),
+    onlyReads: true,
+    failsAlike: true,
+    machine: WITH_FIXTURES,
+    draw(draw) {
+      const url = `${URL}/${draw.pick('latest', 'latest?a=[1]&b={c}', 'a%20b', 'none', 'app/bin')}`
+      const options = draw.fewKeys(2, {
+        method: ['GET'],
+        timeout: [5],
+        validate_certs: [false],
+        status_code: [200, '404'],
+      })
+      if (draw.chance(70)) return callModule('uri', { url, ...options })
+      return printResult({ uri: { url, return_content: true }, delegate_to: 'localhost' }, 'r.content | trim')
+    },
   },
 }
