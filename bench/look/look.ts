@@ -71,9 +71,10 @@ async function measureLab(
     // The first run of each command fills the cache of compiled code.
     for (const verb of VERBS) await timeCommand(verb, playbook, directory)
     const idleRates = await measureIdleRates(lab)
-    for (const roundTripMs of [0, DELAY_MS]) {
-      await wire.set(roundTripMs)
-      for (let round = 0; round < rounds; round++)
+    // Runs with and without delay take turns, so that a busy moment does not count as the cost of the delay.
+    for (let round = 0; round < rounds; round++) {
+      for (const roundTripMs of [0, DELAY_MS]) {
+        await wire.set(roundTripMs)
         for (const verb of VERBS)
           record({
             verb,
@@ -81,6 +82,7 @@ async function measureLab(
             roundTripMs,
             ...(await timeOnLab(lab, idleRates, verb, playbook, directory)),
           })
+      }
     }
   } finally {
     await wire.set(0)

@@ -10,6 +10,10 @@ export interface ErrorHint {
 export const errorHints: readonly ErrorHint[] = [
   ...serviceErrorHints,
   {
+    pattern: /client version [\d.]+ is too (old|new)|requires API version [\d.]+, but the Docker daemon/,
+    hint: "Docker Engine refuses the API version that its client asks for. If DOCKER_API_VERSION is set for this login, unset it. Otherwise the client, or the installer that ran, does not fit the engine's version: compare them with `docker version` on the host",
+  },
+  {
     pattern: /replicas that are not working correctly|Unhealthy replicas:/,
     hint: 'another DTR replica is unhealthy, or was destroyed without being removed from DTR. A replica can only join if all others are healthy: repair or remove that replica first, and never use --unsafe-join',
   },

@@ -1,6 +1,7 @@
 import type { Exit } from './fact.ts'
 
 export interface HttpResponse {
+  readonly url: string
   readonly status: number
   /** Header values by lower-case name. */
   readonly headers: ReadonlyMap<string, string>
@@ -15,6 +16,7 @@ export interface HttpResponse {
 export interface Shortcut {
   /** A command that passes further arguments on to curl. It fails on a host that cannot make these requests. */
   readonly curl: readonly string[]
+  /** Empty if the `curl` command adds URLs that only the host knows. `toExit` then gets all responses. */
   readonly urls: readonly string[]
   /** True if the HTTP requests are faster only when combined with those of other queries. */
   readonly onlyIfShared?: true

@@ -2,10 +2,16 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { products } from '../../src/catalog/index.ts'
+import { combineHttpQueries } from '../../src/hosts/protocol/httpAnswers.ts'
 import { quote } from '../../src/plan/quote.ts'
 import type { Json } from '../../src/plan/step.ts'
 import { indexFactDefinitions } from '../../src/workflow/reach/connect.ts'
-import { type EngineRecording, recordingsFolder, type Scene } from '../catalog/docker/engineRecordings.ts'
+import {
+  type EngineRecording,
+  recordingsFolder,
+  type Refusals,
+  type Scene,
+} from '../catalog/docker/engineRecordings.ts'
 import { sleep } from './command.ts'
 import { type LabHost, labOf } from './harness.ts'
 import { currentLayout } from './up.ts'
@@ -29,6 +35,8 @@ const QUERIES: readonly (readonly [string, Json?])[] = [
   ...['docker.swarm', 'swarm.settings', 'docker.nodes', 'docker.members'].map(name => [name] as const),
   ...['ucp.node', 'ucp.front', 'ucp.license', 'ucp.deploying', 'ucp.remains'].map(name => [name] as const),
   ...['dtr.replica', 'dtr.helper', 'dtr.ports'].map(name => [name] as const),
+  ['docker.services'],
+  ...['all', 'some'].map(tag => ['images.listed', { image: `docker/ucp:${tag}` }] as const),
 ]
 
 const MAKE_OBJECTS = `set -e
@@ -45,6 +53,17 @@ docker volume create ucp-kv
 docker volume create --opt type=nfs --opt device=:/export --opt o=addr=127.0.0.1,rw,sync dtr-registry-nfs-${ID}
 docker network create dtr-br`
 
+const LIST_IMAGES = `mkdir -p /var/lib/runbook/images && cd /var/lib/runbook/images
+echo docker/ucp-agent:3.2.6 >docker+ucp:all
+printf '%s\\n' docker/ucp-auth:3.2.6 docker/ucp-agent:3.2.6 docker/ucp-agent:3.2.7 >docker+ucp:some`
+
+/** Starts tasks that count, a task of UCP that does not, and a task that has ended. */
+const START_SERVICES = `set -e
+create() { name=$1; shift; docker service create --detach --no-resolve-image --name "$name" "$@"; }
+create web --replicas 2 docker/ucp-agent:3.2.6 /bin/busybox sleep 9999
+create ucp-agent --mode global docker/ucp-agent:3.2.6 /bin/busybox sleep 9999
+create once --restart-condition none docker/ucp-agent:3.2.6 /bin/busybox true`
+
 const STORE_LICENSES = `set -e
 for year in 2 10; do
   signed=$(printf '{"payload":"%s"}' "$(printf '{"expiration":"%s-01-01T00:00:00Z"}' $((2030 + year)) | base64 -w 0)" | base64 -w 0)
@@ -53,29 +72,50 @@ done`
 
 const facts = indexFactDefinitions(products)
 
-async function recordScene(host: LabHost, queries = QUERIES): Promise<Scene> {
+async function recordScene(host: LabHost, queries = QUERIES, env = ''): Promise<Scene> {
   const responses: Record<string, string> = {}
   const client: Scene['client'][number][] = []
   for (const [fact, args] of queries) {
     const { argv = [], shortcut } = facts.get(fact)?.probe(args) ?? {}
+    const [request] = shortcut?.urls.length === 0 ? combineHttpQueries([{ argv: [], env: {}, shortcut }]) : []
+    if (request) responses[JSON.stringify([fact, args])] = (await host.enter(request.line.argv)).out
     for (const url of shortcut?.urls ?? [])
       responses[url] ??= (await host.enter([...(shortcut?.curl ?? []), '-sgi', '--max-time', '30', url])).out
-    const { code, out, err } = await host.enter(['sh', '-c', (argv as string[]).map(quote).join(' ')])
+    const { code, out, err } = await host.enter(['sh', '-c', env + (argv as string[]).map(quote).join(' ')])
     client.push({ fact, ...(args !== undefined && { args }), exit: { code, stdout: out, stderr: err } })
   }
   return { responses, client }
 }
 
+/** Records how the engine refuses an API version: to curl, and to a client that is pinned to that version. */
+async function recordRefusals(host: LabHost, apiVersion: string, queries: typeof QUERIES): Promise<Refusals> {
+  const url = `http://localhost/v${apiVersion}/info`
+  const { out } = await host.enter(['curl', '-si', '--unix-socket', '/var/run/docker.sock', url])
+  return {
+    response: out,
+    client: (await recordScene(host, queries, `DOCKER_API_VERSION=${apiVersion} `)).client,
+  }
+}
+
 async function recordEngine(first: LabHost, second: LabHost, origin: string): Promise<void> {
+  for (const host of [first, second]) await host.must(LIST_IMAGES)
   const scenes: Record<string, Scene> = { empty: await recordScene(first) }
   await first.must(MAKE_OBJECTS)
   await first.must(`docker swarm init --advertise-addr ${first.address} && ${STORE_LICENSES}`)
+  await first.must(START_SERVICES)
+  await sleep(10_000)
   const token = await first.must('docker swarm join-token --quiet worker')
   await second.must(`docker swarm join --token ${token} ${first.address}`)
-  await first.must(`docker node update --label-add disk=ssd --availability drain ${first.name}`)
+  await first.must(`docker node update --label-add disk=ssd --availability pause ${first.name}`)
   await sleep(3000)
-  scenes['manager'] = await recordScene(first)
-  scenes['worker'] = await recordScene(second)
+  const id = await first.must(`docker info --format '{{.Swarm.NodeID}}'`)
+  const withTasks = [...QUERIES, ...[id, 'gone'].map(node => ['docker.tasks', { id: node }] as const)]
+  scenes['manager'] = await recordScene(first, withTasks)
+  scenes['worker'] = await recordScene(second, withTasks)
+  const refusals = {
+    'too old': await recordRefusals(first, '1.11', withTasks),
+    'too new': await recordRefusals(first, '1.99', withTasks),
+  }
   await first.must(`docker node promote ${second.name} && docker swarm update --autolock`)
   await sleep(8000)
   await second.must('systemctl restart docker')
@@ -91,6 +131,7 @@ async function recordEngine(first: LabHost, second: LabHost, origin: string): Pr
   const recording: EngineRecording = {
     source: `Docker Engine ${version} and its client, from ${origin}`,
     scenes,
+    refusals,
   }
   writeFileSync(
     join(recordingsFolder, `${version.replace(/[+~].*/, '')}.json.gz`),

@@ -9,13 +9,13 @@ import { getProperty, parseJson } from '../os/text.ts'
  */
 
 /** Shell code that exits unless `docker` talks to the standard socket. A wrapper script such as podman-docker may not. */
-const REQUIRE_STANDARD_SOCKET = `[ -S /var/run/docker.sock ] && client=$(command -v docker) || exit 3
+export const REQUIRE_STANDARD_SOCKET = `[ -S /var/run/docker.sock ] && client=$(command -v docker) || exit 3
 read -r first <"$client"
 case $first in '#!'*) exit 3 ;; esac`
 
-const CURL = 'curl -q --noproxy localhost --unix-socket /var/run/docker.sock'
+export const SOCKET_CURL = 'curl -q --noproxy localhost --unix-socket /var/run/docker.sock'
 
-const ENGINE_CURL = ['sh', '-c', `${REQUIRE_STANDARD_SOCKET}\nexec ${CURL} "$@"`, 'runbook-docker-api']
+const ENGINE_CURL = ['sh', '-c', `${REQUIRE_STANDARD_SOCKET}\nexec ${SOCKET_CURL} "$@"`, 'runbook-docker-api']
 
 /** Major versions of Docker Engine whose API responses are parsed directly. Other versions use the docker CLI. */
 const KNOWN_ENGINES = { oldest: 17, newest: 29 }
@@ -51,7 +51,7 @@ export function createEngineApiShortcut(
 }
 
 /** Reads the version from a header such as `Server: Docker/20.10.24 (linux)`. Podman does not send that header. */
-function isFromKnownEngine({ headers }: HttpResponse): boolean {
+export function isFromKnownEngine({ headers }: HttpResponse): boolean {
   const major = Number(/^Docker\/(\d+)\./.exec(headers.get('server') ?? '')?.[1])
   return major >= KNOWN_ENGINES.oldest && major <= KNOWN_ENGINES.newest
 }
@@ -100,7 +100,7 @@ export function requireJsonArray(jsonArray: Json | undefined): readonly Json[] {
  * To stop at the first event, curl writes to /dev/full: that write fails, and curl exits with code 23.
  */
 const AWAIT_EVENT_SCRIPT = `${REQUIRE_STANDARD_SOCKET}
-${CURL} -sfN --max-time 10 -o /dev/full "http://localhost/events?since=$(($(date +%s) - 1))&$1"
+${SOCKET_CURL} -sfN --max-time 10 -o /dev/full "http://localhost/events?since=$(($(date +%s) - 1))&$1"
 [ $? = 23 ]`
 
 function wakeOnEvent(filters: { readonly [key: string]: readonly string[] }): readonly string[] {

@@ -85,6 +85,31 @@ export const ownLabelsShortcut = createEngineApiShortcut(['/info', '/nodes'], (i
   return ownNode === undefined ? undefined : [JSON.stringify(getNestedField(ownNode, 'Spec.Labels') ?? null)]
 })
 
+export const serviceNamesShortcut = createEngineApiShortcut(['/services'], services =>
+  requireJsonArray(services).map(service => requireStringField(service, 'Spec.Name')),
+)
+
+/**
+ * Replaces `docker node ps`. Names only the tasks of UCP's services; the others get their service's id.
+ * A wait that polls only this query keeps the CLI, because the API sends the whole specification of every task.
+ */
+export function listTasksViaApi(nodeId: string): Shortcut {
+  const paths = [
+    `/nodes/${encodeURIComponent(nodeId)}`,
+    `/tasks?${filterParameter({ node: [nodeId] })}`,
+    `/services?${filterParameter({ name: ['ucp-'] })}`,
+  ]
+  const shortcut = createEngineApiShortcut(paths, (_, tasks, ucpServices) =>
+    requireJsonArray(tasks).map(task => {
+      const serviceId = requireStringField(task, 'ServiceID')
+      const service = requireJsonArray(ucpServices).find(other => getProperty(other, 'ID') === serviceId)
+      const state = requireStringField(task, 'Status.State').replace(/^./, letter => letter.toUpperCase())
+      return `${requireStringField(service, 'Spec.Name', serviceId)}|${state}`
+    }),
+  )
+  return { ...shortcut, onlyIfShared: true }
+}
+
 export function readJoinTokenViaApi(role: string): Shortcut {
   return createEngineApiShortcut(['/swarm'], swarm => [
     requireStringField(swarm, role === 'manager' ? 'JoinTokens.Manager' : 'JoinTokens.Worker'),

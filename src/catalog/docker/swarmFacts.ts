@@ -15,7 +15,9 @@ import { type Node, classifyNodeState } from './nodeState.ts'
 import {
   listConfigNamesViaApi,
   readJoinTokenViaApi,
+  listTasksViaApi,
   membersShortcut,
+  serviceNamesShortcut,
   listNetworksViaApi,
   nodeListShortcut,
   ownLabelsShortcut,
@@ -264,6 +266,7 @@ export const nodeTasksFact: Fact<{ readonly running: number }> = {
       ...['docker', 'node', 'ps', '--no-trunc', '--format', '{{.Name}}|{{.CurrentState}}'],
       requireStringArg(args, 'id'),
     ],
+    shortcut: listTasksViaApi(requireStringArg(args, 'id')),
   }),
   parse(exit, args) {
     if (isNotSwarmManager(exit)) return null
@@ -362,7 +365,10 @@ export const swarmServicesFact: Fact<readonly string[]> = {
   about:
     "Names of the swarm's services except UCP's own, read on a manager; null on a host that is not a manager.",
   scope: 'cluster',
-  probe: () => ({ argv: ['docker', 'service', 'ls', '--format', '{{.Name}}'] }),
+  probe: () => ({
+    argv: ['docker', 'service', 'ls', '--format', '{{.Name}}'],
+    shortcut: serviceNamesShortcut,
+  }),
   parse(exit) {
     if (isNotSwarmManager(exit)) return null
     if (exit.code !== 0) return undefined

@@ -2,6 +2,7 @@ import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { isProgramMissing, requireStringArg } from '../os/text.ts'
 import { listScript } from './scripts.ts'
+import { inspectListedImagesViaApi } from './shortcuts.ts'
 
 /** Whether a host has all images that a UCP or DTR installer lists. */
 export const releaseImagesFact: Fact<{ readonly complete: boolean; readonly missing: readonly string[] }> = {
@@ -12,6 +13,7 @@ export const releaseImagesFact: Fact<{ readonly complete: boolean; readonly miss
   scope: 'host',
   probe: args => ({
     argv: ['sh', '-c', listScript, 'runbook-images-listed', requireStringArg(args, 'image')],
+    shortcut: inspectListedImagesViaApi(requireStringArg(args, 'image')),
   }),
   parse(exit) {
     const errors = exit.stderr.split('\n').filter(line => line.trim() !== '')

@@ -2,7 +2,7 @@
  * Shell code that sets `$list` to the file that caches which images the UCP or DTR installer $1 needs.
  * Reading this file is faster than asking the installer.
  */
-const FIND_IMAGE_LIST = `lists=$HOME/.runbook/images
+export const FIND_IMAGE_LIST = `lists=$HOME/.runbook/images
 [ ! -O /var/lib/runbook ] || lists=/var/lib/runbook/images
 list=$lists/$(printf %s "$1" | tr / +)`
 

@@ -41,36 +41,37 @@ export function combineHttpQueries(lines: readonly CommandLine[]): readonly Comb
 
 /** Splits the output of a multi-URL curl call into a result per query. An unanswered query gets undefined. */
 export function splitCurlOutputIntoQueryResults(
-  { urls, members }: CombinedCurlRequest,
+  { members }: CombinedCurlRequest,
   exit: Exit,
 ): readonly (Exit | undefined)[] {
   // Require an empty stderr as well as exit code 0. With several URLs, curl's exit code reflects only the last URL.
-  const responses = exit.code === 0 && exit.stderr === '' ? parseCurlResponses(urls, exit.stdout) : undefined
+  const responses = exit.code === 0 && exit.stderr === '' ? parseCurlResponses(exit.stdout) : undefined
   return members.map(({ shortcut }) => {
-    const queryResponses = shortcut?.urls.flatMap(url => responses?.get(url) ?? []) ?? []
-    return queryResponses.length === shortcut?.urls.length
-      ? shortcut.toExit(queryResponses)
+    const urls = shortcut?.urls ?? []
+    const own =
+      urls.length === 0 ? responses : urls.map(url => responses?.find(response => response.url === url))
+    return own?.every(response => response !== undefined)
+      ? shortcut?.toExit(own)
       : shortcut?.toExitWithoutResponses?.(exit.stdout)
   })
 }
 
-/** Returns the responses by URL, up to the first one that is incomplete. */
-function parseCurlResponses(urls: readonly string[], curlOutput: string): ReadonlyMap<string, HttpResponse> {
-  const responses = new Map<string, HttpResponse>()
+/** Returns undefined if there is no response, or if one is incomplete. */
+function parseCurlResponses(curlOutput: string): readonly HttpResponse[] | undefined {
+  const responses: HttpResponse[] = []
   let offset = 0
-  for (const url of urls) {
+  do {
     const end = curlOutput.indexOf(END_MARK, offset)
-    const trailer = `${END_MARK}${url}\n`
-    const response =
-      end >= 0 && curlOutput.startsWith(trailer, end) && parseResponse(curlOutput.slice(offset, end))
-    if (!response) break
-    responses.set(url, response)
-    offset = end + trailer.length
-  }
+    const urlEnd = curlOutput.indexOf('\n', end + END_MARK.length)
+    const response = end >= 0 && urlEnd >= 0 && parseResponse(curlOutput.slice(offset, end))
+    if (!response) return undefined
+    responses.push({ ...response, url: curlOutput.slice(end + END_MARK.length, urlEnd) })
+    offset = urlEnd + 1
+  } while (offset < curlOutput.length)
   return responses
 }
 
-function parseResponse(text: string): HttpResponse | undefined {
+function parseResponse(text: string): Omit<HttpResponse, 'url'> | undefined {
   const headEnd = text.indexOf('\r\n\r\n')
   const [statusLine = '', ...headerLines] = text.slice(0, Math.max(0, headEnd)).split('\r\n')
   const status = /^HTTP\/[\d.]+ ([2-5]\d\d)\b/.exec(statusLine)?.[1]

@@ -1,4 +1,7 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
+import { errorHints } from '../../../src/catalog/errorHints.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { formatPorts } from '../../../src/catalog/docker/containerListing.ts'
 import { findPublishedPort } from '../../../src/catalog/dtr/containers.ts'
@@ -9,7 +12,7 @@ import {
 import type { Exit } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { indexFactDefinitions } from '../../../src/workflow/reach/connect.ts'
-import { listRecordedVersions, readRecording, type Scene } from './engineRecordings.ts'
+import { listRecordedVersions, readRecording, recordingsFolder, type Scene } from './engineRecordings.ts'
 
 const facts = indexFactDefinitions(products)
 const LEFT_TO_THE_CLIENT = Symbol('left to the client')
@@ -21,11 +24,27 @@ function parse(fact: string, args: Json | undefined, exit: Exit): Json | undefin
 /** Returns the answer that a fact gets from the output of curl for each URL. */
 function answerByShortcut(fact: string, args: Json | undefined, responses: Scene['responses']) {
   const { shortcut } = facts.get(fact)?.probe(args) ?? {}
-  const [request] = combineHttpQueries([{ argv: [], env: {}, ...(shortcut && { shortcut }) }])
+  const line = { argv: [], env: {}, ...(shortcut && { shortcut }) }
+  const [request] = combineHttpQueries([line, line])
   if (!request) throw new Error(`${fact} has no shortcut`)
-  const stdout = request.urls.map(url => `${responses[url] ?? ''}\n\u0002${url}\n`).join('')
+  const stdout =
+    responses[JSON.stringify([fact, args])] ??
+    request.urls.map(url => `${responses[url] ?? ''}\n\u0002${url}\n`).join('')
   const [exit] = splitCurlOutputIntoQueryResults(request, { code: 0, stdout, stderr: '' })
   return exit === undefined ? LEFT_TO_THE_CLIENT : parse(fact, args, exit)
+}
+
+function respondTo(
+  fact: string,
+  args: Json | undefined,
+  respond: (url: string) => string,
+): Scene['responses'] {
+  return Object.fromEntries(
+    facts
+      .get(fact)
+      ?.probe(args)
+      .shortcut?.urls.map(url => [url, respond(url)]) ?? [],
+  )
 }
 
 describe.each(listRecordedVersions())('engine %s', version => {
@@ -39,6 +58,80 @@ describe.each(listRecordedVersions())('engine %s', version => {
         )
     },
   )
+
+  it.each(Object.entries(readRecording(version).refusals))(
+    'an API version that is %s answers no question, and is explained',
+    (_, { client, response }) => {
+      for (const { fact, args, exit } of client) {
+        expect(parse(fact, args, exit), fact).toBeUndefined()
+        // A refused `docker info --format` makes the client of 20.10 crash or print no reason.
+        if (facts.get(fact)?.probe(args).argv[1] !== 'info')
+          expect(errorHints.find(({ pattern }) => pattern.test(exit.stderr))?.hint, fact).toContain(
+            'DOCKER_API_VERSION',
+          )
+        expect(
+          answerByShortcut(
+            fact,
+            args,
+            respondTo(fact, args, () => response),
+          ),
+          fact,
+        ).toBe(LEFT_TO_THE_CLIENT)
+      }
+    },
+  )
+})
+
+describe('published responses of engines that were not recorded', () => {
+  const published = JSON.parse(readFileSync(join(recordingsFolder, 'published.json'), 'utf8')) as {
+    readonly [version: string]: readonly { readonly path: string; readonly body: Json }[]
+  }
+  const leader = { role: 'manager', state: 'ready', reachability: 'reachable', leader: true }
+  const nginx = { health: null, image: 'nginx:alpine' }
+
+  it.each<[string, string, Json, Json]>([
+    ['17.06.0-ce', 'docker.nodes', {}, [{ hostname: 'swarm-manager', ...leader }]],
+    ['17.06.0-ce', 'docker.members', {}, [{ address: '168.0.32.137', os: 'linux' }]],
+    ['17.06.0-ce', 'docker.tasks', { id: 'any' }, { running: 1 }],
+    ['18.06.1-ce', 'docker.swarm', {}, { state: 'inactive', manager: false, managers: [] }],
+    [
+      '19.03.11',
+      'docker.nodes',
+      {},
+      [{ role: 'manager', leader: false }, leader, { role: 'worker', reachability: null }],
+    ],
+    ['19.03.11', 'docker.members', {}, [3, 1, 4].map(last => ({ address: `10.0.232.${last}` }))],
+    ['19.03.11', 'docker.services', {}, ['mon_cadvisor', 'mon_node-exporter']],
+    ['19.03.11', 'docker.tasks', { id: 'any' }, { running: 1 }],
+    ['29.7.2', 'docker.engine', { wanted: '29' }, { version: '29.7.2', running: true, asWanted: true }],
+    [
+      '29.7.2',
+      'docker.containers',
+      { prefix: '' },
+      {
+        intrus: { up: true, ...nginx },
+        web1: { up: false, ...nginx },
+        'apirest-netbox-1': { up: true, health: 'healthy' },
+      },
+    ],
+    [
+      '29.7.2',
+      'docker.container',
+      { name: 'web1' },
+      { state: 'exited', labels: { 'adminapi.managed': 'true' } },
+    ],
+  ])('%s: %s', (version, fact, args, expected) => {
+    const responses = respondTo(fact, args, url => {
+      const { body = [] } = published[version]?.find(({ path }) => path === new URL(url).pathname) ?? {}
+      return `HTTP/1.1 200 OK\r\nServer: Docker/${version} (linux)\r\n\r\n${JSON.stringify(body)}`
+    })
+    expect(answerByShortcut(fact, args, responses)).toMatchObject(expected as object)
+  })
+
+  it('29.7.2: a port that is not published has an empty address, and is left out', () => {
+    const containers = published['29.7.2']?.find(({ path }) => path === '/containers/json')?.body as Json[]
+    expect(containers.map(formatPorts)).toEqual(['', '', '127.0.0.1:8080->8080/tcp'])
+  })
 })
 
 describe('responses that are not understood', () => {

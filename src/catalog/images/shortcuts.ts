@@ -1,0 +1,36 @@
+import type { Shortcut } from '../../plan/shortcut.ts'
+import { isFromKnownEngine, REQUIRE_STANDARD_SOCKET, SOCKET_CURL } from '../docker/engineApi.ts'
+import { FIND_IMAGE_LIST } from './scripts.ts'
+
+const URL_PREFIX = 'http://localhost/images/'
+const URL_SUFFIX = '/json'
+
+/** Asks the engine about each image that installer $1 needs, and prints only the headers. Further arguments go to curl. */
+const INSPECT_LISTED_IMAGES = `${REQUIRE_STANDARD_SOCKET}
+${FIND_IMAGE_LIST}
+[ -f "$list" ] || exit 3
+shift
+while read -r name || [ -n "$name" ]; do
+  [ -z "$name" ] || set -- "$@" --output /dev/null "${URL_PREFIX}$name${URL_SUFFIX}"
+done <"$list"
+exec ${SOCKET_CURL} --dump-header - "$@"`
+
+/** Replaces `listScript` with requests to the Engine API. */
+export function inspectListedImagesViaApi(installerImage: string): Shortcut {
+  return {
+    curl: ['sh', '-c', INSPECT_LISTED_IMAGES, 'runbook-images-api', installerImage],
+    urls: [],
+    toExit(responses) {
+      if (!responses.every(response => isFromKnownEngine(response) && [200, 404].includes(response.status)))
+        return undefined
+      const missing = responses
+        .filter(({ status }) => status === 404)
+        .map(({ url }) => url.slice(URL_PREFIX.length, -URL_SUFFIX.length))
+      return {
+        code: missing.length === 0 ? 0 : 1,
+        stdout: `listed=${responses.length}\n${'there\n'.repeat(responses.length - missing.length)}`,
+        stderr: missing.map(name => `Error: No such image: ${name}\n`).join(''),
+      }
+    },
+  }
+}
