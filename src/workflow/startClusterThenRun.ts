@@ -4,20 +4,34 @@ import type { Survey } from './reach/survey.ts'
 import { exits } from './terminal/exit.ts'
 import type { Io } from './terminal/io.ts'
 
+const STOPPED_ENGINE_CODES = ['RB1101', 'RB1102']
 /** Codes of the planning errors that can occur merely because the cluster is stopped. */
-const STOPPED_CLUSTER_CODES = ['RB1101', 'RB1102', 'RB0884', 'RB0885', 'RB0888', 'RB0893']
+const STOPPED_CLUSTER_CODES = [...STOPPED_ENGINE_CODES, 'RB0884', 'RB0885', 'RB0888', 'RB0893']
 
 /** Plans and runs a request, and returns the exit code. If the cluster is stopped, first runs a separate plan to start it. */
-export async function startClusterThenRun(request: PlanRequest, args: RunArgs, io: Io): Promise<number> {
+export function startClusterThenRun(request: PlanRequest, args: RunArgs, io: Io): Promise<number> {
+  // Start the cluster first if planning failed because it is stopped, or if a DTR replica is to join. A replica cannot
+  // join while another one is dead, and only a running cluster shows which replicas are dead.
+  const needsRunningCluster = ({ findings, plan }: Survey): boolean =>
+    findings.some(({ code }) => STOPPED_CLUSTER_CODES.includes(code)) ||
+    plan.steps.some(({ kind }) => kind === 'dtr.join')
+  // Only running managers can tell whether the swarm still counts on a stopped manager that has left the playbook.
+  const needsMoreEngines = ({ findings }: Survey): boolean =>
+    findings.some(({ code }) => STOPPED_ENGINE_CODES.includes(code))
+  return startIfStoppedThenRun([needsRunningCluster, needsMoreEngines], request, args, io)
+}
+
+async function startIfStoppedThenRun(
+  [needsStart, ...laterReasons]: readonly ((survey: Survey) => boolean)[],
+  request: PlanRequest,
+  args: RunArgs,
+  io: Io,
+): Promise<number> {
   const { topology, without: lost } = request.playbook
   const cluster = { isStopped: false }
-  const defer = ({ findings, facts, plan }: Survey): boolean => {
-    // Start the cluster first if planning failed because it is stopped, or if a DTR replica is to join. A replica cannot
-    // join while another one is dead, and only a running cluster shows which replicas are dead.
-    const needsRunningCluster =
-      findings.some(({ code }) => STOPPED_CLUSTER_CODES.includes(code)) ||
-      plan.steps.some(({ kind }) => kind === 'dtr.join')
-    cluster.isStopped = needsRunningCluster && powerCut.applies({ topology, facts, lost }).length === 0
+  const defer = (survey: Survey): boolean => {
+    cluster.isStopped =
+      needsStart?.(survey) === true && powerCut.applies({ topology, facts: survey.facts, lost }).length === 0
     return cluster.isStopped
   }
   const first = await planAndRun({ ...request, defer }, args, io)
@@ -33,5 +47,5 @@ export async function startClusterThenRun(request: PlanRequest, args: RunArgs, i
     io,
   )
   if (startup.code !== exits.ok || args.dryRun) return startup.code
-  return (await planAndRun(request, args, io)).code
+  return startIfStoppedThenRun(laterReasons, request, args, io)
 }

@@ -1,5 +1,6 @@
 import { activateNode, renewCertificates } from './damage.ts'
-import { fitPlaybookToBackup, leaveOldSwarm } from './data.ts'
+import { fitPlaybookToBackup, isOutsideWorkingSwarm } from './data.ts'
+import { forceLeave } from './secondSwarm.ts'
 import { listManagers, savePlaybook, type Site, withKey } from './site.ts'
 
 /** Something that the program asks a person to decide and to do. `act` returns false if there is nothing to do. */
@@ -42,7 +43,23 @@ const requests: readonly Request[] = [
   {
     answer: 'clears a locked swarm off a removed node',
     pattern: /host (\w+) has swarm data that is locked/g,
-    act: leaveOldSwarm,
+    act: (site, host) => isOutsideWorkingSwarm(site, host) && forceLeave(site, host),
+  },
+  {
+    answer: 'discards the writes of a second swarm',
+    pattern: /may be discarded, run docker swarm leave --force on ([\w, ]+)/g,
+    act: (site, hosts) => hosts.split(', ').filter(host => forceLeave(site, host)).length > 0,
+  },
+  {
+    answer: 'names the engine version that hosts or a backup already have',
+    pattern: /set docker\.version to (?:the installed version, )?((\d+\.\d+)\.\d+)/g,
+    act(site, release, version) {
+      const docker = { version, install: { manager: 'apt', packages: [`docker.io=${release}`] } }
+      const isNewer = Number(version) > Number(site.playbook.docker?.version)
+      if (!isNewer || !editAccepted(site, 'docker', docker)) return false
+      site.acceptedPlaybook = site.playbook
+      return true
+    },
   },
   {
     answer: 'makes the playbook fit a backup',

@@ -3,7 +3,6 @@ import { join } from 'node:path'
 import { createHash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { BackupSet } from '../../src/catalog/backup/set.ts'
-import { dockerModel } from '../../src/catalog/docker/model.ts'
 import {
   findNodeOfHost,
   findSwarmOfHost,
@@ -93,10 +92,14 @@ export function noteBackups(site: Site): void {
   for (const set of listSets()) site.backedUp[set] ??= [...site.acknowledged]
 }
 
+export function listDataInNewestBackup(site: Site): readonly string[] {
+  const newest = listSets().findLast(set => existsSync(join(backupsFolder, set, 'SHA256SUMS')))
+  return site.backedUp[newest ?? ''] ?? []
+}
+
 /** After the loss of all copies, only the data in the newest complete backup can come back. */
 export function forgetDataSinceBackup(site: Site): void {
-  const newest = listSets().findLast(set => existsSync(join(backupsFolder, set, 'SHA256SUMS')))
-  site.acknowledged = [...(site.backedUp[newest ?? ''] ?? [])]
+  site.acknowledged = [...listDataInNewestBackup(site)]
   site.hasLostData = true
 }
 
@@ -129,14 +132,12 @@ export function isStorageForgotten({ simulation, playbook, acceptedPlaybook }: S
   return isMoved && Object.values(simulation.hosts).every(({ state }) => state['registry'] === undefined)
 }
 
-/** Does what `docker swarm leave --force` does, on a host that was removed from the working swarm. Returns false for other hosts. */
-export function leaveOldSwarm(site: Site, host: string): boolean {
+/** True if a swarm works, and the host is not one of its nodes. */
+export function isOutsideWorkingSwarm(site: Site, host: string): boolean {
   const { simulation } = site
   const working = findWorkingSwarm(site)
   const isMember = findSwarmOfHost(simulation, host)?.swarm === working && findNodeOfHost(simulation, host)
-  if (!working || isMember) return false
-  const answer = dockerModel({ argv: ['docker', 'swarm', 'leave', '--force'], env: {} }, host, simulation)
-  return (answer && 'finish' in answer ? answer.finish(simulation) : answer)?.code === 0
+  return working !== undefined && !isMember
 }
 
 /** Stores the swarm's unlock key where the playbook expects it, as an operator does after turning on autolock. */

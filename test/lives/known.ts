@@ -100,4 +100,36 @@ export const knownLives: { readonly [promise: string]: string } = {
     'dtr-ha: set ucp.version "3.2.7"; apply; replace-disk m1; replace-disk m2; replace-disk m3',
   'DTR is restored into a UCP that has changed since the backup':
     'dtr-ha: set ucp.version "3.2.7"; apply; replace-disk m3; wipe-replica d1; wipe-replica d2; wipe-replica d3',
+  'a restore clears a removed manager that outlived the others':
+    'swarm-ha: power-off m3; follow-advice; replace-disk m1; replace-disk m2; power-on m3',
+  'the writes of a second swarm are not discarded unasked':
+    'swarm-ha: power-off m1; power-off m2; follow-advice; power-on m1; power-on m2',
+  'the plan says that a second swarm without a leader may have writes':
+    'swarm-ha: power-off m1; power-off m2; follow-advice; power-on m1; power-on m2; stop m2 docker',
+  'a second swarm on hosts without a role is reported':
+    'swarm-ha: power-off m1; power-off m2; follow-advice; power-on m1; power-on m2; set swarm.managers ["m3","m4","m5"]',
+  'a second swarm is not taken for the swarm whose manager is off':
+    'swarm-ha: power-off m1; power-off m2; follow-advice; power-off m3; power-on m1; power-on m2; follow-advice',
+  'a manager that was given up is the last resort':
+    'swarm-ha: power-off m1; power-off m2; follow-advice; replace-disk m3; replace-disk m2',
+  'a manager that was given up is not chosen as the survivor':
+    'swarm-ha: replace-disk m3; power-off m1; follow-advice; replace-disk m3',
+  'a dropped manager that is still listed is not promoted':
+    'swarm-ha: power-off m1; power-off m2; next-run fails 2 0; follow-advice',
+  'stopped managers that have left the playbook are started, not given up':
+    'swarm-ha: set swarm.managers ["m1"]; stop-engines',
+  'a locked manager that has left the playbook is unlocked':
+    'swarm-ha: set swarm.managers ["m1","m2","m4"]; set swarm.autolock true; apply; days-pass 40; power-cut',
+  'a manager is unlocked although another cannot join yet':
+    'swarm-ha: set swarm.managers ["m1","m2","m4"]; set swarm.autolock true; apply; set swarm.managers ["m1","m2","m5"]; reboot m2; stop m3 docker',
+  'no impossible backup is demanded before a dead manager is pruned':
+    'swarm-ha: set swarm.managers ["m1"]; replace-disk m3; days-pass 40',
+  'status names the engine version that a recovery has installed':
+    'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; set swarm.dataPathPort 7789; replace-disk m1; replace-disk m2',
+  'a restore onto a newer engine can be planned again':
+    'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; lose-all-hosts; next-run fails 22 0; follow-advice; replace-disk w1',
+  'a replaced run frees the hosts that its successor does not use':
+    'swarm-ha: set swarm.managers ["m1","m2","m3","m4","m5"]; apply; next-run killed 5 1; backup create; power-cut; set swarm.managers ["m1","m2","m3"]; replace-disk w1',
+  'an interrupted run gives way to the recipe that its new plan asks for':
+    'swarm-ha: set swarm.autolock true; apply; stop-engines; next-run host-dies 5 0; apply; replace-disk m1',
 }

@@ -5,6 +5,7 @@ import { endOutages, hostDamage, siteDamage } from './damage.ts'
 import { forgetDataSinceBackup, isStorageForgotten, listDataHosts, uploadData } from './data.ts'
 import type { Kind } from './kinds.ts'
 import { followAdvice, typeCommand } from './operator.ts'
+import { forgetUploadsLostTo } from './secondSwarm.ts'
 import {
   backupsFolder,
   createSite,
@@ -122,7 +123,7 @@ async function playEvent(terminal: Terminal, event: string, answered: string[]):
     const damage = hostDamage[name] ?? siteDamage[name]
     if (damage === undefined) throw new Error(`there is no event '${event}'`)
     const before = listDataHosts(site)
-    damage(site, first, rest.join(' '))
+    forgetUploadsLostTo(site, () => damage(site, first, rest.join(' ')))
     witness.disturbances++
     const after = listDataHosts(site)
     const isGroupGone = (['swarm', 'dtr'] as const).some(

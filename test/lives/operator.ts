@@ -3,6 +3,7 @@ import type { StatusReport } from '../../src/views/status.ts'
 import { exits } from '../../src/workflow/terminal/exit.ts'
 import { answerByHand } from './byHand.ts'
 import { listOutages } from './damage.ts'
+import { discardLateWrites } from './secondSwarm.ts'
 import { fileOf, savePlaybook } from './site.ts'
 import { KILLED, type Screen, type Terminal } from './terminal.ts'
 import { Violation } from './witness.ts'
@@ -61,7 +62,7 @@ function isWell({ next, health, rows, drift, findings, unreachable, run }: Statu
     next.every(line => line.startsWith('runbook drill plan ')) &&
     health.every(({ state }) => state === 'healthy') &&
     rows.every(({ state, source }) => state === 'ok' || source !== undefined) &&
-    findings.every(({ severity }) => severity !== 'error') &&
+    findings.every(({ severity, code }) => severity !== 'error' && code !== 'RB0544') &&
     drift.length + Object.keys(unreachable).length === 0 &&
     run === undefined
   )
@@ -95,6 +96,8 @@ export async function typeCommand(terminal: Terminal, line: string): Promise<Scr
   const isRefused = screen.plan?.findings.some(({ finding }) => finding.severity === 'error') !== false
   const isApply =
     /^runbook (apply|restore) |--replan/.test(line) && !kinds.some(kind => kind.endsWith('.awake'))
+  for (const { finding } of isRefused ? [] : screen.plan.findings)
+    if (finding.code === 'RB0542') discardLateWrites(terminal.site, finding.host ?? '')
   if (isApply && !isRefused) terminal.site.acceptedPlaybook = terminal.site.playbook
   return screen
 }

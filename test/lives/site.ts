@@ -13,6 +13,7 @@ export interface Playbook {
   }
   readonly ucp?: SwarmKeys & { readonly version: string; readonly sans?: readonly string[] }
   readonly swarm?: SwarmKeys
+  readonly docker?: { readonly version: string }
   readonly dtr?: { readonly version: string; readonly replicas: readonly { readonly host: string }[] }
   readonly registry?: { readonly hosts: readonly string[]; readonly port?: number }
   readonly loadBalancer?: { readonly hosts: readonly string[]; readonly address?: string }

@@ -10,7 +10,8 @@ import { listBackupRecordQueries, rateNewestBackup, type BackupFreshness } from 
 import { lossPages } from './lossFindings.ts'
 import { readDtrMembership } from '../dtr/members.ts'
 import { asDtrTopology } from '../dtr/queries.ts'
-import { findNodesToRemove } from '../ucp/nodesToRemove.ts'
+import { classifyNodeState } from '../docker/nodeState.ts'
+import { findNodesToRemove, listSwarmNodes } from '../ucp/nodesToRemove.ts'
 
 export const backupRequiredPages: readonly RulePage[] = [
   {
@@ -124,6 +125,17 @@ function listDeadMemberIds(topology: Topology, facts: Facts): readonly string[] 
   ].map(({ id }) => id)
 }
 
+/** True if a manager that the plan removes is down, so that a backup, which stops another one, would cost the quorum. */
+function isBackupBlockedByDeadManager(topology: Topology, facts: Facts): boolean {
+  const spec = getClusterSpec(topology)
+  const managers = spec ? listSwarmNodes(spec, facts).filter(({ role }) => role === 'manager') : []
+  const up = managers.filter(node => classifyNodeState(node) === 'up').length
+  return (
+    up - 1 <= managers.length / 2 &&
+    findNodesToRemove(topology, facts).some(({ manager, alive }) => manager && !alive)
+  )
+}
+
 export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts): readonly Finding[] {
   const stepsToRun = forecastPlan(plan, facts).filter(forecast => forecast.will !== 'hold')
   const deadIds = listDeadMemberIds(topology, facts)
@@ -151,7 +163,13 @@ export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts
         ? 'make and verify a backup, then accept RB0869 with its location as the reason; or add a `backup:` section and let runbook make one'
         : 'accept RB0869 with the reason why no backup is needed',
   }
-  return downgradeAcceptedFindings(topology, backupRequiredPages, [
-    adjustFindingToBackupState(finding, topology, facts),
-  ])
+  const adjusted = adjustFindingToBackupState(finding, topology, facts)
+  const onlyRemovesNodes = steps.every(({ kind }) =>
+    /^(swarm|ucp)\.(leave|strike|strikeLeft|sweep)$/.test(kind),
+  )
+  if (adjusted.severity !== 'error' || !onlyRemovesNodes || !isBackupBlockedByDeadManager(topology, facts))
+    return downgradeAcceptedFindings(topology, backupRequiredPages, [adjusted])
+  const help =
+    'no backup is possible until this plan has removed the manager that is down: make one afterwards'
+  return [{ ...adjusted, severity: 'warning', help }]
 }

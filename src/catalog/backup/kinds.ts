@@ -57,11 +57,19 @@ export const backupStepKinds: readonly KindPage[] = [
     care: 'Changes nothing else. A set without SHA256SUMS is incomplete.',
   },
   {
+    kind: 'restore.leave',
+    title: 'Leave a lost swarm',
+    when: '`runbook restore`, before the swarm is restored, on nodes that outlived all managers but would not find their place in the restored swarm.',
+    does: "Makes the host leave its swarm and removes UCP's containers and volumes. The host joins again later in the plan.",
+    care: "The swarm's tasks on that host stop. Docker refuses this step on a manager.",
+    sources: ['https://docs.docker.com/reference/cli/docker/swarm/leave/'],
+  },
+  {
     kind: 'restore.swarm',
     title: 'Restore a swarm',
     when: '`runbook restore`, if no swarm of that set runs.',
     does: 'Restores the swarm state on the host where it was backed up, and starts Docker. Then re-creates the swarm with this host as its only manager. A locked swarm is unlocked first.',
-    care: 'The host must have the same address and engine version, and be in no swarm.',
+    care: 'The host must have the same address, no older engine, and be in no swarm.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/restore/restore-swarm.md'],
   },
   {

@@ -12,6 +12,7 @@ import { registryMemberQuery, buildSeesTestImageCheck } from '../registry/facts.
 import { storageMarkersQuery } from '../storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../storage/target.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
+import { holdsNoSwarmState, isOrphanedNode } from '../swarm/orphans.ts'
 import { ucpNodeQuery } from '../ucp/facts.ts'
 import { listSwarmIds } from './freshness.ts'
 import { storedImagesQuery } from './plays/openImages.ts'
@@ -77,7 +78,13 @@ function findLostSwarmToRestore(
   excludedHosts: readonly HostName[],
 ): Loss | undefined {
   const managers = (getClusterSpec(topology)?.managers ?? []).filter(host => !excludedHosts.includes(host))
-  const isGone = managers.every(host => getSwarmField(planWithFacts.facts, host, 'state') === 'inactive')
+  const { facts } = planWithFacts
+  // A node that is no manager may belong to a swarm that still runs elsewhere.
+  const isGone = managers.every(host =>
+    getSwarmField(facts, host, 'nodeId')
+      ? isOrphanedNode(topology, facts, host)
+      : holdsNoSwarmState(topology, facts, host),
+  )
   if (managers.length === 0 || !isGone || !wouldRunStepOfKind(planWithFacts, /^(ucp\.install|swarm\.init)$/))
     return undefined
   return {

@@ -57,13 +57,21 @@ export const restorePages: readonly RulePage[] = [
     code: 'RB0531',
     title: "The backup's cluster name or versions do not match the playbook",
     severity: 'error',
-    why: 'A backup can only be restored with the same UCP, DTR and Docker Engine versions that created it. Other versions reject or misread the backup.',
+    why: 'A backup can only be restored with the UCP and DTR versions that created it, and not with an older Docker Engine. Other versions reject or misread the backup.',
     fix: 'Set the playbook to the versions in the backup, restore, then upgrade. The original playbook is in the backup set, in papers.tar.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/admin/restore/restore-swarm.md',
       'https://github.com/docker/docs/commits/main/ee/admin/restore/restore-ucp.md',
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/disaster-recovery/restore-from-backup.md',
     ],
+  },
+  {
+    code: 'RB0543',
+    title: 'The swarm is restored with a newer Docker Engine than its backup',
+    severity: 'warning',
+    why: 'The manual asks for the engine version that made the backup. A newer engine reads the old swarm state as it does after an upgrade, so runbook goes on: hosts that outlived the managers may have the newer engine already, and cannot go back.',
+    fix: 'If no host has the newer engine yet, you can set docker.version to the version of the backup, restore, and then upgrade.',
+    sources: ['https://github.com/docker/docs/commits/main/ee/admin/restore/restore-swarm.md'],
   },
   {
     code: 'RB0532',

@@ -6,11 +6,13 @@ import type { Topology } from '../../playbook/topology.ts'
 import { engineQuery, getSwarmField, listAdviceForSwarmOutages } from '../docker/preflight.ts'
 import { stoppedEngineQuery } from '../docker/stoppedEngine.ts'
 import { swarmQuery } from '../docker/swarmFacts.ts'
+import { classifyVersionChange } from '../docker/versions.ts'
 import { dtrReplicaQuery } from '../dtr/queries.ts'
 import { machineQuery } from '../os/facts.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { ucpNodeQuery, getUcpVersion } from '../ucp/facts.ts'
 import { restorePages } from './pages.ts'
+import { findNodesToClear } from './plays/leaveLostSwarm.ts'
 import type { BackupSet } from './set.ts'
 import { hasDtrSurvived, hasUcpSurvived } from './restoreScope.ts'
 
@@ -88,13 +90,29 @@ export function checkPlaybookFitsBackup(
       'this backup cannot be restored with 2.6.4: restore onto a volume that you mount yourself (storage: {kind: path})'
     findings.push(createFinding('RB0533', ['storage'], message, help))
   }
-  return findings
+  return [...findings, ...(restoresCluster ? checkEngineVersion(topology, set, facts) : [])]
+}
+
+/** Compares the backup's Docker Engine with the one that the restored manager will have: its own, or else the playbook's. */
+function checkEngineVersion(topology: Topology, set: BackupSet, facts: Facts): readonly Finding[] {
+  const { host, clusterId } = set.swarm
+  if (set.versions.engine === '' || getSwarmField(facts, host, 'clusterId') === clusterId) return []
+  const installed = lookUpAnswer(engineQuery(topology, host), facts)
+  const version = installed?.asWanted ? installed.version.replace(/[+~-].*$/, '') : topology.docker.version
+  const change = classifyVersionChange(set.versions.engine, version)
+  if (change === 'stay') return []
+  const message = `the swarm was backed up with Docker Engine ${set.versions.engine}, but would be restored with ${version}`
+  const help = `set docker.version to ${set.versions.engine}, and name its packages in docker.install`
+  const finding =
+    change === 'downgrade'
+      ? createFinding('RB0531', ['docker', 'version'], message, help)
+      : createFinding('RB0543', ['docker', 'version'], message, `to restore with the same version, ${help}`)
+  return [{ ...finding, host }]
 }
 
 function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): readonly Finding[] {
   const spec = getClusterSpec(topology)
   if (!spec) return []
-  const hosts = [...new Set([...spec.managers, ...spec.workers])]
   const isInBackedUpSwarm = (host: HostName): boolean =>
     getSwarmField(facts, host, 'clusterId') === set.swarm.clusterId
   const survivors = spec.managers.filter(isInBackedUpSwarm)
@@ -105,17 +123,10 @@ function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): 
     const help = `run \`runbook apply\` to rejoin ${set.swarm.host} to the running swarm; \`runbook recover\` shows what is lost`
     return [{ ...createFinding('RB0534', path, message, help), host: set.swarm.host }]
   }
-  return hosts.flatMap(host => {
+  const cleared = findNodesToClear(topology, set, facts)
+  return spec.managers.flatMap(host => {
+    if (isInBackedUpSwarm(host) || cleared.includes(host)) return []
     const findings: Finding[] = []
-    const version = lookUpAnswer(engineQuery(topology, host), facts)?.version
-    const isOtherEngine =
-      version !== undefined && set.versions.engine !== '' && version !== set.versions.engine
-    if (host === set.swarm.host && isOtherEngine && !isInBackedUpSwarm(host)) {
-      const message = `${host} runs Docker Engine ${version}, but the swarm was backed up with ${set.versions.engine}`
-      const help = 'install that Docker version first: a restore needs the same engine version'
-      findings.push({ ...createFinding('RB0531', ['docker', 'version'], message, help), host })
-    }
-    if (!spec.managers.includes(host) || isInBackedUpSwarm(host)) return findings
     const state = getSwarmField(facts, host, 'state')
     if (state === undefined) {
       // A manager that does not answer may still be in the old swarm, so report it.

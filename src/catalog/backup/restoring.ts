@@ -3,13 +3,17 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { swarmQuery } from '../docker/swarmFacts.ts'
 import { readDtrMembership } from '../dtr/members.ts'
 import { asDtrTopology } from '../dtr/queries.ts'
 import { diagnoseRegistry } from '../dtr/verdict.ts'
 import { products } from '../index.ts'
 import type { Context, StepPlanner, Product } from '../product.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
+import {
+  buildLeaveLostSwarmStep,
+  findNodesToClear,
+  isWorkerOfBackedUpManager,
+} from './plays/leaveLostSwarm.ts'
 import { listImageRestoreQueries, checkRegistryRestore, withImageRestoreStep } from './plays/openImages.ts'
 import { checkSwarmRestore, createFinding, listRestoreQueries } from './restoreFindings.ts'
 import { checkRestoreStorage } from './restoreStorage.ts'
@@ -80,7 +84,7 @@ function adaptClusterToRestore(product: Product, source: RestoreSource): Product
         : putBackedUpManagerAndReplicaFirst(topology, source)
       return product
         .findings(adapted, facts)
-        .filter(finding => !isClusterFindingResolvedByRestore(finding, source, facts))
+        .filter(finding => !isClusterFindingResolvedByRestore(finding, topology, source, facts))
     },
   }
 }
@@ -114,12 +118,22 @@ function adaptDtrToRestore(product: Product, source: RestoreSource): Product {
   }
 }
 
-function isClusterFindingResolvedByRestore({ code, host }: Finding, source: RestoreSource, facts: Facts) {
+function isClusterFindingResolvedByRestore(
+  { code, host }: Finding,
+  topology: Topology,
+  { set }: RestoreSource,
+  facts: Facts,
+) {
   // RB0829 (the Kubernetes pod range differs from the playbook) does not matter, because a restore takes that range from the backup.
   const isPodRangeMismatch = code === 'RB0829'
   // A surviving worker finds the restored swarm (RB0840), whose agent then sets the worker's version of UCP (RB0841).
+  // Other nodes of the lost swarm are cleared.
   const isAboutWorker = ['RB0840', 'RB0841'].includes(code) && host !== undefined
-  return isPodRangeMismatch || (isAboutWorker && isWorkerOfBackedUpManager(host, source, facts))
+  return (
+    isPodRangeMismatch ||
+    (isAboutWorker &&
+      (isWorkerOfBackedUpManager(host, set, facts) || findNodesToClear(topology, set, facts).includes(host)))
+  )
 }
 
 /** True for DTR errors that the restore will fix. For example, DTR refuses logins for as long as UCP is missing. */
@@ -148,15 +162,6 @@ function warnOfSkippedSnapshot(topology: Topology, facts: Facts, source: Restore
   const message = `the registry still exists, so its images are kept and snapshot ${set} is not restored`
   const help = `restoring the snapshot would delete the images pushed since; to do it anyway, run on ${images.host}: ${substituteSetName(images.restore, set).join(' ')}`
   return [createFinding('RB0535', ['dtr'], message, help)]
-}
-
-/** True for a swarm worker that still contacts the backed-up manager's address, and so rejoins by itself after the restore. */
-function isWorkerOfBackedUpManager(host: HostName, { set }: RestoreSource, facts: Facts): boolean {
-  const membership = lookUpAnswer(swarmQuery(host), facts)
-  return (
-    membership?.worker === true &&
-    membership.managers.some(manager => manager.startsWith(`${set.swarm.address}:`))
-  )
 }
 
 /** Matches the steps that configure settings which a restored backup already contains. */
@@ -207,10 +212,18 @@ const replaceClusterInstall: StepReplacer = ({ topology, facts }, source, step) 
   if ((step.kind !== 'ucp.install' && step.kind !== 'swarm.init') || !source.set.parts.includes('swarm'))
     return undefined
   const survivingWorkers = (getClusterSpec(topology)?.workers ?? []).filter(host =>
-    isWorkerOfBackedUpManager(host, source, facts),
+    isWorkerOfBackedUpManager(host, source.set, facts),
   )
-  const swarm = buildRestoreSwarmStep(topology, source, step.needs, survivingWorkers)
-  return [swarm, ...(ucp ? [buildRestoreUcpStep(topology, ucp, source, [swarm.id], survivingWorkers)] : [])]
+  const leaves = findNodesToClear(topology, source.set, facts).map(host =>
+    buildLeaveLostSwarmStep(topology, host, step.needs),
+  )
+  const needs = [...step.needs, ...leaves.map(({ id }) => id)]
+  const swarm = buildRestoreSwarmStep(topology, source, needs, survivingWorkers)
+  return [
+    ...leaves,
+    swarm,
+    ...(ucp ? [buildRestoreUcpStep(topology, ucp, source, [swarm.id], survivingWorkers)] : []),
+  ]
 }
 
 const replaceDtrInstall: StepReplacer = (context, source, step) => {

@@ -1,6 +1,6 @@
-import type { Fact } from '../../plan/fact.ts'
+import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Check, Command, HostName, Op } from '../../plan/step.ts'
-import { parseJson, requireStringArg } from '../os/text.ts'
+import { isNotSwarmManager, parseJson, requireStringArg } from '../os/text.ts'
 import { nodeListFact, swarmStateFact } from './swarmFacts.ts'
 import { execOp } from '../os/steps.ts'
 import { getNestedField } from './engineApi.ts'
@@ -102,6 +102,29 @@ export const nodeCountFact: Fact<{ readonly count: number }> = {
     const hostnamePattern = new RegExp(requireStringArg(args, 'pattern'))
     return nodes && { count: nodes.filter(node => hostnamePattern.test(node.hostname)).length }
   },
+}
+
+const LIST_OBJECTS_SCRIPT = `for kind in service config secret; do docker "$kind" ls --format "$kind {{.Name}}" || exit; done
+docker network ls --filter scope=swarm --format 'network {{.Name}}'`
+
+export const swarmObjectsFact: Fact<readonly string[]> = {
+  name: 'docker.objects',
+  about:
+    "The swarm's services, configs, secrets and networks except UCP's own, each as 'KIND NAME', read on a manager; null on a host that is not a manager.",
+  scope: 'cluster',
+  probe: () => ({ argv: ['sh', '-c', LIST_OBJECTS_SCRIPT, 'runbook-docker-objects'] }),
+  parse(exit) {
+    if (isNotSwarmManager(exit)) return null
+    if (exit.code !== 0) return undefined
+    return exit.stdout
+      .split('\n')
+      .filter(line => /^\w+ (?!ucp-|com\.docker\.)/.test(line))
+      .sort()
+  },
+}
+
+export function swarmObjectsQuery(host: HostName) {
+  return factQuery(swarmObjectsFact, host)
 }
 
 export function buildNodesRemovedCheck(manager: HostName, names: readonly HostName[]): Check {

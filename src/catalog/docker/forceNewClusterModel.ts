@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { Exit } from '../../plan/fact.ts'
 import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
-import { exit } from '../os/model.ts'
+import { exit, exitWithLines } from '../os/model.ts'
 import { simulateSwarmCommand } from './swarmModel.ts'
 import { getOsState } from '../os/bareHost.ts'
 import {
@@ -29,6 +29,7 @@ export function simulateSwarmRecoveryScript(
   if (scriptName === 'runbook-docker-refound') return simulateForceNewCluster(host, simulation)
   if (scriptName === 'runbook-docker-forget') return simulateRemoveDeadNodes(args[0] ?? '', host, simulation)
   if (scriptName === 'runbook-docker-leave-old') return simulateLeaveStaleSwarm(host, simulation)
+  if (scriptName === 'runbook-docker-objects') return simulateListObjects(host, simulation)
   if (scriptName === 'runbook-docker-autolock')
     return simulateSetAutolock(args[0] === 'true', host, simulation)
   return undefined
@@ -61,7 +62,8 @@ function splitOffOldManagers(simulation: Simulation, host: string, id: string, s
   const oldSwarm = structuredClone(swarm)
   for (const [nodeId, node] of Object.entries(oldSwarm.nodes))
     if (node.role !== 'manager') Reflect.deleteProperty(oldSwarm.nodes, nodeId)
-  const oldId = `${id}-as-it-was`
+  let oldId = id
+  while (oldId in getSwarms(simulation)) oldId += '-as-it-was'
   getSwarms(simulation)[oldId] = oldSwarm
   for (const name of Object.keys(simulation.hosts)) {
     const member = readEngineState(simulation, name)
@@ -97,6 +99,16 @@ function findSwarmIfManagerWithQuorum(
   const membership = findSwarmOfHost(simulation, host)
   const isManager = findNodeOfHost(simulation, host)?.node.role === 'manager'
   return membership && isManager && hasQuorum(simulation, membership.swarm) ? membership : undefined
+}
+
+function simulateListObjects(host: string, simulation: Simulation): Exit {
+  const swarm = findSwarmIfManagerWithQuorum(simulation, host)?.swarm
+  if (!swarm) return daemonError(NOT_A_MANAGER)
+  return exitWithLines([
+    ...(swarm.services ?? []).map(name => `service ${name}`),
+    ...Object.keys(swarm.configs).map(name => `config ${name}`),
+    ...(swarm.networks ?? []).map(name => `network ${name}`),
+  ])
 }
 
 function simulateSetAutolock(enabled: boolean, host: string, simulation: Simulation): Exit {

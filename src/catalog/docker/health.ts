@@ -65,7 +65,9 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
   const nodes = (lookUpAnswer(swarmNodesQuery(primary), facts) ?? []).filter(
     node => node.hostname !== node.id,
   )
-  const recoveryAdvice = listAdviceForSwarmOutages(facts, [...managers, ...workers], section)
+  const otherManagers = nodes.flatMap(node => (node.role === 'manager' ? node.hostname : []))
+  const members = [...new Set([...managers, ...workers, ...otherManagers])]
+  const recoveryAdvice = listAdviceForSwarmOutages(facts, members, section)
   const downNodes = nodes.filter(
     node => classifyNodeState(node) === 'down' && getSwarmNodeOutageState(facts, node.hostname) === undefined,
   )

@@ -8,6 +8,7 @@ import {
   formerManagersPage,
   listQueriesToDetectFormerManagers,
 } from '../swarm/formerManagers.ts'
+import { checkGivenUpSpareHosts, checkOnlyGivenUpManagersRun, givenUpPages } from '../swarm/givenUp.ts'
 import { stoppedEngineFact } from './stoppedEngine.ts'
 import { convergeEngines, ensureEnginesRunning } from './converge.ts'
 import { engineRunningCheck } from './engine.ts'
@@ -16,7 +17,7 @@ import { dockerStepKinds } from './kinds.ts'
 import { assessDockerHealth } from './health.ts'
 import { dockerModel } from './model.ts'
 import { getSwarmQuorums } from './quorums.ts'
-import { nodeCountFact, raftSnapshotFact } from './forceNewCluster.ts'
+import { nodeCountFact, raftSnapshotFact, swarmObjectsFact } from './forceNewCluster.ts'
 import { engineQuery, listDockerPreflightQueries, checkEngines, dockerPreflightPages } from './preflight.ts'
 import { dockerRulePages, checkDockerSpec } from './rules.ts'
 import { checkUpgradeKeepsQuorum, upgradeQuorumPage } from './upgradeQuorum.ts'
@@ -25,7 +26,14 @@ import { unlockKeyFact } from './unlock.ts'
 export const docker: Product = {
   name: 'docker',
   wanted: topology => topology.docker.hosts.length > 0,
-  facts: [...dockerFacts, raftSnapshotFact, nodeCountFact, unlockKeyFact, stoppedEngineFact],
+  facts: [
+    ...dockerFacts,
+    raftSnapshotFact,
+    nodeCountFact,
+    swarmObjectsFact,
+    unlockKeyFact,
+    stoppedEngineFact,
+  ],
   listPlanningQueries: topology => [
     ...listDockerPreflightQueries(topology),
     ...listQueriesToDetectFormerManagers(topology),
@@ -41,6 +49,8 @@ export const docker: Product = {
     ...checkUpgradeKeepsQuorum(topology, facts),
     ...checkStoppedEngines(topology, facts),
     ...checkFormerManagers(topology, facts),
+    ...checkOnlyGivenUpManagersRun(topology, facts),
+    ...checkGivenUpSpareHosts(topology, facts),
   ],
   pages: [
     ...dockerRulePages,
@@ -48,6 +58,7 @@ export const docker: Product = {
     upgradeQuorumPage,
     ...stoppedEnginePages,
     formerManagersPage,
+    ...givenUpPages,
   ],
   kinds: dockerStepKinds,
   model: dockerModel,

@@ -8,6 +8,7 @@ import { classifyVersionChange } from './versions.ts'
 import { swarmNodesQuery, swarmQuery, type Swarm } from './swarmFacts.ts'
 import type { Node } from './nodeState.ts'
 import { engineFact } from './facts.ts'
+import { wasGivenUp } from './peers.ts'
 
 const VERSION_PATH = ['docker', 'version']
 
@@ -117,9 +118,8 @@ function isHostInNodeList(nodes: readonly Node[], facts: Facts, host: HostName):
 }
 
 function collectNodeListsFromManagers(facts: Facts): readonly (readonly Node[])[] {
-  return [...facts.keys()].flatMap(factKey => {
-    const [, host] = /^docker\.swarm@(\S+)$/.exec(factKey) ?? []
-    if (host === undefined || !getSwarmField(facts, host, 'quorum')) return []
+  const hosts = [...facts.keys()].flatMap(factKey => /^docker\.swarm@(\S+)$/.exec(factKey)?.[1] ?? [])
+  return findManagersWithQuorum(hosts, facts).flatMap(host => {
     const nodes = lookUpAnswer(swarmNodesQuery(host), facts)
     return nodes ? [nodes] : []
   })
@@ -147,7 +147,9 @@ export function listAdviceForSwarmOutages(
  * They may see a leader too, but only one that they elected among themselves.
  */
 export function findManagersWithQuorum(managers: readonly HostName[], facts: Facts): readonly HostName[] {
-  const withQuorum = managers.filter(host => getSwarmField(facts, host, 'quorum') === true)
+  const withQuorum = managers.filter(
+    host => getSwarmField(facts, host, 'quorum') === true && !wasGivenUp(facts, host),
+  )
   const listsAsManager = (observer: HostName, peer: HostName): boolean | undefined => {
     const nodes = lookUpAnswer(swarmNodesQuery(observer), facts)
     const peerId = getSwarmField(facts, peer, 'nodeId')
@@ -179,7 +181,7 @@ function reportImpossibleEngineVersionChange(
   const help =
     change === 'upgrade'
       ? 'add a package source for the newer version under docker.install, or set docker.version to the installed version'
-      : 'set docker.version to the installed version: Docker Engine cannot be downgraded'
+      : `set docker.version to the installed version, ${version}, and name its packages in docker.install: Docker Engine cannot be downgraded`
   const message = `${host} has Docker Engine ${version}, the playbook wants ${docker.version}`
   return [{ code: 'RB0822', severity: 'error', message, path: VERSION_PATH, host, help }]
 }

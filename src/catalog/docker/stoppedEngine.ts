@@ -1,7 +1,7 @@
 import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { usedHosts } from '../usedHosts.ts'
+import { listSpareHosts, usedHosts } from '../usedHosts.ts'
 import { engineQuery } from './preflight.ts'
 
 /** Reads swarm membership and the UCP and DTR containers from the data folder of a stopped Docker Engine. */
@@ -73,7 +73,8 @@ export function findPossibleSwarmMembersWithDockerStopped(
   topology: Topology,
   facts: Facts,
 ): readonly StoppedEngineHost[] {
-  return [...topology.docker.hosts, ...listUnassignedHostsToSearchForDtr(topology)].flatMap(host => {
+  const otherHosts = new Set([...listUnassignedHostsToSearchForDtr(topology), ...listSpareHosts(topology)])
+  return [...topology.docker.hosts, ...otherHosts].flatMap(host => {
     if (lookUpAnswer(engineQuery(topology, host), facts)?.running !== false) return []
     const dataFolder = lookUpAnswer(stoppedEngineQuery(host), facts)
     const mayBeSwarmMember = dataFolder && (dataFolder.member || !dataFolder.readable)

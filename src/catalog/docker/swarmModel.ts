@@ -74,7 +74,7 @@ export function simulateSwarmInfo(simulation: Simulation, host: string): object 
     Nodes: Object.keys(swarm.nodes).length,
     Managers: managers.length,
     Cluster: {
-      ID: id.replace(/-as-it-was$/, ''),
+      ID: id.replace(/(-as-it-was)+$/, ''),
       Version: { Index: 10 },
       Spec: {
         Raft: { SnapshotInterval: 10_000 },

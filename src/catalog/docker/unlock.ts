@@ -1,9 +1,11 @@
-import type { Fact, Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Fact, type Facts } from '../../plan/fact.ts'
 import type { Command, HostName, Op, Value } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { isNotSwarmManager } from '../os/text.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
+import { listKnownManagers } from './peers.ts'
 import { findManagersWithQuorum, getSwarmField } from './preflight.ts'
+import { stoppedEngineQuery } from './stoppedEngine.ts'
 
 export const unlockKeyFact: Fact<{ readonly key: string }> = {
   name: 'docker.unlockkey',
@@ -66,7 +68,14 @@ export function withSwarmUnlock(command: Command, unlockKey: Value): Command {
  */
 export function findSwarmUnlockKey(topology: Topology, facts: Facts, host: HostName): Value | undefined {
   const cluster = getClusterSpec(topology)
-  if (!cluster?.managers.includes(host)) return undefined
+  const mayBeManager =
+    getSwarmField(facts, host, 'manager') === true ||
+    getSwarmField(facts, host, 'state') === 'locked' ||
+    lookUpAnswer(stoppedEngineQuery(host), facts)?.manager
+  const isManager =
+    cluster?.managers.includes(host) === true ||
+    (mayBeManager && listKnownManagers(topology, facts).includes(host))
+  if (!cluster || !isManager) return undefined
   const withQuorum = findManagersWithQuorum(cluster.managers, facts)
   const managersWithKey = withQuorum.filter(manager => getSwarmField(facts, manager, 'autolock') === true)
   const keySource = managersWithKey.find(manager => manager !== host) ?? managersWithKey[0]

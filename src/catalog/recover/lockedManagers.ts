@@ -1,4 +1,5 @@
 import type { HostName, Step, Value } from '../../plan/step.ts'
+import { listKnownManagers } from '../docker/peers.ts'
 import { getSwarmNodeOutageState } from '../docker/preflight.ts'
 import { findSwarmUnlockKey, withSwarmUnlock } from '../docker/unlock.ts'
 import { stepDefaults } from '../os/steps.ts'
@@ -13,11 +14,11 @@ import { refuseRecovery, refuseRecoveryForOtherClusterKind } from './verdicts.ts
 const UNLOCK_KEY_PROMPT: Value = { join: [{ secret: 'prompt:Key of the swarm (SWMKEY-1-...)' }, '\n'] }
 
 /** Returns the managers that Docker's autolock has locked. Skips hosts that this swarm does not list: they may be in another swarm. */
-function findLockedManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
+export function findLockedManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
   const spec = getClusterSpec(topology)
   if (!spec) return []
   const swarmHostnames = listSwarmNodes(spec, facts).map(node => node.hostname)
-  return spec.managers.filter(
+  return [...new Set([...spec.managers, ...listKnownManagers(topology, facts)])].filter(
     host =>
       !lost.includes(host) &&
       getSwarmNodeOutageState(facts, host) === 'locked' &&
@@ -31,7 +32,11 @@ function findLockedManagers({ topology, facts, lost }: RecoveryContext): readonl
  */
 function planUnlockManagers(lost: readonly HostName[]): StepPlanner {
   return ({ topology, facts, after }) => {
-    const unlockKeyOf = (host: HostName) => findSwarmUnlockKey(topology, facts, host) ?? UNLOCK_KEY_PROMPT
+    // A manager that was off while autolock was turned off still needs the old key, which the swarm no longer has.
+    const { unlockKey } = getClusterSpec(topology) ?? {}
+    const unlockKeyOf = (host: HostName): Value =>
+      findSwarmUnlockKey(topology, facts, host) ??
+      (unlockKey ? { join: [unlockKey, '\n'] } : UNLOCK_KEY_PROMPT)
     return findLockedManagers({ topology, facts, lost }).map((host): Step => ({
       ...stepDefaults,
       id: `docker.unlock@${host}`,
@@ -68,9 +73,12 @@ function lockedManagersRecipe(section: ClusterSection): Recipe {
         : refuseRecovery(name, 'no manager says that it is locked', [section, 'managers'])
     },
     parts: lostHosts =>
-      reuseApplySteps({ docker: [], [section]: [] }, lostHosts).map(part =>
-        part.productName === 'docker' ? { ...part, play: planUnlockManagers(lostHosts) } : part,
-      ),
+      reuseApplySteps({ docker: [], [section]: [] }, lostHosts).map(part => ({
+        ...part,
+        // Unlocking harms nothing, and most other errors can be mended only afterwards.
+        findings: () => [],
+        ...(part.productName === 'docker' && { play: planUnlockManagers(lostHosts) }),
+      })),
   })
 }
 

@@ -1,8 +1,9 @@
-import { factKey, type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import { factKey } from '../../plan/fact.ts'
 import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 import { stoppedEngineQuery, findPossibleSwarmMembersWithDockerStopped } from '../docker/stoppedEngine.ts'
 import { ensureEnginesRunning } from '../docker/converge.ts'
+import { listKnownManagers } from '../docker/peers.ts'
 import { findManagersWithQuorum, getSwarmField } from '../docker/preflight.ts'
 import { swarmQuery } from '../docker/swarmFacts.ts'
 import { listDtrQueries } from '../dtr/findings.ts'
@@ -11,6 +12,7 @@ import { dtrClusterQuery, dtrPingQuery, asDtrTopology } from '../dtr/queries.ts'
 import { stepDefaults } from '../os/steps.ts'
 import type { StepPlanner } from '../product.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
+import { holdsNoSwarmState } from '../swarm/orphans.ts'
 import { buildUcpHealthyCheck } from '../ucp/cluster.ts'
 import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { reuseApplySteps } from './applySteps.ts'
@@ -44,9 +46,11 @@ function startEngines(lost: readonly HostName[]): StepPlanner {
       facts,
       after,
     }).filter(step => step.kind === 'docker.start' && isNeeded(step.host))
+    const known = listKnownManagers(fullTopology, facts)
     const managers = stoppedEngines.filter(
       ({ host, manager, readable }) =>
-        manager || (!readable && getClusterSpec(topology)?.managers.includes(host)),
+        (manager || (!readable && getClusterSpec(topology)?.managers.includes(host))) &&
+        (known.length === 0 || known.includes(host)),
     )
     const { ucp } = topology
     const goal = managers.flatMap(({ host, containers }): readonly Check[] => [
@@ -114,26 +118,27 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
   }
 }
 
-/** True if the host is known not to be a swarm manager: Docker reports no swarm, or its data folder has no manager state. */
-function isKnownNonManager(host: HostName, facts: Facts): boolean {
-  const disk = lookUpAnswer(stoppedEngineQuery(host), facts)
-  return getSwarmField(facts, host, 'state') === 'inactive' || (disk?.readable === true && !disk.manager)
-}
-
 /**
- * True if the remaining swarm managers are a majority, so that they can elect a leader.
- * A swarm without a leader cannot drop members. So reinstalled managers, and stopped ones that have left the playbook, still
- * count towards the total although they do not vote.
+ * True if the managers that run or are about to start are a majority, so that they can elect a leader.
+ * A swarm without a leader cannot drop members, so those that were rebuilt, are locked or stay off still count towards the total.
  */
 function canElectLeader({ topology, facts, lost }: RecoveryContext): boolean {
-  const managers = getClusterSpec(topology)?.managers ?? []
-  const remaining = managers.filter(host => !lost.includes(host))
-  if (findManagersWithQuorum(remaining, facts).length > 0) return remaining.length > managers.length / 2
-  const voters = remaining.filter(host => !isKnownNonManager(host, facts))
-  const stoppedManagersNotInPlaybook = findPossibleSwarmMembersWithDockerStopped(topology, facts).filter(
-    ({ host, manager }) => manager && !topology.docker.hosts.includes(host),
+  const listed = getClusterSpec(topology)?.managers ?? []
+  const remaining = listed.filter(host => !lost.includes(host))
+  if (findManagersWithQuorum(remaining, facts).length > 0) return remaining.length > listed.length / 2
+  const known = listKnownManagers(topology, facts)
+  const stopped = findPossibleSwarmMembersWithDockerStopped(topology, facts).flatMap(({ host, manager }) =>
+    manager ? host : [],
   )
-  return voters.length > (managers.length + stoppedManagersNotInPlaybook.length) / 2
+  const managers = known.length > 0 ? known : [...new Set([...listed, ...stopped])]
+  const voters = managers.filter(
+    host =>
+      !lost.includes(host) &&
+      !holdsNoSwarmState(topology, facts, host) &&
+      getSwarmField(facts, host, 'state') !== 'locked' &&
+      (known.length > 0 || topology.docker.hosts.includes(host)),
+  )
+  return voters.length > managers.length / 2
 }
 
 function buildWaitStep(

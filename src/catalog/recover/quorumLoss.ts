@@ -4,7 +4,8 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { getSwarmField } from '../docker/preflight.ts'
+import { isWorkerOf, listKnownManagers, wasGivenUp } from '../docker/peers.ts'
+import { findManagersWithQuorum, getSwarmField } from '../docker/preflight.ts'
 import { containersQuery } from '../docker/facts.ts'
 import type { StepPlanner } from '../product.ts'
 import {
@@ -15,6 +16,8 @@ import {
   buildForceNewClusterStep,
 } from '../swarm/plays/forceNewCluster.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
+import { checkFormerManagers } from '../swarm/formerManagers.ts'
+import { checkOnlyGivenUpManagersRun } from '../swarm/givenUp.ts'
 import { buildDatabasesRunningCheck } from '../ucp/cluster.ts'
 import { ucpNodeQuery } from '../ucp/facts.ts'
 import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
@@ -25,8 +28,10 @@ import {
   buildRebuildEtcdStep,
 } from '../ucp/plays/repairDatabases.ts'
 import { buildDtrLoginRecoveryPart } from './loginLoss.ts'
+import { findLockedManagers } from './lockedManagers.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
+import { checkStateOfGivenUpManagers } from './secondSwarm.ts'
 import { recoveryFinding } from './pages.ts'
 import type { Recipe, RecoveryContext, ClusterSection } from './recipe.ts'
 import { type RecipePart, defineRecoveryRecipe } from './products.ts'
@@ -48,7 +53,10 @@ function findSoleManagerWhileAnotherIsDown({ topology, facts, lost }: RecoveryCo
   if (!sole || others.length > 0 || lost.includes(sole.hostname)) return undefined
   const hasDownManager = nodes.some(
     ({ hostname, state }) =>
-      hostname !== sole.hostname && state !== 'ready' && spec.managers.includes(hostname),
+      hostname !== sole.hostname &&
+      state !== 'ready' &&
+      spec.managers.includes(hostname) &&
+      !getSwarmField(facts, hostname, 'quorum'),
   )
   return hasDownManager ? sole.hostname : undefined
 }
@@ -56,9 +64,12 @@ function findSoleManagerWhileAnotherIsDown({ topology, facts, lost }: RecoveryCo
 /**
  * Chooses the manager to rebuild the swarm from. Prefers one that sees a leader, then one whose UCP databases run, then the first.
  * The manager with the newest Raft log would be best, but cannot be identified without a leader.
+ * A manager that was given up earlier is chosen only if no other is left.
  */
 function chooseSurvivingManager(context: RecoveryContext): HostName | undefined {
-  const survivingManagers = findSurvivingManagers(context)
+  const running = findSurvivingManagers(context)
+  const current = running.filter(host => !wasGivenUp(context.facts, host))
+  const survivingManagers = current.length > 0 ? current : running
   return (
     findSoleManagerWhileAnotherIsDown(context) ??
     survivingManagers.find(host => getSwarmField(context.facts, host, 'quorum') === true) ??
@@ -104,12 +115,18 @@ export function planNewManagerCluster(lostHosts: readonly HostName[]): StepPlann
     // A stopped manager starts as a member of the old swarm, and could give that swarm a quorum together with the running ones.
     const isInSwarm = (candidate: HostName): boolean =>
       ['active', 'pending'].includes(getSwarmField(facts, candidate, 'state') ?? '')
+    // Managers that run a second swarm are left to site-rejoin, which first compares the content of the two swarms.
+    const isInSecondSwarm = (manager: HostName): boolean =>
+      wasGivenUp(facts, manager) &&
+      !wasGivenUp(facts, host) &&
+      getSwarmField(facts, manager, 'quorum') === true
     const others = spec.managers
-      .filter(manager => manager !== host)
+      .filter(manager => manager !== host && !isInSecondSwarm(manager))
       .sort((a, b) => Number(isInSwarm(b)) - Number(isInSwarm(a)))
     const databases = buildUcpDatabaseRepairContext(survivor, facts)
     const gone = getClusterSpec(topology)?.managers.filter(manager => lostHosts.includes(manager)) ?? []
-    const workers = spec.workers.filter(isInSwarm)
+    // Only workers that know the survivor as a manager reconnect to it.
+    const workers = spec.workers.filter(worker => isWorkerOf(facts, worker, host))
     return chainSteps(after, [
       buildForceNewClusterStep(survivor, []),
       ...(databases ? [buildRebuildEtcdStep(databases, []), buildRepairAuthStoreStep(databases, [])] : []),
@@ -152,7 +169,7 @@ export function checkNewClusterPreconditions(
   if (allManagers.length === 0) return refuseRecovery(recipe, 'the playbook has no managers', ['ucp'])
   const isResuming = findSoleManagerWhileAnotherIsDown(context) !== undefined
   // If any manager sees a swarm leader, the quorum is intact and forcing a new cluster is refused.
-  if (!isResuming && allManagers.some(host => getSwarmField(context.facts, host, 'quorum') === true))
+  if (!isResuming && findManagersWithQuorum(allManagers, context.facts).length > 0)
     return refuseRecovery(recipe, 'a manager sees a leader', path)
   if (state === 'absent') return refuseRecovery(recipe, 'no host says that it is in a swarm', path)
   // This recovery wipes the swarm state of the other managers. A locked or failed manager may have the newest state,
@@ -161,6 +178,8 @@ export function checkNewClusterPreconditions(
     ({ host }) => host !== undefined && allManagers.includes(host) && !lost.includes(host),
   )
   if (outages.length > 0) return outages
+  const locked = findLockedManagers(context)
+  if (locked.length > 0) return refuseRecovery(recipe, `${formatHostList(locked)} can be unlocked`, path)
   const survivingManagers = findSurvivingManagers(context)
   if (survivingManagers.length === 0) {
     const message = 'no reachable host is a swarm manager'
@@ -176,10 +195,22 @@ export function checkNewClusterPreconditions(
       'bring another manager back, or keep another one with --without; else ucp-total-loss restores a backup'
     return [recoveryFinding('RB0864', path, message, help)]
   }
-  const startable = allManagers.filter(host => !lost.includes(host) && isEngineDown(context, host) === true)
-  const wouldHaveQuorum = survivingManagers.length + startable.length > allManagers.length / 2
+  const known = listKnownManagers(topology, context.facts)
+  const voters = known.length > 0 ? known : allManagers
+  const startable = voters.filter(host => !lost.includes(host) && isEngineDown(context, host) === true)
+  const running = voters.filter(host => !lost.includes(host) && getSwarmField(context.facts, host, 'manager'))
+  const wouldHaveQuorum = running.length + startable.length > voters.length / 2
   const gone = allManagers.filter(host => lost.includes(host))
-  const findings: Finding[] = []
+  const findings = [
+    ...checkFormerManagers(topology, context.facts),
+    ...checkOnlyGivenUpManagersRun(topology, context.facts),
+  ]
+  const isGivenUp = (host: HostName): boolean =>
+    !lost.includes(host) && !voters.includes(host) && !getSwarmField(context.facts, host, 'quorum')
+  if (survivor !== undefined && !wasGivenUp(context.facts, survivor))
+    findings.push(
+      ...checkStateOfGivenUpManagers(topology, context.facts, survivor, allManagers.filter(isGivenUp)),
+    )
   if (!isResuming && startable.length > 0 && wouldHaveQuorum) {
     const message = `the engines of ${formatHostList(startable)} could be started, and with them the managers would have their majority`
     const help = 'run `runbook apply FILE` to start them; pass permanently lost hosts with --without'

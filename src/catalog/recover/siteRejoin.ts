@@ -3,10 +3,12 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getSwarmNodeOutageState, hasUnfinishedSwarmJoin, getSwarmField } from '../docker/preflight.ts'
-import { buildStopEngineOp } from '../docker/forceNewCluster.ts'
+import { buildStopEngineOp, swarmObjectsQuery } from '../docker/forceNewCluster.ts'
+import { wasGivenUp } from '../docker/peers.ts'
 import { planDtrSteps } from '../dtr/plays/converge.ts'
 import type { StepPlanner } from '../product.ts'
 import { convergeSwarm } from '../swarm/plays/converge.ts'
+import { buildRemoveDeadNodeSteps } from '../swarm/plays/depart.ts'
 import { buildLeaveStaleSwarmOp, buildRejoinManagerStep } from '../swarm/plays/forceNewCluster.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
@@ -17,6 +19,7 @@ import { reuseApplySteps, hostSetupKinds, dtrMembershipKinds } from './applyStep
 import { withRunningUcpVersion, withoutLostHosts, filterStepsByKind } from './remainingTopology.ts'
 import { recoveryFinding } from './pages.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
+import { checkStateOfGivenUpManagers, listManagersOfOwnSwarm } from './secondSwarm.ts'
 import { defineRecoveryRecipe, type RecipePart } from './products.ts'
 import {
   reportDtrJoinDuringUnfinishedUpgrade,
@@ -26,7 +29,7 @@ import {
   assessDtr,
 } from './verdicts.ts'
 
-/** Returns the playbook's hosts that the swarm no longer lists. Skips hosts that are lost, locked, failed or stuck in a join. */
+/** Returns the playbook's hosts that the swarm no longer lists, or has given up as managers. Skips hosts that are lost, locked, failed or stuck in a join. */
 function findNodesMissingFromSwarm({ topology, facts, lost }: RecoveryContext, role: 'managers' | 'workers') {
   const spec = getClusterSpec(topology)
   const listedHosts = spec ? listSwarmNodes(spec, facts).map(node => node.hostname) : []
@@ -34,7 +37,7 @@ function findNodesMissingFromSwarm({ topology, facts, lost }: RecoveryContext, r
   return spec[role].filter(
     host =>
       !lost.includes(host) &&
-      !listedHosts.includes(host) &&
+      (!listedHosts.includes(host) || wasGivenUp(facts, host)) &&
       getSwarmNodeOutageState(facts, host) === undefined &&
       !hasUnfinishedSwarmJoin(facts, host),
   )
@@ -80,12 +83,18 @@ function planNodeRejoin(lost: readonly HostName[]): StepPlanner {
     const planCluster = section === 'ucp' ? convergeUcp : convergeSwarm
     const removed = findRemovedManagers({ topology: context.topology, facts, lost })
     const primary = { topology, host: pickPrimaryManager(spec, facts) }
+    const secondSwarm = removed.flatMap(host => listManagersOfOwnSwarm(topology, facts, host))
+    const othersToStop = [...new Set([...removed, ...secondSwarm])].slice(1)
+    // The old nodes of rebuilt hosts go first, because dead managers count towards the quorum.
+    const { absent: _, ...withoutRemovals } = topology
+    const removalSteps = buildRemoveDeadNodeSteps({ topology: withoutRemovals, facts }, [])
     const rejoinSteps = removed.map((host, i) => {
       const step = buildRejoinManagerStep(primary, host, [])
       // Stop the other removed managers before the first one rejoins, since together they could revive the old swarm.
-      return i === 0 ? { ...step, run: [...removed.slice(1).map(buildStopEngineOp), ...step.run] } : step
+      return i === 0 ? { ...step, run: [...othersToStop.map(buildStopEngineOp), ...step.run] } : step
     })
-    const lastRejoin = rejoinSteps.at(-1)
+    const managerSteps = chainSteps(after, [...removalSteps, ...rejoinSteps])
+    const lastRejoin = managerSteps.at(-1)
     const clusterSteps = planCluster({
       ...context,
       topology: {
@@ -94,12 +103,14 @@ function planNodeRejoin(lost: readonly HostName[]): StepPlanner {
       },
       after: lastRejoin ? [lastRejoin.id] : after,
     })
-    const listedHosts = listSwarmNodes(spec, facts).map(node => node.hostname)
+    const listedHosts = listSwarmNodes(spec, facts).flatMap(({ hostname }) =>
+      wasGivenUp(facts, hostname) ? [] : hostname,
+    )
     const joinKinds = [`${section}.joinManager`, `${section}.joinWorker`]
     const joinSteps = filterStepsByKind(clusterSteps, joinKinds).map(step =>
       listedHosts.includes(step.host) ? step : withLeaveOldSwarmFirst(step, topology, facts),
     )
-    return [...chainSteps(after, rejoinSteps), ...joinSteps]
+    return [...managerSteps, ...joinSteps]
   }
 }
 
@@ -138,9 +149,26 @@ function adaptRecoveryPartToSiteRejoin(part: RecipePart, lost: readonly HostName
     return part.play(context).filter(({ kind, host }) => kind !== 'docker.start' || !removed.includes(host))
   }
   if (part.productName === 'docker') return { ...part, play: planWithoutStartingRemovedManagers }
-  return part.productName === 'ucp' || part.productName === 'swarm'
-    ? { ...part, play: planRejoin, findings: () => [] }
-    : part
+  if (part.productName !== 'ucp' && part.productName !== 'swarm') return part
+  const getOwnSpec = (topology: Topology) =>
+    getClusterSectionName(topology) === part.productName
+      ? getClusterSpec(withoutLostHosts(topology, lost))
+      : undefined
+  return {
+    ...part,
+    play: planRejoin,
+    listQueries: topology => [
+      ...(part.listQueries?.(topology) ?? []),
+      ...(getOwnSpec(topology)?.managers.map(swarmObjectsQuery) ?? []),
+    ],
+    findings(topology, facts) {
+      const spec = getOwnSpec(topology)
+      const removed = findRemovedManagers({ topology, facts, lost })
+      return spec
+        ? checkStateOfGivenUpManagers(topology, facts, pickPrimaryManager(spec, facts), removed)
+        : []
+    },
+  }
 }
 
 export const siteRejoin: Recipe = defineRecoveryRecipe({

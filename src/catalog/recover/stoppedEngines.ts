@@ -3,6 +3,7 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { findPossibleSwarmMembersWithDockerStopped, type StoppedEngineHost } from '../docker/stoppedEngine.ts'
+import { listKnownManagers } from '../docker/peers.ts'
 import { engineQuery, findManagersWithQuorum, getSwarmField } from '../docker/preflight.ts'
 import { listRequiredContainers } from '../dtr/containers.ts'
 import { readDtrMembership } from '../dtr/members.ts'
@@ -23,11 +24,14 @@ export interface FoundReplica {
 /** Returns the stopped Docker Engines that must start before the swarm and DTR can list their members. */
 export function findEnginesToStart(topology: Topology, facts: Facts): readonly StoppedEngineHost[] {
   const spec = getClusterSpec(topology)
-  // Do not start a manager that is no longer in the playbook, because it could form a second quorum with another old manager.
+  // Start a manager that has left the playbook only if the swarm still counts on it. Otherwise it may have been given up, and
+  // could form a second swarm with another old manager.
   const stoppedHosts = findPossibleSwarmMembersWithDockerStopped(topology, facts).filter(
     engine =>
       topology.docker.hosts.includes(engine.host) ||
-      (!engine.manager && findReplicasOnStoppedHost(engine).length > 0),
+      (engine.manager
+        ? listKnownManagers(topology, facts).includes(engine.host)
+        : findReplicasOnStoppedHost(engine).length > 0),
   )
   if (!spec || stoppedHosts.length === 0) return []
   if (findManagersWithQuorum(spec.managers, facts).length === 0)

@@ -3,6 +3,7 @@ import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getSwarmNodeOutageState, findManagersWithQuorum, getSwarmField } from '../docker/preflight.ts'
+import { wasGivenUp } from '../docker/peers.ts'
 import { isLinuxNode, isInKeepNodes, findNodesToRemove } from '../ucp/nodesToRemove.ts'
 import { getUcpVersion } from '../ucp/facts.ts'
 import { type ClusterSpec, getClusterSectionName, getClusterSpec } from './clusterSpec.ts'
@@ -52,11 +53,11 @@ function isInForeignSwarm(
   // The playbook's swarm does not exist yet, so this host must be in an unrelated swarm.
   if (getSwarmField(facts, primaryManager, 'state') === 'inactive') return true
   // Detect a manager that `docker swarm init --force-new-cluster` has dropped from the swarm.
-  // It still has the same cluster id as the swarm, so only the managers' node lists reveal it.
+  // It still has the same cluster id as the swarm, and may still be in its list of nodes.
   const isLeftBehind =
     getSwarmField(facts, host, 'quorum') === true &&
     !findManagersWithQuorum([primaryManager, host], facts).includes(host)
-  if (isLeftBehind) return true
+  if (isLeftBehind || (nodes !== undefined && wasGivenUp(facts, host))) return true
   const hostClusterId = getSwarmField(facts, host, 'clusterId')
   if (ownClusterId && hostClusterId) return ownClusterId !== hostClusterId
   const id = getSwarmField(facts, host, 'nodeId')

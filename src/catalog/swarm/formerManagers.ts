@@ -3,11 +3,13 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { downgradeAcceptedFindings } from '../accept.ts'
+import { wasGivenUp } from '../docker/peers.ts'
 import { engineQuery, getSwarmField, getSwarmNodeOutageState } from '../docker/preflight.ts'
 import { stoppedEngineQuery } from '../docker/stoppedEngine.ts'
 import { swarmQuery } from '../docker/swarmFacts.ts'
 import { listSpareHosts } from '../usedHosts.ts'
 import { getClusterSectionName, getClusterSpec } from './clusterSpec.ts'
+import { holdsNoSwarmState } from './orphans.ts'
 
 export const formerManagersPage: RulePage = {
   code: 'RB1210',
@@ -28,20 +30,26 @@ export function listQueriesToDetectFormerManagers(topology: Topology): readonly 
 
 /**
  * Prevents creating or restoring a second swarm by mistake.
- * Reports an error if none of the playbook's managers manages a swarm, but a host without a role in the playbook still does.
+ * Reports an error if none of the playbook's managers manages a swarm, but a worker or a host without a role still does.
  */
 export function checkFormerManagers(topology: Topology, facts: Facts): readonly Finding[] {
-  const managers = getClusterSpec(topology)?.managers ?? []
+  const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   // A manager that was removed from the swarm while switched off keeps its old swarm state, but does not count as a manager.
   const managesNothing = (host: HostName): boolean =>
-    getSwarmField(facts, host, 'manager') === false &&
-    !['locked', 'error'].includes(getSwarmNodeOutageState(facts, host) ?? '')
+    holdsNoSwarmState(topology, facts, host) || wasGivenUp(facts, host)
   if (!managers.every(managesNothing)) return []
-  const former = listSpareHosts(topology).filter(host =>
+  // Workers that manage a swarm with a leader are reported as RB0848.
+  const others = [
+    ...listSpareHosts(topology),
+    ...workers.filter(host => !getSwarmField(facts, host, 'quorum')),
+  ]
+  const isManager = (host: HostName) =>
     lookUpAnswer(engineQuery(topology, host), facts)?.running === false
       ? lookUpAnswer(stoppedEngineQuery(host), facts)?.manager
-      : getSwarmField(facts, host, 'manager') === true || getSwarmNodeOutageState(facts, host) === 'locked',
-  )
+      : getSwarmField(facts, host, 'manager') === true || getSwarmNodeOutageState(facts, host) === 'locked'
+  // A manager that was given up is still better than none.
+  const hasOldState = managers.some(host => wasGivenUp(facts, host))
+  const former = others.filter(host => isManager(host) && !(hasOldState && wasGivenUp(facts, host)))
   if (former.length === 0) return []
   const section = getClusterSectionName(topology)
   const finding: Finding = {

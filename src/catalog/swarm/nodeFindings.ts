@@ -1,10 +1,12 @@
-import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { engineQuery, getSwarmNodeOutageState, getSwarmField } from '../docker/preflight.ts'
+import { listKnownManagers } from '../docker/peers.ts'
+import { findManagersWithQuorum, getSwarmNodeOutageState, getSwarmField } from '../docker/preflight.ts'
 import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { type ClusterSpec, getClusterSectionName, getClusterSpec } from './clusterSpec.ts'
+import { holdsNoSwarmState } from './orphans.ts'
 
 /** Reports swarm nodes that are locked, failed or pending. No step replaces them, as they may hold the last copy of the cluster's data. */
 export function checkSwarmOutages(topology: Topology, facts: Facts): readonly Finding[] {
@@ -43,23 +45,16 @@ export function checkQuorumCanReturn(
   spec: ClusterSpec,
   facts: Facts,
 ): readonly Finding[] {
-  if (spec.managers.some(host => getSwarmField(facts, host, 'quorum'))) return []
-  const survivor = spec.managers.find(host => getSwarmField(facts, host, 'manager'))
-  const peers = (survivor && getSwarmField(facts, survivor, 'managers')) || []
-  // A stopped host that has no Docker role in the playbook stays stopped, because runbook never starts Docker there.
-  const staysOff = (host: HostName): boolean =>
-    !topology.docker.hosts.includes(host) &&
-    lookUpAnswer(engineQuery(topology, host), facts)?.running === false
-  const gone = Object.values(topology.hosts)
-    .filter(({ address }) => peers.some(peer => peer.startsWith(`${address}:`)))
-    .map(({ name }) => name)
-    .filter(host => getSwarmField(facts, host, 'state') === 'inactive' || staysOff(host))
+  const hasSurvivor = spec.managers.some(host => getSwarmField(facts, host, 'manager'))
+  if (!hasSurvivor || findManagersWithQuorum(spec.managers, facts).length > 0) return []
+  const peers = listKnownManagers(topology, facts)
+  const gone = peers.filter(host => holdsNoSwarmState(topology, facts, host))
   if (gone.length === 0 || gone.length < peers.length / 2) return []
   return [
     {
       code: 'RB0809',
       severity: 'error',
-      message: `the swarm cannot regain its quorum: ${gone.length} of its ${peers.length} managers (${gone.sort().join(', ')}) were rebuilt, or are stopped and no longer in the playbook`,
+      message: `the swarm cannot regain its quorum: ${gone.length} of its ${peers.length} managers (${gone.sort().join(', ')}) were rebuilt`,
       path: [getClusterSectionName(topology), 'managers'],
       help: 'run `runbook recover FILE`: it names the recovery procedure that rebuilds the swarm from a surviving manager',
     },

@@ -3,6 +3,7 @@ import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { UcpSpec } from '../../playbook/topology.ts'
 import { containersQuery } from '../docker/facts.ts'
+import { wasGivenUp } from '../docker/peers.ts'
 import { findManagersWithQuorum } from '../docker/preflight.ts'
 import { swarmConfigFact } from '../docker/swarmFacts.ts'
 import type { ClusterSpec } from '../swarm/clusterSpec.ts'
@@ -11,7 +12,7 @@ import { parseLicenseExpiryMs } from './license.ts'
 
 /** Picks the swarm manager that runs cluster-wide commands, preferring one with quorum and a healthy UCP. */
 export function pickPrimaryManager(spec: ClusterSpec, facts: Facts): HostName {
-  const [first = ''] = spec.managers
+  const first = spec.managers.find(host => !wasGivenUp(facts, host)) ?? spec.managers[0] ?? ''
   const withQuorum = findManagersWithQuorum(spec.managers, facts)
   const hasUcp = 'version' in spec
   if (!hasUcp) return withQuorum[0] ?? first

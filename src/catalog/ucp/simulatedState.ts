@@ -62,7 +62,7 @@ export function findControllerOnHost(
   const swarm = findSwarmOfHost(simulation, host)
   // A quorum recovery creates a new swarm. The managers left out of it may come back and continue the old swarm.
   // The simulated UCP works in both swarms.
-  const isInFormerSwarm = swarm?.id === `${ucp?.swarm ?? ''}-as-it-was`
+  const isInFormerSwarm = swarm?.id.startsWith(`${ucp?.swarm ?? ''}-as-it-was`) === true
   if (!ucp || !swarm || !(isInFormerSwarm || swarm.id === ucp.swarm) || !isEngineUp(simulation, host))
     return undefined
   const controller = listContainersOnHost(simulation, host)['ucp-controller']

@@ -7,6 +7,7 @@ import { mayHaveStepsStillRunning } from '../../workflow/runs/openCommands.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
 import { requireImagesNotLost } from '../../workflow/runs/lostImages.ts'
 import {
+  findReplacingRun,
   requireNewestCopy,
   requireNoLaterRun,
   requireRunNotReplacedByLaterRun,
@@ -66,6 +67,10 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
     return replanRun(args, storedRun, io)
   }
   requireWritableJournal(at)
+  // The replacing run has taken over only the hosts of its own plan. Once it has begun, nothing needs the other locks.
+  const successor = findReplacingRun(at)
+  if (successor !== undefined && existsSync(loadRun(runsDir, successor).at.journal))
+    await releaseRun(storedRun, 'replaced', io)
   requireRunNotReplacedByLaterRun(storedRun)
   requireSameMinorRunbookVersion(storedRun, packageVersion())
   if (past.note !== undefined) io.err(`${at.journal}: ${past.note}\n`)
@@ -183,11 +188,19 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
     const next = `runbook abandon ${at.id}, then runbook ${verb} ${common.file} says what is left to do\nnext: runbook abandon ${at.id}`
     throw new Quit('refused', error.message, next)
   }
+  // A recovery cannot begin while this run holds the hosts.
+  const adviseAbandonBeforeRecovery = (error: unknown) => {
+    if (error instanceof Quit && error.message.includes('runbook recover '))
+      return adviseAbandon('status')(error)
+    throw error
+  }
   switch (by?.verb) {
     case undefined: {
       const { apply } = await import('./apply.ts')
       const mayFail = origin.mayFail !== undefined && { mayFail: origin.mayFail }
-      return apply({ ...common, yes, prune: origin.prune === true, ...mayFail, ...scopeFlags }, io)
+      return apply({ ...common, yes, prune: origin.prune === true, ...mayFail, ...scopeFlags }, io).catch(
+        adviseAbandonBeforeRecovery,
+      )
     }
     case 'recover': {
       const { recover } = await import('./recover.ts')
@@ -214,7 +227,9 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
         io,
       )
     case 'restore':
-      return (await import('./restore.ts')).restore({ ...common, set: by.set, ...confirmation }, io)
+      return (await import('./restore.ts'))
+        .restore({ ...common, set: by.set, ...confirmation }, io)
+        .catch(adviseAbandonBeforeRecovery)
     case 'backup':
       return (await import('./backup.ts'))
         .backup({ ...common, what: 'create', set: by.set, yes, json: false }, io)

@@ -52,7 +52,7 @@ async function findRestorable(
   const { topology, without } = playbook
   // These errors mean that the data is not lost, but on hosts or in a storage that the playbook no longer names.
   const runsElsewhere = survey.findings.some(
-    ({ code, severity }) => ['RB1210', 'RB1057'].includes(code) && severity === 'error',
+    ({ code, severity }) => ['RB1210', 'RB0848', 'RB1057'].includes(code) && severity === 'error',
   )
   if (topology.backup === undefined || runsElsewhere) return undefined
   const queries = listLossQueries(topology, survey).filter(

@@ -21,12 +21,19 @@ import {
 import { listHostsToLock, REPLACED_MARKER } from './runLocked.ts'
 
 /** Throws if a later run replaced or rolled back this run, because its journal then no longer describes the hosts. */
-export function requireRunNotReplacedByLaterRun({
-  at: { id, folder },
-  origin,
-}: Pick<StoredRun, 'at' | 'origin'>): void {
+export function requireRunNotReplacedByLaterRun({ at, origin }: Pick<StoredRun, 'at' | 'origin'>): void {
+  const successor = findReplacingRun(at)
+  if (successor === undefined) return
+  throw new Quit(
+    'stale',
+    `run ${at.id} was replaced or rolled back by run ${successor}, so its changes may be gone`,
+    `runbook resume ${successor} continues the newer run; runbook plan ${origin.named} says what is left to do`,
+  )
+}
+
+export function findReplacingRun({ id, folder }: RunFolder): string | undefined {
   const runsDir = dirname(folder)
-  const successor = listRunIds(runsDir).find(other => {
+  return listRunIds(runsDir).find(other => {
     try {
       const { winds: replacedIds } = readJsonObject(join(runsDir, other, 'run.json')) as Partial<RunOrigin>
       return other !== id && replacedIds?.includes(id) === true
@@ -35,12 +42,6 @@ export function requireRunNotReplacedByLaterRun({
       return false
     }
   })
-  if (successor === undefined) return
-  throw new Quit(
-    'stale',
-    `run ${id} was replaced or rolled back by run ${successor}, so its changes may be gone`,
-    `runbook resume ${successor} continues the newer run; runbook plan ${origin.named} says what is left to do`,
-  )
 }
 
 export function requireWritableJournal({ id, folder, journal }: RunFolder): void {

@@ -1,0 +1,86 @@
+/**
+ * Every swarm node keeps the addresses of its managers, and `docker info` prints them even without a leader. Managers update
+ * that list on each connected node (swarmkit's agent.go). So the lists show which managers were given up while they were off.
+ */
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { normalizeIpAddress } from '../ucp/address.ts'
+import { type Swarm, swarmNodesQuery, swarmQuery } from './swarmFacts.ts'
+
+type Member = Swarm & { readonly host: HostName }
+
+const withoutPort = (peer: string): string => normalizeIpAddress(peer.replace(/^\[?(.*?)\]?:\d+$/, '$1'))
+
+function listsAsManager({ managers }: Swarm, address: string | null | undefined): boolean {
+  return managers.some(peer => withoutPort(peer) === normalizeIpAddress(address ?? ''))
+}
+
+function listMembers(facts: Facts): readonly Member[] {
+  return [...facts.keys()].flatMap(key => {
+    const [, host] = /^docker\.swarm@(\S+)$/.exec(key) ?? []
+    const state = host === undefined ? undefined : lookUpAnswer(swarmQuery(host), facts)
+    return host !== undefined && state?.nodeId && state.managers.length > 0 ? [{ ...state, host }] : []
+  })
+}
+
+/** Returns the members that have dropped a manager. Two managers that do not list each other prove nothing. */
+function findMembersThatDropped(manager: Swarm, members: readonly Member[]): readonly Member[] {
+  if (!manager.manager || !listsAsManager(manager, manager.nodeAddr)) return []
+  return members.filter(
+    other =>
+      !listsAsManager(other, manager.nodeAddr) && (!other.manager || listsAsManager(manager, other.nodeAddr)),
+  )
+}
+
+/**
+ * If the swarm went on without this manager, returns the managers that it went on with, as ADDRESS:PORT. Otherwise returns none.
+ * That is the case if a member has dropped the manager, and only managers that were dropped too still list it.
+ */
+export function findSuccessorPeers(facts: Facts, host: HostName): readonly string[] {
+  const manager = lookUpAnswer(swarmQuery(host), facts)
+  if (manager?.manager !== true) return []
+  const missing = lookUpAnswer(swarmNodesQuery(host), facts)?.filter(
+    node => node.role === 'manager' && node.reachability !== 'reachable',
+  )
+  if (missing?.length === 0) return []
+  const members = listMembers(facts).filter(member => member.host !== host)
+  const isVouchedFor = members.some(
+    other => listsAsManager(other, manager.nodeAddr) && findMembersThatDropped(other, members).length === 0,
+  )
+  if (isVouchedFor) return []
+  const peers = [...new Set(findMembersThatDropped(manager, members).flatMap(({ managers }) => managers))]
+  // Managers with a leader are the swarm again once all their successors have been rebuilt.
+  const isAllThatIsLeft =
+    missing?.every(({ hostname }) => lookUpAnswer(swarmQuery(hostname), facts)?.state === 'inactive') &&
+    peers.every(peer => manager.managers.includes(peer))
+  return isAllThatIsLeft ? [] : peers
+}
+
+/** True if the host runs as a manager of a swarm that has gone on without it. Its state is then out of date. */
+export function wasGivenUp(facts: Facts, host: HostName): boolean {
+  return findSuccessorPeers(facts, host).length > 0
+}
+
+/** True if the host is a worker that will reconnect to this manager. A worker may be pending while no manager has a leader. */
+export function isWorkerOf(facts: Facts, host: HostName, manager: HostName): boolean {
+  const [node, other] = [host, manager].map(name => lookUpAnswer(swarmQuery(name), facts))
+  return node?.manager === false && listsAsManager(node, other?.nodeAddr)
+}
+
+/** Returns the playbook's name for a manager's ADDRESS:PORT, or the text itself if no host has that address. */
+export function namePeer({ hosts }: Topology, peer: string): HostName {
+  const address = withoutPort(peer)
+  return Object.values(hosts).find(host => normalizeIpAddress(host.address) === address)?.name ?? peer
+}
+
+/** Returns the swarm's managers as a running member knows them, whatever their role in the playbook. Empty if no member runs. */
+export function listKnownManagers(topology: Topology, facts: Facts): readonly HostName[] {
+  const { managers = [], workers = [] } = topology.ucp ?? topology.swarm ?? {}
+  const readState = (host: HostName) => lookUpAnswer(swarmQuery(host), facts)
+  const witness =
+    managers.find(host => readState(host)?.manager && !wasGivenUp(facts, host)) ??
+    [...managers, ...workers].find(host => readState(host)?.worker)
+  const peers = witness === undefined ? [] : (readState(witness)?.managers ?? [])
+  return peers.map(peer => namePeer(topology, peer))
+}
