@@ -80,6 +80,11 @@ const requests: readonly Request[] = [
   },
   {
     answer: 'takes back a refused edit',
+    pattern: /serves images from ([\d.]+):(\S+), and there is no sign/g,
+    act: (site, server, path) => editAccepted(site, 'storage.url', `nfs://${server}${path}`),
+  },
+  {
+    answer: 'takes back a refused edit',
     pattern: /created with the setting (\w+) = (\d+)/g,
     act: (site, key, value) => editAccepted(site, `swarm.${key}`, Number(value)),
   },

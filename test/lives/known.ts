@@ -17,6 +17,12 @@ export const knownLives: { readonly [promise: string]: string } = {
     'registry-ha: replace-disk r3; set registry.hosts ["r3","r4"]; set storage.url "nfs://198.51.100.41/export/registry"',
   'no restore is resumed on a host that was rebuilt':
     'registry-ha: lose-storage; replace-disk r1; next-run host-dies 7 1; follow-advice; replace-disk r1',
+  'the newest backup is restored, whatever port it was made at':
+    'registry-ha: days-pass 40; set loadBalancer.registry.port 8443; follow-advice; set loadBalancer.registry.port 443; lose-storage',
+  'a restore that is no longer needed can be given up':
+    'registry-ha: lose-all-hosts; next-run host-dies 20 0; set registry.hosts ["r3","r4"]; follow-advice; replace-disk r4',
+  'a rebuilt member does not serve an empty storage while the others are off':
+    'registry-ha: power-off r1; power-off r2; replace-disk r3; set storage.url "nfs://198.51.100.41/export/registry"; follow-advice',
   'a lost controller is resumed from whichever host has the copy':
     'registry-ha: set registry.port 5001; next-run controller-lost 9 0; apply; replace-disk lb1',
   'a run without any copy ends with a way out':

@@ -4,13 +4,13 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { downgradeAcceptedFindings } from '../accept.ts'
-import { listServersInBalancers } from '../loadBalancer/facts.ts'
 import { listenerQuery, describeListener } from '../os/listener.ts'
 import { buildHostSeesMarkerFilesCheck } from '../storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../storage/target.ts'
 import { accountQuery } from './account.ts'
 import { registryMemberQuery, getUrlScheme, buildUsersMatchCheck } from './facts.ts'
 import { planNfsMount } from './mount.ts'
+import { findImagesOnEarlierMembers } from './newMembers.ts'
 import { REGISTRY_UNIT } from './paths.ts'
 import { RESTART_SECONDS } from './plays/member.ts'
 import {
@@ -73,7 +73,7 @@ export function listRegistryFindings(topology: Topology, facts: Facts): readonly
       ...reportUidSharedWithUser(spec, facts, host),
     ]),
     ...findImagesLeftBehind(topology, spec, facts, order),
-    ...findImagesOnFormerMembers(topology, spec, facts),
+    ...findImagesOnEarlierMembers(topology, spec, facts),
     ...describeInterruptions(topology, spec, facts, order).map((message): Finding => ({
       code: 'RB1058',
       severity: 'warning',
@@ -153,28 +153,6 @@ function findImagesLeftBehind(
       host,
       message: `${host} serves images from ${oldStorage}, and there is no sign that they were copied to the new storage ${newStorage}`,
       help: "copy the images to the new storage, then accept RB1057 in the playbook ('runbook explain accept' shows how). Or put the previous 'storage' setting back",
-    },
-  ]
-}
-
-/** If all members are new, none of them knows the former storage. Only the balancers still know the former members. */
-function findImagesOnFormerMembers(topology: Topology, spec: RegistrySpec, facts: Facts): readonly Finding[] {
-  if (spec.mirrorOf || spec.hosts.some(host => lookUpAnswer(runningQuery(spec, host), facts))) return []
-  const former = listServersInBalancers(topology, facts, 'registry').filter(
-    host => !spec.hosts.includes(host),
-  )
-  const target = toDirectlyAccessibleStorage(topology.storage)
-  const seesFormerStorage = (host: HostName): boolean =>
-    target !== undefined &&
-    former.some(writer => checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, [writer]), facts))
-  if (former.length === 0 || spec.hosts.some(seesFormerStorage)) return []
-  return [
-    {
-      code: 'RB1057',
-      severity: 'error',
-      path: ['registry', 'hosts'],
-      message: `the balancers send clients to ${former.join(', ')}, and there is no sign that the new members ${spec.hosts.join(', ')} have the same images`,
-      help: `keep one of ${former.join(', ')} under 'registry.hosts' for this apply, and remove it afterwards. If the former members are gone for good, accept RB1057 ('runbook explain accept' shows how)`,
     },
   ]
 }

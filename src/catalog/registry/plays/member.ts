@@ -17,6 +17,7 @@ import {
 import { testImage } from '../image.ts'
 import { buildMirrorTestPullOps, buildMirrorUpstreamCheckOps } from '../mirror.ts'
 import { planNfsMount, findOutdatedNfsExport } from '../mount.ts'
+import { buildSameStorageChecks } from '../newMembers.ts'
 import { registryPaths } from '../paths.ts'
 import {
   balancerOpsFor,
@@ -76,7 +77,10 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
     section: 'Registry',
     host,
     needs: [],
-    requires: otherMemberChecks.map(check => ({ ...check, withinSeconds: BACK_IN_SERVICE_SECONDS })),
+    requires: [
+      ...otherMemberChecks.map(check => ({ ...check, withinSeconds: BACK_IN_SERVICE_SECONDS })),
+      ...buildSameStorageChecks(topology, spec, facts, host),
+    ],
     run: [
       ...buildMirrorUpstreamCheckOps(spec),
       ...(spec.image === undefined ? [registryScriptOp(accountScript, 'account', [String(spec.uid)])] : []),

@@ -73,13 +73,20 @@ export function listCompleteBackupsOwnHostsFirst(
   )
   const isFromPlaybookHosts = ({ set: backup }: SetSummary): boolean => {
     const isRegistryOnly = backup?.swarm.host === ''
-    if (isRegistryOnly) return backup.registry?.externalUrl === topology.registry?.externalUrl
+    if (isRegistryOnly) return isSameRegistry(topology, backup)
     return topology.hosts[backup?.swarm.host ?? '']?.address === backup?.swarm.address
   }
   return [
     ...complete.filter(isFromPlaybookHosts),
     ...complete.filter(summary => !isFromPlaybookHosts(summary)),
   ]
+}
+
+/** True if the backup has the registry's name or its export. Port and scheme may have been edited since. */
+function isSameRegistry({ registry, storage }: Topology, { registry: backedUp }: BackupSet): boolean {
+  const hostNameOf = (url = ''): string => url.replace(/^\w+:\/\/|(:\d+)?\/?$/g, '')
+  const hasSameExport = storage.kind === 'nfs' && storage.url === backedUp?.storage
+  return hasSameExport || hostNameOf(backedUp?.externalUrl) === hostNameOf(registry?.externalUrl)
 }
 
 export function parseChecksumFile(text: string): ReadonlyMap<string, string> {
