@@ -182,7 +182,7 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
   const scopeFlags = getWithoutAndOnlyFlagValues(plan)
   // With `--yes`, do not ask the user to type the cluster's name again: they confirmed it when the run started.
   const confirmation = yes && { yesName: plan.name }
-  // If a half-finished recovery or backup cannot be planned again, advise abandoning the run to unlock its hosts.
+  // If a half-finished recovery, restore or backup cannot be planned again, advise abandoning the run to unlock its hosts.
   const adviseAbandon = (verb: string) => (error: unknown) => {
     if (!(error instanceof Quit) || error.exit !== 'refused') throw error
     const next = `runbook abandon ${at.id}, then runbook ${verb} ${common.file} says what is left to do\nnext: runbook abandon ${at.id}`
@@ -229,7 +229,7 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
     case 'restore':
       return (await import('./restore.ts'))
         .restore({ ...common, set: by.set, ...confirmation }, io)
-        .catch(adviseAbandonBeforeRecovery)
+        .catch(adviseAbandon('status'))
     case 'backup':
       return (await import('./backup.ts'))
         .backup({ ...common, what: 'create', set: by.set, yes, json: false }, io)
