@@ -7,6 +7,8 @@ so its handshakes, windows and delayed acknowledgements are as on a real line. N
 """
 
 import collections
+import contextlib
+import os
 import select
 import socket
 import struct
@@ -16,6 +18,10 @@ import time
 QUEUE_SUBSYSTEM, PACKET, CONFIG, VERDICT_BATCH = 3, 0, 2, 3
 NETLINK_NETFILTER, SOL_NETLINK, NETLINK_NO_ENOBUFS = 12, 270, 5
 ACCEPT = 1
+
+# A real line never waits for a processor. Without this priority, busy hosts make each round trip longer than was asked.
+with contextlib.suppress(PermissionError):
+    os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
 
 queue, delay = int(sys.argv[1]), float(sys.argv[2]) / 1000
 line = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, NETLINK_NETFILTER)

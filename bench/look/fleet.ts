@@ -34,7 +34,7 @@ export async function serveFleet(
       const info = recorded(scene, '/info') as { readonly Swarm: Body }
       const own = { NodeID: nodeId(host), NodeAddr: host.address, RemoteManagers: remoteManagers }
       const bodies = new Map([
-        ['/version', JSON.stringify(recorded(scene, '/version'))],
+        ['/_ping', 'OK'],
         ['/info', JSON.stringify({ ...info, Name: host.name, Swarm: { ...info.Swarm, ...own } })],
         ...(i < MANAGERS ? [['/nodes', nodes] as const] : []),
       ])

@@ -93,7 +93,7 @@ describe.concurrent('the engine', () => {
     expect(exits.at(-1)?.stdout).toBe('another question\n')
     expect(seen).toEqual({
       connections: 1,
-      requests: ['/version', '/info', '/nodes', '/containers/ucp-proxy/json'],
+      requests: ['/_ping', '/info', '/nodes', '/containers/ucp-proxy/json'],
     })
   })
 
@@ -107,7 +107,7 @@ describe.concurrent('the engine', () => {
     [
       'a connection breaks',
       (request, response) =>
-        request.url === '/version' ? request.socket.destroy() : replayManager(request, response),
+        request.url === '/_ping' ? request.socket.destroy() : replayManager(request, response),
       {},
     ],
   ])('is asked by its client if %s', { timeout: 30_000 }, async (_, engine, scripts) => {

@@ -95,12 +95,15 @@ head=$(get -o /dev/null -D - "$url/v2/") || {
 }
 ${logIn('pull')}`
 
-/** Shell code that sets `$digest` to the digest of the image's tag. If the tag is missing, prints `absent` and exits. */
-const READ_TAG = `head=$(as -o /dev/null -D - -w 'status %{http_code}\\n' -H "$accept" "$url/v2/$repository/manifests/$ref") || exit
+/**
+ * Shell code that sets `$digest` to the digest of the image's tag, and `$head` to the response with the manifest.
+ * If the tag is missing, prints `absent` and exits.
+ */
+const READ_TAG = `head=$(as -i -w '\\nstatus %{http_code}' -H "$accept" "$url/v2/$repository/manifests/$ref") || exit
 case $head in
-  *$denied*) echo absent; exit 0 ;;
-  *'status 401'*) [ -z "\${token-}" ] || { echo absent; exit 0; }; echo 'status 401' >&2; exit 22 ;;
-  *'status 200'*) ;;
+  *$denied) echo absent; exit 0 ;;
+  *'status 401') [ -z "\${token-}" ] || { echo absent; exit 0; }; echo 'status 401' >&2; exit 22 ;;
+  *'status 200') ;;
   *) printf '%s\\n' "$head" | tail -n 1 >&2; exit 22 ;;
 esac
 header '[Dd]ocker-[Cc]ontent-[Dd]igest:*'; digest=$value
@@ -116,21 +119,32 @@ ${READ_TAG}
 echo "digest $digest"
 case \${5-} in '') ;; "$digest") echo same ;; *) echo other ;; esac`
 
-/** Shell code that downloads an image's manifest and blobs and verifies their checksums. Must follow `READ_TAG`. */
-const CHECK_IMAGE = `verify() { [ "sha256:\${2%% *}" = "$1" ] || { echo "broken $1"; exit 0; }; }
-# The dot keeps the shell from removing line ends at the end of the manifest.
-fetch() {
-  body=$(as -H "$accept" "$url/v2/$repository/manifests/$1"; echo .)
-  body=\${body%.}
-  verify "$1" "$(printf %s "$body" | sha256sum)"
+/**
+ * Shell code that downloads an image's manifests and blobs by digest, and verifies their checksums. Must follow `READ_TAG`.
+ * Starting curl and TLS costs more than the tiny test image, so `verify` gets up to three paths with one curl. Each goes into a
+ * pipe of its own. The checksums arrive in order, because each sha256sum holds the later pipes open until it ends.
+ */
+const CHECK_IMAGE = `base=$url/v2/$repository
+verify() {
+  sums=$({ { { as -L -H "$accept" "$base/$1" \${2+"$base/$2"} \${3+"$base/$3"} -o - -o /proc/self/fd/4 -o /proc/self/fd/3 |
+    sha256sum >&5; } 4>&1 | sha256sum >&5; } 3>&1 | sha256sum; } 5>&1)
+  for path in "$1" \${2-} \${3-}; do
+    [ "sha256:\${sums%% *}" = "\${path#*/}" ] || { echo "broken \${path#*/}"; exit 0; }
+    sums=\${sums#*-?}
+  done
 }
-fetch "$digest"
-case $body in *'"manifests"'*) image=$(printf %s "$body" | first_of); [ -z "$image" ] || fetch "$image" ;; esac
-count=0
-for blob in $(printf %s "$body" | grep -o 'sha256:[0-9a-f]\\{64\\}' | sort -u); do
-  verify "$blob" "$(as -L "$url/v2/$repository/blobs/$blob" | sha256sum)"
-  count=$((count + 1))
+manifest=$head image= paths=manifests/$digest count=0
+case $head in *'"manifests"'*) image=$(printf %s "$head" | first_of) ;; esac
+if [ -n "$image" ]; then
+  manifest=$(as -f -H "$accept" "$base/manifests/$image") || { echo "broken $image"; exit 0; }
+  paths="$paths manifests/$image"
+fi
+for blob in $(printf %s "$manifest" | grep -o 'sha256:[0-9a-f]\\{64\\}' | sort -u); do
+  [ "$blob" != "$digest" ] || continue
+  paths="$paths blobs/$blob" count=$((count + 1))
 done
+verify_all() { while [ $# -gt 0 ]; do verify "$@"; shift $(($# < 3 ? $# : 3)); done; }
+verify_all $paths
 echo "digest $digest blobs $count"`
 
 /**

@@ -50,9 +50,30 @@ export function createEngineApiShortcut(
   }
 }
 
+/**
+ * Replaces `docker version`. Takes the version from the header of a ping, because for `/version` the engine starts runc and
+ * docker-init to ask for their versions.
+ */
+export const versionShortcut: Shortcut = {
+  curl: ENGINE_CURL,
+  urls: ['http://localhost/_ping'],
+  toExit: ([ping]) =>
+    ping?.status === 200 && ping.body === 'OK' && isFromKnownEngine(ping)
+      ? {
+          code: 0,
+          stdout: `${JSON.stringify({ Server: { Version: readEngineVersion(ping) } })}\n`,
+          stderr: '',
+        }
+      : undefined,
+}
+
 /** Reads the version from a header such as `Server: Docker/20.10.24 (linux)`. Podman does not send that header. */
-export function isFromKnownEngine({ headers }: HttpResponse): boolean {
-  const major = Number(/^Docker\/(\d+)\./.exec(headers.get('server') ?? '')?.[1])
+function readEngineVersion({ headers }: HttpResponse): string | undefined {
+  return /^Docker\/(\d+\.\S+) \(/.exec(headers.get('server') ?? '')?.[1]
+}
+
+export function isFromKnownEngine(response: HttpResponse): boolean {
+  const major = Number(readEngineVersion(response)?.split('.')[0])
   return major >= KNOWN_ENGINES.oldest && major <= KNOWN_ENGINES.newest
 }
 

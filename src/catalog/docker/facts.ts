@@ -2,13 +2,8 @@ import { factQuery, type Exit, type Fact } from '../../plan/fact.ts'
 import type { HostName, Json } from '../../plan/step.ts'
 import { isVersionAtLeast, coversVersion } from '../../plan/version.ts'
 import { isProgramMissing, getProperty, objectOrEmpty, parseJson, requireStringArg } from '../os/text.ts'
-import { wakeOnContainerEvent } from './engineApi.ts'
-import {
-  inspectContainerViaApi,
-  listContainersViaApi,
-  versionShortcut,
-  inspectVolumeViaApi,
-} from './shortcuts.ts'
+import { versionShortcut, wakeOnContainerEvent } from './engineApi.ts'
+import { inspectContainerViaApi, listContainersViaApi, inspectVolumeViaApi } from './shortcuts.ts'
 import { swarmFacts } from './swarmFacts.ts'
 
 function isDaemonUnreachable(exit: Exit): boolean {

@@ -11,10 +11,6 @@ import {
 
 /** Engine API calls that replace slow `docker` commands. Each prints only the part of the output that runbook parses. */
 
-export const versionShortcut = createEngineApiShortcut(['/version'], version => [
-  JSON.stringify({ Server: { Version: requireStringField(version, 'Version') } }),
-])
-
 export function listContainersViaApi(namePrefix: string): Shortcut {
   return createEngineApiShortcut([containersPath(namePrefix)], containers =>
     requireJsonArray(containers).map(

@@ -103,7 +103,6 @@ describe('published responses of engines that were not recorded', () => {
     ['19.03.11', 'docker.members', {}, [3, 1, 4].map(last => ({ address: `10.0.232.${last}` }))],
     ['19.03.11', 'docker.services', {}, ['mon_cadvisor', 'mon_node-exporter']],
     ['19.03.11', 'docker.tasks', { id: 'any' }, { running: 1 }],
-    ['29.7.2', 'docker.engine', { wanted: '29' }, { version: '29.7.2', running: true, asWanted: true }],
     [
       '29.7.2',
       'docker.containers',
@@ -126,6 +125,19 @@ describe('published responses of engines that were not recorded', () => {
       return `HTTP/1.1 200 OK\r\nServer: Docker/${version} (linux)\r\n\r\n${JSON.stringify(body)}`
     })
     expect(answerByShortcut(fact, args, responses)).toMatchObject(expected as object)
+  })
+
+  it.each([
+    // https://github.com/docker-java/docker-java/pull/856
+    '17.06.0-ce-rc1',
+    // https://github.com/podman-container-tools/podman/issues/6015
+    '19.03.8',
+    // The header is the same in every response; see the source of 29.7.2 in published.json.
+    '29.7.2',
+  ])('%s: the version is in the header of a ping', version => {
+    const ping = `HTTP/1.1 200 OK\r\nServer: Docker/${version} (linux)\r\n\r\nOK`
+    const answer = answerByShortcut('docker.engine', {}, { 'http://localhost/_ping': ping })
+    expect(answer).toEqual({ version, running: true, asWanted: true })
   })
 
   it('29.7.2: a port that is not published has an empty address, and is left out', () => {

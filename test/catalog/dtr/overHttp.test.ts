@@ -33,6 +33,10 @@ const manifest = JSON.stringify({
   layers: [{ digest: sha(layer) }],
 })
 
+/** More blobs than one curl fetches. */
+const manyLayers = ['', '1', '2', '3', '4', '5', 'x'.repeat(200_000)]
+const largeManifest = JSON.stringify({ layers: manyLayers.map(text => ({ digest: sha(text) })) })
+
 /** As `docker buildx` pushes an image: with a list of its platforms, which a registry gives only to who accepts lists. */
 const index = JSON.stringify(
   { schemaVersion: 2, manifests: [{ digest: sha(manifest) }, { digest: sha('attestation') }] },
@@ -45,7 +49,7 @@ describe('our scripts against a registry', () => {
   let server: Server
   let port = ''
   const seen: string[] = []
-  const blobs = new Map([config, layer].map(text => [sha(text), text]))
+  const blobs = new Map([config, layer, ...manyLayers].map(text => [sha(text), text]))
   const repositories = new Set<string>()
   const registry = () => `dtr.example.com`
 
@@ -78,6 +82,8 @@ describe('our scripts against a registry', () => {
               return /oci\.image\.index/.test(request.headers.accept ?? '')
                 ? say(200, index, { 'Docker-Content-Digest': sha(index) })
                 : say(404, '{}')
+            if (name === 'large' || name === sha(largeManifest))
+              return say(200, largeManifest, { 'Docker-Content-Digest': sha(largeManifest) })
             if (name !== 'proof' && name !== sha(manifest)) return say(404, '{}')
             return say(200, manifest, { 'Docker-Content-Digest': sha(manifest) })
           }
@@ -223,6 +229,19 @@ describe('our scripts against a registry', () => {
     expect(seen.filter(line => line.includes('/v2/')).every(line => line.endsWith(' dtr.example.com'))).toBe(
       true,
     )
+    one.done()
+  })
+
+  it('verifies every blob of an image with many layers', async () => {
+    const one = bench()
+    const pull = async () =>
+      (await one.run(pullScript, [registry(), port, 'admin/check', 'large'], LOGIN)).stdout
+    expect(await pull()).toBe(`digest ${sha(largeManifest)} blobs 7\n`)
+    for (const text of manyLayers) {
+      blobs.set(sha(text), 'other bytes')
+      expect(await pull()).toBe(`broken ${sha(text)}\n`)
+      blobs.set(sha(text), text)
+    }
     one.done()
   })
 
