@@ -81,6 +81,25 @@ export function printJson(value: unknown, indent?: number, depth = 0): string {
   return `${open}${members.map(member => newLine(depth + 1) + member).join(',')}${newLine(depth)}${close}`
 }
 
+/** Reads JSON, and keeps whole numbers apart from fractions such as 1.0. */
+export function parseJson(text: string): unknown {
+  // The YAML parser alone would accept more than JSON.
+  JSON.parse(text)
+  return parse(text, { intAsBigInt: true, uniqueKeys: false })
+}
+
+/** Rounds as Jinja's `round` does: up, down, or to the nearest number, and in a tie to the even one. */
+export function roundNumber(value: unknown, precision: bigint, method: string): unknown {
+  if (getTypeNameOfValue(value) !== 'number' || precision < 0n || !/^(common|ceil|floor)$/.test(method))
+    throw new Error(`cannot round ${printValue(value)} to ${precision} digits by '${method}'`)
+  const [number, digits] = [Number(value), Number(precision)]
+  const scaled = number * 10 ** digits
+  if (method === 'ceil' || method === 'floor') return Math[method](scaled) / 10 ** digits
+  if (typeof value === 'bigint') return value
+  const isTie = Math.abs((number * 2 ** (digits + 1)) % 2) === 1
+  return isTie ? (2 * Math.round(scaled / 2)) / 10 ** digits : Number(number.toFixed(digits))
+}
+
 export function compareValues(a: unknown, b: unknown): number {
   const kind = getTypeNameOfValue(a)
   if (kind !== getTypeNameOfValue(b) || (kind !== 'number' && typeof a !== 'string'))

@@ -10,9 +10,11 @@ import {
   listEntries,
   listItems,
   missingTrailingNewlines,
+  parseJson,
   printJson,
   printValue,
   printYaml,
+  roundNumber,
 } from './functionValues.ts'
 import { getLoadedInterpreter } from './interpreters.ts'
 import { replaceAllMatches } from '../kinds/replaceText.ts'
@@ -61,6 +63,10 @@ const FUNCTIONS: { readonly [signature: string]: (...args: never[]) => unknown }
   'quote(string): string': (text: string) =>
     /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'"'"'`)}'`,
   'fromBase64(string): string': (text: string) => Buffer.from(text, 'base64').toString(),
+  'fromJson(string): dyn': parseJson,
+  'digest(string, string): string': (text: string, algorithm: string) =>
+    createHash(algorithm).update(text).digest('hex'),
+  'round(dyn, int, string): dyn': roundNumber,
   'compareVersions(string, string): int': (a: string, b: string) => BigInt(compareVersions(a, b)),
   'items(dyn): list<dyn>': listItems,
   'entries(dyn): list<dyn>': (map: unknown) => listEntries(map).map(([key, value]) => ({ key, value })),
