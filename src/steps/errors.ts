@@ -20,7 +20,19 @@ export class StepError extends Error {
     this.help = help
     this.variablePath = variablePath
   }
+
+  /** Returns an error of the same class with another position or message. */
+  with(changes: Partial<Pick<StepError, 'path' | 'message' | 'variablePath'>>): StepError {
+    const { path = this.path, message = this.message, variablePath = this.variablePath } = changes
+    return new (this.constructor as typeof StepError)(this.code, path, message, this.help, variablePath)
+  }
 }
+
+/** An expression reads a key or an index that does not exist on the host. */
+export class MissingValueError extends StepError {}
+
+/** The command of an entry under `facts:` ended with an error. */
+export class FailedFactError extends StepError {}
 
 /** Thrown when an expression needs a fact that a host has not reported yet. */
 export class UndecidedError extends Error {

@@ -22,19 +22,19 @@ import { evaluateWholeAction } from './language/actionFromValue.ts'
 import { omitNullKeys } from './language/omittedKeys.ts'
 import { attachFailedHostLimitsToSteps } from './placing/mayFail.ts'
 import { isLocationInSelectedSteps, splitIntoSelectedAndOtherSteps } from './placing/only.ts'
-import { StepError, UndecidedError, type KeyPath } from './errors.ts'
+import { FailedFactError, MissingValueError, StepError, UndecidedError, type KeyPath } from './errors.ts'
 import { stepFinding } from './pages.ts'
 import { locatePendingMarkersOfHandler, addTriggerMarkers } from './placing/onChange.ts'
 import { fileFact } from './kinds/paths.ts'
 import { branchFact } from './kinds/git.ts'
 import { extraFilesFact } from './kinds/prune.ts'
 import { listPathsCreatedOnHost } from './kinds/createdPaths.ts'
-import { determineStepRisk } from './kinds/risk.ts'
+import { assembleStep } from './assembleStep.ts'
+import { adviseOnFailedFact } from './failedFacts.ts'
 import { HostScopes } from './language/hostScopes.ts'
 import { readMachineFacts, type Scope } from './language/scope.ts'
 import type { RawVars } from './language/variables.ts'
 import { buildSlugs } from './placing/slug.ts'
-import { undoableFact } from './kinds/undoRecord.ts'
 import { listUpgradeQueries, readAvailableUpgrades } from './kinds/upgrade.ts'
 import { type ValueReader, createValueReader } from './language/reader.ts'
 
@@ -119,19 +119,12 @@ export function expandSteps(topology: Topology, facts: Facts): Expansion {
 function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
   const language = getCachedExpressionLanguage(topology)
   const scopes = new HostScopes(topology, facts, host => resolveHostFacts(topology, host, facts))
-  const findings: Finding[] = []
+  const errors: { readonly path: KeyPath; readonly error: StepError }[] = []
   const undecided: UndecidedStep[] = []
   const specs = topology.steps ?? []
   const entries = listStepEntries(specs)
   const reportError = (path: KeyPath, error: StepError): void => {
-    const { code, variablePath = path, message, help } = error
-    // Codes that start with RB09 belong to playbook steps and have their own severity. Other codes are schema errors.
-    const isStepCode = code.startsWith('RB09')
-    findings.push(
-      isStepCode
-        ? stepFinding(code, variablePath, message, help)
-        : { code, severity: 'error', path: variablePath, message, ...(help !== undefined && { help }) },
-    )
+    errors.push({ path, error })
   }
   const reportUndecided = (
     path: KeyPath,
@@ -197,12 +190,26 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
     topology.only,
   )
   const withDrains = addDrainSteps(chosen, topology, readerOn, error => reportError(error.path, error))
+  const findings = errors.flatMap(({ path, error }) => {
+    if (!(error instanceof FailedFactError)) return [toFinding(path, error, error.help)]
+    // A fact may fail as long as `--only` leaves out the steps that use it.
+    const hosts = topology.only?.hosts ?? Object.keys(topology.hosts)
+    if (!hosts.some(host => isLocationInSelectedSteps(path, host, entries, topology.only))) return []
+    return [toFinding(path, error, adviseOnFailedFact(error, path, made))]
+  })
   return {
     selectedEntries: attachFailedHostLimitsToSteps(withDrains, topology),
     unselectedEntries,
     findings: mergeDuplicateFindings(findings),
     undecided,
   }
+}
+
+/** Codes that start with RB09 belong to playbook steps and have their own severity. Other codes are schema errors. */
+function toFinding(stepPath: KeyPath, error: StepError, help: string | undefined): Finding {
+  const { code, variablePath: path = stepPath, message } = error
+  if (code.startsWith('RB09')) return stepFinding(code, path, message, help)
+  return { code, severity: 'error', path, message, ...(help !== undefined && { help }) }
 }
 
 function isPruneStep({ spec }: StepEntry): boolean {
@@ -294,7 +301,7 @@ function buildHostStep(
   const draft =
     ((scope.itemsOf !== undefined && draftUndecidedStep(context, action, entry, topology, language)) ||
       catchUndecided(
-        () => draftStepToleratingMissingValue(action, context, undecidedConditions.length > 0),
+        () => draftStepToleratingMissingValue(action, context, undecidedConditions),
         error => {
           // The step cannot be built without the result of a host query. Remember that query, so that planning runs it and tries again.
           if (
@@ -314,19 +321,24 @@ function buildHostStep(
 }
 
 /**
- * Builds a step. A missing value is normally an error. While the step's `when` condition is undecided,
- * this returns undefined instead, because the step may be skipped and never need the value.
+ * Builds a step. While its `when` condition is undecided, returns undefined instead of an error about a missing value, or about
+ * a variable that the condition tests, because the step may be skipped and never need the value.
  */
 function draftStepToleratingMissingValue(
   action: ActionSpec,
   context: HostContext,
-  isConditionUndecided: boolean,
+  undecidedConditions: readonly string[],
 ): StepDraft | undefined {
   try {
     return draftStep(action, context, [action.kind])
   } catch (error) {
-    const isValueMissing = error instanceof StepError && error.message.includes(' gives nothing on ')
-    if (isConditionUndecided && isValueMissing) return undefined
+    if (undecidedConditions.length === 0 || !(error instanceof StepError)) throw error
+    const listVariables = (text: string): readonly string[] => text.match(/\bvars\.\w+/g) ?? []
+    const tested = listVariables(undecidedConditions.join())
+    const isGuarded =
+      /^RB090[37]$/.test(error.code) &&
+      listVariables(JSON.stringify(action)).some(name => tested.includes(name))
+    if (isGuarded || error instanceof MissingValueError) return undefined
     throw error
   }
 }
@@ -381,61 +393,4 @@ function buildPrefetchChecksForTargetFile(host: HostName, action: ActionSpec): r
   const isFile = action.kind === 'template' || (action.kind === 'file' && action.state === 'file')
   if (!isFile || action.path.includes('${{')) return []
   return [{ fact: fileFact.name, host, args: { path: action.path }, is: {} }]
-}
-
-function assembleStep(
-  entry: StepEntry,
-  name: string,
-  action: ActionSpec,
-  { host, slug }: Pick<HostContext, 'host' | 'slug'>,
-  draft: StepDraft,
-  topology: Topology,
-): Step {
-  const { spec } = entry
-  // A step that the user declared irreversible must not get the rollback that runbook would otherwise generate.
-  const isDeclaredFinal = spec.risk === 'irreversible' && draft.undo?.goal[0]?.fact === undoableFact.name
-  const hasSeveralHosts = countHosts(topology) > 1
-  return {
-    id: `step.${action.kind}@${host}:${slug}`,
-    kind: `step.${action.kind}`,
-    title: `${name}${hasSeveralHosts ? ` on ${host}` : ''}`,
-    section: buildSectionTitle(entry),
-    host,
-    needs: [],
-    requires: draft.requires ?? [],
-    during: [],
-    goal: draft.goal,
-    run: draft.run,
-    withinSeconds: draft.withinSeconds,
-    takes: draft.takes,
-    ...determineStepRisk(spec.risk, action, draft),
-    inDoubt: draft.inDoubt ?? 'repeat',
-    ...(spec.retries !== undefined && { retries: spec.retries }),
-    ...(draft.undo !== undefined && !isDeclaredFinal && { undo: draft.undo }),
-    ...(draft.touches !== undefined && { touches: draft.touches }),
-    ...(draft.opaque && { opaque: true }),
-  }
-}
-
-const hostCountCache = new WeakMap<Topology['hosts'], number>()
-
-function countHosts({ hosts }: Topology): number {
-  return getOrCompute(hostCountCache, hosts, () => Object.keys(hosts).length)
-}
-
-function buildSectionTitle({ spec: { before, after }, groups: [group] }: StepEntry): string {
-  return [
-    group === undefined ? 'Own steps' : buildGroupHeading(group),
-    ...(after === undefined ? [] : [`after ${after}`]),
-    ...(before === undefined ? [] : [`before ${before}`]),
-  ].join(' ')
-}
-
-/** Returns a heading such as 'New release: 3 hosts, 1 at a time'. */
-function buildGroupHeading(group: StepSpec): string {
-  const { name, hosts, atOnce } = group
-  const [batch = []] = splitIntoBatches(group)
-  return atOnce === undefined || batch.length === hosts.length
-    ? name
-    : `${name}: ${hosts.length} hosts, ${batch.length} at a time`
 }

@@ -182,6 +182,32 @@ describe('facts of a playbook', () => {
     )
   })
 
+  const failing = 'facts: { release: { argv: [cat, /srv/release] } }\n'
+  const findOnBareHosts = async (steps: string, only?: readonly string[]) => {
+    const on = await stage(`${failing}steps: [${steps}]\n`, {})
+    const { facts } = await on.plan()
+    const scope = only && { only: { chosen: only, hosts: ['a', 'b'], steps: only } }
+    return expandSteps({ ...on.topology, ...scope }, facts).findings
+  }
+
+  it.each([
+    ['vars.release == "r1" && facts.release == "r1"', []],
+    ['vars.release == "r4" && facts.release == "r1"', ['RB0920']],
+    ['has(facts.release)', ['RB0920']],
+    ['facts.?release.orValue("") == ""', ['RB0920']],
+  ])('that fail count where an expression reaches them: %s', async (when, codes) => {
+    const findings = await findOnBareHosts(`{ name: x, when: '${when}', file: { path: /x, content: a } }`)
+    expect(findings.map(({ code }) => code)).toEqual(codes)
+  })
+
+  it('that fail advise to install earlier packages first, and that plan is not refused', async () => {
+    const steps = `{ name: The app, package: { names: [app] } },
+      { name: x, file: { path: /x, content: "\${{ facts.release }}" } }, { name: Later, package: { names: [b] } }`
+    const [finding] = await findOnBareHosts(steps)
+    expect(finding?.help).toMatch(/first run: runbook apply FILE --only 'step:The app'$/)
+    expect(await findOnBareHosts(steps, ['The app'])).toEqual([])
+  })
+
   it('that nothing uses on a host may fail there', async () => {
     const rest =
       'facts: { release: { argv: [cat, /srv/release] } }\n' + onChange.replace('when:', 'hosts: [b], when:')

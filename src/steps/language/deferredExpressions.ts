@@ -12,7 +12,7 @@ export type DeferredCondition = { readonly when: string; readonly seen: { readon
  * The names that an expression reads: variables, entries of `facts:` and top-level identifiers.
  * An empty name in `factNames` means that the expression may read any entry of `facts:`.
  */
-interface ExpressionInputs {
+export interface ExpressionInputs {
   readonly varNames: readonly string[]
   readonly factNames: readonly string[]
   readonly names: ReadonlySet<string>

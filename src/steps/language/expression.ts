@@ -10,7 +10,7 @@ import {
   toCel,
   inferCelType,
 } from './data.ts'
-import { StepError, UndecidedError } from '../errors.ts'
+import { MissingValueError, StepError, UndecidedError } from '../errors.ts'
 import {
   resolveRuntimeReference,
   type DeferredCondition,
@@ -18,6 +18,7 @@ import {
   snapshotInputs,
 } from './deferredExpressions.ts'
 import { HOST_TYPES, MACHINE_TYPES, type Scope } from './scope.ts'
+import { listFailedInputs } from './failedInputs.ts'
 import { registerFunctions } from './functions.ts'
 import { getLoadedInterpreter } from './interpreters.ts'
 
@@ -86,18 +87,12 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
     )
   const parseAndCheckInputs = (source: string, scope: Scope): ParsedExpression => {
     const expression = parsed(source)
-    const { problem, help, names, varNames, factNames } = expression
+    const { problem, help, names } = expression
     if (problem !== undefined) throw new StepError('RB0904', [], problem, help)
     if (names.has('machine') && scope.machine === undefined)
       throw new UndecidedError(`'${abbreviateSource(source)}' asks what ${scope.host.name} is`)
-    for (const name of varNames) {
-      const failed = scope.failed?.get(name)
-      if (failed !== undefined) throw failed
-    }
-    for (const name of factNames.includes('') ? (scope.failedFacts?.keys() ?? []) : factNames) {
-      const failed = scope.failedFacts?.get(name)
-      if (failed !== undefined) throw failed
-    }
+    for (const { error, stopsAtOnce } of listFailedInputs(source, expression, scope))
+      if (stopsAtOnce) throw error
     return expression
   }
   return {
@@ -127,6 +122,9 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
         return run({ ...context, ...Object.fromEntries(locals) })
       } catch (error) {
         if (error instanceof StepError) throw error
+        const failed = listFailedInputs(source, expression, scope)
+        const cause = failed.find(({ name }) => summarizeError(error).endsWith(` ${name}`)) ?? failed[0]
+        if (cause !== undefined) throw cause.error
         if (factNames.length > 0 && scope.facts === undefined)
           throw new StepError(
             'RB0904',
@@ -134,7 +132,7 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
             `'${['facts', ...factNames.slice(0, 1)].filter(name => name !== '').join('.')}' is not known here`,
             "a fact is not made of others, and the steps of a file are given what they need by 'with'",
           )
-        throw new StepError(
+        throw new MissingValueError(
           'RB0905',
           [],
           `'${abbreviateSource(source)}' (${type}) gives nothing on ${scope.host.name}: ${summarizeError(error)}`,
@@ -200,7 +198,7 @@ function parseExpression(
     const { valid, type = '', error } = expression.check()
     if (valid) return { type, names, varNames: [...varNames], factNames, run: expression }
     const declaredFacts = Object.keys(facts)
-    const unknown = factNames.find(name => name !== '' && !declaredFacts.includes(name))
+    const unknown = vars && factNames.find(name => name !== '' && !declaredFacts.includes(name))
     if (unknown === undefined)
       return invalid(
         `'${abbreviateSource(source)}' does not fit together: ${summarizeError(error)}`,

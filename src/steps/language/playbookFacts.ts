@@ -9,7 +9,7 @@ import { buildCommand } from '../kinds/command.ts'
 import { type Data, describeType, LATER_FACT, DeferredValue } from './data.ts'
 import { createLanguageWithFacts } from './expression.ts'
 import { type FactValues, HostScopes } from './hostScopes.ts'
-import { invalidKeys, invalidValue, StepError, UndecidedError } from '../errors.ts'
+import { FailedFactError, invalidKeys, invalidValue, StepError, UndecidedError } from '../errors.ts'
 import { createValueReader, type ValueReader } from './reader.ts'
 
 /** The output of a command under `facts:` is limited, because it is stored in the plan and read by reviewers. */
@@ -185,9 +185,9 @@ function resolveFactValue(
   if ('value' in answer) return answer.value
   if (answer.exit !== 0 && defaultValue !== undefined) return defaultValue
   const message = `'${showCommand(buildFactCommand(query.args))}' ${answer.why.replace(/^(ended with \d+|printed[^:]*)/, `$1 on ${query.host}`)}`
-  const help =
-    answer.exit === 0 ? undefined : "give the fact a 'default', or see to it that the command works"
-  return new StepError('RB0920', [], message, help, ['facts', name])
+  if (answer.exit === 0) return new StepError('RB0920', [], message, undefined, ['facts', name])
+  const help = "give the fact a 'default', or see to it that the command works"
+  return new FailedFactError('RB0920', [], message, help, ['facts', name])
 }
 
 export function validatePlaybookFactDefinitions(topology: Topology): readonly StepError[] {

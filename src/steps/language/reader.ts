@@ -212,8 +212,7 @@ export function withDefaultErrorLocation<T>(path: KeyPath, compute: () => T): T 
   try {
     return compute()
   } catch (error) {
-    if (error instanceof StepError && error.path.length === 0)
-      throw new StepError(error.code, path, error.message, error.help, error.variablePath)
+    if (error instanceof StepError && error.path.length === 0) throw error.with({ path })
     throw error
   }
 }

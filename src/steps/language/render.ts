@@ -169,7 +169,7 @@ export function renderTemplate(
     const message = `template '${file}' captures text, which could take in a secret`
     throw new StepError('RB0908', path, message, help)
   }
-  const { machine: _, failed, failedFacts, ...baseScope } = scope
+  const { host, hosts, roles, item, failed, failedFacts } = scope
   for (const [name, error] of failed ?? [])
     if (new RegExp(`\\bvars\\b.*\\b${name}\\b`).test(template)) throw error
   for (const [name, error] of Object.hasOwn(variables, 'facts') ? [] : (failedFacts ?? []))
@@ -185,8 +185,11 @@ export function renderTemplate(
       throw new UndecidedError(`template '${file}' asks what ${scope.host.name} is`)
     return replacePlaceholdersWithSecrets(
       getLiquidEngine().renderSync(templates, {
-        ...baseScope,
+        host,
+        hosts,
+        roles,
         vars,
+        ...(item !== undefined && { item }),
         ...(facts !== undefined && { facts }),
         ...stepVariables,
         [EVALUATOR]: evaluate,
@@ -204,8 +207,7 @@ function toTemplateError(error: unknown, file: string, path: KeyPath): Error {
   const cause = liquidError === undefined ? error : liquidError.originalError
   if (cause instanceof UndecidedError) return cause
   const message = `template '${file}': ${firstLine(error)}`
-  if (cause instanceof StepError)
-    return new StepError(cause.code, path, message, cause.help, cause.variablePath)
+  if (cause instanceof StepError) return cause.with({ path, message })
   if (liquidError !== undefined && cause instanceof UnprintableError) {
     const tag = abbreviateSource(liquidError.token.getText())
     const help = 'print one field, as in {{ host.name }}, or the whole map as JSON, as in {{ host | json }}'

@@ -97,10 +97,11 @@ class VariableResolver {
     } catch (error) {
       if (!(error instanceof StepError || error instanceof UndecidedError)) throw error
       const needsLocation = error instanceof StepError && error.variablePath === undefined
-      const where = needsLocation ? [...this.#pathOf(name), ...error.path] : undefined
       this.#failed.set(
         name,
-        needsLocation ? new StepError(error.code, [], error.message, error.help, where) : error,
+        needsLocation
+          ? error.with({ path: [], variablePath: [...this.#pathOf(name), ...error.path] })
+          : error,
       )
     }
   }
@@ -133,13 +134,9 @@ class VariableResolver {
   #evaluateText(text: string, path: KeyPath, chain: readonly string[]): Data {
     for (const piece of splitExpressions(text, path)) {
       if (typeof piece === 'string') continue
-      for (const name of getUntypedLanguage().listVarNames(piece.expression)) {
-        this.#resolve(name, chain)
-        const failed = this.#failed.get(name)
-        if (failed !== undefined) throw failed
-      }
+      for (const name of getUntypedLanguage().listVarNames(piece.expression)) this.#resolve(name, chain)
     }
-    const scope = { ...this.#baseScope, vars: Object.fromEntries(this.#resolved) }
+    const scope = { ...this.#baseScope, vars: Object.fromEntries(this.#resolved), failed: this.#failed }
     return createValueReader(getUntypedLanguage(), scope).plain(text, path)
   }
 }
