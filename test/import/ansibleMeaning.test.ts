@@ -1,67 +1,7 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
-import { afterAll, describe, expect, it } from 'vitest'
-import { parse, stringify } from 'yaml'
-import { importAnsiblePlaybook, writeTemplates } from '../../src/cli/verbs/importPlaybook.ts'
-import { showValue } from '../../src/plan/show.ts'
-import type { Json } from '../../src/plan/step.ts'
-import { loadPlaybook } from '../../src/playbook/read.ts'
-import { expandSteps } from '../../src/steps/expand.ts'
-import { loadStepTools } from '../../src/steps/language/interpreters.ts'
-import type { Io } from '../../src/workflow/terminal/io.ts'
+import { describe, expect, it } from 'vitest'
+import { parse } from 'yaml'
 import { compareJinja, hasAnsible } from './differential/compareJinja.ts'
-
-const root = mkdtempSync(join(tmpdir(), 'runbook-meaning-'))
-await loadStepTools()
-afterAll(() => {
-  rmSync(root, { recursive: true })
-})
-
-const HOSTS = '[web]\nw1 ansible_user=root size=5\nw2 ansible_user=root\n'
-
-/** Imports `site.yml` from these files. `expand` gives the steps after the user has changed some values. */
-function importFiles(files: { readonly [path: string]: string }) {
-  const cwd = mkdtempSync(join(root, 'site-'))
-  for (const [path, text] of Object.entries({ 'hosts.ini': HOSTS, ...files })) {
-    mkdirSync(dirname(join(cwd, path)), { recursive: true })
-    writeFileSync(join(cwd, path), text)
-  }
-  const io = { cwd, out: () => undefined } as unknown as Io
-  const options = { file: 'site.yml', out: 'runbook.yml', inventory: 'hosts.ini', force: true, from: '' }
-  const imported = importAnsiblePlaybook(files['site.yml'] ?? '', options, io)
-  if ('message' in imported) throw new Error(imported.message)
-  writeTemplates(imported.templates, cwd, io)
-  const { playbook } = imported.draft
-  const expand = (vars: { readonly [name: string]: Json } = {}) => {
-    writeFileSync(
-      join(cwd, 'runbook.yml'),
-      stringify({ ...playbook, vars: { ...playbook.vars, ...vars } }, { aliasDuplicateObjects: false }),
-    )
-    const { topology, diagnostics } = loadPlaybook(join(cwd, 'runbook.yml'), () => [])
-    if (topology === undefined) throw new Error(diagnostics[0]?.message)
-    const { selectedEntries: made, findings } = expandSteps(topology, new Map())
-    const effects = made.flatMap(({ steps }) =>
-      steps.flatMap(({ host, run }) =>
-        run.map(
-          op =>
-            `${host}: ${
-              'write' in op
-                ? showValue(op.content)
-                : 'exec' in op
-                  ? op.exec.argv
-                      .map(showValue)
-                      .filter(word => !word.includes('\n'))
-                      .join(' ')
-                  : ''
-            }`,
-        ),
-      ),
-    )
-    return { effects, codes: findings.map(({ code }) => code) }
-  }
-  return { playbook, steps: playbook.steps ?? [], said: imported.said.map(({ text }) => text), expand }
-}
+import { importFiles } from './importFiles.ts'
 
 const NOTIFYING =
   '  tasks: [{ name: Settings, copy: { dest: /etc/x, content: a, mode: "0644" }, notify: restart app }]\n'
@@ -89,16 +29,18 @@ describe('a handler', () => {
 })
 
 describe('values that change after the import', () => {
-  const { expand } = importFiles({
-    'site.yml': `- hosts: w1
+  const importPeople = () =>
+    importFiles({
+      'site.yml': `- hosts: w1
   vars: { people: [{ name: ann }] }
   tasks:
   - user: { name: "{{ item.name }}", state: "{{ item.state | default('present') }}", shell: "{{ item.shell | default(omit) }}" }
     loop: "{{ people }}"
   - copy: { dest: /x, content: "owner {{ owner | default('nobody') }}", mode: "0644" }`,
-  })
+    })
 
   it('count, also under keys that no item had', () => {
+    const { expand } = importPeople()
     expect(expand().effects.join()).not.toMatch(/--shell|userdel/)
     const { effects } = expand({
       owner: 'ben',
@@ -113,7 +55,7 @@ describe('values that change after the import', () => {
   })
 
   it('are refused where no step was written for them', () => {
-    expect(expand({ people: [{ name: 'ann', state: 'gone' }] }).codes).toContain('RB0962')
+    expect(importPeople().expand({ people: [{ name: 'ann', state: 'gone' }] }).codes).toContain('RB0962')
   })
 })
 

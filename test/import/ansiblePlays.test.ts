@@ -227,7 +227,7 @@ describe('what has no counterpart is no step, and says why', () => {
       'shell: id\nwhen: ansible_mounts',
       "'ansible_mounts' is an Ansible variable without a runbook equivalent",
     ],
-    ['shell: id\nwith_fileglob: "*"', "'with_fileglob'"],
+    ['shell: id\nwith_lines: ls', "'with_lines'"],
     ['docker_container: { name: x }', "the module 'docker_container'"],
     ['', 'it names no module'],
     ['copy: { src: motd, dest: /x }\nfile: path=/y', "it names two modules, 'copy' and 'file'"],

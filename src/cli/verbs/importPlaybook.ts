@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { importInventory } from '../../import/ansible/importInventory.ts'
 import { importPlays, type ImportedPlays, type PlayImportOptions } from '../../import/ansible/plays.ts'
@@ -133,6 +133,13 @@ function createAnsibleFileLookup(folder: string, outputFolder: string): Playbook
         .map(ending => join(findRoleFolder(role), part, `${file}${ending}`))
         .find(candidate => existsSync(candidate))
       return path === undefined ? undefined : toRelativePath(path)
+    },
+    list(path) {
+      const listed = resolve(outputFolder, path)
+      if (describeFile(listed)?.isFolder !== true) return undefined
+      return readdirSync(listed)
+        .filter(name => describeFile(join(listed, name))?.isFolder === false)
+        .sort()
     },
     read(path) {
       const text = readText(resolve(outputFolder, path))

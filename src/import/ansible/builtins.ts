@@ -7,6 +7,7 @@ import {
   requireOperand,
   stringifyValue,
 } from './celValue.ts'
+import { COUNTS, findFactCommand, INTERFACE, LISTS } from './factCommands.ts'
 import { toRoleName } from './importInventory.ts'
 import type { Scope } from './scope.ts'
 import { buildSystemName } from './systems.ts'
@@ -19,6 +20,7 @@ const EXPRESSIONS = new Map<string, CelValue>([
   ['ansible_ssh_host', { cel: 'host.address', kind: 'text' }],
   ['ansible_user', { cel: 'host.user', kind: 'text' }],
   ['ansible_ssh_user', { cel: 'host.user', kind: 'text' }],
+  ['ansible_ssh_port', { cel: 'host.port', kind: 'number' }],
   ['ansible_port', { cel: 'host.port', kind: 'number' }],
   ['group_names', { cel: 'sortBy(host.roles, host.roles)', kind: 'list' }],
   ['ansible_nodename', { cel: 'machine.hostname', kind: 'text' }],
@@ -32,6 +34,7 @@ const EXPRESSIONS = new Map<string, CelValue>([
 
 const CONSTANTS: { readonly [name: string]: string | number | boolean } = {
   ansible_managed: 'Ansible managed',
+  ansible_connection: 'ssh',
   ansible_check_mode: false,
   ansible_diff_mode: false,
   ansible_verbosity: 0,
@@ -39,33 +42,9 @@ const CONSTANTS: { readonly [name: string]: string | number | boolean } = {
   ansible_service_mgr: 'systemd',
 }
 
-const ROUTE = 'ip -4 route get 192.0.2.1 | sed -n'
-
-/** For each Ansible fact, a shell command that prints the value that Ansible would gather. */
-const COMMANDS: { readonly [name: string]: string } = {
-  ansible_distribution_release: '. /etc/os-release; echo "$VERSION_CODENAME"',
-  ansible_architecture: 'uname -m',
-  ansible_machine: 'uname -m',
-  ansible_kernel: 'uname -r',
-  ansible_fqdn: 'hostname -f 2>/dev/null || uname -n',
-  ansible_domain: '{ hostname -f 2>/dev/null || uname -n; } | cut -s -d . -f 2-',
-  ansible_python_version: 'python3 -c "import platform; print(platform.python_version())"',
-  ansible_python_executable: 'command -v python3',
-  ansible_userspace_bits: 'getconf LONG_BIT',
-  ansible_selinux_status: 'if selinuxenabled 2>/dev/null; then echo enabled; else echo disabled; fi',
-  ansible_machine_id: 'cat /etc/machine-id',
-  ansible_default_ipv4_address: `${ROUTE} 's/.* src \\([^ ]*\\).*/\\1/p'`,
-  ansible_default_ipv4_interface: `${ROUTE} 's/.* dev \\([^ ]*\\).*/\\1/p'`,
-  ansible_default_ipv4_gateway: `${ROUTE} 's/.* via \\([^ ]*\\).*/\\1/p'`,
-}
-
-/** For each Ansible fact that is a list, a shell command that prints one item in each line. */
-const LISTS: { readonly [name: string]: string } = {
-  ansible_all_ipv4_addresses: String.raw`ip -4 -o address | sed -n '/ inet 127[.]/!s/.* inet \([0-9.]*\).*/\1/p'`,
-  ansible_interfaces: 'ls /sys/class/net',
-}
-
 const SAME_FACT: { readonly [name: string]: string } = {
+  ansible_env_HOME: 'ansible_user_dir',
+  ansible_env_USER: 'ansible_user_id',
   ansible_lsb_codename: 'ansible_distribution_release',
   ansible_lsb_id: 'ansible_distribution',
   ansible_lsb_release: 'ansible_distribution_version',
@@ -74,7 +53,7 @@ const SAME_FACT: { readonly [name: string]: string } = {
 
 /** Translates Ansible's built-in variables and facts. Returns undefined for a user-defined name. */
 export function resolveBuiltin(name: string, scope: Scope): CelValue | undefined {
-  const { role, vars, defaults } = scope.fields
+  const { play, role, vars, defaults } = scope.fields
   const expression = EXPRESSIONS.get(name)
   if (name === 'ansible_distribution_version')
     scope.warn("Debian's version has no point release here: it is '12' where Ansible may say '12.11'")
@@ -88,11 +67,38 @@ export function resolveBuiltin(name: string, scope: Scope): CelValue | undefined
       createFieldOnlyValue(key => translateHostvarsLookup(host, key, scope)),
     )
   if (name === 'vars') return createFieldOnlyValue(key => translateDynamicVariableLookup(key, scope))
+  if (/^((ansible_)?play_hosts|ansible_play_hosts_all)$/.test(name) && play?.hosts !== undefined) {
+    scope.warn(
+      `'${name}' has the hosts that the play has today, also those that are in another batch or have failed`,
+    )
+    return createLiteral(play.hosts)
+  }
   if (/^(playbook_dir|role_path|inventory_dir|play_hosts)$/.test(name)) throw noEquivalent(name)
   const isSetting = name === 'ansible_python_interpreter'
   if (!name.startsWith('ansible_') || isSetting || Object.hasOwn(vars, name) || Object.hasOwn(defaults, name))
     return undefined
   return resolveFact(name, scope)
+}
+
+/** Translates a fact that a command tells, or a map of such facts. `define` returns the expression for the command's output. */
+function askFact(name: string, define: (fact: string, shell: string) => string): CelValue | undefined {
+  const shell = findFactCommand(name)
+  if (shell !== undefined) {
+    const cel = define(name, shell)
+    return { cel, kind: 'text', ...(name.includes('_ipv4_') && { definedIf: `${cel} != ""` }) }
+  }
+  const [, device] = INTERFACE.exec(name.replace(/_ipv4$/, '')) ?? []
+  if (device === undefined && name !== 'ansible_default_ipv4') return undefined
+  const map = createFieldOnlyValue(key => {
+    const member = askFact(`${name}_${requireName(key)}`, define)
+    if (member === undefined) throw noEquivalent(`${name}.${requireName(key)}`)
+    return member
+  })
+  if (device === undefined) return map
+  const found = name.endsWith('_ipv4')
+    ? askFact(`${name}_address`, define)?.cel
+    : define(name, `ls /sys/class/net | grep -x ${device} || :`)
+  return { ...map, definedIf: `${found ?? ''} != ""` }
 }
 
 function resolveFact(name: string, scope: Scope): CelValue {
@@ -101,21 +107,31 @@ function resolveFact(name: string, scope: Scope): CelValue {
     cel: `vars.${store.define(name, `\${{ ${cel} }}`)}`,
     kind: 'text',
   })
-  const [constant, shell, list, same] = [CONSTANTS[name], COMMANDS[name], LISTS[name], SAME_FACT[name]]
+  const [constant, list, count, same] = [CONSTANTS[name], LISTS[name], COUNTS[name], SAME_FACT[name]]
   if (list !== undefined) {
     scope.warn(`'${name}' can have another order than in Ansible`)
     return createCall('lines', [store.facts.defineFixed(name, list)], 'list')
   }
   if (constant !== undefined) return createLiteral(constant)
-  if (shell !== undefined) return { cel: store.facts.defineFixed(name, shell), kind: 'text' }
+  if (count !== undefined) return createCall('toInt', [store.facts.defineFixed(name, count)], 'number')
   if (same !== undefined) return scope.resolve(same)
+  const asked = askFact(name, (fact, shell) => store.facts.defineFixed(fact, shell))
+  if (asked !== undefined) return asked
   switch (name) {
+    case 'ansible_user_id':
+    case 'ansible_user_dir': {
+      const { becomesRoot } = scope.fields.play ?? {}
+      if (becomesRoot === undefined) throw noEquivalent(name)
+      if (name.endsWith('id')) return becomesRoot ? createLiteral('root') : { cel: 'host.user', kind: 'text' }
+      if (becomesRoot) return createLiteral('/root')
+      const home = store.facts.defineFixed(name, 'getent passwd ${{ quote(host.user) }} | cut -d : -f 6')
+      return { cel: home, kind: 'text' }
+    }
     case 'ansible_facts':
-      return createFieldOnlyValue(
-        key =>
-          store.gathered.get(requireName(key)) ??
-          scope.resolve(`ansible_${requireName(key).replace(/^ansible_/, '')}`),
-      )
+      return createFieldOnlyValue(key => {
+        const fact = readCurrentName(key, scope)
+        return store.gathered.get(fact) ?? scope.resolve(`ansible_${fact.replace(/^ansible_/, '')}`)
+      })
     case 'ansible_python': {
       const version = scope.resolve('ansible_python_version').cel
       const readVersion = (key: CelValue): CelValue => {
@@ -129,10 +145,11 @@ function resolveFact(name: string, scope: Scope): CelValue {
           : scope.resolve(`${name}_${requireName(key)}`),
       )
     }
-    case 'ansible_default_ipv4':
     case 'ansible_lsb':
-    case 'ansible_selinux':
       return createFieldOnlyValue(key => scope.resolve(`${name}_${requireName(key)}`))
+    case 'ansible_env':
+    case 'ansible_selinux':
+      return createFilledMap(key => scope.resolve(`${name}_${requireName(key)}`))
     case 'ansible_version':
       return createLiteral({ full: '2.14.18', string: '2.14.18', major: 2, minor: 14, revision: 18 })
     case 'ansible_virtualization_type':
@@ -189,9 +206,22 @@ export function createFieldOnlyValue(member: (key: CelValue) => CelValue): CelVa
   return { cel: '', member }
 }
 
+/** Creates such a value for a map that is never empty, and so true in a condition. */
+export function createFilledMap(member: (key: CelValue) => CelValue): CelValue {
+  return { ...createFieldOnlyValue(member), condition: 'true' }
+}
+
 export function requireName({ constant, cel }: CelValue): string {
   if (constant === undefined) throw new UnsupportedError(`the name of a fact or result is given by '${cel}'`)
   return stringifyValue(constant)
+}
+
+/** Returns a computed name, as in `ansible_facts[interface]`, if it is the same on all hosts. */
+function readCurrentName(key: CelValue, scope: Scope): string {
+  const [name, ...others] = key.constant === undefined ? scope.listValues(key.cel) : []
+  if (typeof name !== 'string' || others.length > 0) return requireName(key)
+  scope.warn(`'${name}' is named by today's values, and does not follow a change of them`)
+  return name
 }
 
 function translateHostsOfGroup(groupName: CelValue, scope: Scope): CelValue {
@@ -210,13 +240,21 @@ function translateHostsOfGroup(groupName: CelValue, scope: Scope): CelValue {
 }
 
 function translateHostvarsLookup(host: CelValue, variableName: CelValue, scope: Scope): CelValue {
-  const name = requireName(variableName)
+  const name = readCurrentName(variableName, scope)
   if (host.cel === 'host.name') return scope.resolve(name)
   const otherHost = `hosts.filter(h, h.name == ${asOperand(requireOperand(host))})[0]`
   const builtin = EXPRESSIONS.get(name)
   if (builtin?.cel.startsWith('host.'))
     return { ...builtin, cel: builtin.cel.replace('host', () => otherHost) }
-  const { inventory, assigned } = scope.fields.store
+  const { inventory, assigned, facts } = scope.fields.store
+  const asked = askFact(name, (fact, shell) => {
+    const hosts = scope.listValues(host.cel).map(stringifyValue)
+    if (hosts.length === 0 || hosts.some(other => !inventory.has(other)))
+      throw new UnsupportedError(`'${name}' of a host that the inventory does not have`)
+    const members = hosts.map(other => `${JSON.stringify(other)}: ${facts.defineFixed(fact, shell, other)}`)
+    return `{${members.join(', ')}}[${host.cel}]`
+  })
+  if (asked !== undefined) return asked
   const inventoryValues = [...inventory.values()].flatMap(vars =>
     Object.hasOwn(vars, name) ? [vars[name]] : [],
   )

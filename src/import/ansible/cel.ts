@@ -32,7 +32,7 @@ export function translateCondition(when: Json | undefined, scope: Scope): string
   const terms: string[] = []
   for (const condition of asList(when)) {
     const text = stringifyValue(condition)
-    const [, expression = text] = /^\s*\{\{([^{}]*)\}\}\s*$/.exec(text) ?? []
+    const expression = /^\s*\{\{([^{}]*)\}\}\s*$/.exec(text)?.[1] ?? inlineNestedExpressions(text, scope)
     if (/\{\{|\{%/.test(expression))
       throw new UnsupportedError(`'${expression}' contains a nested expression`)
     const termScope = terms.length === 0 ? scope : scope.with({ isCertain: false })
@@ -40,6 +40,21 @@ export function translateCondition(when: Json | undefined, scope: Scope): string
     if (terms.includes('false')) break
   }
   return allOf(terms)
+}
+
+const NESTED = /\{\{([^{}]*)\}\}/g
+const QUOTED_OR_NESTED = /(['"])((?:\{\{[^{}]*\}\}|(?!\1)[^\\]|\\.)*)\1|\{\{([^{}]*)\}\}/g
+
+/** Ansible fills `{{ … }}` into a condition as text before it reads it. That is safe to follow within quotes, and for numbers. */
+function inlineNestedExpressions(condition: string, scope: Scope): string {
+  if (!condition.includes('{{')) return condition
+  return condition.replaceAll(QUOTED_OR_NESTED, (whole, quote: string, text: string, bare?: string) => {
+    if (bare !== undefined)
+      return scope.kindOf(translateJinja(bare, scope)) === 'number' ? `(${bare})` : whole
+    return text.includes('{{')
+      ? `(${quote}${text.replaceAll(NESTED, `${quote} ~ ($1) ~ ${quote}`)}${quote})`
+      : whole
+  })
 }
 
 /** Converts a value to a condition by Python's rules: false, 0, None and empty values are false. */
@@ -66,6 +81,8 @@ export function toPythonStyleText(value: CelValue, scope: Scope): CelValue {
   return kind === 'text' || kind === 'number' ? value : createCall('text', [value], 'text')
 }
 
+const MAP_METHODS = /^(clear|copy|fromkeys|get|items|keys|pop|popitem|setdefault|update|values)$/
+
 export function translateExpression(node: Expression, scope: Scope): CelValue {
   const read = (inner: Expression): CelValue => requireOperand(translateExpression(inner, scope))
   switch (node.is) {
@@ -85,8 +102,14 @@ export function translateExpression(node: Expression, scope: Scope): CelValue {
       const members = node.entries.map(([key, value]) => `${asOperand(read(key))}: ${read(value).cel}`)
       return { cel: `{${members.join(', ')}}`, kind: 'map' }
     }
-    case 'member':
-      return translateMember(translateExpression(node.of, scope), read(node.at), scope)
+    case 'member': {
+      const key = read(node.at)
+      if (node.hasDot && MAP_METHODS.test(stringifyValue(key.constant)))
+        scope.warn(
+          `'.${stringifyValue(key.constant)}' is a key here, and in Ansible a method that every map has, so always defined and true`,
+        )
+      return translateMember(translateExpression(node.of, scope), key, scope)
+    }
     case 'slice':
       return createCall('slice', [node.of, node.from, node.to].map(read))
     case 'not':
@@ -136,7 +159,8 @@ export function translateMember(container: CelValue, key: CelValue, scope: Scope
   const isField = typeof constant === 'string' && /^(?!(in|true|false|null)$)[A-Za-z_]\w*$/.test(constant)
   const index =
     typeof constant === 'number' && constant < 0 ? `size(${container.cel}) - ${-constant}` : key.cel
-  const optional = `${container.optional ?? of}${isField ? `.?${constant}` : `[?${index}]`}`
+  // The items of a computed list may have a type, to which `orValue(null)` does not fit.
+  const optional = `${container.optional ?? (container.kind === 'list' ? `dyn(${container.cel})` : of)}${isField ? `.?${constant}` : `[?${index}]`}`
   const cel = `${of}${isField ? `.${constant}` : `[${index}]`}`
   const isPath = isField && container.optional === undefined && /^[\w.]+$/.test(cel)
   const outer = container.optional === undefined ? (container.definedIf ?? 'true') : 'true'

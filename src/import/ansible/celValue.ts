@@ -130,6 +130,16 @@ export function rejectOverlongExpressions(value: unknown): void {
     throw new UnsupportedError(`an expression becomes longer than ${MAX_EXPRESSION_CHARS} characters`)
 }
 
+const STRING_OR_FIELD_OR_ITEM = /"(?:[^"\\]|\\.)*"|\.\??\w+|\bitem\b/g
+
+export function replaceLoopItem(cel: string, replacement: string): string {
+  return cel.replaceAll(STRING_OR_FIELD_OR_ITEM, token => (token === 'item' ? replacement : token))
+}
+
+export function usesLoopItem(cel: string): boolean {
+  return replaceLoopItem(cel, '') !== cel
+}
+
 export function withoutUndefinedCase({ definedIf, optional, ...value }: CelValue): CelValue {
   return value
 }

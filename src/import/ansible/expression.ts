@@ -8,7 +8,7 @@ export type Expression =
   | { readonly is: 'name'; readonly name: string }
   | { readonly is: 'list'; readonly items: readonly Expression[] }
   | { readonly is: 'map'; readonly entries: readonly (readonly [Expression, Expression])[] }
-  | { readonly is: 'member'; readonly of: Expression; readonly at: Expression }
+  | { readonly is: 'member'; readonly of: Expression; readonly at: Expression; readonly hasDot?: true }
   | ({ readonly is: 'call'; readonly of: Expression } & CallArguments)
   | ({ readonly is: 'filter'; readonly of: Expression; readonly name: string } & CallArguments)
   | ({ readonly is: 'test'; readonly of: Expression; readonly name: string } & CallArguments)
@@ -156,7 +156,7 @@ class Parser {
         if (kind !== 'name' && kind !== 'number') throw this.#syntaxError()
         this.#at += 1
         const value = kind === 'number' ? Number(text) : text
-        node = { is: 'member', of: node, at: { is: 'value', value } }
+        node = { is: 'member', of: node, at: { is: 'value', value }, hasDot: true }
       } else if (this.#take('[') !== undefined) {
         node = this.#subscript(node)
         this.#expect(']')

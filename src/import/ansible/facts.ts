@@ -13,18 +13,21 @@ export interface Reading {
 }
 
 const READ_BEFORE_THE_RUN =
-  'the result is read when the plan is made, so it does not show what earlier steps of the same run change'
+  'the result is read when the plan is made, so it does not show what earlier steps of the same run change; if the command needs them, the plan is refused until they have been applied with --only'
 const READ_BEFORE_EACH_USE =
   'the result is read again before each step that uses it, so it changes if one of those steps changes it'
 
 /** Collects the `facts:` section of the generated playbook. */
 export class PlaybookFacts {
-  readonly #fixed = new Map<string, string>()
+  readonly #fixed = new Map<string, Facts[string]>()
   readonly #readings = new Map<string, Reading>()
 
   /** Defines a playbook fact whose value no step changes, and returns the CEL expression that reads it. */
-  defineFixed(name: string, shell: string): string {
-    this.#fixed.set(name, shell)
+  defineFixed(fact: string, shell: string, host?: string): string {
+    // Host names may hold any of `-`, `.` and `_`, and must not give the same name.
+    const suffix = host?.replaceAll(/[^A-Za-z0-9]/g, char => `_${char.charCodeAt(0)}_`)
+    const name = suffix === undefined ? fact : `${fact}_${suffix}`
+    this.#fixed.set(name, { shell, ...(host !== undefined && { host }) })
     return `facts.${name}`
   }
 
@@ -41,9 +44,9 @@ export class PlaybookFacts {
     const leaves = listLeafAndLoopSteps(steps)
     const readingTexts = JSON.stringify([...this.#readings.values()])
     const mentions = (name: string, text: string): boolean => new RegExp(`\\bfacts\\.${name}\\b`).test(text)
-    for (const [name, shell] of this.#fixed)
+    for (const [name, fact] of this.#fixed)
       if ([JSON.stringify(steps), readingTexts, ...others].some(text => mentions(name, text)))
-        facts[name] = { shell }
+        facts[name] = fact
     for (const [name, { argv, format, after, remark }] of this.#readings) {
       const users = leaves.filter(step => mentions(name, JSON.stringify(step)))
       const isNeededEarly = [...others, ...users.map(serializePartsNeededForPlanning)].some(text =>

@@ -6,71 +6,17 @@ import {
   createCall,
   createCelTernary,
   createLiteral,
-  negate,
   requireOperand,
   requireStandaloneValue,
   stringifyValue,
-  type ValueKind,
 } from './celValue.ts'
-import type { CallArguments, Expression } from './expression.ts'
-import { translateTest } from './jinjaTests.ts'
+import type { CallArguments } from './expression.ts'
+import { translateListFilter } from './listFilters.ts'
+import { fillFormat } from './operators.ts'
 import type { Scope } from './scope.ts'
 import { createSecret } from './secretValues.ts'
+import { COMMENT_STYLES, FILTERS_WITH_TUPLES, SIMPLE_FILTERS } from './simpleFilters.ts'
 import { UnsupportedError } from './unsupported.ts'
-
-/** CEL templates for Jinja filters. `$0` is the filter's input and `$1` its first argument; `#0` and `#1` are their string forms. */
-const SIMPLE_FILTERS: {
-  readonly [name: string]: readonly [parameters: string, cel: string, kind?: ValueKind]
-} = {
-  b64decode: ['', 'fromBase64(#0)', 'text'],
-  b64encode: ['', 'bytes(#0).base64()', 'text'],
-  basename: ['', 'replaceMatches(#0, "^.*/", "")', 'text'],
-  bool: ['', 'isYes($0)', 'truth'],
-  capitalize: [
-    '',
-    '(toText(slice(#0, 0, 1)).upperAscii() + toText(slice(#0, 1, null)).lowerAscii())',
-    'text',
-  ],
-  combine: ['other recursive=false', 'merge($0, $1, $2)', 'map'],
-  comment: ['', '("#\\n# " + replace(replace(#0, "\\n", "\\n# "), "# \\n", "#\\n") + "\\n#")', 'text'],
-  count: ['', 'size($0)', 'number'],
-  dict2items: ['', 'entries($0)', 'list'],
-  dictsort: ['', 'sortBy(entries($0).map(pair, [pair.key, pair.value]), items($0))', 'list'],
-  difference: ['other', 'unique(items($0).filter(one, !items($1).exists(other, other == one)))', 'list'],
-  dirname: ['', 'replaceMatches(#0, "^(/+)[^/]*$|/*[^/]*$", "\\\\1")', 'text'],
-  first: ['', 'items($0)[0]'],
-  flatten: ['levels=99', 'flatten($0, $1).filter(one, one != null)', 'list'],
-  float: ['', 'double($0)', 'float'],
-  indent: ['width=4 first=false', 'indent(#0, $1, $2)', 'text'],
-  int: ['', 'toInt($0)', 'number'],
-  intersect: ['other', 'unique(items($0).filter(one, items($1).exists(other, other == one)))', 'list'],
-  items2dict: [
-    'key_name="key" value_name="value"',
-    'toMap(items($0).map(pair, [dyn(pair[$1]), dyn(pair[$2])]))',
-    'map',
-  ],
-  last: ['', 'slice(items($0), -1, null)[0]'],
-  length: ['', 'size($0)', 'number'],
-  list: ['', 'items($0)', 'list'],
-  lower: ['', '#0.lowerAscii()', 'text'],
-  mandatory: ['', '$0'],
-  max: ['', 'slice(sortBy($0, $0), -1, null)[0]'],
-  min: ['', 'sortBy($0, $0)[0]'],
-  quote: ['', 'quote(#0)', 'text'],
-  regex_escape: ['', String.raw`replaceMatches(#0, "[][(){}?*+|^$\\\\.&~#\\s-]", "\\\\\\0")`, 'text'],
-  regex_findall: ['regex', 'findMatches(#0, #1)', 'list'],
-  regex_replace: ['pattern replacement=""', 'replaceMatches(#0, #1, #2)', 'text'],
-  regex_search: ['pattern', 'findMatch(#0, #1)'],
-  replace: ['old new', 'replace(#0, #1, #2)', 'text'],
-  split: ['separator', '#0.split(#1)', 'list'],
-  string: ['', '#0', 'text'],
-  to_json: ['', 'toJson($0)', 'text'],
-  to_nice_json: ['indent=4', 'toJson($0, $1)', 'text'],
-  trim: ['', '#0.trim()', 'text'],
-  union: ['other', 'unique(flatten([$0, $1], 1))', 'list'],
-  unique: ['', 'unique($0)', 'list'],
-  upper: ['', '#0.upperAscii()', 'text'],
-}
 
 /** Translates `input | NAME(…)`. */
 export function translateFilter(input: CelValue, name: string, call: CallArguments, scope: Scope): CelValue {
@@ -78,11 +24,55 @@ export function translateFilter(input: CelValue, name: string, call: CallArgumen
   if (input.isSecret && name === 'string') return input
   if (name === 'list' && input.hasTuples) return input
   if (name === 'bool' && input.kind === 'truth') return input
+  const plainCall = name.startsWith('regex_') ? moveFlagsIntoPattern(call) : call
   if (name === 'regex_search' && call.given.length === 2)
-    return translateRegexSearchWithGroup(input, call, scope)
-  if (simple !== undefined)
-    return fillPattern(simple, input, bindCallArguments(name, simple[0], call, scope), scope)
+    return translateRegexSearchWithGroup(input, plainCall, scope)
+  if (simple === undefined)
+    return translateListFilter(input, name, call, scope) ?? translateOtherFilter(input, name, call, scope)
+  const value = fillPattern(simple, input, bindCallArguments(name, simple[0], plainCall, scope), scope)
+  return FILTERS_WITH_TUPLES.has(name) ? { ...value, hasTuples: true } : value
+}
+
+/** Turns the arguments `ignorecase=true` and `multiline=true` into flags at the start of the pattern. */
+function moveFlagsIntoPattern(call: CallArguments): CallArguments {
+  const { ignorecase, multiline, ...named } = call.named
+  const [pattern, ...given] = call.given
+  const flags = Object.entries({ i: ignorecase, m: multiline }).flatMap(([flag, argument]) => {
+    if (argument !== undefined && argument.is !== 'value')
+      throw new UnsupportedError('a flag that is given by a variable')
+    return argument?.value ? [flag] : []
+  })
+  if (pattern === undefined || flags.length === 0) return { ...call, named: pattern ? named : call.named }
+  const left = { is: 'value', value: `(?${flags.join('')})` } as const
+  return { given: [{ is: 'binary', operator: '~', left, right: pattern }, ...given], named }
+}
+
+function translateOtherFilter(input: CelValue, name: string, call: CallArguments, scope: Scope): CelValue {
+  const translateGiven = (): readonly CelValue[] => call.given.map(node => translateExpression(node, scope))
   switch (name) {
+    case 'comment':
+      return translateComment(input, call, scope)
+    case 'format':
+      return fillFormat(input, '%', translateGiven(), scope)
+    case 'combine': {
+      const [isDeep] = bindCallArguments(name, 'recursive=false', { ...call, given: [] }, scope)
+      return translateGiven().reduce(
+        (merged, other) =>
+          fillPattern(['', 'merge($0, $1, $2)', 'map'], merged, [other, isDeep ?? other], scope),
+        input,
+      )
+    }
+    case 'extract': {
+      const [container = input] = bindCallArguments(name, 'container morekeys=null', call, scope)
+      const [, more = call.named['morekeys']] = call.given
+      const keys = (more?.is === 'list' ? more.items : more ? [more] : []).map(key =>
+        translateExpression(key, scope),
+      )
+      return [input, ...keys].reduce(
+        (value, key) => translateMember(value, requireOperand(key), scope),
+        container,
+      )
+    }
     case 'd':
     case 'default':
       // Skip the `default` filter if its input is always defined, because Jinja never uses the fallback then.
@@ -114,44 +104,21 @@ export function translateFilter(input: CelValue, name: string, call: CallArgumen
       scope.warn(`no password is hashed: put the output of 'openssl passwd -6' into ${variable}_HASH`)
       return createSecret(variable, 'hash')
     }
-    case 'join': {
-      const [separator = input, attribute] = bindCallArguments(name, 'd="" attribute=null', call, scope)
-      const texts = buildCelMapOrFilter(
-        input,
-        'map',
-        scope,
-        (item, inner) => `toText(${translateAttributePath(item, attribute, inner).cel})`,
-      )
-      return { cel: `${texts.cel}.join(${toCelString(separator, scope).cel})`, kind: 'text' }
-    }
-    case 'sort': {
-      if (call.given.length > 0) throw new UnsupportedError("'sort' with these arguments")
-      const [attribute] = bindCallArguments(name, 'attribute=null', call, scope)
-      const keys = buildCelMapOrFilter(
-        input,
-        'map',
-        scope,
-        (item, inner) => translateAttributePath(item, attribute, inner).cel,
-      )
-      return createCall('sortBy', [`items(${input.cel})`, keys], 'list')
-    }
-    case 'map':
-      return buildCelMapOrFilter(
-        input,
-        'map',
-        scope,
-        (item, inner) => requireOperand(translateMapFilterForItem(item, call, inner)).cel,
-      )
-    case 'select':
-    case 'reject':
-    case 'selectattr':
-    case 'rejectattr':
-      return buildCelMapOrFilter(input, 'filter', scope, (item, inner) =>
-        translateSelectFilter(item, name, call, inner),
-      )
     default:
       throw new UnsupportedError(`the filter '${name}'`)
   }
+}
+
+function translateComment(input: CelValue, call: CallArguments, scope: Scope): CelValue {
+  const [style, own] = bindCallArguments('comment', 'style="plain" decoration=null', call, scope)
+  const [first = '', usual, last = ''] = COMMENT_STYLES.get(style?.constant) ?? []
+  const start = own?.constant === null ? usual : own?.constant
+  if (typeof start !== 'string' || start.trim() === '' || usual === undefined)
+    throw new UnsupportedError("'comment' with these arguments")
+  const bare = start.trimEnd()
+  const texts = [`${first}${bare}\n`, start, `\n${start}`, `${start}\n`, `${bare}\n`, `\n${bare}${last}`]
+  const pattern = '($1 + replace($2 + replace(#0, "\\n", $3), $4, $5) + $6)'
+  return fillPattern(['', pattern, 'text'], input, texts.map(createLiteral), scope)
 }
 
 /** Translates Ansible's `regex_search` filter with a capture group. The result is a list with the captured text, or null. */
@@ -204,7 +171,7 @@ export function bindCallArguments(
   })
 }
 
-function translateDefault(
+export function translateDefault(
   input: CelValue,
   [fallback = input, replacesFalse]: readonly CelValue[],
   scope: Scope,
@@ -225,64 +192,4 @@ function translateDefault(
   }
   const condition = isStrict ? definedIf : allOf([definedIf, toCelCondition(value, scope)])
   return { ...createCelTernary(condition, requireStandaloneValue(value), other), ...definedness }
-}
-
-/** Builds a CEL `map` or `filter` call over a list. Nested calls get distinct item variables (x, x1, x2). */
-export function buildCelMapOrFilter(
-  list: CelValue,
-  macro: 'map' | 'filter',
-  scope: Scope,
-  translateBody: (item: CelValue, scope: Scope) => string,
-): CelValue {
-  const items = `items(${requireOperand(list).cel})`
-  const itemVariable = `x${scope.fields.locals.size === 0 ? '' : scope.fields.locals.size}`
-  const item = { cel: itemVariable }
-  const itemScope = scope.bind(itemVariable, items, true).withLocal(` ${itemVariable}`, item)
-  return { cel: `${items}.${macro}(${itemVariable}, ${translateBody(item, itemScope)})`, kind: 'list' }
-}
-
-function translateAttributePath(item: CelValue, attribute: CelValue | undefined, scope: Scope): CelValue {
-  if (attribute === undefined || attribute.constant === null) return item
-  if (attribute.constant === undefined)
-    throw new UnsupportedError("an 'attribute' that is given by a variable")
-  const keys = stringifyValue(attribute.constant).split('.')
-  const toKeyOrIndex = (key: string): CelValue => createLiteral(/^\d+$/.test(key) ? Number(key) : key)
-  return keys.reduce((container, key) => translateMember(container, toKeyOrIndex(key), scope), item)
-}
-
-function translateMapFilterForItem(item: CelValue, call: CallArguments, scope: Scope): CelValue {
-  const [filterName, ...given] = call.given
-  if (filterName !== undefined)
-    return translateFilter(item, requireLiteralFilterName(filterName), { ...call, given }, scope)
-  const [attribute, fallback] = bindCallArguments('map', 'attribute default=null', call, scope)
-  const attributeValue = translateAttributePath(item, attribute, scope)
-  return fallback?.constant === null
-    ? attributeValue
-    : translateDefault(attributeValue, [fallback ?? attributeValue, createLiteral(false)], scope)
-}
-
-function translateSelectFilter(
-  item: CelValue,
-  filterName: string,
-  call: CallArguments,
-  scope: Scope,
-): string {
-  const byAttribute = filterName.endsWith('attr')
-  const [attribute] = call.given
-  const [testName, ...given] = call.given.slice(byAttribute ? 1 : 0)
-  const subject =
-    byAttribute && attribute !== undefined
-      ? translateAttributePath(item, translateExpression(attribute, scope), scope)
-      : item
-  const testCondition =
-    testName === undefined
-      ? toCelCondition(subject)
-      : translateTest(subject, requireLiteralFilterName(testName), { ...call, given }, scope)
-  return filterName.startsWith('reject') ? negate(testCondition) : testCondition
-}
-
-function requireLiteralFilterName(node: Expression): string {
-  if (node.is !== 'value' || typeof node.value !== 'string')
-    throw new UnsupportedError('a filter or test that is named by a variable')
-  return node.value.replace(/^ansible\.builtin\./, '')
 }

@@ -1,7 +1,7 @@
 import { toCelCondition, translateExpression } from './cel.ts'
 import { asOperand, type CelValue, createCall, requireOperand } from './celValue.ts'
 import { type Expression, parseJinjaExpression } from './expression.ts'
-import { buildCelMapOrFilter } from './filters.ts'
+import { buildCelMapOrFilter } from './listFilters.ts'
 import type { Scope } from './scope.ts'
 import type { TemplateNode } from './templateNodes.ts'
 

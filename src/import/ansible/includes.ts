@@ -88,7 +88,13 @@ export function listCandidates(
       }
     })
   })
-  if (files.length === 0 && isRequired) throw new MissingFileError(names.join("' or '"))
+  if (files.length === 0 && isRequired) {
+    const missing = new MissingFileError(names.join("' or '"))
+    if (scope.fields.isCertain) throw missing
+    scope.warn(
+      `${missing.message}: the plan is refused where the condition holds, and Ansible fails there too`,
+    )
+  }
   return { files, isRequired }
 }
 
@@ -135,7 +141,7 @@ export function includeVariables(
   scope: Scope,
 ): Candidates {
   const { files: playbookFiles, role, store } = scope.fields
-  const { _raw_params: raw, file = raw, ...others } = args
+  const { _raw_params: raw, file = raw, name: mapName, ...others } = args
   const [unsupported] = Object.keys(others)
   if (unsupported !== undefined) throw new UnsupportedError(`'include_vars' with '${unsupported}'`)
   const candidates = listCandidates(task, file, scope, name => {
@@ -143,7 +149,10 @@ export function includeVariables(
     if (found === undefined || found.isFolder) throw new MissingFileError(name)
     return found.path
   })
-  store.included.push({ when, files: loadCandidates(candidates, scope), isRequired: candidates.isRequired })
+  const files = loadCandidates(candidates, scope).map(loaded =>
+    mapName === undefined ? loaded : { ...loaded, values: { [stringifyValue(mapName)]: loaded.values } },
+  )
+  store.included.push({ when, files, isRequired: candidates.isRequired })
   return candidates
 }
 

@@ -63,6 +63,7 @@ export function translateTest(subject: CelValue, name: string, call: CallArgumen
   const compare = (left: CelValue, operator: string, right: CelValue): string =>
     applyOperator(operator, left, right, scope).cel
   if (first === undefined) {
+    if (name === 'integer') return `type(${requireOperand(subject).cel}) == int`
     if (name === 'truthy') return toCelCondition(subject, scope)
     if (name === 'falsy') return negate(toCelCondition(subject, scope))
     if (name === 'true' || name === 'false') return compare(subject, '==', createLiteral(name === 'true'))
@@ -79,6 +80,12 @@ export function translateTest(subject: CelValue, name: string, call: CallArgumen
   if (second !== undefined) throw unsupported
   if (operator !== undefined) return compare(subject, operator, first)
   if (name === 'contains') return compare(first, 'in', subject)
+  if (/^(is)?(sub|super)set$/.test(name)) {
+    const [part, all] = name.includes('sub')
+      ? [requireOperand(subject), first]
+      : [first, requireOperand(subject)]
+    return `items(${part.cel}).all(one, items(${all.cel}).exists(other, other == one))`
+  }
   if (name === 'divisibleby') return `${asOperand(requireOperand(subject))} % ${asOperand(first)} == 0`
   if (name !== 'match' && name !== 'search' && name !== 'regex') throw unsupported
   const pattern = name === 'match' ? `"^(?:" + ${asOperand(first)} + ")"` : first.cel

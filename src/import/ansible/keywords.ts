@@ -42,7 +42,6 @@ const KEYWORDS = new Set(
 
 /** Keywords that cannot be converted, each with the explanation shown to the user. */
 const UNSUPPORTED_KEYWORDS: { readonly [key: string]: string } = {
-  async: "'async'",
   become_flags: "'become_flags'",
   ignore_unreachable: "'ignore_unreachable': a group has 'mayFail'",
   module_defaults: "'module_defaults'",
@@ -101,6 +100,11 @@ export function inheritKeywords(task: VariableMap, inherited: InheritedContext):
     if (task[key] !== undefined && task[key] !== false) throw new UnsupportedError(why)
   if (task['check_mode'] === true) throw new UnsupportedError("'check_mode: yes', which changes nothing")
   const { scope } = inherited
+  if (task['async'] !== undefined) {
+    if (!/^[1-9]\d*$/.test(stringifyValue(task['poll'] ?? 1)))
+      throw new UnsupportedError("'async' without waiting for the task")
+    scope.warn("'async' is left out: the step has its own time limit")
+  }
   if (evaluateBooleanKeyword(task, 'delegate_facts', scope) === true)
     throw new UnsupportedError("'delegate_facts'")
   const user =

@@ -1,6 +1,8 @@
-import { toCelCondition, translateJinja } from './cel.ts'
-import { type CelValue, requireStandaloneValue, stringifyValue } from './celValue.ts'
+import { toCelCondition, translateExpression, translateJinja } from './cel.ts'
+import { type CelValue, requireOperand, requireStandaloneValue, stringifyValue } from './celValue.ts'
+import { type Expression, parseJinjaExpression } from './expression.ts'
 import { bindLoopNames, translateLoopSource } from './forLoops.ts'
+import { bindMacroArguments, type Macro, parseMacro } from './macros.ts'
 import type { Scope } from './scope.ts'
 import {
   parseTemplate,
@@ -17,7 +19,7 @@ const VARIABLE_PATH = /^(?!.*\.(size|first|last)\b)[A-Za-z_]\w*(\.[A-Za-z_]\w*|\
 const RESERVED =
   `host hosts machine vars roles item facts forloop value holds list empty blank nil null true false and or not contains in
   as break const continue else for function if import let loop namespace package return var void while int uint double
-  string bool bytes map type optional cel dyn google null_type pair one other member h x`.split(/\s+/)
+  string bool bytes map type optional cel dyn google null_type pair one other member h x at`.split(/\s+/)
 
 const MAX_INCLUDE_DEPTH = 10
 
@@ -65,6 +67,11 @@ function parseJinjaHeaderOptions(settings: string): Partial<WhitespaceOptions> {
 class LiquidWriter {
   readonly #options: WhitespaceOptions
   readonly #taken = new Set(RESERVED)
+  readonly #macros = new Map<string, Macro>()
+  /** The Liquid variables that began as a list written in the template. `append` may change these. */
+  readonly #ownLists = new Set<string>()
+  /** The variables that are set outside of loops and macros. A macro sees these, and not those of its caller. */
+  #globals: Scope['fields']['locals'] = new Map()
   #depth = 0
 
   constructor(options: WhitespaceOptions) {
@@ -103,11 +110,17 @@ class LiquidWriter {
   #writeNodes(nodes: readonly TemplateNode[], around: Scope, shared: ReadonlyMap<string, string>): string {
     let scope = around
     const parts = nodes.map(node => {
+      if (this.#depth === 0 && !scope.fields.locals.has('loop')) this.#globals = scope.fields.locals
       switch (node.is) {
         case 'text':
           return /\{([{%]|$)/.test(node.text) ? `{% raw %}${node.text}{% endraw %}` : node.text
         case 'print':
-          return writeLiquidOutputTag(requireStandaloneValue(translateJinja(node.expression, scope)))
+          return this.#writePrint(parseJinjaExpression(node.expression), scope)
+        case 'macro': {
+          const macro = parseMacro(node)
+          this.#macros.set(macro.name, macro)
+          return ''
+        }
         case 'if':
           return this.#writeChoice(node, scope, shared)
         case 'for':
@@ -115,8 +128,14 @@ class LiquidWriter {
         case 'include':
           return this.#writeInclude(node.name, scope)
         case 'set': {
-          const { cel, isSecret } = requireStandaloneValue(translateJinja(node.to, scope))
+          const expression = parseJinjaExpression(node.to)
+          const append = this.#writeAppend(expression, scope)
+          if (append !== undefined) return append
+          const { cel, isSecret } = requireStandaloneValue(translateExpression(expression, scope))
+          // Two names for one list would both have to see what is appended.
+          this.#ownLists.delete(cel)
           const variable = shared.get(node.name) ?? this.#allocate(node.name)
+          this.#ownLists[expression.is === 'list' && node.to.startsWith('[') ? 'add' : 'delete'](variable)
           if (!shared.has(node.name))
             scope = scope
               .bind(variable, cel, false)
@@ -128,6 +147,36 @@ class LiquidWriter {
     return parts.join('')
   }
 
+  /** A call of a macro becomes the macro's body. */
+  #writePrint(expression: Expression, scope: Scope): string {
+    const macro =
+      expression.is === 'call' && expression.of.is === 'name' && this.#macros.get(expression.of.name)
+    if (!macro) return writeLiquidOutputTag(requireStandaloneValue(translateExpression(expression, scope)))
+    if (this.#depth > MAX_INCLUDE_DEPTH) throw new UnsupportedError(`the macro '${macro.name}' calls itself`)
+    let text = ''
+    let inner = scope.with({ locals: this.#globals })
+    for (const [name, value] of bindMacroArguments(macro, expression, scope)) {
+      // A loop in the macro has a `forloop` of its own.
+      const variable = value.cel.includes('forloop') ? this.#allocate(name) : undefined
+      if (variable !== undefined) text += writeLet(variable, value.cel)
+      inner = inner.withLocal(name, variable === undefined ? value : { cel: variable })
+    }
+    this.#depth += 1
+    text += this.writeScope(macro.body, inner)
+    this.#depth -= 1
+    return text
+  }
+
+  /** Converts `list.append(x)`. Returns undefined for any other expression. */
+  #writeAppend(call: Expression, scope: Scope): string | undefined {
+    if (call.is !== 'call' || call.of.is !== 'member' || call.of.at.is !== 'value') return undefined
+    const [item] = call.given
+    if (call.of.at.value !== 'append' || item === undefined) return undefined
+    const { cel } = translateExpression(call.of.of, scope)
+    if (!this.#ownLists.has(cel)) return undefined
+    return writeLet(cel, `flatten([${cel}, [${requireOperand(translateExpression(item, scope)).cel}]], 1)`)
+  }
+
   #writeChoice(
     { branches, otherwise = [] }: TemplateNode & { is: 'if' },
     scope: Scope,
@@ -135,12 +184,14 @@ class LiquidWriter {
   ): string {
     const [first, ...others] = branches
     if (first === undefined) return this.#writeNodes(otherwise, scope, shared)
-    const condition = toCelCondition(translateJinja(first.when, scope))
+    // `append` gives None, so `{% if list.append(x) %}{% endif %}` only appends.
+    const append = this.#writeAppend(parseJinjaExpression(first.when), scope)
+    const condition = append === undefined ? toCelCondition(translateJinja(first.when, scope)) : 'false'
     if (condition === 'true') return this.#writeNodes(first.body, scope, shared)
     const uncertain = scope.with({ isCertain: false })
     const body = condition === 'false' ? '' : this.#writeNodes(first.body, uncertain, shared)
     const rest = this.#writeChoice({ is: 'if', branches: others, otherwise }, uncertain, shared)
-    if (condition === 'false') return rest
+    if (condition === 'false') return (append ?? '') + rest
     return `${writeLet('holds', condition)}{% if holds %}${body}${rest === '' ? '' : `{% else %}${rest}`}{% endif %}`
   }
 

@@ -1,29 +1,35 @@
 import { isObject } from '../../plan/check.ts'
+import { mapValues } from '../../plan/collections.ts'
 import type { Json } from '../../plan/step.ts'
 import { isDeferred } from '../../steps/language/data.ts'
 import {
-  asOperand,
   type CelValue,
   createCall,
   createCelTernary,
   createLiteral,
   fromPlaybookValue,
+  replaceLoopItem,
   requireOperand,
   stringifyValue,
+  usesLoopItem,
 } from './celValue.ts'
 import { translateCondition } from './cel.ts'
-import { buildCelMapOrFilter } from './filters.ts'
+import { buildCelMapOrFilter } from './listFilters.ts'
+import type { InheritedContext } from './keywords.ts'
+import { convertLoopList } from './loopLists.ts'
 import type { VariableMap } from './samples.ts'
 import { listLoopItems, type Scope } from './scope.ts'
-import { convertValue } from './strings.ts'
+import { omitUndefined } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
-import { asList, asMap } from './variables.ts'
+import { asMap } from './variables.ts'
 
 export interface Loop {
   readonly forEach: Json
   readonly scope: Scope
   /** CEL expression that is appended to the step name to tell loop iterations apart, such as 'item.port'. */
   readonly label?: string
+  /** Rewrites an expression from outside the loop, in which `item` is that of an enclosing loop, for use within it. */
+  readonly rebind: (cel: string) => string
 }
 
 export function findLoopKey(task: VariableMap): string | undefined {
@@ -36,11 +42,20 @@ export function findLoopKey(task: VariableMap): string | undefined {
 export function convertLoop(task: VariableMap, scope: Scope, guard: () => string): Loop | undefined {
   const key = findLoopKey(task)
   if (key === undefined) return undefined
-  const { loop_var: variable = 'item', label, pause, ...more } = asMap(task['loop_control'])
+  const {
+    loop_var: variable = 'item',
+    index_var: indexVariable,
+    label,
+    pause,
+    ...more
+  } = asMap(task['loop_control'])
   const [unsupported] = Object.keys(more)
   if (unsupported !== undefined) throw new UnsupportedError(`'loop_control: ${unsupported}'`)
   if (pause !== undefined) scope.warn('there is no pause between the items')
-  const list = convertList(key, task[key] ?? null, scope)
+  const given = convertLoopList(key, task[key] ?? null, scope)
+  const isNested = scope.fields.loopVars.size > 0
+  const isWrapped = isNested || indexVariable !== undefined
+  const list = isWrapped ? wrapItems(given, key === 'with_dict', isNested) : given
   const { cel } = fromPlaybookValue(list)
   const samples = scope.onAllHosts().sample(cel)
   const isSafe = samples.every(({ value }) => typeof value === 'object' && value !== null)
@@ -49,20 +64,56 @@ export function convertLoop(task: VariableMap, scope: Scope, guard: () => string
     condition === 'true'
       ? list
       : `\${{ ${createCelTernary(condition, fromPlaybookValue(list), createLiteral([])).cel} }}`
-  // runbook has only one loop variable, `item`, so an inner loop hides the variable of an outer loop.
-  const hidden = [...scope.fields.loopVars.keys()].map(
-    name => [name, 'belongs to an outer loop, which an inner loop cannot see'] as const,
-  )
-  const loopVars = new Map<string, CelValue | string>([
-    ...hidden,
-    [stringifyValue(variable), { cel: 'item' }],
-  ])
-  const itemLabel = chooseLabel(scope.listValues(cel).map(listLoopItems))
+  const rebind = (outer: string): string => (isNested ? replaceLoopItem(outer, 'item.outer') : outer)
+  const loopVars = rebindOuterVariables(scope, rebind)
+  loopVars.set(stringifyValue(variable), { cel: isWrapped ? 'item.entry' : 'item' })
+  if (indexVariable !== undefined)
+    loopVars.set(stringifyValue(indexVariable), { cel: 'item.index', kind: 'number' })
+  const chosen = chooseLabel(scope.listValues(fromPlaybookValue(given).cel).map(listLoopItems))
+  const itemLabel = isWrapped ? replaceLoopItem(chosen ?? 'label(item)', 'item.entry') : chosen
   return {
     forEach,
     scope: scope.bind('item', cel, true).with({ loopVars }),
+    rebind,
     ...(itemLabel !== undefined && { label: itemLabel }),
   }
+}
+
+/** runbook has one loop variable, `item`. So each item carries its index, and the item of the enclosing loop. */
+function wrapItems(list: Json, isMap: boolean, isNested: boolean): string {
+  const items = createCall(isMap ? 'entries' : 'items', [fromPlaybookValue(list)]).cel
+  const outer = isNested ? ', "outer": item' : ''
+  return `\${{ [${items}].map(all, range(0, size(all)).map(at, {"entry": all[at], "index": dyn(at)${outer}}))[0] }}`
+}
+
+/** Returns the variables of the enclosing loops, and the values that were set from them, as an inner loop reads them. */
+function rebindOuterVariables({ fields }: Scope, rebind: Loop['rebind']): Map<string, CelValue | string> {
+  const derived = [...fields.store.assigned].filter(
+    ([, value]) => typeof value === 'object' && usesLoopItem(`${value.cel} ${value.definedIf ?? ''}`),
+  )
+  const rebindValue = (value: CelValue): CelValue => {
+    const { cel, definedIf, optional, condition } = value
+    const texts = mapValues(omitUndefined({ cel, definedIf, optional, condition }), rebind)
+    return { ...value, ...texts }
+  }
+  return new Map(
+    [...derived, ...fields.loopVars].map(([name, value]) => [
+      name,
+      typeof value === 'string' ? value : rebindValue(value),
+    ]),
+  )
+}
+
+/** Returns the settings that the tasks within a loop inherit. */
+export function enterLoop(
+  outer: InheritedContext,
+  { scope, rebind }: Loop,
+  outerWhen: string,
+): InheritedContext {
+  if (outer.scope.fields.loopVars.size === 0) return { ...outer, scope }
+  if (/\bitem\b/.test(JSON.stringify([outer.user, outer.env])))
+    throw new UnsupportedError("a loop below 'become_user' or 'environment' that depends on an outer loop")
+  return { ...outer, scope, when: [() => rebind(outerWhen)] }
 }
 
 /**
@@ -75,7 +126,7 @@ export function mapLoopItems(
   body: (scope: Scope) => CelValue,
 ): { readonly items: string; readonly values: string } {
   const key = findLoopKey(task) ?? 'loop'
-  const list = fromPlaybookValue(convertList(key, task[key] ?? null, scope))
+  const list = fromPlaybookValue(convertLoopList(key, task[key] ?? null, scope))
   const variable = stringifyValue(asMap(task['loop_control'])['loop_var'] ?? 'item')
   const bindItem = (item: CelValue, inner: Scope): Scope => inner.withLocal(variable, item)
   const all = key === 'with_dict' ? createCall('entries', [list]) : list
@@ -89,53 +140,6 @@ export function mapLoopItems(
     (item, inner) => requireOperand(body(bindItem(item, inner))).cel,
   )
   return { items: items.cel, values: values.cel }
-}
-
-function convertList(key: string, source: Json, scope: Scope): Json {
-  const converted = convertValue(source, scope, ['item'])
-  const value = fromPlaybookValue(converted)
-  const lists = asList(converted).map(fromPlaybookValue)
-  const wrap = (cel: string): string => `\${{ ${cel} }}`
-  const kind = scope.kindOf(value)
-  switch (key) {
-    case 'loop':
-    case 'with_list':
-      if (kind !== undefined && kind !== 'list')
-        throw new UnsupportedError(`'${key}' over a value that is not a list`)
-      return converted
-    case 'with_dict':
-      if (kind !== undefined && kind !== 'map')
-        throw new UnsupportedError("'with_dict' over a value that is not a map")
-      return converted
-    case 'with_items':
-    case 'with_flattened': {
-      if (typeof source === 'string' && !source.includes('{{'))
-        throw new UnsupportedError(
-          `'${key}: ${source}' is one item to Ansible, not a variable: write "{{ ${source} }}"`,
-        )
-      const levels = key === 'with_items' ? 1 : 99
-      if (kind !== 'list') return wrap(`flatten(flatten([${value.cel}], 1), ${levels})`)
-      const isFlat = scope.listValues(value.cel).every(items => !asList(items).some(Array.isArray))
-      return isFlat ? converted : wrap(`flatten(${value.cel}, ${levels})`)
-    }
-    case 'with_nested':
-    case 'with_cartesian': {
-      if (!Array.isArray(source)) break
-      const tuple = `flatten([${lists.map((_, i) => `x${i}`).join(', ')}], 1)`
-      const nested = lists.reduceRight((body, list, i) => `${asOperand(list)}.map(x${i}, ${body})`, tuple)
-      return wrap(`flatten(${nested}, ${lists.length - 1})`)
-    }
-    case 'with_subelements': {
-      const [parents, member, options = createLiteral({})] = lists
-      if (parents === undefined || typeof member?.constant !== 'string' || !/^\w+$/.test(member.constant))
-        break
-      if (typeof asList(source)[0] === 'string' && parents.constant !== undefined) break
-      const skips = /^(true|yes)$/i.test(stringifyValue(asMap(options.constant)['skip_missing']))
-      const children = skips ? `parent.?${member.constant}.orValue([])` : `parent.${member.constant}`
-      return wrap(`flatten(${asOperand(parents)}.map(parent, ${children}.map(child, [parent, child])), 1)`)
-    }
-  }
-  throw new UnsupportedError(`'${key}'`)
 }
 
 /** Picks an expression that tells loop items apart in step names. Returns undefined if runbook's default label already does. */

@@ -5,14 +5,17 @@ import {
   type CelValue,
   createCall,
   createLiteral,
+  fromPlaybookValue,
   requireOperand,
   stringifyValue,
   type ValueKind,
 } from './celValue.ts'
 import type { Expression, CallArguments } from './expression.ts'
 import { fillPattern, bindCallArguments, translateFilter } from './filters.ts'
+import { fillFormat } from './operators.ts'
 import type { Scope } from './scope.ts'
 import { createSecret, SECRET_NOT_COPIED } from './secretValues.ts'
+import { convertString } from './strings.ts'
 import { UnsupportedError } from './unsupported.ts'
 
 /** Whitespace that Python's `strip` removes. The space is escaped because the signatures below are split at spaces. */
@@ -22,6 +25,7 @@ const BLANKS = String.raw`"\u0020\t\r\n"`
 const METHODS: { readonly [name: string]: readonly [string, string, ValueKind] } = {
   endswith: ['suffix', '#0.endsWith(#1)', 'truth'],
   find: ['sub', '#0.indexOf(#1)', 'number'],
+  isdigit: ['', '#0.matches("^[0-9]+$")', 'truth'],
   items: ['', 'entries($0).map(pair, [pair.key, pair.value])', 'list'],
   iteritems: ['', 'entries($0).map(pair, [pair.key, pair.value])', 'list'],
   join: ['list', 'items($1).map(one, toText(one)).join(#0)', 'text'],
@@ -48,6 +52,13 @@ export function translateCall(call: Expression & { is: 'call' }, scope: Scope): 
   const receiver = translateExpression(callee.of, scope)
   if (name === 'split' && given.length === 0)
     return fillPattern(['', 'words(#0)', 'list'], receiver, [], scope)
+  if (name === 'format' && Object.keys(call.named).length === 0)
+    return fillFormat(
+      receiver,
+      '{}',
+      given.map(node => translateExpression(node, scope)),
+      scope,
+    )
   const [key, fallback = { is: 'value', value: null } as const] = given
   if (name === 'get' && key !== undefined) {
     const member = translateMember(receiver, requireOperand(translateExpression(key, scope)), scope)
@@ -69,12 +80,13 @@ function translateRangeOrLookup(name: string, call: CallArguments, scope: Scope)
   const [plugin] = call.given
   if (name !== 'lookup' || plugin?.is !== 'value') throw new UnsupportedError(`a call of '${name}'`)
   const kind = String(plugin.value).replace('ansible.builtin.', '')
-  if (!/^(env|file|vars)$/.test(kind)) throw new UnsupportedError(`the lookup '${plugin.value}'`)
+  if (!/^(env|file|template|vars)$/.test(kind)) throw new UnsupportedError(`the lookup '${plugin.value}'`)
   const [, term = createLiteral('')] = bindCallArguments(name, 'plugin term', call, scope)
   if (kind === 'vars') return translateDynamicVariableLookup(term, scope)
   if (term.constant === undefined)
     throw new UnsupportedError(`the lookup '${kind}' of a name that is given by a variable`)
   const text = stringifyValue(term.constant)
+  if (kind === 'template') return translateTemplateLookup(text, scope)
   return kind === 'env' ? translateEnvLookup(text, scope) : createLiteral(readPublicKeyFile(text, scope))
 }
 
@@ -88,6 +100,19 @@ function translateEnvLookup(name: string, scope: Scope): CelValue {
   scope.fields.store.undefined.set(variable, 'needed')
   scope.warn(`${name} is not read from the environment: its value is the variable '${variable}'`)
   return { cel: `vars.${variable}`, kind: 'text' }
+}
+
+function translateTemplateLookup(name: string, scope: Scope): CelValue {
+  const { files, role, resolving } = scope.fields
+  const file = files.find(name, 'templates', role)
+  const text = file && files.read(file.path)
+  if (text === undefined || resolving.includes(name)) throw new UnsupportedError(`'${name}' cannot be read`)
+  const unsupported = new UnsupportedError(`the lookup of the template '${name}'`)
+  // Ansible makes data of a result that looks like a list or a map, and reads backslashes otherwise than in a task.
+  if (/^(\$ANSIBLE_VAULT|#jinja2|\[|\{(?![{%#]))|\{[{%][^}]*\\|\r/.test(text)) throw unsupported
+  const converted = convertString(text, scope.with({ resolving: [...resolving, name] }))
+  if (converted.includes('secret("')) throw unsupported
+  return { ...fromPlaybookValue(converted), kind: 'text' }
 }
 
 function readPublicKeyFile(name: string, { fields: { files, role } }: Scope): string {

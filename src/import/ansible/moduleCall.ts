@@ -14,7 +14,7 @@ import {
   type ModuleCall,
   withTaskVariables,
 } from './keywords.ts'
-import { convertLoop, findLoopKey, type Loop } from './loops.ts'
+import { convertLoop, enterLoop, findLoopKey, type Loop } from './loops.ts'
 import { MODULES } from './modules/index.ts'
 import { readModuleResult } from './readings.ts'
 import type { ImportReport } from './report.ts'
@@ -109,7 +109,7 @@ export function convertModuleCall(
   if (trigger.causes !== undefined && outer.causes !== undefined)
     throw new UnsupportedError('a handler that also asks whether a task has changed something')
   const scope = (loop?.scope ?? taskScope).where(when)
-  const inherited = inheritKeywords(task, { ...outer, scope })
+  const inherited = inheritKeywords(task, { ...(loop ? enterLoop(outer, loop, outerWhen) : outer), scope })
   const placement = placeTask(call.module, inherited)
   const causes = trigger.causes ?? outer.causes
   const result: ResultContext = {
@@ -178,7 +178,11 @@ function createTaskContext(
   { folders, write }: Conversion,
 ): TaskContext {
   return {
-    ...omitUndefined({ user: getNonRootTaskUser(inherited), env: inherited.env }),
+    ...omitUndefined({
+      user: getNonRootTaskUser(inherited),
+      env: inherited.env,
+      ignoresErrors: inherited.ignoresErrors,
+    }),
     scope: inherited.scope,
     isHandler,
     folders,
@@ -226,7 +230,8 @@ function convertLoopAndCondition(
   const loop = convertLoop(task, scope.where(itemIndependentCondition), () =>
     allOf([outerPlanTimeCondition, itemIndependentCondition]),
   )
-  return { loop, when: allOf([outerWhen, translateCondition(terms, loop?.scope ?? scope)]) }
+  const enclosing = loop?.rebind(outerWhen) ?? outerWhen
+  return { loop, when: allOf([enclosing, translateCondition(terms, loop?.scope ?? scope)]) }
 }
 
 function mentionsLoopVariable(term: Json, { loop_control: control }: VariableMap): boolean {

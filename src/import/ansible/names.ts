@@ -12,6 +12,7 @@ import {
   fromPlaybookValue,
   negate,
   requireStandaloneValue,
+  usesLoopItem,
 } from './celValue.ts'
 import type { Scope } from './scope.ts'
 import { createSecret, isSecretVariable } from './secretValues.ts'
@@ -85,7 +86,7 @@ export function assignVariable(
   store.assigned.set(name, choice)
 }
 
-function resolveCurrentVariableValue(name: string, scope: Scope): CelValue | undefined {
+export function resolveCurrentVariableValue(name: string, scope: Scope): CelValue | undefined {
   const { store } = scope.fields
   if (store.assigned.has(name)) return scope.with({ params: {} }).resolve(name)
   return resolveIncludedOrDeclared(name, store.included, scope)
@@ -115,8 +116,6 @@ function defineVariable(name: string, raw: Json, scope: Scope, isDefault = false
   return storeAsPlaybookVariable(name, converted, scope, isDefault)
 }
 
-const STRING_OR_FIELD_ACCESS = /"(?:[^"\\]|\\.)*"|\.\??\w+/g
-
 function storeAsPlaybookVariable(
   name: string,
   converted: Converted,
@@ -126,8 +125,8 @@ function storeAsPlaybookVariable(
   const { store } = scope.fields
   const value = 'json' in converted ? fromPlaybookValue(converted.json) : converted
   // Playbook variables cannot refer to a loop's `item`, so values that do are inlined instead.
-  const usesLoopItem = /\bitem\b/.test(value.cel.replaceAll(STRING_OR_FIELD_ACCESS, ''))
-  if (usesLoopItem || value.isSecret || value.mayBeOmitted || value.member !== undefined) return value
+  if (usesLoopItem(value.cel) || value.isSecret || value.mayBeOmitted || value.member !== undefined)
+    return value
   const { definedIf } = value
   const cel =
     definedIf === undefined || value.optional === undefined ? value.cel : `${value.optional}.orValue(null)`

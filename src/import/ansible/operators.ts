@@ -36,6 +36,7 @@ function translateAndOr(
   const leftCondition = toCelCondition(left, scope)
   const shortCircuits = leftCondition === (operator === 'or' ? 'true' : 'false')
   if (shortCircuits) return left
+  if (left.cel === '') return translateExpression(rightNode, scope)
   const right = translateExpression(rightNode, scope.with({ isCertain: false }))
   const condition = (operator === 'and' ? allOf : anyOf)([leftCondition, toCelCondition(right, scope)])
   if (scope.kindOf(left) === 'truth' && scope.kindOf(right) === 'truth') return createCondition(condition)
@@ -72,6 +73,10 @@ export function applyOperator(operator: string, left: CelValue, right: CelValue,
         return createCall('flatten', [`[${left.cel}, ${right.cel}]`, '1'], 'list')
       return createCompound(`${a} + ${b}`, isFloat ? 'float' : (left.kind ?? right.kind))
   }
+  if (operator === '%' && typeof left.constant === 'string' && rightKind !== 'list' && rightKind !== 'map')
+    return fillFormat(left, '%', [right], scope)
+  if (operator === '*' && leftKind === 'text' && rightKind === 'number')
+    return { cel: `range(0, ${right.cel}).map(at, ${left.cel}).join("")`, kind: 'text' }
   const isArithmetic = [leftKind, rightKind].every(
     kind => kind === 'number' || kind === 'float' || kind === undefined,
   )
@@ -84,6 +89,25 @@ export function applyOperator(operator: string, left: CelValue, right: CelValue,
   if (operator === '%') return createCompound(remainder, 'number')
   if (operator === '//') return createCompound(`(${a} - ${remainder}) / ${b}`, 'number')
   return createCompound(`${a} ${operator} ${b}`, isFloat ? 'float' : 'number')
+}
+
+/** Fills values into the places of a constant format: `%s` in the style `%`, and `{}` or `{0}` in the style `{}`. */
+export function fillFormat(
+  { constant: format }: CelValue,
+  style: '%' | '{}',
+  values: readonly CelValue[],
+  scope: Scope,
+): CelValue {
+  const parts = typeof format === 'string' ? format.split(style === '%' ? /%s()/ : /\{(\d*)\}/) : []
+  const unsupported = new UnsupportedError(`a format with other places than ${style === '%' ? '%s' : '{}'}`)
+  if (parts.length === 0) throw unsupported
+  return concatenateCelStrings(
+    parts.map((part, i) => {
+      const value = i % 2 === 0 ? createLiteral(part) : values[part === '' ? (i - 1) / 2 : Number(part)]
+      if (value === undefined || (style === '%' ? /%/ : /[{}]/).test(part)) throw unsupported
+      return toCelString(value, scope)
+    }),
+  )
 }
 
 export function concatenateCelStrings(texts: readonly CelValue[]): CelValue {
@@ -114,6 +138,8 @@ function alwaysNamesSupportedOs({ cel }: CelValue, scope: Scope): boolean {
 function translateEquality(operator: '==' | '!=', left: CelValue, right: CelValue, scope: Scope): CelValue {
   const constantResult = (areEqual: boolean): CelValue => createLiteral(areEqual === (operator === '=='))
   if (left.isSecret && (right.constant === '' || right.constant === null)) return constantResult(false)
+  if (left.cel === '' && left.condition === 'true' && typeof right.constant === 'boolean')
+    return constantResult(false)
   const [leftKind, rightKind] = [left, right].map(value => scope.kindOf(requireOperand(value)))
   if (UNSUPPORTED_SYSTEMS.has(right.constant) && alwaysNamesSupportedOs(left, scope))
     return constantResult(false)

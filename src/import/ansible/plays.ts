@@ -6,6 +6,7 @@ import type { ImportResult } from '../launchpad.ts'
 import type { ImportReportEntry } from '../outcome.ts'
 import { stringifyValue } from './celValue.ts'
 import { completePlaybook } from './completion.ts'
+import { replaceCreatesOfLaterFiles } from './createdLater.ts'
 import { Handlers } from './handlers.ts'
 import { buildHostCondition, convertHostPattern, listHostsByNameOrRole } from './hostPatterns.ts'
 import { loadOrDeferVarsFile } from './includes.ts'
@@ -14,7 +15,12 @@ import { type InheritedContext, inheritKeywords, hasNeverTag } from './keywords.
 import type { Conversion } from './moduleCall.ts'
 import { resolveVariablesByHost, type VarsFiles } from './precedence.ts'
 import { ImportReport } from './report.ts'
-import { convertRoleListToIncludeTasks, registerRoleHandlers, withRoleVariables } from './roles.ts'
+import {
+  convertRoleListToIncludeTasks,
+  listImportedRoles,
+  registerRoleHandlers,
+  withRoleVariables,
+} from './roles.ts'
 import type { VariableMap } from './samples.ts'
 import { Scope } from './scope.ts'
 import { childLocation, parseSource, type SourceLocation, valueAt, loadYamlSourceFile } from './source.ts'
@@ -162,13 +168,13 @@ class PlayConverter {
     this.#setLogin(play['remote_user'] ?? play['user'])
     this.#becomes ||= play['become'] === true
     const roles = convertRoleListToIncludeTasks(childLocation(location, 'roles'))
-    const roleNames = roles.map(({ name }) => name)
+    const roleNames = [...roles.map(({ name }) => name), ...listImportedRoles(play)]
     const inherited = this.#buildContext(play, hosts, roleNames)
     for (const text of this.#store.differences.splice(0))
       this.#conversion.report.addDifference(location, getPlayTitle(play), text)
     const handlers = new Handlers(this.#conversion.report)
     this.#conversion.handlers = handlers
-    this.#tasks.doneRoles.clear()
+    this.#tasks.startPlay()
     handlers.register(childLocation(location, 'handlers'), inherited)
     const preTasks = this.#tasks.convertList(childLocation(location, 'pre_tasks'), inherited)
     // A task in `pre_tasks` may have notified a role's handler. The roles are not converted yet, so register their handlers now.
@@ -210,6 +216,10 @@ class PlayConverter {
     )
     let scope = everywhere.with({
       situations,
+      play: {
+        ...(inventory !== undefined && { hosts: targets }),
+        ...(play['become_user'] === undefined && { becomesRoot: play['become'] === true || this.#isRoot() }),
+      },
       vars: Object.assign({}, ...asList(play['vars'])) as VariableMap,
     })
     for (const entry of asList(play['vars_files']))
@@ -249,6 +259,7 @@ class PlayConverter {
   complete(steps: readonly OwnStep[]): ImportedPlays {
     const { hosts, head } = this.#options
     const { report } = this.#conversion
+    replaceCreatesOfLaterFiles(steps, Scope.create(this.#store, this.#options.beside))
     const { playbook, remarks } = completePlaybook(this.#playbook, steps, this.#store, report, [
       ...this.#templates.values(),
     ])

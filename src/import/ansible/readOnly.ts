@@ -2,7 +2,9 @@ import { splitShellWords } from '../shellWords.ts'
 
 /** Programs that change nothing, whatever their arguments. */
 const READ_ONLY_PROGRAMS =
-  /^(basename|cat|cut|df|dirname|dpkg-query|echo|[ef]?grep|getconf|getenforce|getent|getsebool|head|id|ls|lsb_release|lsblk|lsmod|nproc|pgrep|ps|readlink|realpath|(md5|sha\d+)sum|stat|tail|test|tr|true|type|uname|uptime|wc|which|whoami)$/
+  /^(\[|a2query|arch|basename|cat|cmp|cut|debconf-show|df|diff|dirname|dpkg-query|du|echo|findmnt|free|[ef]?grep|getconf|getenforce|getent|getsebool|groups|head|id|ls|lsb_release|lsblk|lscpu|lsmod|netstat|nproc|pgrep|pidof|printenv|ps|pwd|readlink|realpath|selinuxenabled|sestatus|(md5|sha\d+)sum|stat|systemd-detect-virt|tail|test|tr|true|type|uname|uptime|wc|which|whoami)$/
+
+const RPM_LIST = /^(-q\t)?list\t(--)?installed\t(\w[\w.+*-]*\t)*$/
 
 /** For programs that are read-only with certain arguments: a pattern that matches those arguments, each followed by a tab. */
 const READ_ONLY_ARGUMENTS: { readonly [program: string]: RegExp } = {
@@ -10,17 +12,31 @@ const READ_ONLY_ARGUMENTS: { readonly [program: string]: RegExp } = {
   'apt-mark': /^show\w+\t/,
   awk: /^(-F\t?[^\t]+\t)?(?![^\t]*(system|getline|[|>@]))[^-\t][^\t]*\t([^-\t][^\t]*\t)*$/,
   command: /^-v\t/,
+  crontab: /^(-u\t[\w.-]+\t)?-l\t(-u\t[\w.-]+\t)?$/,
+  dnf: RPM_LIST,
   dpkg: /^(-[lLsS]|--(list|status|print-architecture|get-selections))\t([^-\t][^\t]*\t)*$/,
   find: /^(?!([^]*\t)?-(exec|ok|delete|fprint|fls))/,
   hostname: /^(-[fsdiI]\t|--fqdn\t)?$/,
+  ip: /^(-[46o]\t)*(a|addr|address|link|r|route)\t((show|list|get)\t([\w.:/-]+\t)*)?$/,
+  iptables: /^(-t\t\w+\t)?-[nv]*[LS]\t(([\w]+|-[nv]+)\t)*$/,
   locale: /^-a\t$/,
+  mount: /^$/,
+  pacman: /^-Q[iq]?\t(\w[\w.+-]*\t)*$/,
+  php: /^-[mi]\t$/,
+  postconf: /^(-[dhn]\t)+(\w+\t)*$/,
   rpm: /^-q[ailf]*\t((--qf|--queryformat|[^-\t][^\t]*)\t)*$/,
   sed: /^(-[nErze]+\t)*(s([/#|,])(\\.|(?!\3)[^\\\t])*\3(\\.|(?!\3)[^\\\t])*\3[gpI\d]*|(\d+|\/[^/\t]*\/)[pdq])\t([^-\t][^\t]*\t)*$/,
+  service: /^[\w@.-]+\tstatus\t$/,
   set: /^(-[euxo]+\t|pipefail\t)+$/,
   sort: /^(-[fhnruV]+\t)*$/,
+  swapon: /^(-s|--show|--summary)\t$/,
   sysctl: /^-n\t[\w./][\w./-]*\t$/,
   systemctl: /^(is-\w+|status|show|list-\S+|cat)\t/,
+  timedatectl: /^((status|show)\t)?$/,
+  ufw: /^status\t((verbose|numbered)\t)?$/,
   uniq: /^(-[cdu]\t)?$/,
+  'update-alternatives': /^--(query|list|display)\t[\w.+-]+\t$/,
+  yum: RPM_LIST,
 }
 
 /**

@@ -48,16 +48,24 @@ const FILE_TYPES: { readonly [type: string]: readonly string[] } = {
 }
 
 const readFind: Reader = (args, context) => {
-  args.requireDefaults({ use_regex: false, follow: false, read_whole_file: false, get_checksum: false })
+  args.requireDefaults({ read_whole_file: false, get_checksum: false })
+  const isRecursive = args.flag('recurse') === true
+  if (args.flag('follow') === true && isRecursive)
+    throw new UnsupportedError("'follow' together with 'recurse'")
+  const usesRegex = args.flag('use_regex') === true
+  const matchOne = (pattern: string): readonly string[] =>
+    usesRegex
+      ? ['-exec', ...shellScript('basename "$1" | grep -qP -e "^(?:$2)"', '{}', pattern), ';']
+      : ['-name', pattern]
   const matchAny = (patterns: readonly string[] = []): readonly string[] => {
     if (patterns.some(pattern => context.scope.listValuesOf(pattern).some(Array.isArray)))
       throw new UnsupportedError('a variable holds a list of patterns')
-    return ['(', ...patterns.flatMap(pattern => ['-name', pattern, '-o']), '-false', ')']
+    return ['(', ...patterns.flatMap(pattern => [...matchOne(pattern), '-o']), '-false', ')']
   }
   const type = args.choice('file_type') ?? 'file'
   const [patterns = [], excludes] = [args.list('patterns', 'pattern'), args.list('excludes', 'exclude')]
   const [depth, contains] = [args.text('depth'), args.text('contains')]
-  const maxDepth = args.flag('recurse') === true ? depth : '1'
+  const maxDepth = isRecursive ? depth : '1'
   // Always pass the null device as a path, so that `find` does not search the working directory if the list is empty.
   const folders = ['/dev/null', ...(args.list('paths', 'path', 'name') ?? [])]
   const words = [

@@ -1,6 +1,6 @@
 import { getOrCompute } from '../../plan/cached.ts'
 import type { Json } from '../../plan/step.ts'
-import { createFieldOnlyValue, requireName } from './builtins.ts'
+import { createFieldOnlyValue, createFilledMap, requireName } from './builtins.ts'
 import {
   type CelValue,
   createCall,
@@ -32,7 +32,7 @@ export function createTaskResult(
   fieldTranslators: Members,
 ): CelValue {
   const cache = new Map<string, CelValue>()
-  return createFieldOnlyValue(key => {
+  return createFilledMap(key => {
     const fieldName = requireName(key)
     if (fieldName === 'skipped') return createCondition(negate(runCondition))
     const translateField = Object.hasOwn(fieldTranslators, fieldName)
@@ -48,7 +48,7 @@ export function createTaskResult(
 }
 
 /** The result of a task that is skipped on all hosts. */
-export const SKIPPED_RESULT = createFieldOnlyValue(key => {
+export const SKIPPED_RESULT = createFilledMap(key => {
   const name = requireName(key)
   if (/^(skipped|changed|failed)$/.test(name)) return createLiteral(name === 'skipped')
   return { cel: `refuse("a skipped task has no '${name}'")`, definedIf: 'false' }

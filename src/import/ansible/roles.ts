@@ -34,11 +34,33 @@ export function convertRoleListToIncludeTasks(location: SourceLocation | undefin
   })
 }
 
-export function withRoleVariables(name: string, scope: Scope): Scope {
+/** Lists the roles that the tasks of a play name with `import_role`. The whole play sees their variables. */
+export function listImportedRoles(play: VariableMap): readonly string[] {
+  return ['pre_tasks', 'tasks', 'post_tasks']
+    .flatMap(key => asList(play[key]).map(asMap))
+    .map(task => asMap(task['import_role'] ?? task['ansible.builtin.import_role'])['name'])
+    .filter(name => typeof name === 'string')
+}
+
+/** Adds the variables of a role, on top of those of the roles that it depends on. */
+export function withRoleVariables(name: string, outer: Scope, dependents: readonly string[] = []): Scope {
+  const meta = outer.fields.files.part(name, 'meta')
+  const dependencies = convertRoleListToIncludeTasks(
+    meta === undefined
+      ? undefined
+      : childLocation(loadYamlSourceFile(meta, outer.fields.files), 'dependencies'),
+  )
+  const scope = dependencies
+    .filter(dependency => !dependents.includes(dependency.name))
+    .reduce((inner, dependency) => withRoleVariables(dependency.name, inner, [...dependents, name]), outer)
   const { files, defaults, vars } = scope.fields
   const loadRoleFile = (part: 'defaults' | 'vars'): VariableMap => {
     const path = files.part(name, part)
-    return path === undefined ? {} : loadVariablesUnlessEncrypted(path, scope)
+    if (path === undefined) return {}
+    // `main` may be a folder of files.
+    const names = files.list?.(path)?.filter(file => /^[^.]+$|^[^.].*\.(ya?ml|json)$/.test(file))
+    const paths = names?.map(file => `${path}/${file}`) ?? [path]
+    return Object.assign({}, ...paths.map(file => loadVariablesUnlessEncrypted(file, scope))) as VariableMap
   }
   return scope.with({
     defaults: { ...defaults, ...loadRoleFile('defaults') },

@@ -13,6 +13,8 @@ const MAX_SITUATIONS = 500
 interface ScopeFields {
   readonly store: PlaybookVariables
   readonly files: PlaybookFiles
+  /** The hosts of the play, if there is an inventory, and whether root gathers the facts, unless the play becomes another user. */
+  readonly play?: { readonly hosts?: readonly string[]; readonly becomesRoot?: boolean }
   readonly role?: string
   /** Ansible role defaults, not yet converted. The inventory overrides them, and `vars` overrides the inventory. */
   readonly defaults: VariableMap

@@ -10,12 +10,12 @@ import {
 } from './celValue.ts'
 import { type Expression, parseJinjaExpression } from './expression.ts'
 import { mapLoopItems } from './loops.ts'
-import { assignVariable } from './names.ts'
+import { assignVariable, resolveCurrentVariableValue } from './names.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
 import { convertValue } from './strings.ts'
 import { UnsupportedError } from './unsupported.ts'
-import { asList } from './variables.ts'
+import { asList, asMap, type PlaybookVariables } from './variables.ts'
 
 /** Handles an Ansible `set_fact` task. With `when: NAME is not defined`, the value becomes an overridable default. */
 export function setFacts(
@@ -30,6 +30,7 @@ export function setFacts(
   // Evaluate all values of a `set_fact` task against the variables from before the task, as Ansible does.
   const after = Object.entries(values).map(([name, raw]) => {
     if (!/^[A-Za-z_]\w*$/.test(name)) throw new UnsupportedError(`'${name}' as the name of a variable`)
+    if (scope.fields.loopVars.size > 0) checkAssignmentInLoop(name, raw, scope)
     const isUndefinedTest = (term: Json): boolean =>
       new RegExp(`^\\s*${name} is (not defined|undefined)\\s*$`).test(stringifyValue(term))
     const terms = asList(task['when'])
@@ -48,6 +49,48 @@ export function setFacts(
   for (const [name, value] of after) if (value !== undefined) assigned.set(name, value)
 }
 
+/** Every item of a looped include works out its values for itself, so none can build on an earlier one. */
+function checkAssignmentInLoop(name: string, raw: Json, scope: Scope): void {
+  const expressions = stringifyValue(raw).match(/\{[{%][^]*?[%}]\}/g) ?? []
+  const mention = new RegExp(`(?<![\\w./'"])${name}\\b`)
+  if (scope.fields.loopVars.has(name) || expressions.some(expression => mention.test(expression)))
+    throw new UnsupportedError(`'set_fact' in a loop that builds on '${name}'`)
+  scope.warn('the value is not carried from one item of the loop to the next')
+}
+
+/** Makes the values that the tasks of a looped include have set unusable for the tasks after it. */
+export function forgetFactsOfLoop(
+  assigned: PlaybookVariables['assigned'],
+  before: PlaybookVariables['assigned'],
+): void {
+  for (const [name, value] of assigned)
+    if (value !== before.get(name) && typeof value === 'object' && value.cel !== '')
+      assigned.set(name, 'is set in a loop that has ended')
+}
+
+const UNLESS_DEFINED = /^notlookup\('(ansible\.builtin\.)?varnames','\^'[+~]item\.key[+~]'\$'\)$/
+
+/** Handles `set_fact` that makes a variable of each key of a map that `include_vars` has loaded, unless the variable exists. */
+function spreadIncludedMap(task: VariableMap, enclosingCondition: string, scope: Scope): void {
+  const { included } = scope.fields.store
+  const [, mapName = ''] = /^\{\{\s*(\w+)\s*\}\}$/.exec(stringifyValue(task['with_dict'])) ?? []
+  const layer = included.findLast(({ files }) => files.some(({ values }) => Object.hasOwn(values, mapName)))
+  const when = asList(task['when']).map(stringifyValue).join().replaceAll(/\s/g, '').replaceAll('"', "'")
+  if (layer === undefined || !UNLESS_DEFINED.test(when))
+    throw new UnsupportedError("'set_fact' with names that are given by a loop")
+  const isUndefined = ([name]: readonly [string, Json]): boolean => {
+    const current = resolveCurrentVariableValue(name, scope)
+    if (current?.definedIf !== undefined)
+      throw new UnsupportedError(`'${name}' is defined on some hosts only`)
+    return current === undefined
+  }
+  const files = layer.files.map(file => ({
+    ...file,
+    values: Object.fromEntries(Object.entries(asMap(file.values[mapName])).filter(isUndefined)),
+  }))
+  included.push({ ...layer, when: allOf([layer.when, enclosingCondition]), files })
+}
+
 /** Handles `set_fact` in a loop, which appends to a list, adds to a map, or keeps the value of the last item. */
 export function setFactInLoop(
   task: VariableMap,
@@ -57,6 +100,11 @@ export function setFactInLoop(
 ): void {
   const { cacheable, ...values } = args
   const [[name, raw] = ['', null], ...others] = Object.entries(values)
+  if (
+    `${name}${stringifyValue(raw)}`.replaceAll(/\s/g, '') === '{{item.key}}{{item.value}}' &&
+    others.length === 0
+  )
+    return spreadIncludedMap(task, enclosingCondition, scope)
   const unsupported = new UnsupportedError("'set_fact' in a loop that does more than collect a list or a map")
   if (others.length > 0 || !/^[A-Za-z_]\w*$/.test(name)) throw unsupported
   // The loop must not read the variable that it sets. In the converted loop, an iteration cannot see what earlier ones stored.

@@ -12,7 +12,6 @@ import { type ParsedYaml, parseAnsibleYaml, VAULTED } from './yamlValues.ts'
 export interface Source extends ParsedYaml {
   /** Path relative to the main playbook. Undefined for the main playbook itself. */
   readonly file?: string
-  readonly text: string
 }
 
 export interface SourceLocation {
@@ -22,7 +21,7 @@ export interface SourceLocation {
 
 export function parseSource(text: string, file?: string): Source | ParseError {
   const parsed = parseAnsibleYaml(text, true)
-  return 'message' in parsed ? parsed : { ...parsed, text, ...(file !== undefined && { file }) }
+  return 'message' in parsed ? parsed : { ...parsed, ...(file !== undefined && { file }) }
 }
 
 export function loadYamlSourceFile(path: string, { read }: PlaybookFiles): SourceLocation {

@@ -11,7 +11,7 @@ import {
   stringifyValue,
 } from './celValue.ts'
 import { parseJinjaExpression } from './expression.ts'
-import { buildCelMapOrFilter } from './filters.ts'
+import { buildCelMapOrFilter } from './listFilters.ts'
 import { bindLoopNames, translateLoopSource } from './forLoops.ts'
 import { concatenateCelStrings } from './operators.ts'
 import type { Scope } from './scope.ts'
@@ -88,6 +88,10 @@ export function convertValue(value: Json, scope: Scope, path: readonly string[])
   if (Array.isArray(value))
     return value.map((item, i) => convertValue(item as Json, scope, [...path, String(i)]))
   if (!isObject(value)) return value
+  if (Object.keys(value).some(key => /^(0|[1-9]\d*)$/.test(key)))
+    scope.warn(
+      `the keys of '${path.join('.')}' that are numbers become texts, and come first and in rising order`,
+    )
   return Object.fromEntries(
     Object.entries(value).map(([key, item]) => {
       if (key.includes('{{')) throw new UnsupportedError(`the key '${key}' holds an expression`)

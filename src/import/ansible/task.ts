@@ -14,6 +14,8 @@ export interface PlaybookFiles {
   ) => FoundFile | undefined
   /** Returns the path of an Ansible role's tasks, handlers, defaults, vars or meta file, if the role has one. */
   readonly part: (role: string, part: RolePart, file?: string) => string | undefined
+  /** Lists the files directly in a folder, sorted by name. Returns undefined for a path that is no folder. */
+  readonly list?: (path: string) => readonly string[] | undefined
   /** Reads a text file. Returns undefined if the file is binary or unreadable. */
   readonly read: (path: string) => string | undefined
 }
@@ -34,6 +36,7 @@ export interface TaskContext {
   readonly env?: { readonly [name: string]: string }
   /** True if the task only runs after another task has changed something. */
   readonly isHandler: boolean
+  readonly ignoresErrors?: true
   /** Folders that earlier tasks have created. */
   readonly folders: Set<string>
   /** Returns a CEL condition that holds if the path exists before the task. */

@@ -21,7 +21,7 @@ import {
   parseModuleCall,
   withTaskVariables,
 } from './keywords.ts'
-import { convertLoop, findLoopKey, appendLoopLabel } from './loops.ts'
+import { convertLoop, enterLoop, findLoopKey, appendLoopLabel } from './loops.ts'
 import {
   type Conversion,
   convertModuleCall,
@@ -32,7 +32,7 @@ import {
 import { getTaskTitle, refuseTask } from './refusals.ts'
 import { enterRole, convertRoleListToIncludeTasks } from './roles.ts'
 import type { VariableMap } from './samples.ts'
-import { setFactInLoop, setFacts } from './setFact.ts'
+import { forgetFactsOfLoop, setFactInLoop, setFacts } from './setFact.ts'
 import { childLocation, type SourceLocation, valueAt, loadYamlSourceFile } from './source.ts'
 import { refuseWhere } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
@@ -44,12 +44,19 @@ const MAX_INCLUDE_DEPTH = 20
 /** Converts the tasks of one Ansible playbook to runbook steps. */
 export class TaskConverter {
   /** Roles that the current play has run, with their parameters. Ansible runs such a role only once. */
-  readonly doneRoles = new Set<string>()
+  readonly #doneRoles = new Set<string>()
+  /** CEL condition for the hosts on which a `meta` task has ended the current play. */
+  #hasEnded = 'false'
   readonly #conversion: Conversion
   #depth = 0
 
   constructor(conversion: Conversion) {
     this.#conversion = conversion
+  }
+
+  startPlay(): void {
+    this.#doneRoles.clear()
+    this.#hasEnded = 'false'
   }
 
   convertList(location: SourceLocation, inherited: InheritedContext): readonly OwnStep[] {
@@ -81,7 +88,10 @@ export class TaskConverter {
     store.differences = []
     let outerWhen = 'true'
     try {
-      outerWhen = allOf(inherited.when.map(translate => translate(inherited.scope)))
+      outerWhen = allOf([
+        negate(this.#hasEnded),
+        ...inherited.when.map(translate => translate(inherited.scope)),
+      ])
       const steps = this.#convertByKind({ location, task, title, outerWhen }, inherited)
       for (const text of store.differences) report.addDifference(location, title, text)
       return steps
@@ -114,7 +124,8 @@ export class TaskConverter {
     inherited: InheritedContext,
   ): readonly OwnStep[] {
     const hasLoop = findLoopKey(task) !== undefined && !isFirstFound(task)
-    if ((hasLoop && call.module !== 'set_fact') || inherited.scope.fields.loopVars.size > 0)
+    const isInLoop = inherited.scope.fields.loopVars.size > 0
+    if (call.module === 'set_fact' ? hasLoop && isInLoop : hasLoop || isInLoop)
       throw new UnsupportedError(`'${call.module}' in a loop`)
     if (inherited.causes !== undefined) throw new UnsupportedError(`'${call.module}' in a handler`)
     const { scope, runsOnce } = inheritKeywords(task, {
@@ -153,6 +164,16 @@ export class TaskConverter {
     const action = stringifyValue(args['_raw_params'])
     if (/^(noop|reset_connection|refresh_inventory|clear_host_errors)$/.test(action)) {
       this.#conversion.report.addUnneeded(location, title, 'it changes no host')
+      return []
+    }
+    if (/^end_(host|play)$/.test(action) && scope.fields.loopVars.size === 0) {
+      const when = allOf([outerWhen, translateCondition(task['when'], scope)])
+      if (action === 'end_play' && when !== 'true')
+        scope.warn(
+          'each host asks for itself whether the play ends, and in Ansible the first host decides for all',
+        )
+      this.#hasEnded = anyOf([this.#hasEnded, when])
+      this.#conversion.report.addTranslated(location, title, 'when')
       return []
     }
     if (action !== 'flush_handlers') throw new UnsupportedError(`'meta: ${action}'`)
@@ -197,7 +218,7 @@ export class TaskConverter {
     const { apply, ...includeArgs } = args
     const entered = this.#enter(
       { ...task, ...asMap(apply) },
-      { ...outer, scope: loop?.scope ?? outer.scope },
+      loop === undefined ? outer : enterLoop(outer, loop, outerWhen),
       !module.startsWith('import'),
     )
     const params = {
@@ -209,9 +230,12 @@ export class TaskConverter {
       report.addUnneeded(location, title)
       return []
     }
+    const { assigned } = taskScope.fields.store
+    const before = new Map(assigned)
     const steps = module.endsWith('role')
       ? this.#convertRole(location, includeArgs, inherited)
       : this.#convertFiles(locatedTask, includeArgs, inherited)
+    if (loop !== undefined) forgetFactsOfLoop(assigned, before)
     if (loop === undefined || steps.length === 0) return steps
     return [{ name: appendLoopLabel(report.takeName(title), loop), forEach: loop.forEach, steps } as OwnStep]
   }
@@ -261,15 +285,16 @@ export class TaskConverter {
 
   /** Converts a role to a group of steps, after the roles that it depends on. */
   #convertRole(location: SourceLocation, args: VariableMap, outer: InheritedContext): readonly OwnStep[] {
-    const { name, tasks_from: from = 'main', once, ...others } = args
-    const [unsupported] = Object.keys(others)
+    const { name, tasks_from: from = 'main', once, rolespec_validate, ...others } = args
+    const defaults: VariableMap = { public: false, allow_duplicates: true }
+    const unsupported = Object.keys(others).find(key => others[key] !== defaults[key])
     if (typeof name !== 'string' || unsupported !== undefined)
       throw new UnsupportedError(`a role with '${unsupported ?? 'no name'}'`)
     const { inherited, tasks, meta } = enterRole(name, stringifyValue(from), outer, this.#conversion.handlers)
     const key = canonicalJson([name, once ?? null])
     const allowsDuplicates = asMap(meta && valueAt(meta))['allow_duplicates'] === true
-    if (once !== undefined && this.doneRoles.has(key) && !allowsDuplicates) return []
-    this.doneRoles.add(key)
+    if (once !== undefined && this.#doneRoles.has(key) && !allowsDuplicates) return []
+    this.#doneRoles.add(key)
     const dependencies = this.#descend(name, () =>
       convertRoleListToIncludeTasks(meta && childLocation(meta, 'dependencies')).flatMap(call =>
         this.convertTask(call.location, inherited, call.task),

@@ -17,6 +17,7 @@ export type TemplateNode =
       readonly otherwise: readonly TemplateNode[]
     }
   | { readonly is: 'include'; readonly name: string }
+  | { readonly is: 'macro'; readonly signature: string; readonly body: readonly TemplateNode[] }
   | { readonly is: 'set'; readonly name: string; readonly to: string }
 
 type Token =
@@ -165,6 +166,12 @@ export function parseTemplate(source: string, options = DEFAULT_WHITESPACE): rea
       }
       position += 1
       return { is: 'for', names: names.split(/\s*,\s*/), of, body, otherwise }
+    }
+    if (tag === 'macro') {
+      const body: TemplateNode[] = []
+      parseBody(body, ['endmacro'])
+      position += 1
+      return { is: 'macro', signature: rest, body }
     }
     if (tag === 'include') return { is: 'include', name: rest }
     const [, name, to] = tag === 'set' ? (/^(\w+)\s*=\s*([^]+)$/.exec(rest) ?? []) : []

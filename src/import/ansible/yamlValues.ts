@@ -6,6 +6,7 @@ import { type Path, findHighlightRangeForKeyPath } from '../../playbook/placed.t
 import { parseNonPlaybookYaml } from '../../playbook/yaml.ts'
 import type { ParseError } from '../leaves.ts'
 import type { InventoryValues } from './inventory.ts'
+import { relaxYaml } from './relaxYaml.ts'
 
 /** Placeholder for a vault-encrypted value, which is reported but never copied. */
 export const VAULTED = '\0vault'
@@ -24,24 +25,34 @@ function keepAsString(test: RegExp): ScalarTag {
 
 /** Keep 'y', 'n' and numbers such as 2.0 as strings. Ansible does not read 'y' as a boolean, and it prints 2.0 with the fraction. */
 const keepAsStringTags = [keepAsString(/^[yYnN]$/), keepAsString(/^[-+]?\d+\.0$/)]
+
+/** Numbers to the YAML library, and texts to Ansible: 02:30, 08, 1e3, 1.5e3 and a single dot. */
+const textTag = keepAsString(
+  /^[-+]?(0[\d_]*(:\d+)+|0[\d_]*[89][\d_]*|[\d_]*[eE][-+]?\d+|[\d_]*\.[\d_]*[eE]\d+|\.)$/,
+)
 const fileModeTag = keepAsString(/^0[0-7]{3,4}$/)
 
 export interface ParsedYaml {
   readonly value: Json
   /** The YAML document with source positions. Undefined for an empty file. */
   readonly document?: Document
+  /** The text that the positions in `document` refer to. It has the lines of the file. */
+  readonly text: string
   readonly lineOf: (path: Path) => number
 }
 
 /** Parses YAML 1.1 as Ansible does, so `yes` is true. With `areTasks`, file modes such as 0644 stay strings. */
-export function parseAnsibleYaml(text: string, areTasks = false): ParsedYaml | ParseError {
-  const placed = parseNonPlaybookYaml(text)
+export function parseAnsibleYaml(written: string, areTasks = false): ParsedYaml | ParseError {
+  const asWritten = parseNonPlaybookYaml(written)
+  const text = 'message' in asWritten ? relaxYaml(written) : written
+  const placed = text === written ? asWritten : parseNonPlaybookYaml(text)
   if ('message' in placed) return placed
   const { root } = placed
-  if (root === undefined) return { value: null, lineOf: () => 1 }
+  if (root === undefined) return { value: null, text, lineOf: () => 1 }
   const lines = findLineStarts(text)
   const customTags = (known: Tags): Tags => [
     ...keepAsStringTags,
+    textTag,
     ...(areTasks ? [fileModeTag] : []),
     ...known,
     ...ansibleTags,
@@ -50,6 +61,7 @@ export function parseAnsibleYaml(text: string, areTasks = false): ParsedYaml | P
   return {
     value: toJson(document.toJS()),
     document,
+    text,
     lineOf: path => offsetToPosition(lines, findHighlightRangeForKeyPath(root, path).start).line,
   }
 }

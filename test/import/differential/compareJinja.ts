@@ -38,13 +38,7 @@ export function compareJinja(kind: JinjaKind, count: number, seed: string): Jinj
     const ours = evaluateImported(kind, sources, atImport, vars)
     return sources.map((source, at) => ({ kind, source, vars, ours: ours[at] }))
   }).flat()
-  const output = execFileSync(PYTHON, [join(import.meta.dirname, 'jinja.py')], {
-    input: JSON.stringify(cases),
-    encoding: 'utf8',
-    maxBuffer: 1e8,
-    stdio: ['pipe', 'pipe', 'ignore'],
-  })
-  const theirs = JSON.parse(output) as readonly (string | null)[]
+  const theirs = evaluateInAnsible(cases)
   const tally: JinjaTally = { same: 0, refused: 0, ansibleFails: 0, silent: [] }
   for (const [i, one] of cases.entries())
     if (theirs[i] === null) tally.ansibleFails += 1
@@ -52,6 +46,23 @@ export function compareJinja(kind: JinjaKind, count: number, seed: string): Jinj
     else if (one.ours === theirs[i]) tally.same += 1
     else tally.silent.push({ ...one, theirs: theirs[i] })
   return tally
+}
+
+/** Evaluates given texts or conditions with both tools. */
+export function compareSources(kind: JinjaKind, sources: readonly string[], vars: Variables) {
+  const theirs = evaluateInAnsible(sources.map(source => ({ kind, source, vars })))
+  return { ours: evaluateImported(kind, sources, vars, vars), theirs }
+}
+
+/** Returns null where Ansible fails. */
+function evaluateInAnsible(cases: readonly object[]): readonly (string | null)[] {
+  const output = execFileSync(PYTHON, [join(import.meta.dirname, 'jinja.py')], {
+    input: JSON.stringify(cases),
+    encoding: 'utf8',
+    maxBuffer: 1e8,
+    stdio: ['pipe', 'pipe', 'ignore'],
+  })
+  return JSON.parse(output) as readonly (string | null)[]
 }
 
 /** Returns the text of each file, or whether its step is planned. Undefined where runbook refuses. */

@@ -151,6 +151,21 @@ const convertGroup: ModuleConverter = (args, task) => {
  */
 const FIND_KEYS = `file=$(getent passwd "$1" | cut -d: -f6)/.ssh/authorized_keys; shift; keys=$(printf '%s\\n' "$@" | grep -o 'AAAA[A-Za-z0-9+/=]*') || exit 3`
 
+/** Steps know only the file of keys in the home folder. A `path` gets a step that stops the run if it names another file. */
+function requireUsualKeyFile(
+  name: string,
+  path: string | undefined,
+  task: TaskContext,
+): readonly ConvertedStep[] {
+  if (path === undefined) return []
+  if (!task.scope.listTextsOf(path).every(text => text.endsWith('/.ssh/authorized_keys')))
+    throw new UnsupportedError("a 'path' of keys outside of the home folder")
+  const script =
+    '[ "$2" = "$(getent passwd "$1" | cut -d: -f6)/.ssh/authorized_keys" ] || ! echo "$2 is not in the home folder of $1"'
+  const check = shellScript(script, name, path)
+  return [{ purpose: 'path', ...checkedCommand(task, check, check) }]
+}
+
 const convertAuthorizedKey: ModuleConverter = (args, task) => {
   args.requireDefaults({ manage_dir: true, follow: false, validate_certs: true })
   const name = args.requireText('user')
@@ -174,8 +189,10 @@ const convertAuthorizedKey: ModuleConverter = (args, task) => {
     'an existing .ssh folder keeps its mode, and a last line without a line end gets one: Ansible sets 0700, and joins a key to that line',
   )
   const isExclusive = args.flag('exclusive') === true
-  if (args.isStateAbsent()) return edit('-vF')
+  const guard = requireUsualKeyFile(name, args.text('path'), task)
+  if (args.isStateAbsent()) return [...guard, edit('-vF')]
   return [
+    ...guard,
     { user: { name, authorizedKeys: keys } },
     ...(isExclusive ? [{ purpose: 'no other keys', ...edit('-F') }] : []),
   ]

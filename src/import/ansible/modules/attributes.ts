@@ -44,6 +44,8 @@ export function readModeAndOwnership(
   sourceMode?: string,
 ): FileAttributes {
   args.requireDefaults({ unsafe_writes: false })
+  if (args.take('setype', 'seuser', 'serole', 'selevel') !== undefined)
+    task.scope.warn('the SELinux label is not set')
   const mode = readMode(args, task, sourceMode)
   const [owner, group] = ['owner', 'group'].map(key => args.optionalText(key)?.replace(/^0$/, 'root'))
   if (/^\d+$/.test(owner ?? '') || /^\d+$/.test(group ?? ''))

@@ -103,6 +103,11 @@ const createPackageConverter =
       return [createPackageInstallCommand(names, recommends ?? deb === undefined, task), ...cleanUp]
     }
     const condition = buildNonEmptyPackagesCondition(names, task)
+    if (task.ignoresErrors && state === 'present' && mayBeApt) {
+      task.scope.warn('the step is skipped while apt does not know one of the packages')
+      const install = createPackageInstallCommand(names, recommends !== false, task, SKIP_UNKNOWN_PACKAGES)
+      return [{ ...condition, ...install }, ...cleanUp]
+    }
     const installsRecommended = mayBeApt && state !== 'absent' && recommends !== false
     const packages = {
       names: [...names],
@@ -135,18 +140,25 @@ for name; do
     { while read -r known; do case $known in $name) exit 0 ;; esac; done; exit 1; } || exit
 done`
 
+const SKIP_UNKNOWN_PACKAGES = `if ${HAS_APT}; then for name; do [ -n "$(apt-cache show -q -- "$name" 2>/dev/null)" ] || exit 0; done; fi\n`
+
 /** Builds a command that installs packages from files, URLs or wildcard versions, which runbook's `package` step does not support. */
 function createPackageInstallCommand(
   names: readonly string[],
   installsRecommended: boolean,
   task: TaskContext,
+  startOfCheck = '',
 ): ConvertedStep {
   const apt = `DEBIAN_FRONTEND=noninteractive apt-get -qy -o Dpkg::Options::=--force-confold --no-remove${installsRecommended ? '' : ' --no-install-recommends'} install "$@"`
   const install = `${FETCH_PACKAGES}
 ${RPM_TOOL}
 install() { ${apt}; }
 if [ $ending = deb ]; then install "$@" || { apt-get -q update && install "$@"; }; else rpm_tool install "$@"; fi`
-  return checkedCommand(task, shellScript(install, ...names), shellScript(ARE_INSTALLED, ...names))
+  return checkedCommand(
+    task,
+    shellScript(install, ...names),
+    shellScript(startOfCheck + ARE_INSTALLED, ...names),
+  )
 }
 
 function createDpkgPurgeStep(names: readonly string[], task: TaskContext): ConvertedStep {

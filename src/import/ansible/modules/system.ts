@@ -38,6 +38,10 @@ const convertService: ModuleConverter = (args, task) => {
     first.push({ purpose: 'mask', ...checkedCommand(task, setMask, shellScript(isMasked, name)) })
   }
   if (enabled !== undefined && (state === 'started' || state === 'stopped') && !task.isHandler) {
+    if (enabled)
+      task.scope.warn(
+        "a unit that is enabled only until the next boot ('enabled-runtime') gets enabled for good",
+      )
     const bootOverride = enabled !== (state === 'started') && { enabled }
     return [...first, { service: { name, ...(state === 'stopped' && { state }), ...bootOverride } }]
   }
@@ -211,17 +215,15 @@ const convertSeBoolean: ModuleConverter = (args, task) => {
   )
 }
 
-/** Converts Ansible's `locale_gen` module the Debian way: enables the locale in locale.gen, then generates it. */
+/** Converts Ansible's `locale_gen` module the Debian way: switches the locale on or off in locale.gen, then generates the locales. */
 const convertLocaleGen: ModuleConverter = (args, task) => {
   requireRootUser(task)
-  args.requireDefaults({ state: 'present' })
+  const isAbsent = args.isStateAbsent()
   const name = args.requireText('name')
-  const isGenerated = shellScript(
-    'plain() { tr -d - | tr A-Z a-z; }; locale -a | plain | grep -qxF -e "$(echo "$1" | plain)"',
-    name,
-  )
-  const generate = shellScript('sed -i "s/^# *\\($1 .*\\)/\\1/" /etc/locale.gen && locale-gen', name)
-  return checkedCommand(task, generate, isGenerated)
+  const holds = `plain() { tr -d - | tr A-Z a-z; }; ${isAbsent ? '! ' : ''}locale -a | plain | grep -qxF -e "$(echo "$1" | plain)"`
+  const edit = isAbsent ? String.raw`s/^#\? *\($1 .*\)/# \1/` : String.raw`s/^# *\($1 .*\)/\1/`
+  const generate = shellScript(`sed -i "${edit}" /etc/locale.gen && locale-gen`, name)
+  return checkedCommand(task, generate, shellScript(holds, name))
 }
 
 const convertApacheModule: ModuleConverter = (args, task) => {

@@ -1,0 +1,128 @@
+import { toCelCondition, toCelString, translateExpression, translateMember } from './cel.ts'
+import {
+  type CelValue,
+  createCall,
+  createLiteral,
+  negate,
+  requireOperand,
+  stringifyValue,
+} from './celValue.ts'
+import type { CallArguments, Expression } from './expression.ts'
+import { bindCallArguments, translateDefault, translateFilter } from './filters.ts'
+import { translateTest } from './jinjaTests.ts'
+import type { Scope } from './scope.ts'
+import { UnsupportedError } from './unsupported.ts'
+
+function reverseList({ cel }: CelValue): CelValue {
+  return { cel: `sortBy(${cel}, range(0, size(${cel})).map(at, -at))`, kind: 'list' }
+}
+
+/** Translates the filters that go through a list. Returns undefined for any other filter. */
+export function translateListFilter(
+  input: CelValue,
+  name: string,
+  call: CallArguments,
+  scope: Scope,
+): CelValue | undefined {
+  switch (name) {
+    case 'reverse':
+      return scope.kindOf(requireOperand(input)) === 'list' ? reverseList(input) : undefined
+    case 'join': {
+      const [separator = input, attribute] = bindCallArguments(name, 'd="" attribute=null', call, scope)
+      const texts = buildCelMapOrFilter(
+        input,
+        'map',
+        scope,
+        (item, inner) => `toText(${translateAttributePath(item, attribute, inner).cel})`,
+      )
+      return { cel: `${texts.cel}.join(${toCelString(separator, scope).cel})`, kind: 'text' }
+    }
+    case 'sort': {
+      if (call.given.length > 0) throw new UnsupportedError("'sort' with these arguments")
+      const [attribute] = bindCallArguments(name, 'attribute=null', call, scope)
+      const keys = buildCelMapOrFilter(
+        input,
+        'map',
+        scope,
+        (item, inner) => translateAttributePath(item, attribute, inner).cel,
+      )
+      return createCall('sortBy', [`items(${input.cel})`, keys], 'list')
+    }
+    case 'map':
+      return buildCelMapOrFilter(
+        input,
+        'map',
+        scope,
+        (item, inner) => requireOperand(translateMapFilterForItem(item, call, inner)).cel,
+      )
+    case 'select':
+    case 'reject':
+    case 'selectattr':
+    case 'rejectattr':
+      return buildCelMapOrFilter(input, 'filter', scope, (item, inner) =>
+        translateSelectFilter(item, name, call, inner),
+      )
+    default:
+      return undefined
+  }
+}
+
+/** Builds a CEL `map` or `filter` call over a list. Nested calls get distinct item variables (x, x1, x2). */
+export function buildCelMapOrFilter(
+  list: CelValue,
+  macro: 'map' | 'filter',
+  scope: Scope,
+  translateBody: (item: CelValue, scope: Scope) => string,
+): CelValue {
+  const items = `items(${requireOperand(list).cel})`
+  const itemVariable = `x${scope.fields.locals.size === 0 ? '' : scope.fields.locals.size}`
+  const item = { cel: itemVariable }
+  const itemScope = scope.bind(itemVariable, items, true).withLocal(` ${itemVariable}`, item)
+  return { cel: `${items}.${macro}(${itemVariable}, ${translateBody(item, itemScope)})`, kind: 'list' }
+}
+
+function translateAttributePath(item: CelValue, attribute: CelValue | undefined, scope: Scope): CelValue {
+  if (attribute === undefined || attribute.constant === null) return item
+  if (attribute.constant === undefined)
+    throw new UnsupportedError("an 'attribute' that is given by a variable")
+  const keys = stringifyValue(attribute.constant).split('.')
+  const toKeyOrIndex = (key: string): CelValue => createLiteral(/^\d+$/.test(key) ? Number(key) : key)
+  return keys.reduce((container, key) => translateMember(container, toKeyOrIndex(key), scope), item)
+}
+
+function translateMapFilterForItem(item: CelValue, call: CallArguments, scope: Scope): CelValue {
+  const [filterName, ...given] = call.given
+  if (filterName !== undefined)
+    return translateFilter(item, requireLiteralFilterName(filterName), { ...call, given }, scope)
+  const [attribute, fallback] = bindCallArguments('map', 'attribute default=null', call, scope)
+  const attributeValue = translateAttributePath(item, attribute, scope)
+  return fallback?.constant === null
+    ? attributeValue
+    : translateDefault(attributeValue, [fallback ?? attributeValue, createLiteral(false)], scope)
+}
+
+function translateSelectFilter(
+  item: CelValue,
+  filterName: string,
+  call: CallArguments,
+  scope: Scope,
+): string {
+  const byAttribute = filterName.endsWith('attr')
+  const [attribute] = call.given
+  const [testName, ...given] = call.given.slice(byAttribute ? 1 : 0)
+  const subject =
+    byAttribute && attribute !== undefined
+      ? translateAttributePath(item, translateExpression(attribute, scope), scope)
+      : item
+  const testCondition =
+    testName === undefined
+      ? toCelCondition(subject)
+      : translateTest(subject, requireLiteralFilterName(testName), { ...call, given }, scope)
+  return filterName.startsWith('reject') ? negate(testCondition) : testCondition
+}
+
+function requireLiteralFilterName(node: Expression): string {
+  if (node.is !== 'value' || typeof node.value !== 'string')
+    throw new UnsupportedError('a filter or test that is named by a variable')
+  return node.value.replace(/^ansible\.builtin\./, '')
+}
