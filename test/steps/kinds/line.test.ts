@@ -67,6 +67,7 @@ describe('lines of a file', () => {
 
   it.each<[string, string, Partial<LineSpec> & { line: string }, string]>([
     ['comes at the end', 'a\nb', { line: 'c' }, 'a\nb\nc\n'],
+    ['is text, even if another line is the same number', '01\n1.0\n', { line: '1' }, '01\n1.0\n1\n'],
     ['is there once', 'c\na\nc\n', { line: 'c' }, 'c\na\n'],
     [
       'takes the place of the first that the pattern finds, and the others go',

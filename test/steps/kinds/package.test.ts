@@ -67,6 +67,19 @@ describe('packages', () => {
     expect(new Set(Object.values((await stage.apply()).how))).toEqual(new Set(['already']))
   })
 
+  it('are not upgraded because another one is missing', () => {
+    const folder = mkdtempSync(join(tmpdir(), 'steps-'))
+    writeFileSync(join(folder, 'apt-get'), '#!/bin/sh\necho "$@"\n', { mode: 0o755 })
+    writeFileSync(join(folder, 'dpkg-query'), '#!/bin/sh\n[ "$3" != new ] && printf installed\n', {
+      mode: 0o755,
+    })
+    const [op] = made(packages(['old', 'new', 'pinned=2'])).run
+    const words = op !== undefined && 'exec' in op ? op.exec.argv.map(showValue) : []
+    const { stdout } = runReal({ argv: ['env', `PATH=${folder}:${process.env['PATH'] ?? ''}`, ...words] })
+    rmSync(folder, { recursive: true })
+    expect(stdout).toMatch(/ install new pinned=2\n$/)
+  })
+
   it('go alone: only those that are there, and not with what needs them', () => {
     const folder = mkdtempSync(join(tmpdir(), 'steps-'))
     const tool = (name: string, text: string): void => {

@@ -47,7 +47,7 @@ const convertWaitFor: ModuleConverter = (args, { scope }) => {
   const [address, port, path] = [args.text('host'), args.text('port'), args.text('path')]
   const limit = readSeconds(args, 'timeout')
   const isWanted = state === 'started' || state === 'present'
-  if (path !== undefined && state !== 'drained')
+  if (path !== undefined && (isWanted || state === 'absent'))
     return { waitFor: { command: { argv: ['test', ...(isWanted ? [] : ['!']), '-e', path] }, ...limit } }
   if (!isWanted) throw new UnsupportedError(`'state: ${state}'`)
   if (port === undefined) return createSleepStep(limit.withinSeconds ?? 300)

@@ -260,8 +260,10 @@ const convertMysqlUser: ModuleConverter = (args, task) => {
     throw new UnsupportedError(
       "privileges on columns or routines, or as a map: write them as in 'shop.*:SELECT,INSERT'",
     )
-  if (task.scope.listTextsOf(given['NAME'] ?? '').some(name => name.includes('\\')))
-    task.scope.warn('with a backslash in the name, Ansible sets the password again in every run')
+  if (task.scope.listTextsOf(given['NAME'] ?? '').some(name => /['\\]/.test(name)))
+    task.scope.warn(
+      'with a quote or backslash in the name, Ansible reports a change or fails in a second run',
+    )
   if (given['PRIV'] !== undefined && !appends)
     task.scope.warn('other privileges of an existing account are not revoked')
   const printPendingSql = `${findAccount}

@@ -222,6 +222,16 @@ const convertUnarchive: ModuleConverter = (args, task) => {
   }
   const options = args.list('extra_opts') ?? []
   const attributes = [owners.owner, owners.group, mode].map(defaultToEmptyString)
+  if (
+    attributes.some(Boolean) &&
+    task.scope
+      .listValuesOf(options)
+      .flat(2)
+      .some(option => stringifyValue(option).includes('--strip'))
+  )
+    task.scope.warn(
+      "the folder under 'dest' keeps its mode and owner: Ansible changes them if it strips folders",
+    )
   if (creates !== undefined && task.isHandler)
     task.scope.warn("after a change, the archive is unpacked despite 'creates'")
   if (creates === undefined) task.scope.warn("without 'creates', the archive is unpacked in every run")

@@ -54,6 +54,9 @@ const convertUfw: ModuleConverter = (args, task) => {
       '/etc/ufw/ufw.conf',
       level === 'on' ? 'LOGLEVEL=\\(low\\|medium\\|high\\|full\\)' : `LOGLEVEL=${level}`,
     )
+    task.scope.warn(
+      'while ufw is inactive, Ansible sets the log level and rewrites the rule files in every run',
+    )
     steps.push({ purpose: 'logging', ...checkedCommand(task, ['ufw', 'logging', level], check) })
   }
   return rule === undefined ? steps : [...steps, convertUfwRule(rule, direction, args, task)]

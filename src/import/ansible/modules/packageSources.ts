@@ -12,6 +12,7 @@ import {
   type TaskContext,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
+import { escapeRegexCharacters } from './edits.ts'
 
 const APT_UPDATE: ConvertedStep = {
   purpose: 'read the source',
@@ -19,12 +20,28 @@ const APT_UPDATE: ConvertedStep = {
   command: { argv: ['apt-get', '-q', 'update'] },
 }
 
+/** Drops the comment and extra blanks of an apt source, as Ansible does. */
+function normalizeSource(source: string, { scope }: TaskContext): string {
+  const line = editAroundExpressions(source, text => text.replace(/#.*/s, '').trim().replaceAll(/\s+/g, ' '))
+  if (!scope.listTextsOf(line).some(text => /#|\s\s|^\s|\s$/.test(text))) return line
+  return `\${{ words(replaceMatches(${fromPlaybookValue(line).cel}, "#.*", "")).join(" ") }}`
+}
+
+/** Returns a pattern for the lines that hold a source, with any blanks and comment. */
+function matchSource(source: string, prefix: string): string {
+  const escaped = escapeRegexCharacters(source)
+  const words = escaped.includes('${{')
+    ? `\${{ replace(${fromPlaybookValue(escaped).cel}, " ", "[ \\t]+") }}`
+    : escaped.replaceAll(' ', '[ \\t]+')
+  return `^${prefix}\\s*${words}\\s*(#.*)?$`
+}
+
 /** Uses the same sources.list.d file name as Ansible, so that hosts set up by Ansible do not get the apt source twice. */
 const convertAptRepository: ModuleConverter = (args, task) => {
   requireRootUser(task)
   args.ignore('validate_certs', 'update_cache_retries', 'install_python_apt')
   const state = args.choice('state', ['present', 'absent']) ?? 'present'
-  const line = editAroundExpressions(args.requireText('repo'), text => text.trim().replaceAll(/\s+/g, ' '))
+  const line = normalizeSource(args.requireText('repo'), task)
   const { cel } = fromPlaybookValue(line)
   if ([line, ...task.scope.listTextsOf(line)].some(text => text.startsWith('ppa:')))
     throw new UnsupportedError("a PPA: write a 'packageSource' with its address and key")
@@ -41,8 +58,13 @@ const convertAptRepository: ModuleConverter = (args, task) => {
   task.scope.warn('the source is looked for in its own file only, and not in the other files of apt')
   if (state === 'absent') task.scope.warn('a file without any source left stays: Ansible removes it')
   else task.scope.warn(`the file gets mode ${mode} also if it has the source already`)
+  task.scope.warn(
+    'the line of the source loses its comment, and other lines keep their blanks: Ansible tidies all files',
+  )
   const edit =
-    state === 'absent' ? { path, line, state: 'absent' as const } : { path, line, create: true, mode }
+    state === 'absent'
+      ? { path, match: matchSource(line, ''), state: 'absent' as const }
+      : { path, line, match: matchSource(line, '#?'), create: true, mode }
   return [{ line: edit }, ...(args.flag(['update_cache', 'update-cache']) === false ? [] : [APT_UPDATE])]
 }
 

@@ -99,6 +99,10 @@ const createPackageConverter =
         )
       if (deb !== undefined)
         task.scope.warn('new dependencies are marked as such, and as manually installed by Ansible')
+      if (listed.some(name => name.includes('*')))
+        task.scope.warn(
+          'an installed version that fits the pattern stays: Ansible upgrades to the newest that fits',
+        )
       if (names.length > 1) task.scope.warn('if one of the packages is missing, the others are upgraded')
       return [createPackageInstallCommand(names, recommends ?? deb === undefined, task), ...cleanUp]
     }
@@ -207,7 +211,9 @@ const convertDebconf: ModuleConverter = (args, task) => {
   if (type === undefined || type === 'password')
     throw new UnsupportedError("'debconf' without a 'vtype', or with a password")
   const value =
-    type === 'boolean' ? String(args.flag(['value', 'answer'])) : (args.text('value', 'answer') ?? '')
+    (type === 'boolean'
+      ? args.choice(['value', 'answer'])?.replace(/^(True|False)$/, word => word.toLowerCase())
+      : args.text('value', 'answer')) ?? ''
   return checkedCommand(
     task,
     shellScript('printf \'%s\\n\' "$1" | debconf-set-selections', `${name} ${question} ${type} ${value}`),

@@ -116,14 +116,20 @@ const convertCron: ModuleConverter = (args, task) => {
   }
 }
 
+function convertTruthToDigit(text: string, { scope }: TaskContext): string {
+  const [yes, no] = ['^(true|yes|on)$', '^(false|no|off)$']
+  if (!text.includes('${{')) return text.replace(new RegExp(yes, 'i'), '1').replace(new RegExp(no, 'i'), '0')
+  const isTruth = new RegExp(`${yes}|${no}`, 'i')
+  if (!scope.listValuesOf(text).some(value => isTruth.test(stringifyValue(value)))) return text
+  const { cel } = fromPlaybookValue(text)
+  return `\${{ replaceMatches(replaceMatches(toText(${cel}), "(?i)${yes}", "1"), "(?i)${no}", "0") }}`
+}
+
 const convertSysctl: ModuleConverter = (args, task) => {
   requireRootUser(task)
   args.ignore('sysctl_set', 'reload', 'sysctl_file', 'ignoreerrors')
   args.requireDefaults({ state: 'present' })
-  const value = args
-    .requireText('value', 'val')
-    .replace(/^(true|yes|on)$/i, '1')
-    .replace(/^(false|no|off)$/i, '0')
+  const value = convertTruthToDigit(args.requireText('value', 'val'), task)
   task.scope.warn(
     'the parameter is set at once and gets a file of its own in /etc/sysctl.d, instead of a line in the file that Ansible edits',
   )
@@ -142,7 +148,7 @@ const convertMount: ModuleConverter = (args, task) => {
   const [source, type, options] = [args.text('src'), args.text('fstype'), args.text('opts')]
   if (state === 'absent') {
     task.scope.warn('the empty folder stays after the file system is unmounted')
-    task.scope.warn('an entry with fewer than six fields is removed too: Ansible overlooks it')
+    task.scope.warn('an entry with fewer than six fields is unmounted and removed too: Ansible overlooks it')
     return { mount: { path, state } }
   }
   if (state !== 'mounted' && state !== 'present') throw new UnsupportedError(`'state: ${state ?? ''}'`)
@@ -192,6 +198,9 @@ update-alternatives --set "$1" "$2"`
   const isSelected =
     'now=$(update-alternatives --query "$1") && echo "$now" | grep -qxF -e "Value: $2" && echo "$now" | grep -qx "Status: manual"'
   task.scope.warn('an alternative that is installed already keeps its priority and its link')
+  task.scope.warn(
+    'the choice becomes a manual one: Ansible leaves it automatic if it is the current one, whatever the new priority selects',
+  )
   return checkedCommand(
     task,
     shellScript(select, name, path, link, priority),
