@@ -125,6 +125,14 @@ it("does not demand of a command the path under 'creates' that a later task writ
   expect([when, command]).toEqual(['!facts.path_exists', { argv: ['iptables', '-F'] }])
 })
 
+it("remarks on the working folder of a command without 'chdir'", () => {
+  const hasRemark = (line: string): boolean =>
+    importTasks([`{ shell: ${line} }`])
+      .said.join()
+      .includes('in the folder /')
+  expect([hasRemark('make'), hasRemark('make chdir=/srv')]).toEqual([true, false])
+})
+
 it('accepts an empty list of packages for another system', () => {
   const task = `{ apt: { name: "{{ none_yet }}" }, vars: { none_yet: [] }, when: "ansible_distribution == 'Ubuntu'" }`
   expect(importTasks([task]).expand().codes).toEqual([])

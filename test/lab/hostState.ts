@@ -21,7 +21,7 @@ const COMMANDS = {
     "systemctl list-units -t service,timer,socket --state=active,failed --plain --no-legend | awk '!/^user|^systemd-/ { print $1, $3 }'",
   // A missing restart leaves no other trace.
   'starts of units':
-    "journalctl -o cat --output-fields=UNIT JOB_RESULT=done JOB_TYPE=start JOB_TYPE=reload | grep '[.]service$' | grep -v '^user\\|^systemd-' | sort | uniq -c",
+    "journalctl -o cat --output-fields=UNIT JOB_RESULT=done JOB_TYPE=start JOB_TYPE=reload | grep '[.]service$' | grep -v '^user\\|^systemd-\\|^modprobe@' | sort | uniq -c",
   ports: "ss -Hltnup | awk '!/containerd/ { print $1, $5 }' | sort -u",
   firewall: 'iptables -S; ip6tables -S',
 }

@@ -111,6 +111,10 @@ export function convertModuleCall(
   const scope = (loop?.scope ?? taskScope).where(when)
   const inherited = inheritKeywords(task, { ...(loop ? enterLoop(outer, loop, outerWhen) : outer), scope })
   const placement = placeTask(call.module, inherited)
+  if (isCommandModule(call) && !/\bchdir["=]/.test(JSON.stringify(call.args)))
+    scope.warn(
+      'the command runs in the folder /, and in Ansible in a home folder, which matters for relative paths',
+    )
   const causes = trigger.causes ?? outer.causes
   const result: ResultContext = {
     name: register ?? 'path',
