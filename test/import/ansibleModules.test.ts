@@ -91,6 +91,18 @@ describe('an imported task does as in Ansible', () => {
     expect(lines.map(text => new RegExp(match).test(text))).toEqual([true, false])
   })
 
+  it("clears a user's comment", () => {
+    expect(importTask({ user: { name: 'ann', comment: '' } }).step?.user).toEqual({
+      name: 'ann',
+      comment: '',
+    })
+  })
+
+  it("takes 'insertafter: BOF' of a block for a pattern", () => {
+    const { step } = importTask({ blockinfile: { path: '/f', block: 'a', insertafter: 'BOF' } })
+    expect(step?.block).toMatchObject({ insertAfter: 'BOF' })
+  })
+
   it('ends a template with Windows line ends in one line end', () => {
     const { templates } = importTask({ template: { src: 'windows.j2', dest: '/f' } })
     expect([...templates.values()].join('')).toMatch(/\{% newlines 1 %\}$/)

@@ -81,6 +81,10 @@ const REMARKS: readonly (readonly [remark: RegExp, aspect: RegExp, situation?: R
   [/^while ufw is inactive/, /^second run$|^\/etc\/ufw\/user6?\.rules content$/],
   [/^the folder under 'dest' keeps/, /^\/srv\/case (mode|owner)$/],
   [/^the line of the source loses its comment/, /\/ours\.list (content|last line end)$/, /# old/],
+  [/^if the file has several blocks/, /^second run$/, /# END ANSIBLE[^]*"marker_begin"/],
+  [/^after removing a block/, /^second run$/, /[^\n]' >(f|real)/],
+  [/^an empty block creates no file/, /^f (owner|mode|content)$/, /^\[/],
+  [/^a new account has no password|^the password is also set on an existing/, /^\/etc\/shadow content$/],
   [/^other privileges of an existing account/, /^privileges$/, /GRANT SELECT/],
 ]
 

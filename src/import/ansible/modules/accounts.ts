@@ -61,7 +61,7 @@ const convertUser: ModuleConverter = (args, task) => {
     group,
     shell,
     home,
-    comment: comment === '' ? undefined : comment,
+    comment,
   })
   if (hasHome) task.scope.warn('an existing account whose home folder is missing does not get one')
   if (group === undefined || group.includes('null'))

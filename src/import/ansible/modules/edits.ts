@@ -62,16 +62,18 @@ function checkLinePattern(pattern: string | undefined, task: TaskContext): strin
   return requireRe2Pattern(pattern, task)
 }
 
+/** In `blockinfile`, 'BOF' under `insertafter` is a pattern like any other. */
 function readInsertPosition(
   args: ModuleArgs,
   task: TaskContext,
+  unit: 'line' | 'block',
 ): { insertAfter?: string; insertBefore?: string; insertAt?: 'start' } {
   const [after, before] = ['insertafter', 'insertbefore'].map(key => args.text(key))
   const mayExpandToBofOrEof = (text: string | undefined): boolean =>
     text?.includes('${{') === true && listPossibleTexts(text, task).some(value => /^[BE]OF$/.test(value))
   if (mayExpandToBofOrEof(after) || mayExpandToBofOrEof(before))
     throw new UnsupportedError("a variable holds 'BOF' or 'EOF'")
-  if (before === 'BOF' || after === 'BOF') return { insertAt: 'start' }
+  if (before === 'BOF' || (after === 'BOF' && unit === 'line')) return { insertAt: 'start' }
   return omitUndefined({
     insertAfter: checkLinePattern(after === 'EOF' ? undefined : after, task),
     insertBefore: checkLinePattern(before, task),
@@ -94,7 +96,7 @@ const convertLineInFile: ModuleConverter = (args, task) => {
       ? checkLinePattern(args.optionalText('regexp', 'regex'), task)
       : escapeRegexCharacters(search)
   const line = args.text('line', 'value')?.replace(/\n$/, '')
-  const position = readInsertPosition(args, task)
+  const position = readInsertPosition(args, task, 'line')
   const [create, isFirst, hasBackrefs] = ['create', 'firstmatch', 'backrefs'].map(
     key => args.flag(key) === true,
   )
@@ -123,15 +125,20 @@ const convertBlockInFile: ModuleConverter = (args, task) => {
   const state = args.isStateAbsent() ? 'absent' : 'present'
   const target = readFileEditArguments(args, task)
   task.scope.warn(
-    'if the file has several blocks with these markers, one at most is left: Ansible changes only the last',
+    'if the file has several blocks with these markers, or a marker twice, the first counts: Ansible takes the last',
   )
   const content = args.text('block', 'content') ?? ''
   const markers = {
     marker: args.text('marker') ?? '# {mark} ANSIBLE MANAGED BLOCK',
     ...omitUndefined({ markerBegin: args.text('marker_begin'), markerEnd: args.text('marker_end') }),
   }
-  const position = readInsertPosition(args, task)
+  const position = readInsertPosition(args, task, 'block')
   const create = args.flag('create') === true
+  const mayBeEmpty = listPossibleTexts(content, task).includes('')
+  if (state === 'absent' || mayBeEmpty)
+    task.scope.warn('after removing a block, Ansible adds a missing last line end only in its second run')
+  if (state !== 'absent' && mayBeEmpty && create)
+    task.scope.warn('an empty block creates no file: Ansible creates an empty one')
   if (state === 'absent') return { block: { ...target, ...markers, state } }
   return { block: { ...target, content, ...markers, ...position, ...(create && { create }) } }
 }
