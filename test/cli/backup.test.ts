@@ -292,7 +292,7 @@ it.each([
   },
 )
 
-it('refuses a restore onto what is alive, of another version, or of another address', async () => {
+it('refuses a restore onto what is alive', async () => {
   const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
   const shared = structuredClone(cluster.simulation.shared)
   const swarms = Object.entries(cluster.simulation.shared['swarms'] as { [id: string]: never })
@@ -308,21 +308,6 @@ it('refuses a restore onto what is alive, of another version, or of another addr
   m1.swarm = id
   Object.assign(cluster.simulation.shared, shared)
   expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation) === before).toBe(true)
-  const path = join(cluster.folder, 'minimal.yml')
-  const playbook = readFileSync(path, 'utf8')
-  for (const [from, to, code] of [
-    [/version: 2\.7\.6/, 'version: 2.7.5', 'RB0531'],
-    [/198\.51\.100\.11/, '198.51.100.99', 'RB0532'],
-  ] as const) {
-    const changed = playbook.replace(from, to)
-    expect(changed).not.toBe(playbook)
-    writeFileSync(path, changed)
-    await expect(cluster.run(io => restore({ ...back, dryRun: true }, io))).rejects.toMatchObject({
-      exit: 'refused',
-      message: expect.stringContaining(code) as string,
-    })
-  }
-  writeFileSync(path, playbook)
 })
 
 it('keeps as many complete sets as the playbook says, also where the newest was finished by a resume', async () => {
@@ -361,6 +346,21 @@ it('builds the cluster from it when all is gone: same tags, login works, a secon
   for (const key of Object.keys(cluster.simulation.shared))
     Reflect.deleteProperty(cluster.simulation.shared, key)
   Object.assign(cluster.simulation.shared, bare.shared)
+  const path = join(cluster.folder, 'minimal.yml')
+  const playbook = readFileSync(path, 'utf8')
+  for (const [from, to, code] of [
+    [/version: 2\.7\.6/, 'version: 2.7.5', 'RB0531'],
+    [/198\.51\.100\.11/, '198.51.100.99', 'RB0532'],
+  ] as const) {
+    const changed = playbook.replace(from, to)
+    expect(changed).not.toBe(playbook)
+    writeFileSync(path, changed)
+    await expect(cluster.run(io => restore({ ...back, dryRun: true }, io))).rejects.toMatchObject({
+      exit: 'refused',
+      message: expect.stringContaining(code) as string,
+    })
+  }
+  writeFileSync(path, playbook)
   await expect(cluster.run(io => restore({ ...back, yesName: 'other' }, io))).rejects.toMatchObject({
     exit: 'unanswered',
   })
