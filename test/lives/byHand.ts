@@ -79,6 +79,30 @@ const requests: readonly Request[] = [
     },
   },
   {
+    answer: 'lists former replicas again',
+    pattern: /list ([\w, ]+) under dtr\.replicas in the playbook/g,
+    act(site, former) {
+      const listed = site.playbook.dtr?.replicas ?? []
+      const unlisted = (hosts: readonly string[]) =>
+        hosts.filter(host => !listed.some(replica => replica.host === host))
+      const hosts = unlisted(former.split(', '))
+      // The number of replicas must stay odd.
+      const spare = unlisted(['d1', 'd2', 'd3', 'd4', 'd5'])
+        .filter(host => !hosts.includes(host))
+        .slice(0, hosts.length % 2)
+      const added = [...hosts, ...spare].map(host => ({ host }))
+      return hosts.length > 0 && editAccepted(site, 'dtr.replicas', [...listed, ...added])
+    },
+  },
+  {
+    answer: 'takes back a refused edit',
+    pattern: /replicas run \((\w+) at (\d+)/g,
+    act(site, host, port) {
+      const index = site.playbook.dtr?.replicas.findIndex(replica => replica.host === host)
+      return editAccepted(site, `dtr.replicas.${index}.httpsPort`, Number(port))
+    },
+  },
+  {
     answer: 'takes back a refused edit',
     pattern: /serves images from ([\d.]+):(\S+), and there is no sign/g,
     act: (site, server, path) => editAccepted(site, 'storage.url', `nfs://${server}${path}`),

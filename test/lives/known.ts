@@ -138,4 +138,20 @@ export const knownLives: { readonly [promise: string]: string } = {
     'swarm-ha: set swarm.managers ["m1","m2","m3","m4","m5"]; apply; next-run killed 5 1; backup create; power-cut; set swarm.managers ["m1","m2","m3"]; replace-disk w1',
   'an interrupted run gives way to the recipe that its new plan asks for':
     'swarm-ha: set swarm.autolock true; apply; stop-engines; next-run host-dies 5 0; apply; replace-disk m1',
+  'no emergency repair is advised beside replicas that have left the playbook':
+    'dtr-ha: power-off d2; follow-advice; set dtr.replicas [{"host":"d2"},{"host":"d4"},{"host":"d5"}]',
+  'DTR is found again when its last listed replica is lost':
+    'dtr-ha: set dtr.replicas [{"host":"d3"},{"host":"d4"},{"host":"d5"}]; next-run killed 1 0; apply --prune; replace-disk d3',
+  'the last replica is repaired although its port was to change':
+    'dtr-ha: set dtr.replicas.1.httpsPort 4443; next-run fails 0 0; apply; wipe-replica d1; wipe-replica d3',
+  'no recipe waits for a stopped replica that has left the playbook':
+    'dtr-ha: set dtr.replicas [{"host":"d3"},{"host":"d4"},{"host":"d5"}]; next-run fails 1 0; apply --prune; stop-replica d2',
+  'the swarm gets its quorum back before stopped replicas are started':
+    'dtr-ha: stop-replica d1; replace-disk d3; replace-disk m1; replace-disk m3',
+  'a lost replica is replaced before another one changes its port':
+    'dtr-ha: set dtr.replicas.1.httpsPort 4443; next-run fails 0 0; apply; replace-disk d1',
+  'a stopped replica is started before it changes its port':
+    'dtr-ha: set dtr.replicas.1.httpsPort 4443; next-run fails 0 0; apply; stop-replica d2',
+  'a lost replica joins on its new port':
+    'dtr-ha: set dtr.replicas.1.httpsPort 4443; next-run fails 0 0; apply; wipe-replica d2',
 }

@@ -32,11 +32,15 @@ export function listRestoreQueries(topology: Topology): readonly FactRef[] {
 export function checkSwarmRestore(topology: Topology, set: BackupSet, facts: Facts): readonly Finding[] {
   const mismatches = checkPlaybookFitsBackup(topology, set, facts)
   const isOtherKind = set.parts.includes('ucp') !== (topology.ucp !== undefined)
-  const restoresOnlyDtr =
-    set.dtr && hasUcpSurvived(topology, facts, set) && !hasDtrSurvived(topology, facts, set)
-  return isOtherKind || restoresOnlyDtr
+  return isOtherKind || restoresOnlyDtr(topology, facts, set)
     ? mismatches
     : [...mismatches, ...checkRunningCluster(topology, set, facts)]
+}
+
+function restoresOnlyDtr(topology: Topology, facts: Facts, set: BackupSet): boolean {
+  return (
+    set.dtr !== undefined && hasUcpSurvived(topology, facts, set) && !hasDtrSurvived(topology, facts, set)
+  )
 }
 
 /** Compares the playbook with the backup, for the parts that have to be restored. */
@@ -46,8 +50,9 @@ export function checkPlaybookFitsBackup(
   facts: Facts,
 ): readonly Finding[] {
   const { ucp, storage, hosts } = topology
-  const restoresCluster = !hasUcpSurvived(topology, facts, set)
-  const dtr = restoresCluster && hasDtrSurvived(topology, facts, set) ? undefined : topology.dtr
+  const restoresCluster = !restoresOnlyDtr(topology, facts, set)
+  const dtr =
+    !hasUcpSurvived(topology, facts, set) && hasDtrSurvived(topology, facts, set) ? undefined : topology.dtr
   const findings: Finding[] = []
   const checkVersion = (product: 'UCP' | 'DTR', declared: string, archived: string): void => {
     if (archived === '' || declared === archived) return

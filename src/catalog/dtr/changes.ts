@@ -127,7 +127,13 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
       (areSettingsUnreadable || isKnownAndDifferent(settings?.certificate, dtr.certificates.cert.sha256)),
     portChanges: dtr.replicas.flatMap(replica => {
       const current = members.find(observed => observed.id === replica.id)
-      if (current?.httpsPort === undefined || current.httpPort === undefined) return []
+      // A replica that joins anew gets the playbook's ports then.
+      if (
+        current?.httpsPort === undefined ||
+        current.httpPort === undefined ||
+        unhealthyToRemove.includes(current)
+      )
+        return []
       return current.httpsPort === replica.httpsPort && current.httpPort === replica.httpPort
         ? []
         : [{ id: replica.id, httpPort: current.httpPort, httpsPort: current.httpsPort }]

@@ -180,6 +180,16 @@ function classifyDtrReplicaState(
   return isMemberHealthy(reported) ? 'healthy' : 'failed'
 }
 
+/** Returns the replicas that have containers on a host, but that the playbook does not list. */
+export function findUnlistedInstalledReplicas(
+  { dtr }: DtrTopology,
+  { installed }: DtrMembership,
+): readonly LeftoverReplica[] {
+  return installed.filter(
+    ({ id, containers }) => containers > 0 && !dtr.replicas.some(replica => replica.id === id),
+  )
+}
+
 /** True if the host's Docker Engine is installed but stopped, so its containers cannot be listed. */
 export function isEngineStopped(topology: Topology, facts: Facts, host: HostName): boolean {
   const engine = lookUpAnswer(engineQuery(topology, host), facts)

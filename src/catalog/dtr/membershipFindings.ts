@@ -4,7 +4,7 @@ import type { Finding } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import { engineQuery } from '../docker/preflight.ts'
 import { compareVersions } from '../../plan/version.ts'
-import { isEngineStopped } from './members.ts'
+import { findUnlistedInstalledReplicas, isEngineStopped } from './members.ts'
 import { type DtrChanges } from './changes.ts'
 import { findForbiddenSteps } from './forbiddenSteps.ts'
 import { createDtrFinding } from './createFinding.ts'
@@ -67,21 +67,21 @@ function checkUnknownMembers(
   const isInPlaybook = ({ id }: { readonly id: string }) =>
     dtrTopology.dtr.replicas.some(replica => replica.id === id)
   const hasListedReplica = members.some(isInPlaybook) || installed.some(isInPlaybook)
-  const unlisted = installed
-    .filter(replica => replica.containers > 0 && !isInPlaybook(replica))
-    .map(replica => `${replica.id} on ${replica.host}`)
+  const unlistedReplicas = findUnlistedInstalledReplicas(dtrTopology, changes.membership)
+  const unlisted = unlistedReplicas.map(({ id, host }) => `${id} on ${host}`)
+  const listAgain = `list ${unlistedReplicas.map(({ host }) => host).join(', ')} under dtr.replicas in the playbook`
   const findings: Finding[] = []
   if (!hasListedReplica && unlisted.length > 0) {
     const message = `a registry is there already (${unlisted.join(', ')}) and none of the playbook's replicas belongs to it`
-    const help =
-      'keep at least one existing replica in the playbook, with its id, so that new replicas can join through it. If you changed `name:`, restore it: replica ids are derived from the name'
+    const help = `if that registry is this playbook's, ${listAgain}, with these ids, until the new replicas have joined. If you changed \`name:\`, restore it: replica ids are derived from the name`
     findings.push(createDtrFinding('RB0888', path, message, help))
   }
   if (database === 'listed') return findings
   if (hasListedReplica && unlisted.length > 0) {
     const message = `the registry does not say who its members are, and ${unlisted.join(', ')} may be among them`
-    const help =
-      '`runbook apply FILE` first starts every replica that is stopped, then plans again; if all run, `runbook status FILE` says why the registry does not answer'
+    const help = installed.some(({ containers, running, half }) => containers > 0 && !running && !half)
+      ? '`runbook apply FILE` first starts every replica that is stopped, then plans again'
+      : `${listAgain} until the registry works again, or leave out a host whose replica is obsolete with --without`
     findings.push(createDtrFinding('RB0893', path, message, help))
   }
   const stoppedEngineHosts = hostsWithStoppedEngine(dtrTopology, facts)
@@ -118,7 +118,7 @@ function checkUnlistedReplicas({ dtr }: DtrTopology, changes: DtrChanges): reado
 
 function checkDatabaseMatchesHosts(
   { dtr }: DtrTopology,
-  { diagnosis, leftoversToDestroy }: DtrChanges,
+  { diagnosis, membership, leftoversToDestroy }: DtrChanges,
   facts: Facts,
 ): readonly Finding[] {
   return dtr.replicas.flatMap((replica, index) => {
@@ -128,11 +128,12 @@ function checkDatabaseMatchesHosts(
       const help = 'apply removes the id through a healthy replica, then joins it again'
       return [createDtrFinding('RB0856', [...path, index], message, help, host)]
     }
-    if (!diagnosis.leftoverIds.includes(id) || getReplicaRunState(replica, facts) === 'absent') return []
+    if (!membership.leftovers.some(leftover => leftover.id === id && leftover.host === host)) return []
     const willBeDestroyed = leftoversToDestroy.some(leftover => leftover.id === id)
     if (willBeDestroyed || lookUpAnswer(interruptedRunQuery(replica), facts)?.ours) return []
     const message = `replica ${id} exists on ${host}, but the registry does not list it as a member (a stray)`
-    const help = 'runbook did not leave this replica behind; use --prune to delete it and join a new replica'
+    const help =
+      'its data is no longer in use: `runbook recover site-rejoin FILE`, or apply with --prune, deletes it and joins a new replica'
     return [createDtrFinding('RB0857', [...path, index], message, help, host)]
   })
 }

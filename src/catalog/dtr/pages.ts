@@ -63,10 +63,10 @@ export const dtrFindingPages: readonly RulePage[] = [
   },
   {
     code: 'RB0857',
-    title: "A DTR replica is running, but DTR's database does not list it",
+    title: "A host has a DTR replica that DTR's database does not list",
     severity: 'error',
-    why: 'A DTR replica is running on the host, but it is not a member of the DTR cluster. The usual cause is a failed join.',
-    fix: 'Resume the interrupted run, or apply: what a run of runbook left is cleared and the replica joins again. Anything else is refused: destroy that id on its host first.',
+    why: 'The host has containers or volumes of a replica that is not a member of the DTR cluster. The replica was removed while its host was off, was dropped by an emergency repair, or failed to join.',
+    fix: 'Resume the interrupted run, or apply: what a run of runbook left is cleared and the replica joins again. Anything else is deleted only by `runbook recover site-rejoin FILE` or by --prune.',
   },
   {
     code: 'RB0858',

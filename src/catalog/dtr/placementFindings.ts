@@ -37,7 +37,7 @@ export function checkRegistryOnUnlistedNodes(
  */
 export function checkReplicaPorts(
   { dtr }: DtrTopology,
-  { membership }: DtrChanges,
+  { membership }: Pick<DtrChanges, 'membership'>,
   facts: Facts,
 ): readonly Finding[] {
   if (membership.database !== 'silent') return []

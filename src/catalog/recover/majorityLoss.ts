@@ -26,7 +26,16 @@ import { recoveryFinding } from './pages.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
 import { isNewestSurvivorAmbiguous, rankSurvivorsByLastWrite, type Survivor } from './survivor.ts'
 import { type RecipePart, defineRecoveryRecipe } from './products.ts'
-import { isEngineDown, getSwarmHealth, formatHostList, refuseRecovery, assessDtr } from './verdicts.ts'
+import {
+  isEngineDown,
+  getSwarmHealth,
+  formatHostList,
+  refuseRecovery,
+  assessDtr,
+  countPossibleDtrMembers,
+} from './verdicts.ts'
+import { findUnlistedInstalledReplicas } from '../dtr/members.ts'
+import { checkReplicaPorts } from '../dtr/placementFindings.ts'
 
 const path = ['dtr', 'replicas']
 
@@ -65,7 +74,10 @@ export function planDtrRepair(lostHosts: readonly HostName[]): StepPlanner {
   }
 }
 
-export function buildDtrRepairPart(lostHosts: readonly HostName[]): RecipePart {
+export function buildDtrRepairPart(
+  lostHosts: readonly HostName[],
+  moreFindingCodes: readonly string[] = [],
+): RecipePart {
   return {
     productName: 'dtr',
     play: planDtrRepair(lostHosts),
@@ -84,16 +96,16 @@ export function buildDtrRepairPart(lostHosts: readonly HostName[]): RecipePart {
     },
     findings: (topology, facts) =>
       listDtrFindings(withoutLostHosts(topology, lostHosts), facts).filter(({ code }) =>
-        ['RB0817', 'RB0852', 'RB0854', 'RB0892', 'RB0897'].includes(code),
+        ['RB0817', 'RB0852', 'RB0854', 'RB0892', 'RB0897', ...moreFindingCodes].includes(code),
       ),
   }
 }
 
 function findHostsToStartForDtrQuorum(context: RecoveryContext): readonly HostName[] {
   const dtrTopology = asDtrTopology(withoutLostHosts(context.topology, context.lost))
-  const { topology, facts } = context
+  const { facts } = context
   if (!dtrTopology) return []
-  const replicaCount = topology.dtr?.replicas.length ?? 0
+  const replicaCount = countPossibleDtrMembers(context)
   const running = dtrTopology.dtr.replicas.filter(replica => getReplicaRunState(replica, facts) === 'running')
   const startable = dtrTopology.dtr.replicas.filter(
     replica =>
@@ -139,6 +151,16 @@ export function checkRepairPreconditions(
       'the database accepts writes, so it has its majority: look for another cause of the unhealthy replicas'
     return refuseRecovery(recipe, reason, path)
   }
+  // Only the playbook's replicas are asked, on the playbook's ports. Others may have the majority, or newer data.
+  const unlisted = findUnlistedInstalledReplicas(dtrTopology, assessment.membership).map(({ host }) => host)
+  if (unlisted.length > 0)
+    return refuseRecovery(
+      recipe,
+      `${formatHostList(unlisted)} may have newer data: list the replica there in the playbook, or give it up with --without`,
+      path,
+    )
+  if (checkReplicaPorts(dtrTopology, assessment, facts).length > 0)
+    return refuseRecovery(recipe, 'no replica listens on its port in the playbook', path)
   if (candidates.length === 0) {
     const message = 'no host that answers holds the database of a replica'
     const help = 'bring one back with its disk; else dtr-total-loss restores a backup'

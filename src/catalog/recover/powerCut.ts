@@ -18,9 +18,9 @@ import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
-import { findEnginesToStart, findInstalledReplicas } from './stoppedEngines.ts'
+import { findEnginesToStart, findInstalledReplicas, type FoundReplica } from './stoppedEngines.ts'
 import { defineRecoveryRecipe } from './products.ts'
-import { isEngineDown, refuseRecovery, assessDtr } from './verdicts.ts'
+import { isEngineDown, refuseRecovery, assessDtr, countPossibleDtrMembers } from './verdicts.ts'
 
 const STARTUP_TIMEOUT_SECONDS = 600
 /**
@@ -67,16 +67,24 @@ function startEngines(lost: readonly HostName[]): StepPlanner {
   }
 }
 
+/** Lists the replicas that could work if started: they have all containers, and their hosts are in a swarm with a leader. */
+function listUsableReplicas(context: RecoveryContext): readonly FoundReplica[] {
+  const { facts, lost } = context
+  const topology = withoutLostHosts(context.topology, lost)
+  if (!topology.ucp || !canElectLeader(context)) return []
+  const nodes = listSwarmNodes(topology.ucp, facts).map(({ hostname }) => hostname)
+  return findInstalledReplicas(topology, facts).filter(
+    ({ complete, host }) => complete && (nodes.length === 0 || nodes.includes(host)),
+  )
+}
+
 /** Starts every DTR replica that has all its containers, even one that left the playbook, because the quorum may need it. */
 function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
   return ({ topology: fullTopology, facts, after }) => {
     const dtrTopology = asDtrTopology(withoutLostHosts(fullTopology, lostHosts))
-    if (!dtrTopology || !canElectLeader({ topology: fullTopology, facts, lost: lostHosts })) return []
-    const nodes = listSwarmNodes(dtrTopology.ucp, facts).map(({ hostname }) => hostname)
-    // A replica whose host was removed from the swarm cannot reach the others.
-    const completeReplicas = findInstalledReplicas(dtrTopology.topology, facts).filter(
-      ({ complete, host }) => complete && (nodes.length === 0 || nodes.includes(host)),
-    )
+    if (!dtrTopology) return []
+    const context = { topology: fullTopology, facts, lost: lostHosts }
+    const completeReplicas = listUsableReplicas(context)
     const starts = completeReplicas
       .filter(replica => !replica.running)
       .map(replica => buildStartContainersStep(replica, after))
@@ -103,7 +111,7 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
       ...(mayLoginFail ? [] : [{ ...dtrClusterQuery(dtrTopology, first), is: { members } }]),
     ]
     const needs = [...after, ...starts.map(({ id }) => id)]
-    const isMajority = completeReplicas.length > (fullTopology.dtr?.replicas.length ?? 0) / 2
+    const isMajority = completeReplicas.length > countPossibleDtrMembers(context) / 2
     const wait = buildWaitStep(
       { kind: 'dtr.awake' },
       first.host,
@@ -165,11 +173,9 @@ function buildWaitStep(
 
 function canStartingReplicasReviveDtr(context: RecoveryContext): boolean {
   const verdict = assessDtr(context)?.diagnosis.verdict
-  const completeReplicas = findInstalledReplicas(context.topology, context.facts).filter(
-    ({ complete }) => complete,
-  )
+  const completeReplicas = listUsableReplicas(context)
   if (completeReplicas.every(replica => replica.running)) return false
-  const isMajority = completeReplicas.length > (context.topology.dtr?.replicas.length ?? 0) / 2
+  const isMajority = completeReplicas.length > countPossibleDtrMembers(context) / 2
   return verdict === 'unwell' || verdict === 'unknown' || (verdict === 'lost' && isMajority)
 }
 

@@ -13,6 +13,7 @@ import {
   formatHostList,
   refuseRecovery,
   assessDtr,
+  findUnhealthyUnlistedReplicas,
   withoutUnjoinedMembers,
 } from './verdicts.ts'
 
@@ -35,6 +36,20 @@ function markFailedReplicasForRemoval(topology: Topology, facts: Facts): Topolog
 function reportSwarmOutagesOnReplicaHosts({ topology, facts }: RecoveryContext): readonly Finding[] {
   return checkSwarmOutages(topology, facts).filter(({ host }) =>
     topology.dtr?.replicas.some(replica => replica.host === host),
+  )
+}
+
+/** Refuses a repair while a replica that has left the playbook is unhealthy: DTR accepts no join until it is removed. */
+function refuseWhileUnlistedReplicaIsUnhealthy(
+  name: Recipe['name'],
+  context: RecoveryContext,
+): readonly Finding[] {
+  return findUnhealthyUnlistedReplicas(context).flatMap(({ id }) =>
+    refuseRecovery(
+      name,
+      `replica ${id} is unhealthy and not in the playbook: list it again, or remove it with --prune`,
+      ['dtr'],
+    ),
   )
 }
 
@@ -66,6 +81,7 @@ export const replicaLoss: Recipe = defineRecoveryRecipe({
       ...reportSwarmOutagesOnReplicaHosts(context),
       ...(cutOff.length > 0 ? refuseRecovery(name, cutOffReason, ['storage']) : []),
       ...reportDtrJoinDuringUnfinishedUpgrade(context),
+      ...refuseWhileUnlistedReplicaIsUnhealthy(name, context),
     ]
   },
   parts: lostHosts =>
@@ -100,6 +116,7 @@ export const nodeLoss: Recipe = defineRecoveryRecipe({
         ({ host }) => host === undefined || !context.lost.includes(host),
       ),
       ...reportDtrJoinDuringUnfinishedUpgrade(context),
+      ...refuseWhileUnlistedReplicaIsUnhealthy(name, context),
     ]
   },
   parts: lostHosts =>

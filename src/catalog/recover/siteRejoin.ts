@@ -27,6 +27,7 @@ import {
   formatHostList,
   refuseRecovery,
   assessDtr,
+  findUnhealthyUnlistedReplicas,
 } from './verdicts.ts'
 
 /** Returns the playbook's hosts that the swarm no longer lists, or has given up as managers. Skips hosts that are lost, locked, failed or stuck in a join. */
@@ -132,11 +133,16 @@ function withLeaveOldSwarmFirst(joinStep: Step, topology: Topology, facts: Facts
   }
 }
 
-/** Wipes and joins the replicas that DTR no longer lists. A DTR that does not work is left to its own procedures. */
+/** Wipes and joins the replicas that DTR no longer lists. A DTR that accepts no join is left to its own procedures. */
 function planReplicaRejoin(lostHosts: readonly HostName[]): StepPlanner {
   return context => {
     const topology = withoutLostHosts(context.topology, lostHosts)
-    if (assessDtr({ topology, facts: context.facts, lost: [] })?.membership.acceptsWrites !== true) return []
+    const recovery = { topology, facts: context.facts, lost: [] }
+    const { verdict = 'none' } = assessDtr(recovery)?.diagnosis ?? {}
+    const canJoin =
+      ['healthy', 'degraded', 'ghost'].includes(verdict) &&
+      findUnhealthyUnlistedReplicas(recovery).length === 0
+    if (!canJoin) return []
     return filterStepsByKind(planDtrSteps({ ...context, topology }, true), dtrMembershipKinds)
   }
 }

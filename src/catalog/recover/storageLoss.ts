@@ -5,7 +5,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { createDtrContext } from '../dtr/plays/converge.ts'
 import { buildRestartReplicaStep } from '../dtr/plays/restart.ts'
 import { buildVerifyClusterStep } from '../dtr/plays/verify.ts'
-import { dtrPingQuery, dtrReplicaQuery, asDtrTopology } from '../dtr/queries.ts'
+import { dtrPingQuery, dtrReplicaQuery, getReplicaRunState, asDtrTopology } from '../dtr/queries.ts'
 import { findReplicasWithStorageErrors } from '../dtr/withoutStorage.ts'
 import type { StepPlanner } from '../product.ts'
 import { storageStatus } from '../storage/status.ts'
@@ -15,11 +15,12 @@ import { withoutLostHosts } from './remainingTopology.ts'
 import type { Recipe } from './recipe.ts'
 import { defineRecoveryRecipe } from './products.ts'
 import { formatHostList, refuseRecovery } from './verdicts.ts'
+import { STORAGE_DIFFERS } from '../dtr/changes.ts'
 
 /** Returns the DTR hosts that cannot access the image storage. Skips hosts without a replica yet, which may just lack the storage client. */
 function findReplicaHostsWithBrokenStorage(topology: Topology, facts: Facts): readonly HostName[] {
   return storageStatus(topology, facts).flatMap(({ state, host }) =>
-    state === 'degraded' && host !== undefined && lookUpAnswer(dtrReplicaQuery({ host }), facts) !== null
+    state === 'degraded' && host !== undefined && lookUpAnswer(dtrReplicaQuery({ host }), facts)
       ? [host]
       : [],
   )
@@ -30,10 +31,20 @@ function planRestartsOfUnhealthyReplicas(lostHosts: readonly HostName[]): StepPl
     const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
     if (!dtrTopology) return []
     const context = createDtrContext(dtrTopology, facts)
-    const restarts = dtrTopology.dtr.replicas
+    const restartable = dtrTopology.dtr.replicas.filter(
+      replica => getReplicaRunState(replica, facts) !== 'absent',
+    )
+    const restarts = restartable
       .filter(replica => lookUpAnswer(dtrPingQuery(replica), facts)?.code !== 200)
       .map(replica => buildRestartReplicaStep(replica, []))
-    return chainSteps(after, [...restarts, buildVerifyClusterStep(context, [])])
+    // DTR as a whole cannot be healthy while it lists a replica that is lost or has yet to join.
+    const { members } = context.changes.membership
+    const isComplete =
+      members.length === dtrTopology.dtr.replicas.length && restartable.length === members.length
+    return chainSteps(after, [
+      ...restarts,
+      ...(isComplete || members.length === 0 ? [buildVerifyClusterStep(context, [])] : []),
+    ])
   }
 }
 
@@ -71,6 +82,7 @@ export const storageLoss: Recipe = defineRecoveryRecipe({
       { os: [], docker: [], ucp: [], storage: ['storage.client', 'storage.mark', 'storage.prove'] },
       lostHosts,
     ),
-    { ...buildDtrRepairPart(lostHosts), play: planRestartsOfUnhealthyReplicas(lostHosts) },
+    // A test of the playbook's storage says nothing if DTR uses another one.
+    { ...buildDtrRepairPart(lostHosts, [STORAGE_DIFFERS]), play: planRestartsOfUnhealthyReplicas(lostHosts) },
   ],
 })

@@ -10,7 +10,7 @@ import {
   getSwarmField,
 } from '../docker/preflight.ts'
 import { assessSwarm } from '../docker/health.ts'
-import { readDtrMembership } from '../dtr/members.ts'
+import { readDtrMembership, type ObservedMember } from '../dtr/members.ts'
 import { dtrReplicaQuery, asDtrTopology } from '../dtr/queries.ts'
 import { createDtrFinding } from '../dtr/createFinding.ts'
 import { diagnoseRegistry } from '../dtr/verdict.ts'
@@ -25,6 +25,27 @@ export function assessDtr({ topology, facts }: RecoveryContext) {
   if (!dtrTopology) return undefined
   const membership = readDtrMembership(dtrTopology, facts)
   return { membership, diagnosis: diagnoseRegistry(membership) }
+}
+
+/** Estimates the size of a DTR that cannot list its members. A host that is not in the swarm has no member. */
+export function countPossibleDtrMembers(context: RecoveryContext): number {
+  const { ucp, dtr } = context.topology
+  const nodes = (ucp ? listSwarmNodes(ucp, context.facts) : []).map(({ hostname }) => hostname)
+  const installed = assessDtr(context)?.membership.installed ?? []
+  const hosts = new Set(
+    [...(dtr?.replicas ?? []), ...installed.filter(({ containers }) => containers > 0)].map(
+      ({ host }) => host,
+    ),
+  )
+  return [...hosts].filter(host => nodes.length === 0 || nodes.includes(host)).length
+}
+
+/** Returns DTR's unhealthy members that the playbook neither lists nor marks for removal. */
+export function findUnhealthyUnlistedReplicas(context: RecoveryContext): readonly ObservedMember[] {
+  const { dtr, absent } = context.topology
+  const knownIds = [...(dtr?.replicas.map(({ id }) => id) ?? []), ...(absent?.replicas ?? [])]
+  const members = assessDtr(context)?.membership.members ?? []
+  return members.filter(({ id, state }) => state !== 'healthy' && !knownIds.includes(id))
 }
 
 /** Refuses to add DTR replicas while an interrupted upgrade has left mixed versions. `runbook apply` must finish the upgrade first. */

@@ -74,7 +74,10 @@ describe('the registry has lost its majority', () => {
     const replicas = topology.dtr?.replicas.map(one => ({ ...one, httpsPort: 4443 })) ?? []
     const moved = { ...topology, ...(topology.dtr && { dtr: { ...topology.dtr, replicas } }) }
     const seen = await cluster.look(stage.simulation, majorityLoss.products([]), [], moved)
-    expect(errors(seen)).toEqual([expect.stringMatching(/^RB0817 /)])
+    expect(errors(seen)).toEqual([
+      expect.stringMatching(/^RB0817 /),
+      expect.stringMatching(/^RB0862 .* its port /),
+    ])
   })
 
   it('keeps the one with the newest data, and loses exactly what was written later elsewhere', async () => {

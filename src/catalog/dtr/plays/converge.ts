@@ -27,7 +27,7 @@ import { planPortChanges, planDtrReconfiguration } from './reconfigure.ts'
 import { planUcpTrustChange } from './ucpTrustChange.ts'
 import { buildRemoveHelperStep } from './clear.ts'
 import { markStepOptionalIfReplicaMayRecover } from '../selfRecovery.ts'
-import { buildStartReplicaStep } from './start.ts'
+import { buildStartContainersStep, buildStartReplicaStep } from './start.ts'
 import { buildDestroyLeftoverReplicaStep, buildRemoveReplicaStep } from './remove.ts'
 import { planInterleavedUpgrade } from '../../upgrades/interleaved.ts'
 import { planDtrUpgrade } from './upgrade.ts'
@@ -63,6 +63,11 @@ export function planDtrSteps(
   for (const host of usedHosts(topology).sort())
     if (lookUpAnswer(dtrHelperContainerQuery({ host }), facts)?.left)
       steps.push(buildRemoveHelperStep(context, { host }, needs()))
+  // A stopped replica cannot be asked on a port that it does not have yet. Its port change waits for its health.
+  for (const replica of replicas.filter(
+    ({ id }) => hasId(changes.portChanges, id) && changes.diagnosis.stoppedIds.includes(id),
+  ))
+    steps.push(buildStartContainersStep(replica, needs()))
   const toStart = replicas.filter(replica => mustStartOrWaitForReplica(context, replica))
   const loginsFail = database === 'no-login'
   for (const replica of toStart) {
@@ -72,7 +77,12 @@ export function planDtrSteps(
     steps.push(buildStartReplicaStep(context, replica, needs(), awaitedReplicas))
   }
   if (loginsFail) steps.push(buildMoveLoginsStep(context, needs()))
-  for (const buildStep of planPortChanges(context)) steps.push(buildStep(needs()))
+  const changePorts = (): void => {
+    for (const buildStep of planPortChanges(context)) steps.push(buildStep(needs()))
+  }
+  // A port change takes a replica out of service, so lost replicas are replaced first.
+  const isShortOfReplicas = changes.unhealthyToRemove.length > 0 || members.length === 2
+  if (!isShortOfReplicas) changePorts()
   const memberIds = new Set(members.map(member => member.id))
   const removeMember = (stepContext: DtrContext, member: ObservedMember): void => {
     memberIds.delete(member.id)
@@ -116,6 +126,7 @@ export function planDtrSteps(
       )
     memberIds.add(replica.id)
   }
+  if (isShortOfReplicas) changePorts()
   for (const member of changes.healthyToRemove) removeMember(joinContext, member)
   if (!upgradesFirst) steps.push(...planDtrUpgrade(context, needs(), memberIds))
   for (const buildStep of [...planDtrReconfiguration(context), ...planUcpTrustChange(context)])
@@ -152,7 +163,11 @@ function reusesRemovedIdOrAddress(changes: DtrChanges, { id, host, httpsPort }: 
   const reusesAddress = removedReplicas.some(
     removed => removed.host === host && removed.httpsPort === httpsPort,
   )
-  return reusesAddress || hasId(changes.unhealthyToRemove, id)
+  // A replica that returns on another port gets clients only after the load balancer is configured.
+  const reusesId = changes.unhealthyToRemove.some(
+    removed => removed.id === id && (removed.httpsPort ?? httpsPort) === httpsPort,
+  )
+  return reusesAddress || reusesId
 }
 
 export interface DtrContext extends DtrTopology {

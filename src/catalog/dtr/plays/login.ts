@@ -19,7 +19,10 @@ export function buildMoveLoginsStep(context: DtrContext, needs: readonly StepId[
   )
   const goal: readonly Check[] = [
     { ...dtrClusterQuery(context, contactReplica), is: { writable: true } },
-    ...runningReplicas.map(replica => ({ ...dtrPingQuery(replica), is: { database: true } })),
+    ...runningReplicas.map(replica => ({
+      ...dtrPingQuery(withCurrentPort(context, replica)),
+      is: { database: true },
+    })),
   ]
   const hasFailingManagers = context.changes.membership.failingManagers.length > 0
   const deadIds = listAbsentReplicaIdsNotRunning(context)
@@ -44,6 +47,12 @@ export function buildMoveLoginsStep(context: DtrContext, needs: readonly StepId[
     ...(deadIds.length > 0 && { risk: 'irreversible' }),
     ...(deadIds.length === 0 && hasFailingManagers && { mayFollow: { checks: goal, hosts: ucp.managers } }),
   }
+}
+
+function withCurrentPort({ changes }: DtrContext, replica: ReplicaSpec): ReplicaSpec {
+  const { httpsPort = replica.httpsPort } =
+    changes.membership.installed.find(({ id }) => id === replica.id) ?? {}
+  return { ...replica, httpsPort }
 }
 
 /** Points DTR at the healthy UCP manager, unless the replica already accepts the administrator's login. */
