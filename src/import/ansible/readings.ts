@@ -47,6 +47,9 @@ const FILE_TYPES: { readonly [type: string]: readonly string[] } = {
   any: [],
 }
 
+/** Shell script that looks for the pattern $1 in the file $2. As in Python, a Windows line end is not part of its line. */
+const HAS_LINE = String.raw`sed 's/\r$//' "$2" | grep -qP -e "$1"`
+
 const readFind: Reader = (args, context) => {
   args.requireDefaults({ read_whole_file: false, get_checksum: false })
   const isRecursive = args.flag('recurse') === true
@@ -74,9 +77,16 @@ const readFind: Reader = (args, context) => {
     ...(args.flag('hidden') === true ? [] : ['!', '-name', '.*']),
     ...(patterns.length > 0 ? matchAny(patterns) : []),
     ...(excludes === undefined ? [] : ['!', ...matchAny(excludes)]),
-    ...(contains && type === 'file' ? ['-exec', 'grep', '-qP', `(*ANYCRLF)^(?:${contains})`, '{}', ';'] : []),
+    ...(contains && type === 'file'
+      ? ['-exec', ...shellScript(HAS_LINE, `^(?:${contains})`, '{}'), ';']
+      : []),
   ]
-  const paths = defineFact(context, '', shellScript('find "$@" -print | sort', ...words), 'text')
+  const paths = defineFact(
+    context,
+    '',
+    shellScript('LC_ALL=C.UTF-8 find "$@" -print | sort', ...words),
+    'text',
+  )
   context.scope.warn(
     "the files that are found come in the order of their paths, and have only the key 'path'",
   )
@@ -197,9 +207,10 @@ function convertLoopedStatTask(task: VariableMap, args: ModuleArgs, context: Res
   const words = shellScript(script, readFollowLinksOption(args) ? '-L' : '', `\${{ ${values} }}`)
   const stats = defineFact(context, '', ['env', 'LC_ALL=C', ...words], 'json')
   context.scope.warn(
-    "the results have only 'item' and 'stat', with the kind, mode, size and owner of the path",
+    "the results have only 'item' and 'stat', with the path and its kind, mode, size and owner",
   )
-  const entry = `{"item": dyn(${items}[index]), "stat": dyn(${stats}[index])}`
+  const stat = `merge(${stats}[index], ${stats}[index].exists ? dyn({"path": ${values}[index]}) : dyn({}), false)`
+  const entry = `{"item": dyn(${items}[index]), "stat": dyn(${stat})}`
   return createTaskResult(context, {
     results: () => ({ cel: `range(0, size(${items})).map(index, ${entry})`, kind: 'list' }),
   })

@@ -85,6 +85,7 @@ const REMARKS: readonly (readonly [remark: RegExp, aspect: RegExp, situation?: R
   [/^after removing a block/, /^second run$/, /[^\n]' >(f|real)/],
   [/^an empty block creates no file/, /^f (owner|mode|content)$/, /^\[/],
   [/^a new account has no password|^the password is also set on an existing/, /^\/etc\/shadow content$/],
+  [/^the missing target of a link/, /^nowhere /, /ln -s nowhere/],
   [/^other privileges of an existing account/, /^privileges$/, /GRANT SELECT/],
 ]
 
