@@ -9,6 +9,7 @@ import { dtrReplicaQuery, asDtrTopology } from '../dtr/queries.ts'
 import { objectOrEmpty } from '../os/text.ts'
 import type { RecipeName } from '../recover/recipe.ts'
 import { registryMemberQuery, buildSeesTestImageCheck } from '../registry/facts.ts'
+import { listEarlierMembers } from '../registry/newMembers.ts'
 import { storageMarkersQuery } from '../storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../storage/target.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
@@ -226,5 +227,6 @@ function classifyStorage(
   if (folders.some(folder => folder.isMounted && folder.images === null)) return 'empty'
   // Every apply leaves marker files in the registry's storage, so a storage without any has been wiped.
   if (markerCounts.length > 0) return markerCounts.every(count => count === 0) ? 'empty' : undefined
-  return isUninstalled && folders.some(({ images }) => images === null) ? 'unseen' : undefined
+  if (!isUninstalled || listEarlierMembers(topology, registry, facts).length > 0) return undefined
+  return folders.some(({ images }) => images === null) ? 'unseen' : undefined
 }

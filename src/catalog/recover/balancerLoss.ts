@@ -3,6 +3,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { readBalancerServerStates } from '../loadBalancer/facts.ts'
 import { listPools } from '../loadBalancer/pools.ts'
 import { balancerStatus } from '../loadBalancer/status.ts'
+import { listEarlierMembers } from '../registry/newMembers.ts'
 import { isRegistryRolloutUnfinished } from '../registry/rollout.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
@@ -24,6 +25,14 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
   applies: ({ topology, facts, lost }) => {
     if (!topology.loadBalancer)
       return refuseRecovery('lb-loss', 'the playbook has no balancer', ['loadBalancer'])
+    const { registry } = topology
+    const former = registry
+      ? listEarlierMembers(topology, registry, facts).filter(host => !registry.hosts.includes(host))
+      : []
+    if (former.length > 0) {
+      const reason = `no member in the playbook runs the registry, and clients would be cut off from ${former.join(', ')}`
+      return refuseRecovery('lb-loss', reason, ['registry', 'hosts'])
+    }
     const remainingTopology = withoutLostHosts(topology, lost)
     const rows = balancerStatus(remainingTopology, facts)
     // Allow this recovery only if a load balancer is gone or lacks a server. An unhealthy server is not the load balancer's fault.

@@ -48,7 +48,7 @@ export const registryFindingPages: readonly RulePage[] = [
     code: 'RB1057',
     severity: 'error',
     title: 'The registry would switch to new storage that does not contain its images',
-    why: 'The playbook names a different storage than the registry uses now, and `apply` does not copy images. After the switch, clients would find an empty registry. If all members are replaced at once, runbook cannot compare the two storages.',
+    why: 'The playbook names a different storage than the registry uses now, and `apply` does not copy images. After the switch, clients would find an empty registry. If all members are new machines, runbook looks in the storage for the markers of the members that the balancers remember.',
     fix: 'Stop pushes and copy all of the old storage, with owners and with the files `.runbook-*`, then apply. Where there are no such files, or the registry shall begin empty, accept this finding.',
     acceptable: true,
   },
