@@ -95,6 +95,16 @@ const requests: readonly Request[] = [
     },
   },
   {
+    answer: 'lists a former member again',
+    pattern: /keep one of (\w+)[\w, ]* under 'registry\.hosts'/g,
+    act(site, host) {
+      if (!editAccepted(site, 'registry.hosts', [host, ...(site.playbook.registry?.hosts ?? [])]))
+        return false
+      site.acceptedPlaybook = site.playbook
+      return true
+    },
+  },
+  {
     answer: 'takes back a refused edit',
     pattern: /replicas run \((\w+) at (\d+)/g,
     act(site, host, port) {
