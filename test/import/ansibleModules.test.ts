@@ -111,18 +111,10 @@ describe('an imported task does as in Ansible', () => {
 
 describe('a remark names a difference that stays', () => {
   it.each([
-    [{ shell: 'wget https://a.invalid/b' }, 'relative paths start at /'],
-    [{ command: './configure' }, 'relative paths start at /'],
+    [{ copy: { src: '/a', dest: '/b', remote_src: true, mode: 'preserve' } }, 'write the mode'],
     [{ wait_for: { port: 22, delay: 10 } }, "'delay' is left out"],
     [{ mount: { path: '/a b', src: 'c', fstype: 'd', state: 'present' } }, 'write the line with its escapes'],
   ])('%j', (task, remark) => {
     expect(importTask(task).remarks).toContain(remark)
   })
-
-  it.each(['cd /srv && make >log', 'touch /srv/a 2>&1', 'tar -xf /a.tar -C /srv'])(
-    'but not for %s',
-    shell => {
-      expect(importTask({ shell }).remarks).not.toContain('relative paths')
-    },
-  )
 })

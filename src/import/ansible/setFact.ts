@@ -14,7 +14,7 @@ import { assignVariable, resolveCurrentVariableValue } from './names.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
 import { convertValue } from './strings.ts'
-import { UnsupportedError } from './unsupported.ts'
+import { fallBackIfUnsupported, UnsupportedError } from './unsupported.ts'
 import { asList, asMap, type PlaybookVariables } from './variables.ts'
 
 /** Handles an Ansible `set_fact` task. With `when: NAME is not defined`, the value becomes an overridable default. */
@@ -39,7 +39,10 @@ export function setFacts(
       isDefault ? terms.filter(term => !isUndefinedTest(term)) : terms,
       scope,
     )
-    assignVariable(name, parseBooleanWord(raw), allOf([enclosingCondition, taskCondition]), scope, isDefault)
+    const when = allOf([enclosingCondition, taskCondition])
+    const truth = convertComputedBooleanWord(name, raw, scope)
+    if (truth === undefined) assignVariable(name, parseBooleanWord(raw), when, scope, isDefault)
+    else assignVariable(name, '{{ result }}', when, scope.withLocal('result', truth), isDefault)
     const result = assigned.get(name)
     const old = before.get(name)
     if (old === undefined) assigned.delete(name)
@@ -112,7 +115,10 @@ export function setFactInLoop(
   const accumulation = parseAppendToVariable(name, raw)
   const { items, values: parts } = mapLoopItems(task, inLoop, inner => {
     if (accumulation === undefined)
-      return fromPlaybookValue(convertValue(parseBooleanWord(raw), inner, [name]))
+      return (
+        convertComputedBooleanWord(name, raw, inner) ??
+        fromPlaybookValue(convertValue(parseBooleanWord(raw), inner, [name]))
+      )
     const part = translateExpression(accumulation.part, inner)
     if (accumulation.kind === 'list' && inner.kindOf(part) !== 'list') throw unsupported
     return accumulation.kind === 'list' ? part : createCall('entries', [requireOperand(part)])
@@ -151,6 +157,21 @@ function parseAppendToVariable(name: string, raw: Json): Accumulation | undefine
   return part === undefined || extraArguments.length > 0 ? undefined : { kind: 'map', start: node.of, part }
 }
 
+const BOOLEAN_WORD = /^(true|false|yes|no)$/i
+
+/** `set_fact` makes a boolean of a text such as 'yes', also if a template gives it. Returns undefined if no host gets such a text. */
+function convertComputedBooleanWord(name: string, raw: Json, scope: Scope): CelValue | undefined {
+  if (typeof raw !== 'string' || !/\{[{%]/.test(raw)) return undefined
+  return fallBackIfUnsupported(undefined, () => {
+    const { cel } = fromPlaybookValue(convertValue(raw, scope, [name]))
+    if (!scope.listValues(cel).some(value => typeof value === 'string' && BOOLEAN_WORD.test(value)))
+      return undefined
+    return {
+      cel: `(toText(${cel}).matches("(?i)${BOOLEAN_WORD.source}") ? dyn(isYes(${cel})) : dyn(${cel}))`,
+    }
+  })
+}
+
 function parseBooleanWord(raw: Json): Json {
-  return typeof raw === 'string' && /^(true|false|yes|no)$/i.test(raw) ? /^(true|yes)$/i.test(raw) : raw
+  return typeof raw === 'string' && BOOLEAN_WORD.test(raw) ? /^(true|yes)$/i.test(raw) : raw
 }

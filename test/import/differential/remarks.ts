@@ -86,6 +86,13 @@ const REMARKS: readonly (readonly [remark: RegExp, aspect: RegExp, situation?: R
   [/^an empty block creates no file/, /^f (owner|mode|content)$/, /^\[/],
   [/^a new account has no password|^the password is also set on an existing/, /^\/etc\/shadow content$/],
   [/^the missing target of a link/, /^nowhere /, /ln -s nowhere/],
+  [/^an existing file gets the mode and owner too/, /^(f|real) (mode|owner)$/, />(f|real)/],
+  [/^in a copied folder/, /^f(\/tree)?(\/sub)? (mode|owner)$/],
+  [
+    /^of a section whose header comes twice/,
+    /^options$|^(f|real) (content|last line end)$/,
+    /\[([\w .]+)\]\n[^[]*\[\1\][^]*"section":"\1"/,
+  ],
   [/^other privileges of an existing account/, /^privileges$/, /GRANT SELECT/],
 ]
 

@@ -16,10 +16,6 @@ import { MissingFileError, UnsupportedError } from '../unsupported.ts'
 
 const OPTIONS = /^(chdir|creates|removes|executable|warn|stdin|stdin_add_newline|strip_empty_ends)$/
 
-/** Common signs that a command line reads or writes in the working folder. */
-const USES_WORKING_FOLDER =
-  /(^|\s)\.{1,2}\/|[\s\d]>>? *\w|(^|[;&|] *)((touch|mkdir|rm|cp|mv)( +-\S+)* +\w|make\b(?!.* -C)|wget\b(?!.* -\w*[OP])|curl\b.* -\w*O|unzip\b(?!.* -d)|tar +-?\w*x(?!.* (-C|--directory)))/m
-
 const createCommandConverter =
   (isShell: boolean): ModuleConverter =>
   (args, task) => {
@@ -38,10 +34,6 @@ const createCommandConverter =
       path => path && resolveCreatesOrRemovesPath(path, folder),
     )
     const line = rest === '' ? stringifyValue(args.take('cmd')) : rest
-    if (folder === undefined && USES_WORKING_FOLDER.test(line) && !/\bcd\s/.test(line))
-      task.scope.warn(
-        'relative paths start at /, and at the home folder of the login in Ansible: write them in full',
-      )
     const script = isShell ? convertString(line, task.scope) : undefined
     const words = script === undefined ? readCommandArgv(line, args, task) : [program ?? 'sh', '-c', script]
     if (words.length === 0 || script === '') throw new UnsupportedError('there is no command')

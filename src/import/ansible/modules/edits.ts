@@ -173,6 +173,9 @@ const convertIniFile: ModuleConverter = (args, task) => {
   const target = readFileEditArguments(args, task)
   task.scope.warn(KEEPS_LINK)
   task.scope.warn(FINAL_LINE_END)
+  task.scope.warn(
+    'of a section whose header comes twice in a row, the first part is edited: Ansible edits the last',
+  )
   const section = args.requireText('section')
   const option = args.requireText('option')
   const value = args.text('value')

@@ -126,12 +126,18 @@ function convertCopyWithinHost(
   const path = resolveCopyDestination(destination, source, task)
   // Like Ansible, replace a link at the destination instead of writing to its target.
   const isCopied = shellScript('[ ! -L "$2" ] && cmp -s -- "$1" "$2"', source, path)
+  const keepsExisting = args.flag('force') === false
+  const attributes = readModeAndOwnership(args, task, 'preserve')
+  if (attributes.mode === 'preserve')
+    throw new UnsupportedError("'mode: preserve' for a copy on the host: write the mode")
+  if (keepsExisting && Object.keys(attributes).length > 0)
+    task.scope.warn("an existing file gets the mode and owner too, despite 'force: false'")
   const copy = checkedCommandAsUser(
     task,
     shellScript('{ [ ! -L "$2" ] || rm -- "$2"; } && cp -T --no-preserve=mode -- "$1" "$2"', source, path),
-    args.flag('force') === false ? ['test', '-e', path] : isCopied,
+    keepsExisting ? ['test', '-e', path] : isCopied,
   )
-  return [copy, ...createPermissionSteps(path, readModeAndOwnership(args, task), task)]
+  return [copy, ...createPermissionSteps(path, attributes, task)]
 }
 
 const convertTemplate: ModuleConverter = (args, task) => {
