@@ -38,7 +38,7 @@ const createCommandConverter =
     const words = script === undefined ? readCommandArgv(line, args, task) : [program ?? 'sh', '-c', script]
     if (words.length === 0 || script === '') throw new UnsupportedError('there is no command')
     const options = omitUndefined({
-      stdin: stdin && stdin + lineEnd,
+      stdin: stdin && appendUnlessEmpty(stdin, lineEnd, task),
       env: task.env && { ...task.env },
       user: task.user,
     })
@@ -60,6 +60,13 @@ const createCommandConverter =
     const isPlainShell = script !== undefined && folder === undefined && program === undefined
     return { command: { ...(isPlainShell ? { shell: script } : { argv }), ...goal, ...options } }
   }
+
+/** Ansible adds no line end to an empty input. */
+function appendUnlessEmpty(text: string, lineEnd: string, { scope }: TaskContext): string {
+  if (lineEnd === '' || !scope.listTextsOf(text).includes('')) return text + lineEnd
+  const cel = `toText(${fromPlaybookValue(text).cel})`
+  return `\${{ ${cel} == "" ? "" : ${cel} + "\\n" }}`
+}
 
 function resolveCreatesOrRemovesPath(path: string, folder: string | undefined): string {
   const needsShellExpansion = /[*?[~]|\$\w/.test(path.replaceAll(/\$\{\{.*?\}\}/g, ''))
