@@ -12,7 +12,7 @@ interface Request {
 
 /** Edits the playbook, unless an edit that was never accepted is to be taken back first. */
 function editAccepted(site: Site, key: string, value: unknown): boolean {
-  if (site.playbook !== site.acceptedPlaybook) return false
+  if (JSON.stringify(site.playbook) !== JSON.stringify(site.acceptedPlaybook)) return false
   savePlaybook(site, withKey(site.playbook, key, value))
   return true
 }

@@ -154,4 +154,18 @@ export const knownLives: { readonly [promise: string]: string } = {
     'dtr-ha: set dtr.replicas.1.httpsPort 4443; next-run fails 0 0; apply; stop-replica d2',
   'a lost replica joins on its new port':
     'dtr-ha: set dtr.replicas.1.httpsPort 4443; next-run fails 0 0; apply; wipe-replica d2',
+  'a rebuilt manager with a stopped engine is not counted on':
+    'swarm-ha: replace-disk m3; power-off m1; replace-disk m2; follow-advice; power-on m1; stop m3 docker',
+  'a quorum recovery does not wait for a removed worker':
+    'swarm-ha: power-off w1; power-off m3; follow-advice; replace-disk m2',
+  'workers that outlived all managers get their upgrade in a restore':
+    'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; replace-disk m1; replace-disk m2; replace-disk m3',
+  'a resume that is held back again advises a new plan':
+    'swarm-ha: next-run host-dies 1 10; backup create; power-on m3; stop m1 docker',
+  'a rebuilt manager that has left the playbook blocks no upgrade':
+    'swarm-ha: replace-disk m2; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; set swarm.managers ["m3","m4","m5"]',
+  'an interrupted upgrade gives way to the repair of a rebuilt manager':
+    'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; next-run host-dies 10 0; apply; replace-disk m1',
+  'the workers of a discarded swarm rejoin':
+    'swarm-ha: power-off m1; power-off m2; follow-advice; power-on m1; power-on m2; power-off w1; power-off w2; power-off m3; follow-advice',
 }

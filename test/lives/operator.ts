@@ -94,8 +94,8 @@ export async function typeCommand(terminal: Terminal, line: string): Promise<Scr
     throw new Violation('advice', 'a refusal advises a command with FILE in place of the playbook')
   const kinds = screen.plan?.plan.steps.map(({ kind }) => kind) ?? []
   const isRefused = screen.plan?.findings.some(({ finding }) => finding.severity === 'error') !== false
-  const isApply =
-    /^runbook (apply|restore) |--replan/.test(line) && !kinds.some(kind => kind.endsWith('.awake'))
+  const onlyStarts = kinds.every(kind => /^(docker|dtr)\.(start|awake)$/.test(kind))
+  const isApply = /^runbook (apply|restore) |--replan/.test(line) && !onlyStarts
   for (const { finding } of isRefused ? [] : screen.plan.findings)
     if (finding.code === 'RB0542') discardLateWrites(terminal.site, finding.host ?? '')
   if (isApply && !isRefused) terminal.site.acceptedPlaybook = terminal.site.playbook
@@ -155,7 +155,10 @@ async function answerAsPerson(terminal: Terminal, screens: readonly Screen[]): P
     return answerAsPerson(terminal, [...screens, ...terminal.screens.slice(first)])
   }
   const isRefused = screens.some(
-    ({ code, out }) => code === exits.invalid || code === exits.refused || out.includes('"severity":"error"'),
+    ({ code, out }) =>
+      code === exits.invalid ||
+      code === exits.refused ||
+      (out.includes('"severity":"error"') && !out.includes('"next":["runbook restore ')),
   )
   if (isRefused && JSON.stringify(site.playbook) !== JSON.stringify(site.acceptedPlaybook)) {
     savePlaybook(site, site.acceptedPlaybook)

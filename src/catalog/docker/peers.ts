@@ -62,10 +62,10 @@ export function wasGivenUp(facts: Facts, host: HostName): boolean {
   return findSuccessorPeers(facts, host).length > 0
 }
 
-/** True if the host is a worker that will reconnect to this manager. A worker may be pending while no manager has a leader. */
+/** True if the host is a worker that will reconnect to this manager. A pending node may have been removed, and does not count. */
 export function isWorkerOf(facts: Facts, host: HostName, manager: HostName): boolean {
   const [node, other] = [host, manager].map(name => lookUpAnswer(swarmQuery(name), facts))
-  return node?.manager === false && listsAsManager(node, other?.nodeAddr)
+  return node?.worker === true && listsAsManager(node, other?.nodeAddr)
 }
 
 /** Returns the playbook's name for a manager's ADDRESS:PORT, or the text itself if no host has that address. */

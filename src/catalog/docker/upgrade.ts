@@ -7,7 +7,7 @@ import { engineRunningCheck } from './engine.ts'
 import { buildEnginePackageOps } from './packages.ts'
 import { engineMinVersionFact } from './facts.ts'
 import { listHealthyLoadBalancedProducts, buildBackInLoadBalancerChecks, waitForPeers } from './inService.ts'
-import { engineQuery, getSwarmField } from './preflight.ts'
+import { engineQuery, findManagersWithQuorum, getSwarmField } from './preflight.ts'
 import { createSwarmUnlockWrapperForOps } from './unlock.ts'
 import { classifyVersionChange } from './versions.ts'
 import {
@@ -18,6 +18,7 @@ import {
 import { swarmQuery, buildHasQuorumCheck, buildManagersReachableChecks } from './swarmFacts.ts'
 import { dtrPingQuery } from '../dtr/queries.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
+import { isOrphanedNode } from '../swarm/orphans.ts'
 import { buildUcpDatabasesDownCheck } from '../ucp/cluster.ts'
 
 /** Returns the hosts with an outdated engine in the vendor's upgrade order: managers, workers, DTR hosts. */
@@ -98,12 +99,12 @@ export function buildUpgradeEngineStep(
   }
 }
 
-/** Returns the checks and commands that drain a host's swarm node for an upgrade, or undefined if the host is in no swarm. */
+/** Returns the checks and commands that drain a host's swarm node for an upgrade, or undefined if no manager is left to drain it. */
 function planNodeMaintenance(topology: Topology, facts: Facts, host: HostName, isManager: boolean) {
   const id = getSwarmField(facts, host, 'nodeId')
-  if (typeof id !== 'string') return undefined
+  if (typeof id !== 'string' || isOrphanedNode(topology, facts, host)) return undefined
   const otherManagers = (getClusterSpec(topology)?.managers ?? []).filter(peer => peer !== host)
-  const primary = otherManagers.find(peer => getSwarmField(facts, peer, 'quorum') === true) ?? host
+  const primary = findManagersWithQuorum(otherManagers, facts)[0] ?? host
   const activePeers = otherManagers.filter(peer => getSwarmField(facts, peer, 'manager') === true)
   const wantedAvailability = topology.swarm?.nodes?.[host]?.availability ?? 'active'
   // Look the swarm node up by id, because two nodes can share a hostname.

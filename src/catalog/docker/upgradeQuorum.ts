@@ -5,9 +5,10 @@ import type { Topology } from '../../playbook/topology.ts'
 import { readDtrMembership } from '../dtr/members.ts'
 import { asDtrTopology } from '../dtr/queries.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
+import { isOrphanedNode } from '../swarm/orphans.ts'
 import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { classifyNodeState } from './nodeState.ts'
-import { getSwarmNodeOutageState, getSwarmField } from './preflight.ts'
+import { findManagersWithQuorum, getSwarmNodeOutageState, getSwarmField } from './preflight.ts'
 import { findOutdatedEngineHosts } from './upgrade.ts'
 
 export const upgradeQuorumPage: RulePage = {
@@ -62,12 +63,13 @@ function findGroupWithUnknownMembers(
   facts: Facts,
   outdatedHosts: readonly HostName[],
 ): { readonly group: string; readonly host: HostName } | undefined {
-  const managerHosts = (getClusterSpec(topology)?.managers ?? []).filter(
-    host => getSwarmField(facts, host, 'manager') === true || getSwarmNodeOutageState(facts, host),
-  )
-  const hasLeader = managerHosts.some(host => getSwarmField(facts, host, 'quorum') === true)
-  const outdatedManager = outdatedHosts.find(host => managerHosts.includes(host))
-  if (!hasLeader && outdatedManager !== undefined) return { group: 'swarm', host: outdatedManager }
+  const managers = getClusterSpec(topology)?.managers ?? []
+  const needsLeader = (host: HostName): boolean =>
+    getSwarmNodeOutageState(facts, host)
+      ? managers.includes(host)
+      : Boolean(getSwarmField(facts, host, 'nodeId')) && !isOrphanedNode(topology, facts, host)
+  const outdatedNode = findManagersWithQuorum(managers, facts).length === 0 && outdatedHosts.find(needsLeader)
+  if (outdatedNode) return { group: 'swarm', host: outdatedNode }
   const dtrTopology = asDtrTopology(topology)
   const membership = dtrTopology && readDtrMembership(dtrTopology, facts)
   if (!membership || membership.database === 'listed') return undefined

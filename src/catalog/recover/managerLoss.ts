@@ -1,5 +1,6 @@
 import { getSwarmField } from '../docker/preflight.ts'
 import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
+import { findNodesToRemove } from '../ucp/nodesToRemove.ts'
 import { buildDtrLoginRecoveryPart } from './loginLoss.ts'
 import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
 import type { Recipe, ClusterSection } from './recipe.ts'
@@ -44,7 +45,10 @@ function managerLossRecipe(section: ClusterSection): Recipe {
         const reason = `${formatHostList(removed)} ${removed.length === 1 ? 'was' : 'were'} struck off: that is site-rejoin`
         return refuseRecovery(name, reason, path)
       }
-      if (findLostManagers(context).length > 0) return []
+      const hasRebuiltManager = findNodesToRemove(context.topology, context.facts).some(
+        ({ manager, why }) => manager && why === 'rebuilt',
+      )
+      if (hasRebuiltManager || findLostManagers(context).length > 0) return []
       const outages = checkSwarmOutages(context.topology, context.facts)
       return outages.length > 0 ? outages : refuseRecovery(name, 'every manager is there and reachable', path)
     },

@@ -6,6 +6,7 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { isWorkerOf, listKnownManagers, wasGivenUp } from '../docker/peers.ts'
 import { findManagersWithQuorum, getSwarmField } from '../docker/preflight.ts'
+import { stoppedEngineQuery } from '../docker/stoppedEngine.ts'
 import { containersQuery } from '../docker/facts.ts'
 import type { StepPlanner } from '../product.ts'
 import {
@@ -18,6 +19,7 @@ import {
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { checkFormerManagers } from '../swarm/formerManagers.ts'
 import { checkOnlyGivenUpManagersRun } from '../swarm/givenUp.ts'
+import { holdsNoSwarmState } from '../swarm/orphans.ts'
 import { buildDatabasesRunningCheck } from '../ucp/cluster.ts'
 import { ucpNodeQuery } from '../ucp/facts.ts'
 import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
@@ -144,9 +146,20 @@ export function buildSwarmQuorumRecoveryParts(
 ): readonly RecipePart[] {
   const parts = reuseApplySteps({ os: [], docker: ['docker.install'], [section]: [] }, lostHosts)
   const noFindings = () => []
+  // Starting a stopped engine helps only if its data folder holds a manager's state.
+  const listDataFolderQueries = (topology: Topology) =>
+    getClusterSpec(withoutLostHosts(topology, lostHosts))?.managers.map(stoppedEngineQuery) ?? []
   return parts.map(part => {
     if (part.productName === section)
-      return { ...part, play: planNewManagerCluster(lostHosts), findings: noFindings }
+      return {
+        ...part,
+        play: planNewManagerCluster(lostHosts),
+        findings: noFindings,
+        listQueries: topology => [
+          ...(part.listQueries?.(topology) ?? []),
+          ...listDataFolderQueries(topology),
+        ],
+      }
     // Drop the diagnostics about the missing swarm leader, since that is what this recovery repairs.
     return part.productName === 'os' && part.findings ? part : { ...part, findings: noFindings }
   })
@@ -197,7 +210,12 @@ export function checkNewClusterPreconditions(
   }
   const known = listKnownManagers(topology, context.facts)
   const voters = known.length > 0 ? known : allManagers
-  const startable = voters.filter(host => !lost.includes(host) && isEngineDown(context, host) === true)
+  const startable = voters.filter(
+    host =>
+      !lost.includes(host) &&
+      isEngineDown(context, host) === true &&
+      !holdsNoSwarmState(topology, context.facts, host),
+  )
   const running = voters.filter(host => !lost.includes(host) && getSwarmField(context.facts, host, 'manager'))
   const wouldHaveQuorum = running.length + startable.length > voters.length / 2
   const gone = allManagers.filter(host => lost.includes(host))

@@ -11,6 +11,7 @@ import { convergeSwarm } from '../swarm/plays/converge.ts'
 import { buildRemoveDeadNodeSteps } from '../swarm/plays/depart.ts'
 import { buildLeaveStaleSwarmOp, buildRejoinManagerStep } from '../swarm/plays/forceNewCluster.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
+import { isOrphanedNode } from '../swarm/orphans.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
 import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { convergeUcp } from '../ucp/plays/converge.ts'
@@ -48,7 +49,9 @@ export function findRemovedManagers(context: RecoveryContext): readonly HostName
   return findNodesMissingFromSwarm(context, 'managers')
 }
 
+/** True if the host follows one of the playbook's managers, or only hosts of the playbook that are no managers any more. */
 function isConnectedToPlaybookManager(topology: Topology, host: HostName, facts: Facts): boolean {
+  if (isOrphanedNode(topology, facts, host)) return true
   const managerAddresses = (getClusterSpec(topology)?.managers ?? []).map(
     manager => `${topology.hosts[manager]?.address ?? manager}:2377`,
   )
@@ -169,7 +172,9 @@ function adaptRecoveryPartToSiteRejoin(part: RecipePart, lost: readonly HostName
     ],
     findings(topology, facts) {
       const spec = getOwnSpec(topology)
-      const removed = findRemovedManagers({ topology, facts, lost })
+      const context = { topology, facts, lost }
+      // A manager that was given up may be a worker in the playbook by now.
+      const removed = [...findRemovedManagers(context), ...findRemovedWorkersStillConnected(context)]
       return spec
         ? checkStateOfGivenUpManagers(topology, facts, pickPrimaryManager(spec, facts), removed)
         : []

@@ -19,7 +19,7 @@ export const givenUpPages: readonly RulePage[] = [
     title: 'Managers that were given up have formed a second swarm with its own data',
     acceptable: true,
     why: 'Managers that were given up have returned together and elected a leader among themselves. Clients may have written to this second swarm. Two swarms cannot be merged, so rejoining these managers discards those writes.',
-    fix: 'Create what you still need in the swarm that goes on. Then run `docker swarm leave --force` on each host of the second swarm, or accept the finding, and run `runbook recover site-rejoin FILE`.',
+    fix: 'Create what you still need in the swarm that goes on. Then run `docker swarm leave --force` on each host of the second swarm, or accept the finding, and run `runbook recover site-rejoin FILE`. To keep the second swarm instead, make the managers of the other one leave.',
     sources,
   },
   {

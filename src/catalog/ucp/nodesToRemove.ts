@@ -23,7 +23,7 @@ export interface NodeToRemove {
 /**
  * Returns the swarm nodes to remove, managers first:
  * - nodes that the playbook marks absent, or that `--prune` removes
- * - old entries of hosts that were reinstalled
+ * - old entries of hosts that were reinstalled, whether or not they still have a role
  * A node is never removed just because it is down.
  */
 export function findNodesToRemove(topology: Topology, facts: Facts): readonly NodeToRemove[] {
@@ -33,7 +33,11 @@ export function findNodesToRemove(topology: Topology, facts: Facts): readonly No
   const removals = listSwarmNodes(spec, facts).flatMap((node): readonly NodeToRemove[] => {
     const { id, hostname: name } = node
     const alive = classifyNodeState(node) !== 'down'
-    const isRebuilt = wanted.has(name) && !alive && isNodeIdStaleForHost(facts, name, id)
+    const isRebuilt =
+      topology.hosts[name] !== undefined &&
+      !isInKeepNodes(spec, name) &&
+      !alive &&
+      isNodeIdStaleForHost(facts, name, id)
     const isPruned = topology.prune === true && !isInKeepNodes(spec, name) && isLinuxNode(spec, facts, id)
     const isUnwanted = !wanted.has(name) && (isMarkedAbsent(topology, name) || isPruned)
     if (!isRebuilt && !isUnwanted) return []

@@ -188,18 +188,12 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
     const next = `runbook abandon ${at.id}, then runbook ${verb} ${common.file} says what is left to do\nnext: runbook abandon ${at.id}`
     throw new Quit('refused', error.message, next)
   }
-  // A recovery cannot begin while this run holds the hosts.
-  const adviseAbandonBeforeRecovery = (error: unknown) => {
-    if (error instanceof Quit && error.message.includes('runbook recover '))
-      return adviseAbandon('status')(error)
-    throw error
-  }
   switch (by?.verb) {
     case undefined: {
       const { apply } = await import('./apply.ts')
       const mayFail = origin.mayFail !== undefined && { mayFail: origin.mayFail }
       return apply({ ...common, yes, prune: origin.prune === true, ...mayFail, ...scopeFlags }, io).catch(
-        adviseAbandonBeforeRecovery,
+        adviseAbandon('status'),
       )
     }
     case 'recover': {

@@ -128,6 +128,7 @@ export function createNextCommandSuggesterForFailedRun(
   isOutdated = false,
 ): (run: Run) => string | undefined {
   return run => {
+    if (run.outcome === 'stopped') return formatReplanCommand(startedRun, cwd)
     if (run.outcome !== 'failed')
       return isOutdated && wasStoppedByChangedInput(run) ? formatReplanCommand(startedRun, cwd) : undefined
     if (isOutdated || hasUnusableBackupArchive(run)) return formatReplanCommand(startedRun, cwd)

@@ -259,9 +259,13 @@ function chooseExitCode(
   return exitCodeOfRun(run.outcome, signal)
 }
 
-function suggestNextCommand(run: Run, { next, io }: JournaledRun): string {
+function suggestNextCommand(run: Run, { next, io, past }: JournaledRun): string {
   if (run.outcome === 'done') return next.done
-  if (run.outcome === 'stopped') return io.insteadOfResume ?? next.resume
+  if (run.outcome === 'stopped') {
+    // The old plan does not repair the member whose absence holds back a step, so another resume would stop there again.
+    const isHeldAgain = past !== undefined && (run.held?.length ?? 0) > 0
+    return io.insteadOfResume ?? (isHeldAgain ? next.failed?.(run) : undefined) ?? next.resume
+  }
   return next.failed?.(run) ?? next.resume
 }
 
