@@ -151,8 +151,8 @@ async function answerAsPerson(terminal: Terminal, screens: readonly Screen[]): P
     const isInVain = listOutages(site).length > 0 && terminal.screens.at(-1)?.code === exits.failed
     if (changes > 0 && !isInVain) return 'agrees to remove what has left the playbook'
     // The question is still open while another run holds the hosts.
-    if (terminal.screens[first]?.code === exits.locked) return undefined
-    return answerAsPerson(terminal, [...screens, ...terminal.screens.slice(first)])
+    if (terminal.screens[first]?.code !== exits.locked)
+      return answerAsPerson(terminal, [...screens, ...terminal.screens.slice(first)])
   }
   const isRefused = screens.some(
     ({ code, out }) =>
