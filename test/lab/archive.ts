@@ -31,7 +31,8 @@ export async function offerPackages(hosts: readonly LabHost[], fetch: string): P
 
 /** Returns shell lines that download Debian's packages, with all that `root` lacks for them, into the working folder. */
 export function downloadFromDebian(root: string, names: readonly string[]): string {
-  const status = `-o Dir::State::status=${root}/var/lib/dpkg/status`
+  // Labs that stand side by side share `root`, and a download only reads its status.
+  const status = `-o Dir::State::status=${root}/var/lib/dpkg/status -o Debug::NoLocking=1`
   const install = `apt-get install ${status} -o Dir::Cache::archives="$PWD" -y -q --no-install-recommends --download-only ${names.join(' ')}`
   return `mkdir -p partial\n${install} || { apt-get update -q && ${install}; }`
 }
