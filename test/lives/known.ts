@@ -168,4 +168,6 @@ export const knownLives: { readonly [promise: string]: string } = {
     'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; next-run host-dies 10 0; apply; replace-disk m1',
   'the workers of a discarded swarm rejoin':
     'swarm-ha: power-off m1; power-off m2; follow-advice; power-on m1; power-on m2; power-off w1; power-off w2; power-off m3; follow-advice',
+  'nobody waits for a started replica on a port that it does not have yet':
+    'dtr-ha: set dtr.replicas.1.httpsPort 4443; stop-replica d1; stop-replica d2',
 }

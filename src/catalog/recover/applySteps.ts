@@ -49,6 +49,9 @@ export function reuseApplySteps(
   return products.flatMap((product): readonly RecipePart[] => {
     const allowedKinds = kinds[product.name]
     if (!allowedKinds) return []
+    // RB0827 forbids the join of a manager, so it does not concern a recovery that joins none.
+    const joinsManagers = allowedKinds.some(kind => kind.endsWith('.joinManager'))
+    const ignoredCodes = [...IGNORED_FINDING_CODES, ...(joinsManagers ? [] : ['RB0827'])]
     const isWanted = (topology: Topology): boolean => product.wanted(topology)
     // A recovery must not upgrade Docker, so prefer the planner 'present', which starts whatever version is installed.
     const play = product.plays['present'] ?? product.plays.converge
@@ -70,7 +73,7 @@ export function reuseApplySteps(
           isWanted(withoutLost(topology))
             ? product
                 .findings(effectiveTopology(topology, facts), markLostNodesDown(facts, lostHosts))
-                .filter(({ code }) => !IGNORED_FINDING_CODES.includes(code))
+                .filter(({ code }) => !ignoredCodes.includes(code))
             : [],
       },
     ]

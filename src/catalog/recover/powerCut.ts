@@ -88,10 +88,17 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
     const starts = completeReplicas
       .filter(replica => !replica.running)
       .map(replica => buildStartContainersStep(replica, after))
-    const planned = completeReplicas.flatMap(({ id, host, httpsPort }): readonly ReplicaSpec[] => {
-      const replica = dtrTopology.dtr.replicas.find(replica => replica.id === id && replica.host === host)
-      return replica ? [{ ...replica, httpsPort: httpsPort ?? replica.httpsPort }] : []
-    })
+    // A stopped replica may not tell its port, and may not have the playbook's yet.
+    const withKnownPort = completeReplicas.filter(
+      ({ id, httpsPort }) =>
+        httpsPort !== undefined && dtrTopology.dtr.replicas.some(replica => replica.id === id),
+    )
+    const planned = (withKnownPort.length > 0 ? withKnownPort : completeReplicas).flatMap(
+      ({ id, host, httpsPort }): readonly ReplicaSpec[] => {
+        const replica = dtrTopology.dtr.replicas.find(replica => replica.id === id && replica.host === host)
+        return replica ? [{ ...replica, httpsPort: httpsPort ?? replica.httpsPort }] : []
+      },
+    )
     const [first] = planned
     if (!first) return starts
     const members = Object.fromEntries(completeReplicas.map(({ id }) => [id, { fresh: true, present: true }]))
