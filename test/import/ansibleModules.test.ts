@@ -91,13 +91,6 @@ describe('an imported task does as in Ansible', () => {
     expect(lines.map(text => new RegExp(match).test(text))).toEqual([true, false])
   })
 
-  it("clears a user's comment", () => {
-    expect(importTask({ user: { name: 'ann', comment: '' } }).step?.user).toEqual({
-      name: 'ann',
-      comment: '',
-    })
-  })
-
   it("takes 'insertafter: BOF' of a block for a pattern", () => {
     const { step } = importTask({ blockinfile: { path: '/f', block: 'a', insertafter: 'BOF' } })
     expect(step?.block).toMatchObject({ insertAfter: 'BOF' })
@@ -112,6 +105,7 @@ describe('an imported task does as in Ansible', () => {
 describe('a remark names a difference that stays', () => {
   it.each([
     [{ copy: { src: '/a', dest: '/b', remote_src: true, mode: 'preserve' } }, 'write the mode'],
+    [{ user: { name: 'ann', comment: '' } }, 'keeps its comment'],
     [{ wait_for: { port: 22, delay: 10 } }, "'delay' is left out"],
     [{ mount: { path: '/a b', src: 'c', fstype: 'd', state: 'present' } }, 'write the line with its escapes'],
   ])('%j', (task, remark) => {

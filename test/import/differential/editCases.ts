@@ -9,7 +9,7 @@ const PATTERNS = [
   ...['^Port', '^#?Port ', '^pool', 'key\\s*=', '22$', '^\\[main\\]', 'nothing', '(?i)^port\\b', '^Port\\s'],
   ...['^$', '-n', '^é', '^\\w \\w$', '^(pool|Port) [a2]+'],
 ]
-export const MODES = ['0600', '644', '0755', '2750', 'u=rw,g=r,o=']
+const MODES = ['0600', '644', '0755', '2750', 'u=rw,g=r,o=']
 const RELATIVE_MODES = ['u+x', 'go-w,o-r', 'u=rwX,g=rX,o=']
 
 /** Makes `f` a file, a link to one, or nothing. */

@@ -93,6 +93,7 @@ const REMARKS: readonly (readonly [remark: RegExp, aspect: RegExp, situation?: R
     /^options$|^(f|real) (content|last line end)$/,
     /\[([\w .]+)\]\n[^[]*\[\1\][^]*"section":"\1"/,
   ],
+  [/^an existing account keeps its comment/, /^\/etc\/passwd content$/, /:Old:/],
   [/^other privileges of an existing account/, /^privileges$/, /GRANT SELECT/],
 ]
 

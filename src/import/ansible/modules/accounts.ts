@@ -61,8 +61,9 @@ const convertUser: ModuleConverter = (args, task) => {
     group,
     shell,
     home,
-    comment,
+    comment: comment === '' ? undefined : comment,
   })
+  if (comment === '') task.scope.warn('an existing account keeps its comment: Ansible clears it')
   if (hasHome) task.scope.warn('an existing account whose home folder is missing does not get one')
   if (group === undefined || group.includes('null'))
     task.scope.warn(
