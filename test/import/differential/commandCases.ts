@@ -25,6 +25,21 @@ def record(seconds):
 signal.alarm, time.sleep = record, lambda seconds: None`,
 }
 
+/** A reboot is only recorded, with the files that the host has then. It clears runbook's notes under /run, as a real one does. */
+const RECORD_REBOOT = `cd ${FOLDER}; echo reboot $(cat a b) >>log; rm -rf /run/runbook/owed`
+const WITH_REBOOT_RECORDER = {
+  standIns: {
+    '/usr/local/sbin/shutdown': `#!/bin/sh\n${RECORD_REBOOT}\n`,
+    '/usr/bin/systemctl': `#!/bin/sh\ncase $1 in is-system-running) echo running ;; reboot) ${RECORD_REBOOT} ;; *) exit 1 ;; esac\n`,
+  },
+  python: `from ansible.plugins import loader
+loader.connection_loader.get('local', class_only=True).transport = 'stand-in'
+action = loader.action_loader.get('reboot', class_only=True)
+action.DEFAULT_BOOT_TIME_COMMAND = 'wc -l ${FOLDER}/log'
+action.get_distribution = lambda self, variables: {'name': 'debian', 'version': '12', 'family': 'debian'}
+action.get_shutdown_command = lambda self, variables, distribution: '/usr/local/sbin/shutdown'`,
+}
+
 /** Words of a command line, quoted in the ways that people use. */
 function drawWords(draw: Draw, ...others: readonly string[]): string {
   const drawWord = (): string => {
@@ -210,6 +225,26 @@ export const COMMAND_CASES: Subjects = {
         [draw.pick('seconds', 'minutes')]: draw.pick(length, String(length), length + 0.5),
         ...draw.someKeys(30, { prompt: AWKWARD_TEXTS }),
       })
+    },
+  },
+  reboot: {
+    machine: WITH_REBOOT_RECORDER,
+    isSlow: true,
+    draw(draw) {
+      const edit = (name: string, notify: readonly string[]): Arguments => ({
+        lineinfile: { path: `${FOLDER}/${name}`, line: 'new' },
+        notify,
+      })
+      const args = draw.pick<Arguments[]>({}, { reboot_timeout: 60, msg: 'é' }, { test_command: 'true' })
+      const handlers = [
+        { name: 'boot', reboot: args },
+        { name: 'note', shell: `echo note >>${FOLDER}/log` },
+      ]
+      return {
+        setup: [': >log', ...['a', 'b'].map(name => `echo ${draw.pick('old', 'new')} >${name}`)],
+        tasks: [edit('a', ['boot']), edit('b', draw.pick(['note'], ['boot', 'note'], ['note', 'boot']))],
+        handlers: draw.pick(handlers, handlers.toReversed()),
+      }
     },
   },
   wait_for: {

@@ -187,9 +187,7 @@ const convertReboot: ModuleConverter = (args, task) => {
     throw new UnsupportedError(
       "a reboot in every run: 'reboot: {}' reboots where the system asks for it, and 'onChange' after certain steps",
     )
-  task.scope.warn(
-    "the step waits for the host in its own way, without 'test_command' and delays: no test compares it with Ansible's reboot",
-  )
+  task.scope.warn("the step waits for the host in its own way, without 'test_command' and delays")
   return {
     reboot: seconds === undefined ? {} : { withinSeconds: Math.min(7200, Math.max(30, Number(seconds))) },
   }
