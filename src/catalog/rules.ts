@@ -25,6 +25,7 @@ import { storageFindingPages } from './storage/findings.ts'
 import { storageRulePages, listStorageRuleFindings } from './storage/rules.ts'
 import { swarmFindingPages } from './swarm/findings.ts'
 import { formerManagersPage } from './swarm/formerManagers.ts'
+import { givenUpPages } from './swarm/givenUp.ts'
 import { swarmRulePages, checkSwarmSpec } from './swarm/rules.ts'
 import { ucpFindingPages } from './ucp/pages.ts'
 import { supportPages } from './support.ts'
@@ -83,6 +84,7 @@ const hostFindingPages = [
   ucpFindingPages,
   swarmFindingPages,
   formerManagersPage,
+  ...givenUpPages,
   storageFindingPages,
   dtrFindingPages,
   balancerFindingPages,

@@ -41,7 +41,10 @@ describe('converge', () => {
 
   it('says that UCP goes into a swarm that is there already', () => {
     const seen = new Map([
-      [factKey({ fact: 'docker.swarm', host: 'm1' }), { state: 'active', manager: true, worker: false }],
+      [
+        factKey({ fact: 'docker.swarm', host: 'm1' }),
+        { state: 'active', manager: true, worker: false, managers: [] },
+      ],
       [factKey({ fact: 'ucp.node', host: 'm1' }), null],
     ])
     const install = planOf(platform(), seen).steps.find(({ id }) => id === 'ucp.install@m1')

@@ -29,7 +29,10 @@ function said(
     }
   })
   const facts = new Map<string, Json>([
-    [factKey({ fact: 'docker.swarm', host: 'm1' }), { state: 'active', manager: true, quorum: true }],
+    [
+      factKey({ fact: 'docker.swarm', host: 'm1' }),
+      { state: 'active', manager: true, quorum: true, managers: [] },
+    ],
     [factKey({ fact: 'docker.nodes', host: 'm1' }), nodes],
     ...answering
       .split(' ')
