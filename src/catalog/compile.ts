@@ -56,7 +56,8 @@ export function withoutVolatileOrSecretFacts(products: readonly Product[], facts
       product.facts.filter(fact => fact.volatile ?? fact.secret).map(fact => fact.name),
     ),
   )
-  return new Map([...facts].filter(([key]) => !unstableNames.has(key.slice(0, key.indexOf('@')))))
+  const stableKeys = [...facts.keys()].filter(key => !unstableNames.has(key.slice(0, key.indexOf('@'))))
+  return new Map(stableKeys.map(key => [key, facts.get(key) ?? null]))
 }
 
 export function buildProductSteps(

@@ -11,9 +11,9 @@ export function matchesSubset(expected: Json, actual: Json | undefined): boolean
     )
   if (!isObject(expected)) return actual !== undefined && expected === actual
   if (!isObject(actual)) return false
-  return Object.entries(expected).every(
-    ([key, value]) => Object.hasOwn(actual, key) && matchesSubset(value, actual[key]),
-  )
+  for (const key of Object.keys(expected))
+    if (!Object.hasOwn(actual, key) || !matchesSubset(expected[key] as Json, actual[key])) return false
+  return true
 }
 
 /** True if `actual` has a value that conflicts with `expected`. Unlike in `matchesSubset`, a missing member is not a conflict. */

@@ -37,6 +37,8 @@ export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] 
   const activeIds = new Set<StepId>()
   const effectTracker = new EffectTracker()
   const triggerTracker = new TriggerTracker()
+  const countMargins = (at: Facts) => computeQuorumMargins(plan.quorums, at, predictedFactKeys)
+  let margins = countMargins(facts)
   return plan.steps.map(step => {
     const knownAfter = (step.knownAfter ?? []).filter(id => activeIds.has(id))
     if (knownAfter.length > 0) dropPredictionsThatDependOnRuntimeValues(step, expectedFacts)
@@ -54,13 +56,12 @@ export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] 
       activeIds.add(step.id)
       guess([...step.during, ...step.goal])
     }
-    const lowest = computeQuorumMargins(
-      plan.quorums,
-      will === 'hold' ? expectedFacts : factsAfterChecksPass(expectedFacts, step.during),
-      predictedFactKeys,
-    )
-    if (will !== 'hold') updateFactsAsIfChecksPass(expectedFacts, step.goal)
-    triggerTracker.add(step, will, expectedFacts)
+    const lowest = will === 'hold' ? margins : countMargins(factsAfterChecksPass(expectedFacts, step.during))
+    if (will !== 'hold') {
+      updateFactsAsIfChecksPass(expectedFacts, step.goal)
+      triggerTracker.add(step, will, expectedFacts)
+      margins = countMargins(expectedFacts)
+    }
     return {
       step: step.id,
       will,
@@ -69,7 +70,7 @@ export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] 
       ...(because.length > 0 && { because }),
       ...(will !== 'hold' && knownAfter.length > 0 && { knownAfter }),
       lowest,
-      margins: computeQuorumMargins(plan.quorums, expectedFacts, predictedFactKeys),
+      margins,
     }
   })
 }
@@ -149,7 +150,6 @@ class TriggerTracker {
    * If the step itself might not run, it is unknown whether they are triggered.
    */
   add({ id, leaves = [] }: Step, will: StepForecast['will'], expectedFacts: Map<string, Json>): void {
-    if (will === 'hold') return
     for (const check of leaves) {
       const key = factKey(check)
       this.#triggeringStepsByFact.set(key, [...(this.#triggeringStepsByFact.get(key) ?? []), id])

@@ -29,9 +29,10 @@ export async function resolveCommandPlaceholders(
 ): Promise<CommandLine> {
   if (command.argv.some(argument => containsSecret(argument, world)))
     throw new Error('a secret must not be passed in argv, where every user of the host can read it')
-  const resolve = async (value: Value): Promise<string> => bindValue(value, world, readFact)
+  const resolve = (value: Value): Promise<string> => bindValue(value, world, readFact)
+  const literals = command.argv.filter(argument => typeof argument === 'string')
   const [argv, env, stdin] = await Promise.all([
-    Promise.all(command.argv.map(resolve)),
+    literals.length === command.argv.length ? literals : Promise.all(command.argv.map(resolve)),
     Promise.all(
       Object.entries(command.env ?? {}).map(async ([name, value]) => [name, await resolve(value)] as const),
     ),

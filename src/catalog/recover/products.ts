@@ -14,7 +14,8 @@ function removeEngineVersionChecks(step: Step): Step {
   if (step.kind === 'docker.install') return step
   const omitVersionMatch = (name: string, value: unknown): unknown =>
     name === 'asWanted' ? undefined : value
-  return JSON.parse(JSON.stringify(step), omitVersionMatch) as Step
+  const text = JSON.stringify(step)
+  return text.includes('"asWanted"') ? (JSON.parse(text, omitVersionMatch) as Step) : step
 }
 
 /** The steps and checks that one product contributes to a recovery procedure. */

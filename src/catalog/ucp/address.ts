@@ -7,5 +7,5 @@ export function isIpAddress(text: string): boolean {
 /** Converts an IPv6 address to its canonical form. Other input is returned unchanged. */
 export function normalizeIpAddress(address: string): string {
   const url = `http://[${address}]`
-  return URL.canParse(url) ? new URL(url).hostname.slice(1, -1) : address
+  return address.includes(':') && URL.canParse(url) ? new URL(url).hostname.slice(1, -1) : address
 }

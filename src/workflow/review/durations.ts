@@ -17,18 +17,30 @@ export function readRecentDurations(runsDir: string): Paces {
   for (const id of listRunIdsOrEmpty(runsDir).slice(-MAX_RUNS).reverse()) {
     if (bytes > ENOUGH_BYTES) break
     try {
-      const journal = join(runsDir, id, 'journal.jsonl')
-      const { size } = statSync(journal)
-      // Skip runs that changed nothing: they have no useful durations and are slow to parse.
-      if (size > MAX_JOURNAL_BYTES || !readFileSync(journal).includes('"how":"changed"')) continue
-      const { plan, past } = loadRun(runsDir, id)
-      samples.push(...measureStepDurations(plan, past.events))
+      const { size } = statSync(journalOf(runsDir, id))
+      const measured = measureRun(runsDir, id, size)
+      if (measured === undefined) continue
+      samples.push(...measured)
       bytes += size
     } catch {
       continue
     }
   }
   return computeActualToEstimateRatiosByKind(samples)
+}
+
+const journalOf = (runsDir: string, id: string): string => join(runsDir, id, 'journal.jsonl')
+
+/** Returns undefined for a run that is too large, or that changed nothing and so has no useful durations. */
+function measureRun(
+  runsDir: string,
+  id: string,
+  journalBytes: number,
+): readonly DurationSample[] | undefined {
+  if (journalBytes > MAX_JOURNAL_BYTES || !readFileSync(journalOf(runsDir, id)).includes('"how":"changed"'))
+    return undefined
+  const { plan, past } = loadRun(runsDir, id)
+  return measureStepDurations(plan, past.events)
 }
 
 function listRunIdsOrEmpty(runsDir: string): readonly string[] {
