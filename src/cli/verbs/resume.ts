@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { resolve as resolvePath } from 'node:path'
+import { readLeases } from '../../run/leaseState.ts'
 import { loadToolsToRun } from '../../steps/language/interpreters.ts'
 import { getWithoutAndOnlyFlagValues } from '../../workflow/reach/onlyFlag.ts'
 import { fetchRun } from '../../workflow/runs/fetchRun.ts'
@@ -95,8 +96,9 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   const { world, sessions, refs } = await connectToContinueRun(origin, plan, io)
   try {
     await requireNewestCopy(storedRun, sessions)
-    await requireNoLaterRun(storedRun, sessions, io.cwd)
-    await requireNoRebuiltHost(storedRun, world, sessions, io.cwd)
+    const { seen: leases } = await readLeases(listHostsToLock(plan), sessions)
+    await requireNoLaterRun(storedRun, leases, sessions, io.cwd)
+    await requireNoRebuiltHost(storedRun, leases, world, sessions, io.cwd)
     const changes = [
       ...(isEdited ? [describeEdit(storedRun)] : []),
       ...(await findMovedBranches(storedRun, world, sessions)),

@@ -4,7 +4,7 @@ import { errorMessage } from '../../hosts/errors.ts'
 import { ReadOnlyViolation } from '../../hosts/readonly.ts'
 import type { HostName, StepId } from '../../plan/step.ts'
 import { downloadRunFile, chooseJournalCopyHosts } from '../../run/replicate.ts'
-import { readLeases } from '../../run/leaseState.ts'
+import type { HostLease } from '../../run/leaseState.ts'
 import type { Sessions } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { Quit } from '../terminal/exit.ts'
@@ -76,11 +76,11 @@ const AUDIT_LINES = 200
  * `runbook exec` commands and completed backups do not count.
  */
 export async function requireNoLaterRun(
-  { at, plan }: StoredRun,
+  { at }: StoredRun,
+  leases: readonly HostLease[],
   sessions: Sessions,
   cwd: string,
 ): Promise<void> {
-  const { seen: leases } = await readLeases(listHostsToLock(plan), sessions)
   const others = await Promise.all(
     leases.map(async ({ host, state, holder }) => {
       // Skip hosts that are still locked: that conflict is reported later, when the resumed run tries to lock them.

@@ -1,7 +1,6 @@
 import { checkHolds } from '../../plan/check.ts'
-import { factKey } from '../../plan/fact.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
-import { readLeases } from '../../run/leaseState.ts'
+import type { HostLease } from '../../run/leaseState.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import type { Sessions, World } from '../../run/world.ts'
 import { Quit } from '../terminal/exit.ts'
@@ -14,6 +13,7 @@ import { formatRunArgument, type StoredRun } from './runFolder.ts'
  */
 export async function requireNoRebuiltHost(
   run: StoredRun,
+  leases: readonly HostLease[],
   world: World,
   sessions: Sessions,
   cwd: string,
@@ -23,25 +23,21 @@ export async function requireNoRebuiltHost(
   const doneSteps = plan.steps.filter(({ id }) => steps.get(id)?.state === 'done')
   const remaining = plan.steps.filter(({ id }) => steps.get(id)?.state !== 'done')
   const neededHosts = listInvolvedHosts({ hosts: plan.hosts, steps: remaining, quorums: [] })
-  const { seen: leases } = await readLeases(
-    neededHosts.filter(host => !plan.without?.hosts.includes(host)),
-    sessions,
-  )
   // The run has locked each of its hosts, so a host that was never locked has a new disk.
-  const rebuilt = leases.filter(({ epoch }) => epoch === 0).map(({ host }) => host)
+  const rebuilt = leases
+    .filter(({ host, epoch }) => epoch === 0 && neededHosts.includes(host))
+    .map(({ host }) => host)
   const suspects = doneSteps.filter(({ host }) => rebuilt.includes(host))
   const { facts } = await readFactsFromHosts(
     suspects.flatMap(({ goal }) => goal),
     world,
     sessions,
   )
-  const undone = suspects.find(({ goal }) =>
-    goal.some(check => facts.has(factKey(check)) && !checkHolds(check, facts)),
-  )
+  const undone = suspects.find(({ goal }) => !goal.every(check => checkHolds(check, facts)))
   if (undone === undefined) return
   throw new Quit(
     'stale',
-    `${undone.host} has no record of run ${at.id} and seems to be reinstalled: the finished step ${undone.id} no longer holds`,
+    `${undone.host} has no record of run ${at.id} and seems to be reinstalled: there is no sign of the finished step ${undone.id}`,
     `nothing was changed. A new plan includes the work that was lost:\nnext: runbook resume ${formatRunArgument(at, cwd)} --replan`,
   )
 }
