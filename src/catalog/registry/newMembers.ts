@@ -22,6 +22,16 @@ export function listEarlierMembers(
   return listServersInBalancers(topology, facts, 'registry').filter(host => stateOf(host) === undefined)
 }
 
+/** Returns an earlier member whose marker a listed member sees in the storage. */
+function findMemberWithMarker(topology: Topology, spec: RegistrySpec, facts: Facts): HostName | undefined {
+  const target = toDirectlyAccessibleStorage(topology.storage)
+  return listEarlierMembers(topology, spec, facts).find(writer =>
+    spec.hosts.some(
+      host => target && checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, [writer]), facts),
+    ),
+  )
+}
+
 /** Builds the check that a new member has the storage of the earlier ones. A host without an NFS client cannot tell before the run. */
 export function buildSameStorageChecks(
   topology: Topology,
@@ -30,10 +40,10 @@ export function buildSameStorageChecks(
   host: HostName,
 ): readonly Check[] {
   const target = toDirectlyAccessibleStorage(topology.storage)
-  const earlier = listEarlierMembers(topology, spec, facts).slice(0, 1)
+  const writer = findMemberWithMarker(topology, spec, facts) ?? listEarlierMembers(topology, spec, facts)[0]
   const isAccepted = topology.accepts?.some(({ code }) => code === 'RB1057') === true
-  if (!target || earlier.length === 0 || isAccepted) return []
-  return [buildHostSeesMarkerFilesCheck(topology, target, host, earlier)]
+  if (!target || writer === undefined || isAccepted) return []
+  return [buildHostSeesMarkerFilesCheck(topology, target, host, [writer])]
 }
 
 export function findImagesOnEarlierMembers(
@@ -48,9 +58,7 @@ export function findImagesOnEarlierMembers(
     const listing = lookUpAnswer(storageMarkersQuery(topology, target, host), facts)
     return listing !== undefined && listing?.unreadable === undefined
   })
-  const seesMarker = (host: HostName): boolean =>
-    earlier.some(writer => checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, [writer]), facts))
-  if (readers.length === 0 || readers.some(seesMarker)) return []
+  if (readers.length === 0 || findMemberWithMarker(topology, spec, facts) !== undefined) return []
   const names = earlier.join(', ')
   const advice = earlier.some(host => spec.hosts.includes(host))
     ? `make ${names} reachable`
