@@ -4,8 +4,9 @@ import { forecastPlan } from '../../plan/preview.ts'
 import type { FactRef, HostName, Plan } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { getSwarmField } from '../docker/preflight.ts'
-import { readDtrMembership } from '../dtr/members.ts'
-import { dtrReplicaQuery, asDtrTopology } from '../dtr/queries.ts'
+import { isStoppedAndEmpty } from '../docker/stoppedEngine.ts'
+import { isDtrGone, readDtrMembership } from '../dtr/members.ts'
+import { asDtrTopology } from '../dtr/queries.ts'
 import { objectOrEmpty } from '../os/text.ts'
 import type { RecipeName } from '../recover/recipe.ts'
 import { registryMemberQuery, buildSeesTestImageCheck } from '../registry/facts.ts'
@@ -101,8 +102,9 @@ function findLostSwarmToRestore(
 function findLostUcpToRestore(topology: Topology, planWithFacts: PlanWithFacts): Loss | undefined {
   const { facts } = planWithFacts
   const swarmIds = listSwarmIds(topology, facts)
-  const isGone =
-    topology.ucp?.managers.every(host => lookUpAnswer(ucpNodeQuery(host), facts) === null) === true
+  const lacksUcp = (host: HostName): boolean =>
+    lookUpAnswer(ucpNodeQuery(host), facts) === null || isStoppedAndEmpty(topology, facts, host)
+  const isGone = topology.ucp?.managers.every(lacksUcp) === true
   if (swarmIds.length === 0 || !isGone || !wouldRunStepOfKind(planWithFacts, /^ucp\.install$/))
     return undefined
   return {
@@ -120,11 +122,7 @@ function findDtrLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | u
   const dtrTopology = asDtrTopology(topology)
   const swarmIds = listSwarmIds(topology, facts)
   if (!dtrTopology || swarmIds.length === 0) return undefined
-  const { database, installed } = readDtrMembership(dtrTopology, facts)
-  const allAnswered = dtrTopology.dtr.replicas.every(
-    replica => lookUpAnswer(dtrReplicaQuery(replica), facts) !== undefined,
-  )
-  if (!allAnswered || database !== 'silent' || installed.length > 0) return undefined
+  if (!isDtrGone(dtrTopology, readDtrMembership(dtrTopology, facts), facts)) return undefined
   if (!wouldRunStepOfKind(planWithFacts, /^dtr\.install$/)) return undefined
   return {
     recipe: 'dtr-total-loss',
@@ -167,7 +165,11 @@ function findPossiblyWipedRegistry(
   const findsTestImage = (host: HostName): boolean =>
     checkHolds(buildSeesTestImageCheck(topology, registry, host, host), planWithFacts.facts)
   if (registry.hosts.some(findsTestImage)) return undefined
-  return wouldRunStepOfKind(planWithFacts, /^(registry|backup)\./) ? registry : undefined
+  // The steps that a plan leaves out for an excluded host count too: an older plan that is resumed may have them.
+  const leavesOutSteps = planWithFacts.plan.without?.left.some(({ step }) => step.startsWith('registry.'))
+  return leavesOutSteps === true || wouldRunStepOfKind(planWithFacts, /^(registry|backup)\./)
+    ? registry
+    : undefined
 }
 
 function findImageLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | undefined {

@@ -81,3 +81,12 @@ export function findPossibleSwarmMembersWithDockerStopped(
     return mayBeSwarmMember ? [{ ...dataFolder, host }] : []
   })
 }
+
+/** True if the host's Docker Engine is off, and its disk shows neither a swarm nor containers of UCP or DTR. */
+export function isStoppedAndEmpty(topology: Topology, facts: Facts, host: HostName): boolean {
+  if (lookUpAnswer(engineQuery(topology, host), facts)?.running !== false) return false
+  const dataFolder = lookUpAnswer(stoppedEngineQuery(host), facts)
+  return (
+    dataFolder?.readable === true && !dataFolder.member && Object.keys(dataFolder.containers).length === 0
+  )
+}

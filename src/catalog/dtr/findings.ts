@@ -8,7 +8,7 @@ import { engineQuery } from '../docker/preflight.ts'
 import { clockFact } from '../os/facts.ts'
 import { downgradeAcceptedFindings } from '../accept.ts'
 import { findNewestDtrBackupOfThisSwarm } from '../backup/freshness.ts'
-import { readDtrMembership } from './members.ts'
+import { isDtrGone, readDtrMembership } from './members.ts'
 import { checkClockSkew } from './clockFindings.ts'
 import { type DtrChanges, computeDtrChanges, isImageCopyConfirmed } from './changes.ts'
 import { queryStorageCopyComparison } from './copyComparison.ts'
@@ -116,14 +116,12 @@ export function listDtrFindings(topology: Topology, facts: Facts): readonly Find
  * Applying the playbook would install an empty DTR, and the backup cannot be restored over an installed DTR.
  */
 function checkLostRegistryBackup(
-  { topology, dtr }: DtrTopology,
+  dtrTopology: DtrTopology,
   { membership }: DtrChanges,
   facts: Facts,
 ): readonly Finding[] {
-  const allHostsAnswered = dtr.replicas.every(
-    replica => lookUpAnswer(dtrReplicaQuery(replica), facts) !== undefined,
-  )
-  if (!allHostsAnswered || membership.database !== 'silent' || membership.installed.length > 0) return []
+  const { topology } = dtrTopology
+  if (!isDtrGone(dtrTopology, membership, facts)) return []
   const backupSet = topology.backup && findNewestDtrBackupOfThisSwarm(topology, facts)
   if (backupSet === undefined) return []
   return [

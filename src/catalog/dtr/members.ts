@@ -5,6 +5,7 @@ import type { HostName } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { engineQuery } from '../docker/preflight.ts'
+import { isStoppedAndEmpty } from '../docker/stoppedEngine.ts'
 import { buildUcpHealthyCheck } from '../ucp/cluster.ts'
 import { isMemberHealthy, type MemberStatus } from './clusterStatus.ts'
 import type { ReplicaContainers } from './containers.ts'
@@ -178,6 +179,16 @@ function classifyDtrReplicaState(
   if (!hasContainers && hostAnswered) return 'ghost'
   if (hasContainers && !onHost.running) return 'stopped'
   return isMemberHealthy(reported) ? 'healthy' : 'failed'
+}
+
+/** True if no host has a replica, and that is known of each host that the playbook names for one. */
+export function isDtrGone({ topology }: DtrTopology, membership: DtrMembership, facts: Facts): boolean {
+  const { database, installed, unreadableHosts } = membership
+  return (
+    database === 'silent' &&
+    installed.length === 0 &&
+    unreadableHosts.every(host => isStoppedAndEmpty(topology, facts, host))
+  )
 }
 
 /** Returns the replicas that have containers on a host, but that the playbook does not list. */

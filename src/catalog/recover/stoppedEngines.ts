@@ -40,8 +40,12 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
   const databaseState = dtrTopology && readDtrMembership(dtrTopology, facts).database
   const swarmHostnames = listSwarmNodes(spec, facts).map(node => node.hostname)
   const stoppedSwarmHosts = stoppedHosts.filter(({ host }) => swarmHostnames.includes(host))
+  // Only a running engine shows whether a replica without containers has left its data in volumes.
+  const mayHoldLastVolumes = (host: HostName): boolean =>
+    databaseState === 'silent' && topology.dtr?.replicas.some(replica => replica.host === host) === true
   const mayHoldReplica = stoppedSwarmHosts.some(
-    engine => !engine.readable || findReplicasOnStoppedHost(engine).length > 0,
+    engine =>
+      !engine.readable || findReplicasOnStoppedHost(engine).length > 0 || mayHoldLastVolumes(engine.host),
   )
   return databaseState !== undefined && databaseState !== 'listed' && mayHoldReplica ? stoppedSwarmHosts : []
 }

@@ -1,4 +1,5 @@
 import { products } from '../../catalog/index.ts'
+import type { Finding } from '../../plan/finding.ts'
 import { loadValidPlaybook } from '../reach/load.ts'
 import { getWithoutAndOnlyFlagValues } from '../reach/onlyFlag.ts'
 import { readHosts } from '../reach/readHosts.ts'
@@ -6,6 +7,8 @@ import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { replayJournal } from './openCommands.ts'
 import { formatRunArgument, type StoredRun } from './runFolder.ts'
+
+const isStorageMoveError = ({ code, severity }: Finding): boolean => code === 'RB1057' && severity === 'error'
 
 /**
  * Refuses to resume a run if the open-source registry has lost its images and a backup still has them. The user should
@@ -34,6 +37,12 @@ export async function requireImagesNotLost(run: StoredRun, io: Io): Promise<void
   if (!playbook?.topology.registry || !playbook.topology.backup) return
   const { seen, sessions } = await readHosts(playbook, products, 'look', io)
   await sessions.closeAll()
+  if (playbook.digest !== origin.inputs?.playbook && seen.findings.some(isStorageMoveError))
+    throw new Quit(
+      'refused',
+      `the storage in ${origin.named} was changed after run ${at.id} began, so runbook cannot tell whether the storage of that run still has its images`,
+      "nothing was changed. Put the previous 'storage' setting back, then resume",
+    )
   const { recipe, finding, next = '' } = seen.restorable ?? {}
   if (recipe !== 'registry-total-loss' || !finding) return
   throw new Quit(
