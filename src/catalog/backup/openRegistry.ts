@@ -9,7 +9,7 @@ import { registryMemberQuery } from '../registry/facts.ts'
 import { runningQuery } from '../registry/running.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { backupPages, restorePages } from './pages.ts'
-import type { BackupSet } from './set.ts'
+import { type BackupSet, nameStorage } from './set.ts'
 
 const createFinding = createFindingFactory([...backupPages, ...restorePages])
 
@@ -57,7 +57,7 @@ export function planRegistryBackup(topology: Topology, facts: Facts): RegistryBa
     description: {
       host,
       externalUrl: spec.externalUrl,
-      storage: storage.kind === 'nfs' ? storage.url : storage.kind === 'path' ? storage.path : storage.kind,
+      storage: nameStorage(storage),
       version: stateOf(host)?.version ?? '',
     },
   }

@@ -105,6 +105,13 @@ export const restorePages: readonly RulePage[] = [
     fix: 'Let the restore bring back swarm and UCP. Then follow the advice of `runbook status FILE`.',
   },
   {
+    code: 'RB0552',
+    severity: 'warning',
+    title: 'The backup was made of another storage than the playbook names',
+    why: 'The restore fills the storage in the playbook with the images of the backup. If the earlier storage has survived, it also has the images that were pushed since.',
+    fix: 'If the earlier storage is gone, go on. Otherwise name it under `storage` and run `runbook apply FILE`.',
+  },
+  {
     code: 'RB0535',
     title: 'The image snapshot is not restored, because the registry still exists',
     severity: 'warning',

@@ -1,6 +1,6 @@
 import type { StorageSettings } from '../dtr/settings.ts'
 import type { ArchiveCriteria } from '../../plan/step.ts'
-import type { BackupSpec } from '../../playbook/topology.ts'
+import type { BackupSpec, StorageSpec } from '../../playbook/topology.ts'
 
 /** The parts of a backup set, in the order in which they are created. */
 const partNames = ['papers', 'swarm', 'ucp', 'dtr', 'images'] as const
@@ -41,6 +41,11 @@ export interface BackupSet {
 export function clusterIdentityOf({ swarm, registry }: BackupSet): string {
   if (swarm.clusterId !== '') return swarm.clusterId
   return registry ? `${registry.externalUrl} ${registry.storage}` : ''
+}
+
+/** Returns the name under which a backup of the open-source registry records its storage. */
+export function nameStorage(storage: StorageSpec): string {
+  return storage.kind === 'nfs' ? storage.url : storage.kind === 'path' ? storage.path : storage.kind
 }
 
 export function substituteSetName(command: readonly string[], setName: string): readonly string[] {

@@ -12,7 +12,7 @@ import { getClusterSpec } from '../../swarm/clusterSpec.ts'
 import { storedImagesFact } from '../facts.ts'
 import { RESTORE_OPEN_IMAGES } from '../openScripts.ts'
 import { createFinding } from '../restoreFindings.ts'
-import { substituteSetName } from '../set.ts'
+import { nameStorage, substituteSetName } from '../set.ts'
 import {
   buildFetchArchiveOp,
   type RestoreSource,
@@ -93,6 +93,11 @@ export function checkRegistryRestore(
     const message = `the registry still exists, so its images are kept and snapshot ${set} is not restored`
     const help = `restoring the snapshot would delete the images pushed since; to do it anyway, run on ${images.host}: ${substituteSetName(images.restore, source.set.set).join(' ')}`
     return [createFinding('RB0535', ['registry'], message, help)]
+  }
+  if (registry.storage !== nameStorage(topology.storage)) {
+    const message = `set ${set} was made of ${registry.storage}, but the playbook names ${nameStorage(topology.storage)}`
+    const help = `if ${registry.storage} still exists, it may have newer images: name it in the playbook instead of restoring`
+    return [createFinding('RB0552', ['storage'], message, help)]
   }
   return []
 }
