@@ -18,7 +18,7 @@ import {
   type PlanRequest,
 } from '../../workflow/planAndRun.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
-import { type SetSummary, listBackupSummaries } from '../../workflow/reach/store/sets.ts'
+import { type SetSummary, listBackupSummaries, readBackupSummary } from '../../workflow/reach/store/sets.ts'
 import { confirmPlan } from '../../workflow/terminal/consent.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
@@ -40,7 +40,7 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   requireValidParallelFlagAndSafeCiJob(args, io)
   const playbook = await loadValidPlaybook(args.file, io)
   requireBackupSpec(playbook)
-  const setName = args.set ?? generateSetName(io.clock.now())
+  const setName = await chooseSetName(args, io)
   if (!/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/.test(setName))
     throw new Quit(
       'usage',
@@ -65,6 +65,20 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
     throw createBackupNameTakenError(setName, 'was made before, according to the hosts')
   await pruneBackups(args.file, setName, io)
   return code
+}
+
+/** A new plan for an interrupted backup goes on with its set. If that set is complete, it is kept and another is made. */
+async function chooseSetName({ set, file, continues }: BackupArgs, io: Io): Promise<string> {
+  if (set === undefined || continues === undefined) return set ?? generateSetName(io.clock.now())
+  const { store, sessions } = await openBackups(file, io)
+  try {
+    const { missing } = await quitOnStoreError(readBackupSummary(store, set))
+    if (missing.length > 0) return set
+    io.err(`set ${set} is complete and stays as it is; this plan makes a new set\n`)
+    return generateSetName(io.clock.now())
+  } finally {
+    await sessions.closeAll()
+  }
 }
 
 /** Returns a backup name like '20261122T223000Z-1c07'. The random suffix avoids name clashes between clusters. */
