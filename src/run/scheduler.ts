@@ -91,12 +91,15 @@ export class Scheduler {
           await Promise.race(runningSteps())
           continue
         }
-        // Before giving up on steps that would break a quorum, check once whether the missing members are back.
-        const voters = listChecksOfQuorumsAtRisk(this.plan, held)
-        if (this.hasRecounted || cache.isFresh(voters))
+        // Before giving up on steps that would break a quorum, check once whether the missing members are back, or the work is done.
+        const checks = [
+          ...listChecksOfQuorumsAtRisk(this.plan, held),
+          ...held.flatMap(({ step }) => this.waiting.get(step)?.goal ?? []),
+        ]
+        if (this.hasRecounted || cache.isFresh(checks))
           return { unstartedCount: this.waiting.size + this.droppedCount, held }
         this.hasRecounted = true
-        await cache.ask(voters)
+        await cache.ask(checks)
       }
     } finally {
       await Promise.allSettled(runningSteps())
