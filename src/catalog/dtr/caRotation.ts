@@ -3,7 +3,7 @@ import type { HostName } from '../../plan/step.ts'
 import { swarmMembersFact } from '../docker/swarmFacts.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
 import { findNodesToRemove } from '../ucp/nodesToRemove.ts'
-import { findManagersWhoseCaDiffersFromPlaybook, isUcpOnHost } from '../ucp/plays/recertify.ts'
+import { findManagersAwaitingNewCa, isUcpOnHost } from '../ucp/plays/recertify.ts'
 import { queryUcpManagerUsedForDtrLogins, chooseHealthyManager, type DtrTopology } from './queries.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 
@@ -36,7 +36,7 @@ export function planCaRotation(
   facts: Facts,
 ): CaRotationOrder | CaRotationRefusal | undefined {
   const { ucp } = dtrTopology
-  const outdatedManagers = findManagersWhoseCaDiffersFromPlaybook(ucp, facts)
+  const outdatedManagers = findManagersAwaitingNewCa(ucp, facts)
   if (outdatedManagers.length === 0) return undefined
   const answer = lookUpAnswer(queryUcpManagerUsedForDtrLogins(dtrTopology, viaReplica), facts)
   if (answer === undefined)

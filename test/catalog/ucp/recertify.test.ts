@@ -11,7 +11,7 @@ import {
   READ_CERTIFICATE_SCRIPT,
   ownCertificateFact,
 } from '../../../src/catalog/ucp/ownCertificate.ts'
-import { findManagersWhoseCaDiffersFromPlaybook } from '../../../src/catalog/ucp/plays/recertify.ts'
+import { findManagersAwaitingNewCa } from '../../../src/catalog/ucp/plays/recertify.ts'
 import { checkUcp } from '../../../src/catalog/ucp/preflight.ts'
 import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
 import { factKey } from '../../../src/plan/fact.ts'
@@ -104,11 +104,7 @@ describe('a new certificate of the same authority', () => {
     const simulation = await standing(wearing('old'))
     const made = async (topology: Topology): Promise<readonly (string | undefined)[]> => {
       const facts = await look(topology, stage(topology, structuredClone(simulation)))
-      expect(findManagersWhoseCaDiffersFromPlaybook(topology.ucp ?? expect.fail(), facts)).toEqual([
-        'm1',
-        'm2',
-        'm3',
-      ])
+      expect(findManagersAwaitingNewCa(topology.ucp ?? expect.fail(), facts)).toEqual(['m1', 'm2', 'm3'])
       return planOf(topology, facts)
         .steps.filter(step => step.kind === 'ucp.recertify')
         .map(step => step.host)
@@ -123,7 +119,7 @@ describe('a new certificate of the same authority', () => {
     const exit = { code: 3, stdout: '', stderr: 'there is no openssl on this host\n' }
     expect(ownCertificateFact.parse(exit, undefined)).toBeUndefined()
     const facts = new Map([[factKey({ fact: 'ucp.node', host: 'm1' }), { version: '3.2.6', image: '' }]])
-    expect(findManagersWhoseCaDiffersFromPlaybook(wearing('new').ucp ?? expect.fail(), facts)).toEqual([])
+    expect(findManagersAwaitingNewCa(wearing('new').ucp ?? expect.fail(), facts)).toEqual([])
   })
 })
 

@@ -25,13 +25,17 @@ export function isUcpOnHost(facts: Facts, host: HostName): boolean {
   return getUcpVersion(host, facts) !== undefined
 }
 
-export function findManagersWhoseCaDiffersFromPlaybook(ucp: UcpSpec, facts: Facts): readonly HostName[] {
+/**
+ * While UCP moves to another CA, returns the managers that do not serve the playbook's certificate yet. After an interrupted
+ * step, a manager may have the new CA's file and still serve the old certificate.
+ */
+export function findManagersAwaitingNewCa(ucp: UcpSpec, facts: Facts): readonly HostName[] {
   const { certificates } = ucp
   if (!certificates) return []
-  return ucp.managers.filter(host => {
-    const ca = lookUpAnswer(ownCertificateQuery(ucp, host), facts)?.ca
-    return isUcpOnHost(facts, host) && ca !== undefined && ca !== certificates.ca.sha256
-  })
+  const getCa = (host: HostName) => lookUpAnswer(ownCertificateQuery(ucp, host), facts)?.ca
+  const managers = ucp.managers.filter(host => isUcpOnHost(facts, host) && getCa(host) !== undefined)
+  if (managers.every(host => getCa(host) === certificates.ca.sha256)) return []
+  return managers.filter(host => !checkHolds(buildCertificateServedCheck(ucp, certificates, host), facts))
 }
 
 /**
@@ -47,11 +51,7 @@ export function buildReplaceCertificateSteps(
 ): readonly Step[] {
   const { certificates } = ucp
   if (!certificates || !isUcpInstalled(ucp, facts)) return []
-  if (
-    (topology.dtr?.replicas.length ?? 0) > 0 &&
-    findManagersWhoseCaDiffersFromPlaybook(ucp, facts).length > 0
-  )
-    return []
+  if ((topology.dtr?.replicas.length ?? 0) > 0 && findManagersAwaitingNewCa(ucp, facts).length > 0) return []
   const steps = ucp.managers
     .filter(host => isUcpOnHost(facts, host))
     .map(host => buildReplaceCertificateStep(topology, ucp, certificates, facts, host, []))
