@@ -1,9 +1,14 @@
-import type { Facts } from '../../plan/fact.ts'
+import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listKnownManagers } from '../docker/peers.ts'
-import { findManagersWithQuorum, getSwarmNodeOutageState, getSwarmField } from '../docker/preflight.ts'
+import {
+  engineQuery,
+  findManagersWithQuorum,
+  getSwarmNodeOutageState,
+  getSwarmField,
+} from '../docker/preflight.ts'
 import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { type ClusterSpec, getClusterSectionName, getClusterSpec } from './clusterSpec.ts'
 import { holdsNoSwarmState } from './orphans.ts'
@@ -39,7 +44,7 @@ export function checkSwarmOutages(topology: Topology, facts: Facts): readonly Fi
   })
 }
 
-/** Reports a swarm that can never elect a leader again, because at least half of its managers will not come back. */
+/** Reports a swarm that cannot elect a leader, because at least half of its managers were rebuilt or cannot be asked. */
 export function checkQuorumCanReturn(
   topology: Topology,
   spec: ClusterSpec,
@@ -49,14 +54,27 @@ export function checkQuorumCanReturn(
   if (!hasSurvivor || findManagersWithQuorum(spec.managers, facts).length > 0) return []
   const peers = listKnownManagers(topology, facts)
   const gone = peers.filter(host => holdsNoSwarmState(topology, facts, host))
-  if (gone.length === 0 || gone.length < peers.length / 2) return []
+  const silent = peers.filter(
+    host => spec.managers.includes(host) && lookUpAnswer(engineQuery(topology, host), facts) === undefined,
+  )
+  const isMinorityLeft = (missing: readonly HostName[]): boolean =>
+    missing.length > 0 && missing.length >= peers.length / 2
+  if (!isMinorityLeft([...gone, ...silent])) return []
+  const describe = (hosts: readonly HostName[]): string =>
+    `${hosts.length} of its ${peers.length} managers (${hosts.toSorted().join(', ')})`
+  const recover =
+    'run `runbook recover FILE`: it names the recovery procedure that rebuilds the swarm from a surviving manager'
   return [
     {
       code: 'RB0809',
       severity: 'error',
-      message: `the swarm cannot regain its quorum: ${gone.length} of its ${peers.length} managers (${gone.sort().join(', ')}) were rebuilt`,
+      message: isMinorityLeft(gone)
+        ? `the swarm cannot regain its quorum: ${describe(gone)} were rebuilt`
+        : `the swarm cannot elect a leader without ${describe(silent)}`,
       path: [getClusterSectionName(topology), 'managers'],
-      help: 'run `runbook recover FILE`: it names the recovery procedure that rebuilds the swarm from a surviving manager',
+      help: isMinorityLeft(gone)
+        ? recover
+        : `bring back ${silent.join(', ')}. If that is impossible, ${recover}`,
     },
   ]
 }

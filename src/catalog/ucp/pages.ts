@@ -7,8 +7,8 @@ export const ucpFindingPages: readonly RulePage[] = [
     code: 'RB0809',
     title: 'The swarm has lost its quorum, and too few managers are left to regain it',
     severity: 'error',
-    why: "At least half of the swarm's managers are gone for good: they were rebuilt, or they are stopped and were removed from the playbook. The remaining managers cannot elect a leader, and no node can join a swarm without a leader.",
-    fix: 'Run `runbook recover FILE`. It names the recipe that rebuilds the swarm from a surviving manager.',
+    why: "At least half of the swarm's managers are missing: they were rebuilt, are unreachable or left out, or are stopped and were removed from the playbook. The remaining managers cannot elect a leader, and no node can join a swarm without a leader.",
+    fix: 'Bring back the managers that still exist. If that is not enough, run `runbook recover FILE`. It names the recipe that rebuilds the swarm from a surviving manager.',
   },
   {
     code: 'RB0810',
