@@ -42,7 +42,7 @@ function findOrphanedMarkers(
 
 export function reportOrphanedMarkers(topology: Topology, facts: Facts): readonly Finding[] {
   return findOrphanedMarkers(topology, facts).map(({ host, step, run }) => {
-    const message = `'${step.replace('@', "' on ")} has been pending since run ${run}, but the playbook no longer has an onChange step of that name`
+    const message = `'${step.replace('@', "' on ")} has been pending since run ${run}, but the playbook no longer has an onChange step of that name there`
     return { ...stepFinding('RB0918', ['steps'], message, 'restart the affected service yourself'), host }
   })
 }

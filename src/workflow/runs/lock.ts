@@ -206,7 +206,11 @@ function suggestHowToUnlockHost({ host, state, holder }: HostLease): string {
     return 'a `runbook exec` was killed while it held the lock: check that its command has ended on the host, then runbook lock break FILE --reason WHY'
   if (holder?.drill === true)
     return `that drill is unfinished. Run one of: runbook drill resume ${runId} | runbook drill stop FILE, then runbook lock break FILE --reason WHY`
-  return `that run is unfinished. Run one of: runbook resume ${runId} | runbook resume --from-host ${host} FILE | runbook rollback ${runId} | runbook abandon ${runId}`
+  const fetch = `runbook resume --from-host ${host} FILE`
+  const giveUp = `runbook rollback ${runId} | runbook abandon ${runId}`
+  return holder?.from === hostname()
+    ? `that run is unfinished. Run one of: runbook resume ${runId} | ${fetch} | ${giveUp}`
+    : `that run is unfinished, and began on another machine. Run ${fetch}, or on that machine one of: runbook resume ${runId} | ${giveUp}`
 }
 
 /** Describes a host's lease in one line. The fields come from the host, so control characters are removed. */

@@ -183,7 +183,9 @@ export function loadRun(runsDir: string, id: string | undefined): StoredRun {
     throw new Quit(
       'usage',
       `there is no run '${chosen}' in ${runsDir}`,
-      recentIds === '' ? undefined : `runs, the newest first: ${recentIds}`,
+      recentIds === ''
+        ? 'if the run began on another machine, fetch it from a host: runbook resume --from-host HOST FILE'
+        : `runs, the newest first: ${recentIds}`,
     )
   }
   const plan = readJsonOfFormat(join(runFolder.folder, 'plan.json'), 'runbook.plan/1') as Plan

@@ -194,7 +194,7 @@ describe('onChange', () => {
         code: 'RB0918',
         host: 'm1',
         message:
-          "'time-service' on m1 has been pending since run R7, but the playbook no longer has an onChange step of that name",
+          "'time-service' on m1 has been pending since run R7, but the playbook no longer has an onChange step of that name there",
       },
     ])
     expect(lines(plan, facts)).toEqual(["+ Forget that 'time-service@m1' was owed"])
