@@ -1,4 +1,5 @@
 import type { Simulation, CommandModel, PendingCommand } from '../../twin/simulation.ts'
+import { getSimulatedDtr } from '../dtr/simulatedState.ts'
 import type { Exit } from '../../plan/fact.ts'
 import { exit, exitWithLines } from '../os/model.ts'
 import { getOsState } from '../os/bareHost.ts'
@@ -83,7 +84,8 @@ function simulateReadDockerDataFolder(simulation: Simulation, host: string): Exi
     if (!UCP_OR_DTR_CONTAINER.test(name)) continue
     const dtrVersion = labels['com.docker.dtr.version']
     const taggedImage = dtrVersion === undefined ? image : image.replace(/[^:]*$/, dtrVersion)
-    lines.push(`container ${name} ${taggedImage} `)
+    const port = getSimulatedDtr(simulation)?.members[name.replace('dtr-nginx-', '')]?.httpsPort ?? ''
+    lines.push(`container ${name} ${taggedImage} ${port}`)
   }
   return exitWithLines([...lines, 'end'])
 }

@@ -3,6 +3,7 @@ import type { Simulation } from '../../twin/simulation.ts'
 import { listBalancersReachableByClients } from '../loadBalancer/address/state.ts'
 import { listUpServers } from '../loadBalancer/model.ts'
 import { findRunningBalancer, getSimulatedBalancer } from '../loadBalancer/state.ts'
+import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { getSimulatedStore } from '../storage/state.ts'
 import { registryPaths } from './paths.ts'
@@ -44,12 +45,15 @@ function listRegistryHostsReachableByClients(simulation: Simulation): readonly s
     host => listUpServers(simulation, host, 'registry') !== undefined,
   )
   const balancers = hosts.filter(host => getSimulatedBalancer(simulation, host))
-  // NGINX has no health checks, so a client that reaches NGINX may be sent to any registry host.
+  // NGINX has no health checks, so a client that reaches NGINX may be sent to any server in its configuration.
   // Count only the load balancers that clients reach, since a former one may still be running HAProxy.
-  const reachesNginx = listBalancersReachableByClients(simulation, balancers).some(
-    host => findRunningBalancer(simulation, host)?.kind === 'nginx',
-  )
-  if (balancersWithHealthChecks.length === 0 || reachesNginx) return hosts
+  const nginxConfigs = listBalancersReachableByClients(simulation, balancers).flatMap(host => {
+    const balancer = findRunningBalancer(simulation, host)
+    return balancer?.kind === 'nginx' ? balancer.config : []
+  })
+  const words = new Set(nginxConfigs.join(' ').split(/:\d+\s|[\s[\]]/))
+  if (nginxConfigs.length > 0) return hosts.filter(host => words.has(getOsState(simulation, host).address))
+  if (balancersWithHealthChecks.length === 0) return hosts
   return balancersWithHealthChecks
     .filter(balancer => simulation.hosts[balancer]?.up === true)
     .flatMap(balancer => listUpServers(simulation, balancer, 'registry') ?? [])
