@@ -10,10 +10,11 @@ interface Request {
   readonly act: (site: Site, ...groups: string[]) => boolean
 }
 
-/** Edits the playbook, unless an edit that was never accepted is to be taken back first. */
+/** Edits the playbook, unless an edit that was never accepted is to be taken back first. Nobody takes back an edit that was asked for. */
 function editAccepted(site: Site, key: string, value: unknown): boolean {
   if (JSON.stringify(site.playbook) !== JSON.stringify(site.acceptedPlaybook)) return false
   savePlaybook(site, withKey(site.playbook, key, value))
+  site.acceptedPlaybook = site.playbook
   return true
 }
 
@@ -41,6 +42,13 @@ const requests: readonly Request[] = [
     },
   },
   {
+    answer: 'does without a certificate that lacks a name',
+    pattern: /^  the certificate is not for .*?, but for DNS:(ucp|dtr)\./gm,
+    act: (site, product) =>
+      site.playbook[product as 'ucp' | 'dtr']?.certificates !== undefined &&
+      editAccepted(site, `${product}.certificates`, null),
+  },
+  {
     answer: 'clears a locked swarm off a removed node',
     pattern: /host (\w+) has swarm data that is locked/g,
     act: (site, host) => isOutsideWorkingSwarm(site, host) && forceLeave(site, host),
@@ -56,9 +64,7 @@ const requests: readonly Request[] = [
     act(site, release, version) {
       const docker = { version, install: { manager: 'apt', packages: [`docker.io=${release}`] } }
       const isNewer = Number(version) > Number(site.playbook.docker?.version)
-      if (!isNewer || !editAccepted(site, 'docker', docker)) return false
-      site.acceptedPlaybook = site.playbook
-      return true
+      return isNewer && editAccepted(site, 'docker', docker)
     },
   },
   {
@@ -97,12 +103,8 @@ const requests: readonly Request[] = [
   {
     answer: 'lists a former member again',
     pattern: /keep one of (\w+)[\w, ]* under 'registry\.hosts'/g,
-    act(site, host) {
-      if (!editAccepted(site, 'registry.hosts', [host, ...(site.playbook.registry?.hosts ?? [])]))
-        return false
-      site.acceptedPlaybook = site.playbook
-      return true
-    },
+    act: (site, host) =>
+      editAccepted(site, 'registry.hosts', [host, ...(site.playbook.registry?.hosts ?? [])]),
   },
   {
     answer: 'takes back a refused edit',
@@ -134,4 +136,11 @@ export function answerByHand(site: Site, text: string): string | undefined {
   return requests.find(({ pattern, act }) =>
     [...text.matchAll(pattern)].some(([, ...groups]) => act(site, ...groups)),
   )?.answer
+}
+
+/** Does the work of the `onChange` step in steps.yml, as RB0918 asks when the host no longer has that step. */
+export function loadReleaseByHand({ simulation }: Site, host: string): void {
+  const { files = {} } = simulation.hosts[host] ?? {}
+  const release = files['/etc/app/release']
+  if (release) files['/etc/app/loaded'] = { ...release }
 }

@@ -97,6 +97,22 @@ export function listDataInNewestBackup(site: Site): readonly string[] {
   return site.backedUp[newest ?? ''] ?? []
 }
 
+/** Lists the files of complete backup sets that no longer have their checksums. */
+export function listDamagedBackupFiles(): readonly string[] {
+  return listSets().flatMap(set => {
+    const read = (name: string): Buffer => readFileSync(join(backupsFolder, set, name))
+    if (!existsSync(join(backupsFolder, set, 'SHA256SUMS'))) return []
+    const lines = [
+      ...read('SHA256SUMS')
+        .toString()
+        .matchAll(/^(\w+) +(.+)$/gm),
+    ]
+    return lines.flatMap(([, sum, name = '']) =>
+      createHash('sha256').update(read(name)).digest('hex') === sum ? [] : name,
+    )
+  })
+}
+
 /** After the loss of all copies, only the data in the newest complete backup can come back. */
 export function forgetDataSinceBackup(site: Site): void {
   site.acknowledged = [...listDataInNewestBackup(site)]
@@ -126,10 +142,11 @@ export function fitPlaybookToBackup(site: Site, name: string): boolean {
   return true
 }
 
-/** True if the playbook names another storage, and no host is left that knows the open registry's old one. */
+/** True if the playbook names another storage, and no member is left that knows the open registry's old one. */
 export function isStorageForgotten({ simulation, playbook, acceptedPlaybook }: Site): boolean {
   const isMoved = playbook.registry !== undefined && playbook.storage?.url !== acceptedPlaybook.storage?.url
-  return isMoved && Object.values(simulation.hosts).every(({ state }) => state['registry'] === undefined)
+  const members = [playbook, acceptedPlaybook].flatMap(({ registry }) => registry?.hosts ?? [])
+  return isMoved && members.every(host => simulation.hosts[host]?.state['registry'] === undefined)
 }
 
 /** True if a swarm works, and the host is not one of its nodes. */

@@ -102,10 +102,7 @@ export class Hosts {
       const session: Session = {
         ...twin,
         probe: (lines, options) => {
-          this.witness.checkSecrets(
-            'a command line',
-            lines.flatMap(({ argv }) => argv.slice(3)),
-          )
+          this.witness.checkCommandLine(lines.flatMap(({ argv }) => argv.slice(3)))
           return send(twin.probe(lines, options))
         },
         exec: (line, options) => {
@@ -114,7 +111,7 @@ export class Hosts {
             !options.attachOnly &&
             this.site.simulation.hosts[name]?.jobs[options.job] === undefined
           ) {
-            this.witness.checkSecrets('a command line', line.argv)
+            this.witness.checkCommandLine(line.argv)
             this.starting = { line, job: hooks.onJob(options.job), mishap: hooks.beforeEffect() }
           }
           return send(twin.exec(line, options))

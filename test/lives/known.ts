@@ -170,4 +170,22 @@ export const knownLives: { readonly [promise: string]: string } = {
     'swarm-ha: power-off m1; power-off m2; follow-advice; power-on m1; power-on m2; power-off w1; power-off w2; power-off m3; follow-advice',
   'nobody waits for a started replica on a port that it does not have yet':
     'dtr-ha: set dtr.replicas.1.httpsPort 4443; stop-replica d1; stop-replica d2',
+  'no empty DTR is installed because one of its hosts has Docker off':
+    'dtr-ha: wipe-replica d1; wipe-replica d2; wipe-replica d3; stop d3 docker',
+  'no empty DTR is installed because a rebuilt host has Docker off':
+    'dtr-ha: replace-disk d3; next-run killed 3 0; apply; wipe-replica d1; wipe-replica d2; stop d3 docker',
+  'the twin sends clients of NGINX only to its servers':
+    'registry-ha: set loadBalancer.kind "nginx"; set registry.hosts ["r1","r2"]; rotate REGISTRY_SECRET',
+  'a resume without a host does not hide that the storage was wiped':
+    'registry-ha: power-off r1; next-run host-dies 11 0; rotate ALICE_PASSWORD; follow-advice; lose-storage',
+  'a new plan for a backup does not overwrite the set that is complete':
+    'dtr-ha: next-run killed 17 0; backup create; replace-disk m1',
+  'a locked apply advises fetching a run that began on another machine':
+    'registry-ha: replace-disk r3; set registry.hosts ["r1","r2"]; follow-advice; storage-full; next-run controller-lost 0 8; set registry.uid 5001; follow-advice',
+  'DTR is not pointed at a manager whose new certificate is half installed':
+    'dtr-ha: next-run fails 12 0; wipe-replica d2; set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply --prune',
+  'an edited storage does not hide from a resume that the old one was wiped':
+    'registry-ha: next-run host-dies 17 0; lose-storage; follow-advice; power-on r1; set storage.url "nfs://198.51.100.41/export/registry"; lose-storage',
+  'no UCP is installed on a removed manager while the swarm has no leader':
+    'dtr-ha: power-off m1; follow-advice; power-on m1; power-off m3; apply --without m3',
 }

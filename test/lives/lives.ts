@@ -22,6 +22,7 @@ const { values } = parseArgs({
     replay: { type: 'string', multiple: true },
     screens: { type: 'boolean' },
     'no-shrink': { type: 'boolean' },
+    'shrink-seconds': { type: 'string', default: 'Infinity' },
     'cpu-seconds': { type: 'string', default: 'Infinity' },
     until: { type: 'string' },
     /** Read by rewrite.mjs. */
@@ -38,6 +39,7 @@ const counts: Counts = {}
 const count = (name: string, by = 1): void => void (counts[name] = (counts[name] ?? 0) + by)
 const faultsSeen = new Set<string>()
 const jobs = Number(values.jobs)
+const LIVES_PER_PROGRESS_LINE = 50
 
 function getCpuSeconds(): number {
   const { user, system } = process.cpuUsage()
@@ -74,9 +76,9 @@ function printStory({ events, screens, firstScreens }: Life): void {
 }
 
 /** Describes a command that failed after five minutes or more, although nothing went wrong while it ran. */
-function describeWaitInVain({ code, seconds, hadMishap, text }: Screen): readonly string[] {
-  if (code !== exits.failed || seconds < 300 || hadMishap) return []
-  return [`after ${seconds} s ${/^failed: .*/m.exec(text)?.[0] ?? 'a command failed'}`]
+function describeWaitInVain({ code, seconds, hadMishap, text }: Screen): string | undefined {
+  if (code !== exits.failed || seconds < 300 || hadMishap) return undefined
+  return `after ${seconds} s ${/^failed: .*/m.exec(text)?.[0] ?? 'a command failed'}`
 }
 
 /** Most faults need only the events since the cluster was last well, or those and the edits that were applied before. */
@@ -94,28 +96,44 @@ async function record(life: Life, label: string): Promise<void> {
   count('commands', life.screens.length)
   count('mishaps', life.mishaps)
   for (const answer of life.answered) count(`times a person ${answer}`)
-  for (const wait of life.screens.flatMap(describeWaitInVain)) {
+  for (const [index, screen] of life.screens.entries()) {
+    const wait = describeWaitInVain(screen)
+    if (wait === undefined) continue
     // A known life may stand for such a wait.
     count(label.startsWith('"') ? 'wrong' : 'long waits in vain')
     console.log(`slow ${kind.name} ${label}: ${wait}`)
+    const events = life.events.slice(0, life.firstScreens.findLastIndex(first => first <= index) + 1)
+    if (values.screens)
+      console.log(`  events: ${events.join('; ')}\n${screen.text.replaceAll(/^/gm, '    | ')}`)
   }
   if (!violation) return
   count('wrong')
   const fault = `${violation.invariant}: ${violation.message}`
   console.log(`WRONG ${kind.name} ${label}, event ${life.events.length}: ${fault}`)
-  if (values.screens) printStory(life)
-  if (values['no-shrink'] || values.replay !== undefined || faultsSeen.has(fault)) return
+  const isToShorten = !values['no-shrink'] && values.replay === undefined && !faultsSeen.has(fault)
   faultsSeen.add(fault)
+  const shown = isToShorten ? await shorten(life) : life
+  if (shown.violation?.message !== violation.message) console.log(`  ends with: ${shown.violation?.message}`)
+  if (values.replay === undefined)
+    console.log(
+      `  ${isToShorten ? 'shortest' : 'replay'}: npm run lives -- --replay '${kind.name}: ${shown.events.join('; ')}'`,
+    )
+  if (values.screens) printStory(shown)
+}
+
+/** Returns a life that breaks the same invariant, and from which no event can be left out. */
+async function shorten(life: Life): Promise<Life> {
+  const { kind, violation } = life
+  const deadline = getCpuSeconds() + Number(values['shrink-seconds'])
   let shortest = life
   const findFailing = async (events: readonly string[]): Promise<readonly string[] | undefined> => {
+    if (getCpuSeconds() > deadline) return undefined
     const shorter = await replayLife(kind, events)
-    return shorter.violation?.invariant === violation.invariant ? (shortest = shorter).events : undefined
+    return shorter.violation?.invariant === violation?.invariant ? (shortest = shorter).events : undefined
   }
   for (const events of listLikelyCauses(life)) if (await findFailing(events)) break
   await shrink(shortest.events, findFailing)
-  console.log(`  shortest: npm run lives -- --replay '${kind.name}: ${shortest.events.join('; ')}'`)
-  if (shortest.violation?.message !== violation.message)
-    console.log(`  ends with: ${shortest.violation?.message}`)
+  return shortest
 }
 
 async function playShare(share: number): Promise<void> {
@@ -140,9 +158,14 @@ async function playShare(share: number): Promise<void> {
     ),
     ...seeds.flatMap(seed => chosen.map(kind => [`seed ${seed}`, () => drawLife(kind, seed)] as const)),
   ]
-  for (const [label, play] of lives.filter((_, i) => i % jobs === share)) {
+  const ownLives = lives.filter((_, i) => i % jobs === share)
+  for (const [index, [label, play]] of ownLives.entries()) {
     const life = await play()
     await record(life, label)
+    if ((index + 1) % LIVES_PER_PROGRESS_LINE === 0)
+      console.log(
+        `played ${index + 1} of ${ownLives.length}, up to ${label}, in ${Math.round(getCpuSeconds())} s`,
+      )
     const isFound = life.violation !== undefined && life.violation.invariant === values.until
     if (isFound || getCpuSeconds() >= Number(values['cpu-seconds'])) break
   }

@@ -1,10 +1,13 @@
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { SimulatedHost } from '../../src/twin/simulation.ts'
 import type { StatusReport } from '../../src/views/status.ts'
+import type { RunOrigin } from '../../src/workflow/runs/runFolder.ts'
 import { exits } from '../../src/workflow/terminal/exit.ts'
-import { answerByHand } from './byHand.ts'
+import { answerByHand, loadReleaseByHand } from './byHand.ts'
 import { listOutages } from './damage.ts'
 import { discardLateWrites } from './secondSwarm.ts'
-import { fileOf, savePlaybook } from './site.ts'
+import { fileOf, runsFolder, savePlaybook } from './site.ts'
 import { KILLED, type Screen, type Terminal } from './terminal.ts'
 import { Violation } from './witness.ts'
 
@@ -49,7 +52,8 @@ export async function followAdvice(terminal: Terminal, answered: string[]): Prom
     else if (hasWaited) break
     else {
       await terminal.wait(PATIENCE_MS)
-      hasWaited = true
+      // Waiting for a lock to expire uses up no patience.
+      hasWaited = report?.run?.interrupted !== false && terminal.screens.at(-2)?.code !== exits.locked
     }
     tried.clear()
   }
@@ -95,11 +99,21 @@ export async function typeCommand(terminal: Terminal, line: string): Promise<Scr
   const kinds = screen.plan?.plan.steps.map(({ kind }) => kind) ?? []
   const isRefused = screen.plan?.findings.some(({ finding }) => finding.severity === 'error') !== false
   const onlyStarts = kinds.every(kind => /^(docker|dtr)\.(start|awake)$/.test(kind))
-  const isApply = /^runbook (apply|restore) |--replan/.test(line) && !onlyStarts
-  for (const { finding } of isRefused ? [] : screen.plan.findings)
+  const isApply = ['apply', 'restore'].includes(findPlanningVerb(line)) && !onlyStarts
+  for (const { finding } of isRefused ? [] : screen.plan.findings) {
     if (finding.code === 'RB0542') discardLateWrites(terminal.site, finding.host ?? '')
+    if (finding.code === 'RB0918') loadReleaseByHand(terminal.site, finding.host ?? '')
+  }
   if (isApply && !isRefused) terminal.site.acceptedPlaybook = terminal.site.playbook
   return screen
+}
+
+/** Returns the verb of a command line. For `resume --replan`, returns the verb that began the run. */
+function findPlanningVerb(line: string): string {
+  const [, verb = '', run = ''] = line.split(' ')
+  const origin = join(runsFolder, run, 'run.json')
+  if (!line.includes('--replan') || !existsSync(origin)) return verb
+  return (JSON.parse(readFileSync(origin, 'utf8')) as RunOrigin).by?.verb ?? 'apply'
 }
 
 /** Lists the commands that a screen advises: its `next:` lines, then the commands in the help of a refusal. */
@@ -144,7 +158,7 @@ async function answerAsPerson(terminal: Terminal, screens: readonly Screen[]): P
   const prune = `runbook apply ${fileOf(site)} --prune`
   if (
     text.includes('--prune') &&
-    !screens.some(({ command, code }) => command === prune && code !== exits.locked)
+    !screens.some(({ command, code, hadMishap }) => command === prune && code !== exits.locked && !hadMishap)
   ) {
     const first = terminal.screens.length
     const changes = await typeAndFollow(terminal, prune, MOST_CHANGES)

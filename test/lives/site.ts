@@ -11,10 +11,18 @@ export interface Playbook {
   readonly hosts: {
     readonly [name: string]: { readonly address: string; readonly roles?: readonly string[] }
   }
-  readonly ucp?: SwarmKeys & { readonly version: string; readonly sans?: readonly string[] }
+  readonly ucp?: SwarmKeys & {
+    readonly version: string
+    readonly sans?: readonly string[]
+    readonly certificates?: object
+  }
   readonly swarm?: SwarmKeys
   readonly docker?: { readonly version: string }
-  readonly dtr?: { readonly version: string; readonly replicas: readonly { readonly host: string }[] }
+  readonly dtr?: {
+    readonly version: string
+    readonly certificates?: object
+    readonly replicas: readonly { readonly host: string }[]
+  }
   readonly registry?: { readonly hosts: readonly string[]; readonly port?: number }
   readonly loadBalancer?: { readonly hosts: readonly string[]; readonly address?: string }
   readonly storage?: { readonly url: string }

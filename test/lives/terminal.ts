@@ -225,7 +225,8 @@ class Controller {
       ({ custody }) => custody?.leases ?? [],
     )) {
       const holder = JSON.parse(lease.record) as { process: object }
-      lease.record = JSON.stringify({ ...holder, process: { ...holder.process, ...gone } })
+      const from = this.isMachineLost ? { from: 'another-machine' } : {}
+      lease.record = JSON.stringify({ ...holder, ...from, process: { ...holder.process, ...gone } })
     }
   }
 }

@@ -1,7 +1,6 @@
-import fs from 'node:fs'
-import { syncBuiltinESMExports } from 'node:module'
 import { Socket } from 'node:net'
 import type { VirtualClock } from '../../src/twin/clock.ts'
+import { makeFileCallsInstant } from './instantFiles.ts'
 
 interface Timer {
   readonly atMs: number
@@ -14,7 +13,7 @@ const SHORTEST_INTERVAL_MS = 5_000
 /** A command that takes longer than this counts as hanging. */
 const LONGEST_COMMAND_MS = 24 * 3_600_000
 
-/** A clock that stands still while the program computes or waits for a file, so that each life repeats exactly. */
+/** A clock that stands still while the program computes, so that each life repeats exactly. */
 export class VirtualTime implements VirtualClock {
   private nowMs = 0
   private timers: Timer[] = []
@@ -39,7 +38,7 @@ export class VirtualTime implements VirtualClock {
     work.then(end, end)
     const untilMs = this.nowMs + limitMs
     for (;;) {
-      await waitUntilIdle()
+      await new Promise(resolve => setImmediate(resolve))
       if (state.hasEnded) return work
       const timer = this.timers.shift()
       if (timer === undefined || timer.atMs > untilMs) throw new Error('the command never ends')
@@ -52,7 +51,7 @@ export class VirtualTime implements VirtualClock {
     return this.advanceUntil(this.sleep(ms), ms)
   }
 
-  /** Puts the whole process on this clock, for heartbeats and time limits. Also turns off fsync and the network. */
+  /** Puts the whole process on this clock, for heartbeats and time limits. Also turns off the network. */
   takeOverProcess(): void {
     const start = (fire: () => void, ms: number, repeats: boolean) => {
       const handle = {
@@ -78,11 +77,7 @@ export class VirtualTime implements VirtualClock {
       clearInterval: clear,
     })
     Date.now = performance.now = () => this.nowMs
-    Object.assign(fs, {
-      fsyncSync: () => undefined,
-      fsync: (_: number, done: (error: null) => void) => done(null),
-    })
-    syncBuiltinESMExports()
+    makeFileCallsInstant()
     Socket.prototype.connect = () => {
       throw new Error('a simulated life opens no network connection')
     }
@@ -93,11 +88,6 @@ export class VirtualTime implements VirtualClock {
     this.timers.splice(this.timers.findLastIndex(({ atMs }) => atMs <= timer.atMs) + 1, 0, timer)
     return timer
   }
-}
-
-async function waitUntilIdle(): Promise<void> {
-  do await new Promise(resolve => setImmediate(resolve))
-  while (process.getActiveResourcesInfo().some(name => /Req/.test(name)))
 }
 
 export const time = new VirtualTime()

@@ -13,7 +13,7 @@ import { getSimulatedUcp } from '../../src/catalog/ucp/simulatedState.ts'
 import type { Step } from '../../src/plan/step.ts'
 import { findSecretLeaks } from '../../src/twin/leaks.ts'
 import type { PlanReport } from '../../src/views/text.ts'
-import { listDataHosts, listMissingData, uploadData } from './data.ts'
+import { listDamagedBackupFiles, listDataHosts, listMissingData, uploadData } from './data.ts'
 import { listManagers, runsFolder, type Site } from './site.ts'
 
 /** The promises that hold in every life. */
@@ -57,6 +57,7 @@ export class Witness {
   private readonly plans = new Map<string, { readonly plan: PlanReport; readonly disturbances: number }>()
   /** Steps whose last command has succeeded, as 'RUN STEP', with the number of disturbances at that time. */
   private readonly completed = new Map<string, number>()
+  private readonly checkedArguments = new Set<string>()
 
   constructor(site: Site) {
     this.site = site
@@ -130,6 +131,12 @@ export class Witness {
     ]
   }
 
+  checkCommandLine(argv: readonly string[]): void {
+    const unchecked = argv.filter(argument => !this.checkedArguments.has(argument))
+    for (const argument of unchecked) this.checkedArguments.add(argument)
+    if (unchecked.length > 0) this.checkSecrets('a command line', unchecked)
+  }
+
   checkSecrets(place: string, texts: readonly string[]): void {
     if (findSecretLeaks(this.site.secrets, [], texts).length > 0)
       this.report('secrets', `a secret is in ${place}`)
@@ -156,6 +163,8 @@ export class Witness {
     if (!uploadData(this.site)) this.report('as declared', 'status has nothing to say, but an upload fails')
     const missing = listMissingData(this.site)
     if (missing.length > 0) this.report('data', `${missing.length} acknowledged uploads are gone`)
+    const [damaged] = listDamagedBackupFiles()
+    if (damaged !== undefined) this.report('data', `${damaged} of a complete backup was overwritten`)
   }
 }
 
