@@ -5,8 +5,9 @@ import type { HostName } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { engineQuery } from '../docker/preflight.ts'
-import { isStoppedAndEmpty } from '../docker/stoppedEngine.ts'
+import { isStoppedAndEmpty, stoppedEngineQuery } from '../docker/stoppedEngine.ts'
 import { buildUcpHealthyCheck } from '../ucp/cluster.ts'
+import { ucpConfigQuery } from '../ucp/facts.ts'
 import { isMemberHealthy, type MemberStatus } from './clusterStatus.ts'
 import type { ReplicaContainers } from './containers.ts'
 import {
@@ -48,7 +49,7 @@ export interface DtrMembership {
   /**
    * What happened when DTR was asked for its list of replicas.
    * - listed: the database listed its members
-   * - no-login: `/_ping` shows a working database, but the login fails with a server error
+   * - no-login: `/_ping` shows a working database, but the login fails with a server error, or although UCP accepts it
    * - broken: every response is a server error, as after a loss of quorum
    * - refused: a replica rejects the credentials, so the database's state is unknown
    * - silent: no replica responds
@@ -132,7 +133,8 @@ export function readDtrMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
   )
   const databaseState = (): DtrMembership['database'] => {
     if (reportingReplica) return 'listed'
-    if (errorStatuses.some(code => code < 500)) return 'refused'
+    if (errorStatuses.some(code => code < 500) && getUcpAnswerToAdminLogin(dtrTopology, facts) !== 'ok')
+      return 'refused'
     const databaseWorks = dtr.replicas.some(
       replica => lookUpAnswer(dtrPingQuery(replica), facts)?.database === true,
     )
@@ -164,6 +166,13 @@ export function readDtrMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
   }
 }
 
+/** Returns whether UCP itself accepts the administrator's password, if a manager was asked. */
+export function getUcpAnswerToAdminLogin({ ucp }: DtrTopology, facts: Facts): string | undefined {
+  return ucp.managers
+    .map(host => lookUpAnswer(ucpConfigQuery(ucp, host, 'scheduling_configuration'), facts)?.login)
+    .find(login => login !== undefined)
+}
+
 function classifyDtrReplicaState(
   topology: Topology,
   facts: Facts,
@@ -171,7 +180,8 @@ function classifyDtrReplicaState(
   onHost: ReplicaContainers | undefined,
   reported: MemberStatus,
 ): MemberState {
-  if (host !== undefined && isEngineStopped(topology, facts, host)) return 'stopped'
+  if (host !== undefined && isEngineStopped(topology, facts, host))
+    return mayHaveReplicaAtRest(topology, facts, host) ? 'stopped' : 'ghost'
   const lacksContainersOrTables = onHost?.half || reported.copies === false
   if (lacksContainersOrTables) return 'half'
   const hasContainers = onHost !== undefined && onHost.containers > 0
@@ -205,4 +215,13 @@ export function findUnlistedInstalledReplicas(
 export function isEngineStopped(topology: Topology, facts: Facts, host: HostName): boolean {
   const engine = lookUpAnswer(engineQuery(topology, host), facts)
   return lookUpAnswer(dtrReplicaQuery({ host }), facts) === undefined && engine?.running === false
+}
+
+/** True if the host's Docker Engine is stopped, unless its disk shows that it has no container of DTR. */
+export function mayHaveReplicaAtRest(topology: Topology, facts: Facts, host: HostName): boolean {
+  if (!isEngineStopped(topology, facts, host)) return false
+  const dataFolder = lookUpAnswer(stoppedEngineQuery(host), facts)
+  return (
+    dataFolder?.readable !== true || Object.keys(dataFolder.containers).some(name => name.startsWith('dtr-'))
+  )
 }

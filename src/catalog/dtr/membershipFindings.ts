@@ -4,7 +4,7 @@ import type { Finding } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import { engineQuery } from '../docker/preflight.ts'
 import { compareVersions } from '../../plan/version.ts'
-import { findUnlistedInstalledReplicas, isEngineStopped } from './members.ts'
+import { findUnlistedInstalledReplicas, mayHaveReplicaAtRest } from './members.ts'
 import { type DtrChanges } from './changes.ts'
 import { findForbiddenSteps } from './forbiddenSteps.ts'
 import { createDtrFinding } from './createFinding.ts'
@@ -39,7 +39,8 @@ function checkLostMajority(
   const stoppedHosts = dtr.replicas
     .filter(
       replica =>
-        getReplicaRunState(replica, facts) === 'stopped' || isEngineStopped(topology, facts, replica.host),
+        getReplicaRunState(replica, facts) === 'stopped' ||
+        mayHaveReplicaAtRest(topology, facts, replica.host),
     )
     .map(({ host }) => host)
   const volumeHosts = changes.membership.withVolumesOnly.map(({ host }) => host)

@@ -44,7 +44,7 @@ export const dtrFindingPages: readonly RulePage[] = [
     title: "The registry rejects the administrator's login",
     severity: 'error',
     why: "runbook could not log in to DTR, which it must do before adding a replica. DTR passes logins on to UCP. Either the administrator's password is wrong, or DTR does not trust UCP's certificate.",
-    fix: "Check adminUsername and adminPassword. If UCP's certificate was changed by hand, reconfigure DTR with --ucp-ca: see `runbook explain RB0833`.",
+    fix: "Check adminUsername and adminPassword. If UCP accepts that login, `runbook recover dtr-login-loss FILE` makes DTR trust UCP's current certificate.",
   },
   {
     code: 'RB0855',

@@ -1,4 +1,5 @@
 import type { HostName } from '../../plan/step.ts'
+import { getUcpAnswerToAdminLogin } from '../dtr/members.ts'
 import { createDtrContext } from '../dtr/plays/converge.ts'
 import { buildMoveLoginsStep } from '../dtr/plays/login.ts'
 import { asDtrTopology } from '../dtr/queries.ts'
@@ -18,8 +19,11 @@ export function buildDtrLoginRecoveryPart(lostHosts: readonly HostName[]): Recip
     play: ({ topology, facts, after }) => {
       const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
       const dtrContext = dtrTopology && createDtrContext(dtrTopology, facts)
-      const areLoginsFailing = dtrContext?.changes.membership.database === 'no-login'
-      return areLoginsFailing ? [buildMoveLoginsStep(dtrContext, after)] : []
+      if (!dtrContext) return []
+      const { database } = dtrContext.changes.membership
+      // A refused login may be a wrong password. The step's preconditions make runbook ask UCP, and the next round decides.
+      const isUndecided = database === 'refused' && getUcpAnswerToAdminLogin(dtrContext, facts) === undefined
+      return database === 'no-login' || isUndecided ? [buildMoveLoginsStep(dtrContext, after)] : []
     },
   }
 }
@@ -30,10 +34,11 @@ const managersPath = ['ucp', 'managers']
 export const loginLoss: Recipe = defineRecoveryRecipe({
   name,
   title: 'The registry is running, but the UCP manager that checks its logins is down',
-  when: 'Replicas report a working database and answer every login with a server error, so pushes and private pulls fail.',
+  when: 'Replicas report a working database and answer every login with a server error, or refuse a login that UCP accepts. So pushes and private pulls fail.',
   ladder: [
     'bring the manager back: logins work again at once, and nothing else is needed',
     'it stays away for now (`--without HOST`): `reconfigure` points the registry at a healthy manager; the absent one stays a manager and may return',
+    'UCP has another CA than the registry trusts, as after a restore: the same `reconfigure` gives it the current CA',
     'if the manager is permanently lost: the recipe ucp-manager-loss moves the logins and removes the manager',
   ],
   source: 'docker/docs reference/dtr/2.7/cli/reconfigure.md',

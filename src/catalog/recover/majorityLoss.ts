@@ -1,9 +1,11 @@
 import { chainSteps } from '../../plan/dependencies.ts'
+import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { usedHosts } from '../usedHosts.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import { getSwarmField } from '../docker/preflight.ts'
+import { stoppedEngineQuery } from '../docker/stoppedEngine.ts'
 import { dtr } from '../dtr/index.ts'
 import { listDtrQueries, listDtrFindings } from '../dtr/findings.ts'
 import { lastWriteQuery, databaseWorksQuery } from '../dtr/lossFacts.ts'
@@ -27,14 +29,13 @@ import type { Recipe, RecoveryContext } from './recipe.ts'
 import { isNewestSurvivorAmbiguous, rankSurvivorsByLastWrite, type Survivor } from './survivor.ts'
 import { type RecipePart, defineRecoveryRecipe } from './products.ts'
 import {
-  isEngineDown,
   getSwarmHealth,
   formatHostList,
   refuseRecovery,
   assessDtr,
   countPossibleDtrMembers,
 } from './verdicts.ts'
-import { findUnlistedInstalledReplicas } from '../dtr/members.ts'
+import { findUnlistedInstalledReplicas, isEngineStopped, mayHaveReplicaAtRest } from '../dtr/members.ts'
 import { checkReplicaPorts } from '../dtr/placementFindings.ts'
 
 const path = ['dtr', 'replicas']
@@ -51,10 +52,13 @@ export function planDtrRepair(lostHosts: readonly HostName[]): StepPlanner {
         ? dtrTopology.dtr.replicas[0]
         : rankSurvivorsByLastWrite(dtrTopology, facts)[0]?.replica
     if (!survivor) return []
-    // Skip the replicas on hosts that are not in the swarm, such as reinstalled hosts: they cannot join DTR yet.
+    // Skip the replicas on hosts that are stopped or not in the swarm, such as reinstalled hosts: they cannot join DTR yet.
     // The next `apply` adds these hosts to the swarm and then to DTR.
     const replicas = dtrTopology.dtr.replicas.filter(
-      replica => replica === survivor || getSwarmField(facts, replica.host, 'state') !== 'inactive',
+      replica =>
+        replica === survivor ||
+        (getSwarmField(facts, replica.host, 'state') !== 'inactive' &&
+          !isEngineStopped(topology, facts, replica.host)),
     )
     const context = createDtrContext(
       { ...dtrTopology, dtr: { ...dtrTopology.dtr, replicas } },
@@ -87,7 +91,11 @@ export function buildDtrRepairPart(
       const { replicas } = dtrTopology.dtr
       return [
         ...listDtrQueries(dtrTopology.topology),
-        ...replicas.flatMap(replica => [lastWriteQuery(replica), databaseWorksQuery(dtrTopology, replica)]),
+        ...replicas.flatMap(replica => [
+          lastWriteQuery(replica),
+          databaseWorksQuery(dtrTopology, replica),
+          stoppedEngineQuery(replica.host),
+        ]),
       ]
     },
     quorums: (topology, facts) => {
@@ -107,10 +115,14 @@ function findHostsToStartForDtrQuorum(context: RecoveryContext): readonly HostNa
   if (!dtrTopology) return []
   const replicaCount = countPossibleDtrMembers(context)
   const running = dtrTopology.dtr.replicas.filter(replica => getReplicaRunState(replica, facts) === 'running')
-  const startable = dtrTopology.dtr.replicas.filter(
-    replica =>
-      getReplicaRunState(replica, facts) === 'stopped' || isEngineDown(context, replica.host) === true,
-  )
+  const nodes = listSwarmNodes(dtrTopology.ucp, facts).map(({ hostname }) => hostname)
+  const startable = dtrTopology.dtr.replicas
+    .filter(({ host }) => nodes.length === 0 || nodes.includes(host))
+    .filter(
+      replica =>
+        getReplicaRunState(replica, facts) === 'stopped' ||
+        mayHaveReplicaAtRest(context.topology, facts, replica.host),
+    )
   const wouldHaveQuorum = running.length + startable.length > replicaCount / 2
   return wouldHaveQuorum ? startable.map(({ host }) => host) : []
 }

@@ -8,6 +8,7 @@ import { engineQuery, findManagersWithQuorum, getSwarmField } from '../docker/pr
 import { listRequiredContainers } from '../dtr/containers.ts'
 import { readDtrMembership } from '../dtr/members.ts'
 import { asDtrTopology } from '../dtr/queries.ts'
+import { findOutdatedEngineHosts } from '../docker/upgrade.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 
@@ -36,16 +37,20 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
   if (!spec || stoppedHosts.length === 0) return []
   if (findManagersWithQuorum(spec.managers, facts).length === 0)
     return stoppedHosts.some(engine => engine.manager || !engine.readable) ? stoppedHosts : []
+  // An upgrade needs all voters, and no other step starts a manager that has left the playbook.
+  const hasFormerManager = stoppedHosts.some(
+    ({ host, manager }) => manager && !topology.docker.hosts.includes(host),
+  )
+  if (hasFormerManager && findOutdatedEngineHosts(topology, facts).length > 0) return stoppedHosts
   const dtrTopology = asDtrTopology(topology)
   const databaseState = dtrTopology && readDtrMembership(dtrTopology, facts).database
   const swarmHostnames = listSwarmNodes(spec, facts).map(node => node.hostname)
   const stoppedSwarmHosts = stoppedHosts.filter(({ host }) => swarmHostnames.includes(host))
   // Only a running engine shows whether a replica without containers has left its data in volumes.
-  const mayHoldLastVolumes = (host: HostName): boolean =>
-    databaseState === 'silent' && topology.dtr?.replicas.some(replica => replica.host === host) === true
+  const mayHoldVolumes = (host: HostName): boolean =>
+    topology.dtr?.replicas.some(replica => replica.host === host) === true
   const mayHoldReplica = stoppedSwarmHosts.some(
-    engine =>
-      !engine.readable || findReplicasOnStoppedHost(engine).length > 0 || mayHoldLastVolumes(engine.host),
+    engine => !engine.readable || findReplicasOnStoppedHost(engine).length > 0 || mayHoldVolumes(engine.host),
   )
   return databaseState !== undefined && databaseState !== 'listed' && mayHoldReplica ? stoppedSwarmHosts : []
 }

@@ -5,7 +5,7 @@ import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import type { Context, StepPlanner } from '../../product.ts'
 import type { BootstrapperContext } from '../commands.ts'
 import { withDtrVersion } from '../upgradePath.ts'
-import { isEngineStopped, type ObservedMember } from '../members.ts'
+import { mayHaveReplicaAtRest, type ObservedMember } from '../members.ts'
 import { type DtrChanges, computeDtrChanges } from '../changes.ts'
 import {
   dtrHelperContainerQuery,
@@ -152,7 +152,7 @@ function mustStartOrWaitForReplica({ topology, changes, facts }: DtrContext, rep
   if (!member && lookUpAnswer(interruptedRunQuery(replica), facts)?.ours) return false
   // If DTR cannot list its replicas, any host whose Docker Engine is stopped may hold one.
   const areMembersUnknown = database !== 'listed' && installed.some(({ containers }) => containers > 0)
-  if (areMembersUnknown && isEngineStopped(topology, facts, replica.host)) return true
+  if (areMembersUnknown && mayHaveReplicaAtRest(topology, facts, replica.host)) return true
   const runState = getReplicaRunState(replica, facts)
   if (runState === 'stopped' || member?.state === 'stopped') return true
   return runState === 'running' && (member?.state === 'failed' || !['listed', 'silent'].includes(database))
