@@ -41,6 +41,7 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
     if (product.name === 'dtr') return adaptDtrToRestore(product, source)
     if (product.name === 'registry' && source.set.registry)
       return { ...product, plays: { converge: withImageRestoreStep(source, converge) } }
+    if (product.name === 'loadBalancer') return adaptBalancersToRestore(product)
     if (product.name === 'acceptance')
       return withPlanner(product, markStepsAsPossiblyDoneByRestore(source, converge))
     if (product.name !== 'backup') return product
@@ -118,6 +119,36 @@ function adaptDtrToRestore(product: Product, source: RestoreSource): Product {
   }
 }
 
+const isAddressConflict = ({ code, severity }: Finding): boolean =>
+  ['RB0635', 'RB0639'].includes(code) && severity === 'error'
+
+/** True if another host claims the balancers' shared address. `apply --prune` is refused until the restore is done. */
+function mustPostponeBalancers({ topology, facts }: Context): boolean {
+  return products.some(
+    product =>
+      product.name === 'loadBalancer' &&
+      product.wanted(topology) &&
+      product.findings(topology, facts).some(isAddressConflict),
+  )
+}
+
+function adaptBalancersToRestore(product: Product): Product {
+  const postpone = (finding: Finding): Finding => ({
+    ...finding,
+    severity: 'warning',
+    help: `this plan leaves the balancers as they are. After the restore: ${finding.help ?? ''}`,
+  })
+  return {
+    ...withPlanner(product, context =>
+      mustPostponeBalancers(context) ? [] : product.plays.converge(context),
+    ),
+    findings: (topology, facts) =>
+      product
+        .findings(topology, facts)
+        .map(finding => (isAddressConflict(finding) ? postpone(finding) : finding)),
+  }
+}
+
 function isClusterFindingResolvedByRestore(
   { code, host }: Finding,
   topology: Topology,
@@ -171,7 +202,7 @@ const RESTORED_SETTING_KINDS =
 /** Marks the steps that push a test image as possibly unnecessary, because the restored backup may already contain that image. */
 function markStepsAsPossiblyDoneByRestore({ set }: RestoreSource, planSteps: StepPlanner): StepPlanner {
   return context =>
-    mustPostponeDtr(context.topology, context.facts, set)
+    mustPostponeDtr(context.topology, context.facts, set) || mustPostponeBalancers(context)
       ? []
       : planSteps(context).map(step => ({
           ...step,

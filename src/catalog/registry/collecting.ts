@@ -1,12 +1,11 @@
 import { disableProduct } from '../idle.ts'
 import { products } from '../index.ts'
-import type { Product } from '../product.ts'
+import type { Context, Product } from '../product.ts'
 import { listStorageMarkerFileQueries, reportHostsBlockingGarbageCollection } from './formerMembers.ts'
 import { planGarbageCollection } from './plays/collect.ts'
 
 /** The product plugins for garbage collection (`runbook collect`). The load balancer plugin is kept, to re-enable any drained hosts. */
 export const collectProducts: readonly Product[] = products.map(product => {
-  const withoutFindings = { ...product, findings: () => [] }
   if (product.name === 'registry')
     return {
       ...product,
@@ -17,5 +16,13 @@ export const collectProducts: readonly Product[] = products.map(product => {
       plays: { converge: planGarbageCollection },
       findings: reportHostsBlockingGarbageCollection,
     }
-  return product.name === 'loadBalancer' ? withoutFindings : disableProduct(product)
+  if (product.name !== 'loadBalancer') return disableProduct(product)
+  // Changes to the balancers that `apply` would refuse are left out, so that they do not block a collection.
+  const isRefused = ({ topology, facts }: Context): boolean =>
+    product.findings(topology, facts).some(({ severity }) => severity === 'error')
+  return {
+    ...product,
+    plays: { converge: context => (isRefused(context) ? [] : product.plays.converge(context)) },
+    findings: () => [],
+  }
 })

@@ -27,7 +27,11 @@ export function listFormerBalancers(
     const config = lookUpAnswer(keepalivedQuery(host), facts)
     if (!config?.ours) continue
     if (spec.hosts.includes(host)) for (const peer of config.peers) ipByHost.set(peer, config.ip)
-    else if (config.playbook === topology.name) ipByHost.set(host, config.ip)
+    else if (config.playbook === topology.name) {
+      // keepalived goes on running when its configuration is deleted.
+      const withoutConfig = config.peers.filter(peer => lookUpAnswer(keepalivedQuery(peer), facts) === null)
+      for (const former of [host, ...withoutConfig]) ipByHost.set(former, config.ip)
+    }
   }
   return [...ipByHost.keys()]
     .filter(host => !spec.hosts.includes(host))
