@@ -3,7 +3,12 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { dtrPingQuery } from '../dtr/queries.ts'
-import { enableHostOps, buildInServiceChecks, putBackIntoBalancers } from '../loadBalancer/drain.ts'
+import {
+  enableHostOps,
+  buildInServiceChecks,
+  buildUndrainedConfigChecks,
+  putBackIntoBalancers,
+} from '../loadBalancer/drain.ts'
 import { listPools } from '../loadBalancer/pools.ts'
 import { buildUcpHealthyCheck } from '../ucp/cluster.ts'
 
@@ -36,7 +41,11 @@ export function buildBackInLoadBalancerChecks(
   const drainedProducts = products.filter(
     product => putBackIntoBalancers(topology, facts, host, [product]).length > 0,
   )
-  return buildInServiceChecks(topology, facts, host, drainedProducts)
+  if (drainedProducts.length === 0) return []
+  return [
+    ...buildInServiceChecks(topology, facts, host, drainedProducts),
+    ...buildUndrainedConfigChecks(topology, facts),
+  ]
 }
 
 /**

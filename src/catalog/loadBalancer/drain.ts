@@ -1,3 +1,4 @@
+import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -277,6 +278,19 @@ export function buildBalancerConfigChecksForDtr(topology: Topology, facts: Facts
   return spec.hosts
     .filter(balancerHost => lookUpAnswer(balancerQuery(spec.kind, balancerHost), facts))
     .flatMap(balancerHost => configLoadedChecks(balancerHost, spec, renderBalancerConfig(topology, spec)))
+}
+
+/**
+ * NGINX reports no server states, and is drained by loading another configuration. Returns checks that each NGINX which has
+ * the playbook's configuration now has it again.
+ */
+export function buildUndrainedConfigChecks(topology: Topology, facts: Facts): readonly Check[] {
+  const spec = topology.loadBalancer
+  if (spec === undefined || spec.kind === 'external' || balancerPrograms[spec.kind].runtime) return []
+  return spec.hosts
+    .map(balancerHost => configLoadedChecks(balancerHost, spec, renderBalancerConfig(topology, spec)))
+    .filter(checks => checks.every(check => checkHolds(check, facts)))
+    .flat()
 }
 
 /** Time allowed for running pushes and pulls to finish before a replica is stopped. */
