@@ -33,27 +33,35 @@ function findMembersThatDropped(manager: Swarm, members: readonly Member[]): rea
   )
 }
 
+function listUnreachableManagers(facts: Facts, host: HostName) {
+  return lookUpAnswer(swarmNodesQuery(host), facts)?.filter(
+    node => node.role === 'manager' && node.reachability !== 'reachable',
+  )
+}
+
 /**
  * If the swarm went on without this manager, returns the managers that it went on with, as ADDRESS:PORT. Otherwise returns none.
  * That is the case if a member has dropped the manager, and only managers that were dropped too still list it.
  */
-export function findSuccessorPeers(facts: Facts, host: HostName): readonly string[] {
+export function findLaterPeers(facts: Facts, host: HostName): readonly string[] {
   const manager = lookUpAnswer(swarmQuery(host), facts)
-  if (manager?.manager !== true) return []
-  const missing = lookUpAnswer(swarmNodesQuery(host), facts)?.filter(
-    node => node.role === 'manager' && node.reachability !== 'reachable',
-  )
-  if (missing?.length === 0) return []
+  if (manager?.manager !== true || listUnreachableManagers(facts, host)?.length === 0) return []
   const members = listMembers(facts).filter(member => member.host !== host)
   const isVouchedFor = members.some(
     other => listsAsManager(other, manager.nodeAddr) && findMembersThatDropped(other, members).length === 0,
   )
   if (isVouchedFor) return []
-  const peers = [...new Set(findMembersThatDropped(manager, members).flatMap(({ managers }) => managers))]
-  // Managers with a leader are the swarm again once all their successors have been rebuilt.
+  return [...new Set(findMembersThatDropped(manager, members).flatMap(({ managers }) => managers))]
+}
+
+/** Like `findLaterPeers`, but managers with a leader are the swarm again once all later managers have been rebuilt. */
+export function findSuccessorPeers(facts: Facts, host: HostName): readonly string[] {
+  const peers = findLaterPeers(facts, host)
+  const readState = (name: HostName) => lookUpAnswer(swarmQuery(name), facts)
   const isAllThatIsLeft =
-    missing?.every(({ hostname }) => lookUpAnswer(swarmQuery(hostname), facts)?.state === 'inactive') &&
-    peers.every(peer => manager.managers.includes(peer))
+    listUnreachableManagers(facts, host)?.every(
+      ({ hostname }) => readState(hostname)?.state === 'inactive',
+    ) && peers.every(peer => readState(host)?.managers.includes(peer))
   return isAllThatIsLeft ? [] : peers
 }
 

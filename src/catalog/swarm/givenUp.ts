@@ -4,7 +4,7 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { downgradeAcceptedFindings } from '../accept.ts'
-import { findSuccessorPeers, listKnownManagers, namePeer, wasGivenUp } from '../docker/peers.ts'
+import { findLaterPeers, listKnownManagers, namePeer, wasGivenUp } from '../docker/peers.ts'
 import { findManagersWithQuorum, getSwarmField } from '../docker/preflight.ts'
 import { listSpareHosts } from '../usedHosts.ts'
 import { getClusterSectionName, getClusterSpec } from './clusterSpec.ts'
@@ -74,8 +74,8 @@ export function checkOnlyGivenUpManagersRun(topology: Topology, facts: Facts): r
   const running = (getClusterSpec(topology)?.managers ?? []).filter(host =>
     getSwarmField(facts, host, 'manager'),
   )
-  if (running.length === 0 || !running.every(host => wasGivenUp(facts, host))) return []
-  const peers = new Set(running.flatMap(host => findSuccessorPeers(facts, host)))
+  if (running.length === 0 || !running.every(host => findLaterPeers(facts, host).length > 0)) return []
+  const peers = new Set(running.flatMap(host => findLaterPeers(facts, host)))
   const successors = [...peers].map(peer => namePeer(topology, peer))
   const remaining = successors.filter(
     host => !holdsNoSwarmState(topology, facts, host) && !running.includes(host),
@@ -84,7 +84,9 @@ export function checkOnlyGivenUpManagersRun(topology: Topology, facts: Facts): r
   const outdated = `the swarm gave up ${running.join(', ')} and went on with ${successors.join(', ')}`
   if (remaining.length === 0) {
     const message = `${outdated}, whose state is lost. All changes since then are lost with it`
-    return [{ ...createGivenUpFinding('RB0541', path, message), severity: 'warning' }]
+    const help =
+      'a backup that was made since then has some of these changes: `runbook explain RB0541` shows how to restore it instead'
+    return [{ ...createGivenUpFinding('RB0541', path, message, help), severity: 'warning' }]
   }
   const message = `${outdated}, so the newest state is on ${remaining.join(', ')}`
   const help = `bring back ${remaining.join(', ')}. If that is impossible, accept RB0541 to go on from the old state of ${running.join(', ')}, without the changes since`
