@@ -5,7 +5,7 @@ import { findSwarmUnlockKey, withSwarmUnlock } from '../docker/unlock.ts'
 import { stepDefaults } from '../os/steps.ts'
 import type { StepPlanner } from '../product.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
-import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
+import { isOutsideSwarm } from '../swarm/nodeFindings.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import type { Recipe, RecoveryContext, ClusterSection } from './recipe.ts'
 import { defineRecoveryRecipe } from './products.ts'
@@ -17,12 +17,11 @@ const UNLOCK_KEY_PROMPT: Value = { join: [{ secret: 'prompt:Key of the swarm (SW
 export function findLockedManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
   const spec = getClusterSpec(topology)
   if (!spec) return []
-  const swarmHostnames = listSwarmNodes(spec, facts).map(node => node.hostname)
   return [...new Set([...spec.managers, ...listKnownManagers(topology, facts)])].filter(
     host =>
       !lost.includes(host) &&
       getSwarmNodeOutageState(facts, host) === 'locked' &&
-      (swarmHostnames.length === 0 || swarmHostnames.includes(host)),
+      !isOutsideSwarm(topology, facts, host),
   )
 }
 

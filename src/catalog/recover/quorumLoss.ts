@@ -122,8 +122,10 @@ export function planNewManagerCluster(lostHosts: readonly HostName[]): StepPlann
       wasGivenUp(facts, manager) &&
       !wasGivenUp(facts, host) &&
       getSwarmField(facts, manager, 'quorum') === true
+    // Nobody can look into a locked swarm, so only a person may clear one (RB0840).
+    const isLocked = (manager: HostName): boolean => getSwarmField(facts, manager, 'state') === 'locked'
     const others = spec.managers
-      .filter(manager => manager !== host && !isInSecondSwarm(manager))
+      .filter(manager => manager !== host && !isInSecondSwarm(manager) && !isLocked(manager))
       .sort((a, b) => Number(isInSwarm(b)) - Number(isInSwarm(a)))
     const databases = buildUcpDatabaseRepairContext(survivor, facts)
     const gone = getClusterSpec(topology)?.managers.filter(manager => lostHosts.includes(manager)) ?? []
@@ -224,7 +226,10 @@ export function checkNewClusterPreconditions(
     ...checkOnlyGivenUpManagersRun(topology, context.facts),
   ]
   const isGivenUp = (host: HostName): boolean =>
-    !lost.includes(host) && !voters.includes(host) && !getSwarmField(context.facts, host, 'quorum')
+    !lost.includes(host) &&
+    !voters.includes(host) &&
+    !getSwarmField(context.facts, host, 'quorum') &&
+    getSwarmField(context.facts, host, 'state') !== 'locked'
   if (survivor !== undefined && !wasGivenUp(context.facts, survivor))
     findings.push(
       ...checkStateOfGivenUpManagers(topology, context.facts, survivor, allManagers.filter(isGivenUp)),

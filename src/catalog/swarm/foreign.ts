@@ -3,12 +3,13 @@ import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getSwarmNodeOutageState, findManagersWithQuorum, getSwarmField } from '../docker/preflight.ts'
-import { wasGivenUp } from '../docker/peers.ts'
+import { namePeer, wasGivenUp } from '../docker/peers.ts'
 import { isLinuxNode, isInKeepNodes, findNodesToRemove } from '../ucp/nodesToRemove.ts'
 import { getUcpVersion } from '../ucp/facts.ts'
 import { type ClusterSpec, getClusterSectionName, getClusterSpec } from './clusterSpec.ts'
 import { swarmNodesQuery } from '../docker/swarmFacts.ts'
 import type { Node } from '../docker/nodeState.ts'
+import { holdsNoSwarmState } from './orphans.ts'
 
 /** Reports hosts that belong to another swarm than `primaryManager`, and swarm nodes that the playbook does not name. */
 export function checkForeignSwarms(
@@ -30,6 +31,7 @@ export function checkForeignSwarms(
     host => (getSwarmField(facts, host, 'state') ?? 'inactive') !== 'inactive',
   )
   return [
+    ...checkPrimaryIsNoStrandedNode(topology, primaryManager, facts),
     ...inSwarm
       .filter(host => isInForeignSwarm(host, primaryManager, ownClusterId, nodes, facts))
       .map(host => createForeignSwarmFinding(host, primaryManager, topology, facts)),
@@ -37,6 +39,17 @@ export function checkForeignSwarms(
       ? []
       : checkUnlistedNodes(topology, spec, [...playbookHosts, ...leaving], primaryManager, nodes, facts)),
   ]
+}
+
+/** Keeps a new swarm from being started on a node that still waits for the managers of its old one. */
+function checkPrimaryIsNoStrandedNode(topology: Topology, host: HostName, facts: Facts): readonly Finding[] {
+  if (getSwarmField(facts, host, 'state') !== 'pending' || !holdsNoSwarmState(topology, facts, host))
+    return []
+  const managers = getSwarmField(facts, host, 'managers')?.map(peer => namePeer(topology, peer)) ?? []
+  const message = `host ${host} is still a node of a swarm whose managers (${managers.join(', ')}) do not answer it`
+  const help =
+    'bring these managers back. If they are gone for good, `runbook recover FILE` names the procedure to follow'
+  return [{ code: 'RB0840', severity: 'error', path: ['hosts', host], host, message, help }]
 }
 
 function isInForeignSwarm(

@@ -2,7 +2,7 @@ import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { listKnownManagers } from '../docker/peers.ts'
+import { listKnownManagers, wasGivenUp } from '../docker/peers.ts'
 import {
   engineQuery,
   findManagersWithQuorum,
@@ -13,14 +13,27 @@ import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { type ClusterSpec, getClusterSectionName, getClusterSpec } from './clusterSpec.ts'
 import { holdsNoSwarmState } from './orphans.ts'
 
+/**
+ * True if the swarm does not list the host. Without a leader that shows only for a locked host: just managers are locked, and
+ * a running manager knows the others.
+ */
+export function isOutsideSwarm(topology: Topology, facts: Facts, host: HostName): boolean {
+  const spec = getClusterSpec(topology)
+  if (!spec) return false
+  const nodes = listSwarmNodes(spec, facts)
+  if (nodes.length > 0) return !nodes.some(({ hostname }) => hostname === host)
+  const runsAsManager = (name: HostName) => getSwarmField(facts, name, 'manager') && !wasGivenUp(facts, name)
+  const isLocked = getSwarmNodeOutageState(facts, host) === 'locked'
+  return isLocked && spec.managers.some(runsAsManager) && !listKnownManagers(topology, facts).includes(host)
+}
+
 /** Reports swarm nodes that are locked, failed or pending. No step replaces them, as they may hold the last copy of the cluster's data. */
 export function checkSwarmOutages(topology: Topology, facts: Facts): readonly Finding[] {
   const spec = getClusterSpec(topology)
   if (!spec) return []
-  const listed = listSwarmNodes(spec, facts).map(node => node.hostname)
   return [...spec.managers, ...spec.workers].flatMap((host): readonly Finding[] => {
     const outage = getSwarmNodeOutageState(facts, host)
-    if (outage === undefined || (listed.length > 0 && !listed.includes(host))) return []
+    if (outage === undefined || isOutsideSwarm(topology, facts, host)) return []
     const error = getSwarmField(facts, host, 'error')
     const errorSuffix = error ? `: ${error}` : ''
     const { code, message, help } = {
