@@ -97,7 +97,7 @@ function hasLockTimeout({ lockTimeout }: RunArgs): boolean {
 
 /**
  * Builds a plan, shows it, asks for approval and runs it. Used by every command that changes hosts.
- * @returns the exit code, and the number of steps that were due to run (0 if the plan was only shown)
+ * @returns the exit code, and the number of steps that were due to run
  */
 export async function planAndRun(
   request: PlanRequest,
@@ -114,7 +114,7 @@ export async function planAndRun(
     await rejectPlanIfItHasErrors(request, hosts, args)
     request.compare?.(saved, choosePlanStream(args, io))
     await requireReadableBackups(request.playbook, hosts, report, args, io)
-    if (args.dryRun) return { code: exits.ok, steps: 0 }
+    if (args.dryRun) return { code: exits.ok, steps: countPendingSteps(report) }
     await requireFreeLocksValidBundleAndBackup(request, hosts, report, args, io)
     await request.requireApproval(report, saved)
     const code = await runPlan(request, hosts, report, args, io)

@@ -1,4 +1,5 @@
 import type { Topology } from '../../playbook/topology.ts'
+import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { balancerLoss } from './balancerLoss.ts'
 import { lockedManagers, lockedSwarm } from './lockedManagers.ts'
 import { loginLoss } from './loginLoss.ts'
@@ -58,6 +59,12 @@ export function listRecoveryRecipesForTopology({ swarm, ucp, registry }: Topolog
   })
 }
 
+/** True if the recipe works through a swarm manager, and every manager of the playbook is lost. */
+export function lacksManager({ name }: Recipe, { topology, lost }: Omit<RecoveryContext, 'facts'>): boolean {
+  const needsManager = !['power-cut', 'lb-loss'].includes(name) && !name.startsWith('registry-')
+  return needsManager && getClusterSpec(topology)?.managers.every(host => lost.includes(host)) === true
+}
+
 /** Returns the recovery procedures that suit the hosts' state. Omits a procedure that is part of another suitable one. */
 export function findApplicableRecoveryRecipes(context: RecoveryContext): readonly Recipe[] {
   const hasNoCluster =
@@ -70,6 +77,7 @@ export function findApplicableRecoveryRecipes(context: RecoveryContext): readonl
   const matching = listRecoveryRecipesForTopology(context.topology).filter(
     recipe =>
       recipe.restores !== true &&
+      !lacksManager(recipe, context) &&
       recipe.applies(contextWithoutNewHosts).every(({ severity }) => severity !== 'error'),
   )
   const notPartOfAnother = matching.filter(

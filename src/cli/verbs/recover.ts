@@ -3,6 +3,7 @@ import { products } from '../../catalog/index.ts'
 import {
   findApplicableRecoveryRecipes,
   findRecipeByName,
+  lacksManager,
   recipes,
   listRecoveryRecipesForTopology,
 } from '../../catalog/recover/index.ts'
@@ -124,6 +125,12 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
   const without = args.without ?? saved?.plan.without?.hosts.join(',')
   rememberSetValues(resolve(io.cwd, file), file, saved?.set)
   const playbook = await loadValidPlaybook(file, io, false, without)
+  if (lacksManager(recipe, { topology: playbook.topology, lost: playbook.without }))
+    throw new Quit(
+      'refused',
+      `${recipe.name} needs a swarm manager, and --without leaves out all managers of the playbook`,
+      `bring a manager back. If all are gone for good, put new machines in their place and run runbook status ${quote(file)}`,
+    )
   // Hint for the user: lost hosts rejoin the cluster later, through a separate recovery procedure.
   const help = 'when the hosts are back, runbook recover FILE shows the recipe that rejoins them'
   const request: PlanRequest = {
@@ -148,9 +155,9 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
       return args.yes ? undefined : confirmPlan(report, io)
     },
   }
-  const { code } = await planAndRun(request, args, io)
+  const { code, steps } = await planAndRun(request, args, io)
   const nextFlags = args.out === undefined ? formatScopeFlags(args) : ` --plan ${quote(args.out)}`
-  if (args.dryRun && code === exits.ok)
+  if (args.dryRun && code === exits.ok && (steps > 0 || args.out !== undefined))
     io.err(`next: runbook recover ${recipe.name} ${quote(file)}${nextFlags}\n`)
   return code
 }

@@ -32,7 +32,7 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
       requireClusterName(report, `${playbook.topology.name} becomes what it was in set ${set}`, args, io),
   }
   const { code, steps } = await planAndRun(request, args, io)
-  if (code === exits.ok && steps > 0)
+  if (code === exits.ok && steps > 0 && !args.dryRun)
     io.err(
       playbook.topology.ucp || playbook.topology.swarm
         ? 'If UCP was restored, every user must download a new client bundle. If DTR was restored, download its vulnerability database again. Watch the cluster for 15 minutes, then make a new backup.\n'
