@@ -1,6 +1,8 @@
 import { spawnSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { startsNewCluster } from '../../catalog/faults/abandonedHosts.ts'
+import { products } from '../../catalog/index.ts'
 import { quote } from '../../plan/quote.ts'
 import type { DrillOutcome } from '../../run/drillEvent.ts'
 import { computeDrillMetrics, evaluateObjectives } from '../../drills/engine/metrics.ts'
@@ -8,6 +10,9 @@ import { computeDrillState } from '../../drills/engine/state.ts'
 import type { Event } from '../../run/event.ts'
 import { openJournal, type JournalContents, JournalWriteError } from '../../run/journal.ts'
 import { createDrillLogger } from '../../drills/report/lines.ts'
+import { compilePlanOffline } from '../../workflow/reach/survey.ts'
+import { connectToPlaybookHosts } from '../../workflow/runs/fetchRun.ts'
+import { releaseLocks } from '../../workflow/runs/lock.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import { rememberSetValues } from '../../workflow/terminal/setValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
@@ -81,7 +86,12 @@ export async function drillResume(args: DrillArgs & { readonly drill?: string },
     )
   const state = computeDrillState(past.events)
   if (state.ended === 'done') {
-    io.out(`${at.id} is done already\n`)
+    const freed = await releaseLocksOfDrill({ at, record }, io).catch((error: unknown) => {
+      if (!(error instanceof Quit)) throw error
+      io.err(`could not look for locks that the drill still holds: ${error.message}\n`)
+      return 0
+    })
+    io.out(`${at.id} is done already${freed === 0 ? '' : `; hosts that it still held are free: ${freed}`}\n`)
     return exits.ok
   }
   if (past.events.some(event => event.kind === 'aborted'))
@@ -114,6 +124,19 @@ export async function drillResume(args: DrillArgs & { readonly drill?: string },
     if (!(error instanceof DrillContinuedElsewhere)) rethrowWithHelpIfJournalUnwritable(error, loaded, at.id)
     return drillResume({ ...args, drill: at.id }, io)
   }
+}
+
+/** Unlocks the hosts that were unreachable when a drill ended, and returns their number. */
+async function releaseLocksOfDrill(
+  { at, record }: Pick<SavedDrill, 'at' | 'record'>,
+  io: Io,
+): Promise<number> {
+  if (['rehearse', 'tabletop'].includes(record.drill.mode) || !existsSync(record.playbook)) return 0
+  rememberSetValues(record.playbook, record.playbook, record.set)
+  const { playbook, sessions } = await connectToPlaybookHosts(record.playbook, io)
+  const { plan } = compilePlanOffline(playbook.topology, playbook.digest, products)
+  const { freed } = await releaseLocks(at.id, plan, sessions, 'ok', io).finally(() => sessions.closeAll())
+  return freed
 }
 
 /** Thrown if another process continued the drill while this process was waiting for the host locks. */

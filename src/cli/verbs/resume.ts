@@ -184,7 +184,7 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
   const scopeFlags = getWithoutAndOnlyFlagValues(plan)
   // With `--yes`, do not ask the user to type the cluster's name again: they confirmed it when the run started.
   const confirmation = yes && { yesName: plan.name }
-  // If a half-finished recovery, restore or backup cannot be planned again, advise abandoning the run to unlock its hosts.
+  // If a half-finished run cannot be planned again, advise abandoning the run to unlock its hosts.
   const adviseAbandon = (verb: string) => (error: unknown) => {
     if (!(error instanceof Quit) || error.exit !== 'refused') throw error
     const next = `runbook abandon ${at.id}, then runbook ${verb} ${common.file} says what is left to do\nnext: runbook abandon ${at.id}`
@@ -207,7 +207,7 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
     case 'reset':
       return (await import('./reset.ts')).reset({ ...common, ...confirmation }, io)
     case 'collect':
-      return (await import('./collect.ts')).collect({ ...common, yes }, io)
+      return (await import('./collect.ts')).collect({ ...common, yes }, io).catch(adviseAbandon('status'))
     case 'migrate':
       return (await import('./migrate.ts')).migrate(
         {

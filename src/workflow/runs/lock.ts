@@ -239,22 +239,29 @@ export async function releaseRun(
   io: Io,
 ): Promise<{ readonly freed: number; readonly untold: readonly Unreachable[] }> {
   const { sessions } = await connectToRunHosts(origin, plan, io)
-  try {
-    const { seen: leases, unreachable } = await readLeases(listHostsExceptPureJumpHosts(plan), sessions)
-    const runLeases = leases.filter(lease => lease.holder?.run === at.id && lease.state !== 'free')
-    const alive = runLeases.find(
-      lease => lease.state === 'held' && lease.holder !== undefined && !hasHolderExited(lease.holder),
-    )
-    if (alive) {
-      const help = 'stop that run first, or wait until its lock expires'
-      throw new Quit('locked', `${formatLease(alive)}\nthe run that holds this lock is still active`, help)
-    }
-    // To release the locks of an interrupted run, this process must first acquire them.
-    const lockedHosts = runLeases.map(lease => lease.host)
-    const held = await lockHosts(lockedHosts, plan, sessions, { run: at.id, lockTimeoutSeconds: 0, io })
-    await unlockHosts(held, 'released', result, io)
-    return { freed: runLeases.length, untold: unreachable }
-  } finally {
-    await sessions.closeAll()
+  return releaseLocks(at.id, plan, sessions, result, io).finally(() => sessions.closeAll())
+}
+
+/** Releases the locks that a run or drill still has on the hosts of the plan. Throws if it is still active. */
+export async function releaseLocks(
+  run: string,
+  plan: Plan,
+  sessions: Sessions,
+  result: string,
+  io: Io,
+): Promise<{ readonly freed: number; readonly untold: readonly Unreachable[] }> {
+  const { seen: leases, unreachable } = await readLeases(listHostsExceptPureJumpHosts(plan), sessions)
+  const runLeases = leases.filter(lease => lease.holder?.run === run && lease.state !== 'free')
+  const alive = runLeases.find(
+    lease => lease.state === 'held' && lease.holder !== undefined && !hasHolderExited(lease.holder),
+  )
+  if (alive) {
+    const help = 'stop that run first, or wait until its lock expires'
+    throw new Quit('locked', `${formatLease(alive)}\nthe run that holds this lock is still active`, help)
   }
+  // To release the locks of an interrupted run, this process must first acquire them.
+  const lockedHosts = runLeases.map(lease => lease.host)
+  const held = await lockHosts(lockedHosts, plan, sessions, { run, lockTimeoutSeconds: 0, io })
+  await unlockHosts(held, 'released', result, io)
+  return { freed: runLeases.length, untold: unreachable }
 }
