@@ -137,7 +137,10 @@ function findImagesLeftBehind(
   facts: Facts,
   order: readonly MemberState[],
 ): readonly Finding[] {
-  const moving = order.find(({ oldStorage }) => oldStorage !== undefined)
+  const runs = ({ host }: MemberState): boolean => Boolean(lookUpAnswer(runningQuery(spec, host), facts))
+  // A new member may have mounted another export and never started. The running members know where the images are.
+  const witnesses = order.some(runs) ? order.filter(runs) : order
+  const moving = witnesses.find(({ oldStorage }) => oldStorage !== undefined)
   if (moving?.oldStorage === undefined) return []
   const { host, oldStorage } = moving
   const target = toDirectlyAccessibleStorage(topology.storage)
