@@ -10,7 +10,6 @@ import {
   startSwarm,
   findSwarmOfHost,
   type SimulatedGlobalService,
-  type SimulatedSwarm,
 } from '../docker/simulatedState.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
@@ -278,15 +277,15 @@ function simulateUpgrade(
     goesOn: true,
     finish: laterSimulation => {
       Reflect.deleteProperty(ensureEngineState(laterSimulation, host).containers, 'ucp')
-      return finishUpgrade(laterSimulation, image, flags.has('--manual-worker-upgrade'))
+      return finishUpgrade(laterSimulation, host, image, flags.has('--manual-worker-upgrade'))
     },
   }
 }
 
 /** Upgrades the simulated UCP on all nodes. If `holdsWorkers` is true, workers only get a label that postpones their upgrade. */
-function finishUpgrade(simulation: Simulation, image: string, holdsWorkers: boolean): Exit {
+function finishUpgrade(simulation: Simulation, host: string, image: string, holdsWorkers: boolean): Exit {
   const ucp = getSimulatedUcp(simulation)
-  const swarm = (simulation.shared['swarms'] as unknown as { [id: string]: SimulatedSwarm })[ucp?.swarm ?? '']
+  const swarm = findSwarmOfHost(simulation, host)?.swarm
   if (!ucp || !swarm) return fatalExit('UCP is gone')
   const [repository, version] = splitImageTag(image)
   ucp.version = version
