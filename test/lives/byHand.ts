@@ -37,7 +37,7 @@ const requests: readonly Request[] = [
     pattern: /or remove them from 'ucp\.sans'/g,
     act(site) {
       if (site.playbook.ucp?.sans === undefined) return false
-      savePlaybook(site, withKey(site.playbook, 'ucp.sans', null))
+      if (!editAccepted(site, 'ucp.sans', null)) savePlaybook(site, withKey(site.playbook, 'ucp.sans', null))
       return true
     },
   },
@@ -47,6 +47,12 @@ const requests: readonly Request[] = [
     act: (site, product) =>
       site.playbook[product as 'ucp' | 'dtr']?.certificates !== undefined &&
       editAccepted(site, `${product}.certificates`, null),
+  },
+  {
+    answer: "does without a certificate that UCP's only manager would need by hand",
+    pattern: /there is no second UCP manager that could authenticate/g,
+    act: site =>
+      site.playbook.ucp?.certificates !== undefined && editAccepted(site, 'ucp.certificates', null),
   },
   {
     answer: 'clears a locked swarm off a removed node',
@@ -66,6 +72,12 @@ const requests: readonly Request[] = [
       const isNewer = Number(version) > Number(site.playbook.docker?.version)
       return isNewer && editAccepted(site, 'docker', docker)
     },
+  },
+  {
+    answer: 'names the version of UCP that hosts already have',
+    pattern: /write ([\d.]+): UCP cannot be downgraded/g,
+    act: (site, version) =>
+      site.playbook.ucp?.version !== version && editAccepted(site, 'ucp.version', version),
   },
   {
     answer: 'makes the playbook fit a backup',

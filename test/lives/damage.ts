@@ -58,21 +58,23 @@ function replaceDisk(site: Site, name: string): void {
 }
 
 function changeStore(
-  { simulation, acceptedPlaybook }: Site,
+  { simulation, acceptedPlaybook, damagedStores }: Site,
   change: (store: ReturnType<typeof getSimulatedStore>) => void,
+  url = acceptedPlaybook.storage?.url,
 ): void {
-  const url = acceptedPlaybook.storage?.url
   if (url === undefined) return
+  damagedStores.add(url)
   const store = structuredClone(getSimulatedStore(simulation, url))
   change(store)
   setSimulatedStore(simulation, url, store)
 }
 
 function repairStorage(site: Site): void {
-  changeStore(site, store => {
+  const repair = (store: ReturnType<typeof getSimulatedStore>): void => {
     Reflect.deleteProperty(store, 'down')
     Reflect.deleteProperty(store.files, FILLER)
-  })
+  }
+  for (const url of site.damagedStores) changeStore(site, repair, url)
 }
 
 const findReplicaOn = ({ simulation }: Site, host: string): string | undefined =>
@@ -134,11 +136,11 @@ export const siteDamage: { readonly [event: string]: (site: Site) => void } = {
 }
 
 /** Lists the damage that no command can repair: hosts without power, and storage that is down or full. */
-export function listOutages({ simulation, acceptedPlaybook }: Site): readonly string[] {
-  const { down, files } = getSimulatedStore(simulation, acceptedPlaybook.storage?.url ?? '')
+export function listOutages({ simulation, damagedStores }: Site): readonly string[] {
+  const stores = [...damagedStores].map(url => getSimulatedStore(simulation, url))
   return [
     ...Object.keys(simulation.hosts).filter(host => simulation.hosts[host]?.up === false),
-    ...(down === true || FILLER in files ? ['storage'] : []),
+    ...(stores.some(({ down, files }) => down === true || FILLER in files) ? ['storage'] : []),
   ]
 }
 

@@ -119,6 +119,20 @@ export function forgetDataSinceBackup(site: Site): void {
   site.hasLostData = true
 }
 
+/** Forgets the images that only lost replicas knew: all that are left had stopped before, and no backup has them. */
+export function forgetImagesOnNoReplica(site: Site): void {
+  const holders = listDataHosts(site).dtr
+  const stoppedMs = Object.values(getSimulatedDtr(site.simulation)?.members ?? {})
+    .filter(({ host }) => holders.includes(host))
+    .map(({ downFromMs = Infinity }) => downFromMs)
+  const lastWriteMs = Math.max(...stoppedMs)
+  if (!Number.isFinite(lastWriteMs)) return
+  const backedUp = listDataInNewestBackup(site)
+  site.acknowledged = site.acknowledged.filter(
+    name => Number(name.slice(1)) <= lastWriteMs || backedUp.includes(name),
+  )
+}
+
 /** Edits the playbook so that it has the versions, manager, replica and storage of a backup set. Returns false if it has them. */
 export function fitPlaybookToBackup(site: Site, name: string): boolean {
   const set = JSON.parse(readFileSync(join(backupsFolder, name, 'set.json'), 'utf8')) as BackupSet

@@ -188,4 +188,36 @@ export const knownLives: { readonly [promise: string]: string } = {
     'registry-ha: next-run host-dies 17 0; lose-storage; follow-advice; power-on r1; set storage.url "nfs://198.51.100.41/export/registry"; lose-storage',
   'no UCP is installed on a removed manager while the swarm has no leader':
     'dtr-ha: power-off m1; follow-advice; power-on m1; power-off m3; apply --without m3',
+  'DTR is repaired although a host without a replica has Docker off':
+    'dtr-ha: stop d3 docker; wipe-replica d1; wipe-replica d3',
+  'a former balancer does not block a restore':
+    'registry-ha: set loadBalancer.hosts ["lb1","lb3"]; power-off lb1; follow-advice; power-on lb1; lose-storage',
+  'collect does not start a second holder of the shared address':
+    'registry-ha: set loadBalancer.hosts ["lb1","lb3"]; collect; power-off lb1',
+  'no recipe is advised or planned without any manager':
+    'dtr-ha: set ucp.managers ["m1"]; power-off d3; power-off m1; follow-advice',
+  'the plan says that the managers which are left were given up':
+    'swarm-ha: power-off m1; power-off m3; follow-advice; power-on m1; power-on m3; backup create; replace-disk m2',
+  'DTR trusts UCP again after a restore has brought back an older CA':
+    'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; replace-disk m1; replace-disk m2; replace-disk m3; stop-replica d2',
+  'a resumed join puts its replica back into NGINX':
+    'dtr-ha: set loadBalancer.kind "nginx"; apply; next-run killed 20 0; replace-disk d3; follow-advice',
+  'a stopped manager that has left the playbook is started for an upgrade':
+    'swarm-ha: set swarm.managers ["m2","m3","m4"]; apply; power-off m3; follow-advice; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; replace-disk m4; follow-advice; stop-engines',
+  'a stopped host outside the swarm does not block the repair of DTR':
+    'dtr-ha: power-off d2; follow-advice; replace-disk d1; power-on d2; stop d2 docker',
+  'a collection that cannot be planned again can be given up':
+    'registry-ha: next-run link-lost 17 0; collect; replace-disk r1',
+  'a finished drill releases the host that was down at its end':
+    'dtr-ha: set loadBalancer.hosts ["lb2"]; next-run host-dies 23 0; apply --prune; drill dtr-replica-loss',
+  'a locked manager that was removed does not block a quorum recovery':
+    'swarm-ha: set swarm.autolock true; apply; power-off m1; follow-advice; set swarm.autolock false; follow-advice; replace-disk m2; power-on m1',
+  'a forgotten balancer with the shared address does not block a restore':
+    'registry-ha: storage-full; set loadBalancer.hosts ["lb1","lb3"]; set registry.certificates null; apply --prune; replace-disk lb1; lose-storage',
+  'no UCP is installed on a removed manager while the last one is off':
+    'dtr-ha: power-off m1; follow-advice; replace-disk m2; power-off m3; power-on m1; apply --without m3',
+  'a former balancer is pruned although its configuration was deleted':
+    'registry-ha: set loadBalancer.hosts ["lb1","lb3"]; follow-advice; delete-file lb3 /etc/keepalived/keepalived.conf; set loadBalancer.hosts ["lb2"]',
+  'a member that never started does not pin the registry to its export':
+    'registry-ha: storage-down; set storage.url "nfs://198.51.100.41/export/registry"; replace-disk r3; set registry.hosts ["r3","r4"]; apply --prune',
 }

@@ -2,7 +2,13 @@ import { cpSync, existsSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { exits } from '../../src/workflow/terminal/exit.ts'
 import { endOutages, hostDamage, siteDamage } from './damage.ts'
-import { forgetDataSinceBackup, isStorageForgotten, listDataHosts, uploadData } from './data.ts'
+import {
+  forgetDataSinceBackup,
+  forgetImagesOnNoReplica,
+  isStorageForgotten,
+  listDataHosts,
+  uploadData,
+} from './data.ts'
 import type { Kind } from './kinds.ts'
 import { followAdvice, typeCommand } from './operator.ts'
 import { forgetUploadsLostTo } from './secondSwarm.ts'
@@ -130,6 +136,7 @@ async function playEvent(terminal: Terminal, event: string, answered: string[]):
       group => before[group].length > 0 && after[group].length === 0,
     )
     if (isGroupGone || name === 'lose-storage') forgetDataSinceBackup(site)
+    else if (after.dtr.length < before.dtr.length) forgetImagesOnNoReplica(site)
   }
   if (isStorageForgotten(site)) forgetDataSinceBackup(site)
   await terminal.wait(PAUSE_MS)

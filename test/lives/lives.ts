@@ -158,7 +158,8 @@ async function playShare(share: number): Promise<void> {
     ),
     ...seeds.flatMap(seed => chosen.map(kind => [`seed ${seed}`, () => drawLife(kind, seed)] as const)),
   ]
-  const ownLives = lives.filter((_, i) => i % jobs === share)
+  // Each process gets lives of every kind, because the kinds differ in cost.
+  const ownLives = lives.filter((_, i) => Math.floor(i / chosen.length) % jobs === share)
   for (const [index, [label, play]] of ownLives.entries()) {
     const life = await play()
     await record(life, label)

@@ -6,7 +6,7 @@ import type { RunOrigin } from '../../src/workflow/runs/runFolder.ts'
 import { exits } from '../../src/workflow/terminal/exit.ts'
 import { answerByHand, loadReleaseByHand } from './byHand.ts'
 import { listOutages } from './damage.ts'
-import { discardLateWrites } from './secondSwarm.ts'
+import { discardLateWrites, giveUpUploadsOnNoManager } from './secondSwarm.ts'
 import { fileOf, runsFolder, savePlaybook } from './site.ts'
 import { KILLED, type Screen, type Terminal } from './terminal.ts'
 import { Violation } from './witness.ts'
@@ -35,8 +35,12 @@ export async function followAdvice(terminal: Terminal, answered: string[]): Prom
       line => !/^runbook (plan|explain) /.test(line) && !tried.has(line),
     )
     const { struck } = terminal
-    if (advice !== undefined && changes < MOST_CHANGES) {
-      const used = await typeAndFollow(terminal, advice, MOST_CHANGES - changes)
+    // A backup that is due when the hosts are as declared may be one command more.
+    const isOnlyBackupDue =
+      report?.drift.length === 0 && advice?.startsWith('runbook backup create ') === true
+    const mostChanges = MOST_CHANGES + Number(isOnlyBackupDue)
+    if (advice !== undefined && changes < mostChanges) {
+      const used = await typeAndFollow(terminal, advice, mostChanges - changes)
       changes = terminal.struck > struck ? 0 : changes + used
       if (used > 0 || terminal.struck > struck) {
         tried.clear()
@@ -102,6 +106,7 @@ export async function typeCommand(terminal: Terminal, line: string): Promise<Scr
   const isApply = ['apply', 'restore'].includes(findPlanningVerb(line)) && !onlyStarts
   for (const { finding } of isRefused ? [] : screen.plan.findings) {
     if (finding.code === 'RB0542') discardLateWrites(terminal.site, finding.host ?? '')
+    if (finding.code === 'RB0541') giveUpUploadsOnNoManager(terminal.site)
     if (finding.code === 'RB0918') loadReleaseByHand(terminal.site, finding.host ?? '')
   }
   if (isApply && !isRefused) terminal.site.acceptedPlaybook = terminal.site.playbook
@@ -165,7 +170,9 @@ async function answerAsPerson(terminal: Terminal, screens: readonly Screen[]): P
     const isInVain = listOutages(site).length > 0 && terminal.screens.at(-1)?.code === exits.failed
     if (changes > 0 && !isInVain) return 'agrees to remove what has left the playbook'
     // The question is still open while another run holds the hosts.
-    if (terminal.screens[first]?.code !== exits.locked)
+    const asksToBreakLock =
+      listOutages(site).length === 0 && terminal.screens.at(-1)?.refusal.includes('If no copy is left')
+    if (terminal.screens[first]?.code !== exits.locked || asksToBreakLock)
       return answerAsPerson(terminal, [...screens, ...terminal.screens.slice(first)])
   }
   const isRefused = screens.some(

@@ -54,3 +54,10 @@ export function discardLateWrites(site: Site, host: string): void {
     listUploadsOn(site, [host]).filter(name => !kept.has(name)),
   )
 }
+
+/** Agrees to go on from the old state of managers that were given up, although a backup may have later uploads. */
+export function giveUpUploadsOnNoManager(site: Site): void {
+  if (!site.playbook.swarm) return
+  const kept = new Set(listUploadsOn(site, listDataHosts(site).swarm))
+  site.acknowledged = site.acknowledged.filter(name => kept.has(name))
+}

@@ -48,6 +48,8 @@ export interface Site {
   readonly secrets: string[]
   /** Time of each host's last loss of power. */
   readonly poweredOffMs: { [host: string]: number }
+  /** URLs of the storages that an event has damaged. The playbook may name another one by now. */
+  readonly damagedStores: Set<string>
   /** Names of the images, or of a swarm's configs, whose upload was acknowledged. */
   acknowledged: string[]
   /** For each backup set, the data that was acknowledged before the set was begun. */
@@ -91,6 +93,7 @@ export function createSite(kind: Kind): Site {
     env,
     secrets: Object.values(env),
     poweredOffMs: {},
+    damagedStores: new Set(),
     acknowledged: [],
     backedUp: {},
     hasLostData: false,
