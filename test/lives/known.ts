@@ -220,4 +220,6 @@ export const knownLives: { readonly [promise: string]: string } = {
     'registry-ha: set loadBalancer.hosts ["lb1","lb3"]; follow-advice; delete-file lb3 /etc/keepalived/keepalived.conf; set loadBalancer.hosts ["lb2"]',
   'a member that never started does not pin the registry to its export':
     'registry-ha: storage-down; set storage.url "nfs://198.51.100.41/export/registry"; replace-disk r3; set registry.hosts ["r3","r4"]; apply --prune',
+  'no drill starts while a manager is missing from the swarm':
+    'dtr-ha: power-off m2; follow-advice; power-on m2; drill ucp-manager-loss',
 }

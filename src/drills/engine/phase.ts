@@ -90,8 +90,8 @@ async function executePhasePlan(phase: Phase, context: PhaseContext): Promise<vo
   try {
     planned = await setup.planOf(phase, run)
   } catch (error) {
-    if (signal.aborted || !(error instanceof Error)) throw error
-    throw new PhaseEnd('failed', error.message)
+    if (!(error instanceof Error)) throw error
+    throw new PhaseEnd(signal.aborted ? 'stopped' : 'failed', error.message)
   }
   const { plan } = planned
   record({

@@ -189,8 +189,14 @@ async function checkPreconditions({ setup, record, monitor, signal }: PhaseConte
           ? [true, 'every service could be used']
           : [false, 'a service fails before anything is broken']
       case 'quorums-full': {
-        const areAllUp = Object.values(monitor.memberCounts()).every(group => group.up === group.members)
-        return [monitor.areAllMembersUp() && areAllUp, formatQuorumMemberCounts(monitor.memberCounts())]
+        const counts = monitor.memberCounts()
+        const areAllUp = Object.values(counts).every(group => group.up === group.members)
+        // After a member was removed, the others are all up, and yet the drill's fault may cost the majority.
+        const shortages = setup.quorums
+          .filter(({ name, voters }) => (counts[name]?.members ?? Infinity) < voters.length)
+          .map(({ name, voters }) => `; ${name} should have ${voters.length} members`)
+        const isFull = monitor.areAllMembersUp() && areAllUp && shortages.length === 0
+        return [isFull, formatQuorumMemberCounts(counts) + shortages.join('')]
       }
       case 'business-hours':
         return [setup.isBusinessHours(), 'Monday to Friday, 9 to 17 here']
