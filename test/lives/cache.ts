@@ -129,7 +129,7 @@ export function whileFactsLast(compute: Compute, factsIndex: 0 | 1): Compute {
 }
 
 /** Makes `new` return an object that exists, so that a subclass can give that object a private field. */
-// oxlint-disable-next-line typescript/no-extraneous-class
+// oxlint-disable-next-line typescript/no-extraneous-class -- only a constructor can do this
 class Existing {
   constructor(object: object) {
     return object

@@ -135,12 +135,17 @@ export const siteDamage: { readonly [event: string]: (site: Site) => void } = {
   'expire-certificates': site => setCertificatesEnd(site, 2020),
 }
 
+export function isStoreOut({ simulation }: Site, url: string): boolean {
+  const { down, files } = getSimulatedStore(simulation, url)
+  return down === true || FILLER in files
+}
+
 /** Lists the damage that no command can repair: hosts without power, and storage that is down or full. */
-export function listOutages({ simulation, damagedStores }: Site): readonly string[] {
-  const stores = [...damagedStores].map(url => getSimulatedStore(simulation, url))
+export function listOutages(site: Site): readonly string[] {
+  const { simulation, damagedStores } = site
   return [
     ...Object.keys(simulation.hosts).filter(host => simulation.hosts[host]?.up === false),
-    ...(stores.some(({ down, files }) => down === true || FILLER in files) ? ['storage'] : []),
+    ...([...damagedStores].some(url => isStoreOut(site, url)) ? ['storage'] : []),
   ]
 }
 

@@ -13,7 +13,7 @@ import { normalizeHostName } from '../../src/catalog/dtr/settings.ts'
 import { getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
 import { simulateDtrCanary } from '../../src/catalog/faults/canaryModel.ts'
 import { simulateRegistryCanary } from '../../src/catalog/faults/openCanaryModel.ts'
-import { listOutages } from './damage.ts'
+import { isStoreOut } from './damage.ts'
 import { backupsFolder, listManagers, savePlaybook, type Site } from './site.ts'
 
 const REPOSITORY = 'team/app'
@@ -59,7 +59,8 @@ export function uploadData(site: Site): boolean {
     if (!configs) return false
     configs[name] = ''
   } else if (!dtr && !registry) return true
-  else if (listOutages(site).includes('storage') || !requestAsClient(site, 'push', name)) return false
+  else if (isStoreOut(site, site.acceptedPlaybook.storage?.url ?? '') || !requestAsClient(site, 'push', name))
+    return false
   site.acknowledged.push(name)
   return true
 }
