@@ -4,8 +4,8 @@ import { defineConfig } from 'vitest/config'
 export default defineConfig({
   test: {
     include: ['test/**/*.test.ts'],
-    globalSetup: 'test/shipped.ts',
-    setupFiles: 'test/forgetSecrets.ts',
+    globalSetup: 'test/support/shipped.ts',
+    setupFiles: 'test/support/forgetSecrets.ts',
     // The lab needs root and real engines; it has its own configuration.
     exclude: ['test/lab/**'],
     // A process takes longer to start a program the larger it is (28 ms for each GB here), and threads are large together.

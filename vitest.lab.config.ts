@@ -39,7 +39,7 @@ const long = isLong
 export default defineConfig({
   test: {
     include: ['test/lab/**/*.lab.test.ts'],
-    globalSetup: 'test/shipped.ts',
+    globalSetup: 'test/support/shipped.ts',
     exclude: [...configDefaults.exclude, ...long],
     env: {
       RUNBOOK_LAB_PREFIX: process.env['RUNBOOK_LAB_PREFIX'] ?? 'labt',

@@ -1,4 +1,4 @@
-// Runs a program of this repository as one file: `node scripts/runBundled.mjs test/sweep/sweep.ts [ARGUMENT …]`. What computes for minutes
+// Runs a program of this repository as one file: `node scripts/runBundled.mjs test/simulation/sweep/sweep.ts [ARGUMENT …]`. What computes for minutes
 // takes a sixth less processor time so than by tsx, which loads each module by itself and names each function anew as it is made.
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'

@@ -1,14 +1,14 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { loadStepTools } from '../../src/steps/language/interpreters.ts'
-import { Comparison } from '../import/differential/compareCases.ts'
-import { hasAnsible } from '../import/differential/compareJinja.ts'
+import { Comparison } from '../external/ansible/compareCases.ts'
+import { hasAnsible } from '../external/ansible/compareJinja.ts'
 import {
   type Arguments,
   callModule,
   printTask,
   type Subject,
   writeFile,
-} from '../import/differential/subject.ts'
+} from '../external/ansible/subject.ts'
 import { must } from './command.ts'
 import { labDown, labUp } from './harness.ts'
 import { initOf } from './host.ts'

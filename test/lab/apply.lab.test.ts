@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { products } from '../../src/catalog/index.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { connectWorld } from '../../src/workflow/reach/connect.ts'
-import { secondRun } from '../cli/secondRun.ts'
+import { secondRun } from '../e2e/cli/secondRun.ts'
 import { admPassword } from './access.ts'
 import { until } from './command.ts'
 import { estateOf } from './estate.ts'
@@ -94,7 +94,7 @@ describe.skipIf(reason !== undefined)(
         expect(asked).toEqual(Object.fromEntries(Object.keys(hosts).map(host => [host, 1])))
         const roundTrips = lines.roundTrips()
         console.info(`round trips of a second apply, logging in included: ${JSON.stringify(roundTrips)}`)
-        // Ten until the first answer (test/hosts/openssh.test.ts counts them exactly), and one for sudo's password. On busy hosts the
+        // Ten until the first answer (test/unit/hosts/openssh.test.ts counts them exactly), and one for sudo's password. On busy hosts the
         // line counts a flight twice when an answer arrives in the middle of it.
         for (const [host, trips] of Object.entries(roundTrips)) expect(trips, host).toBeLessThanOrEqual(13)
       } finally {

@@ -1,7 +1,7 @@
 import { parseArgs } from 'node:util'
 import { errorMessage } from '../../src/hosts/errors.ts'
 import type { StatusReport } from '../../src/views/status.ts'
-import { random } from '../faults/random.ts'
+import { random } from '../simulation/faults/random.ts'
 import { sleep } from './command.ts'
 import { labDown } from './harness.ts'
 import { lifeEvents } from './lifeEvents.ts'

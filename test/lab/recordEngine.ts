@@ -11,7 +11,7 @@ import {
   recordingsFolder,
   type Refusals,
   type Scene,
-} from '../catalog/docker/engineRecordings.ts'
+} from '../unit/catalog/docker/engineRecordings.ts'
 import { sleep } from './command.ts'
 import { type LabHost, labOf } from './harness.ts'
 import { currentLayout } from './up.ts'

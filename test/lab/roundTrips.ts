@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { createProcessIo } from '../../src/cli/processIo.ts'
 import type { Io } from '../../src/workflow/terminal/io.ts'
-import { slowLine } from '../hosts/flights.ts'
+import { slowLine } from '../unit/hosts/flights.ts'
 import { admPassword } from './access.ts'
 import type { Lab } from './harness.ts'
 import { adminPassword, passwordVariable, sudoVariable } from './playbook.ts'

@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process'
-import { shipped } from '../shipped.ts'
+import { shipped } from '../support/shipped.ts'
 import { admPassword } from './access.ts'
 import { adminPassword, passwordVariable, sudoVariable } from './playbook.ts'
 

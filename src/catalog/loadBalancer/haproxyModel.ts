@@ -95,7 +95,7 @@ function passesHealthCheck(
   )
 }
 
-/** Imitates `show info;show stat` of HAProxy 2.6 (see test/fixtures/haproxy), without most columns after `status`. */
+/** Imitates `show info;show stat` of HAProxy 2.6 (see test/support/fixtures/haproxy), without most columns after `status`. */
 function simulateHaproxyShowStat(simulation: Simulation, host: string): Exit {
   const balancer = getSimulatedBalancer(simulation, host)
   if (balancer?.kind !== 'haproxy' || !isProgramRunning(simulation, host, 'haproxy')) return exit(3)

@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { start, type Started } from '../../faults/processes.ts'
+import { start, type Started } from '../../simulation/faults/processes.ts'
 import { sleep } from '../command.ts'
 import type { Lab } from '../harness.ts'
 import { CLOCK_OFF_MS, type FaultKind, reachable, type Trouble } from './kinds.ts'

@@ -1,0 +1,112 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { Quit } from '../../../src/workflow/terminal/exit.ts'
+import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
+import { createSimulatedHosts, planAgainstSimulatedHosts } from '../../../src/workflow/review/rehearsal.ts'
+import { forecastPlan } from '../../../src/plan/preview.ts'
+import { resolveSchemaRef, playbookSchema, type SchemaNode } from '../../../src/playbook/schemaAt.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
+import { all, type Edit, ioIn, playbookFolder, set } from './changes.ts'
+import { clusters } from './keys.ts'
+
+/** Every key that has a value, with what the schema says of it and of the sections that it stands in. */
+function* keysOf(node: SchemaNode | undefined, way = '', told = ''): Generator<readonly [string, string]> {
+  const own = resolveSchemaRef(node)
+  // What is in a group has the keys of every step.
+  if (way === 'steps[].steps') {
+    yield [way, told]
+    return
+  }
+  const text = [told, node?.description, own?.description].join(' ')
+  for (const variant of own?.oneOf ?? []) {
+    const kind = resolveSchemaRef(variant)?.properties?.['kind']
+    yield* keysOf(variant, `${way}(${(kind?.enum ?? [kind?.const]).join('|')})`, text)
+  }
+  for (const [key, child] of Object.entries(own?.properties ?? {}))
+    yield* keysOf(child, way === '' ? key : `${way}.${key}`, text)
+  const each = typeof own?.additionalProperties === 'object' ? own.additionalProperties : undefined
+  if (each) yield* keysOf(each, `${way}.*`, text)
+  const isList = resolveSchemaRef(own?.items)?.properties !== undefined
+  if (isList) yield* keysOf(own?.items, `${way}[]`, text)
+  if (!own?.oneOf && !own?.properties && !each && !isList) yield [way, text]
+}
+const schema = new Map(keysOf(playbookSchema))
+
+it('says of every key what becomes of a change to it: a new one has to be decided about', () => {
+  const decided = Object.values(clusters).flatMap(({ keys }) => Object.keys(keys))
+  expect(schema.size).toBeGreaterThan(190)
+  expect([...decided].sort()).toEqual([...schema.keys()].sort())
+})
+
+const licence = (expiration: string): string => {
+  const base64 = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64')
+  return `{"key_id":"k","private_key":"p","authorization":"${base64({ payload: base64({ expiration }) })}"}`
+}
+
+describe.each(Object.entries(clusters))('on a cluster that stands, %s', (_, { as, keys }) => {
+  const { folder, write, remove } = playbookFolder()
+  let simulation: Simulation
+  let before: readonly string[]
+
+  /** Kinds of steps that have something to do, and codes of all findings. */
+  async function seen(edit: Edit): Promise<readonly string[]> {
+    let said = ''
+    const io = ioIn(folder, text => {
+      said += text
+    })
+    write('after.yml', all(as, edit))
+    try {
+      const { plan, facts, findings } = await planAgainstSimulatedHosts(
+        await loadValidPlaybook('after.yml', io),
+        simulation,
+      )
+      const idle = new Set(
+        forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [step] : [])),
+      )
+      const kinds = plan.steps.filter(({ id }) => !idle.has(id)).map(({ kind }) => kind)
+      return [...kinds, ...findings.map(({ code }) => code)]
+    } catch (error) {
+      if (!(error instanceof Quit)) throw error
+      return [...said.matchAll(/^error\[(RB\d{4})\]/gm)].map(([, code = '']) => code)
+    }
+  }
+
+  beforeAll(async () => {
+    const files = {
+      'a.liquid': 'a {{ a }}\n',
+      'b.liquid': 'b {{ a }}\n',
+      'a.yml': 'more: a\n',
+      'a.steps.yml':
+        'vars: { text: }\nsteps: [{ name: a, file: { path: /srv/used, content: "${{ vars.text }}" } }]\n',
+      'b.steps.yml': 'vars: { text: }\nsteps: [{ name: b, file: { path: /srv/b, content: b } }]\n',
+      'b.yml': 'more: b\n',
+      'old.lic': licence('2026-01-31T00:00:00Z'),
+      'new.lic': licence('2027-01-31T00:00:00Z'),
+    }
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, 'files', name), text)
+    write('before.yml', as)
+    const io = ioIn(folder, said => {
+      throw new Error(said)
+    })
+    simulation = (
+      await createSimulatedHosts(
+        await loadValidPlaybook('before.yml', io),
+        await loadValidPlaybook('before.yml', io),
+      )
+    ).simulation
+    before = await seen(() => undefined)
+    expect(before.filter(one => !one.startsWith('RB'))).toEqual([])
+  })
+  afterAll(remove)
+
+  it.each(Object.entries(keys))('%s', async (key, [at, to, fate]) => {
+    const more = (await seen(set(at, to))).filter(one => !before.includes(one))
+    if (typeof fate === 'string') {
+      expect(more).toContain(fate)
+      return
+    }
+    expect(more).toEqual([])
+    if (fate.silent === 'installed') expect(schema.get(key)).toMatch(/installed already|when it is missing/)
+  })
+})

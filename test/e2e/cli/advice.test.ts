@@ -1,0 +1,95 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { parseSync, Visitor } from 'oxc-parser'
+import { afterAll, beforeAll, expect, it, vi } from 'vitest'
+import { runCommand } from '../../../src/cli/commands.ts'
+import { flags } from '../../../src/cli/flags.ts'
+import { verbTable } from '../../../src/cli/verbTable.ts'
+import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+
+/** Stands for what is only known when the text is said. */
+const FILLED = 'X1'
+
+/** Every text of a source file, with a word in place of each value. */
+function textsOf(path: string): readonly string[] {
+  const found: string[] = []
+  const { program } = parseSync(path, readFileSync(path, 'utf8'))
+  new Visitor({
+    Literal: ({ value }) => {
+      if (typeof value === 'string') found.push(value)
+    },
+    TemplateLiteral: ({ quasis }) => {
+      found.push(quasis.map(({ value }) => value.cooked ?? value.raw).join(FILLED))
+    },
+  }).visit(program)
+  return found
+}
+
+const entries = verbTable.flatMap(entry => [entry, ...(entry.subcommands ?? [])])
+const verbs = verbTable.map(({ usage: typed }) => typed.split(' ')[0] ?? '')
+/** Words that are no prose behind a command: values of its own, and names of recipes. */
+const known = new Set([
+  ...entries.flatMap(({ usage: typed, positionals: words }) => [
+    typed.split(' ')[0] ?? '',
+    ...Object.values(words ?? {}).flatMap(({ choices }) => choices ?? []),
+  ]),
+])
+const switches = Object.entries(flags).flatMap(([name, flag]) =>
+  'type' in flag && flag.type === 'boolean' ? [`--${name}`] : [],
+)
+const takesValue = (word: string): boolean =>
+  word.startsWith('--') && !word.includes('=') && !switches.includes(word)
+/** A placeholder, a value, a file, a recipe. */
+const isArgument = (word: string): boolean =>
+  known.has(word) || /^-|[A-Z]{3}|X1|^\d|\.(yml|json)$|^(ucp|dtr|site|storage|balancer)-\w/.test(word)
+
+/** The commands that a text tells its reader to type. Between backquotes all of it is one; else it ends where prose goes on. */
+function commandsIn(text: string): readonly (readonly string[])[] {
+  const quoted = [...text.replaceAll(' 2>/dev/null', '').matchAll(/`runbook ([^`]+)`/g)].map(
+    ([, line = '']) => line.trim().split(/\s+/),
+  )
+  const rest = text.replaceAll(/`[^`]*`| 2>\/dev\/null/g, '')
+  const plain = [...rest.matchAll(/(?<![\w/.-])runbook ([a-z]+)(?= |$|[;,.:)])([^\n;,:)|]*)/g)].flatMap(
+    ([, verb = '', behind = '']) => {
+      if (!verbs.includes(verb)) return []
+      const words = [verb]
+      for (const word of behind.split('  ')[0]?.trim().split(/\s+/) ?? []) {
+        const before = words.at(-1) ?? ''
+        if (word === '' || !(isArgument(word) || takesValue(before))) break
+        words.push(word)
+      }
+      return [words]
+    },
+  )
+  // A command that is only named, as in "`runbook recover` lists them", is looked up in --help.
+  return [...quoted, ...plain].filter(words => words.length > 1 || !verbs.includes(words[0] ?? ''))
+}
+
+const files = readdirSync(join(findPackageRoot(), 'src'), { recursive: true, encoding: 'utf8' })
+  .filter(name => /\.ts$/.test(name) && !name.includes('.gen.'))
+  .sort()
+
+beforeAll(() => {
+  for (const entry of entries) vi.spyOn(entry, 'load').mockResolvedValue(() => 0)
+})
+afterAll(() => {
+  vi.restoreAllMocks()
+})
+
+it('every command that is named in a message, a help line or a fix can be typed as it stands', async () => {
+  const wrong: string[] = []
+  let count = 0
+  for (const name of files)
+    for (const text of textsOf(join(findPackageRoot(), 'src', name)))
+      for (const words of commandsIn(text)) {
+        count += 1
+        await runCommand(words, '1').catch((error: unknown) => {
+          // Which word it will be is only known then.
+          if (!/(cannot be|unknown command) \W*X1/.test((error as Error).message))
+            wrong.push(`${name}: runbook ${words.join(' ')}: ${(error as Error).message}`)
+        })
+      }
+  expect(wrong).toEqual([])
+  // It does find them.
+  expect(count).toBeGreaterThan(100)
+}, 120_000)

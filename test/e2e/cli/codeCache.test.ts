@@ -1,0 +1,81 @@
+import {
+  chmodSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeEach, describe, expect, it } from 'vitest'
+import { getV8CodeCachePath, createChunkLoader } from '../../../src/cli/codeCache.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'runbook-pieces-'))
+const kept = join(folder, 'cache', 'apply.code')
+afterAll(() => {
+  rmSync(folder, { recursive: true })
+})
+/** As scripts/build.mjs writes them. */
+const writePiece = (name: string, text: string): void => {
+  writeFileSync(
+    join(folder, name),
+    `(function (exports, require, module, __filename, __dirname, __url) {"use strict";${text}\n})`,
+  )
+}
+writePiece(
+  'one.cjs',
+  `const two = require('./two.cjs'); exports.said = () => two.word + require('node:path').sep + __url`,
+)
+writePiece('two.cjs', `module.exports = { word: 'two' }`)
+
+/** Loads the pieces as a start does. Answers what was put by for the next one. */
+function start(at = kept): number | undefined {
+  const { load, saveCache } = createChunkLoader(folder, at)
+  const one = load('one.cjs') as { readonly said: () => string }
+  expect(one.said()).toBe(`two/file://${folder}/one.cjs`)
+  expect(load('one.cjs')).toBe(one)
+  saveCache()
+  return existsSync(kept) ? statSync(kept).ino : undefined
+}
+
+describe('the pieces of the shipped program', () => {
+  beforeEach(() => {
+    rmSync(join(folder, 'cache'), { recursive: true, force: true })
+  })
+
+  it('are compiled once, and what came of it is there for the next start', () => {
+    const made = start()
+    expect(made).toBeGreaterThan(0)
+    expect(statSync(kept).mode & 0o777).toBe(0o600)
+    // V8 took it: otherwise it would have been put by anew.
+    expect(start()).toBe(made)
+  })
+
+  it.each([
+    ['cut off', () => truncateSync(kept, 200)],
+    ['damaged', () => writeFileSync(kept, readFileSync(kept).fill(0, 300, 310))],
+    ['to be written by others, who could put in code', () => chmodSync(kept, 0o620)],
+    ['of nothing', () => truncateSync(kept, 0)],
+  ])('do without what was put by when it is %s, and make it anew', (_, spoil) => {
+    const made = start()
+    spoil()
+    const again = start()
+    expect(again).not.toBe(made)
+    expect(start()).toBe(again)
+  })
+
+  it('do without where nothing can be put by', () => {
+    expect(start('/proc/none/runbook/apply.code')).toBeUndefined()
+    expect(start(join(folder, 'one.cjs', 'apply.code'))).toBeUndefined()
+  })
+
+  it('are kept by verb, in the folder for such things', () => {
+    expect(getV8CodeCachePath('apply', { XDG_CACHE_HOME: '/c' })).toBe('/c/runbook/apply.code')
+    expect(getV8CodeCachePath('apply', {})).toMatch(/\/\.cache\/runbook\/apply\.code$/)
+    for (const other of [undefined, '--help', '../x', 'site.yml', 'demo'])
+      expect(getV8CodeCachePath(other, {})).toBeUndefined()
+  })
+})

@@ -1,0 +1,56 @@
+import { describe, expect, it, vi } from 'vitest'
+import { runCommand } from '../../../src/cli/commands.ts'
+import type { VerbEntry } from '../../../src/cli/verbEntry.ts'
+import { verbTable } from '../../../src/cli/verbTable.ts'
+
+/** Each line is wrong in one way; none gets as far as a verb. */
+const wrong: readonly (readonly [string, string, RegExp | undefined])[] = [
+  ['', 'which command?', /runbook --help/],
+  ['aply x.yml', "unknown command 'aply'", /did you mean `runbook apply`\?/],
+  ['zzz', "unknown command 'zzz'", /commands: validate, plan/],
+  ['apply', 'apply needs a playbook', /runbook apply --help/],
+  ['explain', 'explain needs a code', undefined],
+  ['apply x.yml --ye', 'unknown flag --ye', /did you mean --yes\?/],
+  ['plan x.yml --offlin', 'unknown flag --offlin', /did you mean --offline\?/],
+  ['apply --paralel 3 x.yml', 'unknown flag --paralel', /did you mean --parallel\?/],
+  ['apply --paralel=3 x.yml', 'unknown flag --paralel', /did you mean --parallel\?/],
+  ['plan x.yml --qqqqqqqq', 'unknown flag --qqqqqqqq', /flags: --out --format/],
+  ['status x.yml --yes', 'status has no flag --yes', /it belongs to apply/],
+  ['plan x.yml --format svg', 'format cannot be "svg"', /"text", "md", "json"/],
+  ['plan x.yml y.yml', "plan takes no 'y.yml'", /runbook plan --help/],
+  ['schema cluster', 'what cannot be "cluster"', /"playbook"/],
+  ['toString', "unknown command 'toString'", /commands: validate, plan/],
+  ['lock', 'lock needs status, freeze, release or break, and a playbook', undefined],
+  ['plan diff', 'plan diff needs two saved plans', /runbook plan diff --help/],
+  ['plan diff a b --offline', 'plan diff has no flag --offline', /it belongs to plan$/],
+  ['drill plan x.yml --mod live', 'unknown flag --mod', /did you mean --mode\?/],
+  ['drill stop', 'drill stop needs a drill or a playbook', undefined],
+  ['apply x.yml --dry-run=yes --yes', "--dry-run does not accept the value 'yes'", /write just --dry-run/],
+  ['apply x.yml --dryRun=1', "--dryRun does not accept the value '1'", undefined],
+  ['apply x.yml -y=no', "-y does not accept the value 'no'", undefined],
+  ['exec m1 hostname', "exec takes no 'hostname'", /the command stands behind --/],
+  ['plan x.yml --without d3 --without=w1', '--without was given twice', /--without ONE,OTHER/],
+  ['plan x.yml -o', 'Not enough arguments following: o', undefined],
+]
+
+describe('runCommand', () => {
+  it('leaves the words of a command as they are', async () => {
+    const entry = verbTable.find(one => one.usage.startsWith('exec'))
+    if (entry === undefined) throw new Error('exec is gone')
+    const verb = vi.fn(() => 0)
+    const load = vi.spyOn(entry as { load: VerbEntry['load'] }, 'load').mockResolvedValue(verb)
+    const words = ['sleep', '20', '1.10', '007', '1e3', '-n', '5']
+    await runCommand(['exec', 'all', '--', ...words], '1.2.3')
+    expect(verb).toHaveBeenCalledWith(expect.objectContaining({ '--': words }), expect.anything())
+    load.mockRestore()
+  })
+
+  it.each(wrong)('%s: %s', async (line, message, help) => {
+    const argv = line === '' ? [] : line.split(' ')
+    await expect(runCommand(argv, '1.2.3')).rejects.toMatchObject({
+      exit: 'usage',
+      message: expect.stringContaining(message) as string,
+      ...(help === undefined ? {} : { help: expect.stringMatching(help) as string }),
+    })
+  })
+})

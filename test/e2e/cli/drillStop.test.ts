@@ -1,0 +1,33 @@
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { exits } from '../../../src/workflow/terminal/exit.ts'
+import { drillStop } from '../../../src/cli/verbs/drillStop.ts'
+import { type Standing, standing } from './standing.ts'
+
+let cluster: Standing
+beforeAll(async () => {
+  cluster = await standing('minimal')
+})
+afterAll(() => cluster.close())
+
+it('leaves what a recovery went on without off, and says how it comes back', async () => {
+  const { services } = getOsState(cluster.simulation, 'd1')
+  Object.assign(services['docker'] ?? {}, { active: false })
+  const { state } = cluster.simulation.hosts['d1'] ?? {}
+  const fault = { kind: 'stop-engine', state: 'on', undoMs: 1e15, kept: [], givenUp: true }
+  Object.assign(state ?? {}, { drill: { f1: fault } })
+  const said = await cluster.run(io => drillStop({ file: 'minimal.yml' }, io))
+  expect(said.code).toBe(exits.ok)
+  expect(said.out).toMatch(
+    /^d1: f1 undone\nd1: what was broken there stays off, .*recover site-rejoin \S*minimal.yml/,
+  )
+  expect(services['docker']?.active).toBe(false)
+})
+
+it('does not say that no fault is on where no host answered, and says why none did', async () => {
+  for (const host of Object.values(cluster.simulation.hosts)) host.up = false
+  const said = await cluster.run(io => drillStop({ file: 'minimal.yml' }, io))
+  expect(said.code).toBe(exits.unreachable)
+  expect(said.out).toBe('')
+  expect(said.err).toMatch(/^d1: could not be asked \(d1 \(.+\); a fault there is undone by its own timer$/m)
+})

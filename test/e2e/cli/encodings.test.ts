@@ -1,0 +1,86 @@
+import { execFileSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, describe, expect, it } from 'vitest'
+import { createHostKeyStore } from '../../../src/hosts/login/trust.ts'
+import { decodeText, decodeIfDigestMatches } from '../../../src/plan/encoding.ts'
+import { readApprovalRules } from '../../../src/workflow/review/approvalRules.ts'
+import { loadSavedPlan, readFileTextIfSavedPlan } from '../../../src/workflow/review/planFile.ts'
+import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import { heard } from './heard.ts'
+import { typed } from './readLine.ts'
+
+const root = mkdtempSync(join(tmpdir(), 'runbook-encodings-'))
+afterAll(() => rmSync(root, { recursive: true }))
+
+const asPowerShell = (text: string): Buffer =>
+  Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le')
+
+describe.each<[string, (text: string) => Buffer]>([
+  ['UTF-16 little-endian', asPowerShell],
+  ['UTF-16 big-endian', text => asPowerShell(text).swap16()],
+  ['UTF-8', text => Buffer.from(`\uFEFF${text}`)],
+])('files in %s with a byte order mark', { timeout: 30_000 }, (name, encode) => {
+  const folder = join(root, name)
+  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
+  const said = heard(folder)
+  const convert = (file: string): void =>
+    writeFileSync(join(folder, file), encode(readFileSync(join(folder, file), 'utf8')))
+  const plannedSteps = async (playbook: string) => {
+    expect(await typed(['plan', playbook, '--offline', '--out', 'plan.json'], said.io), said.err).toBe(0)
+    return loadSavedPlan('plan.json', said.io).plan.steps
+  }
+
+  it.each([
+    ['registry-ha.yml', ['files/registry-ca.pem', 'files/registry-cert.pem', 'files/registry-key.pem']],
+    ['everyday/people.yml', ['everyday/who.yml']],
+    ['everyday/chrony.yml', ['everyday/templates/chrony.conf.liquid']],
+    ['everyday/monitoring.yml', ['everyday/node-exporter.steps.yml']],
+  ])('give the same plan for %s', async (playbook, files) => {
+    const clean = await plannedSteps(playbook)
+    for (const file of [playbook, ...files]) convert(file)
+    expect(await plannedSteps(playbook)).toEqual(clean)
+  })
+
+  it('are read as saved plans', async () => {
+    await plannedSteps('everyday/people.yml')
+    const clean = loadSavedPlan('plan.json', said.io)
+    convert('plan.json')
+    expect(readFileTextIfSavedPlan(join(folder, 'plan.json'))).toBeDefined()
+    expect(loadSavedPlan('plan.json', said.io)).toEqual(clean)
+  })
+
+  it('reach a host unchanged when a step copies them, and as UTF-8 when they are pinned as text', async () => {
+    const sha256 = (content: Buffer | string): string => createHash('sha256').update(content).digest('hex')
+    const content = encode('größe\n')
+    writeFileSync(join(folder, 'note'), content)
+    const steps = 'steps: [{ name: Note, file: { path: /srv/note, source: note } }]'
+    writeFileSync(
+      join(folder, 'copy.yml'),
+      `runbook: 1\nname: copy\nhosts: { h: { address: 192.0.2.1 } }\n${steps}\n`,
+    )
+    expect(await plannedSteps('copy.yml')).toMatchObject([{ goal: [{ is: { sha256: sha256(content) } }] }])
+    expect(decodeIfDigestMatches(content, sha256('größe\n'))).toBe('größe\n')
+    expect(decodeIfDigestMatches(content, sha256('other'))).toBeUndefined()
+  })
+
+  it('are read as approval rules from git', () => {
+    writeFileSync(join(folder, 'approvals.yml'), encode('people: { ann: ssh-ed25519 AAAA }\napprovals: {}\n'))
+    const commit = 'git -c user.name=x -c user.email=x@example.com -c commit.gpgsign=false commit -qm rules'
+    execFileSync('sh', ['-c', `git init -q -b main && git add approvals.yml && ${commit}`], { cwd: folder })
+    expect(readApprovalRules('main', 'site.yml', said.io)?.people).toEqual({ ann: 'ssh-ed25519 AAAA' })
+  })
+
+  it('keep their encoding when a host key is added', () => {
+    const file = join(folder, 'known_hosts')
+    writeFileSync(file, encode('# keys\n'))
+    const key = Buffer.concat([Buffer.from('\0\0\0\vssh-ed25519\0\0\0 '), Buffer.alloc(32, 7)])
+    const at = { address: '192.0.2.1', port: 22 }
+    const route = (hostKeys: string) => ({ ...at, known: at, knownHostsFiles: [file], hostKeys }) as never
+    expect(createHostKeyStore().check(route('accept-new'), key)).toBeUndefined()
+    expect(decodeText(readFileSync(file))).toBe(`# keys\n192.0.2.1 ssh-ed25519 ${key.toString('base64')}\n`)
+    expect(createHostKeyStore().check(route('strict'), key)).toBeUndefined()
+  })
+})

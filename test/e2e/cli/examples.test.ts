@@ -1,0 +1,28 @@
+import { spawnSync } from 'node:child_process'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, it } from 'vitest'
+import { shipped } from '../../support/shipped.ts'
+
+const cwd = mkdtempSync(join(tmpdir(), 'runbook-examples-'))
+afterAll(() => rmSync(cwd, { recursive: true }))
+const runbook = (...words: string[]) =>
+  spawnSync(process.execPath, [shipped, ...words], { cwd, encoding: 'utf8' })
+
+it('writes the examples with the schema that they name, and their private key closed to others', () => {
+  const next = "next: runbook plan 'my site/playbooks/dtr-ha.yml' --offline\n"
+  expect(runbook('examples', 'my site')).toMatchObject({ status: 0, stderr: next })
+  const playbooks = join(cwd, 'my site/playbooks')
+  const schema = /\$schema=(.*)/.exec(readFileSync(join(playbooks, 'dtr-ha.yml'), 'utf8'))?.[1] ?? 'none'
+  expect(existsSync(join(playbooks, schema))).toBe(true)
+  expect(statSync(join(playbooks, 'everyday/keys/w1.key')).mode & 0o777).toBe(0o600)
+})
+
+it('writes nothing where one of the files exists', () => {
+  mkdirSync(join(cwd, 'playbooks'))
+  writeFileSync(join(cwd, 'playbooks/swarm-ha.yml'), 'mine')
+  expect(runbook('examples').status).toBe(64)
+  expect(readFileSync(join(cwd, 'playbooks/swarm-ha.yml'), 'utf8')).toBe('mine')
+  expect(existsSync(join(cwd, 'playbooks/dtr-ha.yml'))).toBe(false)
+})

@@ -1,0 +1,124 @@
+import {
+  chmodSync,
+  cpSync,
+  lstatSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, it } from 'vitest'
+import { expandSteps } from '../../../src/steps/expand.ts'
+import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
+import { type ImportArgs, importFile } from '../../../src/cli/verbs/import.ts'
+import { showValue } from '../../../src/plan/show.ts'
+import type { Op } from '../../../src/plan/step.ts'
+import { loadPlaybook } from '../../../src/playbook/read.ts'
+import type { Io } from '../../../src/workflow/terminal/io.ts'
+import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import { runReal } from '../../unit/steps/real.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'runbook-ansible-'))
+cpSync(join(findPackageRoot(), 'test/support/fixtures/ansible'), folder, { recursive: true })
+afterAll(() => {
+  rmSync(folder, { recursive: true })
+})
+
+async function run(
+  cwd: string,
+  args: Partial<ImportArgs>,
+): Promise<{ code: number; out: string; err: string }> {
+  let out = ''
+  let err = ''
+  const io = {
+    out: (text: string) => void (out += text),
+    err: (text: string) => void (err += text),
+    coloured: { out: false, err: false },
+    env: {},
+    cwd: join(folder, cwd),
+  } as unknown as Io
+  const code = await importFile({ file: 'site.yml', force: false, ...args }, io)
+  return { code, out, err }
+}
+
+function perform(op: Op, from: string): void {
+  if ('write' in op) {
+    const { content } = op
+    const text =
+      typeof content === 'object' && 'file' in content
+        ? readFileSync(join(from, content.file), 'utf8')
+        : showValue(content)
+    writeFileSync(op.write, text)
+    chmodSync(op.write, Number.parseInt(op.mode, 8))
+  } else if ('exec' in op) {
+    expect(runReal({ argv: op.exec.argv.map(showValue) })).toMatchObject({ code: 0 })
+  }
+}
+
+it('makes the same files as Ansible', async () => {
+  writeFileSync(join(folder, 'files/hosts'), 'here ansible_host=198.51.100.1 ansible_user=root\n')
+  const said = await run('files', { inventory: 'hosts' })
+  expect(said.out).not.toMatch(/not carried over: (?!its condition never holds)/)
+  const to = join(folder, 'to')
+  mkdirSync(to)
+  await loadStepTools()
+  const { topology, diagnostics } = loadPlaybook(join(folder, 'files/runbook.yml'), () => [], [`to=${to}`])
+  expect(diagnostics).toEqual([])
+  if (topology === undefined) throw new Error('no topology')
+  const { selectedEntries: made, findings } = expandSteps(topology, new Map())
+  expect(findings).toEqual([])
+  for (const { steps } of made)
+    for (const step of steps) for (const op of step.run) perform(op, join(folder, 'files'))
+  const seen = readdirSync(to).map(name => {
+    const path = join(to, name)
+    const stat = lstatSync(path)
+    if (stat.isSymbolicLink()) return [name, { link: readlinkSync(path) }]
+    const mode = (stat.mode & 0o7777).toString(8).padStart(4, '0')
+    return [name, { mode, ...(stat.isFile() && { text: readFileSync(path, 'utf8') }) }]
+  })
+  const theirs = JSON.parse(readFileSync(join(folder, 'files/made.json'), 'utf8')) as object
+  expect(Object.fromEntries(seen)).toEqual(theirs)
+})
+
+it('translates a playbook with its roles, templates and inventory, and says what is left to do', async () => {
+  rmSync(join(folder, 'site/runbook.yml'), { force: true })
+  const said = await run('site', { inventory: 'inventory.ini' })
+  expect(said.code).toBe(10)
+  expect(said.out).toMatch(
+    /^site\.yml:\d+: Migrate: not carried over: 'check.stdout' is what an earlier task found/m,
+  )
+  expect(said.out).toMatch(/^\d+ values and tasks: \d+ carried over/m)
+  expect(said.err).toMatch(/mend runbook\.yml first\nnext: runbook validate runbook\.yml\n$/)
+  const text = readFileSync(join(folder, 'site/runbook.yml'), 'utf8')
+  await expect(text).toMatchFileSnapshot(
+    join(findPackageRoot(), 'test/support/fixtures/ansible/site/runbook.yml'),
+  )
+  const template = readFileSync(join(folder, 'site/templates/site.conf.liquid'), 'utf8')
+  expect(template).toContain('listen {{ vars.http_port | text }};')
+  expect(`${said.out}${said.err}${text}${template}`).not.toMatch(/hunter2|ANSIBLE_VAULT/)
+})
+
+it('knows the inventory that ansible.cfg names', async () => {
+  writeFileSync(join(folder, 'site/ansible.cfg'), '[defaults]\ninventory = ./inventory.ini\n')
+  const said = await run('site', { out: 'usual.yml' })
+  expect(said.out).toMatch(/^usual\.yml: 3 hosts, /)
+})
+
+it('keeps templates that are there already, and takes an inventory only for a playbook', async () => {
+  writeFileSync(join(folder, 'site/templates/site.conf.liquid'), 'mine\n')
+  await expect(run('site', { inventory: 'inventory.ini', out: 'other.yml' })).rejects.toMatchObject({
+    exit: 'usage',
+  })
+  await expect(
+    run('site', { file: 'inventory.ini', inventory: 'inventory.ini', out: 'x.yml' }),
+  ).rejects.toThrow(/--inventory only applies to an Ansible playbook/)
+  writeFileSync(join(folder, 'site/vault.yml'), '$ANSIBLE_VAULT;1.1;AES256\n6231\n')
+  await expect(run('site', { file: 'vault.yml', out: 'x.yml' })).rejects.toThrow(
+    /is encrypted, and is not opened/,
+  )
+})

@@ -1,0 +1,80 @@
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, it } from 'vitest'
+import { Quit } from '../../../src/workflow/terminal/exit.ts'
+import { createSteadyClock } from '../../../src/workflow/terminal/steadyClock.ts'
+import { missing, RealRegistry } from '../../unit/workflow/images/real.ts'
+import { heard } from './heard.ts'
+import { typed } from './readLine.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'runbook-migrate-'))
+cpSync(new URL('../../../playbooks/', import.meta.url), folder, { recursive: true })
+// Should a check of the flags fail to stop the command, it finds no host but this machine.
+writeFileSync(
+  join(folder, 'dtr.yml'),
+  readFileSync(join(folder, 'dtr-ha.yml'), 'utf8').replaceAll('198.51.100.', '127.0.1.'),
+)
+const said = heard(folder, { clock: createSteadyClock(), env: {} })
+afterAll(() => rmSync(folder, { recursive: true }))
+
+const migrate = (line: string): Promise<number> => {
+  said.clear()
+  return typed(['migrate', ...line.split(' ')], said.io)
+}
+
+it.each([
+  ['', '--to is missing'],
+  ['--to https://ann:hunter2@127.0.0.1:1', 'must not contain a login'],
+  ['--to https://127.0.0.1:1/Team', 'is not a registry URL'],
+  ['--to https://127.0.0.1:1 --username ann --password hunter2', 'never the secret itself'],
+  ['--to https://127.0.0.1:1 --username ann', 'must be given together'],
+  ['--to https://127.0.0.1:1 --token env:T --credential-helper gcr', 'only one of'],
+  ['--to https://127.0.0.1:1 --credential-helper ../x', 'docker-credential-'],
+  ['--to https://127.0.0.1:1 --map a/*=b', "--map 'a/*=b' is not a valid renaming rule"],
+  ['--to https://127.0.0.1:1 --map a/b', "--map 'a/b' is not a valid renaming rule"],
+  ['--to https://127.0.0.1:1 --ca dtr.yml', 'contains no certificate'],
+  ['--to https://127.0.0.1:1/team --keep-name --cutover', 'cannot be renamed'],
+  ['--to https://127.0.0.1:1 --cutover --back', '--cutover and --back cannot be combined'],
+  ['--to https://127.0.0.1:1 --export-settings dtr.yml', 'exists already'],
+  ['--to https://127.0.0.1:1 --clients --out dtr.yml --force', 'exists already'],
+  ['--to registry-ha.yml --token env:T', '--token needs a URL'],
+  ['--from https://127.0.0.1:1', "has no 'registry'"],
+  ['--clients --kubectl-on nobody', 'is not a host'],
+])('refuses %s', async (flags, message) => {
+  const error: unknown = await migrate(`dtr.yml ${flags}`.trim()).catch((thrown: unknown) => thrown)
+  expect(error).toBeInstanceOf(Quit)
+  expect(error).toMatchObject({ exit: 'usage', message: expect.stringContaining(message) as string })
+  expect(String(error)).not.toContain('hunter2')
+})
+
+it.skipIf(missing !== undefined)('takes over a part of another registry, and gives back', async () => {
+  const [other, own] = [new RealRegistry(), new RealRegistry()]
+  await Promise.all([other.start(), own.start()])
+  try {
+    const registry = {
+      hosts: ['r1'],
+      version: '2.8',
+      port: own.port,
+      externalUrl: own.url,
+      secret: 'env:SECRET',
+    }
+    const playbook = { runbook: 1, name: 'own', hosts: { r1: { address: '127.0.0.1' } }, registry }
+    writeFileSync(join(folder, 'own.yml'), JSON.stringify(playbook))
+    const digest = await other.push('team/app', '1')
+    await other.push('theirs/app', '1')
+    const command = `own.yml --from ${other.url}/team --yes`
+    expect(await migrate(`${command} --json`)).toBe(0)
+    expect(JSON.parse(said.out)).toMatchObject({ format: 'runbook.migration/1', repositories: 1, copied: 1 })
+    expect(said.err).toContain(`next: runbook migrate own.yml --from ${other.url}/team --cutover`)
+    expect(await own.digest('app', '1')).toBe(digest)
+
+    const newer = await own.push('app', '1')
+    expect(await migrate(`${command} --cutover --quiet-time 0`)).toBe(0)
+    expect(said.out).toContain('left as they are:\n  app:1')
+    expect(await migrate(`${command} --back --quiet-time 0`)).toBe(0)
+    expect([await own.digest('app', '1'), await other.digest('team/app', '1')]).toEqual([newer, newer])
+  } finally {
+    await Promise.all([other.done(), own.done()])
+  }
+})

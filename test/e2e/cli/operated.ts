@@ -1,0 +1,90 @@
+import { appendFileSync, chmodSync, cpSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
+import type { Topology } from '../../../src/playbook/topology.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
+import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
+import {
+  serveSimulatedClusterOverSsh,
+  type SimulationOptions,
+} from '../../../src/workflow/review/simulated.ts'
+import { exits, Quit } from '../../../src/workflow/terminal/exit.ts'
+import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import { heard } from './heard.ts'
+import { typed } from './readLine.ts'
+
+export interface Screen {
+  readonly code: number
+  /** Output, error output and the refusal, with line breaks as blanks. */
+  readonly text: string
+  /** The commands behind `next:`. */
+  readonly next: readonly string[]
+}
+
+/** Simulated hosts of a playbook, operated by command lines. */
+export interface Operated {
+  readonly folder: string
+  readonly topology: Topology
+  readonly simulation: Simulation
+  /** Runs a command line at a terminal whose operator agrees to everything. */
+  readonly type: (command: string) => Promise<Screen>
+  /** Replaces hosts by new machines. */
+  readonly reinstall: (hosts: readonly string[]) => void
+  readonly close: () => Promise<void>
+}
+
+const env = {
+  UCP_ADMIN_PASSWORD: 'Pa55-phrase',
+  REGISTRY_SECRET: 'shared-by-members',
+  ALICE_PASSWORD: 'alice-Pa55',
+  CI_PASSWORD: 'ci-Pa55-word',
+  S3_KEY: 'access',
+  S3_SECRET: 'geheim/+=',
+}
+
+/** @param more text that is appended to the example `name`, or the whole playbook if there is no such example */
+export async function operate(
+  name: string,
+  more: string,
+  spoil?: SimulationOptions['spoil'],
+): Promise<Operated> {
+  const folder = mkdtempSync(join(tmpdir(), 'runbook-operated-'))
+  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
+  chmodSync(join(folder, 'files/registry-key.pem'), 0o600)
+  appendFileSync(join(folder, `${name}.yml`), more)
+  const said = heard(folder, {
+    env,
+    interactive: true,
+    question: text => Promise.resolve(text.includes('[y/N]') ? 'y' : name),
+  })
+  const { topology } = await loadValidPlaybook(`${name}.yml`, said.io)
+  const { io, simulation, close } = await serveSimulatedClusterOverSsh(topology, said.io, {
+    speedFactor: 5000,
+    ...(spoil && { spoil }),
+  })
+  return {
+    folder,
+    topology,
+    simulation,
+    async type(command) {
+      said.clear()
+      const code = await typed(command.split(' ').slice(1), io).catch((error: unknown) => {
+        if (!(error instanceof Quit)) throw error
+        said.err += `${error.message}\n${error.help ?? ''}\n`
+        return exits[error.exit]
+      })
+      const all = said.out + said.err
+      const next = [...all.matchAll(/^next: (.*)$/gm)].map(([, line = '']) => line)
+      return { code, text: all.replaceAll(/\s+/g, ' '), next }
+    },
+    reinstall(hosts) {
+      const bare = createBareSimulation(topology).hosts
+      for (const host of hosts) Object.assign(simulation.hosts, { [host]: bare[host] })
+    },
+    async close() {
+      await close()
+      rmSync(folder, { recursive: true })
+    },
+  }
+}

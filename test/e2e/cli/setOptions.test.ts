@@ -1,0 +1,101 @@
+import { spawnSync } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { extractSetOptions } from '../../../src/cli/setOptions.ts'
+import { drillVerb } from '../../../src/cli/drillVerb.ts'
+import { getCommandName, verbTable } from '../../../src/cli/verbTable.ts'
+import type { SavedPlan } from '../../../src/plan/saved.ts'
+import {
+  COMMANDS_WITH_SET,
+  rememberSetValues,
+  appendSetFlagsToSuggestedCommands,
+} from '../../../src/workflow/terminal/setValues.ts'
+import { shipped } from '../../support/shipped.ts'
+
+describe('--set', () => {
+  it('may stand often and anywhere; without = it names a set of backups', () => {
+    expect(extractSetOptions(['apply', '--set', 'a=1', 'x.yml', '--set=b=2=3', '-y'])).toEqual({
+      words: ['apply', 'x.yml', '-y'],
+      set: ['a=1', 'b=2=3'],
+    })
+    expect(extractSetOptions(['restore', 'x.yml', '--set', 'nightly', '--set', 'a='])).toEqual({
+      words: ['restore', 'x.yml', '--set', 'nightly'],
+      set: ['a='],
+    })
+    expect(extractSetOptions(['exec', 'web', '--', 'x', '--set', 'y']).words).toContain('y')
+    expect(extractSetOptions(['show', 'x.json', '--set', 'a=1'])).toEqual({
+      words: ['show', 'x.json', '--set', 'a=1'],
+      set: [],
+    })
+    for (const words of [['release'], ['=r4'], ['a.b=1']])
+      expect(() => extractSetOptions(['plan', 'x.yml', '--set', ...words])).toThrow('--set cannot be')
+  })
+
+  it('is a flag of every command that reads a playbook', () => {
+    const drills = (drillVerb.subcommands ?? []).filter(({ flags }) => flags.includes('set'))
+    expect(
+      [
+        ...verbTable.filter(({ flags }) => flags.includes('set')).map(getCommandName),
+        ...drills.map(({ usage: typed }) => `drill ${typed.split(' ')[0] ?? ''}`),
+      ].sort(),
+    ).toEqual([...COMMANDS_WITH_SET].sort())
+    const words = ['drill', 'run', 'x.yml', '--set', 'a=1']
+    expect(extractSetOptions(words)).toEqual({ words: words.slice(0, 3), set: ['a=1'] })
+    expect(extractSetOptions(['drill', 'status', '--set', 'a=1']).set).toEqual([])
+  })
+
+  it('is repeated in the commands that are advised', () => {
+    rememberSetValues('/srv/my site.yml', 'my site.yml', ['release=r 4'])
+    expect(
+      appendSetFlagsToSuggestedCommands(
+        "next: runbook apply 'my site.yml' --yes, or `runbook plan 'my site.yml'`",
+      ),
+    ).toBe(
+      "next: runbook apply 'my site.yml' --set 'release=r 4' --yes, or `runbook plan 'my site.yml' --set 'release=r 4'`",
+    )
+    for (const other of [
+      "next: runbook apply 'my site.yml.json'",
+      'next: runbook apply plan.json',
+      'my site.yml',
+    ])
+      expect(appendSetFlagsToSuggestedCommands(other)).toBe(other)
+    rememberSetValues('/srv/quoted.yml', 'quoted.yml', ['a="'])
+    const next = JSON.stringify({ next: ['runbook apply quoted.yml'] })
+    expect(JSON.parse(appendSetFlagsToSuggestedCommands(next))).toEqual({
+      next: [`runbook apply quoted.yml --set 'a="'`],
+    })
+  })
+})
+
+describe('--set as it is typed', () => {
+  let folder = ''
+  beforeAll(() => {
+    folder = mkdtempSync(join(tmpdir(), 'set-'))
+    const playbook = `runbook: 1
+name: toy
+hosts: { a: { address: 127.0.0.1, port: 1 } }
+vars: { release: }
+steps: [{ name: x, file: { path: /x, content: '\${{ vars.release }}' } }]
+`
+    writeFileSync(join(folder, 'toy.yml'), playbook)
+  })
+  afterAll(() => rmSync(folder, { recursive: true }))
+  const run = (...words: readonly string[]) =>
+    spawnSync(process.execPath, [shipped, ...words], { cwd: folder, encoding: 'utf8' })
+
+  it('is kept by the saved plan, which is then applied with it', () => {
+    expect(run('validate', 'toy.yml')).toMatchObject({ status: 10 })
+    const planned = run('plan', 'toy.yml', '--offline', '--set', 'release=r4', '-o', 'plan.json')
+    expect(planned).toMatchObject({ status: 0 })
+    expect(planned.stdout).toContain('+r4')
+    const saved = JSON.parse(readFileSync(join(folder, 'plan.json'), 'utf8')) as SavedPlan
+    expect(saved.set).toEqual(['release=r4'])
+    expect(run('plan', 'toy.yml', '--offline', '--set', 'release=r4').stderr).toBe(
+      'next: runbook apply toy.yml --set release=r4\n',
+    )
+    // Nothing answers at that port: it was read as meant, or the missing value would be told.
+    expect(run('apply', 'plan.json', '--dry-run')).toMatchObject({ status: 11 })
+  })
+})

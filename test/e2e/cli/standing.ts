@@ -1,0 +1,73 @@
+import { cpSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Io } from '../../../src/workflow/terminal/io.ts'
+import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
+import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import {
+  serveSimulatedClusterOverSsh,
+  type SimulationOptions,
+} from '../../../src/workflow/review/simulated.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
+import { simulateRun } from '../../../src/twin/play.ts'
+import { example } from '../../simulation/sweep/examples.ts'
+import { heard } from './heard.ts'
+
+/** A pretend cluster that stands as its playbook says, behind real SSH servers on loopback, and a folder with the playbooks. */
+export interface Standing {
+  readonly folder: string
+  readonly simulation: Simulation
+  /** Runs a verb. `answers` are given to its questions, in order; without any nobody is there. */
+  run(verb: (io: Io) => Promise<number> | number, answers?: readonly string[]): Promise<Said>
+  close(): Promise<void>
+}
+
+export interface Said {
+  readonly code: number
+  readonly out: string
+  readonly err: string
+}
+
+/** @param spoil puts itself between the servers and the hosts, to make things go wrong */
+export async function standing(name: string, spoil?: SimulationOptions['spoil']): Promise<Standing> {
+  const folder = mkdtempSync(join(tmpdir(), 'runbook-standing-'))
+  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
+  const { plan, stage } = await example(name)
+  const secret = stage.secret('env:UCP_ADMIN_PASSWORD')
+  let out = ''
+  let err = ''
+  let left: string[] = []
+  const base = heard(folder, {
+    out: text => void (out += text),
+    err: text => void (err += text),
+    env: { UCP_ADMIN_PASSWORD: secret },
+    question: text => {
+      err += text
+      return Promise.resolve(left.shift() ?? '')
+    },
+  }).io
+  const { topology } = await loadValidPlaybook(`${name}.yml`, base)
+  const built = (await simulateRun(plan, stage, {})).simulation
+  const cluster = await serveSimulatedClusterOverSsh(topology, base, {
+    speedFactor: 2000,
+    ...(spoil && { spoil }),
+  })
+  Object.assign(cluster.simulation.hosts, built.hosts)
+  Object.assign(cluster.simulation.shared, built.shared)
+  for (const host of Object.values(cluster.simulation.hosts)) host.jobs = {}
+  return {
+    folder,
+    simulation: cluster.simulation,
+    async run(verb, answers) {
+      out = ''
+      err = ''
+      left = [...(answers ?? [])]
+      const code = await verb({ ...cluster.io, interactive: answers !== undefined })
+      return { code, out, err }
+    },
+    async close() {
+      await cluster.close()
+      rmSync(folder, { recursive: true })
+    },
+  }
+}

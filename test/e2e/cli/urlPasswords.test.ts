@@ -1,0 +1,66 @@
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, it } from 'vitest'
+import { apply } from '../../../src/cli/verbs/apply.ts'
+import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
+import { serveSimulatedClusterOverSsh } from '../../../src/workflow/review/simulated.ts'
+import { heard } from './heard.ts'
+import { typed } from './readLine.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'runbook-url-passwords-'))
+afterAll(() => rmSync(folder, { recursive: true }))
+const site = join(folder, 'site.yml')
+writeFileSync(
+  site,
+  `runbook: 1
+name: site
+hosts: { h1: { address: 198.51.100.11 } }
+steps:
+  - { name: Tool, download: { url: 'https://ann:hunter2@example.com/tool', path: /opt/tool } }
+  - { name: Source, packageSource: { name: a, suites: [x], url: 'https://ann:hunter2@example.com/a' } }
+  - name: Key
+    packageSource: { name: b, suites: [x], url: 'https://example.com:8443/@b', keyUrl: 'https://ann:hunter2@example.com/key' }
+  - { name: Public, packageSource: { name: c, suites: [x], url: 'https://example.com:8443/@c' } }
+`,
+)
+
+it('warns of each step with a password in a URL, and shows the password in no view of the plan', async () => {
+  const said = heard(folder)
+  expect(await typed(['validate', site], said.io)).toBe(0)
+  expect((said.out + said.err).match(/warning\[RB0963\]/g)).toHaveLength(3)
+  for (const format of ['text', 'md', 'html'])
+    expect(await typed(['plan', site, '--offline', '--commands', '--format', format], said.io)).toBe(0)
+  expect(await typed(['plan', site, '--offline'], said.io)).toBe(0)
+  expect(said.out).toContain('https://ann:(hidden)@example.com/tool')
+  expect(said.out + said.err).not.toContain('hunter2')
+})
+
+it('keeps the password out of the log and the journal of a failed download', async () => {
+  const said = heard(folder)
+  const cluster = await serveSimulatedClusterOverSsh(
+    (await loadValidPlaybook(site, said.io)).topology,
+    said.io,
+    {
+      speedFactor: 2000,
+      spoil: connect => async host => ({
+        ...(await connect(host)),
+        exec: ({ argv }) =>
+          Promise.resolve({ code: 1, stdout: '', stderr: `${argv[4]} could not be fetched\n` }),
+      }),
+    },
+  )
+  const args = {
+    file: site,
+    output: 'plain',
+    parallel: 1,
+    runsDir: 'runs',
+    dryRun: false,
+    yes: true,
+  } as const
+  expect(await apply(args, cluster.io).finally(() => cluster.close())).toBe(15)
+  const [run = ''] = readdirSync(join(folder, 'runs'))
+  const journal = readFileSync(join(folder, 'runs', run, 'journal.jsonl'), 'utf8')
+  expect(journal).toContain('could not be fetched')
+  expect(journal + said.out + said.err).not.toContain('hunter2')
+})

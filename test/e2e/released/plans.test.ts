@@ -1,0 +1,107 @@
+import { execFileSync } from 'node:child_process'
+import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, describe, expect, it } from 'vitest'
+import type { SavedPlan } from '../../../src/plan/saved.ts'
+import { loadSavedPlan } from '../../../src/workflow/review/planFile.ts'
+import { planFormats } from '../../../src/views/planFormats.ts'
+import { requireApprovals } from '../../../src/workflow/review/approvals.ts'
+import { exits } from '../../../src/workflow/terminal/exit.ts'
+import { heard } from '../cli/heard.ts'
+import { typed } from '../cli/readLine.ts'
+import { unpackReleases } from './versions.ts'
+
+/** Steps that a playbook has no more, or has now, for a reason: where what was planned then was wrong. By version and playbook. */
+const corrected: {
+  readonly [version: string]: {
+    readonly [playbook: string]: { readonly gone?: readonly string[]; readonly added?: readonly string[] }
+  }
+} = {
+  // Images come to all hosts first since then, in steps of their own.
+  cd4b859: {
+    'dtr-5-s3.yml': { added: pulled('ucp-3.2.6', 'm1 m2 m3 w1', 'dtr-2.7.6', 'd1 d2 d3 d4 d5') },
+    'dtr-ha.yml': { added: pulled('ucp-3.2.6', 'm1 m2 m3 w1 w2', 'dtr-2.7.6', 'd1 d2 d3') },
+    'minimal.yml': { added: pulled('ucp-3.2.6', 'm1', 'dtr-2.7.6', 'd1') },
+    'msr-2.9-mke-3.yml': {
+      added: pulled('ucp-3.5.5', 'mke1 mke2 mke3 app1', 'dtr-2.9.10', 'msr1 msr2 msr3'),
+    },
+    'multi-site.yml': {
+      added: pulled(
+        ...(['ucp-3.2.6', 'm1.east m2.west m3.north w1.east w2.west'] as const),
+        ...(['dtr-2.7.6', 'd1.east d2.west d3.north'] as const),
+        '.example.com',
+      ),
+    },
+    'steps.yml': { added: pulled('ucp-3.2.6', 'm1', 'dtr-2.7.6', 'd1') },
+  },
+}
+
+/** Every node gets the images of UCP, and replicas those of DTR too. */
+function pulled(ucp: string, nodes: string, dtr: string, replicas: string, domain = ''): readonly string[] {
+  const on = (hosts: string, release: string): readonly string[] =>
+    hosts.split(' ').map(host => `images.pull@${host}${domain}:${release}`)
+  return [...on(`${nodes} ${replicas}`, ucp), ...on(replicas, dtr)]
+}
+
+const folder = mkdtempSync(join(tmpdir(), 'runbook-released-'))
+afterAll(() => rmSync(folder, { recursive: true, force: true }))
+
+const ymlIn = (path: string): readonly string[] => readdirSync(path).filter(name => name.endsWith('.yml'))
+
+describe.each(unpackReleases())('what %s wrote', { timeout: 60_000 }, (version, released) => {
+  const here = join(folder, version)
+  cpSync(released, here, { recursive: true })
+  const said = heard(here)
+  const run = async (...argv: readonly string[]): Promise<string> => {
+    said.clear()
+    expect(await typed(argv, said.io), said.out + said.err).toBe(0)
+    return said.out
+  }
+  const saved = (file: string): SavedPlan => loadSavedPlan(file, said.io)
+  const idsIn = (file: string): readonly string[] => saved(file).plan.steps.map(({ id }) => id)
+
+  it.each(ymlIn(join(released, 'playbooks')))('playbooks/%s is valid and has the same steps', async name => {
+    const file = join('playbooks', name)
+    await run('validate', join(here, file))
+    await run('plan', file, '--offline', '--out', 'now.json')
+    const before = join('plans', name.replace(/yml$/, 'json'))
+    const { gone = [], added = [] } = corrected[version]?.[name] ?? {}
+    const [was, is] = [idsIn(before), idsIn('now.json')]
+    expect(is.filter(id => !added.includes(id))).toEqual(was.filter(id => !gone.includes(id)))
+    expect(await run('plan', 'diff', before, 'now.json')).toContain(saved(before).digest.slice(0, 12))
+  })
+
+  it('every drill is valid, and one can be planned and rehearsed', async () => {
+    const drills = join('playbooks', 'drills')
+    said.clear()
+    // None was carried out here: exit 18.
+    expect(await typed(['drill', 'check', drills], said.io), said.err).toBe(exits.unsteady)
+    expect(said.out.trim().split('\n')).toHaveLength(ymlIn(join(released, drills)).length)
+    const lost = join(drills, 'lb-loss.yml')
+    expect(await run('drill', 'plan', lost)).toContain('Loss of the balancer')
+    const answers = join(drills, 'answers/rehearsal.yml')
+    await run('drill', 'run', lost, '--mode', 'rehearse', '--answers', answers)
+  })
+
+  it.each(readdirSync(join(released, 'plans')))('plans/%s is shown in every form', async name => {
+    for (const format of planFormats)
+      expect(await run('show', join('plans', name), '--format', format)).not.toBe('')
+  })
+
+  it('a signed plan is approved by the rules of then, and no other plan is', () => {
+    const at = join(here, 'approvals')
+    const git = (...words: readonly string[]): void => {
+      const who = ['-c', 'user.name=x', '-c', 'user.email=x@example.com', '-c', 'commit.gpgsign=false']
+      execFileSync('git', [...who, ...words], { cwd: at, stdio: 'pipe' })
+    }
+    git('init', '-q', '-b', 'main')
+    git('add', 'approvals.yml')
+    git('commit', '-q', '-m', 'rules')
+    const { io } = heard(at)
+    const check = (plan: SavedPlan): void =>
+      requireApprovals({ file: 'plan.json', approvalsFrom: 'main' }, 'site.yml', plan, io)
+    expect(() => check(loadSavedPlan('plan.json', io))).not.toThrow()
+    expect(() => check(saved('plans/minimal.json'))).toThrow(/is not approved/)
+  })
+})

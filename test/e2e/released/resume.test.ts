@@ -1,0 +1,199 @@
+import { execFileSync } from 'node:child_process'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir, uptime, userInfo } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, describe, expect, it } from 'vitest'
+import { createDemoClock } from '../../../src/workflow/review/demoClock.ts'
+import type { RunOrigin } from '../../../src/workflow/runs/runFolder.ts'
+import { heard } from '../cli/heard.ts'
+import { typed } from '../cli/readLine.ts'
+import { noSshd, type Sshd, startSshd } from '../../unit/hosts/sshd.ts'
+import { unpackReleases } from './versions.ts'
+
+/**
+ * Runs that a released version began, and whose controller was killed, are wound up by this one over a real sshd. For that host, /var/lib,
+ * /var/tmp and /var/log are folders in a temporary one, with what the released version had left there.
+ */
+const why =
+  noSshd ??
+  (process.platform === 'linux' && userInfo().uid === 0
+    ? undefined
+    : 'its hosts need namespaces: Linux and root')
+if (why !== undefined) process.stdout.write(`interrupted runs of released versions are not resumed: ${why}\n`)
+
+const folders: string[] = []
+const servers: Sshd[] = []
+afterAll(() => {
+  for (const server of servers) server.stop()
+  for (const folder of folders) rmSync(folder, { recursive: true, force: true })
+})
+
+/** A command for startSshd. @param first a script that the host runs before its sshd starts */
+const isolated = (root: string, first: string): readonly string[] => [
+  ...['unshare', '--mount', 'sh', '-c'],
+  `for dir in lib tmp log; do mount --bind "$0/$dir" /var/$dir || exit; done
+  mount -t tmpfs tmpfs /run && mkdir /run/sshd || exit
+  ${first}
+  exec "$@"`,
+  root,
+]
+
+/** The long command and its supervisor, who go on without the controller, until the next one has taken the host and a little longer. */
+const atWork = (job: string): string => `
+  cd '/var/lib/runbook/jobs/${job}' && read -r boot </proc/sys/kernel/random/boot_id
+  (
+    read -r pid rest </proc/self/stat
+    set -- $rest
+    echo "$pid \${21} $boot" >sup && cp sup pid
+    tries=0
+    until [ -e /var/lib/runbook/lease/2.is ] || [ $((tries += 1)) -gt 600 ]; do sleep 0.1; done
+    sleep 1; echo long >>/var/tmp/site/lines; touch /var/tmp/site/long; : >rc.0
+  ) >/dev/null 2>&1 &
+  cd /`
+
+/** More than any system gives: the controller that was killed had a number that another process may have by now. */
+const NOBODY = 99_999_999
+
+/** Takes the host for one that was not restarted since: it knows by its boot what it was at, and when it last heard of its controller. */
+function stayUp(folder: string): void {
+  const beat = join(folder, 'lease/1.beat')
+  const [, was = ''] = readFileSync(beat, 'utf8').trim().split(' ')
+  const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
+  for (const file of readdirSync(folder, { recursive: true, withFileTypes: true })) {
+    const path = join(file.parentPath, file.name)
+    if (file.isFile() && !file.name.endsWith('.kept'))
+      writeFileSync(
+        path,
+        readFileSync(path, 'utf8')
+          .replaceAll(was, boot)
+          .replace(/"pid":\d+/, `"pid":${NOBODY}`),
+      )
+  }
+  writeFileSync(beat, `${Math.floor(uptime())} ${boot}\n`)
+}
+
+interface Case {
+  readonly name: string
+  readonly at: 'in-window' | 'after-window'
+  /** Steps that had come to their end. */
+  readonly ended: readonly string[]
+  /** The host was not restarted since. */
+  readonly isUp?: true
+  readonly isAtWork?: true
+  /** Takes the run for one that an older minor version began. */
+  readonly isOlder?: true
+}
+const short = ['1', '2', '3', '4', '5', '6']
+const cases: readonly Case[] = [
+  { name: 'among short steps', at: 'in-window', ended: short.slice(0, 3), isUp: true },
+  { name: 'in a long step that ended with its host', at: 'after-window', ended: short },
+  {
+    name: 'in a long step that is still at work',
+    at: 'after-window',
+    ended: short,
+    isUp: true,
+    isAtWork: true,
+  },
+  { name: 'by an older minor version', at: 'after-window', ended: [...short, 'long'], isOlder: true },
+]
+
+const releases = unpackReleases()
+const releasesWith = (run: string) =>
+  releases.filter(([, released]) => existsSync(join(released, 'interrupted', run)))
+
+describe.skipIf(why !== undefined).each(releasesWith('in-window'))('a run of %s', (_, released) => {
+  it.concurrent.each(cases)(
+    'that was interrupted $name is wound up, with each effect once',
+    async ({ at, ended, isUp, isAtWork, isOlder }) => {
+      const root = mkdtempSync(join(tmpdir(), 'runbook-released-'))
+      folders.push(root)
+      cpSync(join(released, 'interrupted', at), root, { recursive: true })
+      const site = join(root, 'tmp/site')
+      for (const folder of ['lib', 'log', 'tmp/site']) mkdirSync(join(root, folder), { recursive: true })
+      execFileSync('tar', ['-xzf', join(root, 'host-folder.tar.gz'), '-C', join(root, 'lib')])
+      if (isUp) stayUp(join(root, 'lib/runbook'))
+      for (const one of ended) writeFileSync(join(site, one), '')
+      writeFileSync(join(site, 'lines'), ended.map(one => `${one}\n`).join(''))
+      if (at === 'after-window') writeFileSync(join(site, 'settings'), 'kept\n')
+
+      const runs = join(root, '.runbook/runs')
+      const [run = ''] = readdirSync(runs)
+      const path = join(runs, run, 'run.json')
+      const origin = JSON.parse(readFileSync(path, 'utf8')) as RunOrigin
+      const moved = { ...origin, playbook: join(root, 'site.yml'), ...(isOlder && { tool: '0.0.9' }) }
+      writeFileSync(path, JSON.stringify(moved))
+
+      const jobs = readdirSync(join(root, 'lib/runbook/jobs'))
+      const long = jobs.find(job => job.includes('long')) ?? ''
+      const sshd = await startSshd([], {}, isolated(root, isAtWork ? atWork(long) : ''))
+      servers.push(sshd)
+      const said = heard(root, {
+        // Eight times as fast: the controller waits 10 s for what may still come about by itself.
+        clock: createDemoClock(Date.now(), 8),
+        detour: {
+          at: host => ({ ...host, port: sshd.port, identityFile: join(sshd.folder, 'client') }),
+          options: { knownHosts: sshd.knownHosts },
+        },
+      })
+      const resume = (...flags: readonly string[]): Promise<number> =>
+        typed(['resume', run, '--output', 'plain', ...flags], said.io)
+      let isRefused = false
+      const code = await resume().catch((error: unknown) => {
+        // Steps may mean something else in another minor version, so it makes a new plan of what is left.
+        expect(error).toMatchObject({ exit: 'stale' })
+        isRefused = true
+        return resume('--replan', '--yes')
+      })
+      expect(code, said.out + said.err).toBe(0)
+      if (isOlder) expect(isRefused).toBe(true)
+      expect(readFileSync(join(site, 'lines'), 'utf8').trim().split('\n')).toEqual([...short, 'long', 'last'])
+      expect(readFileSync(join(site, 'settings'), 'utf8')).toBe('kept\n')
+    },
+    120_000,
+  )
+})
+
+it.skipIf(why !== undefined).each(releasesWith('owed'))(
+  'a restart that a run of %s still owed is done, once',
+  async (_, released) => {
+    const root = mkdtempSync(join(tmpdir(), 'runbook-released-'))
+    folders.push(root)
+    cpSync(join(released, 'interrupted/owed'), root, { recursive: true })
+    for (const folder of ['lib', 'log', 'tmp']) mkdirSync(join(root, folder))
+    execFileSync('tar', ['-xzf', join(root, 'host-folder.tar.gz'), '-C', join(root, 'lib')])
+    writeFileSync(join(root, 'tmp/long'), 'done\n')
+    const [run = ''] = readdirSync(join(root, '.runbook/runs'))
+    const path = join(root, '.runbook/runs', run, 'run.json')
+    const origin = JSON.parse(readFileSync(path, 'utf8')) as RunOrigin
+    writeFileSync(path, JSON.stringify({ ...origin, playbook: join(root, 'site.yml') }))
+    const ownEtc = `mkdir /run/upper /run/work && echo port=8080 >/run/upper/app.conf &&
+    mount -t overlay -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work overlay /etc || exit`
+    const sshd = await startSshd([], {}, isolated(root, ownEtc))
+    servers.push(sshd)
+    const said = heard(root, {
+      clock: createDemoClock(Date.now(), 8),
+      detour: {
+        at: host => ({
+          ...host,
+          address: '127.0.0.1',
+          port: sshd.port,
+          identityFile: join(sshd.folder, 'client'),
+        }),
+        options: { knownHosts: sshd.knownHosts },
+      },
+    })
+    expect(await typed(['resume', run, '--output', 'plain'], said.io), said.out + said.err).toBe(0)
+    expect(readFileSync(join(root, 'tmp/restarts'), 'utf8')).toBe('restarted\n')
+    expect(existsSync(join(root, 'lib/runbook/owed/owed/restart@a/settings'))).toBe(false)
+  },
+  120_000,
+)

@@ -1,0 +1,120 @@
+import { describe, expect, it } from 'vitest'
+import { requirePlanSeen } from '../../../src/cli/verbs/teamApprove.ts'
+import { digest } from '../../../src/plan/canonical.ts'
+import type { Facts } from '../../../src/plan/fact.ts'
+import { createSavedPlan, serializeSavedPlan } from '../../../src/plan/saved.ts'
+import { findLastDueTime, parseCron } from '../../../src/team/cron.ts'
+import { mergeTimetable, type Timetable } from '../../../src/team/timetable.ts'
+import { countApprovals } from '../../../src/workflow/review/approvals.ts'
+import { heard } from '../cli/heard.ts'
+import { bare, half, plan } from '../../unit/views/sample.ts'
+
+const savedPlan = (facts: Facts) =>
+  createSavedPlan({
+    ...{ tool: '1', playbook: 'site.yml', level: 'live', findings: [], places: {}, present: {}, facts },
+    plan: { ...plan, from: { ...plan.from, facts: digest(Object.fromEntries(facts)) } },
+  })
+
+describe('times of a schedule', () => {
+  // 1 January 2026 is a Thursday.
+  const daysOfJanuary = (expression: string): number[] => {
+    const [next, days] = [parseCron(expression), [] as number[]]
+    for (let due = next(Date.UTC(2025, 11, 31, 23)); due < Date.UTC(2026, 1); due = next(due))
+      days.push(new Date(due).getUTCDate())
+    return days
+  }
+
+  it.each([
+    ['30 4 1,15 * 5', [1, 2, 9, 15, 16, 23, 30]],
+    ['0 30 4 1 jan mon', [1, 5, 12, 19, 26]],
+    ['30 4 */2 * 5', [9, 23]],
+    ['30 4 15 * *', [15]],
+    ['@weekly', [4, 11, 18, 25]],
+  ])("'%s' is due as in a crontab", (expression, days) => {
+    expect(daysOfJanuary(expression)).toEqual(days)
+  })
+
+  it('that were missed yield only the newest, and none from before the schedule', () => {
+    const [since, now] = [Date.UTC(2020, 0, 1), Date.UTC(2026, 0, 5, 9, 0, 0, 500)]
+    expect(findLastDueTime(parseCron('0 2 * * *'), since, now)).toBe(Date.UTC(2026, 0, 5, 2))
+    expect(findLastDueTime(parseCron('* * * * * *'), since, now)).toBe(now - 500)
+    expect(findLastDueTime(parseCron('0 2 * * *'), Date.UTC(2026, 0, 5, 3), now)).toBeUndefined()
+  })
+})
+
+describe('the timetable', () => {
+  const schedule = (name: string) => ({ name, at: '@daily', does: 'drift' as const, file: 'site.yml' })
+  const commit = (atSeconds: number) => ({
+    commit: { hash: String(atSeconds), atSeconds },
+    isSameOrNewerThan: (other: { readonly atSeconds: number }) => atSeconds >= other.atSeconds,
+  })
+  const namesOf = ({ schedules }: Timetable): string[] => schedules.map(({ name }) => name)
+  const both = [schedule('drift'), schedule('backup')]
+
+  it('is that of the newest commit', () => {
+    const stored = mergeTimetable({ schedules: [] }, both, commit(2), 100).timetable
+    for (const source of [commit(1), { folder: 'b' }]) {
+      const { timetable, remarks } = mergeTimetable(stored, [schedule('drift')], source, 200)
+      expect(timetable).toBe(stored)
+      expect(remarks.join()).toContain('stay (drift, backup)')
+    }
+    const newer = mergeTimetable(stored, [schedule('drift')], commit(3), 200)
+    expect(newer.timetable.schedules).toEqual([{ ...schedule('drift'), sinceMs: 100 }])
+    expect(newer.remarks.join()).toContain('are ended: backup')
+  })
+
+  it('loses an uncommitted schedule only through the folder that defined it', () => {
+    const stored = mergeTimetable({ schedules: [] }, both, { folder: 'a' }, 100).timetable
+    const offer = (folder: string) => mergeTimetable(stored, [schedule('drift')], { folder }, 200).timetable
+    expect(namesOf(offer('b'))).toEqual(['drift', 'backup'])
+    expect(namesOf(offer('a'))).toEqual(['drift'])
+  })
+})
+
+describe('team approve', () => {
+  const [first, second] = [savedPlan(bare), savedPlan(half)]
+  const replaced = { id: 'c', approvals: [], plans: [first, second].map(serializeSavedPlan) }
+
+  it('refuses a script that does not name the current plan of a change that has had two', async () => {
+    const { io } = heard('/')
+    for (const named of [undefined, first.digest.slice(0, 12)])
+      await expect(requirePlanSeen(replaced, second, 'ann', named, io)).rejects.toMatchObject({
+        exit: 'stale',
+      })
+    await requirePlanSeen(replaced, second, 'ann', second.digest.slice(0, 12), io)
+    await requirePlanSeen({ ...replaced, plans: replaced.plans.slice(1) }, second, 'ann', undefined, io)
+  })
+
+  it('shows a person what has changed, and then asks', async () => {
+    const answers = ['', 'y']
+    const said = heard('/', { interactive: true, question: () => Promise.resolve(answers.shift() ?? '') })
+    await expect(requirePlanSeen(replaced, second, 'ann', undefined, said.io)).rejects.toThrow(
+      'nothing was signed',
+    )
+    expect(said.err).toMatch(
+      new RegExp(`has replaced plan ${first.digest.slice(0, 12)}:\nhosts that changed: gate, node-1`),
+    )
+    await requirePlanSeen(replaced, second, 'ann', undefined, said.io)
+    expect(answers).toEqual([])
+  })
+
+  it('does not let the requester be the only approver, under any of their names', () => {
+    const people = {
+      ann: 'ssh-ed25519 AAAA laptop',
+      root: 'ssh-ed25519 AAAA server',
+      bob: 'ssh-ed25519 BBBB',
+    }
+    const rules = { people, approvals: { changes: { count: 1, of: ['ann', 'bob'] } } }
+    const unmet = (reviewers: string[], selfApproval = false) =>
+      countApprovals(
+        { ...rules, selfApproval },
+        undefined,
+        first,
+        { cwd: '/' },
+        { reviewers, requesters: ['root'] },
+      ).unmet
+    expect(unmet(['ann']).join()).toContain('ann asked for this change')
+    expect(unmet(['ann', 'bob'])).toEqual([])
+    expect(unmet(['ann'], true)).toEqual([])
+  })
+})

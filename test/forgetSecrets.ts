@@ -1,4 +1,0 @@
-import { forgetKnownSecrets } from '../src/run/redact.ts'
-
-// Runs before each test file.
-forgetKnownSecrets()

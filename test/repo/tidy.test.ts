@@ -1,0 +1,281 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { dirname, join, relative, resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { describe, expect, it } from 'vitest'
+
+const root = resolve(dirname(fileURLToPath(import.meta.url)), '../..')
+
+interface Import {
+  readonly target: string
+  readonly typeOnly: boolean
+}
+interface Module {
+  readonly path: string
+  readonly text: string
+  readonly imports: readonly Import[]
+}
+
+/** `import … from 'x'`, `export … from 'x'`, `import 'x'`, `import('x')`; braces may span lines. */
+const importLine =
+  /^[ \t]*(import|export)\s+(type\s+)?(?:[\w*${}\s,]+?\s+from\s+)?'([^']+)'|\bimport\(\s*'([^']+)'\s*\)/gm
+
+function read(path: string): Module {
+  const text = readFileSync(join(root, path), 'utf8')
+  const imports = [...text.matchAll(importLine)].map(found => {
+    const specifier = found[3] ?? found[4] ?? ''
+    return {
+      target: specifier.startsWith('.') ? relative(root, resolve(root, dirname(path), specifier)) : specifier,
+      typeOnly: found[2] !== undefined,
+    }
+  })
+  return { path, text, imports }
+}
+
+const paths = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' })
+  .filter(path => path.endsWith('.ts'))
+  .map(path => join('src', path))
+  .sort()
+const modules = paths.filter(path => !path.includes('.gen.')).map(read)
+
+const folder = (path: string): string => (path === 'src/main.ts' ? 'cli' : (path.split('/')[1] ?? ''))
+
+/** Who may import whom; `type` entries only by `import type`. A folder may always import itself. */
+const may: {
+  readonly [folder: string]: { readonly any: readonly string[]; readonly type?: readonly string[] }
+} = {
+  plan: { any: [] },
+  playbook: { any: ['plan'] },
+  hosts: { any: ['plan'] },
+  twin: { any: ['plan', 'hosts'] },
+  run: { any: ['plan', 'hosts'] },
+  catalog: { any: ['plan', 'steps'], type: ['playbook', 'twin', 'hosts'] },
+  steps: { any: ['plan', 'catalog'], type: ['playbook', 'twin', 'hosts'] },
+  import: { any: ['plan', 'catalog', 'steps'], type: ['playbook'] },
+  views: { any: ['plan', 'run/fold.ts'], type: ['run', 'catalog'] },
+  workflow: { any: ['plan', 'playbook', 'hosts', 'twin', 'run', 'catalog', 'steps', 'views'] },
+  drills: { any: ['plan', 'playbook', 'hosts', 'twin', 'run', 'catalog', 'steps', 'views', 'workflow'] },
+  team: {
+    any: ['plan', 'playbook', 'hosts', 'twin', 'run', 'catalog', 'steps', 'views', 'workflow', 'drills'],
+  },
+  cli: {
+    any: [
+      'plan',
+      'playbook',
+      'hosts',
+      'twin',
+      'run',
+      'catalog',
+      'steps',
+      'import',
+      'views',
+      'workflow',
+      'drills',
+      'team',
+    ],
+  },
+}
+/** Single files that may do a little more than their folder. */
+const alsoMay: { readonly [path: string]: readonly string[] } = {
+  // One reader, with its limits, for all YAML that people bring.
+  'src/import/leaves.ts': ['playbook/yaml.ts', 'playbook/lines.ts'],
+  'src/import/ansible/yamlValues.ts': ['playbook/yaml.ts', 'playbook/lines.ts', 'playbook/placed.ts'],
+  // One schema and one set of defaults for actions, whether they are written out or come from a value.
+  'src/steps/language/actionFromValue.ts': ['playbook/wholeAction.ts'],
+  'src/twin/rehearse.ts': ['run'],
+  'src/twin/leaks.ts': ['run'],
+  'src/twin/play.ts': ['run'],
+  'src/twin/checkpoints.ts': ['run'],
+}
+
+function wrongDirections(seen: readonly Module[]): string[] {
+  return seen.flatMap(module =>
+    module.imports.flatMap(({ target, typeOnly }) => {
+      if (!target.startsWith('src/') && !target.startsWith('..')) return []
+      const from = folder(module.path)
+      const to = folder(target)
+      const rule = may[from]
+      if (rule === undefined) return [`${module.path}: folder ${from} has no rule`]
+      const allowed = [...rule.any, ...(alsoMay[module.path] ?? []), ...(typeOnly ? (rule.type ?? []) : [])]
+      const fine = to === from || allowed.some(name => to === name || target === `src/${name}`)
+      return fine ? [] : [`${module.path} imports ${target}${typeOnly ? ' (type)' : ''}`]
+    }),
+  )
+}
+
+const outside = /^node:(fs|fs\/promises|child_process|net|dgram|tls|http|https)$|^ssh2$/
+const mayTouchTheWorld = (path: string): boolean =>
+  /^src\/(hosts|workflow|drills|team|cli)\//.test(path) ||
+  ['src/main.ts', 'src/run/journal.ts', 'src/playbook/read.ts', 'src/twin/server.ts'].includes(path)
+
+function without(text: string, pattern: RegExp): string {
+  return text.replace(pattern, '')
+}
+const comments = /\/\*[\s\S]*?\*\/|(?<=^|\s)\/\/.*$/gm
+
+describe('the shape of src', () => {
+  it('sees the modules and their imports', () => {
+    const folders = new Set(modules.map(module => folder(module.path)))
+    expect([...folders].filter(name => name in may).length).toBe(folders.size)
+    // A rule over nothing is always kept: the numbers may grow, they must not vanish.
+    expect(modules.length).toBeGreaterThan(40)
+    expect(modules.flatMap(module => module.imports).length).toBeGreaterThan(100)
+    for (const name of Object.keys(may)) expect(folders).toContain(name)
+  })
+
+  it('is found out when it leans the wrong way', () => {
+    const made = (path: string, target: string, typeOnly = false): Module => ({
+      path,
+      text: '',
+      imports: [{ target, typeOnly }],
+    })
+    expect(wrongDirections([made('src/plan/a.ts', 'src/run/event.ts', true)])).toHaveLength(1)
+    expect(wrongDirections([made('src/views/a.ts', 'src/run/execute.ts')])).toHaveLength(1)
+    expect(wrongDirections([made('src/views/a.ts', 'src/run/event.ts', true)])).toHaveLength(0)
+    expect(wrongDirections([made('src/views/a.ts', 'src/workflow/terminal/exit.ts', true)])).toHaveLength(1)
+    expect(
+      [..."import {\n  a,\n  type B,\n} from './x.ts'\n".matchAll(importLine)].map(found => found[3]),
+    ).toEqual(['./x.ts'])
+  })
+
+  it('leans one way only', () => {
+    expect(wrongDirections(modules)).toEqual([])
+  })
+
+  it('touches files, network and processes in few places', () => {
+    const wrong = modules
+      .filter(module => !mayTouchTheWorld(module.path))
+      .flatMap(module =>
+        module.imports
+          .filter(one => !one.typeOnly && outside.test(one.target))
+          .map(one => `${module.path}: ${one.target}`),
+      )
+    expect(wrong).toEqual([])
+  })
+
+  it('reads the clock in few places', () => {
+    const clock = /\bDate\.now\(|\bnew Date\(\)|\bperformance\.now\(|\bset(?:Timeout|Interval)\(/
+    const wrong = modules
+      .filter(
+        module =>
+          !/^src\/(hosts|workflow|drills|team|cli|twin)\//.test(module.path) &&
+          module.path !== 'src/run/journal.ts',
+      )
+      .filter(module => clock.test(without(module.text, comments)))
+      .map(module => module.path)
+    expect(wrong).toEqual([])
+  })
+
+  it('keeps flags, parser and process out of the workflow: it runs under any command, and in tests', () => {
+    const inner = modules.filter(module => /^src\/workflow\/(?!terminal\/)/.test(module.path))
+    expect(inner.length).toBeGreaterThan(20)
+    const wrong = inner.filter(
+      module =>
+        /(?<![.\w'])process\./.test(without(module.text, comments)) ||
+        module.imports.some(({ target }) => target === 'yargs'),
+    )
+    expect(wrong.map(module => module.path)).toEqual([])
+  })
+
+  it('starts with little: flags, help and parser need neither products nor hosts', () => {
+    const byPath = new Map(modules.map(module => [module.path, module]))
+    const loaded = new Set(['src/cli/start.ts'])
+    // What is imported in the middle of a line is loaded when it is needed.
+    const atOnce = /^[ \t]*(?:import|export)\s+(?!type\s)(?:[\w*${}\s,]+?\s+from\s+)?'(\.[^']+)'/gm
+    for (const path of loaded)
+      for (const [, to = ''] of (byPath.get(path)?.text ?? '').matchAll(atOnce))
+        loaded.add(join(dirname(path), to))
+    expect(loaded.size).toBeGreaterThan(10)
+    const wrong = [...loaded].filter(path => /^src\/(catalog|hosts\/login|run|twin|drills)\//.test(path))
+    expect(wrong).toEqual([])
+  })
+
+  it('keeps the products out of the engine', () => {
+    const words = /(?<![A-Za-z])(?:docker|ucp|dtr)|(?:Docker|Ucp|Dtr|UCP|DTR)(?![a-z])/
+    const engine = modules.filter(module =>
+      ['plan', 'run', 'hosts', 'twin', 'views'].includes(folder(module.path)),
+    )
+    expect(engine.length).toBeGreaterThan(20)
+    const wrong = engine.flatMap(module =>
+      without(module.text, comments)
+        .split('\n')
+        .filter(line => words.test(line))
+        .map(line => `${module.path}: ${line.trim()}`),
+    )
+    expect(wrong).toEqual([])
+  })
+
+  it('logs nothing and hides nothing', () => {
+    const wrong = modules
+      .filter(module =>
+        /\bconsole\.(log|debug)\(|@ts-(ignore|nocheck)|\bas any\b/.test(
+          without(module.text, /\/\*[\s\S]*?\*\//g),
+        ),
+      )
+      .map(module => module.path)
+    expect(wrong).toEqual([])
+  })
+
+  it('takes by name only from ES modules what it loads on demand: the shipped pieces know of others only `default`', () => {
+    const byName = modules.flatMap(({ path, text }) =>
+      [...text.matchAll(/(\{ default: \w+ \} = )?await import\('([^.'][^']*)'\)(\)\.default)?/g)]
+        .filter(([, before, , after]) => before === undefined && after === undefined)
+        .map(([, , name = '']) => ({ path, name })),
+    )
+    expect(byName.length).toBeGreaterThan(3)
+    const isCommonJs = (name: string): boolean => {
+      const file = fileURLToPath(import.meta.resolve(name))
+      const home = join(root, 'node_modules', name, 'package.json')
+      const { type } = JSON.parse(readFileSync(home, 'utf8')) as { readonly type?: string }
+      return !file.endsWith('.mjs') && type !== 'module'
+    }
+    // The build may take the other form of a package that has two.
+    const build = readFileSync(join(root, 'scripts/build.mjs'), 'utf8')
+    const isAliased = (name: string): boolean => build.includes(`alias: { ${name}: '${name}/`)
+    expect(byName.filter(({ name }) => isCommonJs(name) && !isAliased(name))).toEqual([])
+  })
+
+  it('has no barrel, no drawer for odds and ends, no giant', () => {
+    const names = modules
+      .filter(module => /\/(utils?|helpers?|managers?|services|common|misc)(\.ts|\/)/.test(module.path))
+      .map(module => module.path)
+    expect(names).toEqual([])
+    const giants = modules.filter(module => module.text.split('\n').length > 450).map(module => module.path)
+    expect(giants).toEqual([])
+  })
+})
+
+/** Codes of documents that only their writer has: "[D: page.md]", "[O]", "§9.34", "trap 34". */
+const privateSource =
+  /§ ?\d|\[(?:D|M|KB|O|W|L|H|I|S|C|V|G)(?:\]|: )|\btrap \d|\bthe (?:vendor )?sheet\b|\bdocker-enterprise\.md/
+
+describe('sources', () => {
+  it.each([
+    'once [D: install.md]',
+    'seen [O].',
+    'its name blocks the next run (§9.34)',
+    'by the vendor sheet',
+  ])('knows a private one: %s', text => {
+    expect(text).toMatch(privateSource)
+  })
+
+  it('are public: a page names them in `sources`, and a comment says what holds', () => {
+    const texts = ['src', 'docs', 'schemas', 'test', 'playbooks', 'templates', 'scripts']
+      .flatMap(top =>
+        readdirSync(join(root, top), { recursive: true, encoding: 'utf8' }).map(path => join(top, path)),
+      )
+      .filter(
+        path =>
+          /\.(?:ts|mjs|md|ya?ml|schema\.json)$/.test(path) && !/\.gen\.|^test\/support\/fixtures/.test(path),
+      )
+      .concat(readdirSync(root).filter(path => path.endsWith('.md')))
+    expect(texts.length).toBeGreaterThan(500)
+    const wrong = texts
+      .filter(path => path !== 'test/repo/tidy.test.ts')
+      .flatMap(path =>
+        readFileSync(join(root, path), 'utf8')
+          .split('\n')
+          .flatMap((line, at) => (privateSource.test(line) ? [`${path}:${at + 1}: ${line.trim()}`] : [])),
+      )
+    expect(wrong).toEqual([])
+  })
+})

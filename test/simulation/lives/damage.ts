@@ -1,0 +1,176 @@
+import {
+  findNodeOfHost,
+  isEngineUp,
+  readEngineState,
+  simulateEngineStop,
+} from '../../../src/catalog/docker/simulatedState.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
+import {
+  recordWhenHostStoppedResponding,
+  simulateContainerRestart,
+} from '../../../src/catalog/faults/model.ts'
+import { updateSharedIpHeldSinceTimes } from '../../../src/catalog/loadBalancer/address/state.ts'
+import { getSimulatedBalancer } from '../../../src/catalog/loadBalancer/state.ts'
+import { createBareHost, getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { FILLER, simulateRegistryLoadingFiles } from '../../../src/catalog/registry/state.ts'
+import { getSimulatedStore, setSimulatedStore } from '../../../src/catalog/storage/state.ts'
+import { getSimulatedUcp } from '../../../src/catalog/ucp/simulatedState.ts'
+import type { Site } from './site.ts'
+
+/** Something that happens to a host or to the storage. Does nothing where there is nothing to damage. */
+type Damage = (site: Site, host: string, detail: string) => void
+
+export function powerOff({ simulation, poweredOffMs }: Site, name: string): void {
+  const host = simulation.hosts[name]
+  if (!host?.up) return
+  if (isEngineUp(simulation, name)) simulateEngineStop(simulation, name)
+  host.up = false
+  poweredOffMs[name] = simulation.clockMs
+  recordWhenHostStoppedResponding(simulation, name)
+  updateSharedIpHeldSinceTimes(simulation)
+}
+
+function powerOn({ simulation }: Site, name: string): void {
+  const host = simulation.hosts[name]
+  if (host?.up !== false) return
+  host.up = true
+  const { services } = getOsState(simulation, name)
+  for (const service of Object.values(services)) service.active = service.enabled
+  if (isEngineUp(simulation, name)) simulateContainerRestart(simulation, name)
+  if (services['docker-registry']?.active) simulateRegistryLoadingFiles(simulation, name)
+  updateSharedIpHeldSinceTimes(simulation)
+}
+
+function stopService({ simulation }: Site, host: string, unit: string): void {
+  const service = getOsState(simulation, host).services[unit]
+  if (!service?.active) return
+  if (unit === 'docker') simulateEngineStop(simulation, host)
+  service.active = false
+  if (unit === 'docker') recordWhenHostStoppedResponding(simulation, host)
+  updateSharedIpHeldSinceTimes(simulation)
+}
+
+/** Puts a freshly installed machine in the place of a host, with the same name and address. */
+function replaceDisk(site: Site, name: string): void {
+  const { simulation } = site
+  powerOff(site, name)
+  simulation.hosts[name] = createBareHost(name, getOsState(simulation, name).address)
+  // The simulation keeps the data of UCP apart from the managers that hold it.
+  if (!Object.keys(simulation.hosts).some(host => findNodeOfHost(simulation, host)?.node.role === 'manager'))
+    Reflect.deleteProperty(simulation.shared, 'ucp')
+}
+
+function changeStore(
+  { simulation, acceptedPlaybook, damagedStores }: Site,
+  change: (store: ReturnType<typeof getSimulatedStore>) => void,
+  url = acceptedPlaybook.storage?.url,
+): void {
+  if (url === undefined) return
+  damagedStores.add(url)
+  const store = structuredClone(getSimulatedStore(simulation, url))
+  change(store)
+  setSimulatedStore(simulation, url, store)
+}
+
+function repairStorage(site: Site): void {
+  const repair = (store: ReturnType<typeof getSimulatedStore>): void => {
+    Reflect.deleteProperty(store, 'down')
+    Reflect.deleteProperty(store.files, FILLER)
+  }
+  for (const url of site.damagedStores) changeStore(site, repair, url)
+}
+
+const findReplicaOn = ({ simulation }: Site, host: string): string | undefined =>
+  Object.entries(getSimulatedDtr(simulation)?.members ?? {}).find(([, member]) => member.host === host)?.[0]
+
+/** Damage to one host, by the name of its event. */
+export const hostDamage: { readonly [event: string]: Damage } = {
+  'power-off': powerOff,
+  'power-on': powerOn,
+  reboot(site, host) {
+    powerOff(site, host)
+    powerOn(site, host)
+  },
+  'replace-disk': replaceDisk,
+  stop: stopService,
+  'delete-file': ({ simulation }, host, path) =>
+    Reflect.deleteProperty(simulation.hosts[host]?.files ?? {}, path),
+  'stop-replica'(site, host) {
+    const id = findReplicaOn(site, host)
+    if (id !== undefined) simulateReplicaCrash(site.simulation, id)
+  },
+  'wipe-replica'({ simulation }, host) {
+    const { containers, volumes } = readEngineState(simulation, host)
+    for (const objects of [containers, volumes])
+      for (const name of Object.keys(objects))
+        if (name.startsWith('dtr-')) Reflect.deleteProperty(objects, name)
+    for (const member of Object.values(getSimulatedDtr(simulation)?.members ?? {}))
+      if (member.host === host) member.downFromMs ??= simulation.clockMs
+  },
+  'drain-by-hand'({ simulation, playbook }, host) {
+    const pools = playbook.dtr ? ['dtr_https', 'dtr_http'] : ['registry']
+    for (const balancer of Object.keys(simulation.hosts).flatMap(
+      name => getSimulatedBalancer(simulation, name) ?? [],
+    ))
+      if (balancer.kind === 'haproxy' && balancer.config.includes(`server ${host} `))
+        for (const pool of pools) balancer.admin[`${pool}/${host}`] = 'drain'
+  },
+}
+
+/** Damage to the whole site, by the name of its event. */
+export const siteDamage: { readonly [event: string]: (site: Site) => void } = {
+  'power-cut'(site) {
+    const hosts = Object.keys(site.simulation.hosts)
+    for (const host of hosts) powerOff(site, host)
+    for (const host of hosts) powerOn(site, host)
+  },
+  'stop-engines'(site) {
+    for (const host of Object.keys(site.simulation.hosts)) stopService(site, host, 'docker')
+  },
+  'lose-all-hosts'(site) {
+    for (const host of Object.keys(site.simulation.hosts)) replaceDisk(site, host)
+    Reflect.deleteProperty(site.simulation.shared, 'dtr')
+  },
+  'lose-storage': site => changeStore(site, store => (store.files = {})),
+  'storage-down': site => changeStore(site, store => (store.down = true)),
+  'storage-full': site => changeStore(site, store => (store.files[FILLER] = '')),
+  'repair-storage': repairStorage,
+  'expire-certificates': site => setCertificatesEnd(site, 2020),
+}
+
+export function isStoreOut({ simulation }: Site, url: string): boolean {
+  const { down, files } = getSimulatedStore(simulation, url)
+  return down === true || FILLER in files
+}
+
+/** Lists the damage that no command can repair: hosts without power, and storage that is down or full. */
+export function listOutages(site: Site): readonly string[] {
+  const { simulation, damagedStores } = site
+  return [
+    ...Object.keys(simulation.hosts).filter(host => simulation.hosts[host]?.up === false),
+    ...([...damagedStores].some(url => isStoreOut(site, url)) ? ['storage'] : []),
+  ]
+}
+
+export function endOutages(site: Site): void {
+  for (const host of Object.keys(site.simulation.hosts)) powerOn(site, host)
+  repairStorage(site)
+}
+
+export function renewCertificates(site: Site): void {
+  setCertificatesEnd(site, new Date(site.simulation.clockMs).getUTCFullYear() + 2)
+}
+
+function setCertificatesEnd({ simulation }: Site, year: number): void {
+  for (const product of [getSimulatedDtr(simulation), getSimulatedUcp(simulation)])
+    if (product) product.certificateEnds = `Jan  1 00:00:00 ${year} GMT`
+}
+
+/** Does what `docker node update --availability active ID` does. Returns false if no such node is drained. */
+export function activateNode({ simulation }: Site, id: string): boolean {
+  const found = Object.keys(simulation.hosts)
+    .map(host => findNodeOfHost(simulation, host))
+    .find(member => member?.id === id && member.node.availability === 'drain')
+  if (found) found.node.availability = 'active'
+  return found !== undefined
+}

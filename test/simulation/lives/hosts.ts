@@ -1,0 +1,126 @@
+import { products } from '../../../src/catalog/index.ts'
+import { runBatchSequentially } from '../../../src/hosts/protocol/batch.ts'
+import { type CommandLine, type Connect, type Session, Unreachable } from '../../../src/hosts/session.ts'
+import type { Exit } from '../../../src/plan/fact.ts'
+import { connectTwin } from '../../../src/twin/connect.ts'
+import type { CommandModel, PendingCommand } from '../../../src/twin/simulation.ts'
+import type { Site } from './site.ts'
+import { time } from './virtualTime.ts'
+import type { Job, Witness } from './witness.ts'
+
+/** Callbacks by which one controller follows, and disturbs, its calls to the hosts. */
+export interface CallHooks {
+  /** Called for each command that a host starts. */
+  readonly onJob: (name: string) => Job | undefined
+  /** Called before each command or file write. Returns how the effect is to go wrong, if at all. */
+  readonly beforeEffect: () => 'fails' | 'hangs' | undefined
+  /** Called after each call has been sent. Returns true if the answer is to be lost. */
+  readonly afterSending: (host: string) => boolean
+}
+
+const FAILURE: Exit = { code: 1, stdout: '', stderr: 'Input/output error\n' }
+const UNKNOWN: Exit = { code: undefined, stdout: '', stderr: 'the job is gone and left no exit' }
+const HANGING: PendingCommand = { tookMs: Infinity, finish: () => UNKNOWN, stop: () => undefined }
+
+/** Simulates `cp`, by which the playbook of own steps shows that a change was followed. */
+const copyModel: CommandModel = ({ argv: [program, from = '', to = ''] }, host, { hosts }) => {
+  const { files = {} } = hosts[host] ?? {}
+  if (program !== 'cp' || files[from] === undefined) return undefined
+  files[to] = { ...files[from] }
+  return { code: 0, stdout: '', stderr: '' }
+}
+
+/** Lists a host's backup records with their true age, read from the set's name. The twin calls every set new. */
+const backupAgeModel: CommandModel = ({ argv: [, , , script, folder = ''] }, host, { hosts, clockMs }) => {
+  if (script !== 'runbook-backup-sets') return undefined
+  const records = Object.entries(hosts[host]?.files ?? {}).flatMap(([path, { content }]) => {
+    const made = path.replace(folder, '').replace(/^\/(....)(..)(..T..)(..)(..Z)-.*\.json$/, '$1-$2-$3:$4:$5')
+    return made.endsWith('Z') ? [`set=${Date.parse(made) / 1000} ${content.trim()}\n`] : []
+  })
+  return { code: 0, stdout: `now=${Math.floor(clockMs / 1000)}\n${records.join('')}end=1\n`, stderr: '' }
+}
+
+/** The simulated hosts of one life. Their jobs outlive controllers, but not a loss of power. */
+export class Hosts {
+  private readonly site: Site
+  private readonly witness: Witness
+  private readonly twin: Connect
+  private starting: { line: CommandLine; job: Job | undefined; mishap: string | undefined } | undefined
+
+  constructor(site: Site, witness: Witness) {
+    this.site = site
+    this.witness = witness
+    this.twin = connectTwin(
+      site.simulation,
+      [this.watchCommand, copyModel, backupAgeModel, ...products.map(({ model }) => model)],
+      time,
+      {
+        uptimeSeconds: host => Math.floor((time.now() - (site.poweredOffMs[host] ?? 0)) / 1000),
+      },
+    )
+  }
+
+  private readonly watchCommand: CommandModel = (line, host, _, within) => {
+    if (this.starting?.line !== line) return undefined
+    const { job, mishap } = this.starting
+    this.starting = undefined
+    if (mishap !== undefined) return mishap === 'fails' ? FAILURE : HANGING
+    const watch = <T>(effect: () => T): T => (job ? this.witness.watchMajorities(job, effect) : effect())
+    const end = (exit: Exit): Exit => {
+      if (job) this.witness.endJob(job, exit.code)
+      return exit
+    }
+    const answer = watch(() => within?.(line))
+    if (answer === undefined || !('finish' in answer)) return answer && end(answer)
+    const poweredOffMs = this.site.poweredOffMs[host]
+    return {
+      ...answer,
+      finish: simulation => {
+        if (this.site.poweredOffMs[host] === poweredOffMs) return end(watch(() => answer.finish(simulation)))
+        answer.stop?.(simulation)
+        return UNKNOWN
+      },
+    }
+  }
+
+  connect(hooks: CallHooks): Connect {
+    return async target => {
+      const { name } = target
+      const twin = await this.twin(target)
+      const isUp = (): boolean => this.site.simulation.hosts[name]?.up === true
+      const send = async <T>(call: Promise<T>): Promise<T> => {
+        const isLost = hooks.afterSending(name)
+        const answer = await call
+        if (!isLost && isUp()) return answer
+        throw new Unreachable(
+          name,
+          'lost',
+          `the connection to ${name} was lost`,
+          'resume when the host answers again',
+        )
+      }
+      const session: Session = {
+        ...twin,
+        probe: (lines, options) => {
+          this.witness.checkCommandLine(lines.flatMap(({ argv }) => argv.slice(3)))
+          return send(twin.probe(lines, options))
+        },
+        exec: (line, options) => {
+          if (
+            isUp() &&
+            !options.attachOnly &&
+            this.site.simulation.hosts[name]?.jobs[options.job] === undefined
+          ) {
+            this.witness.checkCommandLine(line.argv)
+            this.starting = { line, job: hooks.onJob(options.job), mishap: hooks.beforeEffect() }
+          }
+          return send(twin.exec(line, options))
+        },
+        write: (...file) => send(hooks.beforeEffect() ? Promise.resolve(FAILURE) : twin.write(...file)),
+        lease: action => send((twin as Required<Session>).lease(action)),
+        batch: batch => runBatchSequentially(session, batch),
+      }
+      return session
+    }
+  }
+}

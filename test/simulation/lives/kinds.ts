@@ -1,0 +1,133 @@
+/** Values that a key of the playbook is set to in lives. `null` removes the key. */
+export type Edits = { readonly [key: string]: readonly unknown[] }
+
+/** A kind of cluster: its playbook, and what can happen to it. */
+export interface Kind {
+  readonly name: string
+  /** Path of the playbook in this repository. */
+  readonly playbook: string
+  /** Keys that are added to the playbook before a life begins. */
+  readonly additions: { readonly [key: string]: unknown }
+  readonly edits: Edits
+  /** Environment variables whose values are rotated. */
+  readonly rotated: readonly string[]
+  readonly drills: readonly string[]
+}
+
+const listsOf = (...lists: readonly string[]): readonly (readonly string[])[] =>
+  lists.map(list => list.split(' '))
+const spareHost = (lastByte: number, site: string): object => ({ address: `198.51.100.${lastByte}`, site })
+const certificatesOf = (product: string): object => ({
+  ca: product === 'registry' ? 'files/registry-ca.pem' : 'files/ca.pem',
+  cert: `files/${product}-cert.pem`,
+  key: `file:files/${product}-key.pem`,
+})
+
+const backup = { to: { directory: 'backups' }, keep: 2 }
+const backupEdits: Edits = { 'backup.maxAgeHours': [12, 720], 'backup.keep': [1, 3] }
+const managerSets = listsOf('m1 m2 m3', 'm1 m2 m3 m4 m5', 'm1 m2 m4', 'm2 m3 m4', 'm3 m4 m5', 'm1')
+const spareManagers = { 'hosts.m4': spareHost(14, 'a'), 'hosts.m5': spareHost(15, 'b') }
+
+export const kinds: readonly Kind[] = [
+  {
+    name: 'dtr-ha',
+    playbook: 'playbooks/dtr-ha.yml',
+    additions: {
+      ...spareManagers,
+      'hosts.d4': spareHost(24, 'a'),
+      'hosts.d5': spareHost(25, 'b'),
+      'hosts.lb2': spareHost(9, 'b'),
+      backup: { ...backup, images: { elsewhere: 'snapshots of the NFS server' } },
+    },
+    edits: {
+      ...backupEdits,
+      'dtr.replicas': listsOf('d1', 'd1 d2 d3', 'd1 d2 d3 d4 d5', 'd1 d2 d4', 'd2 d4 d5', 'd3 d4 d5').map(
+        hosts => hosts.map(host => ({ host })),
+      ),
+      'dtr.replicas.1.httpsPort': [4443, null],
+      'dtr.version': ['2.7.8', '2.8.2', '2.9.1'],
+      'dtr.externalUrl': ['https://dtr.example.com', 'https://registry.example.com'],
+      'dtr.certificates': [certificatesOf('dtr'), null],
+      'ucp.version': ['3.2.7', '3.3.2'],
+      'ucp.managers': managerSets,
+      'ucp.workers': listsOf('w1', 'w1 w2', 'w2'),
+      'ucp.sans': listsOf('one.example.com', 'one.example.com two.example.com'),
+      'ucp.certificates': [certificatesOf('ucp'), null],
+      'ucp.config': ['none', 'viewonly'].map(role => ({ auth: { default_new_user_role: role } })),
+      'docker.install.packages': listsOf('docker-ee=5:19.03.15~3-0~ubuntu-bionic'),
+      'storage.options': ['rw,nfsvers=4.1,lookupcache=positive', null],
+      'storage.url': ['nfs://198.51.100.41/export/dtr'],
+      'loadBalancer.kind': ['nginx', 'haproxy'],
+      'loadBalancer.hosts': listsOf('lb1', 'lb1 lb2', 'lb2'),
+      'loadBalancer.address': ['198.51.100.7', null],
+      'loadBalancer.ucp.port': [8443, 9443],
+    },
+    rotated: [],
+    drills: ['dtr-replica-loss', 'dtr-node-loss', 'dtr-majority-loss', 'ucp-manager-loss', 'lb-loss'],
+  },
+  {
+    name: 'registry-ha',
+    playbook: 'playbooks/registry-ha.yml',
+    additions: { 'hosts.r4': spareHost(24, 'a'), 'hosts.lb3': spareHost(10, 'c'), backup },
+    edits: {
+      ...backupEdits,
+      'registry.hosts': listsOf('r1 r2 r3', 'r1 r2', 'r1 r2 r3 r4', 'r2 r3 r4', 'r3 r4'),
+      'registry.version': ['2.9', '2.8'],
+      'registry.port': [5000, 5001],
+      'registry.uid': [5000, 5001],
+      'registry.users.bob': ['env:BOB_PASSWORD', null],
+      'registry.certificates': [certificatesOf('registry'), null],
+      'registry.foreignLayers': [['https://layers.example.com/'], null],
+      'storage.options': ['nfsvers=4.1,hard,lookupcache=none', 'nfsvers=4.1,hard,lookupcache=positive'],
+      'storage.url': ['nfs://198.51.100.41/export/registry'],
+      'loadBalancer.kind': ['nginx', 'haproxy'],
+      'loadBalancer.hosts': listsOf('lb1 lb2', 'lb1 lb3', 'lb2', 'lb1 lb2 lb3'),
+      'loadBalancer.address': ['198.51.100.7', '198.51.100.6', null],
+      'loadBalancer.registry.port': [443, 8443],
+    },
+    rotated: ['REGISTRY_SECRET', 'ALICE_PASSWORD'],
+    drills: ['registry-member-loss', 'registry-lb-loss'],
+  },
+  {
+    name: 'swarm-ha',
+    playbook: 'playbooks/swarm-ha.yml',
+    additions: {
+      ...spareManagers,
+      'hosts.w3': spareHost(33, 'c'),
+      'swarm.nodes': {},
+      'swarm.unlockKey': 'env:SWARM_KEY',
+      backup,
+    },
+    edits: {
+      ...backupEdits,
+      'swarm.managers': managerSets,
+      'swarm.workers': listsOf('w1 w2', 'w1', 'w1 w2 w3', 'w1 w3', 'w1 w2 m3', 'w1 m4'),
+      'swarm.nodes.w1.labels.disk': ['ssd', 'hdd'],
+      'swarm.nodes.w1.availability': ['drain', 'active'],
+      'swarm.nodes.m2': [{ availability: 'drain' }, null],
+      'swarm.autolock': [true, false],
+      'swarm.dataPathPort': [7789],
+      docker: ['23.0', '24.0'].map(version => ({
+        version,
+        install: { manager: 'apt', packages: [`docker.io=${version}.6`] },
+      })),
+    },
+    rotated: [],
+    drills: [],
+  },
+  {
+    name: 'steps',
+    playbook: 'test/simulation/lives/steps.yml',
+    additions: {},
+    edits: {
+      'vars.release': [1, 2, 3, 4],
+      'vars.server': ['0.pool.example.org', '1.pool.example.org'],
+      'vars.swappiness': [10, 30],
+      'vars.users': listsOf('ann', 'ann bob', 'cid'),
+      'vars.motd': ['Welcome', 'Closed'],
+      'hosts.w3.roles': [['app'], ['spare']],
+    },
+    rotated: ['APP_PASSWORD'],
+    drills: [],
+  },
+]

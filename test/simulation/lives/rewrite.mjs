@@ -1,0 +1,55 @@
+// Gives pure functions of the program a cache while lives are bundled. A life asks for the same plan dozens of times.
+import { join, relative } from 'node:path'
+
+/** The cached functions by file, each with a function of cache.ts and its further arguments. */
+const cachedFunctions = {
+  'src/catalog/compile.ts': {
+    compilePlan: ['byArguments', 'value', 'value', 'identity', 'facts'],
+    listRequiredFacts: ['byArguments', 'value', 'identity', 'identity'],
+  },
+  'src/catalog/docker/peers.ts': { findSuccessorPeers: ['whileFactsLast', 0] },
+  'src/catalog/dtr/members.ts': { readDtrMembership: ['whileFactsLast', 1] },
+  'src/catalog/ownCertificates.ts': {
+    parseCertificatesOrError: ['byText'],
+    checkPrivateKey: ['byArguments', 'value', 'identity', 'identity'],
+  },
+  'src/catalog/ports.ts': { listUcpPorts: ['byArguments', 'value', 'value'] },
+  'src/catalog/registry/desiredState.ts': {
+    buildRegistryHostChecks: ['byArguments', 'value', 'value', 'value'],
+  },
+  'src/catalog/rules.ts': { checkPlaybookRules: ['byArguments', 'value', 'value'] },
+  'src/catalog/ucp/cluster.ts': { pickPrimaryManager: ['whileFactsLast', 1] },
+  'src/catalog/upgrades/interleaved.ts': { findUpgradeOrder: ['whileFactsLast', 1] },
+  'src/plan/fact.ts': { factKey: ['byQuery'] },
+  'src/plan/preview.ts': { forecastPlan: ['byArguments', 'identity', 'identity'] },
+  'src/plan/version.ts': { parseVersionNumbers: ['byText'] },
+  'src/playbook/shape.ts': { validatePlaybookAgainstSchema: ['byArguments', 'identity', 'value'] },
+  'src/playbook/yaml.ts': { parseYaml: ['byArguments', 'value'] },
+  'src/run/observe.ts': { tryParseQueryOutput: ['byOutput'] },
+  'src/steps/expand.ts': { expandSteps: ['byArguments', 'value', 'facts'] },
+  'src/steps/rules.ts': { validatePlaybookSteps: ['byArguments', 'value'] },
+  'src/views/fileChange.ts': { buildPatchWithSecretsMasked: ['byArguments', 'value', 'value', 'value'] },
+  'src/workflow/reach/connect.ts': { indexFactDefinitions: ['byArguments', 'identity'] },
+  'src/workflow/reach/survey.ts': {
+    compilePlanOffline: ['byArguments', 'value', 'value', 'identity', 'facts'],
+  },
+  'src/workflow/review/durations.ts': { measureRun: ['byArguments', 'value', 'value', 'value'] },
+  'src/workflow/terminal/package.ts': { readManifest: ['byArguments'] },
+}
+
+export function rewrite(path, source) {
+  const functions = cachedFunctions[relative(join(import.meta.dirname, '../../..'), path)]
+  if (functions === undefined || process.argv.includes('--no-cache')) return source
+  let rewritten = `import * as caches from ${JSON.stringify(join(import.meta.dirname, 'cache.ts'))}\n${source}`
+  for (const [name, [cache, ...options]] of Object.entries(functions)) {
+    const head = `function ${name}(`
+    if (!source.includes(head)) throw new Error(`${path} no longer has ${name}: edit ${import.meta.filename}`)
+    rewritten = rewritten.replace(
+      head,
+      `${head}...args) { return (cached$${name} ??= caches.${cache}(plain$${name}, ...${JSON.stringify(options)}))(...args) }
+      var cached$${name}
+      function plain$${name}(`,
+    )
+  }
+  return rewritten
+}

@@ -1,0 +1,134 @@
+import { chmodSync, cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { parse, stringify } from 'yaml'
+import { createBareHost } from '../../../src/catalog/os/bareHost.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
+import type { Kind } from './kinds.ts'
+
+/** The keys of a playbook that lives read. They are read from the YAML, independently of the program. */
+export interface Playbook {
+  readonly hosts: {
+    readonly [name: string]: { readonly address: string; readonly roles?: readonly string[] }
+  }
+  readonly ucp?: SwarmKeys & {
+    readonly version: string
+    readonly sans?: readonly string[]
+    readonly certificates?: object
+  }
+  readonly swarm?: SwarmKeys
+  readonly docker?: { readonly version: string }
+  readonly dtr?: {
+    readonly version: string
+    readonly certificates?: object
+    readonly replicas: readonly { readonly host: string }[]
+  }
+  readonly registry?: { readonly hosts: readonly string[]; readonly port?: number }
+  readonly loadBalancer?: { readonly hosts: readonly string[]; readonly address?: string }
+  readonly storage?: { readonly url: string }
+  readonly backup?: object
+  readonly accept?: readonly { readonly code: string; readonly reason: string }[]
+  readonly vars?: { readonly release: number }
+}
+
+interface SwarmKeys {
+  readonly managers: readonly string[]
+  readonly workers: readonly string[]
+}
+
+/** All that a life changes, apart from the files in `folder`. Plain data, so that it can be copied. */
+export interface Site {
+  readonly kind: Kind
+  readonly simulation: Simulation
+  playbook: Playbook
+  /** The newest playbook for which `apply` had nothing to refuse. */
+  acceptedPlaybook: Playbook
+  readonly env: { [name: string]: string }
+  /** Every secret that was ever in `env`. */
+  readonly secrets: string[]
+  /** Time of each host's last loss of power. */
+  readonly poweredOffMs: { [host: string]: number }
+  /** URLs of the storages that an event has damaged. The playbook may name another one by now. */
+  readonly damagedStores: Set<string>
+  /** Names of the images, or of a swarm's configs, whose upload was acknowledged. */
+  acknowledged: string[]
+  /** For each backup set, the data that was acknowledged before the set was begun. */
+  readonly backedUp: { [set: string]: readonly string[] }
+  /** True from a loss of all copies of the data until the cluster is well again. */
+  hasLostData: boolean
+}
+
+export const START_MS = Date.UTC(2027, 0, 1)
+export const root = join(import.meta.dirname, '../../..')
+
+/** The operator's folder, in memory if possible. All lives of this process use it in turn. */
+export const folder = mkdtempSync(join(existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'runbook-lives-'))
+process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
+cpSync(join(root, 'playbooks/files'), join(folder, 'files'), { recursive: true })
+for (const product of ['registry', 'dtr', 'ucp']) chmodSync(join(folder, `files/${product}-key.pem`), 0o600)
+
+export const runsFolder = join(folder, '.runbook/runs')
+export const backupsFolder = join(folder, 'backups')
+
+export const fileOf = ({ kind }: Site): string => `${kind.name}.yml`
+
+/** Creates the playbook of a kind, and bare hosts for it. */
+export function createSite(kind: Kind): Site {
+  const shipped = parse(readFileSync(join(root, kind.playbook), 'utf8')) as Playbook
+  const playbook = Object.entries(kind.additions).reduce(
+    (edited, [key, value]) => withKey(edited, key, value),
+    shipped,
+  )
+  const hosts = Object.entries(playbook.hosts).map(
+    ([name, { address }]) => [name, createBareHost(name, address)] as const,
+  )
+  const names =
+    'UCP_ADMIN_PASSWORD REGISTRY_SECRET ALICE_PASSWORD BOB_PASSWORD CI_PASSWORD APP_PASSWORD SWARM_KEY'
+  const env = Object.fromEntries(names.split(' ').map((name, i) => [name, `Pa55-phrase-${i}-x`]))
+  return {
+    kind,
+    simulation: { clockMs: START_MS, hosts: Object.fromEntries(hosts), shared: {} },
+    playbook,
+    acceptedPlaybook: playbook,
+    env,
+    secrets: Object.values(env),
+    poweredOffMs: {},
+    damagedStores: new Set(),
+    acknowledged: [],
+    backedUp: {},
+    hasLostData: false,
+  }
+}
+
+/** Returns a copy with a key set, or removed if the value is null. @param key a path such as `registry.port` */
+export function withKey<T extends object>(parent: T, key: string, value: unknown): T {
+  const [first = '', ...rest] = key.split('.')
+  const copy = structuredClone(parent) as { [key: string]: unknown }
+  if (rest.length > 0) copy[first] = withKey(copy[first] ?? {}, rest.join('.'), value)
+  else if (value === null) Reflect.deleteProperty(copy, first)
+  else copy[first] = value
+  return copy as T
+}
+
+export function savePlaybook(site: Site, playbook: Playbook): void {
+  site.playbook = playbook
+  writeFileSync(join(folder, fileOf(site)), stringify(playbook))
+}
+
+export function listManagers({ ucp, swarm }: Playbook): readonly string[] {
+  return (ucp ?? swarm)?.managers ?? []
+}
+
+/** Lists the hosts that have a part in the playbook, without the spare ones. */
+export function listUsedHosts(playbook: Playbook): readonly string[] {
+  const { ucp, swarm, dtr, registry, loadBalancer, hosts } = playbook
+  const used = [
+    ...listManagers(playbook),
+    ...((ucp ?? swarm)?.workers ?? []),
+    // An edit of a replica that does not exist leaves an entry without a host.
+    ...(dtr?.replicas.map(({ host }) => host).filter(Boolean) ?? []),
+    ...(registry?.hosts ?? []),
+    ...(loadBalancer?.hosts ?? []),
+  ]
+  return used.length > 0 ? [...new Set(used)] : Object.keys(hosts)
+}

@@ -1,0 +1,46 @@
+import { expect, it } from 'vitest'
+import { checkSwarmRestore } from '../../../../src/catalog/backup/restoreFindings.ts'
+import { engineQuery } from '../../../../src/catalog/docker/preflight.ts'
+import { stoppedEngineQuery } from '../../../../src/catalog/docker/stoppedEngine.ts'
+import { swarmQuery } from '../../../../src/catalog/docker/swarmFacts.ts'
+import { machineQuery } from '../../../../src/catalog/os/facts.ts'
+import { factKey } from '../../../../src/plan/fact.ts'
+import type { FactRef, Json } from '../../../../src/plan/step.ts'
+import { plainSwarm } from '../swarm/topology.ts'
+
+type Answer = readonly [FactRef, Json]
+
+const topology = plainSwarm()
+const set = {
+  format: 'runbook.backup/1',
+  set: 'monday',
+  cluster: topology.name,
+  parts: ['papers', 'swarm'],
+  versions: { engine: '', ucp: '', dtr: '' },
+  swarm: { host: 'm1', address: topology.hosts['m1']?.address ?? '', clusterId: 'old' },
+  ucp: { encrypted: false },
+} as const
+
+const reachable: Answer = [machineQuery('m2'), {}]
+const stopped = (dataFolder: Json): Answer[] => [
+  reachable,
+  [engineQuery(topology, 'm2'), { running: false }],
+  [stoppedEngineQuery('m2'), dataFolder],
+]
+const stoppedMember = stopped({ readable: true, member: true })
+
+it.each<[string, Answer[], string[]]>([
+  ['is stopped and still in a swarm', stoppedMember, ['RB0534 m2']],
+  ['is stopped with an unreadable data folder', stopped({ readable: false, member: false }), ['RB0534 m2']],
+  ['does not report its swarm', [reachable], ['RB0534 m2']],
+  ['is stopped and in no swarm', stopped({ readable: true, member: false }), []],
+  ['was left out', [], []],
+  [
+    'is stopped while the swarm of the backup runs',
+    [...stoppedMember, [swarmQuery('m1'), { state: 'active', clusterId: 'old' }]],
+    [],
+  ],
+])("checks a restore while another manager's engine %s", (_, answers, expected) => {
+  const facts = new Map(answers.map(([query, answer]) => [factKey(query), answer]))
+  expect(checkSwarmRestore(topology, set, facts).map(({ code, host }) => `${code} ${host}`)).toEqual(expected)
+})

@@ -1,0 +1,73 @@
+import { join } from 'node:path'
+import { createProcessIo } from '../../../src/cli/processIo.ts'
+import { readAnswers } from '../../../src/drills/answers.ts'
+import { type DrillSegment, runDrillSegment } from '../../../src/drills/runSegment.ts'
+import { loadValidDrill, type ValidDrill } from '../../../src/drills/load.ts'
+import type { Drill } from '../../../src/plan/drill.ts'
+import type { Event } from '../../../src/run/event.ts'
+import { createRedact } from '../../../src/run/redact.ts'
+import { openSessions, type World } from '../../../src/run/world.ts'
+import { createVirtualClock } from '../../../src/twin/clock.ts'
+import { connectTwin } from '../../../src/twin/connect.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
+import { createSimulatedStore } from '../../../src/twin/store.ts'
+import { createSimulatedHosts, createSimulationSetup } from '../../../src/workflow/review/rehearsal.ts'
+import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+
+export const drills = join(findPackageRoot(), 'playbooks', 'drills')
+export const io = { ...createProcessIo(false, true), cwd: drills, err: (): void => undefined }
+const answers = readAnswers('answers/rehearsal.yml', io)
+
+/** A cluster is made once for each playbook; every drill gets a copy of its own. */
+const made = new Map<string, Promise<Simulation>>()
+
+/**
+ * Carries a drill out on pretended hosts.
+ * @param meddle called with every event once it is on record
+ * @param more what is not as in a first part that nothing disturbs; `simulation`: hosts as an earlier part left them
+ */
+export async function rehearse(
+  file: string,
+  meddle?: (event: Event, simulation: Simulation) => void,
+  change: (drill: Drill) => Drill = drill => drill,
+  { simulation: left, ...more }: Partial<DrillSegment> & { readonly simulation?: Simulation } = {},
+): Promise<{
+  readonly of: ValidDrill
+  readonly events: readonly Event[]
+  readonly outcome: string
+  readonly simulation: Simulation
+}> {
+  const loaded = await loadValidDrill(file, io)
+  const of = { ...loaded, drill: change({ ...loaded.drill, mode: 'rehearse' as const }) }
+  const { playbook } = of
+  const before =
+    made.get(playbook.path) ?? createSimulatedHosts(playbook, playbook).then(one => one.simulation)
+  made.set(playbook.path, before)
+  const simulation = left ?? structuredClone(await before)
+  const stage = createSimulationSetup(playbook, simulation)
+  const clock = createVirtualClock(simulation.clockMs)
+  const connect = connectTwin(simulation, stage.models, clock)
+  const { hosts } = playbook.topology
+  const ask = (): Promise<never> => Promise.reject(new Error('nobody answers'))
+  const { facts, secret, file: text } = stage
+  const redact = createRedact()
+  const openStore = () => createSimulatedStore(simulation)
+  const world: World = { hosts, connect, facts, secret, file: text, ask, clock, redact, openStore }
+  const events: Event[] = []
+  const outcome = await runDrillSegment(
+    {
+      ...{ validDrill: of, id: 'drill', answers, past: [], signal: new AbortController().signal, io },
+      emit: event => {
+        events.push(event)
+        meddle?.(event, simulation)
+      },
+      readPhasePlan: () => undefined,
+      savePhasePlan: () => undefined,
+      ...more,
+    },
+    world,
+    openSessions(hosts, connect),
+    'simulated',
+  )
+  return { of, events, outcome, simulation }
+}

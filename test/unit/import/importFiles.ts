@@ -1,0 +1,62 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { onTestFinished } from 'vitest'
+import { stringify } from 'yaml'
+import { importAnsiblePlaybook, writeTemplates } from '../../../src/cli/verbs/importPlaybook.ts'
+import { showValue } from '../../../src/plan/show.ts'
+import type { Json } from '../../../src/plan/step.ts'
+import { loadPlaybook } from '../../../src/playbook/read.ts'
+import { expandSteps } from '../../../src/steps/expand.ts'
+import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
+import type { Io } from '../../../src/workflow/terminal/io.ts'
+
+await loadStepTools()
+
+const HOSTS = '[web]\nw1 ansible_user=root size=5\nw2 ansible_user=root\n'
+
+/** Imports `site.yml` from these files. `expand` gives the steps after the user has changed some values. */
+export function importFiles(files: { readonly [path: string]: string }) {
+  const cwd = mkdtempSync(join(tmpdir(), 'runbook-meaning-'))
+  onTestFinished(() => rmSync(cwd, { recursive: true }))
+  for (const [path, text] of Object.entries({ 'hosts.ini': HOSTS, ...files })) {
+    mkdirSync(dirname(join(cwd, path)), { recursive: true })
+    writeFileSync(join(cwd, path), text)
+  }
+  const io = { cwd, out: () => undefined } as unknown as Io
+  const options = { file: 'site.yml', out: 'runbook.yml', inventory: 'hosts.ini', force: true, from: '' }
+  const imported = importAnsiblePlaybook(files['site.yml'] ?? '', options, io)
+  if ('message' in imported) throw new Error(imported.message)
+  writeTemplates(imported.templates, cwd, io)
+  const { playbook } = imported.draft
+  const expand = (vars: { readonly [name: string]: Json } = {}) => {
+    writeFileSync(
+      join(cwd, 'runbook.yml'),
+      stringify({ ...playbook, vars: { ...playbook.vars, ...vars } }, { aliasDuplicateObjects: false }),
+    )
+    const { topology, diagnostics } = loadPlaybook(join(cwd, 'runbook.yml'), () => [])
+    if (topology === undefined) throw new Error(diagnostics[0]?.message)
+    const { selectedEntries: made, findings } = expandSteps(topology, new Map())
+    const effects = made.flatMap(({ steps }) =>
+      steps.flatMap(({ host, run }) =>
+        run.map(
+          op =>
+            `${host}: ${
+              'write' in op
+                ? showValue(op.content)
+                : 'exec' in op
+                  ? op.exec.argv
+                      .map(showValue)
+                      .filter(word => !word.includes('\n'))
+                      .join(' ')
+                  : ''
+            }`,
+        ),
+      ),
+    )
+    return { effects, codes: findings.map(({ code }) => code) }
+  }
+  const said = imported.said.map(({ text }) => text)
+  const left = imported.said.filter(({ became }) => became === 'left').map(({ text }) => text)
+  return { playbook, steps: playbook.steps ?? [], said, left, expand }
+}

@@ -1,0 +1,170 @@
+import fc from 'fast-check'
+import { expect, it } from 'vitest'
+import { Unreachable } from '../../../src/hosts/session.ts'
+import type { HostName } from '../../../src/plan/step.ts'
+import { takeLease } from '../../../src/run/lease.ts'
+import { type Holder, type HostLease, readLeases } from '../../../src/run/leaseState.ts'
+import type { Clock, Sessions } from '../../../src/run/world.ts'
+import { createVirtualClock } from '../../../src/twin/clock.ts'
+import { applyLeaseAction } from '../../../src/twin/lease.ts'
+import type { HostLeaseState } from '../../../src/twin/simulation.ts'
+
+const all = ['h1', 'h2', 'h3', 'h4'] as const
+
+/** Hosts that know leases and nothing else, each so far away on each way. */
+function hosts(clock: Clock): {
+  readonly custody: ReadonlyMap<HostName, HostLeaseState>
+  readonly from: (delaysMs: readonly number[]) => Sessions
+} {
+  const custody = new Map<HostName, HostLeaseState>(
+    all.map(name => [name, { leases: [], audit: [], kept: {} }]),
+  )
+  return {
+    custody,
+    from(delaysMs) {
+      let sent = 0
+      const delay = (): number => delaysMs[sent++ % delaysMs.length] ?? 0
+      return {
+        to: name =>
+          Promise.resolve({
+            async lease(act: Parameters<typeof applyLeaseAction>[1]) {
+              await clock.sleep(delay())
+              const own = custody.get(name)
+              if (own === undefined) throw new Error(name)
+              const seen = applyLeaseAction(own, act, Math.floor(clock.now() / 1000))
+              await clock.sleep(delay())
+              return seen
+            },
+          } as never),
+        closeAll: () => Promise.resolve(),
+      }
+    },
+  }
+}
+
+function holder(run: string): Holder {
+  const process = { table: '', pid: 1 }
+  return { state: 'held', run, plan: run, name: run, who: run, from: run, process, since: run }
+}
+
+/** What a run leaves that is not over. */
+function leftBy(run: string): HostLeaseState['leases'][number] {
+  const ended = JSON.stringify({ how: 'left', at: '', who: run })
+  return { nonce: run, record: JSON.stringify(holder(run)), beatSeconds: 1, ended }
+}
+
+async function reach(
+  run: string,
+  wanted: readonly HostName[],
+  sessions: Sessions,
+  clock: Clock,
+): Promise<HostLease | undefined> {
+  const taken = await takeLease(wanted, sessions, holder(run), {
+    nonce: run,
+    continues: ['old'],
+    hasProcessExited: () => false,
+    waitSeconds: 0,
+    onWait: () => undefined,
+    clock,
+  })
+  return 'blocked' in taken ? taken.blocked : undefined
+}
+
+it('of runs that reach for overlapping hosts at once at least one gets all of its own, and no host has two', async () => {
+  const run = fc.record({
+    hosts: fc.subarray([...all], { minLength: 1 }),
+    startMs: fc.integer({ min: 0, max: 100 }),
+    delaysMs: fc.array(fc.integer({ min: 1, max: 60 }), { minLength: 1, maxLength: 8 }),
+  })
+  await fc.assert(
+    fc.asyncProperty(fc.array(run, { minLength: 2, maxLength: 5 }), fc.boolean(), async (runs, isResumed) => {
+      const clock = createVirtualClock(1_000_000)
+      const { custody, from } = hosts(clock)
+      if (isResumed) for (const { leases } of custody.values()) leases.push(leftBy('old'))
+      const ends = await Promise.all(
+        runs.map(async ({ hosts: wanted, startMs, delaysMs }, i) => {
+          await clock.sleep(startMs)
+          return reach(`r${String(i)}`, wanted, from(delaysMs), clock)
+        }),
+      )
+      const winners = runs.flatMap((one, i) =>
+        ends[i] === undefined ? [{ ...one, nonce: `r${String(i)}` }] : [],
+      )
+      expect(winners.length).toBeGreaterThan(0)
+      const holding = [...custody].flatMap(([name, { leases }]) => {
+        const newest = leases.at(-1)
+        return newest === undefined || newest.ended !== undefined ? [] : [`${name} ${newest.nonce}`]
+      })
+      expect(holding.sort()).toEqual(
+        winners.flatMap(({ hosts: wanted, nonce }) => wanted.map(name => `${name} ${nonce}`)).sort(),
+      )
+    }),
+    { numRuns: 1000 },
+  )
+})
+
+it('who comes later is told at once who holds it', async () => {
+  const clock = createVirtualClock(1_000_000)
+  const { from } = hosts(clock)
+  expect(await reach('r1', ['h1', 'h2'], from([1]), clock)).toBeUndefined()
+  const startedMs = clock.now()
+  expect(await reach('r2', ['h2', 'h3'], from([1]), clock)).toMatchObject({ host: 'h2', state: 'held' })
+  expect(clock.now() - startedMs).toBeLessThan(100)
+})
+
+it('a run that is not over keeps others off also when it could not be gone on with, since a host was lost just then', async () => {
+  const clock = createVirtualClock(1_000_000)
+  const { custody, from } = hosts(clock)
+  for (const name of ['h1', 'h2']) custody.get(name)?.leases.push(leftBy('r1'))
+  const sessions = from([1])
+  const isLost: Sessions = {
+    ...sessions,
+    async to(name) {
+      const session = await sessions.to(name)
+      return {
+        ...session,
+        lease: act =>
+          name === 'h2' && act.verb === 'take'
+            ? Promise.reject(new Unreachable('h2', 'lost', 'h2 is gone', ''))
+            : (session.lease?.(act) ?? Promise.reject(new Error('no lease'))),
+      }
+    },
+  }
+  for (const run of ['r1', 'r2']) {
+    const options = {
+      continues: ['r1'],
+      waitSeconds: 0,
+      hasProcessExited: () => false,
+      onWait: () => undefined,
+      clock,
+    }
+    await expect(takeLease(['h1', 'h2'], isLost, holder(run), { ...options, nonce: run })).rejects.toThrow(
+      'h2 is gone',
+    )
+    expect((await readLeases(['h1'], sessions)).seen).toMatchObject([
+      { state: 'interrupted', holder: { run: 'r1' } },
+    ])
+  }
+  expect(await reach('r3', ['h1'], sessions, clock)).toMatchObject({ state: 'interrupted' })
+  expect(await reach('r3', ['h3'], sessions, clock)).toBeUndefined()
+})
+
+it('who saw free hosts, and reads a plan for long, is kept off by a run that came meanwhile and is not over', async () => {
+  const clock = createVirtualClock(1_000_000)
+  const { custody, from } = hosts(clock)
+  const sessions = from([1])
+  const atMs = clock.now()
+  const session = await sessions.to('h1')
+  const seen = await session.lease?.({ verb: 'look' })
+  custody.get('h1')?.leases.push(leftBy('r1'))
+  const taken = await takeLease(['h1'], sessions, holder('r2'), {
+    nonce: 'r2',
+    continues: [],
+    hasProcessExited: () => false,
+    waitSeconds: 0,
+    onWait: () => undefined,
+    clock,
+    ...(seen && { before: { atMs, leases: new Map([['h1', seen]]) } }),
+  })
+  expect(taken).toMatchObject({ blocked: { host: 'h1', state: 'interrupted', holder: { run: 'r1' } } })
+})

@@ -1,0 +1,75 @@
+import { Readable } from 'node:stream'
+import { expect, it } from 'vitest'
+import type { FileUpload, Step } from '../../../src/plan/step.ts'
+import { runTransferOp } from '../../../src/run/transfer.ts'
+import { BLOCK_BYTES as BLOCK } from '../../../src/hosts/protocol/calls.ts'
+import type { StepContext, UntimedEvent } from '../../../src/run/stepContext.ts'
+
+it('gives a large file its whole time though the clock is put forward meanwhile', async () => {
+  let wallMs = 0
+  const happened: UntimedEvent['kind'][] = []
+  const context = {
+    world: {
+      clock: { now: () => wallMs, passedMs: () => 0, sleep: () => Promise.resolve() },
+      redact: { text: (text: string) => text },
+      stream: () => Readable.from([]),
+    },
+    sessions: {
+      to: () =>
+        Promise.resolve({
+          take: () => {
+            wallMs += 3_600_000
+            return Promise.resolve({ code: 0, stdout: '', stderr: '' })
+          },
+        }),
+    },
+    record: ({ kind }: UntimedEvent) => void happened.push(kind),
+    unlessBroken: <T>(doing: Promise<T>) => doing,
+  } as unknown as StepContext
+  const op: FileUpload = {
+    send: 'image',
+    sha256: '',
+    bytes: 100 * 1024 * 1024,
+    to: '/srv/image',
+    mode: '0644',
+    timeoutSeconds: 600,
+  }
+  await runTransferOp({ id: 'send', host: 'h1' } as Step, op, 0, context)
+  expect(happened).toEqual(['op-started', 'op-ended'])
+})
+
+it('sends only the rest of a file whose beginning came before the line broke, and all of one that it cannot be', async () => {
+  const sent = async (there: number | undefined): Promise<readonly (readonly [number, number])[]> => {
+    const taken: (readonly [number, number])[] = []
+    const context = {
+      world: {
+        clock: { now: () => 0, passedMs: () => 0, sleep: () => Promise.resolve() },
+        redact: { text: (text: string) => text },
+        stream: () => Readable.from([]),
+      },
+      sessions: {
+        to: () =>
+          Promise.resolve({
+            read: () =>
+              Promise.resolve(there === undefined ? undefined : { size: there, bytes: new Uint8Array() }),
+            take: (_: string, from: number, { length }: { readonly length: number }) => {
+              taken.push([from, length])
+              return Promise.resolve({ code: 0, stdout: '', stderr: '' })
+            },
+          }),
+      },
+      record: () => undefined,
+      unlessBroken: <T>(doing: Promise<T>) => doing,
+    } as unknown as StepContext
+    const op: FileUpload = {
+      ...{ send: 'image', sha256: '', bytes: 10 * BLOCK + 1, to: '/srv/image', mode: '0600' },
+      ...{ timeoutSeconds: 600, continues: true },
+    }
+    await runTransferOp({ id: 'send', host: 'h1' } as Step, op, 0, context)
+    return taken
+  }
+  expect(await sent(undefined)).toEqual([[0, 10 * BLOCK + 1]])
+  expect(await sent(7 * BLOCK + 5)).toEqual([[7, 3 * BLOCK + 1]])
+  expect(await sent(10 * BLOCK + 1)).toEqual([[10, 1]])
+  expect(await sent(11 * BLOCK)).toEqual([[0, 10 * BLOCK + 1]])
+})

@@ -1,0 +1,79 @@
+import { beforeAll, describe, expect, it } from 'vitest'
+import { expandSteps } from '../../../../src/steps/expand.ts'
+import { validatePlaybookSteps } from '../../../../src/steps/rules.ts'
+import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
+import type { ActionSpec, StepSpec } from '../../../../src/playbook/steps.ts'
+import { made, seen, stageOf, step, topologyOf } from '../toy.ts'
+
+beforeAll(loadStepTools)
+
+const deleteFolder: ActionSpec = { kind: 'file', path: '/srv/data', state: 'absent' }
+const shell = (line: string): ActionSpec => ({ kind: 'command', shell: line, timeoutSeconds: 9 })
+
+function riskOf(action: ActionSpec, more: Partial<StepSpec> = {}, facts = seen): string | undefined {
+  return expandSteps(topologyOf([step(action, more)]), facts).selectedEntries[0]?.steps[0]?.risk
+}
+
+describe('steps that delete data', () => {
+  it.each<ActionSpec>([
+    deleteFolder,
+    { kind: 'user', name: 'ann', state: 'absent', system: false },
+    { kind: 'group', name: 'ops', state: 'absent', system: false },
+    { kind: 'package', names: ['postgresql'], state: 'absent' },
+    { kind: 'package', names: ['chrony'], state: 'present', replaces: ['ntp'] },
+    { kind: 'cron', name: 'backup', state: 'absent', user: 'root' },
+    { kind: 'packageSource', name: 'pgdg', state: 'absent' },
+  ])('are irreversible, whatever `risk` says: %j', action => {
+    expect(made(action)).toMatchObject({ risk: 'irreversible', inferredRisk: true })
+    expect(riskOf(action, { risk: 'none' })).toBe('irreversible')
+  })
+
+  it('are irreversible before the host is known', () => {
+    const action = { ...deleteFolder, path: '/srv/${{ machine.hostname }}' }
+    expect(riskOf(action, {}, new Map())).toBe('irreversible')
+  })
+
+  it('get a note when `risk` says less', () => {
+    const codes = (risk: 'none' | 'irreversible') =>
+      validatePlaybookSteps(topologyOf([step(deleteFolder, { risk })])).map(({ code }) => code)
+    expect([codes('none'), codes('irreversible')]).toEqual([['RB0960'], []])
+  })
+
+  it('include prune only when the folder holds other files', async () => {
+    const stage = stageOf(
+      topologyOf([step({ kind: 'file', path: '/srv/site', state: 'directory', keep: [] })]),
+    )
+    const pruneRisk = async () => (await stage.plan()).plan.steps.find(one => one.kind === 'step.file')?.risk
+    expect(await pruneRisk()).toBe('none')
+    Object.assign(stage.simulation.hosts['m1']?.files ?? {}, {
+      '/srv/site/old': { content: '', mode: '0644' },
+    })
+    expect(await pruneRisk()).toBe('irreversible')
+  })
+})
+
+describe('the risk of a command', () => {
+  it.each([
+    ['rm -rf /srv/data', 'irreversible'],
+    ['cd / && sudo /bin/rm -r "/srv/${{ host.name }}"', 'irreversible'],
+    ['find /var/backups -mtime +7 -delete', 'irreversible'],
+    ['rm -rf /tmp/../srv/data', 'irreversible'],
+    ['find /var/cache/app/../.. -delete', 'irreversible'],
+    ['rm /tmp/a..b', 'none'],
+    ['mkfs.ext4 /dev/sdb', 'irreversible'],
+    ['DEBIAN_FRONTEND=noninteractive apt-get -y purge postgresql', 'irreversible'],
+    ['docker volume rm data', 'irreversible'],
+    ['rm -rf /tmp/build "$work" /var/run/app.pid', 'none'],
+    ['echo rm -rf /srv/data', 'none'],
+    ['docker run --rm -v /srv:/srv app', 'none'],
+  ])('%s is %s', (line, risk) => {
+    expect(riskOf(shell(line))).toBe(risk)
+  })
+
+  it('is read from argv too, and `risk` or `undo` overrides it', () => {
+    const action: ActionSpec = { kind: 'command', argv: ['userdel', '-r', 'ann'], timeoutSeconds: 9 }
+    expect(riskOf(action)).toBe('irreversible')
+    expect(riskOf(action, { risk: 'none' })).toBe('none')
+    expect(riskOf({ ...action, undo: { argv: ['/srv/restore'] } })).toBe('none')
+  })
+})

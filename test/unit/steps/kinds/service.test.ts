@@ -1,0 +1,81 @@
+import { beforeAll, describe, expect, it } from 'vitest'
+import { getOsState } from '../../../../src/catalog/os/bareHost.ts'
+import { checkStepsAgainstFacts } from '../../../../src/steps/rules.ts'
+import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
+import type { ServiceSpec } from '../../../../src/playbook/steps.ts'
+import { runWithStubs } from '../stubs.ts'
+import { made, stageOf, step, topologyOf, wrong } from '../toy.ts'
+
+const service = (state: ServiceSpec['state'], enabled: boolean, name = 'chrony'): ServiceSpec => ({
+  kind: 'service',
+  name,
+  state,
+  enabled,
+})
+
+const SYSTEMCTL = `case $* in
+'show '*' mysql') echo Id=mariadb.service ;;
+'show '*) echo "Id=$3.service" ;;
+'enable mysql') echo 'Refusing to operate on alias name' >&2; exit 1 ;;
+*) echo "systemctl $*" ;;
+esac`
+
+describe('a service', () => {
+  beforeAll(loadStepTools)
+
+  it.each([
+    ['running', true, ['systemctl enable chrony', 'systemctl start chrony']],
+    ['stopped', false, ['systemctl disable chrony', 'systemctl stop chrony']],
+    ['running', false, ['systemctl disable chrony', 'systemctl start chrony']],
+    ['stopped', true, ['systemctl enable chrony', 'systemctl stop chrony']],
+  ] as const)('that is %s, enabled %s', (state, enabled, commands) => {
+    const { goal, run, risk } = made(service(state, enabled))
+    expect(runWithStubs(run, { systemctl: SYSTEMCTL }).stdout.trim().split('\n')).toEqual(commands)
+    expect(goal).toMatchObject([{ fact: 'os.service', is: { active: state === 'running', enabled } }])
+    expect(risk).toBe(state === 'stopped' ? 'interrupts' : 'none')
+  })
+
+  it('is enabled by its real name when the step names an alias', () => {
+    const { run } = made(service('running', true, 'mysql'))
+    expect(runWithStubs(run, { systemctl: SYSTEMCTL }).stdout).toBe(
+      'systemctl enable mariadb.service\nsystemctl start mysql\n',
+    )
+  })
+
+  it('has the name of a unit', () => {
+    expect(wrong(service('running', true, '--force'))).toMatchObject([
+      expect.stringContaining('RB0907 steps.0.service.name'),
+    ])
+  })
+
+  it('is refused where it cannot be enabled, and runs where that is not wanted', async () => {
+    const topology = topologyOf([step(service('running', true))])
+    const stage = stageOf(topology)
+    getOsState(stage.simulation, 'm1').services['chrony'] = { active: false, enabled: false, fixed: 'static' }
+    const said = checkStepsAgainstFacts(topology, (await stage.plan()).facts)
+    expect(said.map(({ code, path, host }) => [code, path.join('.'), host])).toEqual([
+      ['RB0915', 'steps.0.service', 'm1'],
+    ])
+    getOsState(stage.simulation, 'm1').services['chrony'] = {
+      active: false,
+      enabled: false,
+      fixed: 'generated',
+    }
+    expect(checkStepsAgainstFacts(topology, (await stage.plan()).facts)[0]?.help).toMatch(
+      /^write one for it; /,
+    )
+    getOsState(stage.simulation, 'm1').services['chrony'] = { active: false, enabled: false, fixed: 'static' }
+    // A package may have brought the unit in the same run.
+    expect((await stage.apply()).how).toEqual({ 'step.service@m1:try-it': 'fatal-line' })
+    const without = stageOf(topologyOf([step(service('running', false))]), stage.simulation)
+    expect((await without.apply()).how).toEqual({ 'step.service@m1:try-it': 'changed' })
+  })
+
+  it('is started once', async () => {
+    const stage = stageOf(topologyOf([step(service('running', true))]))
+    getOsState(stage.simulation, 'm1').services['chrony'] = { active: false, enabled: false }
+    expect((await stage.apply()).how).toEqual({ 'step.service@m1:try-it': 'changed' })
+    expect((await stage.apply()).how).toEqual({ 'step.service@m1:try-it': 'already' })
+    expect(getOsState(stage.simulation, 'm1').services['chrony']).toEqual({ active: true, enabled: true })
+  })
+})

@@ -1,0 +1,204 @@
+import { beforeAll, describe, expect, it } from 'vitest'
+import { getOsState } from '../../../../src/catalog/os/bareHost.ts'
+import {
+  getMutableSimulatedHostState,
+  readSimulatedHostState,
+} from '../../../../src/steps/kinds/simulatedState.ts'
+import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
+import { forecastPlan } from '../../../../src/plan/preview.ts'
+import type { DrainSpec, StepSpec } from '../../../../src/playbook/steps.ts'
+import { stageOf, step, topologyOf } from '../toy.ts'
+import { writtenPlaybooks } from '../written.ts'
+
+const hosts = ['w1', 'w2', 'lb']
+const release = (content: string, drain: DrainSpec): StepSpec => {
+  const inner = { hosts: ['w1', 'w2'] }
+  return {
+    name: 'New release',
+    ...inner,
+    atOnce: 1,
+    drain,
+    actions: [],
+    steps: [
+      step({ kind: 'file', state: 'file', path: '/srv/release', content }, { name: 'Release', ...inner }),
+      step(
+        { kind: 'service', name: 'chrony', state: 'restarted', enabled: true },
+        { name: 'Application', onChange: ['Release'], ...inner },
+      ),
+      step({ kind: 'waitFor', command: { argv: ['true'] }, withinSeconds: 5 }, { name: 'Answers', ...inner }),
+    ],
+  }
+}
+
+describe('a group with drain', () => {
+  beforeAll(loadStepTools)
+  const { told } = writtenPlaybooks(`runbook: 1
+name: toy
+hosts:
+  w1: { address: 198.51.100.1 }
+  lb: { address: 198.51.100.4 }
+`)
+
+  it('takes out one host after another, and only those to which something is done', async () => {
+    const drain = { on: ['lb'], haproxy: 'app' }
+    const stage = stageOf(topologyOf([release('r1', drain)], {}, hosts))
+    for (const host of hosts)
+      getOsState(stage.simulation, host).services['chrony'] = { active: true, enabled: true }
+    const files = stage.simulation.hosts['w2']?.files ?? {}
+    files['/srv/release'] = { content: 'r1', mode: '0644' }
+    const { plan, facts } = await stage.plan()
+    expect(plan.steps.map(({ title }, i) => [title, forecastPlan(plan, facts)[i]?.will])).toEqual([
+      ['Take w1 out of app on lb', 'run'],
+      ['Release on w1', 'run'],
+      ['Application on w1', 'run'],
+      ['Answers on w1', 'hold'],
+      ['Put w1 back into app on lb', 'run'],
+      ['Take w2 out of app on lb', 'hold'],
+      ['Release on w2', 'hold'],
+      ['Application on w2', 'hold'],
+      ['Answers on w2', 'hold'],
+      ['Put w2 back into app on lb', 'hold'],
+    ])
+    const { run, how } = await stage.apply()
+    expect(run.outcome).toBe('done')
+    expect(
+      Object.entries(how)
+        .filter(([, one]) => one === 'changed')
+        .map(([id]) => id),
+    ).toEqual([
+      'steps.drain@w1:new-release-out',
+      'step.file@w1:release',
+      'step.service@w1:application',
+      'steps.drain@w1:new-release-back',
+    ])
+    expect(readSimulatedHostState(stage.simulation, 'lb').drained).toEqual([])
+    expect(JSON.stringify(stage.simulation.hosts)).not.toContain('/owed/')
+    expect(new Set(Object.values((await stage.apply()).how))).toEqual(new Set(['already']))
+  })
+
+  it('leaves a host out that failed, and brings it back when the rest was done', async () => {
+    const stage = stageOf(topologyOf([release('r1', { on: ['lb'], haproxy: 'app' })], {}, hosts))
+    getOsState(stage.simulation, 'w2').services['chrony'] = { active: true, enabled: true }
+    getOsState(stage.simulation, 'w1').services['chrony'] = { active: true, enabled: true, fixed: 'static' }
+    expect((await stage.apply()).run.outcome).toBe('failed')
+    expect(readSimulatedHostState(stage.simulation, 'lb').drained).toEqual(['app/w1'])
+    expect(stage.simulation.hosts['w2']?.files).toEqual({})
+    getOsState(stage.simulation, 'w1').services['chrony'] = { active: true, enabled: true }
+    expect((await stage.apply()).run.outcome).toBe('done')
+    expect(readSimulatedHostState(stage.simulation, 'lb').drained).toEqual([])
+  })
+
+  it('leaves a host out that somebody had taken out before', async () => {
+    const stage = stageOf(topologyOf([release('r1', { on: ['lb'], haproxy: 'app' })], {}, hosts))
+    for (const host of hosts)
+      getOsState(stage.simulation, host).services['chrony'] = { active: true, enabled: true }
+    getMutableSimulatedHostState(stage.simulation, 'lb').drained = ['app/w1']
+    expect((await stage.apply()).run.outcome).toBe('done')
+    expect(readSimulatedHostState(stage.simulation, 'lb').drained).toEqual(['app/w1'])
+  })
+
+  it('brings a host back that a run had left out, though nothing else is to be done', async () => {
+    const stage = stageOf(topologyOf([release('r1', { on: ['lb'], haproxy: 'app' })], {}, hosts))
+    for (const host of hosts)
+      getOsState(stage.simulation, host).services['chrony'] = { active: true, enabled: true }
+    await stage.apply()
+    const note = '/var/lib/runbook/owed/toy/new-release-back@w1/out'
+    Object.assign(stage.simulation.hosts['w1']?.files ?? {}, { [note]: { content: 'R1\n', mode: '0600' } })
+    getMutableSimulatedHostState(stage.simulation, 'lb').drained = ['app/w1']
+    const { how } = await stage.apply()
+    expect(Object.entries(how).filter(([, one]) => one !== 'already')).toEqual([
+      ['steps.drain@w1:new-release-back', 'changed'],
+    ])
+    expect(readSimulatedHostState(stage.simulation, 'lb').drained).toEqual([])
+  })
+
+  it('runs commands of the playbook on the balancer', async () => {
+    const line = (word: string) => ({ shell: `echo ${word} \${{ host.name }} >> /srv/log` })
+    const stage = stageOf(
+      topologyOf([release('r1', { on: ['lb'], out: line('out'), back: line('back') })], {}, hosts),
+    )
+    for (const host of hosts)
+      getOsState(stage.simulation, host).services['chrony'] = { active: true, enabled: true }
+    expect((await stage.apply()).run.outcome).toBe('done')
+    expect(new Set(Object.values((await stage.apply()).how))).toEqual(new Set(['already']))
+    expect(stage.simulation.hosts['lb']?.files['/srv/log']?.content).toBe(
+      'out w1\nback w1\nout w2\nback w2\n',
+    )
+    expect(JSON.stringify(stage.simulation.hosts)).not.toContain('/owed/')
+  })
+
+  it('has a name of its own among those that drain', async () => {
+    const group = (file: string): string =>
+      `{ name: All, drain: { on: [lb], haproxy: a }, steps: [{ name: ${file}, hosts: [w1], file: { path: /${file}, content: x } }] }`
+    expect(await told(`steps: [${group('one')}, ${group('two')}]\n`)).toEqual([
+      expect.stringContaining("RB0902 a step before it is called 'All out' already"),
+      expect.stringContaining("RB0902 a step before it is called 'All back' already"),
+    ])
+  })
+
+  it.each([
+    ['{ on: [lb] }', "RB0903 'drain' has either 'haproxy', or 'out' and 'back'"],
+    [
+      '{ on: [lb], haproxy: a, out: { shell: x } }',
+      "RB0903 'drain' has either 'haproxy', or 'out' and 'back'",
+    ],
+    ['{ on: [lbb], haproxy: a }', "RB0201 there is no host or role named 'lbb'"],
+    ['{ on: [lb], haproxy: a }, forEach: [x]', "RB0903 'drain' and 'forEach' do not go together"],
+  ])('is refused: %s', async (drain, message) => {
+    const inner = '{ name: one, hosts: [w1], file: { path: /one, content: x } }'
+    expect(await told(`steps: [{ name: All, drain: ${drain}, steps: [${inner}] }]\n`)).toEqual([
+      expect.stringContaining(message),
+    ])
+  })
+})
+
+describe('a group whose hosts stand behind the balancer of the playbook', () => {
+  const { check, planned } = writtenPlaybooks(`runbook: 1
+name: toy
+hosts:
+  m1: { address: 198.51.100.1 }
+  w1: { address: 198.51.100.3 }
+  lb: { address: 198.51.100.4 }
+docker: { version: '19.03' }
+ucp: { version: 3.2.6, managers: [m1], workers: [w1], adminUsername: admin, adminPassword: env:PW }
+loadBalancer: { kind: haproxy, hosts: [lb], ucp: { name: ucp.example.com, port: 8443 } }
+`)
+  const patch = (keys: string, hosts = '[m1, w1]'): string =>
+    `steps: [{ name: Patch, hosts: ${hosts}, ${keys} steps: [{ name: Words, file: { path: /x, content: x } }] }]\n`
+  const own = async (rest: string) =>
+    (await planned(rest)).filter(({ kind }) => /^steps?\./.test(kind)).map(({ title }) => title)
+  const codes = async (rest: string) =>
+    (await check(rest)).diagnostics
+      .filter(({ code }) => /^RB09/.test(code))
+      .map(({ code, message }) => `${code} ${message}`)
+
+  it('leaves it with `drain: true`', async () => {
+    const steps = await planned(patch('atOnce: 1, drain: true,'))
+    expect(await own(patch('atOnce: 1, drain: true,'))).toEqual([
+      'Take m1 out of the balancer on lb',
+      'Words on m1',
+      'Put m1 back into the balancer on lb',
+      'Words on w1',
+    ])
+    const out = steps.find(({ id }) => id === 'steps.drain@m1:patch-out')
+    expect(JSON.stringify(out?.run)).toContain('"drain","ucp_https/m1","ucp_kube/m1"')
+    expect(out?.goal).toEqual([expect.objectContaining({ fact: 'loadBalancer.haproxy', host: 'lb' })])
+  })
+
+  it('stays in as before unless asked, and that is said', async () => {
+    expect(await own(patch('atOnce: 1,'))).toEqual(['Words on m1', 'Words on w1'])
+    expect(await codes(patch('atOnce: 1,'))).toEqual([
+      "RB0922 m1 stays in the load balancer while 'Patch' changes something there",
+    ])
+    for (const keys of ['atOnce: 1, drain: true,', 'atOnce: 1, drain: false,', ''])
+      expect(await codes(patch(keys))).toEqual([])
+    expect(await codes(patch('atOnce: 1,', '[w1]'))).toEqual([])
+    expect(await planned(patch('atOnce: 1, drain: false,'))).toEqual(await planned(patch('atOnce: 1,')))
+  })
+
+  it('is refused where none of its hosts does', async () => {
+    expect(await codes(patch('drain: true,', '[w1]'))).toEqual([
+      "RB0903 none of the hosts of 'Patch' stands behind a 'loadBalancer' of this playbook",
+    ])
+  })
+})

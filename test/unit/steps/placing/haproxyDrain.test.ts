@@ -1,0 +1,95 @@
+import { spawn, spawnSync } from 'node:child_process'
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer, type Server } from 'node:http'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it } from 'vitest'
+import {
+  balancerFact,
+  serverStateCheck,
+  buildSetServerStateOp,
+} from '../../../../src/steps/placing/haproxyDrain.ts'
+import { showValue } from '../../../../src/plan/show.ts'
+import type { Value } from '../../../../src/plan/step.ts'
+import { freePort } from '../../hosts/sshd.ts'
+
+const missing = ['haproxy', 'socat'].filter(
+  name => spawnSync('sh', ['-c', `command -v ${name}`]).status !== 0,
+)
+const member = (server: string, address = '198.51.100.9') => ({ backend: 'app', server, address })
+
+const serving = (text: string, port: number): Promise<Server> =>
+  new Promise(resolve => {
+    const server = createServer((_, answer) => answer.end(text)).listen(port, '127.0.0.1', () => {
+      resolve(server)
+    })
+  })
+
+it.skipIf(missing.length > 0)(
+  `a real HAProxy sends to a server, not while it is out, and again${missing.length === 0 ? '' : ` (${missing.join(' and ')} not installed)`}`,
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'balancer-'))
+    const socket = join(folder, 'admin.sock')
+    const [front, one, two] = [await freePort(), await freePort(), await freePort()]
+    const servers = [await serving('w1', one), await serving('w2', two)]
+    writeFileSync(
+      join(folder, 'cfg'),
+      `global
+  stats socket ${socket} mode 600 level admin
+defaults
+  mode http
+  timeout connect 1s
+  timeout client 5s
+  timeout server 5s
+listen app
+  bind 127.0.0.1:${String(front)}
+  server w1 127.0.0.1:${String(one)} check inter 100ms
+  server second 127.0.0.1:${String(two)} check inter 100ms
+`,
+    )
+    const haproxy = spawn('haproxy', ['-f', join(folder, 'cfg')], { stdio: 'ignore' })
+    /** As a host would run it, whose HAProxy has its socket in this folder. */
+    const run = (argv: readonly Value[]) => {
+      const [program = '', ...words] = argv.map(word =>
+        showValue(word).replace('/var/lib/haproxy/runbook.sock', socket),
+      )
+      const { status, stdout, stderr } = spawnSync(program, words, { encoding: 'utf8' })
+      return { code: status ?? undefined, stdout, stderr }
+    }
+    const seen = (server: string, address?: string) => {
+      const { args } = serverStateCheck('lb', member(server, address), {})
+      return balancerFact.parse(run(balancerFact.probe(args).argv), args)
+    }
+    const turned = (state: 'drain' | 'ready', server: string, address?: string) => {
+      const op = buildSetServerStateOp('lb', state, member(server, address))
+      return 'exec' in op ? run(op.exec.argv) : undefined
+    }
+    const until = async (is: () => boolean): Promise<void> => {
+      for (let tries = 0; tries < 100 && !is(); tries++) await new Promise(resolve => setTimeout(resolve, 50))
+    }
+    const answers = async (): Promise<string> => {
+      const texts = new Set<string>()
+      for (let i = 0; i < 6; i++) texts.add(await (await fetch(`http://127.0.0.1:${String(front)}/`)).text())
+      return [...texts].sort().join(' ')
+    }
+    try {
+      await until(() => existsSync(socket) && seen('w1')?.up === true)
+      expect([seen('w1'), seen('w3'), await answers()]).toEqual([{ out: false, up: true }, null, 'w1 w2'])
+      expect(turned('drain', 'w1')).toMatchObject({ code: 0 })
+      expect([seen('w1'), await answers()]).toEqual([{ out: true, up: false }, 'w2'])
+      expect(turned('ready', 'w1')).toMatchObject({ code: 0 })
+      await until(() => seen('w1')?.up === true)
+      expect(await answers()).toBe('w1 w2')
+      // Its server has another name, and the host's address.
+      expect(turned('drain', 'w2', '127.0.0.1')).toMatchObject({ code: 0 })
+      expect(turned('drain', 'w3')).toMatchObject({
+        code: 1,
+        stderr: expect.stringContaining('has no server w3') as string,
+      })
+    } finally {
+      haproxy.kill()
+      for (const server of servers) server.close()
+      rmSync(folder, { recursive: true })
+    }
+  },
+)

@@ -1,0 +1,20 @@
+import { createColors } from 'picocolors'
+import { expect, it } from 'vitest'
+import { escapeControlsExceptColours } from '../../../src/views/escapeControls.ts'
+
+const { bold, cyan, dim, green, red, yellow } = createColors(true)
+
+it('lets through our own colours and nothing else that steers a terminal', () => {
+  const painted = [red, green, yellow, cyan, dim].map(paint => bold(paint('step'))).join('\n')
+  expect(escapeControlsExceptColours(painted)).toBe(painted)
+  expect(escapeControlsExceptColours(`${red('a\u001B[8mb')}\u001B]0;title\u0007\u202E`)).toBe(
+    `${red('a\\x1b[8mb')}\\x1b]0;title\\x07<U+202E>`,
+  )
+})
+
+it('keeps JSON what it is', () => {
+  const value = { name: '\u009B8m\u202E', list: ['##vso[x]'] }
+  const said = escapeControlsExceptColours(`${JSON.stringify(value)}\n`)
+  expect(said).not.toMatch(/[\u009B\u202E]|##vso/)
+  expect(JSON.parse(said)).toEqual(value)
+})

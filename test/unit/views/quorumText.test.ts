@@ -1,0 +1,15 @@
+import { expect, it } from 'vitest'
+import { formatQuorumTableCell, describeQuorumFailureTolerance } from '../../../src/views/quorumText.ts'
+
+it('calls a majority lost only where somebody said so', () => {
+  const silent = { up: 0, members: 3, spare: -2, untold: 3 }
+  expect(describeQuorumFailureTolerance(silent)).toBe('state unknown for 3')
+  expect(formatQuorumTableCell(silent, silent)).toBe('0/3 (?)')
+  expect(describeQuorumFailureTolerance({ up: 1, members: 3, spare: -1, untold: 1 })).toBe(
+    'state unknown for 1',
+  )
+  expect(describeQuorumFailureTolerance({ up: 0, members: 3, spare: -2, untold: 1 })).toBe('majority is lost')
+  expect(describeQuorumFailureTolerance({ up: 1, members: 3, spare: -1 })).toBe('majority is lost')
+  expect(describeQuorumFailureTolerance({ up: 2, members: 3, spare: 0, untold: 1 })).toBe('can lose 0')
+  expect(describeQuorumFailureTolerance({ up: 0, members: 0, spare: 0 })).toBe('does not exist')
+})

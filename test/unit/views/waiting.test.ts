@@ -1,0 +1,74 @@
+import { expect, it } from 'vitest'
+import { products } from '../../../src/catalog/index.ts'
+import { indexFactDefinitions } from '../../../src/workflow/reach/connect.ts'
+import type { Json } from '../../../src/plan/step.ts'
+import { describeWhatStepWaitsFor } from '../../../src/views/waiting.ts'
+
+const facts = indexFactDefinitions(products)
+const node = { role: 'manager', state: 'ready', reachability: 'reachable' }
+const containers = { 'ucp-auth-store': { up: true }, 'ucp-kv': { up: true } }
+
+it.each<readonly [string, string, Json | undefined, Json, Json, string]>([
+  ['ucp.ping', 'm2', { port: 443 }, { status: 200, healthy: true }, null, 'UCP on m2: nothing seen yet'],
+  [
+    'ucp.ping',
+    'm2',
+    { port: 443 },
+    { status: 200, healthy: true },
+    { status: 500, healthy: false },
+    'UCP on m2: status 500, not yet 200, not yet healthy',
+  ],
+  [
+    'docker.node',
+    'm1',
+    { name: 'm2' },
+    node,
+    { ...node, state: 'unknown' },
+    'm2 in the swarm: state unknown, not yet ready',
+  ],
+  [
+    'docker.containers',
+    'm3',
+    { prefix: 'ucp-' },
+    containers,
+    { 'ucp-kv': { up: false } },
+    'containers on m3: no ucp-auth-store yet, ucp-kv not yet up',
+  ],
+  [
+    'dtr.cluster',
+    'd1',
+    { password: { secret: 'env:X' } },
+    { members: { df4b: { ok: true } } },
+    { members: {} },
+    'the DTR database on d1: no df4b yet',
+  ],
+  [
+    'dtr.ping',
+    'd1',
+    { port: 443 },
+    { code: 200, healthy: true },
+    { code: 503, healthy: false, error: 'storage: registry is not reachable' },
+    'DTR on d1: 503 storage: registry is not reachable',
+  ],
+  [
+    'dtr.helper',
+    'd1',
+    undefined,
+    { running: false },
+    { running: true, left: false, since: '2024-01-01T03:04:05.000Z' },
+    'the bootstrapper on d1: the container dtr-phase2 has been running there since 2024-01-01 03:04:05 UTC. A few minutes are normal. If `docker logs dtr-phase2` shows no new output, it hangs: `docker rm --force dtr-phase2` on d1 ends it',
+  ],
+  ['dtr.member', 'd1', { id: 'df4b' }, null, { ok: true }, 'replica df4b in the DTR database: still there'],
+  [
+    'docker.tasks',
+    'm1',
+    { id: 'x' },
+    { running: 0 },
+    { running: 3 },
+    'tasks to leave the node: running 3, not yet 0',
+  ],
+  ['some.thing', 'a', undefined, true, false, 'some.thing on a: no, not yet yes'],
+])('%s at %s is put in words', (fact, host, args, is, seen, words) => {
+  const check = { fact, host, is, ...(args !== undefined && { args }) }
+  expect(describeWhatStepWaitsFor(check, seen, facts)).toBe(`waits for ${words}`)
+})

@@ -1,0 +1,40 @@
+import { execFileSync } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { gzipSync } from 'node:zlib'
+import { afterAll, expect, it } from 'vitest'
+import { readImageArchive } from '../../../../src/workflow/bundle/archive.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'archive-'))
+afterAll(() => rmSync(folder, { recursive: true }))
+
+function writeArchive(layer: Buffer): string {
+  const files = { layer, empty: '', short: '{}', 'manifest.json': '[{"RepoTags":["docker/ucp:3.2.6"]}]' }
+  for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content)
+  execFileSync('tar', ['-czf', 'images.tar.gz', ...Object.keys(files)], { cwd: folder })
+  return join(folder, 'images.tar.gz')
+}
+
+const plain = Buffer.concat([Buffer.alloc(1_000_000), randomBytes(500_000)])
+const compressed = gzipSync(plain)
+
+it.each([
+  ['a plain layer once', plain, plain.length],
+  ['a gzip layer and its unpacked form', compressed, compressed.length + plain.length],
+  ['a zstd layer by an estimate', Buffer.from('28b52ffd000000000000', 'hex'), 50],
+])('counts %s', async (_, layer, bytes) => {
+  expect(await readImageArchive(writeArchive(layer))).toEqual({
+    names: ['docker/ucp:3.2.6'],
+    unpackedBytes: bytes + 2,
+  })
+})
+
+it('rejects a damaged layer, a truncated archive and another kind of file', async () => {
+  expect(await readImageArchive(writeArchive(Buffer.from(compressed).fill(0xff, 10, 200)))).toBeUndefined()
+  const path = writeArchive(compressed)
+  truncateSync(path, 200_000)
+  expect(await readImageArchive(path)).toBeUndefined()
+  expect(await readImageArchive(join(folder, 'manifest.json'))).toBeUndefined()
+})

@@ -1,0 +1,68 @@
+import { spawnSync } from 'node:child_process'
+import { join } from 'node:path'
+import { expect, it } from 'vitest'
+import { createProcessIo } from '../../../../src/cli/processIo.ts'
+import { openSessions } from '../../../../src/run/world.ts'
+import { createVirtualClock } from '../../../../src/twin/clock.ts'
+import { connectTwin } from '../../../../src/twin/connect.ts'
+import { loadValidPlaybook } from '../../../../src/workflow/reach/load.ts'
+import {
+  createSimulatedHosts,
+  createSimulationSetup,
+  planAgainstSimulatedHosts,
+} from '../../../../src/workflow/review/rehearsal.ts'
+import {
+  lockHosts,
+  requireUnlocked,
+  identifyLocalUserAndProcess,
+  unlockHosts,
+} from '../../../../src/workflow/runs/lock.ts'
+import { findPackageRoot } from '../../../../src/workflow/terminal/package.ts'
+
+it('names what goes on with a run, and what goes on with a drill', async () => {
+  const io = { ...createProcessIo(false, true), err: () => undefined }
+  const playbook = await loadValidPlaybook(join(findPackageRoot(), 'playbooks', 'minimal.yml'), io)
+  const { simulation } = await createSimulatedHosts(playbook)
+  const { plan } = await planAgainstSimulatedHosts(playbook, simulation)
+  const connect = connectTwin(
+    simulation,
+    createSimulationSetup(playbook, simulation).models,
+    createVirtualClock(simulation.clockMs),
+  )
+  const sessions = openSessions(playbook.topology.hosts, connect)
+  const left = async (run: string, more: { readonly drill?: true }): Promise<void> => {
+    const held = await lockHosts(['m1'], plan, sessions, {
+      run,
+      ...more,
+      lockTimeoutSeconds: 0,
+      io,
+      continues: ['a-run', 'exec-1'],
+    })
+    await unlockHosts(held, 'left', 'stopped', io)
+  }
+  await left('a-run', {})
+  await expect(requireUnlocked(['m1'], sessions)).rejects.toMatchObject({
+    exit: 'locked',
+    help: expect.stringContaining('runbook resume a-run |') as string,
+  })
+  // One that was killed here a moment ago: there is nothing to wait for.
+  const last = simulation.hosts['m1']?.custody?.leases.at(-1)
+  if (last === undefined) throw new Error('m1 has no lease')
+  const killed = { table: identifyLocalUserAndProcess({}).process.table, pid: spawnSync('true').pid }
+  last.record = JSON.stringify({ ...(JSON.parse(last.record) as object), process: killed })
+  delete last.ended
+  await expect(requireUnlocked(['m1'], sessions)).rejects.toMatchObject({
+    help: expect.stringContaining('runbook resume a-run |') as string,
+  })
+  // A single command has no folder that anything could go on from.
+  await left('exec-1', {})
+  await expect(requireUnlocked(['m1'], sessions)).rejects.toMatchObject({
+    exit: 'locked',
+    help: expect.stringMatching(/^a `runbook exec` was killed.*runbook lock break FILE/) as string,
+  })
+  await left('a-drill', { drill: true })
+  await expect(requireUnlocked(['m1'], sessions)).rejects.toMatchObject({
+    exit: 'locked',
+    help: expect.stringContaining('runbook drill resume a-drill |') as string,
+  })
+})

@@ -1,0 +1,97 @@
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, expect, it } from 'vitest'
+import { stringify } from 'yaml'
+import { Quit } from '../../../../src/workflow/terminal/exit.ts'
+import { loadValidPlaybook } from '../../../../src/workflow/reach/load.ts'
+import {
+  serveSimulatedClusterOverSsh,
+  type SimulationOptions,
+} from '../../../../src/workflow/review/simulated.ts'
+import { apply } from '../../../../src/cli/verbs/apply.ts'
+import { resume } from '../../../../src/cli/verbs/resume.ts'
+import { heard } from '../../../e2e/cli/heard.ts'
+
+async function site(env: NodeJS.ProcessEnv, steps: readonly object[], spoil: SimulationOptions['spoil']) {
+  const folder = mkdtempSync(join(tmpdir(), 'runbook-conduct-'))
+  const person = heard(folder, { env })
+  writeFileSync(join(folder, 'a.conf'), 'as it was\n')
+  const hosts = { h1: { address: '198.51.100.11' } }
+  writeFileSync(join(folder, 'site.yml'), stringify({ runbook: 1, name: 'site', hosts, steps }))
+  const { topology } = await loadValidPlaybook('site.yml', person.io)
+  const { io, close } = await serveSimulatedClusterOverSsh(topology, person.io, {
+    speedFactor: 2000,
+    ...(spoil && { spoil }),
+  })
+  ends.push(async () => {
+    await close()
+    rmSync(folder, { recursive: true })
+  })
+  return { folder, person, io }
+}
+
+const ends: (() => Promise<void>)[] = []
+afterEach(async () => {
+  for (const end of ends.splice(0)) await end()
+})
+
+const running = { output: 'plain', parallel: 1, runsDir: 'runs' } as const
+const long = { timeoutSeconds: 60 }
+
+it('a file that was changed since is no question that nobody answered, and what to do about it is said', async () => {
+  let isResumed = false
+  const steps = [
+    { name: 'Fails', hosts: ['h1'], command: { argv: ['fails'], ...long } },
+    { name: 'File', hosts: ['h1'], file: { path: '/etc/a.conf', source: 'a.conf' } },
+  ]
+  const { folder, person, io } = await site({}, steps, connect => async host => ({
+    ...(await connect(host)),
+    exec() {
+      // An edit before the resume would be refused at its start.
+      if (isResumed) writeFileSync(join(folder, 'a.conf'), 'as it is now\n')
+      return Promise.resolve({ code: isResumed ? 0 : 3, stdout: '', stderr: '' })
+    },
+  }))
+  expect(await apply({ ...running, file: 'site.yml', dryRun: false, yes: true }, io)).toBe(15)
+  person.clear()
+  isResumed = true
+  expect(await resume(running, io)).toBe(15)
+  expect(person.out).toMatch(/a\.conf was changed since the plan was made[^]*--replan/)
+})
+
+it('masks the secret of a step that another one prints: before its turn, and after it in a resume', async () => {
+  const key = '${{ secret("env:KEY") }}'
+  const steps = [
+    { name: 'Before', hosts: ['h1'], command: { argv: ['prints'], ...long } },
+    { name: 'Uses', hosts: ['h1'], command: { argv: ['uses'], env: { KEY: key }, ...long } },
+    { name: 'After', hosts: ['h1'], command: { argv: ['fails'], ...long } },
+  ]
+  const { folder, person, io } = await site({ KEY: 'hunter2-key' }, steps, connect => async host => ({
+    ...(await connect(host)),
+    exec({ argv: [word = ''] }, { onLine }) {
+      const said = word === 'uses' ? '' : `${word} KEY=hunter2-key`
+      onLine('out', said)
+      return Promise.resolve({ code: word === 'fails' ? 3 : 0, stdout: `${said}\n`, stderr: '' })
+    },
+  }))
+  expect(await apply({ ...running, file: 'site.yml', dryRun: false, yes: true }, io)).toBe(15)
+  expect(await resume(running, io)).toBe(15)
+  const [run = ''] = readdirSync(join(folder, 'runs'))
+  const journal = readFileSync(join(folder, 'runs', run, 'journal.jsonl'), 'utf8')
+  const said = `${person.out}${person.err}${journal}`.split('\n').filter(line => /KEY=/.test(line))
+  expect(said.length).toBeGreaterThan(5)
+  expect(said.filter(line => line.includes('hunter2'))).toEqual([])
+})
+
+it('Ctrl-C at a question stops the run as it does anywhere else: nothing more is begun, exit 130', async () => {
+  const steps = [
+    { name: 'Asks', hosts: ['h1'], pause: { message: 'Is the window open?' } },
+    { name: 'Later', hosts: ['h1'], command: { argv: ['later'], ...long } },
+  ]
+  const { person, io } = await site({}, steps, undefined)
+  const question = () => Promise.reject(new Quit('interrupted', 'no answer'))
+  const args = { ...running, file: 'site.yml', dryRun: false, yes: true }
+  expect(await apply(args, { ...io, interactive: true, question })).toBe(130)
+  expect(person.err).toContain('Ctrl-C: stops once the running steps end')
+})

@@ -1,0 +1,32 @@
+import { expect, it } from 'vitest'
+import { products } from '../../../../src/catalog/index.ts'
+import { factKey } from '../../../../src/plan/fact.ts'
+import { listRequiredFacts } from '../../../../src/catalog/compile.ts'
+import type { Simulation } from '../../../../src/twin/simulation.ts'
+import { simulateRun } from '../../../../src/twin/play.ts'
+import { areAllFactsHostLocalOrEmpty } from '../../../../src/workflow/runs/stableFacts.ts'
+import { example, look, planOf, stageOf } from '../../catalog/dtr/onTwin.ts'
+
+const topology = example('minimal')
+const known = new Map(products.flatMap(({ facts }) => facts.map(fact => [fact.name, fact])))
+
+async function seen(simulation?: Simulation) {
+  const stage = stageOf(topology, simulation)
+  const facts = await look(topology, stage)
+  const plan = planOf(topology, facts)
+  return { stage, facts, plan, refs: listRequiredFacts(topology, products, plan) }
+}
+
+it('a host without a cluster does not change by itself, and a cluster does', async () => {
+  const { stage, facts, plan, refs } = await seen()
+  expect(areAllFactsHostLocalOrEmpty(refs, facts, known)).toBe(true)
+  const whole = await seen((await simulateRun(plan, stage, {})).simulation)
+  expect(areAllFactsHostLocalOrEmpty(whole.refs, whole.facts, known)).toBe(false)
+})
+
+it('what could not be told may be anything', async () => {
+  const { facts, refs } = await seen()
+  const swarm = refs.find(({ fact }) => fact === 'docker.swarm')
+  const less = new Map([...facts].filter(([key]) => swarm === undefined || key !== factKey(swarm)))
+  expect(areAllFactsHostLocalOrEmpty(refs, less, known)).toBe(false)
+})
