@@ -127,7 +127,9 @@ export function measureOutputOverhead(
 export async function measureSweepRate(
   example: string,
 ): Promise<{ readonly cases: number; readonly seconds: number }> {
-  const { code, out, err } = await command(['npm', 'run', '--silent', 'sweep', '--', example], { cwd: root })
+  const { code, out, err } = await command(['npm', 'run', '--silent', 'test:sim', 'sweep', '--', example], {
+    cwd: root,
+  })
   // The columns are: name, calls, cases, …, seconds, cases per second. Process startup is not included.
   const cells = (out.split('\n').find(line => line.startsWith(`${example} `)) ?? '').trim().split(/\s+/)
   const [cases, seconds] = [cells[2], cells.at(-2)]

@@ -8,7 +8,7 @@ import { verbTable } from '../src/cli/verbTable.ts'
 import type { RulePage } from '../src/plan/finding.ts'
 
 const made =
-  '<!-- Made by `npm run docs` from the texts of `runbook explain`, `--help` and the schema. Do not edit. -->'
+  '<!-- Made by `npm run generate` from the texts of `runbook explain`, `--help` and the schema. Do not edit. -->'
 
 /** The reference by file name, made from the very texts that the command prints. */
 export function reference(): { readonly [file: string]: string } {

@@ -8,7 +8,7 @@ import { format, type FormatConfig } from 'oxfmt'
 
 const root = new URL('../', import.meta.url)
 const headerOf = (schema: string): string =>
-  `// Made from schemas/${schema}.schema.json by \`npm run types\`. Do not edit.\n`
+  `// Made from schemas/${schema}.schema.json by \`npm run generate\`. Do not edit.\n`
 
 /** Paths from the top of the checkout with the text each generated file must have. */
 export async function generate(): Promise<{ readonly [path: string]: string }> {

@@ -1,4 +1,4 @@
-// Made from schemas/drill.schema.json by `npm run types`. Do not edit.
+// Made from schemas/drill.schema.json by `npm run generate`. Do not edit.
 
 /**
  * A drill for `runbook drill`: what is broken on purpose, who notices, what is done about it, and how much may be lost.

@@ -1,4 +1,4 @@
-// Made from schemas/playbook.schema.json by `npm run types`. Do not edit.
+// Made from schemas/playbook.schema.json by `npm run generate`. Do not edit.
 
 /**
  * Where the registry keeps images, DTR or the open one. Several replicas need shared storage.

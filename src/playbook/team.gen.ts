@@ -1,4 +1,4 @@
-// Made from schemas/team.schema.json by `npm run types`. Do not edit.
+// Made from schemas/team.schema.json by `npm run generate`. Do not edit.
 
 /**
  * `team.yml` in the folder of the workers: what `runbook team start` does by itself, and who is told.

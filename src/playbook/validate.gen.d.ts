@@ -1,4 +1,4 @@
-// Made from schemas/playbook.schema.json by `npm run types`. Do not edit.
+// Made from schemas/playbook.schema.json by `npm run generate`. Do not edit.
 import type { Playbook } from './schema.gen.ts'
 
 /** One problem, as ajv words it. */

@@ -1,4 +1,4 @@
-// Made from schemas/drill.schema.json by `npm run types`. Do not edit.
+// Made from schemas/drill.schema.json by `npm run generate`. Do not edit.
 import type { DrillFile } from './drill.gen.ts'
 import type { SchemaProblem } from './validate.gen.js'
 

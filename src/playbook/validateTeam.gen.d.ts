@@ -1,4 +1,4 @@
-// Made from schemas/team.schema.json by `npm run types`. Do not edit.
+// Made from schemas/team.schema.json by `npm run generate`. Do not edit.
 import type { TeamFile } from './team.gen.ts'
 import type { SchemaProblem } from './validate.gen.js'
 

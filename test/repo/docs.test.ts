@@ -7,7 +7,7 @@ import { reference } from '../../scripts/reference.ts'
 const folder = new URL('../../docs/reference/', import.meta.url)
 const made = reference()
 
-it.each(Object.keys(made))('docs/reference/%s is what the texts say: run `npm run docs`', file => {
+it.each(Object.keys(made))('docs/reference/%s is what the texts say: run `npm run generate`', file => {
   expect(readFileSync(new URL(file, folder), 'utf8') === made[file], `${file} is stale`).toBe(true)
 })
 

@@ -19,7 +19,7 @@ import { ticks } from './ticks.ts'
 const isLong = process.env['RUNBOOK_TEAM_LONG'] !== undefined
 if (noServer !== undefined) process.stdout.write(`team mode is not tried with a database: ${noServer}\n`)
 else if (!isLong)
-  process.stdout.write('workers are killed once only, 3 times are due: npm run test:team does all\n')
+  process.stdout.write('workers are killed once only, 3 times are due: npm run test:sim team does all\n')
 
 describe.skipIf(noServer !== undefined)('a team', () => {
   let server: TestServer

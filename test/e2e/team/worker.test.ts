@@ -10,7 +10,9 @@ import { team, until } from './team.ts'
 
 const isLong = process.env['RUNBOOK_TEAM_LONG'] !== undefined
 if (!isLong)
-  process.stdout.write('notices, the page and poolers are not tried with workers: npm run test:team does\n')
+  process.stdout.write(
+    'notices, the page and poolers are not tried with workers: npm run test:sim team does\n',
+  )
 else if (!hasPgBouncer()) process.stdout.write('poolers are not tried: apt-get install -y pgbouncer\n')
 
 describe.skipIf(noServer !== undefined || !isLong)('a worker', () => {

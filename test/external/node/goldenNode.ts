@@ -18,7 +18,7 @@ import { changes, planOf } from '../../e2e/changes/changes.ts'
  * golden files. Node comes as packages of the registry into a folder that is removed again; a version that cannot be had is
  * named and skipped.
  *
- *     npm run golden:node
+ *     npm run test:external node
  */
 const forms = [
   ['text', 'txt'],

@@ -30,7 +30,7 @@ import { command } from '../../lab/command.ts'
 import { whyNoLab } from '../../lab/machine.ts'
 import { type Ended, inRoot, type Release, releases, rootOf } from './release.ts'
 
-/** `npm run test:versions [RELEASE…]`: what we write and send, given to the programs of several Debian releases. Ends with 1 when one refuses it. */
+/** `npm run test:external versions [RELEASE…]`: what we write and send, given to the programs of several Debian releases. Ends with 1 when one refuses it. */
 
 /** Undefined: held. Else what was said instead. */
 type Outcome = string | undefined

@@ -4,7 +4,7 @@ import { applyLeaseAction } from '../../../src/twin/lease.ts'
 import { type Cluster, cluster, controller, fetched, go, wrong } from './cluster.ts'
 import { random } from './random.ts'
 
-/** `npm run test:faults`: how many runs, and from which seed on (RUNS=500 SEED=7). Printed, so that a failure can be had again. */
+/** `npm run test:sim faults`: how many runs, and from which seed on (RUNS=500 SEED=7). Printed, so that a failure can be had again. */
 const RUNS = Number(process.env['RUNS'] ?? 20)
 const SEED = Number(process.env['SEED'] ?? 1)
 

@@ -41,7 +41,9 @@ if (only !== undefined) {
     if (how !== 'ok') broken += 1
     console.log(`${name.padEnd(32)}${how.padEnd(10)}${seconds.padStart(8)} s`)
     if (how !== 'ok')
-      console.log(`${stderr.slice(-3000)}\n  again: SEED=${String(seed)} RUNS=${String(runs)} npm run fuzz`)
+      console.log(
+        `${stderr.slice(-3000)}\n  again: SEED=${String(seed)} RUNS=${String(runs)} npm run test:sim fuzz`,
+      )
   }
   console.log(`${String(broken)} broken`)
   process.exitCode = broken === 0 ? 0 : 1

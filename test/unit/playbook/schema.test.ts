@@ -17,7 +17,7 @@ function* within(node: SchemaNode, way = ''): Generator<readonly [string, Schema
 const all = [...within(playbookSchema)]
 
 describe('the schema of playbooks', () => {
-  it('is what types and validator were made from: run `npm run types` when this fails', async () => {
+  it('is what types and validator were made from: run `npm run generate` when this fails', async () => {
     for (const [path, text] of Object.entries(await generate())) {
       expect(
         readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8') === text,

@@ -9,7 +9,9 @@ import { half, report } from './sample.ts'
 
 const name = installed()
 if (name === undefined)
-  process.stderr.write('skipped: no chromium is installed here; `npm run screenshots` installs one as root\n')
+  process.stderr.write(
+    'skipped: no chromium is installed here; `npm run test:external browser` installs one as root\n',
+  )
 
 describe.skipIf(name === undefined)('the page of a plan in a real browser', () => {
   it('is whole in light, dark, on a phone and on paper, and the browser finds what is wrong with a bad one', async () => {

@@ -55,7 +55,7 @@ describe('the platform on the twin', () => {
     expect(seen).not.toContain('SWMTKN')
   })
 
-  // Every call is swept by `npm run sweep`; here each ninth.
+  // Every call is swept by `npm run test:sim sweep`; here each ninth.
   it('survives single faults, and preview promises what comes', { timeout: 30_000 }, async () => {
     const topology = platform()
     const stage = stageOf(topology)

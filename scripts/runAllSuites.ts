@@ -1,0 +1,102 @@
+import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { runSuite } from './runSuite.ts'
+import type { Suite } from './suites.ts'
+import { countTests } from './vitestReport.mjs'
+
+/** A suite that is not run by vitest counts as one test. */
+export interface SuiteResult {
+  readonly suite: string
+  readonly commit: string
+  readonly passed: number
+  readonly failed: number
+  readonly minutes: number
+}
+
+export interface Round {
+  /** Keeps the results, so that a later round can go on. */
+  readonly folder: string
+  readonly readCommit: () => string
+  /** Also runs suites that have a result at this commit. */
+  readonly again: boolean
+  readonly print: (line: string) => void
+}
+
+const resultsPath = (folder: string): string => join(folder, 'results.jsonl')
+
+/** A suite whose tests were all skipped has shown nothing. */
+const isGreen = ({ passed, failed }: SuiteResult): boolean => failed === 0 && passed > 0
+
+/** Oldest first. */
+export function readResults(folder: string): readonly SuiteResult[] {
+  if (!existsSync(resultsPath(folder))) return []
+  const lines = readFileSync(resultsPath(folder), 'utf8').split('\n')
+  return lines.filter(line => line !== '').map(line => JSON.parse(line) as SuiteResult)
+}
+
+/** @param names ids or groups; none means all */
+export function selectSuites(suites: readonly Suite[], names: readonly string[]): readonly Suite[] {
+  const isNamed = ({ id }: Suite, name: string): boolean => id === name || id.startsWith(`${name}/`)
+  const unknown = names.filter(name => !suites.some(suite => isNamed(suite, name)))
+  if (unknown.length > 0)
+    throw new Error(`no such suite: ${unknown.join(', ')}\nsuites: ${suites.map(({ id }) => id).join(', ')}`)
+  return suites.filter(suite => names.length === 0 || names.some(name => isNamed(suite, name)))
+}
+
+/** @returns undefined when it was interrupted */
+async function measureSuite(suite: Suite, commit: string, folder: string): Promise<SuiteResult | undefined> {
+  const report = join(folder, 'report.json')
+  rmSync(report, { force: true })
+  const isVitest = suite.command.startsWith('vitest ')
+  const args = isVitest ? ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`] : []
+  const startedMs = Date.now()
+  const { exitCode, isInterrupted } = await runSuite(suite, args)
+  if (isInterrupted) return undefined
+  const { passed, failed } = countTests(report) ?? { passed: exitCode === 0 && !isVitest ? 1 : 0, failed: 0 }
+  const minutes = (Date.now() - startedMs) / 60_000
+  return { suite: suite.id, commit, passed, failed: exitCode === 0 ? failed : Math.max(failed, 1), minutes }
+}
+
+/** Runs suites one after another, and keeps each result as soon as it is known. */
+export async function runAllSuites(
+  suites: readonly Suite[],
+  { folder, readCommit, again, print }: Round,
+): Promise<'green' | 'red' | 'interrupted'> {
+  mkdirSync(folder, { recursive: true })
+  const red: string[] = []
+  for (const suite of suites) {
+    if (suite.leftOut !== undefined) {
+      print(`== ${suite.id}: left out, as ${suite.leftOut}`)
+      continue
+    }
+    const commit = readCommit()
+    const earlier = readResults(folder).findLast(one => one.suite === suite.id && one.commit === commit)
+    const kept = again ? undefined : earlier
+    print(kept ? `== ${suite.id}: has run at ${commit}; --again repeats it` : `== ${suite.id}`)
+    const result = kept ?? (await measureSuite(suite, commit, folder))
+    if (result === undefined) return 'interrupted'
+    if (result !== kept) appendFileSync(resultsPath(folder), `${JSON.stringify(result)}\n`)
+    if (!isGreen(result)) red.push(suite.id)
+  }
+  if (red.length > 0) print(`== failed, or ran no test: ${red.join(', ')}`)
+  return red.length === 0 ? 'green' : 'red'
+}
+
+/** One row for each suite: its result at this commit, or else its latest. */
+export function renderResults(
+  suites: readonly Suite[],
+  results: readonly SuiteResult[],
+  commit: string,
+): string {
+  const header = ['suite', 'commit', 'passed', 'failed', 'minutes']
+  const rows = suites.map(({ id }) => {
+    const own = results.filter(({ suite }) => suite === id)
+    const result = own.findLast(one => one.commit === commit) ?? own.at(-1)
+    if (result === undefined) return [id, 'not run']
+    return [id, result.commit, String(result.passed), String(result.failed), result.minutes.toFixed(1)]
+  })
+  const widths = header.map((title, i) => Math.max(title.length, ...rows.map(row => row[i]?.length ?? 0)))
+  const pad = (cell: string, i: number): string =>
+    i < 2 ? cell.padEnd(widths[i] ?? 0) : cell.padStart(widths[i] ?? 0)
+  return [header, ...rows].map(row => row.map(pad).join('  ').trimEnd()).join('\n')
+}

@@ -1,0 +1,99 @@
+// Every test suite. `npm run test:GROUP NAME` runs one, `npm run test:all` all of them in this order.
+
+export interface Suite {
+  /** `GROUP/NAME`, or a name alone for what has a command of its own. */
+  readonly id: string
+  /** One shell command. The caller's arguments are appended. */
+  readonly command: string
+  readonly env?: { readonly [name: string]: string }
+  readonly needsBuild?: true
+  /** Why `test:all` leaves it out. */
+  readonly leftOut?: string
+}
+
+/** The long tests on real hosts, with their files in test/lab. Every other `*.lab.test.ts` is part of `lab/quick`, which CI runs. */
+const longLabFiles = {
+  standins: ['standins', 'hosts'],
+  registry: ['registry'],
+  changes: ['registryChanges'],
+  container: ['registryContainer'],
+  migrate: ['migrate', 'migrateAnywhere'],
+  swarm: ['swarm'],
+  everyday: ['everyday'],
+  library: ['library'],
+  ansible: ['ansible'],
+  families: ['families', 'familiesRegistry'],
+  advice: ['advice'],
+  scale: ['scale'],
+  recover: ['recover'],
+  quorum: ['quorum'],
+  restore: ['restore'],
+  climb: ['climb'],
+  autolock: ['autolock'],
+  hangs: ['hangs'],
+  offline: ['offline'],
+  store: ['objectStore'],
+  releases: ['releases'],
+  paper: ['paper'],
+  package: ['executable'],
+}
+
+const toLabPath = (name: string): string => `test/lab/${name}.lab.test.ts`
+export const longLabPaths = Object.values(longLabFiles).flat().map(toLabPath)
+
+const labTests = 'vitest run --config vitest.lab.config.ts'
+const longLab = { RUNBOOK_LAB_LONG: '1' }
+const bundled = 'node scripts/runBundled.mjs'
+const lives = 'npm run --silent lives --'
+
+export const suites: readonly Suite[] = [
+  { id: 'check', command: 'npm run --silent check' },
+  { id: 'test', command: 'vitest run' },
+  { id: 'packed', command: '.ci/packed', needsBuild: true },
+  { id: 'from-git', command: '.ci/from-git' },
+
+  { id: 'sim/sweep', command: `${bundled} test/simulation/sweep/sweep.ts` },
+  { id: 'sim/sweep-changes', command: `${bundled} test/simulation/sweep/sweep.ts --all` },
+  { id: 'sim/sweep-losses', command: `${bundled} test/simulation/sweep/sweep.ts --losses` },
+  { id: 'sim/pairs', command: `${bundled} test/simulation/sweep/pairs.ts` },
+  { id: 'sim/matrix', command: `${bundled} test/simulation/matrix/matrix.ts` },
+  { id: 'sim/lives', command: lives },
+  { id: 'sim/lives-ci', command: `${lives} --known --lives 2 --events 5 --no-shrink` },
+  {
+    id: 'sim/lives-new',
+    command: `${lives} --lives 1000 --events 15 --no-shrink --seed $(git rev-list --count HEAD)000 --cpu-seconds 8`,
+  },
+  { id: 'sim/lives-guards', command: 'tsx test/simulation/lives/guards.ts' },
+  {
+    id: 'sim/faults',
+    command: 'vitest run test/simulation/faults',
+    env: { RUNS: process.env['RUNS'] ?? '200' },
+  },
+  { id: 'sim/fuzz', command: 'tsx test/simulation/fuzz/fuzz.ts' },
+  { id: 'sim/memory', command: 'tsx test/simulation/memory/backupMemory.ts' },
+  { id: 'sim/team', command: 'vitest run test/e2e/team', env: { RUNBOOK_TEAM_LONG: '1' } },
+  { id: 'sim/killed-drill', command: 'tsx test/lab/drills/drills.ts killed', env: longLab, needsBuild: true },
+
+  { id: 'external/ansible', command: `${bundled} test/external/ansible/compare.ts` },
+  { id: 'external/ansible-failures', command: 'tsx test/external/ansible/dryRunFailures.ts' },
+  { id: 'external/interop', command: 'tsx test/external/interop/interop.ts' },
+  { id: 'external/versions', command: 'tsx test/external/versions/versions.ts' },
+  { id: 'external/browser', command: 'tsx test/external/browser/screenshots.ts' },
+  { id: 'external/node', command: 'tsx test/external/node/goldenNode.ts' },
+
+  { id: 'lab/quick', command: labTests },
+  ...Object.entries(longLabFiles).map(([name, files]) => ({
+    id: `lab/${name}`,
+    command: `${labTests} ${files.map(toLabPath).join(' ')}`,
+    env: longLab,
+  })),
+  { id: 'lab/drills', command: 'tsx test/lab/drills/drills.ts lab', env: longLab, needsBuild: true },
+  { id: 'lab/faults', command: 'tsx test/lab/faults/faults.ts', needsBuild: true },
+  { id: 'lab/life', command: 'tsx test/lab/life.ts', needsBuild: true },
+  {
+    id: 'lab/roles',
+    command: 'tsx test/lab/roles.ts',
+    needsBuild: true,
+    leftOut: 'it needs a folder with your own Ansible playbooks',
+  },
+]

@@ -1,0 +1,38 @@
+// `npm run test:all [NAME …] [-- --again]`: see test/README.md.
+import { execFileSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { resolve } from 'node:path'
+import { parseArgs } from 'node:util'
+import { readResults, renderResults, runAllSuites, selectSuites } from './runAllSuites.ts'
+import { suites } from './suites.ts'
+
+const git = (...args: string[]): string =>
+  execFileSync('git', args, { encoding: 'utf8', maxBuffer: Infinity })
+
+/** Uncommitted changes add a suffix, so that their results are never taken for the commit's. */
+function readCommit(): string {
+  const commit = git('rev-parse', '--short=8', 'HEAD').trim()
+  const untracked = git('ls-files', '--others', '--exclude-standard', '-z').split('\0').filter(Boolean)
+  const changes = git('diff', '--binary', 'HEAD') + git('hash-object', '--', ...untracked)
+  return changes === ''
+    ? commit
+    : `${commit}+${createHash('sha256').update(changes).digest('hex').slice(0, 6)}`
+}
+
+try {
+  const { values, positionals } = parseArgs({
+    allowPositionals: true,
+    options: { again: { type: 'boolean', default: false } },
+  })
+  // A missing program fails its tests.
+  process.env['CI'] = 'true'
+  const folder = resolve('.test-results')
+  const round = { folder, readCommit, again: values.again, print: console.log }
+  const outcome = await runAllSuites(selectSuites(suites, positionals), round)
+  if (outcome === 'interrupted') console.log('== interrupted: run it again to go on')
+  console.log(`\n${renderResults(suites, readResults(folder), readCommit())}`)
+  process.exitCode = { green: 0, red: 1, interrupted: 130 }[outcome]
+} catch (error) {
+  console.error(error instanceof Error ? error.message : error)
+  process.exitCode = 1
+}
