@@ -71,9 +71,9 @@ const productPages = [
   backupRulePages,
 ]
 
-export const rulePages: readonly RulePage[] = [
-  ...new Map([...productPages.flat(), ...acceptPages].map(page => [page.code, page])).values(),
-].sort((a, b) => (a.code < b.code ? -1 : 1))
+export const rulePages: readonly RulePage[] = [...new Set([...productPages.flat(), ...acceptPages])].sort(
+  (a, b) => (a.code < b.code ? -1 : 1),
+)
 
 /** Help pages of the errors and warnings that depend on the state of the hosts, which offline validation cannot predict. */
 const hostFindingPages = [

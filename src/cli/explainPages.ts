@@ -11,21 +11,22 @@ import { majorityPages } from '../plan/majority.ts'
 import { withoutPages } from '../plan/without.ts'
 import { playbookPages } from '../playbook/pages.ts'
 
-/** The help pages that `runbook explain` shows for error and warning codes, sorted by code. */
+/**
+ * The help pages that `runbook explain` shows for error and warning codes, sorted by code. Products share some pages, and
+ * each is listed once. Two different pages with one code would both be listed, which a test forbids.
+ */
 export const codePages: readonly RulePage[] = [
-  ...new Map(
-    [
-      ...playbookPages,
-      ...certificateRulePages,
-      ...rulePages,
-      ...withoutPages,
-      ...majorityPages,
-      ...backupRequiredPages,
-      ...recoverPages,
-      ...supportPages,
-      ...products.flatMap(product => product.pages),
-    ].map(page => [page.code, page]),
-  ).values(),
+  ...new Set([
+    ...playbookPages,
+    ...certificateRulePages,
+    ...rulePages,
+    ...withoutPages,
+    ...majorityPages,
+    ...backupRequiredPages,
+    ...recoverPages,
+    ...supportPages,
+    ...products.flatMap(product => product.pages),
+  ]),
 ].sort((a, b) => (a.code < b.code ? -1 : 1))
 
 export const kindPages: readonly KindPage[] = products.flatMap(product => product.kinds)

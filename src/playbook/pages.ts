@@ -90,14 +90,14 @@ export const playbookPages: readonly RulePage[] = [
     fix: 'To remove it, delete it from the managers, workers, replicas or `keepNodes`. To keep it, delete it from `absent.nodes`.',
   },
   {
-    code: 'RB0217',
+    code: 'RB0244',
     severity: 'error',
     title: '`swarm.nodes` names a host that is not part of the swarm',
     why: '`swarm.nodes` in the playbook can set labels and availability only for hosts that are swarm managers or workers.',
     fix: 'Use the similar name that the message shows, or name the host under `swarm.workers`.',
   },
   {
-    code: 'RB0218',
+    code: 'RB0245',
     severity: 'error',
     title: 'The playbook has both a `ucp` and a `swarm` section',
     why: '`ucp` starts a swarm with UCP on it, and `swarm` starts one without UCP. A host can be in only one swarm.',

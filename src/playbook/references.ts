@@ -84,13 +84,13 @@ function validateSwarmSection({ ucp, swarm }: Playbook, report: ReportFinding): 
   if (swarm === undefined) return
   if (ucp !== undefined) {
     const message = "'ucp' creates its own swarm, and a host can be in only one swarm"
-    report('RB0218', ['swarm'], message, "delete 'swarm'; without UCP: delete 'ucp'")
+    report('RB0245', ['swarm'], message, "delete 'swarm'; without UCP: delete 'ucp'")
   }
   const members = [...swarm.managers, ...(swarm.workers ?? [])]
   for (const host of Object.keys(swarm.nodes ?? {})) {
     if (members.includes(host)) continue
     const message = `'${host}' is neither a manager nor a worker of this swarm`
-    report('RB0217', ['swarm', 'nodes', host], message, suggestName(host, members, 'swarm'))
+    report('RB0244', ['swarm', 'nodes', host], message, suggestName(host, members, 'swarm'))
   }
 }
 

@@ -93,6 +93,15 @@ it('has a page for every code that stands anywhere in the sources', () => {
   expect([...codes].filter(code => !codePages.some(page => page.code === code))).toEqual([])
 })
 
+it('gives no code two pages, neither in `explain` nor in the sources', () => {
+  const findRepeated = (codes: readonly string[]) => codes.filter((code, i) => codes.indexOf(code) !== i)
+  expect(findRepeated(codePages.map(({ code }) => code))).toEqual([])
+  const page = /code: '(RB\d{4})',\n(?:\s+(?:severity|acceptable): .*\n)*\s+title:/g
+  const written = sources('').flatMap(text => [...text.matchAll(page)].map(([, code = '']) => code))
+  expect(written.length).toBeGreaterThan(250)
+  expect(findRepeated(written)).toEqual([])
+})
+
 it('prints every page whole: codes, kinds and facts', () => {
   for (const { code, title } of codePages) expect(said(code)).toContain(title.split(' ')[0])
   for (const { kind } of kindPages)

@@ -9,5 +9,5 @@ ucp:
   version: 3.2.6
   managers: [m1]  # ! RB0324 use 3 managers
   adminPassword: env:UCP_ADMIN_PASSWORD
-swarm:  # ! RB0218 can be in only one swarm
+swarm:  # ! RB0245 can be in only one swarm
   managers: [m1]  # ! RB0324 use 3 managers

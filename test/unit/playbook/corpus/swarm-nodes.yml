@@ -11,4 +11,4 @@ swarm:
   managers: [m1, m2]  # ! RB0321 use 3 managers
   workers: [w1, m2]  # ! RB0212 one of the two
   nodes:
-    w2: { labels: { disk: ssd } }  # ! RB0217 nor a worker of this swarm
+    w2: { labels: { disk: ssd } }  # ! RB0244 nor a worker of this swarm
