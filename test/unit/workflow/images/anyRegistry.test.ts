@@ -173,7 +173,8 @@ describe.skipIf(missing !== undefined)('a registry outside of any playbook', () 
     const there = plan({ into: remote(harbor), map: ['a/*=dock/a-*', '*=pier/*'], except: ['large/*'] })
     expect(await copyImages(there, { look: true })).toMatchObject({ copied: 3, failed: [] })
     expect(harbor.list('/projects')).toEqual([])
-    expect(await copyImages(there)).toMatchObject({ copied: 3, compared: 3, failed: [] })
+    const ledger = { runsDir: source.dir }
+    expect(await copyImages(there, { ledger })).toMatchObject({ copied: 3, compared: 3, failed: [] })
     expect(harbor.list('/projects').map(({ metadata }) => metadata)).toEqual([
       { public: 'false' },
       { public: 'false' },
@@ -191,7 +192,10 @@ describe.skipIf(missing !== undefined)('a registry outside of any playbook', () 
       keepNewer: true,
       quietSeconds: 1,
     } as const
-    expect(await copyImages(back, { onState })).toMatchObject({ copied: 3, failed: [], kept: ['a/two:1'] })
+    const conflicts = [{ image: 'a/two:1' }]
+    expect(await copyImages(back, { onState, ledger })).toMatchObject({ copied: 2, failed: [], conflicts })
+    const decided = { ...back, preferOld: ['a/two:1'], quietSeconds: 0 }
+    expect(await copyImages(decided, { ledger })).toMatchObject({ failed: [], kept: ['a/two:1'] })
     expect(await source.digest('a/one', '1')).toBe(moved)
     expect(await source.digest('a/two', '1')).toBe(newest)
     expect(await source.isWhole('a/two', overtaken)).toBe(true)
