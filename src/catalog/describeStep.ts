@@ -31,6 +31,8 @@ export const stepDescriber: StepDescriber = {
       : [],
 }
 
+export const printsResult = ({ kind }: Step): boolean => pagesByKind.get(kind)?.printsResult === true
+
 function isUserDefinedStep({ kind }: Step): boolean {
   return /^steps?\./.test(kind)
 }

@@ -51,7 +51,10 @@ export const flags = {
   'may-fail': numberFlag("Number of hosts on which the playbook's own steps may fail before the run stops"),
   'dry-run': booleanFlag('Show the plan and stop'),
   locked: booleanFlag('Only fetch the commits that runbook.lock pins'),
-  inventory: { ...stringFlag('The Ansible inventory that belongs to the imported playbook'), alias: 'i' },
+  inventory: {
+    ...stringFlag('The Ansible inventory that belongs to the imported playbook'),
+    alias: 'i',
+  },
   yes: { describe: 'Do not ask for confirmation', type: 'boolean', alias: 'y', default: false },
   plan: stringFlag('Apply only if the plan is still this saved one'),
   output: {
@@ -116,6 +119,10 @@ export const flags = {
   'quiet-time': stringFlag(
     'Stop copying from a registry that stays writable when nothing was pushed for this long; by default 60s',
   ),
+  'prefer-old': stringFlag(
+    "Where the last push of these tags is unknown, take the old registry's image (team/app:prod,'ops/*')",
+  ),
+  'prefer-new': stringFlag("Where the last push of these tags is unknown, take the new registry's image"),
   'export-settings': stringFlag("Write DTR's rights and policies to this file, in Harbor's terms"),
   'import-settings': stringFlag('Create the projects, members and policies of this file in Harbor'),
   clients: booleanFlag("Report who still uses DTR's name"),
@@ -149,7 +156,16 @@ export const flags = {
 
 export type FlagName = keyof typeof flags
 
-const LIST_FLAGS: readonly FlagName[] = ['without', 'only', 'balancer', 'count', 'except', 'map']
+const LIST_FLAGS: readonly FlagName[] = [
+  'without',
+  'only',
+  'balancer',
+  'count',
+  'except',
+  'map',
+  'prefer-old',
+  'prefer-new',
+]
 
 /** Finds a comma-separated flag such as `--only` that was given twice. The parser would silently drop the first value. */
 export function findRepeatedListFlag(argv: readonly string[]): FlagName | undefined {

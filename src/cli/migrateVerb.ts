@@ -20,6 +20,8 @@ export const migrateVerb: VerbEntry = {
     'back',
     'keep-name',
     'quiet-time',
+    'prefer-old',
+    'prefer-new',
     'export-settings',
     'import-settings',
     'clients',

@@ -13,8 +13,10 @@ export interface KindPage {
   readonly interrupts?: string
   /** What users may lose while this kind of step runs. The plan mentions it only if the step is rated as risky. */
   readonly mayInterrupt?: string
-  /** True if the step cannot be rolled back, although it loses no data. */
+  /** True if the step cannot be rolled back, although it loses no data that is in use. */
   readonly permanent?: true
+  /** True if the step's standard output is a result that the user must see. The summary of the run repeats it. */
+  readonly printsResult?: true
   /** References for the page: public URLs, or titles of documents that have none. */
   readonly sources?: readonly string[]
 }

@@ -70,6 +70,8 @@ function describeImageCopy({
     ...(options.only ? [`only ${options.only.join(', ')}`] : []),
     ...(options.map ? [`rename${options.reverse ? ' back' : ''} by ${options.map.join(', ')}`] : []),
     ...(options.keepNewer ? [`keep tags that were pushed to ${target.url}`] : []),
+    ...(options.preferOld ? [`in a conflict take the old registry's ${options.preferOld.join(', ')}`] : []),
+    ...(options.preferNew ? [`in a conflict take the new registry's ${options.preferNew.join(', ')}`] : []),
     ...(options.quietSeconds === undefined
       ? []
       : [`repeat until nothing was pushed for ${options.quietSeconds} s`]),

@@ -137,7 +137,7 @@ export interface ImageRegistry {
 
 /**
  * Copies all repositories and tags from one registry to another, through the controller. Idempotent, and deletes nothing. Fails
- * if an image cannot be copied or its digest changes.
+ * if an image cannot be copied or its digest changes. A tag that differs keeps its last push; if that is unknown, the copy fails.
  */
 export interface ImageCopy {
   readonly copy: ImageRegistry
@@ -150,10 +150,13 @@ export interface ImageCopy {
   readonly only?: readonly string[]
   /** Rules such as 'old=new' that rename repositories. The first match wins, and unmatched repositories are skipped. */
   readonly map?: readonly string[]
-  /** True to rename repositories from 'new' back to 'old'. `except` and `only` then refer to names in the target registry. */
+  /** True on the way back from the new registry. Rules rename 'new' to 'old', and all patterns refer to names in the target. */
   readonly reverse?: true
-  /** Keeps a tag in the target registry if it points to an image that the source registry does not have. */
+  /** True if clients may push to the target registry, too. */
   readonly keepNewer?: true
+  /** Tags, such as 'team/app:1.0', for which the old or the new registry's image counts if the last push is unknown. */
+  readonly preferOld?: readonly string[]
+  readonly preferNew?: readonly string[]
   /** Repeats the copy until the source registry has received nothing new for this long. */
   readonly quietSeconds?: number
   /** Marks the final image copy of a migration, which starts only once the source registry refuses pushes. */

@@ -1,7 +1,14 @@
 import { showOp } from '../plan/show.ts'
 import type { ImageCopy, ImageRegistry, Step } from '../plan/step.ts'
 import { bindValue, type LateFactReader } from './bind.ts'
-import { type CopyResult, type CopyProgress, type OpenImageRegistry, RegistryError } from './images.ts'
+import {
+  type CopyResult,
+  type CopyProgress,
+  findCopyFailure,
+  type OpenImageRegistry,
+  RegistryError,
+  type SkippedImage,
+} from './images.ts'
 import { formatBytes } from '../plan/size.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
 import { createStopFailure } from './waitFor.ts'
@@ -39,8 +46,8 @@ export async function runCopyOp(
   }
   const shown = showOp(op)
   record({ kind: 'op-started', step: step.id, op: index, host, shown })
-  const logLine = (line: string): void =>
-    record({ kind: 'output', step: step.id, host, stream: 'out', line: world.redact.text(line) })
+  const logLine = (stream: 'out' | 'err', line: string): void =>
+    record({ kind: 'output', step: step.id, host, stream, line: world.redact.text(line) })
   const timeout = new AbortController()
   const startMs = monotonicMs(world.clock)
   let lastLoggedMs = startMs
@@ -49,7 +56,7 @@ export async function runCopyOp(
     if (nowMs - startMs > op.timeoutSeconds * 1000) timeout.abort()
     if (nowMs - lastLoggedMs < PROGRESS_INTERVAL_MS) return
     lastLoggedMs = nowMs
-    logLine(formatCopyProgress(state))
+    logLine('err', formatCopyProgress(state))
   }
   let result: CopyResult
   try {
@@ -63,17 +70,16 @@ export async function runCopyOp(
     if (!(error instanceof RegistryError)) throw error
     throw refuse(error.message, error.help)
   }
-  for (const line of formatCopyResult(result)) logLine(line)
-  const { failed } = result
-  if (failed.length > 0) {
-    const named = failed.slice(0, MAX_LISTED_IMAGES).map(({ image, why }) => `${image}: ${why}`)
-    const more = failed.length > MAX_LISTED_IMAGES ? `; and ${failed.length - MAX_LISTED_IMAGES} more` : ''
-    throw refuse(
-      `${failed.length} images could not be copied: ${named.join('; ')}${more}`,
-      'fix the cause, or skip these images with --except, then run the same command again',
-    )
-  }
+  for (const line of formatCopyResult(result)) logLine('out', line)
+  const failure = findCopyFailure(result, listFirstImages)
+  if (failure) throw refuse(failure.message, failure.help)
   record({ kind: 'op-ended', step: step.id, op: index, code: 0 })
+}
+
+function listFirstImages(images: readonly SkippedImage[]): string {
+  const named = images.slice(0, MAX_LISTED_IMAGES).map(({ image, why }) => `${image}: ${why}`)
+  const more = images.length > MAX_LISTED_IMAGES ? `; and ${images.length - MAX_LISTED_IMAGES} more` : ''
+  return `: ${named.join('; ')}${more}`
 }
 
 export async function resolveRegistryCredentials(
@@ -106,6 +112,8 @@ function formatCopyResult(result: CopyResult): readonly string[] {
     broken,
     others: targetOnlyTags,
     kept: newerInTarget = [],
+    conflicts = [],
+    ledgerProblem,
   } = result
   const listedTags = targetOnlyTags.slice(0, MAX_LISTED_IMAGES).join(', ')
   const more =
@@ -114,9 +122,9 @@ function formatCopyResult(result: CopyResult): readonly string[] {
     `${compared} of ${images} digests compared and identical, ${copied} images copied in this run, ${formatBytes(bytes)}`,
     ...failed.map(({ image, why }) => `not copied: ${image}: ${why}`),
     ...broken.map(({ image, why }) => `cannot be pulled from the source registry either: ${image}: ${why}`),
-    ...newerInTarget.map(
-      tag => `not overwritten, because a newer image was pushed to the target registry: ${tag}`,
-    ),
+    ...newerInTarget.map(tag => `not overwritten, because its last push went to the target registry: ${tag}`),
+    ...conflicts.map(({ image, why }) => `last push unknown: ${image}: ${why}`),
+    ...(ledgerProblem === undefined ? [] : [`warning: ${ledgerProblem}`]),
     ...(targetOnlyTags.length === 0 ? [] : [`only the target registry has ${listedTags}${more}`]),
   ]
 }

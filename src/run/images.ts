@@ -22,7 +22,7 @@ export interface CopyResult {
   readonly same: number
   /** Number of images copied, or that would be copied in a dry run. */
   readonly copied: number
-  /** Number of digests verified after copying, including the unchanged images. */
+  /** Number of images that were seen to have the same digest in both registries, including the unchanged images. */
   readonly compared: number
   /** Bytes of layers uploaded. Excludes layers that already existed or were mounted from another repository. */
   readonly bytes: number
@@ -31,13 +31,19 @@ export interface CopyResult {
   readonly broken: readonly SkippedImage[]
   /** Tags that exist only in the target registry. */
   readonly others: readonly string[]
-  /** Tags that were not overwritten, because they were pushed to the target registry more recently (`keepNewer`). */
+  /** Tags that were not overwritten, because their last push went to the target registry. */
   readonly kept?: readonly string[]
+  /** Tags that differ and were not overwritten, because their last push is unknown. They have their names in the old registry. */
+  readonly conflicts?: readonly SkippedImage[]
+  /** Why the ledger could not be read or written. */
+  readonly ledgerProblem?: string
 }
 
 export interface CopyOptions {
   /** Dry run: compare the registries without copying. */
   readonly look?: boolean
+  /** Where to keep the ledger of what the copies have seen: in the folder of the runs. */
+  readonly ledger?: { readonly runsDir: string; readonly isReadOnly?: boolean }
   readonly parallel?: number
   readonly signal?: AbortSignal
   readonly onState?: (state: CopyProgress) => void
@@ -77,4 +83,35 @@ export class RegistryError extends Error {
     this.isDown = about.isDown === true
     this.status = about.status
   }
+}
+
+/** The user's login, path or patterns select no image, so nothing was copied. */
+export class EmptySelectionError extends RegistryError {
+  constructor(message: string, help: string) {
+    super(`${message}; nothing was copied`, help, { isGeneral: true })
+  }
+}
+
+/** Says why clients must not be switched after this pass, and what to do. Returns undefined if the pass is complete. */
+export function findCopyFailure(
+  { failed, conflicts = [], broken, compared, copied, kept = [] }: CopyResult,
+  list: (images: readonly SkippedImage[]) => string = () => '',
+): { readonly message: string; readonly help: string } | undefined {
+  if (failed.length > 0)
+    return {
+      message: `${failed.length} ${failed.length === 1 ? 'image' : 'images'} could not be copied${list(failed)}`,
+      help: 'fix the cause, or skip these images with --except, then run the same command again; copied images are kept',
+    }
+  const [conflict] = conflicts
+  if (conflict !== undefined)
+    return {
+      message: `${conflicts.length === 1 ? '1 tag names' : `${conflicts.length} tags name`} different images in the two registries, and runbook cannot tell which was pushed last, so neither was overwritten${list(conflicts)}`,
+      help: `say which image counts, by running the same command with --prefer-old ${conflict.image} or --prefer-new ${conflict.image} (both take lists, and * as a wildcard)`,
+    }
+  if (broken.length > 0 && compared + copied + kept.length === 0)
+    return {
+      message: `not one image can be pulled from the source registry${list(broken)}`,
+      help: "check the source registry's storage, then run the same command again",
+    }
+  return undefined
 }

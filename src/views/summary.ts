@@ -21,6 +21,8 @@ export interface RunReport {
   /** Returns the likely cause of a step's failure, if one is known. */
   readonly meaning?: (failure: Failure, step: Step) => string | undefined
   readonly fidelity?: Fidelity
+  /** The output of the steps whose output is a result, by the id of the step. */
+  readonly results?: ReadonlyMap<string, readonly string[]>
   readonly next: string
 }
 
@@ -44,6 +46,7 @@ export function renderRunSummary(rawReport: RunReport, paint: Paint = noPaint): 
     ...(showsFidelity ? [formatStepsRunVersusPlanned(fidelity)] : []),
   ]
   const remarks = [
+    ...renderResults(report),
     ...(run.held ?? []).map(
       ({ step, quorum, up, members }) =>
         `held back: ${step} would take ${quorum} (${up} of ${members} up) below its majority`,
@@ -89,6 +92,13 @@ export function buildFailureAnnotations(report: RunReport): readonly WorkflowCom
       ...(likelyCause === undefined ? [] : [`usually means: ${likelyCause}`]),
     ]
     return { level: 'error', properties: { title: step.title }, message: lines.join('\n') }
+  })
+}
+
+function renderResults({ plan, results }: RunReport): readonly string[] {
+  return plan.steps.flatMap(({ id, title }) => {
+    const lines = results?.get(id) ?? []
+    return lines.length === 0 ? [] : [`${title}:`, ...lines.map(line => `  ${line}`)]
   })
 }
 

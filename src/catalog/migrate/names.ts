@@ -1,7 +1,7 @@
 import type { ImageCopy } from '../../plan/step.ts'
 
-/** The options that decide which repositories are copied, and how they are named in the target registry. */
-export type Selection = Pick<ImageCopy, 'except' | 'only' | 'map' | 'reverse'>
+/** The options that decide which repositories are copied, how they are named in the target registry, and who wins a conflict. */
+export type Selection = Pick<ImageCopy, 'except' | 'only' | 'map' | 'reverse' | 'preferOld' | 'preferNew'>
 
 export interface RepositoryPair {
   readonly source: string
@@ -49,15 +49,20 @@ export function renameRepository(
   return undefined
 }
 
-const matchesAny = (patterns: readonly string[], name: string): boolean =>
+export const matchesAny = (patterns: readonly string[], name: string): boolean =>
   patterns.some(pattern => matchPattern(pattern, name) !== undefined)
 
-export function isTagExcludedFromCopy(
+/** Returns a tag's name in the old registry, such as 'team/app:1.0'. Flags use this name, also on the way back. */
+export function formatOldTagName(
   { source, target }: RepositoryPair,
   tag: string,
-  { except, reverse }: Selection,
-): boolean {
-  return matchesAny(except, `${reverse ? target : source}:${tag}`)
+  { reverse }: Selection,
+): string {
+  return `${reverse ? target : source}:${tag}`
+}
+
+export function isTagExcludedFromCopy(names: RepositoryPair, tag: string, selection: Selection): boolean {
+  return matchesAny(selection.except, formatOldTagName(names, tag, selection))
 }
 
 /** Pairs each repository to copy with its name in the target registry. `problems` lists invalid names and name collisions. */

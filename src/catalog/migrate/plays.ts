@@ -31,7 +31,7 @@ const FIRST_COPY_TIMEOUT_SECONDS = 48 * 3600
 const FINAL_COPY_TIMEOUT_SECONDS = 3600
 
 /** The options of a migration. The plan is based on DTR's playbook, extended by the hosts of the new registry. */
-export interface Migration extends Pick<Selection, 'except' | 'only'> {
+export interface Migration extends Omit<Selection, 'map' | 'reverse'> {
   /** Whether to only copy images ('copy'), to also switch clients to the new registry ('cutover'), or to return to DTR ('back'). */
   readonly way: 'copy' | 'cutover' | 'back'
   /** The playbook of the new registry. Its file paths are made relative to DTR's playbook. */
@@ -58,15 +58,14 @@ export function createMigrationPlanner(migration: Migration): StepPlanner {
 function buildCutoverSteps(
   context: Context,
   dtrTopology: DtrTopology,
-  { registryTopology, spec, also, except, only }: Migration,
+  { way, registryTopology, spec, also, ...selection }: Migration,
 ): readonly Step[] {
   const replica = chooseContactReplica(dtrTopology, context.facts)
   const transfer = {
     copy: buildDtrEndpoint(dtrTopology, replica),
     into: buildRegistryEndpoint(registryTopology, spec),
     also: [...new Set([...also, ...listImagesInUse(dtrTopology, context.facts)])].sort(),
-    except,
-    ...(only && { only }),
+    ...selection,
   }
   const first = buildCopyImagesStep(replica.host, transfer, context.after)
   const trusted = buildTrustRegistrySteps(context, dtrTopology, spec.certificates?.ca)
@@ -139,7 +138,7 @@ export function buildTrustRegistrySteps(
 function buildSwitchBackSteps(
   context: Context,
   dtrTopology: DtrTopology,
-  { registryTopology, spec, also, except, only }: Migration,
+  { way, registryTopology, spec, also, ...selection }: Migration,
 ): readonly Step[] {
   const replica = chooseContactReplica(dtrTopology, context.facts)
   const registryContext = { ...context, topology: registryTopology }
@@ -147,8 +146,9 @@ function buildSwitchBackSteps(
     copy: buildRegistryEndpoint(registryTopology, spec),
     into: buildDtrEndpoint(dtrTopology, replica),
     also: [...new Set([...also, ...listImagesInUse(dtrTopology, context.facts)])].sort(),
-    except: [...except, TEST_IMAGE_REPOSITORY],
-    ...(only && { only }),
+    ...selection,
+    except: [...selection.except, TEST_IMAGE_REPOSITORY],
+    reverse: true as const,
   }
   const first = buildCopyImagesStep(replica.host, transfer, context.after)
   const { before, then } = planCutover(

@@ -36,7 +36,9 @@ export const registryStepKinds: readonly KindPage[] = [
     title: 'Delete image layers that no image references',
     when: 'All members refuse pushes.',
     does: "Runs the registry's own garbage collector once, on one host.",
-    care: 'Takes minutes in a folder and up to hours in an object store. It may be repeated when it was interrupted. Tags and images stay; layers of pushes that had not ended are deleted, and those clients push again.',
+    care: 'Cannot be undone. Takes minutes in a folder and up to hours in an object store. It may be repeated when it was interrupted. Tags and images stay; layers of pushes that had not ended are deleted, and those clients push again.',
+    permanent: true,
+    printsResult: true,
     sources: ['https://distribution.github.io/distribution/about/garbage-collection/'],
   },
   {
@@ -59,7 +61,8 @@ export const registryStepKinds: readonly KindPage[] = [
     title: 'Copy all images from one registry to another',
     when: '`runbook migrate`: once while both take pushes, and once more when the first one refuses them.',
     does: 'Copies every repository and tag from the source registry to the target, skipping what is already there. The data passes through this machine, and every digest is verified.',
-    care: 'Deletes nothing. It may be repeated: what is there stays. Fails if one image could not be copied.',
+    care: 'Deletes nothing, and may be repeated. A tag that differs gets its last push. Fails if one image could not be copied, if the last push of a tag is unknown, or if the selection matches no image.',
+    printsResult: true,
     sources: ['https://distribution.github.io/distribution/spec/api/'],
   },
 ]

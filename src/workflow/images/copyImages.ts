@@ -1,24 +1,21 @@
 import { setMaxListeners } from 'node:events'
-import {
-  listExactNames,
-  pairRepositories,
-  type RepositoryPair,
-  isTagExcludedFromCopy,
-} from '../../catalog/migrate/names.ts'
+import { pairRepositories, type RepositoryPair, isTagExcludedFromCopy } from '../../catalog/migrate/names.ts'
 import {
   type CopyResult,
   type CopyImages,
   type CopyOptions,
   type SkippedImage,
-  type OpenImageCopy,
   RegistryError,
 } from '../../run/images.ts'
 import { type Clock, monotonicMs } from '../../run/world.ts'
 import { sleepUnlessAborted } from './connection.ts'
 import { forEachConcurrently } from './concurrency.ts'
-import { createImageTransfer, type ImageTransfer, IncompleteImageError } from './transferImage.ts'
+import { findLastPush, type Pass } from './lastPush.ts'
+import { openLedger } from './ledger.ts'
+import { selectRepositories } from './selectRepositories.ts'
+import { createImageTransfer, IncompleteImageError } from './transferImage.ts'
 import { waitForMode } from './readOnlyMode.ts'
-import { withRegistry, type Registry } from './registry.ts'
+import { withRegistry } from './registry.ts'
 
 const PARALLEL = 8
 /** One connection for each layer that is copied in parallel. */
@@ -26,7 +23,6 @@ const CONNECTIONS_PER_IMAGE = 3
 /** Number of consecutive server failures after which the whole copy is aborted. */
 const MAX_CONSECUTIVE_FAILURES = 25
 const MAX_LISTED_EXTRA_TAGS = 1000
-const MAX_LISTED_PROBLEMS = 5
 
 /** One image to compare and, if necessary, copy. */
 interface ImageJob {
@@ -34,6 +30,8 @@ interface ImageJob {
   /** A tag, or the digest of an untagged image. */
   readonly reference: string
   readonly mayExistInTarget: boolean
+  /** True if a push to the target registry has overtaken the first attempt. */
+  readonly isRepeated?: true
 }
 
 /**
@@ -57,10 +55,14 @@ export function createImageCopier(clock: Clock, waitMs?: number): CopyImages {
         // A reverse migration copies images back to the old registry, which was read-only until a moment ago. Wait until it
         // accepts pushes.
         if (request.reverse && !options.look) await waitForMode('writable', request.into, target, connection)
-        const pass = (): Promise<CopyResult> => copyAllImages(source, target, request, options)
-        return request.quietSeconds === undefined
-          ? pass()
-          : copyUntilNoNewImages(pass, request.quietSeconds, clock, signal)
+        const ledger = openLedger(request, options.ledger)
+        const pass = (): Promise<CopyResult> => copyAllImages({ source, target, request, ledger }, options)
+        const { quietSeconds } = request
+        const passes =
+          quietSeconds === undefined ? pass() : copyUntilNoNewImages(pass, quietSeconds, clock, signal)
+        const result = await passes.finally(ledger.close)
+        const ledgerProblem = ledger.problem()
+        return { ...result, ...(ledgerProblem !== undefined && { ledgerProblem }) }
       })
     })
   }
@@ -86,32 +88,17 @@ async function copyUntilNoNewImages(
   }
 }
 
-/** Lists the repositories to copy, each with its name in the source registry and in the target registry. */
-async function listRepositoriesToCopy(
-  source: Registry,
-  request: OpenImageCopy,
-): Promise<readonly RepositoryPair[]> {
-  const exactNames = listExactNames(request)
-  const names = new Set(exactNames)
-  if (exactNames === undefined) for await (const name of source.repositories.list()) names.add(name)
-  const { pairs, problems } = pairRepositories([...names], request)
-  if (problems.length === 0) return pairs
-  const help = 'nothing was copied; change --map, or leave repositories out with --except'
-  throw new RegistryError(problems.slice(0, MAX_LISTED_PROBLEMS).join('; '), help, { isGeneral: true })
-}
-
 async function copyAllImages(
-  source: Registry,
-  target: Registry,
-  request: OpenImageCopy,
+  sides: Omit<Pass, 'transfer' | 'look'>,
   { look = false, parallel = PARALLEL, signal, onState }: CopyOptions,
 ): Promise<CopyResult> {
-  const pairs = await listRepositoriesToCopy(source, request)
+  const { source, target, request } = sides
+  const pairs = await selectRepositories(source, target, request)
   const transfer = createImageTransfer(source, target)
-  const totals: Totals = { images: 0, same: 0, copied: 0, compared: 0, kept: [] }
+  const totals: Totals = { images: 0, same: 0, copied: 0, compared: 0, kept: [], conflicts: [] }
   const skipped = { failed: [] as SkippedImage[], broken: [] as SkippedImage[] }
   const targetOnlyTags: string[] = []
-  const pass = { from: source, into: target, transfer, totals, look, keepsNewer: request.keepNewer === true }
+  const pass = { ...sides, transfer, look }
   let doneRepositories = 0
   let consecutiveFailures = 0
   const reportProgress = (): void =>
@@ -125,7 +112,8 @@ async function copyAllImages(
     const image = `${job.names.source}${job.reference.includes(':') ? '@' : ':'}${job.reference}`
     try {
       signal?.throwIfAborted()
-      await copyImage(job, pass)
+      totals.images++
+      await copyImage(job, pass, totals)
       consecutiveFailures = 0
     } catch (error) {
       if (signal?.aborted === true || (error instanceof RegistryError && error.isGeneral)) throw error
@@ -146,10 +134,15 @@ async function copyAllImages(
     for (const names of pairs) {
       const targetTags = new Set<string>()
       for await (const tag of target.tags(names.target)) targetTags.add(tag)
+      // New tags come last: their images would blur what the registries can tell about a tag that differs.
+      const newTags: string[] = []
       for await (const reference of source.tags(names.source)) {
         const mayExistInTarget = targetTags.delete(reference)
-        if (!isTagExcludedFromCopy(names, reference, request)) yield { names, reference, mayExistInTarget }
+        if (isTagExcludedFromCopy(names, reference, request)) continue
+        if (mayExistInTarget) yield { names, reference, mayExistInTarget }
+        else newTags.push(reference)
       }
+      for (const reference of newTags) yield { names, reference, mayExistInTarget: false }
       for (const tag of targetTags)
         if (targetOnlyTags.length < MAX_LISTED_EXTRA_TAGS) targetOnlyTags.push(`${names.target}:${tag}`)
       doneRepositories++
@@ -162,7 +155,7 @@ async function copyAllImages(
     }
   }
   await forEachConcurrently(jobs(), parallel, copyAndRecordFailure)
-  const { kept, ...counts } = totals
+  const { kept, conflicts, ...counts } = totals
   return {
     repositories: pairs.length,
     ...counts,
@@ -171,6 +164,7 @@ async function copyAllImages(
     broken: skipped.broken.sort(compareByImageName),
     others: targetOnlyTags.sort(),
     ...(kept.length > 0 && { kept: kept.sort() }),
+    ...(conflicts.length > 0 && { conflicts: conflicts.sort(compareByImageName) }),
   }
 }
 
@@ -180,60 +174,76 @@ interface Totals {
   copied: number
   compared: number
   readonly kept: string[]
+  readonly conflicts: SkippedImage[]
 }
 
-/** The state shared by all images in one pass over the source registry. */
-interface Pass {
-  readonly from: Registry
-  readonly into: Registry
-  readonly transfer: ImageTransfer
-  readonly totals: Totals
-  readonly look: boolean
-  readonly keepsNewer: boolean
-}
-
-async function copyImage(job: ImageJob, pass: Pass): Promise<void> {
+async function copyImage(job: ImageJob, pass: Pass, totals: Totals): Promise<void> {
   const { names, reference } = job
-  const { from: source, into: target, totals } = pass
+  const { request, source, target, transfer, ledger, look } = pass
+  const isTag = !reference.includes(':')
   const sourceDigest = await source.getDigest(names.source, reference)
   if (sourceDigest === null) {
-    // Skip a tag that was deleted from the source registry after the tags were listed.
-    if (!reference.includes(':')) return
-    throw new IncompleteImageError('the source registry no longer has this image')
+    if (!isTag) throw new IncompleteImageError('the source registry no longer has this image')
+    // The tag was deleted from the source registry after the tags were listed, so it does not count.
+    totals.images--
+    return
   }
-  // `keepsNewer` means that clients already push to the target registry. They may have created this tag after we listed the
+  // `keepNewer` means that clients already push to the target registry. They may have created this tag after we listed the
   // target's tags, so ask the target again.
   const mayExistInTarget =
-    job.mayExistInTarget || (pass.keepsNewer && (await target.repositories.mayExist(names.target)))
+    job.mayExistInTarget || (request.keepNewer === true && (await target.repositories.mayExist(names.target)))
   const targetDigest = mayExistInTarget ? await target.getDigest(names.target, reference) : null
-  // Do not overwrite a tag that a client has pushed to the target registry. Such a tag points to an image that the source
-  // registry does not have. In that case, copy the source's image by digest, without the tag.
-  if (
-    pass.keepsNewer &&
-    targetDigest !== null &&
-    targetDigest !== sourceDigest &&
-    (await source.getDigest(names.source, targetDigest)) === null
-  ) {
-    totals.kept.push(`${names.target}:${reference}`)
-    return copyImage({ names, reference: sourceDigest, mayExistInTarget: true }, pass)
-  }
-  totals.images++
   if (targetDigest === sourceDigest) {
+    if (isTag) ledger.set(names, reference, sourceDigest)
     totals.same++
     totals.compared++
     return
   }
-  if (!pass.look) {
-    await pass.transfer.image(names, reference, sourceDigest)
+  const lastPush =
+    targetDigest === null
+      ? 'source'
+      : await findLastPush({ names, tag: reference, sourceDigest, targetDigest }, pass)
+  if (typeof lastPush === 'object') return void totals.conflicts.push(lastPush)
+  if (lastPush === 'target') {
+    totals.kept.push(`${names.target}:${reference}`)
+    return keepTargetTag(job, sourceDigest, pass)
+  }
+  if (!look) {
+    // A client may push the tag to the target registry while the layers are uploaded. The tag is then compared again.
+    const isUnmoved = async (): Promise<boolean> =>
+      (await target.getDigest(names.target, reference)) === targetDigest
+    const mayBeMoved = isTag && (targetDigest !== null || request.keepNewer === true)
+    if (!(await transfer.image(names, reference, sourceDigest, mayBeMoved ? isUnmoved : undefined))) {
+      if (job.isRepeated)
+        throw new RegistryError(
+          `clients keep pushing this tag to ${target.host}`,
+          'run the same command again',
+          { status: 409 },
+        )
+      return copyImage({ ...job, mayExistInTarget: true, isRepeated: true }, pass, totals)
+    }
     const copiedDigest = await target.getDigest(names.target, reference)
     if (copiedDigest !== sourceDigest)
       throw new RegistryError(
         `after the copy, the image has digest ${copiedDigest ?? 'none'} in ${target.host}, and ${sourceDigest} in ${source.host}`,
         'check whether another client pushes the same tag to the target registry',
       )
+    if (isTag) ledger.set(names, reference, sourceDigest)
     totals.compared++
   }
   totals.copied++
+}
+
+/** Records that the source's image is the older one, and brings it along without the tag, for clients that pull by digest. */
+async function keepTargetTag(
+  { names, reference }: ImageJob,
+  sourceDigest: string,
+  { target, transfer, ledger, look }: Pass,
+): Promise<void> {
+  if (look) return
+  ledger.set(names, reference, sourceDigest)
+  if ((await target.getDigest(names.target, sourceDigest)) === null)
+    await transfer.image(names, sourceDigest, sourceDigest)
 }
 
 /** True for connection and server errors, as opposed to problems with one image or its permissions. */

@@ -24,8 +24,18 @@ export class IncompleteImageError extends Error {
 }
 
 export interface ImageTransfer {
-  /** Uploads the layers that the target registry lacks, then the image's manifest. */
-  readonly image: (names: RepositoryPair, reference: string, digest: string) => Promise<void>
+  /**
+   * Uploads the layers that the target registry lacks, then the image's manifest.
+   * @param mayPut called between the two; if it returns false, the manifest is not uploaded
+   */
+  readonly image: (
+    names: RepositoryPair,
+    reference: string,
+    digest: string,
+    mayPut?: () => Promise<boolean>,
+  ) => Promise<boolean>
+  /** True if the target's repository lacked this manifest until this transfer. */
+  readonly hasAdded: (names: RepositoryPair, digest: string) => boolean
   readonly sentBytes: () => number
 }
 
@@ -34,6 +44,7 @@ export function createImageTransfer(source: Registry, target: Registry): ImageTr
   const preparedRepositories = new Map<string, Promise<void>>()
   /** Maps a layer digest to a target repository that already has the layer. */
   const layerLocations = new Map<string, Promise<string | undefined>>()
+  const addedManifests = new Set<string>()
 
   const prepare = (repository: string): Promise<void> => {
     const preparation = preparedRepositories.get(repository) ?? target.repositories.prepare(repository)
@@ -94,8 +105,9 @@ export function createImageTransfer(source: Registry, target: Registry): ImageTr
     names: RepositoryPair,
     reference: string,
     digest: string,
+    mayPut?: () => Promise<boolean>,
     depth = 0,
-  ): Promise<void> => {
+  ): Promise<boolean> => {
     const manifest = await source.manifest(names.source, digest)
     if (manifest === null)
       throw new IncompleteImageError(`${source.host} does not have its manifest ${digest}`)
@@ -112,9 +124,12 @@ export function createImageTransfer(source: Registry, target: Registry): ImageTr
     await prepare(names.target)
     // If the target already has the manifest, it also has all the layers.
     if ((await target.getDigest(names.target, digest)) === null) {
-      for (const child of parts.manifests) await copyImage(names, child.digest, child.digest, depth + 1)
+      addedManifests.add(`${names.target}@${digest}`)
+      for (const child of parts.manifests)
+        await copyImage(names, child.digest, child.digest, undefined, depth + 1)
       await forEachConcurrently(parts.blobs, PARALLEL_LAYERS, part => copyBlob(names, part))
     }
+    if ((await mayPut?.()) === false) return false
     await target.put(names.target, reference, { ...manifest, digest }).catch((error: unknown) => {
       const advice = getManifestRejectionAdvice(manifest)
       if (advice === undefined || !(error instanceof RegistryError)) throw error
@@ -123,8 +138,13 @@ export function createImageTransfer(source: Registry, target: Registry): ImageTr
         ? new RegistryError(`${message}; ${advice}`, 'then run the same command again', { status })
         : error
     })
+    return true
   }
-  return { image: copyImage, sentBytes: () => sentBytes }
+  return {
+    image: copyImage,
+    hasAdded: (names, digest) => addedManifests.has(`${names.target}@${digest}`),
+    sentBytes: () => sentBytes,
+  }
 }
 
 /** True for errors that a retry may fix, such as a broken connection, an expired upload or a server error. */

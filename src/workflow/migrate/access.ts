@@ -6,7 +6,7 @@ import { lookUpAnswer, factKey, type Facts } from '../../plan/fact.ts'
 import type { ImageRegistry } from '../../plan/step.ts'
 import { UnboundValueError } from '../../run/bind.ts'
 import { resolveRegistryCredentials } from '../../run/copyOp.ts'
-import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
+import { EmptySelectionError, type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { connectWorld } from '../reach/connect.ts'
 import type { ValidPlaybook } from '../reach/load.ts'
@@ -72,7 +72,11 @@ export async function quitOnRegistryError<T>(operation: Promise<T>): Promise<T> 
     return await operation
   } catch (error) {
     if (error instanceof RegistryError)
-      throw new Quit('unreachable', sanitizeOutput(error.message), error.help)
+      throw new Quit(
+        error instanceof EmptySelectionError ? 'usage' : 'unreachable',
+        sanitizeOutput(error.message),
+        error.help,
+      )
     if (error instanceof UnboundValueError)
       throw new Quit(
         'unreachable',

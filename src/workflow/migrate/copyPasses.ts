@@ -1,5 +1,13 @@
+import { resolve } from 'node:path'
 import { formatCopyProgress } from '../../run/copyOp.ts'
-import type { CopyProgress, CopyResult, OpenImageCopy } from '../../run/images.ts'
+import {
+  type CopyOptions,
+  type CopyProgress,
+  type CopyResult,
+  findCopyFailure,
+  type OpenImageCopy,
+} from '../../run/images.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
 import { pluralize } from '../../views/layout.ts'
 import { createImageCopier } from '../images/copyImages.ts'
 import { exits, Quit } from '../terminal/exit.ts'
@@ -13,18 +21,23 @@ import { confirmAction } from './options.ts'
 /** Interval between progress lines when the output is not a terminal. */
 const PROGRESS_INTERVAL_MS = 30_000
 const REDRAW_MS = 200
+const NOTHING_TO_SWITCH_TO = {
+  message: 'no image was found to copy',
+  help: "check --except, and the source registry's storage",
+}
 
 export interface CopyArgs {
   readonly dryRun: boolean
   readonly yes: boolean
   readonly json: boolean
   readonly parallel: number
+  readonly runsDir: string
 }
 
 /**
  * Compares two registries, asks for confirmation, and copies the missing images.
- * @param behind a report of the data that will not be migrated, to show to the user
- * @throws Quit if an image could not be copied
+ * @param unmigrated a report of the data that will not be migrated, to show to the user
+ * @throws Quit if an image could not be copied, or if the last push of a tag is unknown
  */
 export async function compareAndCopy(
   request: OpenImageCopy,
@@ -35,19 +48,28 @@ export async function compareAndCopy(
   const names = { from: new URL(request.copy.url).host, into: new URL(request.into.url).host }
   const print = args.json ? io.err : io.out
   const { quietSeconds, ...singlePass } = request
-  let result = await runPassWithProgress(singlePass, { look: true, parallel: args.parallel }, io)
+  const ledger = { runsDir: resolve(io.cwd, args.runsDir), isReadOnly: args.dryRun }
+  const options = { parallel: args.parallel, ledger }
+  const copy = async (what: OpenImageCopy): Promise<CopyResult> => {
+    const copied = await runPassWithProgress(what, options, io)
+    print(formatCopyResult(copied, names))
+    return copied
+  }
+  let result = await runPassWithProgress(singlePass, { ...options, look: true }, io)
   print(formatRegistryComparison(result, names) + unmigrated.text)
-  if (!args.dryRun && (result.copied > 0 || quietSeconds !== undefined)) {
-    if (!args.yes) await confirmAction(`Copy ${pluralize(result.copied, 'image')} to ${names.into}`, io)
-    if (quietSeconds !== undefined) {
-      if (result.copied > 0)
-        print(formatCopyResult(await runPassWithProgress(singlePass, { parallel: args.parallel }, io), names))
+  const isSwitch = quietSeconds !== undefined
+  let mayHaveSwitched = false
+  if (!args.dryRun) {
+    if (!args.yes && (result.copied > 0 || isSwitch))
+      await confirmAction(`Copy ${pluralize(result.copied, 'image')} to ${names.into}`, io)
+    if (result.copied > 0 || result.kept !== undefined) result = await copy(singlePass)
+    if (isSwitch && result.images > 0 && findCopyFailure(result) === undefined) {
       io.err(
         `now switch the clients to ${names.into}; copying goes on until ${names.from} has received nothing for ${String(quietSeconds)} s\n`,
       )
+      mayHaveSwitched = true
+      result = await copy(request)
     }
-    result = await runPassWithProgress(request, { parallel: args.parallel }, io)
-    print(formatCopyResult(result, names))
   }
   if (args.json) {
     const document = {
@@ -59,19 +81,20 @@ export async function compareAndCopy(
     }
     io.out(`${JSON.stringify(document)}\n`)
   }
-  if (result.failed.length === 0) return exits.ok
-  if (args.dryRun) return exits.failed
-  throw new Quit(
-    'failed',
-    `${pluralize(result.failed.length, 'image')} could not be copied; nothing was changed in ${names.from}`,
-    'fix the errors, or skip these images with --except, then run the same command again; copied images are kept',
-  )
+  const failure =
+    findCopyFailure(result) ?? (isSwitch && result.images === 0 ? NOTHING_TO_SWITCH_TO : undefined)
+  if (failure === undefined) return exits.ok
+  const message = `${failure.message}; nothing was changed in ${names.from}${isSwitch && !mayHaveSwitched ? '. Leave the clients where they are' : ''}`
+  const help = sanitizeOutput(failure.help)
+  if (!args.dryRun) throw new Quit('failed', message, help)
+  if (result.failed.length === 0) io.err(`${message}\n  = help: ${help}\n`)
+  return exits.failed
 }
 
 /** Runs one compare or copy pass and shows its progress. Ctrl-C stops the pass immediately. */
 async function runPassWithProgress(
   request: OpenImageCopy,
-  options: { readonly look?: boolean; readonly parallel: number },
+  options: CopyOptions,
   io: Io,
 ): Promise<CopyResult> {
   const activity = options.look ? 'comparing' : 'copying'

@@ -6,31 +6,44 @@ import { pluralize } from '../../views/layout.ts'
 /** Maximum number of names to print per list. The JSON output contains all of them. */
 const MAX_NAMES_SHOWN = 12
 
-export function formatRegistryComparison(
-  { repositories, images, same: identicalCount, copied, broken, others: onlyInTarget, failed }: CopyResult,
-  names: { readonly from: string; readonly into: string },
-): string {
+interface RegistryNames {
+  readonly from: string
+  readonly into: string
+}
+
+export function formatRegistryComparison(result: CopyResult, names: RegistryNames): string {
+  const { repositories, images, same: identicalCount, copied, broken, others: onlyInTarget, failed } = result
   return formatLines([
     `${names.from} has ${pluralize(images, 'image')} in ${pluralize(repositories, 'repository', 'repositories')}: ${identicalCount} are in ${names.into} already, ${copied} are missing there or differ`,
     ...formatTitledList(`could not be compared`, failed.map(formatImageFailure)),
+    ...formatDifferingTags(result, names),
     ...formatBrokenImages(broken, names.from),
     ...formatTitledList(`found only in ${names.into}, and kept`, onlyInTarget),
   ])
 }
 
-export function formatCopyResult(
-  { images, copied, compared, bytes, failed, broken, kept: tagsWithNewerImages = [] }: CopyResult,
-  names: { readonly from: string; readonly into: string },
-): string {
+export function formatCopyResult(result: CopyResult, names: RegistryNames): string {
+  const { images, copied, compared, bytes, failed, broken } = result
   return formatLines([
     `${pluralize(copied, 'image')} copied (${formatBytes(bytes)}), ${compared} of ${images} digests verified`,
     ...formatTitledList('not copied', failed.map(formatImageFailure)),
-    ...formatTitledList(
-      `${names.into} has newer images under these tags, so the tags were left as they are`,
-      tagsWithNewerImages,
-    ),
+    ...formatDifferingTags(result, names),
     ...formatBrokenImages(broken, names.from),
   ])
+}
+
+function formatDifferingTags(
+  { kept = [], conflicts = [], ledgerProblem }: CopyResult,
+  { into }: RegistryNames,
+): readonly string[] {
+  return [
+    ...formatTitledList(`${into} has newer images under these tags, so the tags were left as they are`, kept),
+    ...formatTitledList(
+      'these tags differ, and their last push is unknown',
+      conflicts.map(formatImageFailure),
+    ),
+    ...(ledgerProblem === undefined ? [] : [`warning: ${ledgerProblem}`]),
+  ]
 }
 
 function formatBrokenImages(broken: readonly SkippedImage[], from: string): readonly string[] {

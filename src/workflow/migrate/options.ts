@@ -20,10 +20,21 @@ export interface MigrationOptions {
   readonly ca?: string
   readonly keepName?: boolean
   readonly quietTime?: string
+  readonly preferOld?: string
+  readonly preferNew?: string
 }
 
 export const LOGIN_OPTIONS = ['username', 'password', 'token', 'credentialHelper', 'ca'] as const
-const OPTIONS = ['map', 'only', 'except', ...LOGIN_OPTIONS, 'keepName', 'quietTime'] as const
+const OPTIONS = [
+  'map',
+  'only',
+  'except',
+  ...LOGIN_OPTIONS,
+  'keepName',
+  'quietTime',
+  'preferOld',
+  'preferNew',
+] as const
 
 export const formatFlagName = (option: string): string =>
   `--${option.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}`
@@ -32,8 +43,11 @@ export function pickMigrationOptions(args: MigrationOptions): MigrationOptions {
   return Object.fromEntries(OPTIONS.flatMap(name => (args[name] ? [[name, args[name]]] : [])))
 }
 
-/** Formats the migration options as command-line flags, each with a leading space. */
-export function formatMigrationFlags(args: MigrationOptions): string {
+/**
+ * Formats the migration options as flags for the next command, each with a leading space. The decision of a conflict is left
+ * out, because it would also decide conflicts that the user has not seen yet.
+ */
+export function formatMigrationFlags({ preferOld, preferNew, ...args }: MigrationOptions): string {
   return Object.entries(pickMigrationOptions(args))
     .map(([name, value]) => ` ${formatFlagName(name)}${value === true ? '' : ` ${quote(String(value))}`}`)
     .join('')
@@ -141,6 +155,10 @@ const splitList = (text = ''): readonly string[] =>
     .map(item => item.trim())
     .filter(Boolean)
 
+/** Parses a list of tags. The name of a repository stands for all its tags. */
+const parseTagPatterns = (text: string): readonly string[] =>
+  splitList(text).map(pattern => (pattern.includes(':') ? pattern : `${pattern}:*`))
+
 /** Parses the flags that select and rename repositories. `lastRule` is the fallback if no `--map` rule matches. */
 export function parseSelection(options: MigrationOptions, lastRule?: string): Selection {
   const [rules, only] = [splitList(options.map), splitList(options.only)]
@@ -161,6 +179,8 @@ export function parseSelection(options: MigrationOptions, lastRule?: string): Se
   return {
     except: splitList(options.except),
     ...(only.length > 0 && { only }),
+    ...(options.preferOld !== undefined && { preferOld: parseTagPatterns(options.preferOld) }),
+    ...(options.preferNew !== undefined && { preferNew: parseTagPatterns(options.preferNew) }),
     ...((rules.length > 0 || lastRule !== undefined) && { map: [...rules, lastRule ?? '*=*'] }),
   }
 }

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { convertSettings, type HarborProjects } from '../../catalog/migrate/harborSettings.ts'
-import type { Selection } from '../../catalog/migrate/names.ts'
+import { matchesAny, type Selection } from '../../catalog/migrate/names.ts'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import { pluralize } from '../../views/layout.ts'
 import { withRegistry } from '../images/registry.ts'
@@ -29,6 +29,14 @@ export async function exportSettings(
       readDtrSettings(request),
     ),
   )
+  const names = settings.repositories.map(({ name }) => name)
+  const unmatched = selection.only?.filter(pattern => !names.some(name => matchesAny([pattern], name))) ?? []
+  if (unmatched.length > 0)
+    throw new Quit(
+      'usage',
+      `DTR has no repository for --only ${unmatched.join(',')}; ${file} was not written`,
+      "give the repositories' full names in DTR, such as team/app",
+    )
   const conversion = convertSettings(settings, selection)
   try {
     writeFileSync(resolve(io.cwd, file), renderHarborSettingsYaml(conversion), { mode: 0o600 })

@@ -1,5 +1,7 @@
 import { isWaitOnlyStep } from '../../run/waitFor.ts'
+import { dirname } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
+import { printsResult } from '../../catalog/describeStep.ts'
 import { findHintForErrorOutput } from '../../catalog/errorHints.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -21,6 +23,7 @@ import {
   syncJournalBeforeUploads,
 } from '../../run/intentFirst.ts'
 import type { Sessions, World } from '../../run/world.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
 import { getFailureOutputTail } from '../../views/failure.ts'
 import { buildFailureAnnotations, renderRunSummary, type RunReport } from '../../views/summary.ts'
 import type { PlanReport } from '../../views/text.ts'
@@ -101,15 +104,18 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
   const interrupt = handleSignals(job, journal, display)
   const heartbeat = startLockRenewal(job, display)
   const startedOps: Event[] = past?.events.filter(event => event.kind === 'op-started') ?? []
+  const results = new Map(plan.steps.filter(printsResult).map(({ id }) => [id, [] as string[]]))
   const emit = (event: Event): void => {
     const record = journal.append(event)
     if (event.kind === 'op-started') startedOps.push(event)
+    if (event.kind === 'output' && event.stream === 'out')
+      results.get(event.step)?.push(world.redact.text(sanitizeOutput(event.line)))
     job.guard?.replicateRecord(record, event.kind === 'op-started' || event.kind === 'sent-ahead')
     display.show(event)
   }
   let run: Run
   try {
-    run = await executePlan(plan, wrapWorld(world, journal, display, interrupt), {
+    run = await executePlan(plan, wrapWorld(job, journal, display, interrupt), {
       runId: at.id,
       past: past?.events ?? [],
       observed: job.observed,
@@ -134,7 +140,7 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
   const displayError = await display.close()
   if (displayError !== undefined)
     io.err(`progress could not be shown: ${stripVTControlCharacters(displayError)}\n`)
-  await printSummary(job, run, startedOps, startedMs)
+  await printSummary(job, { run, results }, startedOps, startedMs)
   return chooseExitCode(job, run, interrupt.stoppedBy(), heartbeat.leaseLost.aborted)
 }
 
@@ -171,19 +177,31 @@ function startLockRenewal({ guard: leaseHooks }: JournaledRun, display: Display)
 }
 
 /**
- * Wraps a run's access to the outside world (`World`) to add two things:
+ * Wraps a run's access to the outside world (`World`) to add three things:
  * - Uploads and image copies start only once the run's journal is on disk.
+ * - Image copies keep their ledger beside the run.
  * - The progress display pauses while the user is prompted.
  */
-function wrapWorld(world: World, journal: Journal, display: Display, interrupt: Interrupt): World {
+function wrapWorld(
+  { world, at }: JournaledRun,
+  journal: Journal,
+  display: Display,
+  interrupt: Interrupt,
+): World {
   const syncJournal = (): Promise<void> => journal.settled()
   const { openStore, copyImages } = world
+  const ledger = { runsDir: dirname(at.folder) }
   return {
     ...world,
     ...(openStore && {
       openStore: (store, sessions) => syncJournalBeforeUploads(openStore(store, sessions), syncJournal),
     }),
-    ...(copyImages && { copyImages: syncJournalBeforeImageCopies(copyImages, syncJournal) }),
+    ...(copyImages && {
+      copyImages: syncJournalBeforeImageCopies(
+        (request, options) => copyImages(request, { ...options, ledger }),
+        syncJournal,
+      ),
+    }),
     async ask(question, answer) {
       display.suspend()
       try {
@@ -202,7 +220,7 @@ function wrapWorld(world: World, journal: Journal, display: Display, interrupt: 
 
 async function printSummary(
   job: JournaledRun,
-  run: Run,
+  { run, results }: Required<Pick<RunReport, 'run' | 'results'>>,
   startedOps: readonly Event[],
   startedMs: number,
 ): Promise<void> {
@@ -210,6 +228,7 @@ async function printSummary(
   const report: RunReport = {
     plan,
     run,
+    results,
     tookSeconds: (world.clock.now() - startedMs) / 1000,
     ...(run.outcome === 'done' ? {} : await readQuorumMargins(job)),
     // Compare the executed commands with the plan. The third argument predicts which steps had to run. A resumed run omits

@@ -73,9 +73,18 @@ describe('copying images as an op', () => {
     expect(failure).toMatchObject({
       why: 'interrupted',
       refused: true,
-      detail: '1 images could not be copied: team/app:1: new.example.com answers 403',
+      detail: '1 image could not be copied: team/app:1: new.example.com answers 403',
     })
     expect(events.at(-1)?.kind).toBe('output')
+  })
+
+  it('fails where the last push of a tag is unknown, and says how to decide', async () => {
+    const conflicts = [{ image: 'team/app:1', why: 'both have changed' }]
+    const { failure } = await done(() => Promise.resolve({ ...copied, conflicts }))
+    expect(failure).toMatchObject({
+      detail: expect.stringContaining('team/app:1: both have changed') as string,
+      help: expect.stringContaining('--prefer-old team/app:1 or --prefer-new team/app:1') as string,
+    })
   })
 
   it('ends at once when the run is to stop, and when its time is over', async () => {

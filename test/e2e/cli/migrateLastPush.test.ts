@@ -1,0 +1,213 @@
+import { appendFileSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+// The command is loaded here, so that loading does not count towards the first test's time limit.
+import '../../../src/cli/verbs/migrate.ts'
+import { exits, Quit } from '../../../src/workflow/terminal/exit.ts'
+import { createSteadyClock } from '../../../src/workflow/terminal/steadyClock.ts'
+import { IMAGE, missing, RealRegistry } from '../../unit/workflow/images/real.ts'
+import { TokenFront } from '../../unit/workflow/images/tokenFront.ts'
+import { heard } from './heard.ts'
+import { typed } from './readLine.ts'
+
+if (missing !== undefined) process.stdout.write(`migrate --from is not tried: ${missing}\n`)
+
+describe.skipIf(missing !== undefined)('migrate --from', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'runbook-last-push-'))
+  const [old, own, front] = [new RealRegistry(), new RealRegistry(), new TokenFront()]
+  const said = heard(folder, { clock: createSteadyClock(), env: {} })
+  beforeAll(async () => {
+    await Promise.all([old.start(), own.start(), front.start()])
+    front.registryPort = old.port
+    const registry = { hosts: ['r1'], version: '2.8', port: own.port, externalUrl: own.url, secret: 'env:S' }
+    const playbook = { runbook: 1, name: 'own', hosts: { r1: { address: '127.0.0.1' } }, registry }
+    writeFileSync(join(folder, 'own.yml'), JSON.stringify(playbook))
+  })
+  afterAll(async () => {
+    front.done()
+    await Promise.all([old.done(), own.done()])
+    rmSync(folder, { recursive: true })
+  })
+
+  /** Returns the exit code, and all that the user gets to read. */
+  async function migrate(flags: string, from = old.url): Promise<{ code: number; text: string }> {
+    said.clear()
+    const line = `migrate own.yml --from ${from} --yes --quiet-time 0 ${flags}`.trim()
+    const code = await typed(line.split(' '), said.io).catch((error: unknown) => {
+      if (!(error instanceof Quit)) throw error
+      said.err += `${error.message}\n${error.help ?? ''}`
+      return exits[error.exit]
+    })
+    return { code, text: said.out + said.err }
+  }
+  /** Moves the tag 'prod' and deletes the image that it named, as Gitea does. */
+  async function replace(registry: RealRegistry, name: string, image = {}): Promise<string> {
+    const before = await registry.digest(name, 'prod')
+    const digest = await registry.push(name, 'prod', image)
+    await fetch(`${registry.url}/v2/${name}/manifests/${String(before)}`, { method: 'DELETE' })
+    return digest
+  }
+  async function retag(registry: RealRegistry, name: string, digest: string): Promise<void> {
+    const reply = await fetch(`${registry.url}/v2/${name}/manifests/${digest}`, {
+      headers: { accept: IMAGE },
+    })
+    await registry.manifest(name, 'prod', IMAGE, (await reply.json()) as object)
+  }
+  const readBoth = (name: string) => Promise.all([old.digest(name, 'prod'), own.digest(name, 'prod')])
+  async function copyFirst(name: string): Promise<string> {
+    const digest = await old.push(name, 'prod')
+    expect(await migrate(`--only ${name}`)).toMatchObject({ code: 0 })
+    return digest
+  }
+
+  it('follows a tag in a registry that deletes replaced images, there and back', async () => {
+    await copyFirst('forgets')
+    const second = await replace(old, 'forgets')
+    expect((await migrate('--only forgets --cutover')).code).toBe(0)
+    expect(await readBoth('forgets')).toEqual([second, second])
+    const third = await replace(own, 'forgets')
+    expect((await migrate('--only forgets --back')).code).toBe(0)
+    expect(await readBoth('forgets')).toEqual([third, third])
+  })
+
+  it.each(['', '--cutover'])(
+    'keeps a rollback in the new registry, and does not call it verified: %s',
+    async way => {
+      const name = `rollback${String(way.length)}`
+      const first = await old.push(name, 'v1')
+      const second = await copyFirst(name)
+      await retag(own, name, first)
+      const { code, text } = await migrate(`--only ${name} ${way}`)
+      expect([code, await readBoth(name)]).toEqual([0, [second, first]])
+      expect(text).toContain('1 of 2 digests verified')
+      expect(text).toContain(`left as they are:\n  ${name}:prod`)
+    },
+  )
+
+  it.each([
+    ['--cutover', 'old'],
+    ['--cutover', 'new'],
+    ['--back', 'old'],
+    ['--back', 'new'],
+  ])('stops %s where both have moved a tag, until the user prefers the %s one', async (way, side) => {
+    const name = `both${way}-${side}`
+    await copyFirst(name)
+    const pushed = [await old.push(name, 'prod'), await own.push(name, 'prod')]
+    const { code, text } = await migrate(`--only ${name} ${way}`)
+    expect([code, await readBoth(name)]).toEqual([exits.failed, pushed])
+    expect(text).toContain(`${name}:prod: old ${String(pushed[0]?.slice(0, 19))}`)
+    expect(text).toContain(`--prefer-old ${name}:prod or --prefer-new ${name}:prod`)
+    expect(text).not.toContain('now switch')
+
+    expect((await migrate(`--only ${name} ${way} --prefer-${side} ${name}:prod`)).code).toBe(0)
+    const winner = pushed[side === 'old' ? 0 : 1]
+    expect((await readBoth(name))[way === '--back' ? 0 : 1]).toBe(winner)
+    // The decision is on record, so the opposite direction needs no flag.
+    expect((await migrate(`--only ${name} ${way === '--back' ? '--cutover' : '--back'}`)).code).toBe(0)
+    expect(await readBoth(name)).toEqual([winner, winner])
+  })
+
+  it('overwrites nothing without a record, where the registries cannot tell', async () => {
+    const stale = await copyFirst('unknown')
+    const layers = [Buffer.from('last push')]
+    const left = await replace(old, 'unknown', { layers })
+    // Earlier versions left the old registry's last push in the new registry, without its tag.
+    await own.push('unknown', 'prod', { layers })
+    await retag(own, 'unknown', stale)
+    for (const way of ['', '--cutover', '--back']) {
+      const { code, text } = await migrate(`--only unknown --runs-dir elsewhere ${way}`)
+      expect([code, await readBoth('unknown')], way).toEqual([exits.failed, [left, stale]])
+      expect(text).toContain('no copy of this tag is on record')
+      expect(text).not.toMatch(/now switch|next:/)
+    }
+  })
+
+  it('needs no record where the old registry has both images and the new one never had the later', async () => {
+    await copyFirst('told')
+    const second = await old.push('told', 'a-release')
+    await retag(old, 'told', second)
+    expect((await migrate('--only told --runs-dir fresh --parallel 1 --cutover')).code).toBe(0)
+    expect(await readBoth('told')).toEqual([second, second])
+  })
+
+  it('records tags that agree already, but nothing in a dry run, and reads on after an unfinished line', async () => {
+    await copyFirst('agreed')
+    await migrate('--only agreed --runs-dir later --dry-run')
+    expect(existsSync(join(folder, 'later'))).toBe(false)
+    await migrate('--only agreed --runs-dir later')
+    const [file = ''] = readdirSync(join(folder, 'later/ledgers'))
+    appendFileSync(join(folder, 'later/ledgers', file), '{"tags":"127.')
+    for (let round = 0; round < 2; round++) {
+      const next = await replace(old, 'agreed')
+      expect((await migrate('--only agreed --runs-dir later')).code).toBe(0)
+      expect(await readBoth('agreed')).toEqual([next, next])
+    }
+  })
+
+  it('copies with a warning where the ledger cannot be kept', async () => {
+    await old.push('unkept', 'prod')
+    const { code, text } = await migrate('--only unkept --runs-dir own.yml')
+    expect(code).toBe(0)
+    expect(text).toMatch(/warning: the ledger .* cannot be used/)
+  })
+
+  it('does not overwrite a push that arrives while the layers are copied', async () => {
+    await old.push('raced', 'prod')
+    let raced: Promise<string> | undefined
+    front.instead = ({ url = '' }, response) => {
+      if (!url.includes('/blobs/')) return false
+      raced ??= own.push('raced', 'prod')
+      void raced.then(() => response.writeHead(307, { location: old.url + url }).end())
+      return true
+    }
+    const { code } = await migrate('--only raced --cutover', front.url)
+    front.instead = () => false
+    expect([code, await own.digest('raced', 'prod')]).toEqual([exits.failed, await raced])
+  })
+
+  it.each([
+    ['/taem', '', "no repository below 'taem/'"],
+    ['/taem', '--map team/*=x/*', "no repository below 'taem/'"],
+    ['/taem', '--back', "no repository below 'taem/'"],
+    ['', '--only team/web,team/aip', "--only 'team/aip' matches no image"],
+    ['', '--only team/*,osp/*,x/y', "--only 'osp/*', 'x/y' match no image"],
+    ['/team', '--only web', "which begin with 'team/'"],
+    ['', '--only team/web --except team/web:*', 'none of the selected repositories'],
+  ])('names what selects nothing: %s %s', async (path, flags, message) => {
+    await Promise.all([old.push('team/web', '1'), own.push('mine', '1')])
+    const { code, text } = await migrate(
+      `${flags}${flags === '--back' ? '' : ' --cutover'}`.trim(),
+      old.url + path,
+    )
+    expect([code, await own.digest('team/web', '1'), await old.digest('taem/mine', '1')]).toEqual([
+      exits.usage,
+      null,
+      null,
+    ])
+    expect(text).toContain(message)
+    expect(text).not.toContain('now switch')
+  })
+
+  it.each([
+    ['an empty list', /_catalog/, 200, '', 'lists no repository for a client without a login'],
+    ['a failed pass', /\/blobs\//, 403, '--only stays', '1 image could not be copied'],
+    [
+      'a pass in which every image is broken',
+      /\/blobs\//,
+      404,
+      '--only stays',
+      'not one image can be pulled',
+    ],
+    ['a pass without images', /^$/, 0, '--except *', 'no image was found'],
+  ])('tells nobody to switch after %s', async (_, pattern, status, flags, message) => {
+    await old.push('stays', '1')
+    front.instead = ({ url = '' }, response) =>
+      pattern.test(url) && Boolean(response.writeHead(status).end('{"repositories":[]}'))
+    const { code, text } = await migrate(`--cutover ${flags}`, front.url)
+    front.instead = () => false
+    expect(code).not.toBe(0)
+    expect(text).toContain(message)
+    expect(text).not.toContain('now switch')
+  })
+})
