@@ -113,7 +113,10 @@ function listIrreversible(report: PlanReport, entries: readonly OutlineEntry[]):
     const explainHint = isPlaybookAction(first.steps[0]) ? '' : `; see runbook explain ${kind}`
     return {
       severity: risk === 'irreversible' ? 'error' : 'warning',
-      label: undo === undefined ? 'cannot be undone' : 'marked irreversible, with an undo',
+      label:
+        undo === undefined || risk !== 'irreversible'
+          ? 'cannot be undone'
+          : 'marked irreversible, with an undo',
       text: formatStepGroupWithHosts(report, first) + rest + explainHint,
     }
   })

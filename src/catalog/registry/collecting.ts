@@ -2,6 +2,7 @@ import { disableProduct } from '../idle.ts'
 import { products } from '../index.ts'
 import type { Context, Product } from '../product.ts'
 import { listStorageMarkerFileQueries, reportHostsBlockingGarbageCollection } from './formerMembers.ts'
+import { listGarbageQueries, reportGarbage } from './garbage.ts'
 import { planGarbageCollection } from './plays/collect.ts'
 
 /** The product plugins for garbage collection (`runbook collect`). The load balancer plugin is kept, to re-enable any drained hosts. */
@@ -12,9 +13,13 @@ export const collectProducts: readonly Product[] = products.map(product => {
       listPlanningQueries: topology => [
         ...product.listPlanningQueries(topology),
         ...listStorageMarkerFileQueries(topology),
+        ...listGarbageQueries(topology),
       ],
       plays: { converge: planGarbageCollection },
-      findings: reportHostsBlockingGarbageCollection,
+      findings: (topology, facts) => [
+        ...reportHostsBlockingGarbageCollection(topology, facts),
+        ...reportGarbage(topology, facts),
+      ],
     }
   if (product.name !== 'loadBalancer') return disableProduct(product)
   // Changes to the balancers that `apply` would refuse are left out, so that they do not block a collection.

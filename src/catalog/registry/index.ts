@@ -12,6 +12,7 @@ import {
   listHostsToRemoveRegistryFrom,
   reportFormerRegistryHostsLeftRunning,
 } from './formerMembers.ts'
+import { garbageFact, garbagePages } from './garbage.ts'
 import { registryStepKinds } from './kinds.ts'
 import {
   listUpstreamQueries,
@@ -30,7 +31,7 @@ import { registryHealth, buildRegistryStatusRows } from './status.ts'
 export const registry: Product = {
   name: 'registry',
   wanted: topology => topology.registry !== undefined,
-  facts: [...registryFacts, runningFact, accountFact, belongsFact, clientFact, upstreamFact],
+  facts: [...registryFacts, runningFact, accountFact, belongsFact, clientFact, upstreamFact, garbageFact],
   listPlanningQueries: topology => {
     const { registry: spec } = topology
     if (!spec) return []
@@ -75,6 +76,7 @@ export const registry: Product = {
     ...registryRulePages,
     ...registryFindingPages,
     ...formerMemberPages,
+    ...garbagePages,
     ...enginePages,
     ...upstreamPages,
   ],

@@ -34,7 +34,9 @@ export const registryModel: CommandModel = (line, host, simulation) => {
     return { tookMs: 12_000, finish: later => simulateRegistryPackageInstall(later, host, firstArg) }
   if (verb === 'pull')
     return { tookMs: 12_000, finish: later => simulateRegistryImagePull(later, host, args) }
-  if (verb === 'collect') return { tookMs: 90_000, finish: later => simulateGarbageCollection(later, host) }
+  if (verb === 'collect')
+    return { tookMs: 90_000, finish: later => simulateGarbageCollection(later, host, 'deleted') }
+  if (verb === 'garbage') return simulateGarbageCollection(simulation, host, 'would delete')
   if (verb === 'remove')
     return { tookMs: 2_000, finish: later => simulateRegistryRemoval(later, host, firstArg) }
   if (verb === 'pulled') return simulateImageVersionQuery(simulation, host, firstArg)
@@ -89,13 +91,13 @@ function padVersion(version: string): string {
 }
 
 /** The simulator has no unreferenced image layers, so its garbage collector never finds anything to delete. */
-function simulateGarbageCollection(simulation: Simulation, host: string): Exit {
+function simulateGarbageCollection(simulation: Simulation, host: string, verb: string): Exit {
   const config = getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config]
   if (config === undefined) {
     const stderr = 'configuration error: open /run/docker-registry/config.yml: no such file or directory\n'
     return exit(1, '', stderr)
   }
-  return exit(0, '9 blobs marked, 0 blobs and 0 manifests eligible for deletion\n')
+  return exit(0, `${verb} 0 of 9 blobs (layers, and parts of deleted images)\n`)
 }
 
 function simulateRegistryServiceStart(simulation: Simulation, host: string): Exit {

@@ -260,25 +260,6 @@ export const pushByTokenScript = buildPushScript(
   ),
 )
 
-const buildCollectScript = (command: string): string => `set -u
-said=$(mktemp) || exit
-trap 'rm -f "$said"' EXIT
-${command} >"$said" 2>&1
-code=$?
-if [ "$code" = 0 ]; then grep 'eligible for deletion$' "$said"; else tail -n 20 "$said" >&2; fi
-exit "$code"`
-
-/**
- * Script that runs the registry's garbage collection as the user id $1. It does not delete untagged manifests.
- * The parts of a multi-platform image have no tags of their own, and registry 2.x would delete them too.
- */
-export const collectScript =
-  buildCollectScript(`systemd-run --quiet --wait --pipe --uid="$1" --gid="$1" --property=EnvironmentFile=${registryPaths.secrets} \\
-  docker-registry garbage-collect ${loadedCopyPath(registryPaths.config)}`)
-
-/** Runs garbage collection in a container. Arguments: the complete `docker run` command. */
-export const collectInContainerScript = buildCollectScript('"$@"')
-
 /**
  * Script that disables the registry and deletes its files, but only if it was set up by the playbook named $1.
  * The systemd unit is deleted last: as long as it exists, a later run knows that the removal is unfinished.

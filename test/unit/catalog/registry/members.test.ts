@@ -2,10 +2,10 @@ import { randomBytes } from 'node:crypto'
 import { readdirSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { testImageFact, memberFact, usersFact } from '../../../../src/catalog/registry/facts.ts'
+import { collectScript, garbageFact } from '../../../../src/catalog/registry/garbage.ts'
 import { testImage } from '../../../../src/catalog/registry/image.ts'
 import { registryPaths } from '../../../../src/catalog/registry/paths.ts'
 import {
-  collectScript,
   memberScript,
   pushScript,
   readScript,
@@ -120,6 +120,11 @@ describe.skipIf(missing !== undefined)('real registries over one folder', () => 
     await members.ask('r2', 'PUT', `${pathname}${search}&digest=${digest}`, { body: orphan })
     const hasOrphan = async () => (await members.ask('r1', 'HEAD', `/v2/orphan/blobs/${digest}`)).status
     expect(await hasOrphan()).toBe(200)
+    const [, , dryRun] = garbageFact.probe({ uid: '0', inContainer: false }).argv
+    const listed = await sh.run(members.on('r1', dryRun as string), ['0'])
+    const foreseen = garbageFact.parse({ ...listed, code: listed.code ?? undefined }, undefined)
+    expect(foreseen?.digests).toContain(digest)
+    expect(await hasOrphan()).toBe(200)
     let isOver = false
     const taken: (readonly [name: string, digest: string])[] = []
     let refused = 0
@@ -140,7 +145,8 @@ describe.skipIf(missing !== undefined)('real registries over one folder', () => 
     }
     await restart(true)
     const collected = await sh.run(members.on('r1', collectScript), ['0'])
-    expect(collected).toMatchObject({ code: 0, stdout: /[1-9]\d* blobs and 0 manifests eligible/ })
+    expect(collected.code).toBe(0)
+    expect(collected.stdout).toMatch(/^deleted [1-9]\d* of \d+ blobs/)
     const before = taken.length
     await restart(false)
     while (taken.length < before + 3) await new Promise(resolve => setTimeout(resolve, 20))

@@ -1,0 +1,42 @@
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import type { Connect } from '../../../src/hosts/session.ts'
+import { operate, type Operated } from './operated.ts'
+
+let site: Operated
+let isDryRunTooSlow = false
+const spoil =
+  (connect: Connect): Connect =>
+  async host => {
+    const session = await connect(host)
+    return {
+      ...session,
+      probe: async (lines, options) =>
+        (await session.probe(lines, options)).map((exit, i) =>
+          isDryRunTooSlow && lines[i]?.argv.includes('runbook-registry-garbage') === true
+            ? { code: 1, stdout: '', stderr: '' }
+            : exit,
+        ),
+    }
+  }
+
+beforeAll(async () => {
+  site = await operate('registry-ha', '', spoil)
+  expect(await site.type('runbook apply registry-ha.yml --yes')).toMatchObject({ code: 0 })
+}, 120_000)
+afterAll(() => site.close())
+
+it('says in a dry run what goes, and that it does not come back', async () => {
+  const { code, text } = await site.type('runbook collect registry-ha.yml --dry-run')
+  expect(code).toBe(0)
+  expect(text).not.toContain('nothing is irreversible')
+  expect(text).toMatch(/cannot be undone:? Delete the layers/)
+  expect(text).toContain('0 of 9 blobs belong to no image and would be deleted')
+})
+
+it('runs with --yes although the dry run could not tell, and says what went', async () => {
+  isDryRunTooSlow = true
+  const { code, text } = await site.type('runbook collect registry-ha.yml --yes')
+  expect(code).toBe(0)
+  expect(text).toContain('RB1064')
+  expect(text).toContain('deleted 0 of 9 blobs')
+})
