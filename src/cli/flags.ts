@@ -52,9 +52,12 @@ export const flags = {
   'dry-run': booleanFlag('Show the plan and stop'),
   locked: booleanFlag('Only fetch the commits that runbook.lock pins'),
   inventory: {
-    ...stringFlag('The Ansible inventory that belongs to the imported playbook'),
+    ...stringFlag('The Ansible inventory of the imported playbook, a file or a folder'),
     alias: 'i',
   },
+  'vault-vars': stringFlag(
+    "The variables that Ansible's encrypted files set ('vault_*,db_password'); by default they may set any",
+  ),
   yes: { describe: 'Do not ask for confirmation', type: 'boolean', alias: 'y', default: false },
   plan: stringFlag('Apply only if the plan is still this saved one'),
   output: {
@@ -165,6 +168,7 @@ const LIST_FLAGS: readonly FlagName[] = [
   'map',
   'prefer-old',
   'prefer-new',
+  'vault-vars',
 ]
 
 /** Finds a comma-separated flag such as `--only` that was given twice. The parser would silently drop the first value. */

@@ -21,6 +21,8 @@ import { DEFAULT_OUT, requireNewFile, writeGeneratedPlaybook } from './init.ts'
 export interface ImportArgs {
   readonly file: string
   readonly inventory?: string
+  /** The variables that Ansible's encrypted files set, with `*` as a wildcard. */
+  readonly vaultVars?: string
   /** Playbook that the imported drill should refer to. */
   readonly playbook?: string
   readonly out?: string
@@ -52,7 +54,7 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
   const imported =
     plays ??
     (isInventory(text)
-      ? importAnsibleInventoryFile(text, resolve(io.cwd, args.file), from)
+      ? importAnsibleInventoryFile(text, resolve(io.cwd, args.file), from, args.vaultVars)
       : importLaunchpad(text, {
           env: name => io.env[name],
           publicRepository: getVendorImageRepository,

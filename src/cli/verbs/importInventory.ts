@@ -1,14 +1,22 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { basename, dirname, extname, join, relative } from 'node:path'
-import type { VarsFiles } from '../../import/ansible/precedence.ts'
+import type { VarsFiles, VarsFolder } from '../../import/ansible/precedence.ts'
 import { parseIniInventory } from '../../import/ansible/ini.ts'
-import type { Inventory, InventoryValues } from '../../import/ansible/inventory.ts'
+import {
+  emptyInventory,
+  type Inventory,
+  type InventoryValues,
+  mergeInventory,
+} from '../../import/ansible/inventory.ts'
 import { importInventory } from '../../import/ansible/importInventory.ts'
 import { readYamlInventory } from '../../import/ansible/yamlInventory.ts'
+import type { VariableMap } from '../../import/ansible/samples.ts'
+import { createVaultNote, isEncrypted, parseVaultNames, VAULT_KEY } from '../../import/ansible/vaultFiles.ts'
 import { parseVarsFile } from '../../import/ansible/yamlValues.ts'
 import type { ImportResult } from '../../import/launchpad.ts'
 import type { ParseError } from '../../import/leaves.ts'
 import { readText } from '../../playbook/read.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
 
 const YAML_START = /^(?:---|["']?[\w.-]+["']?[ \t]*:(?:[ \t]|\r?$)|\{)/m
@@ -28,12 +36,18 @@ export function readTextOrQuit(path: string, helpIfMissing: string): string {
 }
 
 /** Imports an Ansible inventory together with the `group_vars` and `host_vars` next to it. */
-export function importAnsibleInventoryFile(text: string, path: string, headerComment: string): ImportResult {
-  const parsed = readInventoryWithVars(text, [dirname(path)])
-  if ('message' in parsed) return parsed
-  return importInventory(parsed.inventory, parsed.beside, {
+export function importAnsibleInventoryFile(
+  text: string,
+  path: string,
+  headerComment: string,
+  vaultVars?: string,
+): ImportResult {
+  const inventory = parseInventory(text)
+  if ('message' in inventory) return inventory
+  return importInventory(inventory, readVarsFolders(inventory, [dirname(path)]), {
     name: playbookNameFromPath(path),
     head: [headerComment],
+    mayBeInVault: parseVaultNames(vaultVars),
   })
 }
 
@@ -45,29 +59,78 @@ export function playbookNameFromPath(path: string): string {
   return name.replaceAll(/^-+|-+$/g, '').slice(0, 60) || 'hosts'
 }
 
+const parseInventory = (text: string): Inventory | ParseError =>
+  YAML_START.test(text) ? readYamlInventory(text) : parseIniInventory(text)
+
+/** Names that Ansible passes over in an inventory folder: its default `inventory_ignore_extensions`, and folders of variables. */
+const NOT_AN_INVENTORY =
+  /^\.|^(group_vars|host_vars|vars_plugins)$|(~|\.(pyc|pyo|swp|bak|rpm|md|txt|rst|orig|ini|cfg|retry))$/
+
+/** Lists the files of an inventory, which is a file or a folder. */
+export function listInventoryFiles(path: string): readonly string[] {
+  if (!isFolder(path)) return [path]
+  const names = readdirSync(path).filter(name => !NOT_AN_INVENTORY.test(name))
+  return names.sort().flatMap(name => listInventoryFiles(join(path, name)))
+}
+
+const isFolder = (path: string): boolean => existsSync(path) && statSync(path).isDirectory()
+
 /**
- * Parses an Ansible inventory and its variable files.
- * @param folders folders to search for `group_vars` and `host_vars`; later folders take precedence
+ * Reads an inventory, with the variable files beside it and beside the playbook.
+ * @param named the inventory's path as the user has typed it
  */
 export function readInventoryWithVars(
-  text: string,
-  folders: readonly string[],
-): { readonly inventory: Inventory; readonly beside: VarsFiles } | ParseError {
-  const inventory = YAML_START.test(text) ? readYamlInventory(text) : parseIniInventory(text)
-  if ('message' in inventory) return inventory
-  const mergeVars = (varsFolder: string, names: readonly string[]): ReadonlyMap<string, InventoryValues> => {
-    const perFolder = [...new Set(folders)].map(folder =>
-      readAnsibleGroupOrHostVars(varsFolder, names, folder),
+  path: string,
+  named: string,
+  playbookFolder: string,
+): { readonly inventory: Inventory; readonly beside: VarsFiles } {
+  const inventory = emptyInventory()
+  const encrypted: InventoryValues[] = []
+  for (const file of listInventoryFiles(path)) {
+    const shown = join(named, relative(path, file))
+    const text = readTextOrQuit(file, 'name the inventory that the playbook is for')
+    if (isEncrypted(text)) {
+      encrypted.push(readVarsFile(file, shown))
+      continue
+    }
+    const parsed = parseInventory(text)
+    if ('message' in parsed)
+      throw new Quit('invalid', `${shown}:${parsed.line}: ${sanitizeOutput(parsed.message)}`)
+    mergeInventory(inventory, parsed, file === path ? undefined : shown)
+  }
+  if (inventory.hosts.size === 0 && (encrypted.length > 0 || isFolder(path)))
+    throw new Quit(
+      'invalid',
+      `the inventory ${named} names no host in a file that runbook reads`,
+      'encrypted files are not opened, and in a folder Ansible passes over *.ini; name a readable file with --inventory',
     )
-    return new Map(names.map(name => [name, new Map(perFolder.flatMap(vars => [...(vars.get(name) ?? [])]))]))
+  // An encrypted file of the inventory may set variables for any host.
+  const ofInventory = {
+    groups: new Map(),
+    hosts: new Map([...inventory.hosts.keys()].map(host => [host, encrypted])),
   }
-  return {
-    inventory,
-    beside: {
-      groups: mergeVars('group_vars', ['all', ...inventory.groups.keys()]),
-      hosts: mergeVars('host_vars', [...inventory.hosts.keys()]),
-    },
-  }
+  const folders = readVarsFolders(inventory, [isFolder(path) ? path : dirname(path), playbookFolder])
+  return { inventory, beside: [ofInventory, ...folders] }
+}
+
+/** Returns a note of the first file with encrypted values in the folders' `group_vars` and `host_vars`, or else nothing. */
+export function findUnplacedVault(folders: readonly string[], base: string): VariableMap {
+  const file = folders
+    .flatMap(folder => [join(folder, 'group_vars'), join(folder, 'host_vars')])
+    .filter(isFolder)
+    .flatMap(listVarsFiles)
+    .find(path => {
+      const text = readText(path)
+      return typeof text === 'string' && text.includes('$ANSIBLE_VAULT')
+    })
+  return file === undefined ? {} : { [VAULT_KEY]: createVaultNote(relative(base, file)) }
+}
+
+function readVarsFolders({ groups, hosts }: Inventory, folders: readonly string[]): readonly VarsFolder[] {
+  return [...new Set(folders)].map(folder => ({
+    groups: readAnsibleGroupOrHostVars('group_vars', ['all', ...groups.keys()], folder),
+    hosts: readAnsibleGroupOrHostVars('host_vars', hosts.keys(), folder),
+  }))
 }
 
 /** Reads each Ansible group's or host's variables from NAME (a file or folder), NAME.yml, NAME.yaml or NAME.json. */
@@ -75,8 +138,8 @@ function readAnsibleGroupOrHostVars(
   varsFolder: string,
   names: Iterable<string>,
   base: string,
-): ReadonlyMap<string, InventoryValues> {
-  const varsByName = new Map<string, InventoryValues>()
+): ReadonlyMap<string, readonly InventoryValues[]> {
+  const varsByName = new Map<string, readonly InventoryValues[]>()
   for (const name of names) {
     if (name.includes('/')) continue
     const path = VARS_FILE_EXTENSIONS.map(ending => join(base, varsFolder, `${name}${ending}`)).find(
@@ -84,7 +147,10 @@ function readAnsibleGroupOrHostVars(
     )
     if (path === undefined) continue
     const files = statSync(path).isDirectory() ? listVarsFiles(path) : [path]
-    varsByName.set(name, new Map(files.flatMap(file => [...readVarsFile(file, relative(base, file))])))
+    varsByName.set(
+      name,
+      files.map(file => readVarsFile(file, relative(base, file))),
+    )
   }
   return varsByName
 }

@@ -3,13 +3,19 @@ import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { importInventory } from '../../import/ansible/importInventory.ts'
 import { importPlays, type ImportedPlays, type PlayImportOptions } from '../../import/ansible/plays.ts'
 import type { PlaybookFiles, FoundFile } from '../../import/ansible/task.ts'
+import { parseVaultNames, type VaultNames } from '../../import/ansible/vaultFiles.ts'
 import type { ParseError } from '../../import/leaves.ts'
 import { decodeText } from '../../plan/encoding.ts'
 import { readText } from '../../playbook/read.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { readInventoryWithVars, playbookNameFromPath, readTextOrQuit } from './importInventory.ts'
+import {
+  findUnplacedVault,
+  listInventoryFiles,
+  readInventoryWithVars,
+  playbookNameFromPath,
+} from './importInventory.ts'
 
 /** True if the text looks like an Ansible playbook, whose top level is a YAML list. */
 export function isAnsiblePlaybook(text: string): boolean {
@@ -20,6 +26,7 @@ interface PlaybookImportOptions {
   readonly file: string
   readonly out: string
   readonly inventory?: string
+  readonly vaultVars?: string
   readonly force: boolean
   readonly from: string
 }
@@ -33,12 +40,14 @@ export function importAnsiblePlaybook(
   const folder = dirname(path)
   const outputFolder = dirname(resolve(io.cwd, options.out))
   const inventory = options.inventory ?? findDefaultInventory(folder, io)
-  const hosts = inventory === undefined ? undefined : loadInventoryHosts(inventory, folder, io)
+  const mayBeInVault = parseVaultNames(options.vaultVars)
+  const hosts = inventory === undefined ? undefined : loadInventoryHosts(inventory, folder, mayBeInVault, io)
   const imported = importPlays(text, {
     name: playbookNameFromPath(path),
     head: [options.from, ...listTodosForIgnoredAnsibleSettings(folder)],
     beside: createAnsibleFileLookup(folder, outputFolder),
-    ...(hosts && { hosts }),
+    mayBeInVault,
+    ...(hosts ? { hosts } : { unplacedVault: findUnplacedVault(listFoldersWithVars(folder), folder) }),
   })
   if ('message' in imported) return imported
   const conflict = [...imported.templates].find(([name, content]) =>
@@ -71,25 +80,36 @@ function readAnsibleConfigSetting(folder: string, name: string): string | undefi
   return new RegExp(`^[ \\t]*${name}[ \\t]*=[ \\t]*(\\S.*?)[ \\t]*$`, 'm').exec(text)?.[1]
 }
 
-/** Returns the inventory named in `ansible.cfg` next to the playbook, unless it is an executable or a folder. */
+/** Returns the inventory named in `ansible.cfg` next to the playbook, unless it is or has an executable, or has no file. */
 function findDefaultInventory(folder: string, io: Io): string | undefined {
   const name = readAnsibleConfigSetting(folder, 'inventory')
   const path = name === undefined ? undefined : resolve(folder, name)
   if (path === undefined || !existsSync(path)) return undefined
-  const stat = statSync(path)
-  const isExecutable = (stat.mode & 0o111) !== 0
-  return stat.isFile() && !isExecutable ? relative(io.cwd, path) : undefined
+  const files = listInventoryFiles(path)
+  const isStatic = (file: string): boolean =>
+    (statSync(file).mode & 0o111) === 0 && !/^plugin:/m.test(decodeText(readFileSync(file)))
+  return files.length > 0 && files.every(isStatic) ? relative(io.cwd, path) || '.' : undefined
 }
 
-function loadInventoryHosts(file: string, playbookFolder: string, io: Io): PlayImportOptions['hosts'] {
-  const path = resolve(io.cwd, file)
-  const text = readTextOrQuit(path, 'name the inventory that the playbook is for')
-  const toInvalidError = ({ line, message }: ParseError) =>
-    new Quit('invalid', `${file}:${line}: ${sanitizeOutput(message)}`)
-  const parsed = readInventoryWithVars(text, [dirname(path), playbookFolder])
-  if ('message' in parsed) throw toInvalidError(parsed)
-  const imported = importInventory(parsed.inventory, parsed.beside, { name: 'hosts', head: [] })
-  if ('message' in imported) throw toInvalidError(imported)
+/** Lists where Ansible looks for `group_vars` and `host_vars`: beside the playbook, and in or beside the inventories of `ansible.cfg`. */
+function listFoldersWithVars(folder: string): readonly string[] {
+  const inventories = readAnsibleConfigSetting(folder, 'inventory')?.split(',') ?? []
+  return [
+    folder,
+    ...inventories.map(name => resolve(folder, name.trim())).flatMap(path => [path, dirname(path)]),
+  ]
+}
+
+function loadInventoryHosts(
+  file: string,
+  playbookFolder: string,
+  mayBeInVault: VaultNames,
+  io: Io,
+): PlayImportOptions['hosts'] {
+  const parsed = readInventoryWithVars(resolve(io.cwd, file), file, playbookFolder)
+  const imported = importInventory(parsed.inventory, parsed.beside, { name: 'hosts', head: [], mayBeInVault })
+  if ('message' in imported)
+    throw new Quit('invalid', `${file}:${imported.line}: ${sanitizeOutput(imported.message)}`)
   return { ...parsed, ...imported, said: imported.said.map(reportEntry => ({ file, ...reportEntry })) }
 }
 

@@ -12,6 +12,9 @@ import { toRoleName } from './importInventory.ts'
 import type { Scope } from './scope.ts'
 import { buildSystemName } from './systems.ts'
 import { UnsupportedError } from './unsupported.ts'
+import type { Json } from '../../plan/step.ts'
+import { findOverridingVault } from './vaultFiles.ts'
+import { containsVaulted } from './yamlValues.ts'
 
 const EXPRESSIONS = new Map<string, CelValue>([
   ['inventory_hostname', { cel: 'host.name', kind: 'text' }],
@@ -260,6 +263,9 @@ function translateHostvarsLookup(host: CelValue, variableName: CelValue, scope: 
   )
   if (name.startsWith('ansible_') || assigned.has(name) || JSON.stringify(inventoryValues).includes('{{'))
     throw new UnsupportedError(`'${name}' of another host is not a plain value of the inventory`)
+  const mayBeOverridden = [...inventory.values()].some(vars => findOverridingVault(vars, name) !== undefined)
+  if (containsVaulted(inventoryValues as Json) || (mayBeOverridden && scope.fields.store.mayBeInVault(name)))
+    throw new UnsupportedError(`'${name}' of another host may be encrypted`)
   const optionalAccess = `${otherHost}.vars[?${JSON.stringify(name)}]`
   return {
     cel: `${otherHost}.vars[${JSON.stringify(name)}]`,

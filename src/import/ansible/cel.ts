@@ -60,6 +60,8 @@ function inlineNestedExpressions(condition: string, scope: Scope): string {
 /** Converts a value to a condition by Python's rules: false, 0, None and empty values are false. */
 export function toCelCondition(value: CelValue, scope?: Scope): string {
   if (value.condition !== undefined) return value.condition
+  if (value.doubt !== undefined)
+    throw new UnsupportedError(`${value.doubt}, and a condition cannot read a secret`)
   if (value.isSecret) return 'true'
   const { cel, constant } = requireOperand(value)
   if (constant !== undefined && typeof constant !== 'object') return String(Boolean(constant))

@@ -25,6 +25,8 @@ export interface CelValue {
   /** True for a list of Python tuples. CEL has no tuples, so such a list can be looped over but not printed. */
   readonly hasTuples?: true
   readonly isSecret?: true
+  /** For a secret that stands for an unknown setting: why nobody can tell whether the setting is empty or false. */
+  readonly doubt?: string
   /** Translates `value.field` for objects that have no CEL equivalent, such as an Ansible task's registered result. */
   readonly member?: (key: CelValue) => CelValue
   /**
@@ -69,7 +71,9 @@ export function createCelTernary(condition: string, ifTrue: CelValue, ifFalse: C
   if (condition === 'true' || ifTrue.cel === ifFalse.cel) return ifTrue
   if (condition === 'false') return ifFalse
   const kind = ifTrue.kind === ifFalse.kind ? ifTrue.kind : undefined
-  const haveSameScalarType = kind !== undefined && kind !== 'list' && kind !== 'map'
+  // A secret is a text in Ansible, but has a type of its own in CEL.
+  const hasSecret = ifTrue.isSecret === true || ifFalse.isSecret === true
+  const haveSameScalarType = kind !== undefined && kind !== 'list' && kind !== 'map' && !hasSecret
   const trueOperand =
     haveSameScalarType || ifFalse.cel.startsWith('refuse(') ? asOperand(ifTrue) : `dyn(${ifTrue.cel})`
   const test = parenthesizeIfHasOperator(condition, /\?/)
@@ -191,7 +195,10 @@ export function createCondition(cel: string): CelValue {
 /** Throws if the value is a secret or Ansible's `omit`, because neither may be the operand of an operator or function. */
 export function requireOperand(value: CelValue): CelValue {
   if (value.mayBeOmitted) throw new UnsupportedError("'omit' must be the whole value")
-  if (value.isSecret) throw new UnsupportedError('an expression computes with a secret')
+  if (value.isSecret)
+    throw new UnsupportedError(
+      `an expression computes with a secret${value.doubt === undefined ? '' : `: ${value.doubt}`}`,
+    )
   return requireStandaloneValue(value)
 }
 

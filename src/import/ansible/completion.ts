@@ -28,6 +28,14 @@ export function completePlaybook(
     ...(secrets.length > 0
       ? [todo(['steps'], `secrets are read from the environment: ${[...new Set(secrets)].join(', ')}`)]
       : []),
+    ...(store.overridable.size > 0
+      ? [
+          todo(
+            ['steps'],
+            `an encrypted file may set ${[...store.overridable].join(', ')}, so no readable value is used in its place; if it sets only some variables, import again and name them, as in --vault-vars 'vault_*,db_password'`,
+          ),
+        ]
+      : []),
     ...[...report.differences].map(([text, names]) => todo(['steps'], `${text}: ${names.join(', ')}`)),
     ...listTodosForUntranslatedTasks(steps, ['steps'], report),
   ]

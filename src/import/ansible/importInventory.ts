@@ -11,9 +11,17 @@ import {
   type Outcome,
   type ImportReportEntry,
 } from '../outcome.ts'
-import { type VarsFiles, resolveHostVariables, computeGroupOrder } from './precedence.ts'
+import {
+  type VarsFiles,
+  listHostLayers,
+  listVarsFilesOf,
+  mergeLayers,
+  computeGroupOrder,
+} from './precedence.ts'
 import type { Inventory, InventoryValue, InventoryValues } from './inventory.ts'
 import { convertInventoryValue } from './inventoryValues.ts'
+import { findOverridingVault, VAULT_KEY, type VaultNames } from './vaultFiles.ts'
+import { VAULTED } from './yamlValues.ts'
 
 type VariableMap = { [name: string]: Json }
 
@@ -21,7 +29,11 @@ type VariableMap = { [name: string]: Json }
 export function importInventory(
   inventory: Inventory,
   varsFiles: VarsFiles,
-  { name, head }: { readonly name: string; readonly head: readonly string[] },
+  {
+    name,
+    head,
+    mayBeInVault,
+  }: { readonly name: string; readonly head: readonly string[]; readonly mayBeInVault: VaultNames },
 ): ImportResult {
   const order = computeGroupOrder(inventory)
   const report: ImportReportEntry[] = []
@@ -29,8 +41,14 @@ export function importInventory(
   const addToReport = (at: string, { line, file }: Omit<InventoryValue, 'value'>, outcome: Outcome): void =>
     void report.push({ line, at, ...outcome, ...(file !== undefined && { file }) })
 
+  const layersByHost = [...inventory.hosts.keys()].map(
+    host => [host, listHostLayers(host, inventory, varsFiles, order)] as const,
+  )
   const effective = new Map(
-    [...inventory.hosts.keys()].map(host => [host, resolveHostVariables(host, inventory, varsFiles, order)]),
+    layersByHost.map(([host, layers]) => [host, new Map(layers.flatMap(layer => [...layer]))]),
+  )
+  const overridable = new Map(
+    layersByHost.flatMap(([, layers]) => listOverridableValues(layers, mayBeInVault)),
   )
   const effectiveValues = new Set([...effective.values()].flatMap(values => [...values.values()]))
   /** Caches converted inventory values, so that each appears only once in the import report. */
@@ -48,6 +66,20 @@ export function importInventory(
   }
   const convertAndReport = (key: string, variable: InventoryValue, at: string): Json | undefined => {
     const place = `${at}.${key}`
+    const vault = overridable.get(variable)
+    if (key === VAULT_KEY || vault !== undefined) {
+      const why =
+        vault === undefined
+          ? `${variable.file ?? ''} is encrypted, and is not opened`
+          : `${vault} may override it, so it is not copied`
+      addToReport(place, variable, reportDropped(why))
+      remarks.push({
+        path: splitVarsPath(at),
+        text: vault === undefined ? why : `${key}: ${why}`,
+        todo: true,
+      })
+      return undefined
+    }
     if (!effectiveValues.has(variable)) {
       addToReport(place, variable, reportDropped('another value wins on every host'))
       return undefined
@@ -64,7 +96,11 @@ export function importInventory(
     return value
   }
 
-  const vars = convertLayers('vars', inventory.groups.get('all')?.vars, varsFiles.groups.get('all'))
+  const vars = convertLayers(
+    'vars',
+    inventory.groups.get('all')?.vars,
+    ...listVarsFilesOf(varsFiles, 'groups', 'all'),
+  )
   const roles = new Map<string, VariableMap>()
   const hosts: { [name: string]: HostSpec } = {}
   for (const [host, effectiveVars] of effective) {
@@ -77,10 +113,14 @@ export function importInventory(
     }
     const groups = order.groupsOf(host).filter(group => group !== 'ungrouped')
     for (const group of groups) {
-      const layers = [inventory.groups.get(group)?.vars, varsFiles.groups.get(group)]
+      const layers = [inventory.groups.get(group)?.vars, ...listVarsFilesOf(varsFiles, 'groups', group)]
       getOrCompute(roles, group, () => convertLayers(`roles.${toRoleName(group)}.vars`, ...layers))
     }
-    const hostVars = convertLayers(`hosts.${host}.vars`, inventory.hosts.get(host), varsFiles.hosts.get(host))
+    const hostVars = convertLayers(
+      `hosts.${host}.vars`,
+      inventory.hosts.get(host),
+      ...listVarsFilesOf(varsFiles, 'hosts', host),
+    )
     const conflicts = resolveGroupConflicts(groups, roles, hostVars, effectiveVars, converted)
     const text = `${conflicts.map(([key]) => key).join(', ')}: its groups do not agree, and this is the value that wins in Ansible`
     if (conflicts.length > 0) remarks.push({ path: ['hosts', host], text })
@@ -94,6 +134,25 @@ export function importInventory(
   }
   remarks.push({ path: ['steps'], text: 'write what shall be so on these hosts', todo: true })
   return { draft: { playbook: buildPlaybook(name, hosts, roles, vars), remarks, head }, said: report }
+}
+
+/**
+ * Lists the readable values that something encrypted may override on one host, each with a description of the latter. If such
+ * a value stood in the playbook, the host would get it.
+ */
+function listOverridableValues(
+  layers: readonly InventoryValues[],
+  mayBeInVault: VaultNames,
+): readonly (readonly [InventoryValue, string])[] {
+  const merged = mergeLayers(layers)
+  return layers
+    .flatMap(layer => [...layer])
+    .flatMap(([name, variable]): readonly (readonly [InventoryValue, string])[] => {
+      if (name === VAULT_KEY || variable.value === VAULTED) return []
+      const file = mayBeInVault(name) ? findOverridingVault(merged, name) : undefined
+      if (file !== undefined) return [[variable, `the encrypted ${file}`] as const]
+      return merged[name] === VAULTED ? [[variable, 'a !vault value'] as const] : []
+    })
 }
 
 function buildPlaybook(

@@ -9,6 +9,8 @@ import { type SourceLocation, loadYamlSourceFile, valueAt } from './source.ts'
 import { convertString } from './strings.ts'
 import { MissingFileError, UnsupportedError } from './unsupported.ts'
 import { asList, asMap, type IncludedVariables } from './variables.ts'
+import { createVaultNote, isEncrypted, VAULT_KEY } from './vaultFiles.ts'
+import { VAULTED } from './yamlValues.ts'
 
 /**
  * Makes the tasks inside an Ansible block or include inherit its `vars` and `when`.
@@ -143,15 +145,18 @@ export function includeVariables(
   const { files: playbookFiles, role, store } = scope.fields
   const { _raw_params: raw, file = raw, name: mapName, ...others } = args
   const [unsupported] = Object.keys(others)
+  noteEncryptedFilesOfFolder(others['dir'], when, scope)
   if (unsupported !== undefined) throw new UnsupportedError(`'include_vars' with '${unsupported}'`)
   const candidates = listCandidates(task, file, scope, name => {
     const found = playbookFiles.find(name, 'vars', role)
     if (found === undefined || found.isFolder) throw new MissingFileError(name)
     return found.path
   })
-  const files = loadCandidates(candidates, scope).map(loaded =>
-    mapName === undefined ? loaded : { ...loaded, values: { [stringifyValue(mapName)]: loaded.values } },
-  )
+  const files = loadCandidates(candidates, scope).map(loaded => {
+    if (mapName === undefined) return loaded
+    const map = Object.hasOwn(loaded.values, VAULT_KEY) ? VAULTED : loaded.values
+    return { ...loaded, values: { [stringifyValue(mapName)]: map } }
+  })
   store.included.push({ when, files, isRequired: candidates.isRequired })
   return candidates
 }
@@ -164,15 +169,23 @@ function loadCandidates({ files }: Candidates, scope: Scope): IncludedVariables[
   }))
 }
 
-/**
- * Loads an Ansible variable file. A file encrypted with Ansible Vault cannot be read, so it yields no variables.
- * In that case `hasVault` is set, because any variable that seems undefined may be a secret from this file.
- */
-export function loadVariablesUnlessEncrypted(path: string, { fields: { files, store } }: Scope): VariableMap {
-  const isEncrypted = files.read(path)?.startsWith('$ANSIBLE_VAULT')
-  if (!isEncrypted) return asMap(valueAt(loadYamlSourceFile(path, files)))
-  store.hasVault = true
-  return {}
+/** Loads an Ansible variable file. An encrypted file yields only a note that it is there. */
+export function loadVariablesUnlessEncrypted(path: string, { fields: { files } }: Scope): VariableMap {
+  return isEncrypted(files.read(path))
+    ? { [VAULT_KEY]: createVaultNote(path) }
+    : asMap(valueAt(loadYamlSourceFile(path, files)))
+}
+
+/** Notes the encrypted files of a folder that `include_vars` loads. That task is not converted, but later tasks are. */
+function noteEncryptedFilesOfFolder(folder: Json | undefined, when: string, scope: Scope): void {
+  const { files, role, store } = scope.fields
+  const listFiles = (path: string): readonly string[] =>
+    files.list?.(path)?.map(name => `${path}/${name}`) ?? []
+  const found = typeof folder === 'string' ? files.find(folder, 'vars', role) : undefined
+  const name = found && listFiles(found.path).find(path => isEncrypted(files.read(path)))
+  if (name === undefined) return
+  const values = loadVariablesUnlessEncrypted(name, scope)
+  store.included.push({ when, files: [{ when: 'true', name, values }], isRequired: true })
 }
 
 /** Loads one entry of an Ansible play's `vars_files`. If the entry is a list, the first existing file is used. */

@@ -34,6 +34,20 @@ export function getOrCreateHost({ hosts }: Inventory, name: string): InventoryVa
   return getOrCompute(hosts, name, () => new Map())
 }
 
+/** Adds a later file of an inventory folder to the inventory. `file` names the origin of its values. */
+export function mergeInventory(inventory: Inventory, later: Inventory, file: string | undefined): void {
+  const copy = (from: InventoryValues, into: InventoryValues): void => {
+    for (const [name, value] of from) into.set(name, file === undefined ? value : { ...value, file })
+  }
+  for (const [name, values] of later.hosts) copy(values, getOrCreateHost(inventory, name))
+  for (const [name, { hosts, children, vars }] of later.groups) {
+    const group = getOrCreateGroup(inventory, name)
+    for (const host of hosts) group.hosts.add(host)
+    for (const child of children) group.children.add(child)
+    copy(vars, group.vars)
+  }
+}
+
 const MAX_HOSTS_PER_RANGE = 10_000
 
 /** Expands ranges such as `web[01:03]`, `db-[a:c]` or `[0:10:5]` (step 5). Returns undefined for an invalid range. */

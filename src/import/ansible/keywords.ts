@@ -8,6 +8,7 @@ import { convertString, translateIfSingleExpression } from './strings.ts'
 import { LOGIN_USER } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { asList, asMap } from './variables.ts'
+import { mergeVariables } from './vaultFiles.ts'
 
 /** Settings that a task inherits from its enclosing block, role and play. */
 export interface InheritedContext {
@@ -142,7 +143,7 @@ function evaluateBooleanKeyword(task: VariableMap, key: string, scope: Scope): b
 }
 
 export function withTaskVariables(task: VariableMap, scope: Scope): Scope {
-  return scope.with({ vars: { ...scope.fields.vars, ...asMap(task['vars']) } })
+  return scope.with({ vars: mergeVariables(scope.fields.vars, asMap(task['vars'])) })
 }
 
 /** Returns the user that runs the task, or undefined for root. */

@@ -19,6 +19,7 @@ import { createSecret, isSecretVariable } from './secretValues.ts'
 import { convertValue, translateIfSingleExpression } from './strings.ts'
 import { UnsupportedError } from './unsupported.ts'
 import type { IncludedVariables } from './variables.ts'
+import { createVaultSecret, describeVaultOverride, findVaultOverride, selectHosts } from './vaultOverrides.ts'
 
 /** Values longer than this are stored in a variable instead of being inlined into an expression. */
 const MAX_INLINE_CHARS = 60
@@ -40,7 +41,7 @@ export function translateVariableReference(name: string, scope: Scope): CelValue
   return (
     (boundValue && addFallbackForSkippedSetFact(name, boundValue, scope)) ??
     resolveBuiltin(name, scope) ??
-    resolveIncludedOrDeclared(name, store.included, scope) ??
+    resolveFromFiles(name, scope) ??
     translateUndefinedVariable(name, scope)
   )
 }
@@ -52,7 +53,7 @@ export function translateVariableReference(name: string, scope: Scope): CelValue
 function addFallbackForSkippedSetFact(name: string, value: CelValue, scope: Scope): CelValue {
   const { store } = scope.fields
   const setFact = store.conditional.get(value)
-  const fallback = setFact && resolveIncludedOrDeclared(name, store.included, scope)
+  const fallback = setFact && resolveFromFiles(name, scope)
   if (setFact === undefined || fallback === undefined || fallback.cel === setFact.otherwise) return value
   return storeIfElseVariable(name, [[setFact.when, value]], fallback, scope)
 }
@@ -80,7 +81,7 @@ export function assignVariable(
   const earlier = store.assigned.get(name)
   const earlierWhen = typeof earlier === 'object' ? (store.conditional.get(earlier)?.when ?? 'true') : 'false'
   if (earlierWhen !== 'true') {
-    const otherwise = resolveIncludedOrDeclared(name, store.included, scope)?.cel
+    const otherwise = resolveFromFiles(name, scope)?.cel
     store.conditional.set(choice, { when: anyOf([earlierWhen, condition]), otherwise })
   }
   store.assigned.set(name, choice)
@@ -89,7 +90,7 @@ export function assignVariable(
 export function resolveCurrentVariableValue(name: string, scope: Scope): CelValue | undefined {
   const { store } = scope.fields
   if (store.assigned.has(name)) return scope.with({ params: {} }).resolve(name)
-  return resolveIncludedOrDeclared(name, store.included, scope)
+  return resolveFromFiles(name, scope)
 }
 
 /** A converted variable definition: either a plain JSON value, or a CEL expression with its metadata. */
@@ -176,6 +177,17 @@ function storeIfElseVariable(
   return { ...storeAsPlaybookVariable(name, choice, scope), ...(definedIf !== 'true' && { definedIf }) }
 }
 
+/** Resolves a variable that no task has set. Where an encrypted file may override it, the variable is a secret. */
+function resolveFromFiles(name: string, scope: Scope): CelValue | undefined {
+  const readable = resolveIncludedOrDeclared(name, scope.fields.store.included, scope)
+  const override = findVaultOverride(name, scope)
+  if (override === undefined) return readable
+  const secret = createVaultSecret(name, override, readable, scope)
+  if (override.when === 'true') return secret
+  const choice = storeIfElseVariable(name, [[override.when, secret]], readable ?? UNDEFINED, scope)
+  return { ...choice, isSecret: true, doubt: describeVaultOverride(name, override) }
+}
+
 function resolveIncludedOrDeclared(
   name: string,
   layers: readonly IncludedVariables[],
@@ -251,10 +263,6 @@ function resolveDeclared(name: string, scope: Scope): CelValue | undefined {
   return storeIfElseVariable(name, branches, fallback ?? UNDEFINED, scope)
 }
 
-function selectHosts(names: readonly string[]): string {
-  return `host.name in ${createLiteral(names).cel}`
-}
-
 /** True if the inventory import has already put this Ansible variable into the playbook, with the same value. */
 function isAlreadyInPlaybook(name: string, ansibleValue: Json, host: string, scope: Scope): boolean {
   const { store } = scope.fields
@@ -266,7 +274,6 @@ function isAlreadyInPlaybook(name: string, ansibleValue: Json, host: string, sco
 }
 
 function translateUndefinedVariable(name: string, { fields: { store, isCertain } }: Scope): CelValue {
-  if (store.hasVault) return createSecret(name)
   // A variable of this name exists, but belongs to another role or play and is not visible here.
   if (Object.hasOwn(store.all, name))
     return { cel: `refuse("${name} is not defined here")`, definedIf: 'false' }

@@ -137,7 +137,8 @@ function alwaysNamesSupportedOs({ cel }: CelValue, scope: Scope): boolean {
 
 function translateEquality(operator: '==' | '!=', left: CelValue, right: CelValue, scope: Scope): CelValue {
   const constantResult = (areEqual: boolean): CelValue => createLiteral(areEqual === (operator === '=='))
-  if (left.isSecret && (right.constant === '' || right.constant === null)) return constantResult(false)
+  if (left.isSecret && left.doubt === undefined && (right.constant === '' || right.constant === null))
+    return constantResult(false)
   if (left.cel === '' && left.condition === 'true' && typeof right.constant === 'boolean')
     return constantResult(false)
   const [leftKind, rightKind] = [left, right].map(value => scope.kindOf(requireOperand(value)))

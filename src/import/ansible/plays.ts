@@ -28,6 +28,7 @@ import type { PlaybookFiles } from './task.ts'
 import { TaskConverter } from './tasks.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { asList, asMap, PlaybookVariables } from './variables.ts'
+import { mergeVariables, type VaultNames } from './vaultFiles.ts'
 
 type Translated = Extract<ImportResult, { draft: unknown }>
 
@@ -37,6 +38,9 @@ export interface PlayImportOptions {
   readonly beside: PlaybookFiles
   /** The converted inventory. If absent, the user has to fill in the hosts by hand. */
   readonly hosts?: { readonly inventory: Inventory; readonly beside: VarsFiles } & Translated
+  readonly mayBeInVault?: VaultNames
+  /** Without an inventory: a note of a file in `group_vars` or `host_vars` that has encrypted values. */
+  readonly unplacedVault?: VariableMap
 }
 
 export interface ImportedPlays {
@@ -99,7 +103,8 @@ class PlayConverter {
         ? new Map()
         : resolveVariablesByHost(Object.keys(this.#playbook.hosts), hosts.inventory, hosts.beside),
     )
-    this.#store.hasVault = [...this.#store.inventory.values()].some(values => Object.hasOwn(values, '*'))
+    if (options.mayBeInVault) this.#store.mayBeInVault = options.mayBeInVault
+    this.#store.unplacedVault = options.unplacedVault ?? {}
     const report = new ImportReport()
     const write = (source: string, text: string): string => this.#saveTemplate(source, text)
     this.#conversion = {
@@ -223,7 +228,7 @@ class PlayConverter {
       vars: Object.assign({}, ...asList(play['vars'])) as VariableMap,
     })
     for (const entry of asList(play['vars_files']))
-      scope = scope.with({ vars: { ...scope.fields.vars, ...loadOrDeferVarsFile(entry, scope) } })
+      scope = scope.with({ vars: mergeVariables(scope.fields.vars, loadOrDeferVarsFile(entry, scope)) })
     for (const prompt of asList(play['vars_prompt']))
       this.#store.undefined.set(stringifyValue(asMap(prompt)['name']), 'needed')
     const { become, become_user, environment, ignore_errors } = play
@@ -277,7 +282,8 @@ class PlayConverter {
       )
     // The inventory was imported first, with warnings about secrets and Jinja values that it had to skip.
     // Importing the tasks has converted those values, so drop these warnings.
-    const isSettled = (text: string): boolean => /a secret is not copied|more Jinja than/.test(text)
+    const isSettled = (text: string): boolean =>
+      /a secret is not copied|more Jinja than|may override it/.test(text)
     const ofInventory = (hosts?.draft.remarks ?? []).filter(
       ({ path, text }) => path[0] !== 'steps' && !isSettled(text),
     )

@@ -1,10 +1,22 @@
-import type { Inventory, InventoryValue, InventoryValues } from './inventory.ts'
+import type { Inventory, InventoryValues } from './inventory.ts'
 import type { VariableMap } from './samples.ts'
+import { mergeVariables } from './vaultFiles.ts'
 
-/** Variables from the `group_vars` and `host_vars` folders next to the inventory. */
-export interface VarsFiles {
-  readonly groups: ReadonlyMap<string, InventoryValues>
-  readonly hosts: ReadonlyMap<string, InventoryValues>
+/** The files in the `group_vars` and `host_vars` of one folder. A later file of a group or host overrides an earlier one. */
+export interface VarsFolder {
+  readonly groups: ReadonlyMap<string, readonly InventoryValues[]>
+  readonly hosts: ReadonlyMap<string, readonly InventoryValues[]>
+}
+
+/** The folders of the inventory and of the playbook, in this order. */
+export type VarsFiles = readonly VarsFolder[]
+
+export function listVarsFilesOf(
+  folders: VarsFiles,
+  kind: keyof VarsFolder,
+  name: string,
+): readonly InventoryValues[] {
+  return folders.flatMap(folder => folder[kind].get(name) ?? [])
 }
 
 export interface GroupOrder {
@@ -48,23 +60,27 @@ export function computeGroupOrder({ groups }: Inventory): GroupOrder {
   }
 }
 
-/** Merges a host's variables in Ansible's order of precedence. A later value replaces an earlier one entirely. */
-export function resolveHostVariables(
+/** Lists the sources of a host's variables in Ansible's order of precedence. A later value replaces an earlier one entirely. */
+export function listHostLayers(
   host: string,
   inventory: Inventory,
   varsFiles: VarsFiles,
   { groupsOf }: GroupOrder,
-): ReadonlyMap<string, InventoryValue> {
+): readonly InventoryValues[] {
   const groups = groupsOf(host)
-  const layers = [
-    inventory.groups.get('all')?.vars,
-    ...groups.map(name => inventory.groups.get(name)?.vars),
-    varsFiles.groups.get('all'),
-    ...groups.map(name => varsFiles.groups.get(name)),
+  return [
+    ...['all', ...groups].map(name => inventory.groups.get(name)?.vars),
+    ...listVarsFilesOf(varsFiles, 'groups', 'all'),
+    ...varsFiles.flatMap(folder => groups.flatMap(name => folder.groups.get(name) ?? [])),
     inventory.hosts.get(host),
-    varsFiles.hosts.get(host),
-  ]
-  return new Map(layers.flatMap(layer => [...(layer ?? [])]))
+    ...listVarsFilesOf(varsFiles, 'hosts', host),
+  ].filter(layer => layer !== undefined)
+}
+
+export function mergeLayers(layers: readonly InventoryValues[]): VariableMap {
+  return mergeVariables(
+    ...layers.map(layer => Object.fromEntries([...layer].map(([name, { value }]) => [name, value]))),
+  )
 }
 
 export function resolveVariablesByHost(
@@ -73,10 +89,5 @@ export function resolveVariablesByHost(
   varsFiles: VarsFiles,
 ): ReadonlyMap<string, VariableMap> {
   const order = computeGroupOrder(inventory)
-  return new Map(
-    hosts.map(host => {
-      const values = [...resolveHostVariables(host, inventory, varsFiles, order)]
-      return [host, Object.fromEntries(values.map(([name, { value }]) => [name, value]))]
-    }),
-  )
+  return new Map(hosts.map(host => [host, mergeLayers(listHostLayers(host, inventory, varsFiles, order))]))
 }

@@ -6,6 +6,7 @@ import type { Scope } from './scope.ts'
 import { childLocation, type SourceLocation, valueAt, loadYamlSourceFile } from './source.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { asList, asMap } from './variables.ts'
+import { mergeVariables } from './vaultFiles.ts'
 
 export interface RoleCall {
   readonly name: string
@@ -60,11 +61,11 @@ export function withRoleVariables(name: string, outer: Scope, dependents: readon
     // `main` may be a folder of files.
     const names = files.list?.(path)?.filter(file => /^[^.]+$|^[^.].*\.(ya?ml|json)$/.test(file))
     const paths = names?.map(file => `${path}/${file}`) ?? [path]
-    return Object.assign({}, ...paths.map(file => loadVariablesUnlessEncrypted(file, scope))) as VariableMap
+    return mergeVariables(...paths.map(file => loadVariablesUnlessEncrypted(file, scope)))
   }
   return scope.with({
-    defaults: { ...defaults, ...loadRoleFile('defaults') },
-    vars: { ...vars, ...loadRoleFile('vars') },
+    defaults: mergeVariables(defaults, loadRoleFile('defaults')),
+    vars: mergeVariables(vars, loadRoleFile('vars')),
   })
 }
 

@@ -5,6 +5,7 @@ import type { Playbook } from '../../playbook/schema.gen.ts'
 import { type CelValue, rejectOverlongExpressions } from './celValue.ts'
 import { PlaybookFacts } from './facts.ts'
 import { type SampleHost, Sampler, type VariableMap } from './samples.ts'
+import type { VaultNames } from './vaultFiles.ts'
 
 /** Variables that an `include_vars` task loads. */
 export interface IncludedVariables {
@@ -36,8 +37,11 @@ export class PlaybookVariables {
   readonly gathered = new Map<string, CelValue>()
   /** Variables that are used but not defined anywhere, with how each is used. */
   readonly undefined = new Map<string, 'needed' | 'optional' | 'tested'>()
-  /** True if a variable file is encrypted with Ansible Vault. Any unknown variable may then be a secret. */
-  hasVault = false
+  mayBeInVault: VaultNames = () => true
+  /** Stands for the encrypted values in `group_vars` and `host_vars`, if there is no inventory to say whose they are. */
+  unplacedVault: VariableMap = {}
+  /** Variables that are used, and that an encrypted file may set. */
+  readonly overridable = new Set<string>()
   /** Differences from Ansible that were found in the current task. */
   differences: string[] = []
   readonly #inventoryNames: ReadonlySet<string>

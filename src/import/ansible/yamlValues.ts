@@ -7,9 +7,13 @@ import { parseNonPlaybookYaml } from '../../playbook/yaml.ts'
 import type { ParseError } from '../leaves.ts'
 import type { InventoryValues } from './inventory.ts'
 import { relaxYaml } from './relaxYaml.ts'
+import { createVaultNote, isEncrypted, VAULT_KEY } from './vaultFiles.ts'
 
 /** Placeholder for a vault-encrypted value, which is reported but never copied. */
 export const VAULTED = '\0vault'
+
+export const containsVaulted = (value: Json): boolean =>
+  JSON.stringify(value).includes(JSON.stringify(VAULTED))
 
 /** Internal marker for strings tagged `!unsafe` in Ansible, whose braces must not be evaluated as Jinja. */
 export const UNSAFE = '\0unsafe'
@@ -69,7 +73,8 @@ export function parseAnsibleYaml(written: string, areTasks = false): ParsedYaml 
 /** Parses a file from `group_vars` or `host_vars`. */
 export function parseVarsFile(text: string, file?: string): InventoryValues | ParseError {
   const origin = file === undefined ? {} : { file }
-  if (text.startsWith('$ANSIBLE_VAULT')) return new Map([['*', { value: VAULTED, line: 1, ...origin }]])
+  if (isEncrypted(text))
+    return new Map([[VAULT_KEY, { value: createVaultNote(file ?? ''), line: 1, ...origin }]])
   const parsed = parseAnsibleYaml(text)
   if ('message' in parsed) return parsed
   if (parsed.value === null) return new Map()

@@ -16,7 +16,7 @@ await loadStepTools()
 const HOSTS = '[web]\nw1 ansible_user=root size=5\nw2 ansible_user=root\n'
 
 /** Imports `site.yml` from these files. `expand` gives the steps after the user has changed some values. */
-export function importFiles(files: { readonly [path: string]: string }) {
+export function importFiles(files: { readonly [path: string]: string }, flags: object = {}) {
   const cwd = mkdtempSync(join(tmpdir(), 'runbook-meaning-'))
   onTestFinished(() => rmSync(cwd, { recursive: true }))
   for (const [path, text] of Object.entries({ 'hosts.ini': HOSTS, ...files })) {
@@ -24,7 +24,14 @@ export function importFiles(files: { readonly [path: string]: string }) {
     writeFileSync(join(cwd, path), text)
   }
   const io = { cwd, out: () => undefined } as unknown as Io
-  const options = { file: 'site.yml', out: 'runbook.yml', inventory: 'hosts.ini', force: true, from: '' }
+  const options = {
+    file: 'site.yml',
+    out: 'runbook.yml',
+    inventory: 'hosts.ini',
+    force: true,
+    from: '',
+    ...flags,
+  }
   const imported = importAnsiblePlaybook(files['site.yml'] ?? '', options, io)
   if ('message' in imported) throw new Error(imported.message)
   writeTemplates(imported.templates, cwd, io)

@@ -1,0 +1,88 @@
+import { isSecretName } from '../secrets.ts'
+import { allOf, anyOf, type CelValue, createLiteral, negate } from './celValue.ts'
+import type { VariableMap } from './samples.ts'
+import type { Scope } from './scope.ts'
+import { createSecret } from './secretValues.ts'
+import { UnsupportedError } from './unsupported.ts'
+import { findOverridingVault } from './vaultFiles.ts'
+
+/** The encrypted files that may override a variable, and the CEL condition under which one of them applies. */
+export interface VaultOverride {
+  readonly files: readonly string[]
+  readonly when: string
+}
+
+/** Goes through Ansible's levels of precedence from the top, until a readable file sets the variable. */
+export function findVaultOverride(name: string, scope: Scope): VaultOverride | undefined {
+  const { store, vars, defaults, play } = scope.fields
+  if (!store.mayBeInVault(name)) return undefined
+  const files = new Set<string>()
+  const conditions: string[] = []
+  let isUnsettled = 'true'
+  const visit = (variables: VariableMap, when = 'true'): void => {
+    const file = findOverridingVault(variables, name)
+    if (file === undefined) {
+      if (Object.hasOwn(variables, name)) isUnsettled = allOf([isUnsettled, negate(when)])
+    } else if (isUnsettled !== 'false' && when !== 'false') {
+      files.add(file)
+      conditions.push(allOf([isUnsettled, when]))
+    }
+  }
+  for (const layer of store.included.toReversed()) {
+    const isSetByEachFile = layer.files.every(({ values }) => Object.hasOwn(values, name))
+    if (layer.isRequired && isSetByEachFile) visit({ [name]: null }, layer.when)
+    else
+      for (const [i, { values, when }] of layer.files.entries())
+        visit(
+          values,
+          allOf([layer.when, ...layer.files.slice(0, i).map(earlier => negate(earlier.when)), when]),
+        )
+  }
+  visit(vars)
+  if (store.gathered.has(name)) isUnsettled = 'false'
+  const hosts = [...store.inventory].filter(([host]) => play?.hosts?.includes(host) ?? true)
+  const levels = hosts.length > 0 ? hosts : [['', store.unplacedVault] as const]
+  const vaultByHost = levels.flatMap(([host, values]) => {
+    const ofDefaults = Object.hasOwn(values, name) ? undefined : findOverridingVault(defaults, name)
+    const file = findOverridingVault(values, name) ?? ofDefaults
+    return file === undefined ? [] : [{ host, file }]
+  })
+  if (isUnsettled !== 'false' && vaultByHost.length > 0) {
+    for (const { file } of vaultByHost) files.add(file)
+    const where =
+      vaultByHost.length === levels.length ? 'true' : selectHosts(vaultByHost.map(({ host }) => host))
+    conditions.push(allOf([isUnsettled, where]))
+  }
+  return files.size === 0 ? undefined : { files: [...files], when: anyOf(conditions) }
+}
+
+export function selectHosts(names: readonly string[]): string {
+  return `host.name in ${createLiteral(names).cel}`
+}
+
+export function describeVaultOverride(name: string, { files }: VaultOverride): string {
+  return `'${name}' may be set in the encrypted ${files.join(', ')}`
+}
+
+/**
+ * Returns the secret that the user gives in place of a variable that an encrypted file may set.
+ * @param readable the value that the variable has if no encrypted file sets it
+ * @throws UnsupportedError if that value is not a text or a number, since a secret is always a text
+ */
+export function createVaultSecret(
+  name: string,
+  override: VaultOverride,
+  readable: CelValue | undefined,
+  scope: Scope,
+): CelValue {
+  const { store } = scope.fields
+  store.overridable.add(name)
+  const doubt = describeVaultOverride(name, override)
+  const kind = readable && scope.kindOf(readable)
+  if (kind === 'list' || kind === 'map' || kind === 'truth')
+    throw new UnsupportedError(`${doubt}, and a secret can only be a text`)
+  scope.warn(
+    `${doubt}, so it is a secret to be given${override.files.length > 1 ? ', with one value for all hosts' : ''}`,
+  )
+  return { ...createSecret(name), ...(!isSecretName(name) && { doubt }) }
+}
