@@ -270,7 +270,7 @@ export const verbTable: readonly VerbEntry[] = [
       'set',
     ],
     flagOverrides: {
-      'yes-name': { describe: 'The name of the cluster, which also confirms irreversible steps' },
+      'yes-name': { describe: 'As --yes, but only if the cluster has this name' },
       without: {
         describe:
           'Declare these hosts or sites lost (d3,w1): they are not contacted, and are removed from the cluster',

@@ -146,12 +146,13 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
     },
     requireApproval(report, now) {
       requireApprovals({ ...args, file }, file, now, io)
-      // `--yes` confirms irreversible steps only if the user has seen the plan before: it was saved, or is being resumed.
-      const isReviewed = saved !== undefined || args.continues !== undefined
-      if (args.yes && isReviewed) return undefined
-      const irreversibleCount = countIrreversible(report)
-      if (args.yesName !== undefined || (args.yes && irreversibleCount > 0))
-        return requireClusterName(report, `Nothing undoes ${irreversibleCount} of these steps`, args, io)
+      if (args.yesName !== undefined)
+        return requireClusterName(
+          report,
+          `Nothing undoes ${countIrreversible(report)} of these steps`,
+          args,
+          io,
+        )
       return args.yes ? undefined : confirmPlan(report, io)
     },
   }

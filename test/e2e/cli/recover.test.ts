@@ -115,14 +115,16 @@ it('asks for the name of the cluster before what nothing undoes, and repairs wha
   expect(shown.out).toContain('-> dtr-majority-loss')
   const repair: RecoverArgs = { ...args, scenario: 'dtr-majority-loss' }
   await expect(cluster.run(io => recover(repair, io), ['y'])).rejects.toMatchObject({ exit: 'unanswered' })
-  await expect(cluster.run(io => recover({ ...repair, yes: true }, io))).rejects.toMatchObject({
+  await expect(
+    cluster.run(io => recover({ ...repair, yes: true, yesName: 'other' }, io)),
+  ).rejects.toMatchObject({
     exit: 'unanswered',
-    help: 'confirm in advance with --yes-name dtr-ha',
   })
   spoilt = /emergency-repair/
   const failed = await cluster.run(io => recover(repair, io), ['dtr-ha'])
   expect(failed.err).toContain('Nothing undoes 1 of these steps. Type dtr-ha to go on')
   expect(failed.code).toBe(15)
+  expect((await cluster.run(io => recover({ ...repair, yes: true }, io))).code).toBe(15)
 })
 
 it('makes a new plan of a recovery by its own recipe', async () => {
