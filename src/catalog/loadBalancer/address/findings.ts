@@ -58,7 +58,7 @@ export const addressFindingPages: readonly RulePage[] = [
     code: 'RB0639',
     severity: 'error',
     title: 'A host that is no longer a load balancer could still claim the shared IP address',
-    why: 'A host that was removed from the load balancers still runs keepalived. When it stops getting heartbeats, it assumes that the other load balancers have failed, and claims the shared IP address too.',
+    why: 'A host that was removed from the load balancers still runs keepalived. When it stops getting heartbeats, it assumes that the other load balancers have failed, and claims the shared IP address too. If the playbook has no `address` any more, this is a warning.',
     fix: '`runbook apply FILE --prune` takes keepalived away there first. If the host is gone for good, accept the finding.',
     acceptable: true,
   },
@@ -136,20 +136,23 @@ function reportAddressConflictsOnHost(
   return findings.map(finding => ({ ...finding, host }))
 }
 
-/** Reports hosts that are no longer load balancers but still run keepalived, unless this plan stops it (`--prune`). */
+/**
+ * Reports hosts that are no longer load balancers but still run keepalived, unless this plan stops it (`--prune`).
+ * The finding is only a warning if the playbook has no shared address, since no client should rely on one then.
+ */
 function reportFormerBalancers(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
   return listFormerBalancers(topology, spec, facts)
     .filter(({ host }) => !topology.prune || !topology.hosts[host])
-    .map(({ host, ip }) =>
-      createFinding(
-        'RB0639',
-        path,
-        `${host} is no longer a balancer, but is still set up for ${ip}: it would claim the address too`,
-        topology.hosts[host]
-          ? 'run `runbook apply FILE --prune`, which stops keepalived there first'
-          : 'stop keepalived there: systemctl disable --now keepalived. If the host is gone for good, accept RB0639',
-      ),
-    )
+    .map(({ host, ip }): Finding => {
+      const state = `${host} is no longer a balancer, but is still set up for ${ip}`
+      const help = topology.hosts[host]
+        ? 'run `runbook apply FILE --prune`, which stops keepalived there first'
+        : 'stop keepalived there: systemctl disable --now keepalived. If the host is gone for good, accept RB0639'
+      if (hasSharedAddress(spec))
+        return createFinding('RB0639', path, `${state}: it would claim the address too`, help)
+      const message = `${state}: clients of that address may reach its outdated configuration`
+      return { ...createFinding('RB0639', path, message, help), severity: 'warning' }
+    })
 }
 
 function reportNamesNotResolvingToAddress(spec: SharedAddressSpec, facts: Facts): readonly Finding[] {

@@ -201,6 +201,15 @@ describe('an address that balancers share', () => {
     expect(Object.keys(simulation.hosts['lb1']?.files ?? {})).not.toContain(keepalivedPaths.config)
   })
 
+  it('warns of a former balancer once it has left the playbook, and refuses before', async () => {
+    const severities = async (shrunk: Topology) =>
+      collectFindings(shrunk, [loadBalancer], await look(shrunk, stageOf(shrunk, whole)))
+        .filter(({ code }) => code === 'RB0639')
+        .map(({ severity }) => severity)
+    expect(await severities(sharing(undefined, ['lb1']))).toEqual(['warning'])
+    expect(await severities(sharing(IP, ['lb1']))).toEqual(['error'])
+  })
+
   it('stays when it has left the playbook, and goes with --prune', async () => {
     const without = sharing(undefined)
     const kept = await look(without, stageOf(without, whole))
