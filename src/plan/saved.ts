@@ -17,6 +17,8 @@ export type FactSource = 'live' | 'snapshot' | 'offline'
 export interface SavedPlan {
   readonly format: 'runbook.saved-plan/1'
   readonly tool: string
+  /** The version and commit of the runbook that made the plan, as `--version` prints them. Absent in plans of early builds. */
+  readonly build?: string
   readonly digest: Digest
   readonly plan: Plan
   readonly playbook: string

@@ -27,7 +27,7 @@ import type { ValidPlaybook } from '../reach/load.ts'
 import type { Survey } from '../reach/survey.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
-import { packageVersion } from '../terminal/package.ts'
+import { describeVersion, packageVersion } from '../terminal/package.ts'
 
 /** Builds the saved form of a plan, from which every output format is rendered. */
 export function buildSavedPlan(
@@ -51,6 +51,7 @@ export function buildSavedPlan(
   })
   return createSavedPlan({
     tool: packageVersion(),
+    build: describeVersion(),
     plan: survey.plan,
     playbook: playbook.file,
     level,

@@ -62,6 +62,10 @@ function formatSelection({ plan: { only } }: SavedPlan): string {
   return only === undefined ? 'everything' : sanitizeOutput(only.chosen.join(', '))
 }
 
+function describeBuild({ tool, build }: SavedPlan): string {
+  return sanitizeOutput(build ?? `${tool} (an earlier build that did not store its commit)`)
+}
+
 /** Describes how the hosts, the playbook and the steps have changed since the plan was saved. */
 export function describePlanChanges(saved: SavedPlan, current: SavedPlan, paint: Paint): string {
   const changedHosts = Object.keys({ ...saved.perHost, ...current.perHost })
@@ -78,9 +82,11 @@ export function describePlanChanges(saved: SavedPlan, current: SavedPlan, paint:
     ...(changedHosts.length === 0 ? [] : [`hosts that changed: ${changedHosts.join(', ')}`]),
     ...formatChangedFacts(new Map(Object.entries(saved.facts)), new Map(Object.entries(current.facts))),
     ...(arePlansEqual(stepChanges) ? [] : [renderPlanDiffText(stepChanges, paint).trimEnd()]),
-    ...(saved.tool === current.tool
+    ...(describeBuild(saved) === describeBuild(current)
       ? []
-      : [`the plan was made by runbook ${saved.tool}, but this is runbook ${current.tool}`]),
+      : [
+          `the plan was made by runbook ${describeBuild(saved)}, but this is runbook ${describeBuild(current)}`,
+        ]),
     '',
   ].join('\n')
 }

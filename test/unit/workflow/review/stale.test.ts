@@ -134,6 +134,18 @@ describe('a saved plan is stale when something moved', () => {
     )
   })
 
+  it('the build of runbook, which is named also under the same version number', () => {
+    const { build: _build, ...early } = saved
+    const now = { ...saved, digest: 'f'.repeat(64), build: '0.1.0 (bbb)' }
+    expect(() => requireSamePlan({ ...saved, build: '0.1.0 (aaa)' }, now)).toThrow(
+      'made by runbook 0.1.0 (aaa), but this is runbook 0.1.0 (bbb)',
+    )
+    expect(() => requireSamePlan(early, { ...saved, digest: now.digest })).toThrow(
+      /made by runbook .*an earlier build/,
+    )
+    expect(() => requireSamePlan(saved, { ...saved, digest: now.digest })).not.toThrow('made by')
+  })
+
   it('the playbook', async () => {
     const other = { ...good, digest: 'f'.repeat(64) }
     const now = buildSavedPlan(other, await planAgainstSimulatedHosts(other, simulation), 'live')
