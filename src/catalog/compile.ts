@@ -60,6 +60,14 @@ export function withoutVolatileOrSecretFacts(products: readonly Product[], facts
   return new Map(stableKeys.map(key => [key, facts.get(key) ?? null]))
 }
 
+/** Returns the host facts that may be stored. Unlike a plan's checksum, its steps may depend on the volatile ones, too. */
+export function withoutSecretFacts(products: readonly Product[], facts: Facts): Facts {
+  const secretNames = new Set(
+    products.flatMap(product => product.facts.filter(fact => fact.secret).map(fact => fact.name)),
+  )
+  return new Map([...facts].filter(([key]) => !secretNames.has(key.slice(0, key.indexOf('@')))))
+}
+
 export function buildProductSteps(
   topology: Topology,
   products: readonly Product[],

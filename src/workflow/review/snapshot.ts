@@ -4,6 +4,7 @@ import {
   compilePlan,
   collectFindings,
   listRequiredFacts,
+  withoutSecretFacts,
   withoutVolatileOrSecretFacts,
 } from '../../catalog/compile.ts'
 import { products } from '../../catalog/index.ts'
@@ -26,12 +27,17 @@ export interface Snapshot {
   readonly perHost: { readonly [host: HostName]: Digest }
   /** Hosts that could not be reached. Their state is unknown, not empty. */
   readonly unreachable: readonly HostName[]
-  readonly seen: { readonly at: string }
+  readonly seen: {
+    readonly at: string
+    /** The facts that change by themselves, such as which balancer has the shared address. Absent in snapshots of early builds. */
+    readonly volatile?: { readonly [key: string]: Json }
+  }
 }
 
 export function serializeSnapshot(survey: Survey, at: string): string {
   const facts = withoutVolatileOrSecretFacts(products, survey.facts)
   const factsByKey = Object.fromEntries(facts)
+  const volatileFacts = [...withoutSecretFacts(products, survey.facts)].filter(([key]) => !facts.has(key))
   const snapshot: Snapshot = {
     format: 'runbook.facts/1',
     digest: digest(factsByKey),
@@ -39,7 +45,7 @@ export function serializeSnapshot(survey: Survey, at: string): string {
     facts: factsByKey,
     perHost: digestFactsPerHost(facts),
     unreachable: [...survey.unreachable.keys()].sort(),
-    seen: { at },
+    seen: { at, volatile: Object.fromEntries(volatileFacts) },
   }
   return `${canonicalJson(snapshot)}\n`
 }
@@ -66,7 +72,9 @@ export function readSnapshot(file: string, io: Io): Snapshot {
 /** Compiles a plan from a saved snapshot of the hosts' state. Anything that the snapshot lacks stays unknown. */
 export function compilePlanFromSnapshot(topology: Topology, playbook: Digest, snapshot: Snapshot): Survey {
   const facts = new Map(Object.entries(snapshot.facts))
-  const plan = compilePlan(topology, playbook, products, facts)
+  // Volatile facts choose the same steps as in a live plan. Findings ignore them, since they may be long outdated.
+  const volatileFacts = Object.entries(snapshot.seen.volatile ?? {})
+  const plan = compilePlan(topology, playbook, products, new Map([...volatileFacts, ...facts]))
   const refs = listRequiredFacts(topology, products, plan)
   return { plan, facts, refs, unreachable: new Map(), findings: collectFindings(topology, products, facts) }
 }

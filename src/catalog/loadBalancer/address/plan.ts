@@ -1,3 +1,4 @@
+import { checkHolds } from '../../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import { parseIpBytes, isSameIp } from '../../../plan/ip.ts'
 import type { Check, FactRef, HostName, Op, Step } from '../../../plan/step.ts'
@@ -207,7 +208,12 @@ function buildConfigureKeepalivedStep(
     attachments.get(host)?.interface ?? '',
   ]
   const holdsAddress: Check = { ...holdsAddressQuery(address, host), is: { holds: true } }
-  const isJoining = host !== order.holder && (order.isFresh || !lookUpAnswer(keepalivedQuery(host), facts))
+  const hasConfig = fileDigestCheck(host, keepalivedPaths.config, sha256Hex(text), '0644')
+  const keepalived = lookUpAnswer(keepalivedQuery(host), facts)
+  // keepalived's state is unknown in snapshots of early builds. Its configuration file then shows whether it has joined.
+  const isNew =
+    keepalived === undefined ? !checkHolds(hasConfig, facts) : order.isFresh || keepalived === null
+  const isJoining = host !== order.holder && isNew
   const shouldTestDelivery = isJoining && !topology.accepts?.some(({ code }) => code === undeliveredPage.code)
   return {
     ...stepDefaults,
@@ -226,7 +232,7 @@ function buildConfigureKeepalivedStep(
       ...(isFirst ? [{ await: [holdsAddress], withinSeconds: 30 }] : []),
     ],
     goal: [
-      fileDigestCheck(host, keepalivedPaths.config, sha256Hex(text), '0644'),
+      hasConfig,
       ...files.map(file => fileDigestCheck(host, file.path, sha256Hex(file.text), file.mode)),
       { fact: 'os.file', host, args: { path: keepalivedPaths.candidate }, is: null },
       serviceRunningCheck(host, 'keepalived'),
