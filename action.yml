@@ -57,16 +57,21 @@ runs:
             base=$(git cat-file commit HEAD | sed -n '2s/^parent //p')
           fi
         fi
+        # Unpacks the base's files, and those that the job has added to the checkout.
+        unpack_base() {
+          local commit=$base
+          git cat-file -e "$base^{commit}" 2>/dev/null || { git fetch --quiet --depth=1 origin "$base" && commit=FETCH_HEAD; } || return
+          rm -rf .runbook/base && mkdir -p .runbook/base &&
+            git ls-files -z --others --exclude=.runbook --exclude=node_modules | tar -c --null -T - | tar -x -C .runbook/base &&
+            git archive "$commit" | tar -x -C .runbook/base
+        }
         how=(--offline)
         if [ "$LIVE" = true ]; then how=()
         elif [ -n "$SNAPSHOT" ]; then how+=(--from "$SNAPSHOT")
         elif [ "$base" != nothing ]; then
-          git cat-file -e "$base^{commit}" 2>/dev/null || { git fetch --quiet --depth=1 origin "$base"; base=FETCH_HEAD; }
-          # The base's files, and those that the job has added to the checkout.
-          rm -rf .runbook/base && mkdir -p .runbook/base
-          git ls-files -z --others --exclude=.runbook --exclude=node_modules | tar -c --null -T - | tar -x -C .runbook/base
-          git archive "$base" | tar -x -C .runbook/base
-          if runbook validate ".runbook/base/$PLAYBOOK" > /dev/null 2>&1; then how+=(--after ".runbook/base/$PLAYBOOK")
+          if ! unpack_base; then
+            echo "::warning title=runbook::The base $base cannot be fetched, so the plan is for bare hosts. Check out with fetch-depth: 0."
+          elif runbook validate ".runbook/base/$PLAYBOOK" > /dev/null 2>&1; then how+=(--after ".runbook/base/$PLAYBOOK")
           else echo "::warning title=runbook::The base has no valid playbook at this path, so the plan is for bare hosts."; fi
         fi
         runbook plan "$PLAYBOOK" ${how[@]+"${how[@]}"} --out "$plan" --format sarif > "${RUNNER_TEMP}/runbook.sarif" || code=$?

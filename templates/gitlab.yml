@@ -15,13 +15,16 @@ runbook plan:
     - |
       set --
       base=${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-${CI_MERGE_REQUEST_DIFF_BASE_SHA:-${CI_MERGE_REQUEST_TARGET_BRANCH_NAME:-}}}
+      # Unpacks the target branch's files, and those that the job has added to the checkout.
+      unpack_base() {
+        git cat-file -e "$base^{commit}" 2>/dev/null || { git fetch --quiet --depth=1 origin "$base" && base=FETCH_HEAD; } || return
+        rm -rf .runbook/base && mkdir -p .runbook/base &&
+          git ls-files -z --others --exclude=.runbook --exclude=node_modules | tar -c --null -T - | tar -x -C .runbook/base &&
+          git archive "$base" | tar -x -C .runbook/base
+      }
       if [ -n "$base" ]; then
-        git cat-file -e "$base^{commit}" 2>/dev/null || { git fetch --quiet --depth=1 origin "$base"; base=FETCH_HEAD; }
-        # The target branch's files, and those that the job has added to the checkout.
-        rm -rf .runbook/base && mkdir -p .runbook/base
-        git ls-files -z --others --exclude=.runbook --exclude=node_modules | tar -c --null -T - | tar -x -C .runbook/base
-        git archive "$base" | tar -x -C .runbook/base
-        if runbook validate ".runbook/base/$RUNBOOK_PLAYBOOK" > /dev/null 2>&1; then set -- --after ".runbook/base/$RUNBOOK_PLAYBOOK"
+        if ! unpack_base; then echo "The target branch cannot be fetched, so the plan is for bare hosts."
+        elif runbook validate ".runbook/base/$RUNBOOK_PLAYBOOK" > /dev/null 2>&1; then set -- --after ".runbook/base/$RUNBOOK_PLAYBOOK"
         else echo "The target branch has no valid $RUNBOOK_PLAYBOOK, so the plan is for bare hosts."; fi
       fi
     # A plan that a rule refuses (12) is shown like any other, and fails at the check: else the last one's note would stand.

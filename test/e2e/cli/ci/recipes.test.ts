@@ -176,7 +176,7 @@ describe('the ready-made checks', () => {
     github: runs.steps.find(({ name }) => name === 'plan')?.run ?? '',
     gitlab: gitlab['runbook plan'].script.filter(line => !/runbook (ci|show)/.test(line)).join('\n'),
   }
-  const commits = { empty: '', base: '' }
+  const commits = { empty: '', base: '', unfetchable: 'f'.repeat(40) }
   beforeAll(() => {
     const origin = join(folder, 'origin')
     const commit = (): string => {
@@ -198,6 +198,8 @@ describe('the ready-made checks', () => {
     ['github', 'base', true],
     ['gitlab', 'base', true],
     ['github', 'empty', false],
+    ['github', 'unfetchable', false],
+    ['gitlab', 'unfetchable', false],
   ] as const)(
     'of %s compare a shallow clone with the %s commit',
     async (forge, base, isUpgrade) => {
