@@ -1,5 +1,6 @@
 import { resolve } from 'node:path'
 import { findBackupThatPlanReliesOn } from '../catalog/backup/backupRequired.ts'
+import { withoutSecretFacts } from '../catalog/compile.ts'
 import type { Product } from '../catalog/product.ts'
 import type { PinnedHostKeys } from '../hosts/login/pins.ts'
 import type { Finding } from '../plan/finding.ts'
@@ -244,7 +245,7 @@ async function requireFreeLocksValidBundleAndBackup(
 }
 
 function createRun(
-  { playbook, by: command }: PlanRequest,
+  { playbook, products, by: command }: PlanRequest,
   { seen, world, hostKeys }: HostsRead,
   { plan }: PlanReport,
   args: RunArgs,
@@ -267,7 +268,15 @@ function createRun(
     command?.verb === 'migrate'
       ? undefined
       : { playbook: playbook.digest, branches: listPinnedBranches(seen.refs, seen.facts) }
-  const runFolder = createRunFolder(resolve(io.cwd, args.runsDir), plan, origin, world.clock.now(), inputs)
+  const facts = command === undefined ? withoutSecretFacts(products, seen.facts) : undefined
+  const runFolder = createRunFolder(
+    resolve(io.cwd, args.runsDir),
+    plan,
+    origin,
+    world.clock.now(),
+    inputs,
+    facts,
+  )
   return { at: runFolder, plan, origin }
 }
 

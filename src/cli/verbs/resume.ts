@@ -3,6 +3,7 @@ import { resolve as resolvePath } from 'node:path'
 import { readLeases } from '../../run/leaseState.ts'
 import { loadToolsToRun } from '../../steps/language/interpreters.ts'
 import { getWithoutAndOnlyFlagValues } from '../../workflow/reach/onlyFlag.ts'
+import { listEditedUnfinishedSteps } from '../../workflow/runs/editedSteps.ts'
 import { fetchRun } from '../../workflow/runs/fetchRun.ts'
 import { mayHaveStepsStillRunning } from '../../workflow/runs/openCommands.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
@@ -36,7 +37,7 @@ import { exits, Quit, withPlaybookPath } from '../../workflow/terminal/exit.ts'
 import { rememberSetValues } from '../../workflow/terminal/setValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import type { OnFailure } from '../../workflow/terminal/options.ts'
-import { packageVersion } from '../../workflow/terminal/package.ts'
+import { describeVersion, packageVersion } from '../../workflow/terminal/package.ts'
 
 export interface ResumeArgs extends DisplayFlags {
   /** Id of the run to resume. With `--from-host`, a playbook path instead. With `--assume`, it may be a step id. */
@@ -88,9 +89,10 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   const isEdited = await hasPlaybookChanged(storedRun, io)
   const hasFailed =
     last?.kind === 'run-ended' && last.outcome === 'failed' && !mayHaveStepsStillRunning(storedRun)
-  // Refuse to resume a failed `apply` if the playbook has been edited, because the old plan would ignore the edit. Other
-  // commands, such as `recover`, are exempt: once they are half done, making a new plan may be impossible.
-  if (isEdited && hasFailed && origin.by === undefined) return refuseToResumeOutdatedPlan(storedRun, io)
+  // Only a failed `apply` can be refused for an edit. Other commands, such as `recover`, may be impossible to plan again once
+  // they are half done. Another build of runbook may compile the same playbook differently, so its runs cannot be compared.
+  if (isEdited && hasFailed && origin.by === undefined && origin.build === describeVersion())
+    await requireUnfinishedStepsUnedited(storedRun, io)
   await requireImagesNotLost(storedRun, io)
   await loadToolsToRun(plan)
   const { world, sessions, refs } = await connectToContinueRun(origin, plan, io)
@@ -144,14 +146,16 @@ function describeEdit({ origin, at }: StoredRun): string {
   return `${origin.named}, or a file that it names, has changed since run ${at.id} began`
 }
 
-/** Refuses to resume a failed run whose playbook has changed, because the old plan would ignore the edit. */
-async function refuseToResumeOutdatedPlan(storedRun: StoredRun, io: Io): Promise<never> {
+/** Refuses to resume a failed run if an edit has changed one of its unfinished steps, because the old plan would ignore that. */
+async function requireUnfinishedStepsUnedited(storedRun: StoredRun, io: Io): Promise<void> {
+  const [step, ...others] = await listEditedUnfinishedSteps(storedRun, io)
+  if (step === undefined) return
   // Release any host locks that the failed run still holds, because they would block the next `apply`.
   await releaseRun(storedRun, 'failed', io)
   const applyCommand = formatApplyCommand(storedRun, io.cwd)
   throw new Quit(
     'stale',
-    `${describeEdit(storedRun)}, and a resume would repeat the old plan`,
+    `${describeEdit(storedRun)}, and a resume would repeat the old plan for ${step.id}${others.length === 0 ? '' : ` and ${others.length} more`}`,
     `nothing was changed. To resume the old plan, undo the edit. To apply the edited playbook:\nnext: ${applyCommand}`,
   )
 }

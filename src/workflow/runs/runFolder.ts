@@ -2,15 +2,16 @@ import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { digest } from '../../plan/canonical.ts'
+import type { Facts } from '../../plan/fact.ts'
 import { quote } from '../../plan/quote.ts'
-import type { Digest, FactRef, Plan } from '../../plan/step.ts'
+import type { Digest, FactRef, Json, Plan } from '../../plan/step.ts'
 import type { SshSpec } from '../../playbook/topology.ts'
 import { type JournalContents, readJournal } from '../../run/journal.ts'
 import type { MigrationOptions } from '../migrate/options.ts'
 import { Quit } from '../terminal/exit.ts'
 import { requireSupportedPlatform } from '../terminal/platform.ts'
 import { RUNS_DIR } from '../terminal/options.ts'
-import { packageVersion } from '../terminal/package.ts'
+import { describeVersion, packageVersion } from '../terminal/package.ts'
 
 /** Contents of run.json, which records how a run was started and how to reach its hosts, so that the run can be resumed. */
 export interface RunOrigin {
@@ -22,6 +23,8 @@ export interface RunOrigin {
   readonly ssh: SshSpec
   /** Version of runbook that started the run. Absent in runs from older versions. */
   readonly tool?: string
+  /** That version with its commit. Absent in runs of early builds. */
+  readonly build?: string
   /** Ids of the runs that this run replaces or rolls back. The host locks that they left behind may be taken over. */
   readonly winds?: readonly string[]
   readonly prune?: true
@@ -82,23 +85,44 @@ export function formatRunArgument({ id, folder }: RunFolder, cwd: string): strin
   return runsDir === resolve(cwd, RUNS_DIR) ? id : `${id} --runs-dir ${quote(runsDir)}`
 }
 
-/** Creates the folder of a new run, with plan.json and run.json. Removes the folder again if writing fails. */
+/**
+ * Creates the folder of a new run, with plan.json and run.json. Removes the folder again if writing fails.
+ * @param facts what the plan was compiled from, without secrets; stored as facts.json
+ */
 export function createRunFolder(
   runsDir: string,
   plan: Plan,
   origin: RunOrigin,
   nowMs: number,
   inputs?: PlanInputs,
+  facts?: Facts,
 ): RunFolder {
   let runFolder: RunFolder | undefined
   try {
     runFolder = locateRunFolder(runsDir, createIdFolder(runsDir, plan.name, nowMs))
     writeJson(join(runFolder.folder, 'plan.json'), plan)
-    writeJson(join(runFolder.folder, 'run.json'), { ...origin, tool: packageVersion(), inputs })
+    // facts.json is not flushed to disk, because a resume works without it.
+    if (facts)
+      writeFileSync(join(runFolder.folder, 'facts.json'), JSON.stringify([...facts]), { mode: 0o600 })
+    writeJson(join(runFolder.folder, 'run.json'), {
+      ...origin,
+      tool: packageVersion(),
+      build: describeVersion(),
+      inputs,
+    })
     return runFolder
   } catch (error) {
     if (runFolder !== undefined) discardRun(runFolder)
     throw createSaveError(runsDir, error)
+  }
+}
+
+/** Reads the facts that a run's plan was compiled from. Returns undefined if they are missing or unreadable. */
+export function readPlanningFacts({ folder }: RunFolder): Facts | undefined {
+  try {
+    return new Map(JSON.parse(readFileSync(join(folder, 'facts.json'), 'utf8')) as [string, Json][])
+  } catch {
+    return undefined
   }
 }
 

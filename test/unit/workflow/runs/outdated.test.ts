@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { operate } from '../../../e2e/cli/operated.ts'
 
-/** A playbook whose last step fails on simulated hosts until `hosts.isBroken` is false. */
-async function failOnce(firstStep: string) {
+/** A playbook whose second step fails on simulated hosts until `hosts.isBroken` is false. */
+async function failOnce(firstStep: string, laterSteps = '') {
   const hosts = { isBroken: true, checks: 0, commit: 'a'.repeat(40), exitCode: 1 as number | undefined }
   const text = `runbook: 1
 name: site
@@ -12,7 +12,7 @@ hosts: { h1: { address: 198.51.100.11 }, h2: { address: 198.51.100.12 } }
 steps:
   - { name: First, ${firstStep} }
   - { name: Check, command: { argv: [check], timeoutSeconds: 60 } }
-`
+${laterSteps}`
   const site = await operate('site', text, connect => async host => {
     const session = await connect(host)
     return {
@@ -40,23 +40,73 @@ steps:
 }
 
 const CONTENT = 'file: { path: /etc/a, content: wrong }'
+const OTHER = 'file: { path: /etc/other, content: x }'
 const APPLY = 'runbook apply site.yml --only h1'
 
 it.each([
   ['the playbook', CONTENT, 'site.yml'],
   ['a file that it names', 'file: { path: /etc/a, source: files/motd }', 'files/motd'],
   ['a template', 'template: { path: /etc/a, source: files/motd }', 'files/motd'],
-])('does not repeat a failed plan after an edit of %s, and names the apply', async (_, step, file) => {
-  const { site, hosts, edit, apply } = await failOnce(step)
+])(
+  'does not repeat a failed plan after an edit of an unfinished step in %s, and names the apply',
+  async (_, step, file) => {
+    const { site, hosts, edit, apply } = await failOnce(OTHER, `  - { name: Last, ${step} }\n`)
+    const [resume = ''] = (await apply()).next
+    edit(file)
+    const refused = await site.type(resume)
+    expect(refused).toMatchObject({ code: 13, next: [APPLY] })
+    expect(refused.text).toContain('site.yml, or a file that it names, has changed since run')
+    expect(hosts.checks).toBe(1)
+    hosts.isBroken = false
+    expect(await site.type(APPLY)).toMatchObject({ code: 0 })
+    expect(site.simulation.hosts['h1']?.files['/etc/a']?.content).toContain('right')
+  },
+)
+
+it.each([
+  ['a step was appended', 0, /$/, '  - { name: More, file: { path: /etc/more, content: x } }\n'],
+  [
+    'a step was inserted',
+    0,
+    /(?= {2}- \{ name: Check)/,
+    '  - { name: More, file: { path: /etc/more, content: x } }\n',
+  ],
+  ['a finished step was changed', 0, 'wrong', 'right'],
+  ['a host that is not chosen was added', 0, 'h2:', 'h3: { address: 198.51.100.13 }, h2:'],
+  ['the failed step was changed', 13, '[check]', '[check, more]'],
+  ['the failed step was removed', 13, /.*name: Check.*/, ''],
+  ['the address of its host was changed', 13, '198.51.100.11', '198.51.100.21'],
+])('after %s, resume ends with %i and names the apply', async (_, code, old, text) => {
+  const { site, hosts, apply } = await failOnce(CONTENT)
   const [resume = ''] = (await apply()).next
-  edit(file)
-  const refused = await site.type(resume)
-  expect(refused).toMatchObject({ code: 13, next: [APPLY] })
-  expect(refused.text).toContain('site.yml, or a file that it names, has changed since run')
-  expect(hosts.checks).toBe(1)
+  const path = join(site.folder, 'site.yml')
+  writeFileSync(path, readFileSync(path, 'utf8').replace(old, text))
   hosts.isBroken = false
-  expect(await site.type(APPLY)).toMatchObject({ code: 0 })
-  expect(site.simulation.hosts['h1']?.files['/etc/a']?.content).toContain('right')
+  expect(await site.type(resume)).toMatchObject({ code, next: [APPLY] })
+})
+
+it('resumes a half-done upgrade after a step was appended', async () => {
+  let failing = /^$/
+  const site = await operate('minimal', '', connect => async host => {
+    const session = await connect(host)
+    const failure = { code: 1, stdout: '', stderr: '' }
+    return {
+      ...session,
+      exec: (line, options) =>
+        failing.test(line.argv.join(' ')) ? Promise.resolve(failure) : session.exec(line, options),
+    }
+  })
+  onTestFinished(site.close)
+  const path = join(site.folder, 'minimal.yml')
+  await site.type('runbook apply minimal.yml --yes')
+  const upgraded = `${readFileSync(path, 'utf8').replace('2.7.6', '2.8.2')}backup: { to: { directory: kept }, images: { copy: true } }\n`
+  writeFileSync(path, upgraded)
+  await site.type('runbook backup create minimal.yml --yes')
+  failing = /--existing-replica-id/
+  expect(await site.type('runbook apply minimal.yml --yes')).toMatchObject({ code: 15 })
+  failing = /^$/
+  writeFileSync(path, `${upgraded}steps:\n  - { name: More, ${OTHER} }\n`)
+  expect(await site.type('runbook resume')).toMatchObject({ code: 0, next: ['runbook apply minimal.yml'] })
 })
 
 it('resumes after a new comment, and without the playbook', async () => {

@@ -1,0 +1,49 @@
+import { compilePlan } from '../../catalog/compile.ts'
+import { products } from '../../catalog/index.ts'
+import { canonicalJson } from '../../plan/canonical.ts'
+import type { Plan, Step } from '../../plan/step.ts'
+import { planWithoutHosts } from '../../plan/without.ts'
+import { loadValidPlaybook } from '../reach/load.ts'
+import { applyMayFailFlag } from '../reach/mayFail.ts'
+import { getWithoutAndOnlyFlagValues } from '../reach/onlyFlag.ts'
+import { compilePlanOffline } from '../reach/survey.ts'
+import { Quit } from '../terminal/exit.ts'
+import type { Io } from '../terminal/io.ts'
+import { replayJournal } from './openCommands.ts'
+import { readPlanningFacts, type StoredRun } from './runFolder.ts'
+
+/** Lists the unfinished steps of an `apply` that the playbook no longer has, or that it would now do differently. */
+export async function listEditedUnfinishedSteps(run: StoredRun, io: Io): Promise<readonly Step[]> {
+  const states = replayJournal(run).steps
+  const unfinished = run.plan.steps.filter(({ id, barrier }) => !barrier && states.get(id)?.state !== 'done')
+  const current = await compileEditedPlaybook(run, io)
+  if (current === undefined) return unfinished
+  const currentSteps = new Map(current.steps.map(step => [step.id, step]))
+  return unfinished.filter(step => {
+    const now = currentSteps.get(step.id)
+    return now === undefined || serializeWork(now, current) !== serializeWork(step, run.plan)
+  })
+}
+
+/**
+ * Compiles the playbook with the flags and facts of the run's own plan, so that only the edit makes a difference. A run that
+ * was fetched from a host has no facts, and is compared as for bare hosts. Returns undefined if the flags no longer fit.
+ */
+async function compileEditedPlaybook({ at, plan, origin }: StoredRun, io: Io): Promise<Plan | undefined> {
+  const flags = getWithoutAndOnlyFlagValues(plan)
+  try {
+    const loaded = await loadValidPlaybook(origin.playbook, io, origin.prune, flags.without, flags.only)
+    const { topology, digest, without } = applyMayFailFlag(loaded, origin.mayFail)
+    const facts = readPlanningFacts(at) ?? compilePlanOffline(topology, digest, products).facts
+    return planWithoutHosts(compilePlan(topology, digest, products, facts), without, facts).plan
+  } catch (error) {
+    if (error instanceof Quit) return undefined
+    throw error
+  }
+}
+
+/** Serializes what a step does and where. Its title and its place among other steps change when a step is added. */
+function serializeWork(step: Step, { hosts }: Plan): string {
+  const { title: _title, section: _section, needs: _needs, beside: _beside, takes: _takes, ...work } = step
+  return canonicalJson({ work, host: hosts[step.host] ?? null })
+}
