@@ -9,7 +9,8 @@ import { buildHostSeesMarkerFilesCheck } from '../storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../storage/target.ts'
 import { accountQuery } from './account.ts'
 import { registryMemberQuery, getUrlScheme, buildUsersMatchCheck } from './facts.ts'
-import { planNfsMount } from './mount.ts'
+import { findOutdatedNfsExport, planNfsMount } from './mount.ts'
+import { registryPaths } from './paths.ts'
 import { findImagesOnEarlierMembers } from './newMembers.ts'
 import { REGISTRY_UNIT } from './paths.ts'
 import { RESTART_SECONDS } from './plays/member.ts'
@@ -56,7 +57,7 @@ export const registryFindingPages: readonly RulePage[] = [
     code: 'RB1058',
     severity: 'warning',
     title: 'Applying this plan can make requests to the registry fail for a short time',
-    why: 'Requests to the registry can fail briefly while the plan is applied. runbook normally avoids that by restarting one host at a time behind the load balancer. This is impossible with a single host, without a load balancer, or when the secret, URL scheme or storage changes.',
+    why: 'Requests to the registry can fail briefly while the plan is applied. runbook normally avoids that by restarting one host at a time behind the load balancer. This is impossible with a single host, without a load balancer, or when the secret, URL scheme, storage or its mount options change.',
     fix: 'Choose a quiet time. A push that failed can be repeated; no image that was acknowledged is lost.',
     acceptable: true,
   },
@@ -196,6 +197,14 @@ function describeInterruptions(
   if (incompatible.some(member => member.oldStorage !== undefined))
     messages.push(
       `the storage changes: all clients are switched ${when}; images pushed until then stay in the old storage`,
+    )
+  const remounted = serving.filter(
+    ({ host, oldStorage }) =>
+      oldStorage === undefined && findOutdatedNfsExport(topology, facts, host) !== undefined,
+  )
+  if (remounted.length > 0)
+    messages.push(
+      `the mount options change: ${registryPaths.shared} is unmounted and mounted again on ${remounted.map(({ host }) => host).join(', ')}, one after another; other programs lose it meanwhile, and for ${duration} a push may fail between members with different options`,
     )
   if (users && serving.some(({ host }) => lookUpAnswer(buildUsersMatchCheck(host, users), facts) === 'other'))
     messages.push(

@@ -6,7 +6,7 @@ export const registryStepKinds: readonly KindPage[] = [
     title: 'Mount the NFS export that stores the images',
     when: 'The storage is NFS; on every host of the registry.',
     does: 'Mounts the NFS export on /srv/docker-registry, now and at every boot.',
-    care: 'Interrupts nobody.',
+    care: 'Only where nothing is mounted there yet. An existing mount is changed while its member restarts (`registry.member`), which can interrupt clients.',
   },
   {
     kind: 'registry.install',

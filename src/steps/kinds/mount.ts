@@ -1,9 +1,10 @@
 import { canonicalJson } from '../../plan/canonical.ts'
-import type { Fact } from '../../plan/fact.ts'
-import type { HostName, Json } from '../../plan/step.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { type Fact, type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { Check, HostName, Json } from '../../plan/step.ts'
 import type { MountSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { requireStringArg } from '../../catalog/os/text.ts'
+import { getProperty, requireStringArg } from '../../catalog/os/text.ts'
 import { listCheckedValues, type StepKind, type StepDraft, type HostContext } from '../stepKind.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { DEFAULT_FLAGS, NFS_DEFAULTS, parseMountFlags, parseNfsSettings } from './mountOptions.ts'
@@ -77,7 +78,11 @@ function isReportedUnderOtherName(source: string): boolean {
   return /^[A-Z]+=|^\/(?!\/|dev\/(mapper\/)?[^/]+$)/.test(source)
 }
 
-function draftMountStep(spec: MountSpec, { host, read }: HostContext, keyPath: KeyPath): StepDraft {
+function draftMountStep(
+  spec: MountSpec,
+  { host, read, facts = new Map() }: HostContext,
+  keyPath: KeyPath,
+): StepDraft {
   const path = readPath(read, spec.path, [...keyPath, 'path'])
   if (path === '/' || /\s/.test(path))
     throw invalidValue([...keyPath, 'path'], `'${path}' cannot be mounted on by a step`)
@@ -104,7 +109,14 @@ function draftMountStep(spec: MountSpec, { host, read }: HostContext, keyPath: K
     ...keyPath,
     'options',
   ])
-  return buildStepThatMountsFileSystem(host, { path, source, type, options })
+  const draft = buildStepThatMountsFileSystem(host, { path, source, type, options })
+  return draft.goal.some(check => isMountedOtherwise(check, facts)) ? { ...draft, risk: 'interrupts' } : draft
+}
+
+/** True if the path is mounted, but not as the check expects, so that it is remounted under the programs that use it. */
+function isMountedOtherwise(check: Check, facts: Facts): boolean {
+  const isMounted = Boolean(getProperty(lookUpAnswer(check, facts), 'now'))
+  return isMounted && !checkHolds({ ...check, is: { now: getProperty(check.is, 'now') ?? null } }, facts)
 }
 
 /** Builds a step that mounts a file system now and at every boot. All values must be valid fstab fields. */
@@ -172,7 +184,7 @@ function changesNfsSettings(type: string, oldOptions: string, newOptions: string
 export const mountKind: StepKind<MountSpec> = {
   title: 'Mount or unmount a file system, now and at boot',
   does: 'Mounts or unmounts a file system, then updates /etc/fstab and reloads systemd. fstab is changed last, so that a failed mount cannot block the next boot. Changed options are applied by remounting.',
-  care: 'Unmounting interrupts its users. If a remount cannot apply the options, as with most options of NFS, the step fails and says what to do: it never unmounts under running programs.',
+  care: 'Unmounting and remounting interrupt its users. If a remount cannot apply the options, as with most options of NFS, the step fails and says what to do: it never unmounts under running programs.',
   facts: [mountFact],
   draft: draftMountStep,
   touches: draft => ({

@@ -68,7 +68,8 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
   const otherMemberChecks =
     current?.state === 'serving' ? buildOtherMemberServingChecks(topology, spec, facts, order, host) : []
   const interruptsClients =
-    current?.state === 'serving' && (otherMemberChecks.length === 0 || hasIncompatibleSettings(spec, current))
+    current?.state === 'serving' &&
+    (otherMemberChecks.length === 0 || hasIncompatibleSettings(spec, current) || Boolean(remount))
   return {
     ...stepDefaults,
     id: `registry.member@${host}`,

@@ -177,6 +177,14 @@ describe('a rolling change of the registry', () => {
     expect(readSimulatedHostState(simulation, 'r3').mounts[registryPaths.shared]?.options).toBe(options)
   })
 
+  it('says that a new mount can interrupt clients', async () => {
+    const wanted = { ...topology, storage: { ...topology.storage, options: 'nfsvers=4.2,hard' } }
+    const { steps } = planOf(wanted, await look(wanted, stageOf(wanted, structuredClone(whole))))
+    expect(steps.filter(({ risk }) => risk === 'interrupts').map(({ id }) => id)).toEqual(members)
+    const [warning] = await findingsOf(wanted, whole, 'RB1058')
+    expect(warning?.message).toContain('unmounted and mounted again on r1, r2, r3')
+  })
+
   it('stops a former member with --prune, and warns of it without', async () => {
     const fewer = changed({ hosts: ['r1', 'r2'] })
     expect(await findingsOf(fewer, whole, 'RB1054')).toHaveLength(1)

@@ -5,7 +5,8 @@ import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { matchesSubset } from '../../../../src/plan/check.ts'
 import type { MountSpec } from '../../../../src/playbook/steps.ts'
 import { runReal } from '../real.ts'
-import { made, stageOf, step, topologyOf, wrong } from '../toy.ts'
+import { factKey } from '../../../../src/plan/fact.ts'
+import { made, seen, stageOf, step, topologyOf, wrong } from '../toy.ts'
 
 const mount = (more: Partial<MountSpec> = {}): MountSpec => ({
   kind: 'mount',
@@ -137,6 +138,17 @@ describe('a mount', () => {
       )
     expect(matchesSubset(check?.is ?? null, see('rw,relatime'))).toBe(false)
     expect(matchesSubset(check?.is ?? null, see('ro,noexec,relatime'))).toBe(true)
+  })
+
+  it('interrupts its users if it is remounted, and nobody if it is new or only missing from fstab', () => {
+    const rate = (options: string, stdout: string) => {
+      const query = { fact: mountFact.name, host: 'm1', args: { path: '/mnt/data' } }
+      const answer = mountFact.parse({ code: 0, stdout, stderr: '' }, query.args) ?? null
+      return made(mount({ options }), {}, new Map([...seen, [factKey(query), answer]])).risk
+    }
+    expect(rate('ro,nfsvers=4', listing)).toBe('interrupts')
+    expect(rate('ro,nfsvers=4', 'proc /proc proc rw 0 0\n# fstab\n# end\n')).toBe('none')
+    expect(rate('rw,nfsvers=4', listing.replace(/# fstab[^]*/, '# fstab\n# end\n'))).toBe('none')
   })
 
   it('over another one is a failure that says so', async () => {
