@@ -9,7 +9,7 @@ export interface TeamFile {
    */
   team: 1
   /**
-   * Where notices of changes and schedules go. A list of words is short for `command`.
+   * Where notices of changes and schedules go. A list of words is a command that gets only the notices of schedules.
    *
    * @minItems 1
    */

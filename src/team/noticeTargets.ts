@@ -22,7 +22,12 @@ export async function openNoticeTargets(
   { tell = {}, link }: Pick<TeamSettings, 'tell' | 'link'>,
   io: TargetIo,
 ): Promise<NoticeTargets> {
-  const { mail, webhook, command } = tell
+  const isForSchedulesOnly = 'length' in tell
+  if (isForSchedulesOnly)
+    io.err(
+      `'tell' in ${TEAM_FILE} gets notices of schedules only; for changes too, write tell: { command: [...] }\n`,
+    )
+  const { mail, webhook, command }: TellSettings = isForSchedulesOnly ? { command: tell } : tell
   const targets = new Map<keyof TellSettings, Send>()
   if (mail !== undefined) {
     const server = mail.server === undefined ? undefined : await readSecretUrl(mail.server, 'smtp', io)
@@ -33,7 +38,10 @@ export async function openNoticeTargets(
     targets.set('webhook', notice => postWebhook(url, buildDisplayMessage(notice, link), io))
   }
   if (command !== undefined)
-    targets.set('command', notice => runNotificationCommand(command, buildDisplayMessage(notice, link), io))
+    targets.set('command', async notice => {
+      if (isForSchedulesOnly && notice.event !== 'schedule') return
+      await runNotificationCommand(command, buildDisplayMessage(notice, link), io)
+    })
   return targets
 }
 

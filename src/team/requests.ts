@@ -8,7 +8,7 @@ import type { ScheduleResult } from './scheduledTask.ts'
 import { DBOS_APPLICATION, workflowNames, lastFinishedRunQuery } from './names.ts'
 import { listDeliveryProblems } from './notices.ts'
 import type { Schedule } from './settings.ts'
-import { isMissingTable } from './tables.ts'
+import { isMissingTable, readRowsIfTableExists } from './tables.ts'
 import { readTimetable } from './timetable.ts'
 
 /** The stage of a change request, from queued ('waiting') to finished ('over'). */
@@ -106,6 +106,19 @@ export class TeamClient {
 
   async tell(id: string, message: ChangeMessage): Promise<void> {
     await this.#client.send(id, message, workflowNames.heard)
+  }
+
+  /** Records which plan of a change a login has seen last. A failure is ignored, so that a read-only user can still see plans. */
+  async recordShownPlan(id: string, login: string, digest: string): Promise<void> {
+    const upsert =
+      'INSERT INTO runbook.shown_plans VALUES ($1, $2, $3) ON CONFLICT (change, login) DO UPDATE SET digest = $3'
+    await this.#database.query(upsert, [id, login, digest]).catch(() => undefined)
+  }
+
+  async findShownPlan(id: string, login: string): Promise<string | undefined> {
+    const select = 'SELECT digest FROM runbook.shown_plans WHERE change = $1 AND login = $2'
+    const [row] = await readRowsIfTableExists(this.#database, select, [id, login])
+    return row && String(row['digest'])
   }
 
   /** Returns the most recent changes and all unfinished ones, oldest first. */

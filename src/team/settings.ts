@@ -37,11 +37,16 @@ interface Commit {
 
 /** Where a worker read team.yml from: a Git commit, or an uncommitted file in a local folder. */
 export type SettingsSource =
-  | { readonly commit: Commit; readonly isSameOrNewerThan: (other: Commit) => boolean }
+  | {
+      readonly commit: Commit
+      readonly isSameOrNewerThan: (other: Commit) => boolean
+      /** The schedules that were added to the folder's own team.yml. */
+      readonly local?: { readonly folder: string; readonly schedules: readonly Schedule[] }
+    }
   | { readonly folder: string }
 
 export interface TeamSettings {
-  readonly tell?: TellSettings
+  readonly tell?: TeamFile['tell']
   readonly link?: string
   readonly metrics?: string
   readonly schedules: readonly Schedule[]
@@ -59,22 +64,47 @@ export function readTeamSettings(branch: string, io: SettingsIo): TeamSettings |
   const localText = existsSync(path) ? readText(path, 'docs/team.md shows one') : undefined
   const hash = findBranchCommit(branch, io.cwd)
   const committedText = hash === undefined ? undefined : readCommittedFile(io.cwd, hash, TEAM_FILE)
+  const folder = `${hostname()}:${io.cwd}`
   if (hash !== undefined && committedText !== undefined) {
-    if (
-      typeof localText === 'string' &&
-      localText.replaceAll('\r', '') !== committedText.replaceAll('\r', '')
-    )
+    const settings = parseTeamFile(committedText, `${branch}:${TEAM_FILE}`, io)
+    const isEdited =
+      typeof localText === 'string' && localText.replaceAll('\r', '') !== committedText.replaceAll('\r', '')
+    const schedules = isEdited ? listAddedSchedules(localText, hash, io) : []
+    const additions = schedules.map(({ name }) => name).join(', ')
+    if (isEdited)
       io.err(
-        `your local ${TEAM_FILE} differs from the one on branch ${branch}; runbook uses only the committed version\n`,
+        `your local ${TEAM_FILE} differs from the one on branch ${branch}; runbook uses only the committed version${additions && `, and the added schedules ${additions}`}\n`,
       )
     return {
-      ...parseTeamFile(committedText, `${branch}:${TEAM_FILE}`, io),
-      source: buildSettingsSourceFromCommit(hash, io.cwd),
+      ...settings,
+      source: { ...buildSettingsSourceFromCommit(hash, io.cwd), local: { folder, schedules } },
     }
   }
   if (localText === undefined) return undefined
   if (typeof localText !== 'string') throw new Quit('invalid', localText.message, localText.help)
-  return { ...parseTeamFile(localText, TEAM_FILE, io), source: { folder: `${hostname()}:${io.cwd}` } }
+  return { ...parseTeamFile(localText, TEAM_FILE, io), source: { folder } }
+}
+
+/**
+ * Lists the schedules that were added to the local team.yml. A schedule that the branch has deleted since the checkout
+ * left it does not count. Neither does an invalid local file, since the committed one is enough to work with.
+ */
+function listAddedSchedules(localText: string, hash: string, io: SettingsIo): readonly Schedule[] {
+  const readSchedules = (text: string | undefined, err: SettingsIo['err']): readonly Schedule[] => {
+    try {
+      return text === undefined ? [] : parseTeamFile(text, TEAM_FILE, { ...io, err }).schedules
+    } catch (error) {
+      if (!(error instanceof Quit)) throw error
+      err(`${error.message}\n`)
+      return []
+    }
+  }
+  const forkPoint =
+    tryGitCommand(io.cwd, ['merge-base', 'HEAD', hash])?.trim() ?? resolveCommit(io.cwd, 'HEAD') ?? hash
+  const committed = [hash, forkPoint].flatMap(commit =>
+    readSchedules(readCommittedFile(io.cwd, commit, TEAM_FILE), () => undefined),
+  )
+  return readSchedules(localText, io.err).filter(({ name }) => !committed.some(other => other.name === name))
 }
 
 /** Returns the latest commit of a Git branch, or undefined if the branch is missing or the folder is not a Git checkout. */
@@ -88,12 +118,12 @@ export function findBranchCommit(branch: string, folder: string): string | undef
   }
 }
 
-function buildSettingsSourceFromCommit(hash: string, folder: string): SettingsSource {
+function buildSettingsSourceFromCommit(hash: string, folder: string) {
   const atSeconds = Number(tryGitCommand(folder, ['log', '-1', '--no-show-signature', '--format=%ct', hash]))
   return {
     commit: { hash, atSeconds },
     // Order commits by Git ancestry, or by date if neither descends from the other (shallow clone, forced push).
-    isSameOrNewerThan: other =>
+    isSameOrNewerThan: (other: Commit) =>
       isAncestor(folder, other.hash, hash) ||
       (!isAncestor(folder, hash, other.hash) && atSeconds > other.atSeconds),
   }
@@ -122,7 +152,7 @@ function parseTeamFile(source: string, file: string, io: SettingsIo): Omit<TeamS
   }
   const { tell, link, metrics, schedules = {} } = root.value
   return {
-    ...(tell && { tell: 'length' in tell ? { command: tell } : tell }),
+    ...(tell && { tell }),
     ...(link !== undefined && { link }),
     ...(metrics !== undefined && { metrics }),
     schedules: Object.entries(schedules).map(([name, { at, ...tasks }]) => {

@@ -17,6 +17,12 @@ export async function createTables(database: Database): Promise<void> {
       sent_to text[] NOT NULL DEFAULT '{}',
       problem text
     );
+    CREATE TABLE IF NOT EXISTS runbook.shown_plans (
+      change text,
+      login text,
+      digest text NOT NULL,
+      PRIMARY KEY (change, login)
+    );
     CREATE INDEX IF NOT EXISTS notices_due ON runbook.notices (due_at) WHERE due_at IS NOT NULL`)
 }
 
@@ -33,9 +39,9 @@ export function isPermanentFailure(error: unknown): boolean {
 const getErrorCode = (error: unknown): string => (error as { readonly code?: string }).code ?? ''
 
 /** Runs a query, and returns no rows if its table is missing, as in databases created by older versions of runbook. */
-export async function readRowsIfTableExists(database: Database, query: string) {
+export async function readRowsIfTableExists(database: Database, query: string, values: unknown[] = []) {
   try {
-    return (await database.query(query)).rows
+    return (await database.query(query, values)).rows
   } catch (error) {
     if (isMissingTable(error)) return []
     throw error

@@ -54,8 +54,7 @@ export async function mergeSchedulesIntoDatabase(
 
 /**
  * Merges the schedules from one worker's team.yml into the list that all workers share. The schedules from the newest Git
- * commit win. An uncommitted team.yml never replaces committed schedules, and can remove only the schedules that it added
- * itself.
+ * commit win. Uncommitted schedules never replace committed ones, and end only through their own folder or a newer commit.
  */
 export function mergeTimetable(
   stored: Timetable,
@@ -63,38 +62,50 @@ export function mergeTimetable(
   source: SettingsSource,
   nowMs: number,
 ): { readonly timetable: Timetable; readonly remarks: readonly string[] } {
-  if (stored.commit !== undefined && !('commit' in source && source.isSameOrNewerThan(stored.commit))) {
-    const isSame =
-      offered.length === stored.schedules.length &&
-      offered.every(schedule => findIdenticalSchedule(stored, schedule))
-    const advice = 'commit' in source ? 'this checkout is older: update it with git pull' : 'commit it'
-    const remark = `the schedules of commit ${stored.commit.hash.slice(0, 12)} stay (${listNames(stored.schedules)}), not those of this ${TEAM_FILE}; ${advice}`
-    return { timetable: stored, remarks: isSame ? [] : [remark] }
-  }
-  const workerSchedules = offered.map(schedule => ({
+  const adopt = (schedule: Schedule): StoredSchedule => ({
     ...schedule,
-    sinceMs: findIdenticalSchedule(stored, schedule)?.sinceMs ?? nowMs,
-    ...('folder' in source && { folder: source.folder }),
-  }))
-  const others = stored.schedules.filter(({ name }) => !offered.some(schedule => schedule.name === name))
-  const foreignSchedules = 'folder' in source ? others.filter(({ folder }) => folder !== source.folder) : []
-  const removed = others.filter(schedule => !foreignSchedules.includes(schedule))
-  const logMessages: string[] = []
-  if (removed.length > 0)
-    logMessages.push(`schedules that ${TEAM_FILE} no longer has are ended: ${listNames(removed)}`)
-  if (foreignSchedules.length > 0)
-    logMessages.push(
-      `schedules of other workers stay, although this ${TEAM_FILE} lacks them: ${listNames(foreignSchedules)}; to end them, commit ${TEAM_FILE}`,
+    sinceMs: findIdenticalSchedule(stored.schedules, schedule)?.sinceMs ?? nowMs,
+  })
+  const decides =
+    'commit' in source && (stored.commit === undefined || source.isSameOrNewerThan(stored.commit))
+  const commit = decides ? source.commit : stored.commit
+  const storedCommitted = stored.schedules.filter(({ folder }) => stored.commit && folder === undefined)
+  const committed = decides ? offered.map(adopt) : storedCommitted
+  const local =
+    'commit' in source ? source.local : commit ? undefined : { folder: source.folder, schedules: offered }
+  const own = local?.schedules.map(schedule => ({ ...adopt(schedule), folder: local.folder })) ?? []
+  const foreign = stored.schedules.filter(
+    schedule =>
+      commit?.hash === stored.commit?.hash &&
+      !storedCommitted.includes(schedule) &&
+      (local === undefined || schedule.folder !== local.folder),
+  )
+  const schedules = [...committed, ...own, ...foreign].filter(
+    ({ name }, i, all) => all.findIndex(other => other.name === name) === i,
+  )
+  const removed = stored.schedules.filter(({ name }) => !schedules.some(other => other.name === name))
+  const staying = foreign.filter(schedule => schedules.includes(schedule))
+  const isSame =
+    offered.length === committed.length &&
+    offered.every(schedule => findIdenticalSchedule(committed, schedule))
+  const remarks: string[] = []
+  if (commit && !isSame) {
+    const advice = 'commit' in source ? 'this checkout is older: update it with git pull' : 'commit it'
+    remarks.push(
+      `the schedules of commit ${commit.hash.slice(0, 12)} stay (${listNames(committed)}), not those of this ${TEAM_FILE}; ${advice}`,
     )
-  const schedules = [...workerSchedules, ...foreignSchedules]
-  return {
-    timetable: { ...('commit' in source && { commit: source.commit }), schedules },
-    remarks: logMessages,
   }
+  if (removed.length > 0)
+    remarks.push(`schedules that ${TEAM_FILE} no longer has are ended: ${listNames(removed)}`)
+  if (staying.length > 0)
+    remarks.push(
+      `schedules of other workers stay, although this ${TEAM_FILE} lacks them: ${listNames(staying)}; to end them, commit ${TEAM_FILE}`,
+    )
+  return { timetable: { ...(commit && { commit }), schedules }, remarks }
 }
 
 function findIdenticalSchedule(
-  { schedules }: Timetable,
+  schedules: readonly StoredSchedule[],
   { name, at, does, file }: Schedule,
 ): StoredSchedule | undefined {
   return schedules.find(

@@ -126,6 +126,8 @@ export async function show(
         throw new Quit('usage', `${args.change} has no plan: ${describeChangeStage(change)}`)
       savePlanOrSnapshot(args.out, plan, io)
     }
+    if (change.stage === 'to approve' && change.digest !== undefined)
+      await client.recordShownPlan(change.id, localUserName(), change.digest)
     if (args.json) {
       io.out(`${JSON.stringify({ format: 'runbook.change/1', ...change, said })}\n`)
       return exits.ok

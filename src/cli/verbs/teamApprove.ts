@@ -38,7 +38,8 @@ export async function approve(args: ApproveArgs, io: Io): Promise<number> {
       throw new Quit('usage', `${args.change} waits for no approval: ${describeChangeStage(change)}`)
     const saved = readSavedPlan(change.plan)
     const by = args.as ?? localUserName()
-    await requirePlanSeen(change, saved, by, args.digest, io)
+    const shownDigest = await client.findShownPlan(change.id, localUserName())
+    await requirePlanSeen({ ...change, shownDigest }, saved, by, args.digest, io)
     const signature = signPlan(saved.digest, args.key ?? `${sshHome(io.env)}/.ssh/id_ed25519`, io)
     const { counts } = await client.find(args.change)
     await client.tell(args.change, { kind: 'approval', by, digest: saved.digest, signature })
@@ -58,10 +59,16 @@ export async function approve(args: ApproveArgs, io: Io): Promise<number> {
 
 /**
  * Prints a change request's current plan, and throws unless this is the plan that the approver means to sign. A new plan
- * may have replaced the one they read. In that case they must confirm at the prompt or pass the new plan's digest.
+ * may have replaced the one they read. In that case they must confirm at the prompt, pass the new plan's digest, or
+ * have seen the new plan with `team show` (`shownDigest`).
  */
 export async function requirePlanSeen(
-  { id, plans, approvals }: Pick<ChangeDetails, 'id' | 'plans' | 'approvals'>,
+  {
+    id,
+    plans,
+    approvals,
+    shownDigest,
+  }: Pick<ChangeDetails, 'id' | 'plans' | 'approvals'> & { readonly shownDigest?: string | undefined },
   current: SavedPlan,
   by: string,
   givenDigest: string | undefined,
@@ -84,11 +91,11 @@ export async function requirePlanSeen(
     if (/^\s*y(es)?\s*$/i.test(await io.question(`\nSign plan ${shortDigest} as ${by}? [y/N] `))) return
     throw new Quit('unanswered', 'the plan was not confirmed; nothing was signed')
   }
-  if (givenDigest === undefined && replacedPlan === undefined) return
+  if (givenDigest === undefined && (replacedPlan === undefined || shownDigest === current.digest)) return
   throw new Quit(
     'stale',
     givenDigest === undefined
-      ? `${id} has had more than one plan, and --digest does not say which one you have read; nothing was signed`
+      ? `${id} has had more than one plan, and neither --digest nor your last team show says that you have read this one; nothing was signed`
       : `the plan of ${id} is ${shortDigest}, not ${givenDigest}; nothing was signed`,
     `read the plan above, then: runbook team approve ${id} --digest ${shortDigest}`,
   )

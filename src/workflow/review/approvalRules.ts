@@ -24,7 +24,7 @@ export interface ApprovalRules {
   readonly approvals: {
     readonly [when in RuleName]?: { readonly count: number; readonly of: readonly string[] }
   }
-  /** True if the person who requested a change may also approve it. */
+  /** True if the person who requested a change may be its only approver. By default, only where a rule names nobody else. */
   readonly selfApproval?: boolean
 }
 

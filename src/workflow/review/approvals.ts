@@ -99,7 +99,9 @@ export function countApprovals(
       .filter((person, i, all) => !all.slice(0, i).some(other => isSamePerson(rules, other, person)))
     const tally = `  ${name}: ${people.length} of ${rule.count} (${rule.of.join(', ')})`
     if (people.length < rule.count) return [tally]
-    return rules.selfApproval !== true && people.every(isRequester)
+    // A rule that names only the requester could never be met otherwise.
+    const allowsSelfApproval = rules.selfApproval ?? rule.of.every(isRequester)
+    return !allowsSelfApproval && people.every(isRequester)
       ? [
           `${tally}, but ${people.join(', ')} asked for this change: somebody else must approve too, unless ${RULES_FILE} has selfApproval: true`,
         ]

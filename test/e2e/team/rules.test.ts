@@ -55,12 +55,29 @@ describe('the timetable', () => {
     const stored = mergeTimetable({ schedules: [] }, both, commit(2), 100).timetable
     for (const source of [commit(1), { folder: 'b' }]) {
       const { timetable, remarks } = mergeTimetable(stored, [schedule('drift')], source, 200)
-      expect(timetable).toBe(stored)
+      expect(timetable).toEqual(stored)
       expect(remarks.join()).toContain('stay (drift, backup)')
     }
     const newer = mergeTimetable(stored, [schedule('drift')], commit(3), 200)
     expect(newer.timetable.schedules).toEqual([{ ...schedule('drift'), sinceMs: 100 }])
     expect(newer.remarks.join()).toContain('are ended: backup')
+  })
+
+  it('keeps what a folder has added to the committed schedules, until that folder or a newer commit drops it', () => {
+    const offer = (stored: Timetable, atSeconds: number, folder: string, added: string[]) =>
+      mergeTimetable(
+        stored,
+        both,
+        { ...commit(atSeconds), local: { folder, schedules: added.map(schedule) } },
+        200,
+      ).timetable
+    const stored = offer({ schedules: [] }, 2, 'a', ['extra'])
+    expect(namesOf(offer(stored, 2, 'b', []))).toEqual(['drift', 'backup', 'extra'])
+    expect(namesOf(offer(stored, 1, 'b', ['more']))).toEqual(['drift', 'backup', 'more', 'extra'])
+    expect(namesOf(offer(stored, 3, 'a', ['extra']))).toEqual(['drift', 'backup', 'extra'])
+    expect(namesOf(offer(stored, 2, 'a', []))).toEqual(['drift', 'backup'])
+    expect(namesOf(offer(stored, 3, 'b', []))).toEqual(['drift', 'backup'])
+    expect(offer(stored, 1, 'b', ['drift']).schedules).toEqual(stored.schedules)
   })
 
   it('loses an uncommitted schedule only through the folder that defined it', () => {
@@ -83,6 +100,14 @@ describe('team approve', () => {
       })
     await requirePlanSeen(replaced, second, 'ann', second.digest.slice(0, 12), io)
     await requirePlanSeen({ ...replaced, plans: replaced.plans.slice(1) }, second, 'ann', undefined, io)
+  })
+
+  it('takes the plan that was last shown to this login for the one that a script has read', async () => {
+    const approve = (shownDigest: string, named?: string) =>
+      requirePlanSeen({ ...replaced, shownDigest }, second, 'ann', named, heard('/').io)
+    await approve(second.digest)
+    await expect(approve(first.digest)).rejects.toMatchObject({ exit: 'stale' })
+    await expect(approve(second.digest, first.digest)).rejects.toMatchObject({ exit: 'stale' })
   })
 
   it('shows a person what has changed, and then asks', async () => {
@@ -116,5 +141,20 @@ describe('team approve', () => {
     expect(unmet(['ann']).join()).toContain('ann asked for this change')
     expect(unmet(['ann', 'bob'])).toEqual([])
     expect(unmet(['ann'], true)).toEqual([])
+  })
+
+  it('counts the requester where a rule names nobody else, unless the rules forbid that', () => {
+    const people = { ann: 'ssh-ed25519 AAAA', root: 'ssh-ed25519 AAAA', bob: 'ssh-ed25519 BBBB' }
+    const unmet = (of: string[], more = {}) =>
+      countApprovals(
+        { people, approvals: { changes: { count: 1, of } }, ...more },
+        undefined,
+        first,
+        { cwd: '/' },
+        { reviewers: ['ann'], requesters: ['root'] },
+      ).unmet
+    expect([unmet(['ann']), unmet(['ann', 'root'])]).toEqual([[], []])
+    expect(unmet(['ann', 'bob'])).toHaveLength(1)
+    expect(unmet(['ann'], { selfApproval: false })).toHaveLength(1)
   })
 })

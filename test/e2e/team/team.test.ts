@@ -33,7 +33,10 @@ describe.skipIf(noServer !== undefined)('a team', () => {
   it('needs two people, and both anew when the plan moved', async () => {
     const here = await team(server.url, 2)
     try {
-      writeFileSync(join(here.folder, 'team.yml'), "team: 1\ntell: [sh, -c, 'echo $RUNBOOK_EVENT >> told']\n")
+      writeFileSync(
+        join(here.folder, 'team.yml'),
+        "team: 1\ntell: { command: [sh, -c, 'echo $RUNBOOK_EVENT >> told'] }\n",
+      )
       await here.staff(1)
       const id = await here.requests.ask('moved', { file: playbook, by: 'test' })
       const counted = async (counts: number) => {
@@ -61,6 +64,9 @@ describe.skipIf(noServer !== undefined)('a team', () => {
 
       const asAnn = ['approve', id, '--as', 'ann', '--key', here.key('ann')]
       expect(await here.ask(13, ...asAnn)).toContain(`--digest ${moved.digest?.slice(0, 12) ?? ''}`)
+
+      await here.ask(0, 'show', id)
+      await here.ask(0, ...asAnn)
 
       await here.ask(0, 'withdraw', id)
       await until('it is over', async () => (await here.requests.find(id)).stage === 'over')
