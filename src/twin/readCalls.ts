@@ -87,8 +87,10 @@ function parseCall(text: string): AgentCall {
   const role = (): CheckRole => parseCheckRole(word(0))
   const patterns = () => ({ holds: word(2), known: [word(3), word(4)] as const })
   switch (name) {
-    case 'rb_hello':
-      return { call: 'hello', nonce: word(0), env: Object.fromEntries(words.slice(1).map(splitAssignment)) }
+    case 'rb_hello': {
+      const { rb_guard: probeGuard, ...env } = Object.fromEntries(words.slice(1).map(splitAssignment))
+      return { call: 'hello', nonce: word(0), env, ...(probeGuard !== undefined && { probeGuard }) }
+    }
     case 'rb_probe':
     case 'rb_joint':
     case 'rb_fallback':

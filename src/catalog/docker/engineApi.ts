@@ -8,8 +8,11 @@ import { getProperty, parseJson } from '../os/text.ts'
  * directly. A shortcut prints what the CLI would have printed, so that one parser reads both outputs.
  */
 
-/** Shell code that exits unless `docker` talks to the standard socket. A wrapper script such as podman-docker may not. */
-export const REQUIRE_STANDARD_SOCKET = `[ -S /var/run/docker.sock ] && client=$(command -v docker) || exit 3
+/**
+ * Shell code that exits unless `docker` talks to the standard socket. A wrapper script such as podman-docker may not, and
+ * neither does any client while the engine is stopped (`STOPPED_ENGINE_GUARD`).
+ */
+export const REQUIRE_STANDARD_SOCKET = `[ -z "$DOCKER_HOST" ] && [ -S /var/run/docker.sock ] && client=$(command -v docker) || exit 3
 read -r first <"$client"
 case $first in '#!'*) exit 3 ;; esac`
 

@@ -3,6 +3,7 @@ import type { HostName, Json } from '../../plan/step.ts'
 import { isVersionAtLeast, coversVersion } from '../../plan/version.ts'
 import { isProgramMissing, getProperty, objectOrEmpty, parseJson, requireStringArg } from '../os/text.ts'
 import { versionShortcut, wakeOnContainerEvent } from './engineApi.ts'
+import { UNKNOWN_VERSION } from './localEngine.ts'
 import { inspectContainerViaApi, listContainersViaApi, inspectVolumeViaApi } from './shortcuts.ts'
 import { swarmFacts } from './swarmFacts.ts'
 
@@ -14,7 +15,7 @@ export type Engine = {
   /** Version of the Docker daemon, or of the docker CLI while the daemon is stopped. */
   readonly version: string
   readonly running: boolean
-  /** True if the installed Docker Engine has the requested version, or if no version was requested. */
+  /** True if the installed Docker Engine has the requested version, if no version was requested, or if only a start can tell. */
   readonly asWanted: boolean
 }
 
@@ -34,7 +35,10 @@ export const engineFact: Fact<Engine> = {
     const toEngine = (version: string, running: boolean): Engine => ({
       version,
       running,
-      asWanted: typeof wanted === 'string' ? coversVersion(wanted, version.replace(/[+~].*$/, '')) : true,
+      asWanted:
+        typeof wanted !== 'string' ||
+        version === UNKNOWN_VERSION ||
+        coversVersion(wanted, version.replace(/[+~].*$/, '')),
     })
     if (exit.code === 0 && typeof server === 'string' && server !== '') return toEngine(server, true)
     if (isDaemonUnreachable(exit) && typeof client === 'string' && client !== '')

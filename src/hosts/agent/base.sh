@@ -41,6 +41,11 @@
 # proxy, which would answer for itself and be shown passwords, and `hello` brings variables that
 # stand above those of the login.
 #
+# A question must not change the host by being asked, as one that makes systemd start a service
+# would. `hello` brings a guard for that: shell code that is run before the first question of a
+# message, and again after each effect of a batch. What it prints, usually nothing, is shell code
+# that is run before each question, in the shell of its script (`rb_shield`).
+#
 # All variables begin with `rb_`, which calls.ts refuses as the name of a command's own variable.
 
 LC_ALL=C PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
@@ -64,10 +69,10 @@ rb_mark() {
   printf '\001%s %s\n' "$rb_nonce" "$*" >&2
 }
 rb_hello() {
-  rb_nonce=$1 rb_uid=
+  rb_nonce=$1 rb_uid= rb_guard= rb_shield=
   shift
   # shellcheck disable=SC2163 # NAME=VALUE
-  for rb_one do export "$rb_one"; done
+  for rb_one do case $rb_one in rb_guard=*) rb_guard=${rb_one#*=} ;; *) export "$rb_one" ;; esac; done
   while [ -z "$rb_uid" ] && read -r rb_one rb_x rb_two rb_three; do
     if [ "$rb_one" = Uid: ]; then rb_uid=$rb_two; fi
   done </proc/$$/status
@@ -103,13 +108,29 @@ rb_limited() {
   if [ -n "$rb_timeout" ] && [ "$rb_seconds" != 0 ]; then exec "$rb_timeout" -k 2 "$rb_seconds" "$@"; fi
   rb_bare "$@"
 }
+rb_guards() {
+  [ -z "$rb_guard" ] || rb_shield=$(eval "$rb_guard" </dev/null 2>/dev/null)
+  rb_guarded=1
+}
+rb_shielded() {
+  if [ -z "$rb_shield" ]; then
+    rb_limited "$@"
+  elif [ "$1.$2" = sh.-c ]; then
+    rb_text=$3
+    shift 3
+    rb_limited sh -c "$rb_shield; $rb_text" "$@"
+  else
+    rb_limited sh -c "$rb_shield; \"\$@\"" sh "$@"
+  fi
+}
 rb_probe() {
-  rb_id=$1 rb_seconds=$2 rb_in=$3 rb_then=rb_limited
+  rb_id=$1 rb_seconds=$2 rb_in=$3 rb_then=rb_shielded
   shift 3
   rb_mark b "$rb_id"
+  if [ "$rb_id" = 0 ]; then rb_guards; fi
   if [ "$rb_in" != - ]; then
     printf %b "$rb_in" | (rb_env "$@")
-  elif [ "$1" = 0 ] && [ "$rb_seconds" != 0 ] && [ -n "$rb_timeout" ]; then
+  elif [ "$1$rb_shield" = 0 ] && [ "$rb_seconds" != 0 ] && [ -n "$rb_timeout" ]; then
     # Without variables to set, no copy of this shell is needed.
     shift
     "$rb_timeout" -k 2 "$rb_seconds" "$@" </dev/null

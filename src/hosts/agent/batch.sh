@@ -40,7 +40,7 @@ rb_stands() {
   rb_me="$$ ${21} $rb_boot" rb_current=$1now.$$ rb_look_err=$1err.$$ rb_look_out=$1out.$$
 }
 rb_batch() {
-  rb_go=halt rb_one=${1:+$1/}
+  rb_go=halt rb_guarded= rb_one=${1:+$1/}
   rb_stands "$rb_jobs/${rb_one:-.}" || set --
   for rb_one do
     shift
@@ -113,8 +113,9 @@ rb_judge() {
 }
 rb_glance() {
   case $rb_go.$1 in look.needs | look.goal | act.after) ;; *) return ;; esac
-  rb_role=$1 rb_seconds=$2 rb_holds=$3 rb_known=$4 rb_other=$5 rb_in=$6 rb_then=rb_limited
+  rb_role=$1 rb_seconds=$2 rb_holds=$3 rb_known=$4 rb_other=$5 rb_in=$6 rb_then=rb_shielded
   shift 6
+  [ -n "$rb_guarded" ] || rb_guards
   if [ "$rb_seconds" != 0 ]; then rb_flush; fi
   case $rb_in in
   -) rb_out=$(rb_env "$@" </dev/null 2>"$rb_look_err") ;;
@@ -270,7 +271,7 @@ rb_waits() {
 }
 rb_effect() {
   [ $rb_go = act ] && rb_begins || return
-  rb_dir=$rb_jobs/$1 rb_seconds=$2 rb_in=$3 rb_then=rb_bare rb_none= rb_wrote=
+  rb_dir=$rb_jobs/$1 rb_seconds=$2 rb_in=$3 rb_then=rb_bare rb_none= rb_wrote= rb_guarded=
   shift 3
   { rb_room && true >>"$rb_dir/out" && true >>"$rb_dir/err" && true >>"$rb_current"; } 2>/dev/null
   rb_won=$?

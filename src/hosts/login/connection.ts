@@ -218,7 +218,7 @@ function openClientShell(
         return
       }
       answerSudoPrompt({ ...host, user: route.user }, channel, sudoPassword).then(
-        () => resolve(openShell(channel, randomBytes(16).toString('hex'), options.env)),
+        () => resolve(openShell(channel, randomBytes(16).toString('hex'), options)),
         (cause: unknown) => {
           channel.destroy()
           reject(toError(cause))

@@ -169,7 +169,7 @@ async function openShellOnChannel(
   ended.catch(() => undefined)
   await Promise.race([answerSudoPrompt(host, channel, sudoPassword), ended])
   const firstOutput = new Promise(resolve => channel.once('data', resolve))
-  const opened = openShell(channel, randomBytes(16).toString('hex'), options.env)
+  const opened = openShell(channel, randomBytes(16).toString('hex'), options)
   await Promise.race([firstOutput, ended])
   channel.stderr.removeListener('data', collectStderr)
   return opened

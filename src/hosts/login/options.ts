@@ -1,11 +1,12 @@
 import type { Socket } from 'node:net'
 import type { Host, HostName } from '../../plan/step.ts'
+import type { ShellSetup } from '../protocol/calls.ts'
 import type { PinnedHostKeys } from './pins.ts'
 import type { ReadSshConfig } from './sshConfig.ts'
 
 export type UnsetSshField = 'user' | 'port'
 
-export interface SshOptions {
+export interface SshOptions extends ShellSetup {
   /** The SSH client: the built-in ssh2 library (default) or the system's `ssh` program. */
   readonly transport?: 'ssh2' | 'openssh'
   /** For tests: the path of the `ssh` program, and a configuration file that replaces the default files. */
@@ -27,8 +28,6 @@ export interface SshOptions {
   readonly config?: ReadSshConfig
   /** For each host, the SSH settings that are not set in the playbook and may be taken from the OpenSSH config. */
   readonly open?: { readonly [host: HostName]: readonly UnsetSshField[] }
-  /** Environment variables for all remote commands. These override the login environment. */
-  readonly env?: { readonly [name: string]: string }
   /** Resolves a secret reference such as `env:NAME`. Called only when a password is needed. */
   readonly secret: (reference: string) => string | Promise<string>
   /** Asks for the passphrase of an encrypted private key, once per file. */

@@ -5,14 +5,21 @@ import { isSingleExternalProgramCall } from './simpleCommand.ts'
 import { quote } from '../../plan/quote.ts'
 import type { CommandLine, ByteSource } from '../session.ts'
 
+/** What the call `hello` sets up in a new remote shell. */
+export interface ShellSetup {
+  /** Environment variables for all remote commands. These override the login environment. */
+  readonly env?: CommandLine['env']
+  /** Shell code that keeps read-only commands from starting a service on the host. Its contract is in `base.sh`. */
+  readonly probeGuard?: string
+}
+
 /**
  * A call to one of runbook's shell functions on a host, sent as the line `{ name arg arg; }`.
  * The braces ensure that the shell never runs a line that was cut off in transit.
  */
 export type AgentCall =
   | BatchCall
-  /** Initializes the remote shell. `env` overrides the login environment for all commands. */
-  | { readonly call: 'hello'; readonly nonce: string; readonly env?: CommandLine['env'] }
+  | ({ readonly call: 'hello'; readonly nonce: string } & ShellSetup)
   /**
    * Runs a read-only command on the host.
    * - 'probe': a single query
@@ -103,7 +110,11 @@ function shellFunctionName(call: AgentCall): string {
 function callArguments(call: AgentCall): (string | number)[] {
   switch (call.call) {
     case 'hello':
-      return [call.nonce, ...Object.entries(call.env ?? {}).map(([name, value]) => `${name}=${value}`)]
+      return [
+        call.nonce,
+        ...Object.entries(call.env ?? {}).map(([name, value]) => `${name}=${value}`),
+        ...(call.probeGuard === undefined ? [] : [`rb_guard=${call.probeGuard}`]),
+      ]
     case 'more':
       return [call.text]
     case 'probe':

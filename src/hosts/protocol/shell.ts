@@ -1,8 +1,8 @@
 import type { Duplex, Readable } from 'node:stream'
 import { BASE_SCRIPT, ON_DEMAND_SCRIPTS } from '../agent/scripts.ts'
 import { type ScannedPiece, createMarkerScanner } from './scan.ts'
-import type { CommandLine, ByteSource } from '../session.ts'
-import { type AgentCall, encodeCall } from './calls.ts'
+import type { ByteSource } from '../session.ts'
+import { type AgentCall, encodeCall, type ShellSetup } from './calls.ts'
 import { toError } from '../errors.ts'
 
 /** The part of an ssh2 channel that the shell protocol uses. */
@@ -84,7 +84,11 @@ const FIRST_WRITE_CHARS = 4096
  * Wraps an SSH channel to a remote `sh`. Several messages may be in flight, and are answered in order.
  * Nothing may be sent while a file upload (`take`) is pending, because the upload reads raw bytes from the channel.
  */
-export function openShell(channel: ShellChannel, nonce: string, env: CommandLine['env'] = {}): Shell {
+export function openShell(
+  channel: ShellChannel,
+  nonce: string,
+  { env = {}, probeGuard }: ShellSetup = {},
+): Shell {
   const pendingMessages: PendingMessage[] = []
   const currentMessage = (stream: Stream): PendingMessage | undefined =>
     pendingMessages.find(({ missing }) => missing[stream].size > 0)
@@ -151,7 +155,7 @@ export function openShell(channel: ShellChannel, nonce: string, env: CommandLine
   channel.on('close', end)
   channel.on('error', end)
   channel.stderr.on('error', end)
-  channel.write(BASE_SCRIPT + encodeCall({ call: 'hello', nonce, env }))
+  channel.write(BASE_SCRIPT + encodeCall({ call: 'hello', nonce, env, ...(probeGuard && { probeGuard }) }))
 
   const sendMessage = async (
     calls: readonly AgentCall[],

@@ -1,4 +1,4 @@
-import { LOCAL_ENGINE_ENV } from '../../catalog/docker/localEngine.ts'
+import { LOCAL_ENGINE_ENV, STOPPED_ENGINE_GUARD } from '../../catalog/docker/localEngine.ts'
 import type { SshOptions } from '../../hosts/login/options.ts'
 import { createSshConfigReader } from '../../hosts/login/sshConfig.ts'
 import type { Plan } from '../../plan/step.ts'
@@ -14,7 +14,13 @@ export function buildSshOptions(
   io: Pick<Io, 'detour' | 'interactive' | 'env'> & Partial<Pick<Io, 'err'>>,
 ): SshOptions {
   const { passphrase: reference, transport = 'ssh2', pins: pinnedHostKeys, ...spec } = ssh
-  const common = { ...spec, env: LOCAL_ENGINE_ENV, host: (name: string) => hosts[name], secret }
+  const common = {
+    ...spec,
+    env: LOCAL_ENGINE_ENV,
+    probeGuard: STOPPED_ENGINE_GUARD,
+    host: (name: string) => hosts[name],
+    secret,
+  }
   if (io.detour !== undefined) return { ...common, knownHostsFiles: [], ...io.detour.options }
   return {
     ...common,

@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { Duplex } from 'node:stream'
+import type { ShellSetup } from '../../../src/hosts/protocol/calls.ts'
 import type { HostLink } from '../../../src/hosts/protocol/link.ts'
 import { createShellPool } from '../../../src/hosts/protocol/pool.ts'
 import { openShell, type Shell, type ShellChannel } from '../../../src/hosts/protocol/shell.ts'
@@ -35,6 +36,7 @@ function spawnShell(command: readonly string[]): {
 /** A link whose shells are processes of this machine. `lose()` cuts all of them, as a dead connection does. */
 export function localLink(
   command: readonly string[],
+  setup: ShellSetup = {},
 ): HostLink & { lose(): void; readonly pids: () => number[] } {
   const open = new Set<ShellChannel>()
   const children: ChildProcess[] = []
@@ -42,7 +44,7 @@ export function localLink(
     const { channel, child } = spawnShell(command)
     open.add(channel)
     children.push(child)
-    return Promise.resolve(openShell(channel, '00112233445566778899aabbccddeeff'))
+    return Promise.resolve(openShell(channel, '00112233445566778899aabbccddeeff', setup))
   }
   const pool = createShellPool(shell)
   const lose = (): void => {
