@@ -185,6 +185,54 @@ dpkg-deb -Znone -b /tmp/package update.deb >/dev/null && touch /run/reboot-requi
     },
   )
 
+  const ROLLBACK_CASES = {
+    ufw: {
+      host: 'w1',
+      prepare: `ufw --force reset && ufw limit 22/tcp && ufw allow 7201/tcp comment 'the web' && ufw deny log 7202/tcp && ufw reject 7200:7209/tcp && ufw --force enable`,
+      list: 'ufw status numbered',
+      onlySsh: 'ufw allow 22/tcp',
+    },
+    firewalld: {
+      host: 'w2',
+      prepare: `rm -f /etc/firewalld/zones/* && systemctl restart firewalld && firewall-cmd --permanent --remove-service=ssh && firewall-cmd --permanent --add-rich-rule='rule service name=ssh accept limit value=30/m' && firewall-cmd --permanent --add-port=7211/tcp && firewall-cmd --reload && firewall-cmd --add-port=7201/tcp && firewall-cmd --permanent --add-port=7202/tcp`,
+      list: 'for scope in "" --permanent; do firewall-cmd $scope --list-all | xargs -n 1 | sort; done',
+      onlySsh: `firewall-cmd --add-port=22/tcp && firewall-cmd --remove-rich-rule='rule service name=ssh accept limit value=30/m'`,
+    },
+    nftables: {
+      host: 'lb1',
+      prepare: `printf '${NFTABLES.replace('22 accept', '22 limit rate 30/minute accept')}\n' >/etc/nftables.conf && systemctl restart nftables`,
+      list: 'nft list ruleset | grep -v counter; cat /etc/nftables.conf',
+      onlySsh: `nft 'flush chain inet filter input; add rule inet filter input ct state established accept; add rule inet filter input tcp dport 22 accept comment "runbook 22/tcp"'`,
+    },
+  }
+  test.each(Object.entries(ROLLBACK_CASES))(
+    'firewall: %s keeps a rate limit and a way in for SSH, and a rollback restores its rules',
+    async (backend, { host, prepare, list, onlySsh }) => {
+      await on(host, `apt-get install -qy --no-install-recommends ${backend} && ${prepare}`)
+      const before = await on(host, list)
+      const countSshRules = (rules: string): number => rules.match(/\b22\b/g)?.length ?? 0
+      const opening = { ports: [22, 7201, 7202, '7210-7219'] }
+      for (const firewall of [
+        opening,
+        ...(backend === 'nftables' ? [] : [{ ports: [7201], state: 'absent' }]),
+      ]) {
+        await on(host, backend === 'ufw' ? 'ufw reload' : 'true')
+        await placeSteps(host, { firewall })
+        await site.done('apply', site.file, '--yes')
+        const after = await on(host, list)
+        expect(after).not.toBe(before)
+        expect(countSshRules(after)).toBe(countSshRules(before))
+        await site.done('rollback', '--yes')
+        expect(await on(host, list)).toBe(before)
+      }
+      await on(host, onlySsh)
+      await placeSteps(host, { firewall: { ports: [22], state: 'absent' } })
+      await expect(site.done('apply', site.file, '--yes')).rejects.toThrow(
+        /only its rule for 22\/tcp lets SSH in/,
+      )
+    },
+  )
+
   test('git: a branch is planned before git is installed, and later plans name both commits', async () => {
     const commit = `git -c user.name=a -c user.email=a -C /srv/origin commit -qm change --allow-empty && git -C /srv/origin rev-parse --short=12 HEAD`
     const first = await on(

@@ -7,7 +7,7 @@ import type { HostContext, StepDraft, StepKind } from '../stepKind.ts'
 import { invalidKeys, invalidValue, StepError, type KeyPath } from '../errors.ts'
 import type { ExpandedEntry } from '../expand.ts'
 import { stepFinding } from '../pages.ts'
-import { CHECK_SCRIPT, RESTORE_SCRIPT, SET_SCRIPT } from './firewallScript.ts'
+import { buildRestoreScript, buildSetScript, CHECK_SCRIPT } from './firewallScript.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
 import { buildRollbackFromUndoRecord, nameUndoRecord } from './undoRecord.ts'
 import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
@@ -18,15 +18,19 @@ const SET_SCRIPT_NAME = 'runbook-step-firewall-set'
 type FirewallState = {
   readonly backend: string
   readonly active: boolean
+  /** True if the step's rule exists, even if only live or only saved. */
   readonly rule: boolean
-  /** True if the rule exists. Also true if the host has no firewall and the step does not require a specific one. */
+  /**
+   * True if the rule is live and saved, or another rule for the same port, such as a rate limit, opens it. Also true if the host
+   * has no firewall and the step does not require a specific one.
+   */
   readonly open: boolean
 }
 
 export const firewallFact: Fact<FirewallState> = {
   name: 'step.firewall',
   about:
-    "The host's firewall, and whether it has a rule that allows args {port, from?, backend?}: {backend, active, rule, open}. `open` is also true on a host without a firewall.",
+    "The host's firewall, and whether it has a rule that allows args {port, from?, backend?}: {backend, active, rule, open}. `open` is also true under a rate limit for that port, and on a host without a firewall.",
   scope: 'host',
   probe: args => ({
     argv: [
@@ -35,10 +39,15 @@ export const firewallFact: Fact<FirewallState> = {
     ],
   }),
   parse({ code, stdout }, args) {
-    const [, backend, active, rule] = /^(\w+) (yes|no) (yes|no)\n$/.exec(stdout) ?? []
+    const [, backend, active, rule] = /^(\w+) (yes|no) (yes|no|half|other)\n$/.exec(stdout) ?? []
     if (code !== 0 || backend === undefined) return undefined
     const isUnfiltered = backend === 'none' && getProperty(args, 'backend') === undefined
-    return { backend, active: active === 'yes', rule: rule === 'yes', open: rule === 'yes' || isUnfiltered }
+    return {
+      backend,
+      active: active === 'yes',
+      rule: rule === 'yes' || rule === 'half',
+      open: rule === 'yes' || rule === 'other' || isUnfiltered,
+    }
   },
 }
 
@@ -61,7 +70,8 @@ function draftFirewallStep(spec: FirewallSpec, context: HostContext, keyPath: Ke
       ? undefined
       : parseNetwork(read.text(spec.from, [...keyPath, 'from']), [...keyPath, 'from'])
   const isOpening = spec.state === 'open'
-  if (enable) requireSafeEnable(spec, ranges, read.scope.host.port, [...keyPath, 'enable'])
+  const sshPort = read.scope.host.port
+  if (enable) requireSafeEnable(spec, ranges, sshPort, [...keyPath, 'enable'])
   const ports = [...new Set(ranges.map(formatPortRange))]
   const scriptArgs = [backend ?? '', from ?? '', isOpening ? 'add' : 'remove', enable ? 'yes' : 'no']
   const undoRecord = nameUndoRecord(slug, 'firewall', [...scriptArgs, ...ports])
@@ -72,8 +82,8 @@ function draftFirewallStep(spec: FirewallSpec, context: HostContext, keyPath: Ke
       args: { port, ...(from !== undefined && { from }), ...(backend !== undefined && { backend }) },
       is: isOpening ? { open: true, ...(enable && { active: true }) } : { rule: false },
     })),
-    run: [scriptOp(SET_SCRIPT, SET_SCRIPT_NAME, [...scriptArgs, undoRecord, ...ports], 300)],
-    undo: buildRollbackFromUndoRecord(host, undoRecord, RESTORE_SCRIPT, [
+    run: [scriptOp(buildSetScript(sshPort), SET_SCRIPT_NAME, [...scriptArgs, undoRecord, ...ports], 300)],
+    undo: buildRollbackFromUndoRecord(host, undoRecord, buildRestoreScript(sshPort), [
       from ?? '',
       isOpening ? 'remove' : 'add',
     ]),
@@ -183,8 +193,8 @@ const simulateFirewall: CommandSimulator = (line, host, simulation) => {
 
 export const firewallKind: StepKind<FirewallSpec> = {
   title: 'Open ports in the firewall',
-  does: "Opens or closes ports in the host's active firewall (ufw, firewalld or nftables). The rules apply at once and survive a reboot. The key `enable` also switches ufw or firewalld on. `runbook rollback` reverts only the rules that this step changed.",
-  care: 'On a host without a firewall the step has nothing to do (RB0923). Other rules stay, so `state: absent` does not close a port that another rule allows. Ports that Docker publishes bypass these rules. With nftables, the rule is appended to the configuration file, and goes first in a chain that rejects everything else.',
+  does: "Opens or closes ports in the host's active firewall (ufw, firewalld or nftables). The rules apply at once and survive a reboot. The key `enable` also switches ufw or firewalld on. A port that a rate limit opens, such as ufw's `limit`, keeps that rule. ufw's `deny` or `reject` for the very same port is replaced. `runbook rollback` puts back the rules that this step changed, and no others.",
+  care: 'On a host without a firewall the step has nothing to do (RB0923). Other rules stay, so `state: absent` does not close a port that another rule allows. The step and its rollback fail rather than remove the last rule that lets SSH through an active firewall. Ports that Docker publishes bypass these rules. With nftables, the rule is appended to the configuration file, and goes first in a chain that rejects everything else.',
   facts: [firewallFact],
   draft: draftFirewallStep,
   touches: ({ goal }) => ({

@@ -1,3 +1,4 @@
+import { BACKEND_FUNCTIONS } from './firewallBackends.ts'
 import { UNDO_RECORD_FUNCTIONS } from './undoRecord.ts'
 
 /** Shell code that detects the host's firewall: `$backend` is the active one, else an installed one, else `none`. */
@@ -17,110 +18,96 @@ if [ $active = no ]; then
   found=none
   for candidate in \${backend:-firewalld ufw}; do if is_installed "$candidate"; then found=$candidate; fi; done
   backend=$found
+elif [ "$backend" = firewalld ]; then
+  device=$(awk '$2 == "00000000" { print $1; exit }' /proc/net/route)
+  zone=$(firewall-cmd --get-zone-of-interface="\${device:-lo}" 2>/dev/null) || zone=$(firewall-cmd --get-default-zone) || exit 3
 fi`
 
-/** Shell function that tests, adds or removes a ufw rule. `ufw show added` also works while ufw is inactive. */
-const UFW = `ufw_rule() {
-  rule=$(echo "$2" | tr - :)
-  [ -z "$from" ] || rule="from $from to any port \${rule%/*} proto \${rule#*/}"
-  # shellcheck disable=SC2086 # the rule is several words
-  case $1 in
-  has) added=$(ufw show added) || exit 3; echo "$added" | sed "s/ comment '.*//" | grep -qxF "ufw allow $rule" ;;
-  add) ufw allow $rule ;;
-  remove) ufw delete allow $rule ;;
-  esac
-}`
-
-/** Shell function that tests, adds or removes a firewalld rule, live and permanently. It uses the default route's zone. */
-const FIREWALLD = `firewalld_rule() {
-  case $from in
-  '') option=port=$2 ;;
-  *) case $from in *:*) family=ipv6 ;; *) family=ipv4 ;; esac
-    option="rich-rule=rule family=\\"$family\\" source address=\\"$from\\" port port=\\"\${2%/*}\\" protocol=\\"\${2#*/}\\" accept" ;;
-  esac
-  case $1 in has) option=--query-$option ;; *) option=--$1-$option ;; esac
-  if [ $active = no ]; then firewall-offline-cmd -q "$option"
-  else
-    device=$(awk '$2 == "00000000" { print $1; exit }' /proc/net/route)
-    zone=$(firewall-cmd --get-zone-of-interface="\${device:-lo}" 2>/dev/null) || zone=$(firewall-cmd --get-default-zone) || exit 3
-    firewall-cmd -q --zone="$zone" "$option" && firewall-cmd -q --permanent --zone="$zone" "$option"
-  fi
-  code=$?
-  [ $code -le 1 ] || { echo "firewalld refuses $option with exit code $code" >&2; exit 3; }
-  return $code
-}`
-
 /**
- * Shell function that tests, adds or removes an nftables rule, both live and in the configuration file.
- * The rule goes into every input chain of that file, because any one chain could otherwise drop the packet.
- * Tables of other programs, such as fail2ban, are left alone.
+ * Shell functions that keep a way in for SSH. Its ports are `$ssh_port`, which runbook connects to, and those where sshd listens.
+ * - `admits_ssh PORT…` succeeds if a rule other than those for the given ports lets somebody reach SSH.
+ * - `require_way_in PORT…` exits if the rules for these ports are the last that let SSH through an active firewall.
  */
-const NFTABLES = `nftables_rule() {
-  config=/etc/nftables.conf
-  [ -e $config ] || config=/etc/sysconfig/nftables.conf
-  comment="comment \\"runbook $2\${from:+ from $from}\\""
-  case $from in '') source='' other='' ;; *:*) source="ip6 saddr $from " other=ip ;; *) source="ip saddr $from " other=ip6 ;; esac
-  chains=$(nft list chains) || exit 3
-  chains=$(echo "$chains" | awk -v other="$other" '$1 == "table" { family = $2; table = $3 } $1 == "chain" { chain = $2 }
-    /type filter hook input/ && family != other && family ~ /^(ip|ip6|inet)$/ { print family ":" table ":" chain }')
-  count=0
-  for chain in $chains; do
-    chain=$(echo "$chain" | tr : ' ')
-    table=\${chain% *}
-    grep -rqsE "table +(\${table% *} +)?\${table#* }( |\\{|$)" $config /etc/nftables /etc/nftables.d || continue
-    count=$((count + 1))
-    rules=$(nft -a "list chain $chain") || exit 3
-    handle=$(echo "$rules" | grep -F "$comment" | sed -n '1s/.*# handle //p')
-    rule="rule $chain $source\${2#*/} dport \${2%/*} accept $comment"
-    case $1 in
-    has) [ -n "$handle" ] && grep -qF "$rule" $config || return 1 ;;
-    add)
-      verb=add
-      if echo "$rules" | grep -qE '^\\s*(counter packets [0-9]+ bytes [0-9]+ )?(log .*)?(drop|reject)'; then verb=insert; fi
-      [ -n "$handle" ] || nft "$verb $rule" || return
-      [ -z "$(tail -c 1 $config)" ] || echo >>$config
-      grep -qF "$rule" $config || echo "$verb $rule" >>$config || return ;;
-    remove)
-      [ -z "$handle" ] || nft "delete rule $chain handle $handle" || return
-      sed -i --follow-symlinks "\\\\| $rule\\$|d" $config || return ;;
-    esac
+const SSH_FUNCTIONS = `list_ssh_ports() {
+  echo "$ssh_port"
+  ss -ltnp 2>/dev/null | awk '/"sshd"/ && $4 !~ /^(127[.]|.?::1)/ { sub(/.*:/, "", $4); print $4 }'
+}
+admits_ssh() {
+  verdicts=$("\${backend}_verdicts" "$@")
+  for ssh in $(list_ssh_ports); do
+    case $(printf '%s\\n' "$verdicts" | grep . | select_rules "$ssh" broad) in allow*) return ;; esac
   done
-  [ $count != 0 ] && return
-  [ "$1" = has ] || echo "$config has no loaded chain with 'hook input' to add the rule to" >&2
   return 1
+}
+require_way_in() {
+  [ $active = yes ] && [ $# != 0 ] || return 0
+  for ssh in $(list_ssh_ports); do
+    last=$(printf '%s\\n' "$@" | select_rules "$ssh")
+    [ -z "$last" ] || break
+  done
+  [ -z "$last" ] || admits_ssh "$@" || {
+    echo "nothing was changed: $backend is active, and only its rule for $last lets SSH in. Add another rule for SSH first, or turn $backend off" >&2
+    exit 1
+  }
 }`
 
-const FUNCTIONS = [DETECT_BACKEND, UFW, FIREWALLD, NFTABLES].join('\n')
+const FUNCTIONS = [DETECT_BACKEND, BACKEND_FUNCTIONS].join('\n')
 
-/** Prints the name of the host's firewall, whether it is active, and whether it has a rule for the port in $3. */
+/** Prints the name of the host's firewall, whether it is active, and the state of its rule for the port in $3. */
 export const CHECK_SCRIPT = `backend=$1 from=$2
 ${FUNCTIONS}
-if [ "$backend" != none ] && "\${backend}_rule" has "$3"; then echo "$backend $active yes"; else echo "$backend $active no"; fi`
+state=no
+[ "$backend" = none ] || state=$("\${backend}_state" "$3") || exit
+echo "$backend $active $state"`
 
-/** Adds or removes firewall rules, records them for a rollback, and then enables the firewall if asked to. */
-export const SET_SCRIPT = `backend=$1 from=$2 change=$3 enable=$4 wanted=$1
+/** Builds the script that adds or removes rules, records them for a rollback, and then enables the firewall if asked to. */
+export const buildSetScript = (
+  sshPort: number,
+): string => `backend=$1 from=$2 change=$3 enable=$4 wanted=$1 ssh_port=${sshPort}
 ${UNDO_RECORD_FUNCTIONS}
 ${FUNCTIONS}
+${SSH_FUNCTIONS}
 if [ "$backend" = none ]; then echo "\${wanted:-ufw or firewalld} is not on this host: install it in an earlier step" >&2; exit 1; fi
-begin_note "$5" && echo "$backend" >"$note/backend" || exit
+record=$5 undoable=''
 shift 5
 for port; do
-  if "\${backend}_rule" has "$port"; then [ "$change" = remove ] || continue; else [ "$change" = add ] || continue; fi
-  echo "$port" >>"$note/ports" && "\${backend}_rule" "$change" "$port" || exit
+  shift
+  state=$("\${backend}_state" "$port") || exit
+  case $change.$state in add.half) ;; add.no | remove.yes | remove.half) undoable="$undoable $port" ;; *) continue ;; esac
+  set -- "$@" "$port"
 done
+[ "$change" = add ] || require_way_in "$@"
+begin_note "$record" && echo "$backend" >"$note/backend" && echo "$undoable" >>"$note/ports" || exit
+if [ ! -e "$note/before" ]; then
+  [ $active = no ] || : >"$note/active"
+  "\${backend}_list" >"$note/new" && mv "$note/new" "$note/before" || exit
+fi
+rm -f "$note/after"
+failed=''
+for port; do "\${backend}_change" "$change" "$port" || { failed=yes; break; }; done
+"\${backend}_list" >"$note/new" && mv "$note/new" "$note/after" && [ -z "$failed" ] || exit
 if [ "$enable" = yes ] && [ $active = no ]; then
+  admits_ssh || { echo "$backend was not turned on: an earlier rule denies SSH on port $ssh_port. Delete that rule" >&2; exit 1; }
   : >"$note/enabled"
   if [ "$backend" = ufw ]; then ufw --force enable; else systemctl enable --now firewalld; fi || exit
 fi
 end_note`
 
 /**
- * Shell script that rolls back firewall rules. If the step turned the firewall on, the script turns it off first.
- * Removing the rules from an active firewall could block SSH.
+ * Builds the script that rolls back firewall rules. If the step turned the firewall on, the script turns it off first.
+ * SSH got in before the step, so it is at risk only if the firewall or its rules have changed since.
  */
-export const RESTORE_SCRIPT = `backend=$(cat "$note/backend") from=$1 || exit
+export const buildRestoreScript = (
+  sshPort: number,
+): string => `backend=$(cat "$note/backend") from=$1 ssh_port=${sshPort} || exit
 if [ -e "$note/enabled" ]; then
   if [ "$backend" = ufw ]; then ufw disable; else systemctl disable --now firewalld; fi || exit
 fi
 ${FUNCTIONS}
-[ ! -e "$note/ports" ] || while read -r port; do "\${backend}_rule" "$2" "$port" </dev/null || exit; done <"$note/ports"`
+${SSH_FUNCTIONS}
+if [ -e "$note/before" ]; then
+  "\${backend}_list" >"$note/now" && { [ -e "$note/after" ] || cp "$note/now" "$note/after"; } || exit
+  # shellcheck disable=SC2046 # each port is a word of its own
+  if [ "$2" = remove ] && ! { [ -e "$note/active" ] && cmp -s "$note/now" "$note/after"; }; then require_way_in $(cat "$note/ports"); fi
+  "\${backend}_undo" "$2" || exit
+fi`
