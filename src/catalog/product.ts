@@ -4,6 +4,7 @@ import type { KindPage } from '../plan/kind.ts'
 import type { Check, FactRef, ChangeHandler, Json, Quorum, Step, StepId } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import type { CommandModel } from '../twin/simulation.ts'
+import type { Member } from './member.ts'
 
 /** The input for building a product's steps: the resolved playbook, and the facts read from the hosts. */
 export interface Context {
@@ -55,6 +56,8 @@ export interface Product {
   quorums(topology: Topology, facts: Facts): readonly Quorum[]
   /** Returns groups of redundant members that need no majority, such as load balancers. Drills check that all of them are up. */
   readonly listRedundantGroups?: (topology: Topology) => readonly Quorum[]
+  /** Lists what the product runs on each host, and the units and packages that it lives on. */
+  readonly listMembers?: (topology: Topology, facts: Facts) => readonly Member[]
   /** Checks that pass when the product is healthy. */
   healthy(topology: Topology): readonly Check[]
   status(topology: Topology, facts: Facts): readonly StatusRow[]

@@ -21,6 +21,7 @@ import { upstreamPages } from './registry/mirror.ts'
 import { registryRulePages, checkRegistrySpec } from './registry/rules.ts'
 import { registryFindingPages } from './registry/findings.ts'
 import { playbookStepPages } from '../steps/pages.ts'
+import { outagePages } from '../steps/placing/outages.ts'
 import { storageFindingPages } from './storage/findings.ts'
 import { storageRulePages, listStorageRuleFindings } from './storage/rules.ts'
 import { swarmFindingPages } from './swarm/findings.ts'
@@ -94,6 +95,7 @@ const hostFindingPages = [
   withoutPages,
   recoverPages,
   majorityPages,
+  outagePages,
   backupRequiredPages,
   supportPages,
 ].flat()

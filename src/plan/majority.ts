@@ -15,8 +15,8 @@ export const majorityPages: readonly RulePage[] = [
     severity: 'error',
     title: 'A step would make the cluster lose its quorum',
     acceptable: true,
-    why: 'One cluster member is already down, and this step would take down another. The cluster would lose its quorum and stop serving, and writes in progress could be lost. A healthy cluster of only one or two members always loses its quorum when a member stops, so for such a cluster runbook only shows the risk.',
-    fix: 'Bring the member back first. If that is impossible, accept this finding with your reason (`accept: [{code: RB0868, reason: …}]`). The step then runs alone, and the plan, the journal and the report give the reason.',
+    why: 'One cluster member is already down, or an earlier step stops it, and this step would take down another. The cluster would lose its quorum and stop serving, and writes in progress could be lost. A healthy cluster of only one or two members always loses its quorum when a member stops, so for such a cluster runbook only shows the risk.',
+    fix: 'Bring the member back first: after a step that stops it, by a step that starts it again. If that is impossible, accept this finding with your reason (`accept: [{code: RB0868, reason: …}]`). The step then runs alone, and the plan, the journal and the report give the reason.',
   },
 ]
 
@@ -66,10 +66,11 @@ export function findQuorumBreakingSteps(
   const forecastByStep = new Map(forecastPlan(plan, facts).map(forecast => [forecast.step, forecast.will]))
   const expectedFacts = new Map(facts)
   return plan.steps.flatMap(step => {
-    const isGoalMet = step.goal.length > 0 && step.goal.every(check => checkHolds(check, expectedFacts))
-    if (forecastByStep.get(step.id) === 'hold' || isGoalMet) return []
-    const brokenQuorums = findBrokenQuorums(step, [], plan.quorums, expectedFacts)
-    updateFactsAsIfChecksPass(expectedFacts, step.goal)
+    const { id, goal, leaves = [], afterwards = [] } = step
+    if (forecastByStep.get(id) === 'hold') return []
+    const isGoalMet = goal.length > 0 && goal.every(check => checkHolds(check, expectedFacts))
+    const brokenQuorums = isGoalMet ? [] : findBrokenQuorums(step, [], plan.quorums, expectedFacts)
+    updateFactsAsIfChecksPass(expectedFacts, [...goal, ...(isGoalMet ? [] : leaves), ...afterwards])
     return brokenQuorums.length === 0 ? [] : [{ step: step.id, groups: brokenQuorums }]
   })
 }

@@ -58,7 +58,7 @@ export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] 
     }
     const lowest = will === 'hold' ? margins : countMargins(factsAfterChecksPass(expectedFacts, step.during))
     if (will !== 'hold') {
-      updateFactsAsIfChecksPass(expectedFacts, step.goal)
+      updateFactsAsIfChecksPass(expectedFacts, [...step.goal, ...(step.afterwards ?? [])])
       triggerTracker.add(step, will, expectedFacts)
       margins = countMargins(expectedFacts)
     }

@@ -236,6 +236,8 @@ export interface Step extends Change {
   readonly needs: readonly StepId[]
   readonly requires: readonly Precondition[]
   readonly during: readonly Check[]
+  /** What the quorums see from this step on, although its goal does not say so. A stopped member, for example, answers no query. */
+  readonly afterwards?: readonly Check[]
   readonly risk: Risk
   /** True if runbook rated the step irreversible because it deletes data, although the playbook does not say so. */
   readonly inferredRisk?: true

@@ -15,7 +15,7 @@ import { VALIDATE_SCRIPT_NAME } from './kinds/validatedWrite.ts'
 type LabelledCommands = ReturnType<StepDescriber['playbookCommands']>
 
 export function listPlaybookStepCommands(step: Step): LabelledCommands {
-  const commands = step.run.flatMap(op => ('exec' in op ? [op.exec] : []))
+  const commands = listOpsBeforeRejoin(step).flatMap(op => ('exec' in op ? [op.exec] : []))
   const goalCommands = step.goal.flatMap(({ fact, args }) =>
     fact === commandFact.name && isObject(args) ? [{ argv: args['argv'] as readonly string[] }] : [],
   )
@@ -24,6 +24,12 @@ export function listPlaybookStepCommands(step: Step): LabelledCommands {
     ...listUserWrittenCommands(step, commands).map(command => ({ label: '$', command })),
     ...goalCommands.map(command => ({ label: 'checked by', command })),
   ]
+}
+
+/** A `command` step waits only for members of a group. What follows the wait after its command brings those back. */
+function listOpsBeforeRejoin({ kind, run }: Step): Step['run'] {
+  const end = kind === 'step.command' ? run.findIndex((op, i) => i > 0 && 'await' in op) : -1
+  return end < 0 ? run : run.slice(0, end)
 }
 
 /**

@@ -2,7 +2,7 @@ import { groupByKey } from '../plan/collections.ts'
 import { getOrCompute } from '../plan/cached.ts'
 import { lookUpAnswer, type Fact, type Facts } from '../plan/fact.ts'
 import type { Finding } from '../plan/finding.ts'
-import type { Check, FactRef, HostName, Json, Step } from '../plan/step.ts'
+import type { Check, FactRef, HostName, Json, Step, StepId } from '../plan/step.ts'
 import type { ActionSpec, StepSpec } from '../playbook/steps.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { machineQuery } from '../catalog/os/facts.ts'
@@ -25,6 +25,7 @@ import { isLocationInSelectedSteps, splitIntoSelectedAndOtherSteps } from './pla
 import { FailedFactError, MissingValueError, StepError, UndecidedError, type KeyPath } from './errors.ts'
 import { stepFinding } from './pages.ts'
 import { locatePendingMarkersOfHandler, addTriggerMarkers } from './placing/onChange.ts'
+import type { Disruption } from './kinds/disruptions.ts'
 import { fileFact } from './kinds/paths.ts'
 import { branchFact } from './kinds/git.ts'
 import { extraFilesFact } from './kinds/prune.ts'
@@ -60,6 +61,8 @@ export interface ExpandedEntry extends StepEntry {
   /** The step's name as it appears in step ids, such as 'account-ann'. */
   readonly slug: string
   readonly steps: readonly Step[]
+  /** What each step does to units and packages, if anything. */
+  readonly disruptions?: ReadonlyMap<StepId, readonly Disruption[]>
 }
 
 export interface Expansion {
@@ -147,7 +150,7 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
     const slug = slugOf(instance)
     // Skip a step that does not have exactly one action. Validation reports that error.
     if (listActions(spec).length !== 1) return { ...entry, name, items, slug, steps: [] }
-    const steps = selectTargetHosts(entry, topology.only?.hosts).flatMap(host => {
+    const built = selectTargetHosts(entry, topology.only?.hosts).flatMap(host => {
       const scope = hostScopes.get(host)
       if (scope === undefined) return []
       try {
@@ -168,7 +171,10 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
         return []
       }
     })
-    return { ...entry, name, items, slug, steps }
+    const disruptions = new Map(
+      built.flatMap(({ step, draft }) => (draft.disruptions?.length ? [[step.id, draft.disruptions]] : [])),
+    )
+    return { ...entry, name, items, slug, steps: built.map(({ step }) => step), disruptions }
   }
   // Steps that delete extra files from a folder are expanded last, because they must know which files the others create.
   const withoutPrune = new Map(
@@ -272,7 +278,7 @@ function buildHostStep(
   scope: Scope,
   language: ExpressionLanguage,
   onUndecided: (error: UndecidedError) => void,
-): readonly Step[] {
+): readonly { readonly step: Step; readonly draft: StepDraft }[] {
   const { host, slug } = site
   const { spec, groups } = entry
   const read = createValueReader(language, scope)
@@ -315,9 +321,10 @@ function buildHostStep(
     draftUndecidedStep(context, action, entry, topology, language, decidingQuery)
   const baseStep = assembleStep(entry, name, action, { host, slug }, draft, topology)
   const step = runtimeConditions.length === 0 ? baseStep : addRuntimeConditions(baseStep, runtimeConditions)
-  if (undecidedConditions.length === 0) return [step]
+  if (undecidedConditions.length === 0) return [{ step, draft }]
   const given = { condition: undecidedConditions.join(' && '), ask: missingQuery ?? machineQuery(host) }
-  return [{ ...step, requires: [buildAlwaysFailingCheck(host, slug, null), ...step.requires], given }]
+  const requires = [buildAlwaysFailingCheck(host, slug, null), ...step.requires]
+  return [{ step: { ...step, requires, given }, draft }]
 }
 
 /**

@@ -2,12 +2,11 @@
  * The steps that users write under `steps:` in a playbook. Read in this order:
  * 1. `stepKind.ts` defines what a kind of step provides. `sysctl.ts` is a short example, and `kindTable.ts` lists all kinds.
  * 2. `expand.ts` turns each playbook entry into one step per host and loop item.
- * 3. `place.ts` orders those steps among the built-in steps.
+ * 3. `place.ts` orders those steps among the built-in steps, and `oneAtATime.ts` keeps their outages apart.
  * 4. `rules.ts` reports errors in the playbook, and `pages.ts` explains them.
  */
 import type { Facts } from '../plan/fact.ts'
 import type { Finding } from '../plan/finding.ts'
-import type { Quorum, Step } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { downgradeAcceptedFindings } from '../catalog/accept.ts'
 import { buildProductSteps } from '../catalog/compile.ts'
@@ -23,7 +22,8 @@ import { linkRuntimeFacts } from './placing/knownAfter.ts'
 import { decidedFact, listQueriesNeededToBuildSteps, expandSteps } from './expand.ts'
 import { playbookStepPages } from './pages.ts'
 import { insertPlaybookSteps, type Placement } from './placing/place.ts'
-import { guardRebootWithQuorums } from './kinds/reboot.ts'
+import { outagePages } from './placing/outages.ts'
+import { takeMembersDownOneAtATime } from './placing/oneAtATime.ts'
 import { checkStepsAgainstFacts, validatePlaybookSteps } from './rules.ts'
 import { hasStepTools } from './language/interpreters.ts'
 
@@ -51,39 +51,28 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
     findings: (topology, facts) => [
       ...checkStepsAgainstFacts(topology, facts),
       ...(topology.only === undefined ? reportOrphanedMarkers(topology, facts) : []),
-      ...placeSteps(topology, facts).findings.filter(({ code }) => code === 'RB0912'),
+      ...downgradeAcceptedFindings(
+        topology,
+        outagePages,
+        placeSteps(topology, facts).findings.filter(({ code }) => code === 'RB0912' || code === 'RB1251'),
+      ),
     ],
-    pages: playbookStepPages,
+    pages: [...playbookStepPages, ...outagePages],
     kinds: playbookStepKindPages,
     model: simulatePlaybookCommand,
     place: ({ topology, facts }, stepsByProduct) => [
-      ...placeAndGuardReboots(topology, facts, stepsByProduct, products),
+      ...insertUserStepsAmongBuiltInSteps(
+        topology,
+        facts,
+        stepsByProduct.filter(({ name }) => name !== 'steps'),
+        products,
+      ).steps,
       // Add steps that discard pending `onChange` actions whose step was removed from the playbook.
       // Do not do so with `--only`, because a step that was merely not selected would look removed.
       ...(topology.only === undefined ? buildMarkerCleanupSteps(topology, facts) : []),
     ],
     listUnselectedHandlers,
   }
-}
-
-function placeAndGuardReboots(
-  topology: Topology,
-  facts: Facts,
-  stepsByProduct: readonly ProductSteps[],
-  products: readonly Product[],
-): readonly Step[] {
-  const { selectedEntries: expanded } = expandSteps(topology, facts)
-  const lastStepIds = new Set(
-    expanded.flatMap(({ spec, steps }) =>
-      spec.before === undefined && spec.after === undefined ? steps.map(({ id }) => id) : [],
-    ),
-  )
-  const quorums = (): readonly Quorum[] => products.flatMap(product => product.quorums(topology, facts))
-  const productSteps = stepsByProduct.filter(({ name }) => name !== 'steps')
-  return insertUserStepsAmongBuiltInSteps(topology, facts, productSteps, products).steps.map(step => {
-    const runsLast = lastStepIds.has(step.id) && topology.only === undefined
-    return guardRebootWithQuorums(step, topology, facts, quorums, runsLast)
-  })
 }
 
 function insertUserStepsAmongBuiltInSteps(
@@ -96,7 +85,8 @@ function insertUserStepsAmongBuiltInSteps(
   const listStepKinds = (): ReadonlySet<string> => listBuiltInStepKinds(topology, products)
   const { steps, findings } = insertPlaybookSteps(stepsByProduct, expanded, listStepKinds)
   const linked = linkRuntimeFacts(steps, expanded, stepsByProduct, topology, listStepKinds)
-  return { steps: linked.steps, findings: [...findings, ...linked.findings] }
+  const guarded = takeMembersDownOneAtATime(linked.steps, expanded, topology, facts, products)
+  return { steps: guarded.steps, findings: [...findings, ...linked.findings, ...guarded.findings] }
 }
 
 function listBuiltInStepKinds(topology: Topology, products: readonly Product[]): ReadonlySet<string> {
@@ -110,7 +100,7 @@ function findStepOrderingErrors(
   placeSteps: (topology: Topology, facts: Facts) => Placement,
 ): readonly Finding[] {
   try {
-    return placeSteps(topology, new Map()).findings
+    return placeSteps(topology, new Map()).findings.filter(({ code }) => code !== 'RB1251')
   } catch {
     // Planning can throw if the playbook has other errors. Other validation rules report those, so report nothing here.
     return []

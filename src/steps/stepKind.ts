@@ -5,6 +5,7 @@ import type { CommandModel } from '../twin/simulation.ts'
 import { getProperty } from '../catalog/os/text.ts'
 import type { ChangeTrigger } from './placing/onChange.ts'
 import type { CreatedPath } from './kinds/createdPaths.ts'
+import type { Disruption } from './kinds/disruptions.ts'
 import type { ValueReader } from './language/reader.ts'
 import type { KeyPath } from './errors.ts'
 
@@ -27,6 +28,8 @@ export interface StepDraft extends Change {
   readonly risk?: Risk
   readonly undo?: Change
   readonly touches?: Touches
+  /** What the step does to units and packages, in order. The plan joins this with what the products live on. */
+  readonly disruptions?: readonly Disruption[]
   /** True if runbook cannot check whether the step is needed, so the step runs on every apply. */
   readonly opaque?: true
 }

@@ -15,6 +15,7 @@ import { engineRunningCheck } from './engine.ts'
 import { dockerFacts } from './facts.ts'
 import { dockerStepKinds } from './kinds.ts'
 import { assessDockerHealth } from './health.ts'
+import { listEngineMembers } from './members.ts'
 import { dockerModel } from './model.ts'
 import { getSwarmQuorums } from './quorums.ts'
 import { nodeCountFact, raftSnapshotFact, swarmObjectsFact } from './forceNewCluster.ts'
@@ -40,6 +41,7 @@ export const docker: Product = {
   ],
   plays: { converge: convergeEngines, present: ensureEnginesRunning },
   quorums: getSwarmQuorums,
+  listMembers: listEngineMembers,
   healthy: topology => topology.docker.hosts.map(host => engineRunningCheck(topology.docker, host)),
   status: (topology, facts) => topology.docker.hosts.map(host => buildEngineStatusRow(topology, facts, host)),
   health: assessDockerHealth,

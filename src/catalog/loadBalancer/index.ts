@@ -13,6 +13,7 @@ import {
 } from './facts.ts'
 import { checkBalancerState, balancerFindingPages } from './findings.ts'
 import { balancerStepKinds } from './kinds.ts'
+import { listBalancerMembers } from './members.ts'
 import { balancerModel } from './model.ts'
 import { convergeBalancer } from './plays/converge.ts'
 import { listPortListenerQueries } from './ports.ts'
@@ -39,6 +40,7 @@ export const loadBalancer: Product = {
   },
   plays: { converge: convergeBalancer },
   quorums: () => [],
+  listMembers: listBalancerMembers,
   healthy: buildBalancerHealthChecks,
   status: balancerStatus,
   rules: checkBalancerSpec,

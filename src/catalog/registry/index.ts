@@ -14,6 +14,7 @@ import {
 } from './formerMembers.ts'
 import { garbageFact, garbagePages } from './garbage.ts'
 import { registryStepKinds } from './kinds.ts'
+import { listRegistryMembers } from './members.ts'
 import {
   listUpstreamQueries,
   mirrorModel,
@@ -49,6 +50,7 @@ export const registry: Product = {
   },
   plays: { converge: convergeRegistry },
   quorums: () => [],
+  listMembers: listRegistryMembers,
   listRedundantGroups({ registry: spec }) {
     const voters = spec?.hosts.map(host => ({
       name: host,

@@ -13,6 +13,7 @@ import { runAsUser, acceptExitCodes } from '../../plan/wrapped.ts'
 import { noMasking, isObject, getProperty } from '../../catalog/os/text.ts'
 import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
+import { findDisruptionsInCommand } from './disruptions.ts'
 import { readAccountName, readPath, existsFact } from './paths.ts'
 import { rebootNeededFact } from './reboot.ts'
 import { buildExitAndOutputGlobs } from './shellChecks.ts'
@@ -80,6 +81,7 @@ function draftCommandStep(spec: CommandSpec, context: HostContext, keyPath: KeyP
   const { timeoutSeconds } = spec
   const undo = spec.undo && buildCommand(spec.undo, env, context, [...keyPath, 'undo'], user)
   const takes = { p50Seconds: Math.min(5, timeoutSeconds), p90Seconds: Math.min(60, timeoutSeconds) }
+  const disruptions = findDisruptionsInCommand(exec)
   if (trigger !== undefined) {
     const noTriggerPending = trigger.markerHosts.map(markerHost =>
       markerAbsentCheck(markerHost, trigger.markerName),
@@ -95,6 +97,7 @@ function draftCommandStep(spec: CommandSpec, context: HostContext, keyPath: KeyP
       run: runAndClearMarkers(exec),
       withinSeconds: 10,
       takes,
+      disruptions,
       undo: { goal: noTriggerPending, run: runAndClearMarkers(undo ?? exec), withinSeconds: 10 },
     }
   }
@@ -103,6 +106,7 @@ function draftCommandStep(spec: CommandSpec, context: HostContext, keyPath: KeyP
     run: [{ exec, timeoutSeconds }],
     withinSeconds: 10,
     takes,
+    disruptions,
     ...(goal.length === 0 && { opaque: true, inDoubt: 'ask' }),
     ...(undo && { undo: { goal: [], run: [{ exec: undo, timeoutSeconds }], withinSeconds: 0 } }),
   }
@@ -175,7 +179,7 @@ export function buildCommand(
 export const commandKind: StepKind<CommandSpec> = {
   title: 'Run a command',
   does: 'Runs a command on the host. The command is skipped if the check under `goal:` passes, or if the path under `creates:` exists. Without these keys, it runs on every apply. With `onChange`, it runs only after one of the named steps has changed something.',
-  care: 'The effect is up to you: `risk:` says whether it interrupts or is irreversible, `undo:` how to undo it. Without either, a command that visibly deletes data (`rm /srv/data`, `userdel`, `mkfs`) is irreversible.',
+  care: 'The effect is up to you: `risk:` says whether it interrupts or is irreversible, `undo:` how to undo it. Without either, a command that visibly deletes data (`rm /srv/data`, `userdel`, `mkfs`) is irreversible. One that visibly restarts what a product lives on (`systemctl restart docker`) goes one member at a time.',
   facts: [commandFact],
   draft: draftCommandStep,
   touches: inferSideEffectsOfCommands,

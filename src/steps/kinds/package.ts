@@ -1,4 +1,4 @@
-import type { Touches } from '../../plan/step.ts'
+import type { Check, Json, Touches } from '../../plan/step.ts'
 import type { PackageSpec } from '../../playbook/steps.ts'
 import { APT } from '../../catalog/os/apt.ts'
 import { getOsState } from '../../catalog/os/bareHost.ts'
@@ -8,6 +8,7 @@ import { getProperty } from '../../catalog/os/text.ts'
 import { type StepKind, type StepDraft, listCheckedValues, type HostContext } from '../stepKind.ts'
 import { simulateUpgrades, draftUpgrade, upgradesFact, versionsFact } from './upgrade.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
+import { disruptPackage } from './disruptions.ts'
 import { rebootNeededFact } from './reboot.ts'
 import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
@@ -122,7 +123,8 @@ function draftPackageStep(
         `'${name}' cannot be replaced`,
         'the name of a package, which goes when the others come',
       )
-  const upgrade = spec.state === 'latest' ? draftUpgrade(host, spec, names, facts) : { goal: [], run: [] }
+  const upgrade =
+    spec.state === 'latest' ? draftUpgrade(host, spec, names, facts) : { goal: [], run: [], disruptions: [] }
   const withOptions = (script: string): string =>
     spec.recommends === true ? script.replaceAll(' --no-install-recommends', '') : script
   const installOp =
@@ -131,15 +133,19 @@ function draftPackageStep(
       : scriptOp(withOptions(REPLACE_SCRIPT), 'runbook-step-replace', [...names, '--', ...replaced], 1_200)
   const namesWithoutVersion = names.map(entry => entry.replace(/=.*/, ''))
   const removeOp = scriptOp(REMOVE_SCRIPT, 'runbook-step-remove', namesWithoutVersion, 1_200)
+  const packageCheck = (name: string, is: Json): Check => ({ fact: 'os.package', host, args: { name }, is })
+  const named = names.map(entry => {
+    const [name = '', version] = entry.split('=')
+    return { name, check: packageCheck(name, isWanted ? (version === undefined ? {} : { version }) : null) }
+  })
+  const gone = replaced.map(name => ({ name, check: packageCheck(name, null) }))
   return {
-    goal: [
-      ...names.map(entry => {
-        const [name = '', version] = entry.split('=')
-        const is = isWanted ? (version === undefined ? {} : { version }) : null
-        return { fact: 'os.package', host, args: { name }, is }
-      }),
-      ...replaced.map(name => ({ fact: 'os.package', host, args: { name }, is: null })),
-      ...upgrade.goal,
+    goal: [...[...named, ...gone].map(({ check }) => check), ...upgrade.goal],
+    disruptions: [
+      ...[...named, ...gone].map(({ name, check }) =>
+        disruptPackage(name, isWanted ? 'try-restart' : 'disable', check),
+      ),
+      ...(upgrade.disruptions ?? []),
     ],
     run: [isWanted ? installOp : removeOp, ...upgrade.run],
     withinSeconds: 10,
@@ -194,7 +200,7 @@ const simulatePackages: CommandSimulator = (line, host, simulation) => {
 export const packageKind: StepKind<PackageSpec> = {
   title: 'Install, upgrade or remove packages',
   does: "Installs, upgrades or removes packages with apt, dnf, yum or zypper. The step fails rather than remove a package that it does not name. The plan lists each upgrade from the host's current package index, and apply installs exactly those versions.",
-  care: 'Packages may restart their own services. `upgrade` leaves the Docker Engine to `docker.version`. yum 3 (RHEL 7) follows its documentation and was not tried.',
+  care: 'Packages may restart their own services. Where a product lives on a package, its members go one at a time. `upgrade` leaves the Docker Engine to `docker.version`. yum 3 (RHEL 7) follows its documentation and was not tried.',
   facts: [upgradesFact, versionsFact],
   draft: draftPackageStep,
   touches: listSideEffectsOfPackageStep,

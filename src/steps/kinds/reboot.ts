@@ -1,12 +1,8 @@
-import type { Fact, Facts } from '../../plan/fact.ts'
-import { checkHolds } from '../../plan/check.ts'
+import type { Fact } from '../../plan/fact.ts'
 import { REBOOT_MARKER_FOLDER, markerAbsentCheck } from '../../plan/markers.ts'
-import type { Check, Op, Quorum, Step } from '../../plan/step.ts'
+import type { Op } from '../../plan/step.ts'
 import type { RebootSpec } from '../../playbook/steps.ts'
-import type { Topology } from '../../playbook/topology.ts'
 import type { CommandModel } from '../../twin/simulation.ts'
-import { listExpectedOutagesDuringRestart } from '../../catalog/docker/upgrade.ts'
-import { getClusterSpec } from '../../catalog/swarm/clusterSpec.ts'
 import { getOsState } from '../../catalog/os/bareHost.ts'
 import { exit } from '../../catalog/os/model.ts'
 import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
@@ -100,35 +96,8 @@ function draftRebootStep({ withinSeconds }: RebootSpec, { host, trigger }: HostC
     takes: { p50Seconds: Math.min(60, withinSeconds), p90Seconds: Math.min(300, withinSeconds) },
     risk: 'interrupts',
     inDoubt: 'ask',
+    disruptions: [{ on: 'host', effect: 'restart' }],
     undo: { goal: hasRebooted, run, withinSeconds },
-  }
-}
-
-/**
- * Extends a reboot step: its host counts as down during the reboot, and the step waits until the host is back in its clusters.
- * @param isLast true if the reboot comes after all built-in steps. The host will then have joined all its clusters,
- * so the step also waits for those in which the host is not up yet.
- */
-export function guardRebootWithQuorums(
-  step: Step,
-  topology: Topology,
-  facts: Facts,
-  quorums: () => readonly Quorum[],
-  isLast: boolean,
-): Step {
-  if (step.kind !== 'step.reboot') return step
-  const { host } = step
-  const isManager = getClusterSpec(topology)?.managers.includes(host) === true
-  const during = listExpectedOutagesDuringRestart(topology, host, isManager)
-  const rejoinChecks: readonly Check[] = quorums()
-    .flatMap(({ voters }) => voters)
-    .filter(({ name, up }) => (name === host || up.host === host) && (isLast || checkHolds(up, facts)))
-    .map(({ up }) => up)
-  if (during.length + rejoinChecks.length === 0) return step
-  return {
-    ...step,
-    during,
-    run: rejoinChecks.length === 0 ? step.run : [...step.run, { await: rejoinChecks, withinSeconds: 900 }],
   }
 }
 

@@ -46,8 +46,18 @@ export function draftRestartStep(
   }
 }
 
+/** systemd refuses to start a unit that has failed too often, until its counter is reset. */
+const REVIVE_SCRIPT = 'systemctl reset-failed "$1"; systemctl start "$1"'
+const REVIVE_SCRIPT_NAME = 'runbook-step-revive'
+
+export function buildReviveOp(unit: string): Op {
+  return scriptOp(REVIVE_SCRIPT, REVIVE_SCRIPT_NAME, [unit], 300)
+}
+
 export const simulateRestart: CommandModel = (line, host, simulation, within) => {
   const script = parseScriptCall(line)
+  if (script?.name === REVIVE_SCRIPT_NAME)
+    return within?.({ ...line, argv: ['systemctl', 'start', ...script.args] })
   if (script?.name !== RESTART_SCRIPT_NAME) return undefined
   const [verb = '', name = '', , step = ''] = script.args
   return whenSimulatedCommandSucceeds(

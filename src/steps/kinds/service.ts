@@ -4,6 +4,7 @@ import type { CommandModel } from '../../twin/simulation.ts'
 import { exit } from '../../catalog/os/model.ts'
 import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
+import { disruptUnit } from './disruptions.ts'
 import { draftRestartStep } from './restart.ts'
 import { scriptCommand, parseScriptCall } from './scripts.ts'
 
@@ -52,13 +53,17 @@ function draftServiceStep(spec: ServiceSpec, context: HostContext, keyPath: KeyP
         `'${spec.state}' without 'onChange' would run on every apply`,
         "name the steps after which it is due, under 'onChange'",
       )
-    return draftRestartStep(name, spec.state, { host, trigger }, { goal, run: [atBoot], withinSeconds: 60 })
+    return {
+      ...draftRestartStep(name, spec.state, { host, trigger }, { goal, run: [atBoot], withinSeconds: 60 }),
+      disruptions: [disruptUnit(name, spec.state === 'restarted' ? 'restart' : 'reload')],
+    }
   }
   return {
     goal,
     run: [atBoot, { exec: { argv: ['systemctl', shouldRun ? 'start' : 'stop', name] }, timeoutSeconds: 180 }],
     withinSeconds: 60,
     takes: { p50Seconds: 2, p90Seconds: 15 },
+    disruptions: [disruptUnit(name, shouldRun ? 'start' : spec.enabled ? 'stop' : 'disable')],
     ...(!shouldRun && { risk: 'interrupts' }),
   }
 }
@@ -74,7 +79,7 @@ const simulateSetBoot: CommandModel = (line, _host, _simulation, within) => {
 export const serviceKind: StepKind<ServiceSpec> = {
   title: 'Start, stop, restart or reload a systemd unit',
   does: 'Starts, stops, enables or disables a systemd unit, and waits until it is in that state. The states `restarted` and `reloaded` act only when a step named under `onChange` has changed something. Changed unit files are reloaded first.',
-  care: 'Stopping or restarting a unit interrupts its users. An alias, such as `sshd` on Debian, works as a name, except with `enabled: false`.',
+  care: 'Stopping or restarting a unit interrupts its users. Where a product lives on the unit, its members go one at a time. An alias, such as `sshd` on Debian, works as a name, except with `enabled: false`.',
   draft: draftServiceStep,
   touches: () => ({
     programs: { spare: CONFIGURATION_FOLDERS },

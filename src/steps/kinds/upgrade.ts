@@ -10,6 +10,7 @@ import { getProperty } from '../../catalog/os/text.ts'
 import type { StepDraft } from '../stepKind.ts'
 import { listStepEntries } from '../entries.ts'
 import { UndecidedError } from '../errors.ts'
+import { disruptPackage } from './disruptions.ts'
 import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const LIST_UPGRADES_SCRIPT_NAME = 'runbook-step-upgrades'
@@ -155,7 +156,7 @@ export function draftUpgrade(
   { upgrade }: PackageSpec,
   names: readonly string[],
   facts: Facts,
-): Pick<StepDraft, 'goal' | 'run'> {
+): Pick<StepDraft, 'goal' | 'run' | 'disruptions'> {
   const query = { fact: upgradesFact.name, host }
   const answer = lookUpAnswer<{ readonly packages: readonly AvailableUpgrade[] }>(query, facts)
   if (!answer)
@@ -173,6 +174,7 @@ export function draftUpgrade(
   return {
     goal: [{ fact: versionsFact.name, host, args: { packages }, is: { missing: [] } }],
     run: [scriptOp(UPGRADE_SCRIPT, UPGRADE_SCRIPT_NAME, words, 3_600)],
+    disruptions: newer.map(({ name }) => disruptPackage(name, 'try-restart')),
   }
 }
 

@@ -51,21 +51,23 @@ async function findSupportingHosts(
 ): Promise<readonly HostName[]> {
   if ((topology.steps ?? []).length === 0) return []
   const { expandSteps } = await import('../../steps/expand.ts')
+  const { listHostsThatMayGoDown } = await import('../../steps/placing/outages.ts')
   const { products } = await import('../../catalog/index.ts')
   const { hosts } = topology
   const expansion = expandSteps({ ...topology, only }, new Map())
   const allSteps = expansion.selectedEntries.flatMap(({ steps }) => steps)
   const steps = isDrainOnly ? allSteps.filter(({ kind }) => kind === 'steps.drain') : allSteps
-  // Before a host reboots, the other members of its clusters must be checked, so those hosts are needed too.
-  const rebooting = new Set(allSteps.filter(({ kind }) => kind === 'step.reboot').map(({ host }) => host))
+  // Before a member goes down, the other members of its quorums must be checked, so those hosts are needed too.
+  const members = products.flatMap(product => product.listMembers?.(topology, new Map()) ?? [])
+  const goingDown = listHostsThatMayGoDown(expansion.selectedEntries, members)
   const quorums =
-    rebooting.size === 0
+    goingDown.size === 0
       ? []
       : products
           .filter(product => product.wanted(topology))
           .flatMap(product => product.quorums(topology, new Map()))
           .filter(quorum =>
-            listInvolvedHosts({ hosts, steps: [], quorums: [quorum] }).some(host => rebooting.has(host)),
+            listInvolvedHosts({ hosts, steps: [], quorums: [quorum] }).some(host => goingDown.has(host)),
           )
   // Also include the hosts that have to be queried in order to plan the selected steps.
   return [...listInvolvedHosts({ hosts, steps, quorums }), ...expansion.undecided.map(({ asked }) => asked)]

@@ -34,6 +34,8 @@ export const sharedAddressModel: CommandModel = (line, host, simulation) => {
     const [dnsName = '', resolvedIp = ''] = args
     return exit(0, `${resolvedIp} STREAM ${dnsName}\n`)
   }
+  if (scriptName === 'runbook-address-settle')
+    return { tookMs: Number(args[0]) * 1000, finish: () => exit(0) }
   if (scriptName === 'runbook-keepalived-test')
     return exit(getOsState(simulation, host).packages['keepalived'] ? 0 : 127)
   if (line.argv[0] === 'sysctl' && line.argv.at(-1) === keepalivedPaths.bind) return exit(0)

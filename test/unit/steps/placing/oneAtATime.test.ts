@@ -1,0 +1,290 @@
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, describe, expect, it } from 'vitest'
+import { stepDescriber } from '../../../../src/catalog/describeStep.ts'
+import { products } from '../../../../src/catalog/index.ts'
+import { getOsState } from '../../../../src/catalog/os/bareHost.ts'
+import { getOrCompute } from '../../../../src/plan/cached.ts'
+import { forecastPlan } from '../../../../src/plan/preview.ts'
+import type { Plan } from '../../../../src/plan/step.ts'
+import { hasErrors } from '../../../../src/playbook/diagnostic.ts'
+import { createRedact } from '../../../../src/run/redact.ts'
+import { planRollback } from '../../../../src/run/undo.ts'
+import { openSessions } from '../../../../src/run/world.ts'
+import { createVirtualClock } from '../../../../src/twin/clock.ts'
+import { connectTwin } from '../../../../src/twin/connect.ts'
+import { simulateRun, type SimulatedRun, type SimulationSetup } from '../../../../src/twin/play.ts'
+import type { Simulation } from '../../../../src/twin/simulation.ts'
+import { listPlanImpacts } from '../../../../src/views/impact.ts'
+import { checkPlaybook } from '../../../../src/workflow/reach/load.ts'
+import { parseOnlyFlag } from '../../../../src/workflow/reach/onlyFlag.ts'
+import { addSafetyFindings } from '../../../../src/workflow/reach/quorumGuard.ts'
+import { surveyHosts } from '../../../../src/workflow/reach/survey.ts'
+import { simulateCustomCommands } from '../../../../src/workflow/review/customCommands.ts'
+import { example } from '../../../simulation/sweep/examples.ts'
+
+const playbooks = join(import.meta.dirname, '../../../../playbooks')
+const folder = mkdtempSync(join(tmpdir(), 'runbook-members-'))
+cpSync(join(playbooks, 'files'), join(folder, 'files'), { recursive: true })
+afterAll(() => rmSync(folder, { recursive: true }))
+
+const clusters = new Map<string, Promise<SimulationSetup>>()
+async function install(name: string): Promise<SimulationSetup> {
+  const { plan, stage } = await example(name)
+  const { simulation } = await simulateRun(plan, stage, {})
+  for (const host of Object.values(simulation.hosts)) host.jobs = {}
+  return { ...stage, simulation }
+}
+
+interface Options {
+  readonly isBare?: true
+  readonly meanwhile?: (simulation: Simulation) => void
+  readonly without?: readonly string[]
+  readonly more?: string
+}
+
+/** Plans a shipped example with own steps added, on the cluster that the example installs. */
+async function planSteps(name: string, steps: readonly object[], options: Options = {}) {
+  const { isBare, meanwhile, without = [], more = '' } = options
+  const file = join(folder, 'site.yml')
+  const text = readFileSync(join(playbooks, `${name}.yml`), 'utf8')
+  writeFileSync(file, `${text}\n${more}\nsteps: ${JSON.stringify(steps)}\n`)
+  const { topology, diagnostics } = await checkPlaybook(file)
+  if (!topology || hasErrors(diagnostics)) throw new Error(JSON.stringify(diagnostics))
+  const base = isBare ? (await example(name)).stage : await getOrCompute(clusters, name, () => install(name))
+  const simulation = structuredClone(base.simulation)
+  meanwhile?.(simulation)
+  const clock = createVirtualClock(simulation.clockMs)
+  const connect = connectTwin(structuredClone(simulation), base.models, clock, {})
+  const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
+  const world = { ...base, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
+  const seen = await surveyHosts(
+    topology,
+    '',
+    products,
+    world,
+    openSessions(topology.hosts, connect),
+    without,
+  )
+  const { plan, facts, findings } = addSafetyFindings(seen, without, topology, false)
+  const { model } = simulateCustomCommands(plan, base.models, simulation)
+  const stage = { ...base, simulation, models: [model, ...base.models] }
+  const outlooks = forecastPlan(plan, facts)
+  const report = {
+    plan,
+    digest: '',
+    facts,
+    level: 'live',
+    outlooks,
+    findings: [],
+    describer: stepDescriber,
+  } as const
+  return {
+    topology,
+    plan,
+    stage,
+    codes: findings
+      .map(({ code, severity }) => `${severity} ${code}`)
+      .filter(code => /RB0868|RB1251|^error/.test(code)),
+    impacts: listPlanImpacts(report)
+      .map(({ label, text: rest }) => `${label}: ${rest}`)
+      .join('\n'),
+  }
+}
+
+/** Lists when the steps with these names began and ended, as in 'm1( m1)'. */
+function traceSteps({ events }: SimulatedRun, slugs = /:it$/): string {
+  return events
+    .flatMap(event => {
+      const isEnd = event.kind === 'step-done' && event.how === 'changed'
+      if ((event.kind !== 'step-started' && !isEnd) || !slugs.test(event.step)) return []
+      return `${/@(\w+)/.exec(event.step)?.[1] ?? ''}${isEnd ? ')' : '('}`
+    })
+    .join(' ')
+}
+
+const inTurn = (hosts: readonly string[]): string => hosts.map(host => `${host}( ${host})`).join(' ')
+
+/** Lists the facts that a step waits for after its command. */
+function listAwaitedFacts({ steps }: Plan, host: string): readonly string[] {
+  const run = steps.find(({ id }) => id.endsWith(`@${host}:it`))?.run ?? []
+  return run.slice(1).flatMap(op => ('await' in op ? op.await.map(({ fact }) => fact) : []))
+}
+
+const MANAGERS = ['m1', 'm2', 'm3']
+const REPLICAS = ['d1', 'd2', 'd3']
+const MEMBERS = ['r1', 'r2', 'r3']
+const BALANCERS = ['lb1', 'lb2']
+const handler = (hosts: readonly string[], action: object): readonly object[] => [
+  { name: 'Settings', hosts, file: { path: '/etc/settings', content: 'new' } },
+  { name: 'It', hosts, onChange: ['Settings'], ...action },
+]
+const restart = (name: string, state = 'restarted') => ({ service: { name, state } })
+const stop = (hosts: readonly string[], name = 'docker') => ({
+  name: 'Stop',
+  hosts,
+  service: { name, state: 'stopped' },
+})
+const start = (hosts: readonly string[], name = 'docker') => ({ name: 'Start', hosts, service: { name } })
+
+describe('own steps that restart what a group lives on', () => {
+  it.each<[string, readonly string[], object, string]>([
+    ['swarm-ha', MANAGERS, restart('docker'), 'docker.swarm'],
+    ['swarm-ha', MANAGERS, { command: { argv: ['systemctl', 'restart', 'docker'] } }, 'docker.swarm'],
+    ['dtr-ha', MANAGERS, restart('docker'), 'ucp.ping'],
+    ['dtr-ha', REPLICAS, restart('docker'), 'loadBalancer.haproxy'],
+    ['registry-ha', MEMBERS, restart('docker-registry'), 'loadBalancer.haproxy'],
+    ['registry-ha', MEMBERS, restart('docker-registry', 'reloaded'), 'registry.member'],
+    ['registry-ha', BALANCERS, restart('haproxy'), 'loadBalancer.haproxy'],
+    ['registry-ha', BALANCERS, restart('keepalived'), 'os.service'],
+    ['registry-ha', BALANCERS, { reboot: {} }, 'loadBalancer.haproxy'],
+  ])('go one member at a time in %s on %j: %j', async (name, hosts, action, backFact) => {
+    const { plan, stage, codes, impacts } = await planSteps(name, handler(hosts, action))
+    expect(codes).toEqual([])
+    expect(impacts).toMatch(/^interrupts: It/m)
+    expect(listAwaitedFacts(plan, hosts[0] ?? '')).toContain(backFact)
+    const played = await simulateRun(plan, stage, {})
+    expect([played.run.outcome, traceSteps(played)]).toEqual(['done', inTurn(hosts)])
+  })
+
+  it.each([
+    restart('docker.service'),
+    restart('docker.socket'),
+    restart('containerd.service'),
+    { command: { shell: 'systemctl stop docker && sync; sudo systemctl start docker' } },
+  ])('show the dip of the quorum: %j', async action => {
+    const { impacts, codes } = await planSteps('swarm-ha', handler(MANAGERS, action))
+    expect(codes).toEqual([])
+    expect(impacts).toContain(
+      'can lose 1, before and after; during the run only 2 of 3 members up, can lose 0',
+    )
+  })
+
+  it.each<[string, readonly string[], object]>([
+    ['swarm-ha', MANAGERS, { names: ['docker.io=20.10.99'] }],
+    ['registry-ha', BALANCERS, { upgrade: 'all' }],
+  ])('include the packages of %s', async (name, hosts, keys) => {
+    const { plan, stage, impacts } = await planSteps(name, [{ name: 'It', hosts, package: keys }], {
+      meanwhile(simulation) {
+        for (const host of hosts) getOsState(simulation, host).archive['haproxy'] = { version: '99' }
+      },
+    })
+    expect(impacts).toMatch(/^interrupts: It/m)
+    expect(traceSteps(await simulateRun(plan, stage, {}))).toBe(inTurn(hosts))
+  })
+
+  it('wait for members that the same run installs', async () => {
+    const hosts = [...MANAGERS, ...REPLICAS]
+    const { plan, stage } = await planSteps('dtr-ha', handler(hosts, restart('docker')), { isBare: true })
+    expect(listAwaitedFacts(plan, 'm1')).toContain('docker.swarm')
+    expect(listAwaitedFacts(plan, 'd1')).toContain('dtr.ping')
+    const played = await simulateRun(plan, stage, {})
+    expect([played.run.outcome, traceSteps(played)]).toEqual(['done', inTurn(hosts)])
+  })
+
+  it('do not wait for clients while the playbook has drained the member', async () => {
+    const steps = [
+      {
+        name: 'Roll',
+        hosts: MEMBERS,
+        atOnce: 1,
+        drain: true,
+        steps: handler(MEMBERS, restart('docker-registry')),
+      },
+    ]
+    const { plan, stage } = await planSteps('registry-ha', steps)
+    expect((await simulateRun(plan, stage, {})).run.outcome).toBe('done')
+  })
+
+  it('are refused while another member is down', async () => {
+    const { codes } = await planSteps('swarm-ha', handler(MANAGERS, restart('docker')), {
+      without: ['m3'],
+      meanwhile: ({ hosts }) => Object.assign(hosts['m3'] ?? {}, { up: false }),
+    })
+    expect(codes).toContain('error RB0868')
+  })
+
+  it('have the other managers asked, if --only names one', async () => {
+    const { topology } = await planSteps('swarm-ha', handler(MANAGERS, restart('docker')))
+    expect((await parseOnlyFlag('m1', topology)).out).toEqual(['w1', 'w2'])
+  })
+
+  it('wait for each member in a rollback, too', async () => {
+    const command = { argv: ['touch', '/etc/settings'], undo: { argv: ['true'] } }
+    const steps = [
+      { name: 'Settings', hosts: MANAGERS, command },
+      ...handler(MANAGERS, restart('docker')).slice(1),
+    ]
+    const { plan, stage } = await planSteps('swarm-ha', steps)
+    const { run, events, simulation } = await simulateRun(plan, stage, {})
+    const back = planRollback(plan, run, events).plan
+    expect(listAwaitedFacts(back, 'm1')).toContain('docker.swarm')
+    for (const host of Object.values(simulation.hosts)) host.jobs = {}
+    expect((await simulateRun(back, { ...stage, simulation }, {})).run.outcome).toBe('done')
+  })
+})
+
+describe('own steps that stop what a group lives on', () => {
+  it.each([
+    stop(MANAGERS),
+    stop(MANAGERS, 'containerd'),
+    { name: 'Stop', hosts: MANAGERS, package: { names: ['docker.io'], state: 'absent' } },
+    { name: 'Stop', hosts: MANAGERS, command: { shell: 'systemctl disable --now docker.socket' } },
+  ])('cost the majority, and are refused: %j', async step => {
+    const { codes, impacts } = await planSteps('swarm-ha', [step], {
+      meanwhile(simulation) {
+        for (const host of MANAGERS)
+          getOsState(simulation, host).services['containerd'] = { active: true, enabled: true }
+      },
+    })
+    expect(codes).toContain('error RB0868')
+    expect(impacts).toContain('can lose 1 -> 0 of 3 members up, majority is lost')
+  })
+
+  it('may stop a minority', async () => {
+    const { codes, impacts } = await planSteps('swarm-ha', [stop(['m1'])])
+    expect([codes, impacts]).toEqual([[], expect.stringContaining('-> 2 of 3 members up, can lose 0')])
+  })
+
+  it('start each member again before the next one stops', async () => {
+    const { plan, stage, codes, impacts } = await planSteps('swarm-ha', [stop(MANAGERS), start(MANAGERS)])
+    expect([codes, impacts]).toEqual([[], expect.stringContaining('can lose 1, before and after; during')])
+    const played = await simulateRun(plan, stage, {})
+    expect(traceSteps(played, /:(stop|start)$/)).toBe(inTurn(MANAGERS.flatMap(host => [host, host])))
+  })
+
+  it('stop all members where a step between needs that, once the loss is accepted', async () => {
+    const steps = [
+      stop(MANAGERS),
+      { name: 'Copy', hosts: ['w1'], command: { argv: ['true'] } },
+      start(MANAGERS),
+    ]
+    expect((await planSteps('swarm-ha', steps)).codes).toContain('error RB0868')
+    const more = 'accept: [{ code: RB0868, reason: a cold copy of all managers }]'
+    const { plan, stage, codes } = await planSteps('swarm-ha', steps, { more })
+    expect(new Set(codes)).toEqual(new Set(['note RB0868']))
+    expect((await simulateRun(plan, stage, {})).run.outcome).toBe('done')
+  })
+
+  it('warn if no balancer is left', async () => {
+    expect((await planSteps('registry-ha', [stop(BALANCERS, 'haproxy')])).codes).toEqual(['warning RB1251'])
+    const more = 'accept: [{ code: RB1251, reason: a window for maintenance }]'
+    const accepted = await planSteps('registry-ha', [stop(BALANCERS, 'haproxy')], { more })
+    expect(accepted.codes).toEqual(['note RB1251'])
+  })
+})
+
+it.each<[string, readonly object[]]>([
+  ['a reload', handler(MANAGERS, restart('docker', 'reloaded'))],
+  ['a package that is there', [{ name: 'It', package: { names: ['docker.io', 'jq'] } }]],
+  [
+    'a package that is not there',
+    [{ name: 'It', package: { names: ['docker-engine', 'curl'], state: 'absent' } }],
+  ],
+])('leaves the quorum alone for %s', async (_, steps) => {
+  const { codes, impacts } = await planSteps('swarm-ha', steps)
+  expect(codes).toEqual([])
+  expect(impacts).not.toMatch(/^interrupts:|during the run/m)
+  expect(impacts).toContain('can lose 1, before and after')
+})
