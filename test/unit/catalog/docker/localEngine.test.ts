@@ -28,13 +28,14 @@ beforeEach(() => {
 describe.each(SHELLS)('a look at a stopped engine whose socket listens, in %s', (_, shell) => {
   const setup = buildSshOptions({}, {} as never, () => '', { interactive: false, env: {} })
   const env = { ...setup.env, PATH: `${bin}:/usr/bin:/bin` }
+  /** Each command brings its own PATH, so that it cannot find this machine's client, whatever the shell's setup does. */
   async function look(...commands: readonly (readonly string[] | (() => void))[]): Promise<readonly Exit[]> {
     const link = localLink(shell, { ...setup, env })
     const session = createRemoteSession(link, () => link.close())
     const exits: Exit[] = []
     for (const argv of commands)
       if (typeof argv === 'function') argv()
-      else exits.push(...(await session.probe([{ argv, env: {} }], { timeoutMs: 20_000 })))
+      else exits.push(...(await session.probe([{ argv, env: { PATH: env.PATH } }], { timeoutMs: 20_000 })))
     await session.close()
     return exits
   }
@@ -43,7 +44,7 @@ describe.each(SHELLS)('a look at a stopped engine whose socket listens, in %s', 
     const [version, ...others] = await look(
       engineFact.probe(undefined).argv as readonly string[],
       ['sh', '-c', 'true && docker ps'],
-      ['curl', '--unix-socket', '/var/run/docker.sock', 'http://localhost/_ping'],
+      ['curl', '--unix-socket', join(folder, 'run/docker.sock'), 'http://localhost/_ping'],
     )
     expect(existsSync(woken)).toBe(false)
     expect(version && engineFact.parse(version, { wanted: '20.10' })).toEqual({
