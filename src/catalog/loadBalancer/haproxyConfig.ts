@@ -16,6 +16,7 @@ export const haproxyPaths = {
  * - The tunnel timeout is an hour, since DTR needs idle connections kept for more than ten minutes.
  * - Listeners and server states survive a reload. The `description` line tells runbook which configuration is loaded.
  * - A refused connection is retried on another server, since DTR restarts replicas without notice during an upgrade.
+ * - Connections to a manager or replica end when its checks fail. A host without power closes none, and its clients would wait.
  * - At its start, HAProxy uses the last known address of each DNS name. Asking a dead DNS server could make the start time out.
  * @param statusFrontend an extra section for the end of the file
  */
@@ -91,7 +92,7 @@ backend ${name}
     tcp-check send GET\\ ${health.path}\\ HTTP/1.1\\r\\nHost:\\ ${clientName}\\r\\nConnection:\\ close\\r\\n\\r\\n
     tcp-check comment "GET ${health.path} answers ${formatStatusCodes(health)}"
     tcp-check expect rstring ^HTTP/1..\\ ${health.answers.length === 1 ? formatStatusCodes(health) : `(${health.answers.join('|')})`}
-    default-server inter 1s fastinter 250ms fall 2 rise 2
+    default-server inter 1s fastinter 250ms fall 2 rise 2${pool.product === 'registry' ? '' : ' on-marked-down shutdown-sessions'}
 ${lines.join('\n')}
 `
 }
