@@ -3,6 +3,7 @@ import { backup } from './backup/index.ts'
 import { docker } from './docker/index.ts'
 import { drillProduct } from './faults/index.ts'
 import { dtr } from './dtr/index.ts'
+import { dtrLogins } from './dtr/logins/index.ts'
 import { images, imagesAhead } from './images/index.ts'
 import { loadBalancer } from './loadBalancer/index.ts'
 import { migration } from './migrate/index.ts'
@@ -27,6 +28,7 @@ const builtInProducts: readonly Product[] = [
   dtr,
   registry,
   loadBalancer,
+  dtrLogins,
   departure,
   acceptance,
   backup,

@@ -258,7 +258,7 @@ export interface Step extends Change {
    * If only these checks fail, the plan shows the step as "only if still needed".
    */
   readonly mayFollow?: { readonly checks: readonly Check[]; readonly hosts: readonly HostName[] }
-  /** The marker files that this step leaves on the host to trigger later `onChange` handlers. */
+  /** Side effects that decide whether later steps run, such as the marker files that trigger `onChange` handlers. */
   readonly leaves?: readonly Check[]
   /** The step is skipped if all of these checks pass. For example, a host is not drained if later steps have nothing to change on it. */
   readonly onlyFor?: readonly Check[]

@@ -1,4 +1,7 @@
+import { findBalancersToStart } from '../catalog/dtr/plays/login.ts'
+import { loginLoss } from '../catalog/recover/loginLoss.ts'
 import { powerCut } from '../catalog/recover/powerCut.ts'
+import type { Recipe } from '../catalog/recover/recipe.ts'
 import { planAndRun, type PlanRequest, type RunArgs } from './planAndRun.ts'
 import type { Survey } from './reach/survey.ts'
 import { exits } from './terminal/exit.ts'
@@ -28,21 +31,25 @@ async function startIfStoppedThenRun(
   io: Io,
 ): Promise<number> {
   const { topology, without: lost } = request.playbook
-  const cluster = { isStopped: false }
+  const cluster: { starter?: Recipe | undefined } = {}
   const defer = (survey: Survey): boolean => {
-    cluster.isStopped =
-      needsStart?.(survey) === true && powerCut.applies({ topology, facts: survey.facts, lost }).length === 0
-    return cluster.isStopped
+    const { facts } = survey
+    // DTR lists its replicas only after a login, which needs the balancer.
+    const starters = [powerCut, ...(findBalancersToStart(topology, facts).length > 0 ? [loginLoss] : [])]
+    cluster.starter = starters.find(
+      recipe => needsStart?.(survey) === true && recipe.applies({ topology, facts, lost }).length === 0,
+    )
+    return cluster.starter !== undefined
   }
   const first = await planAndRun({ ...request, defer }, args, io)
-  if (!cluster.isStopped) return first.code
+  if (!cluster.starter) return first.code
   io.err(
     `the cluster ${topology.name} is stopped. This plan only starts it; a second plan will then make the remaining changes.\n`,
   )
   // RB0862 means that the Docker Engines finished starting in the meantime, so the start-up plan can be skipped.
   const isAlreadyRunning = ({ findings }: Survey): boolean => findings.some(({ code }) => code === 'RB0862')
   const startup = await planAndRun(
-    { ...request, products: powerCut.products(lost), defer: isAlreadyRunning },
+    { ...request, products: cluster.starter.products(lost), defer: isAlreadyRunning },
     args,
     io,
   )

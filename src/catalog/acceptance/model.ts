@@ -114,7 +114,7 @@ function simulatePull(
     )
     return isReplicaDown ? connectionRefusedExit(Number(port)) : exit(70, '', 'no replica is here\n')
   }
-  if (ping.code !== 200 || !dtrCanReachUcp(simulation)) return exit(22, '', 'status 500\n')
+  if (ping.code !== 200 || !dtrCanReachUcp(simulation, host)) return exit(22, '', 'status 500\n')
   if (!isAdminLogin(simulation, curlConfig))
     return exit(22, '', '{"details":"incorrect username or password"}\n')
   const image = ref.startsWith('sha256:')

@@ -42,6 +42,10 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
     if (product.name === 'registry' && source.set.registry)
       return { ...product, plays: { converge: withImageRestoreStep(source, converge) } }
     if (product.name === 'loadBalancer') return adaptBalancersToRestore(product)
+    if (product.name === 'dtrLogins')
+      return withPlanner(product, context =>
+        mustPostponeDtr(context.topology, context.facts, source.set) ? [] : converge(context),
+      )
     if (product.name === 'acceptance')
       return withPlanner(product, markStepsAsPossiblyDoneByRestore(source, converge))
     if (product.name !== 'backup') return product

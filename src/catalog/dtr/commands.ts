@@ -46,7 +46,8 @@ export const dtrVendorCommands = [
   {
     name: 'reconfigure',
     form: 'docker run --rm -e UCP_USERNAME -e UCP_PASSWORD IMAGE reconfigure --ucp-url --ucp-ca --existing-replica-id [--dtr-external-url] [--dtr-ca --dtr-cert] [--replica-http-port --replica-https-port] [--nfs-storage-url|--dtr-storage-volume --storage-migrated]',
-    source: 'docker/docs reference/dtr/2.7/cli/reconfigure.md, captured output',
+    source:
+      'docker/docs reference/dtr/2.7/cli/reconfigure.md, captured output. With the balancer as --ucp-url: HewlettPackard/Docker-SimpliVity',
     versions: '2.6 to 2.10; --storage-migrated from 2.6.4',
   },
   {
@@ -145,6 +146,8 @@ export interface BootstrapperContext {
   readonly ucp: UcpSpec
   readonly dtr: DtrSpec
   readonly manager: HostName
+  /** The host and port at which the installer reaches UCP, if not the manager's. After a `reconfigure`, DTR checks logins there. */
+  readonly ucpAddress?: string
 }
 
 export function buildInstallCommand(installer: BootstrapperContext, replica: ReplicaSpec): Command {
@@ -241,7 +244,7 @@ function buildNewReplicaCommand(
 
 /** Builds a `docker run` of DTR's installer image. Secrets are passed as environment variables. */
 export function buildBootstrapperCommand(
-  { topology, ucp, dtr, manager }: BootstrapperContext,
+  { topology, ucp, dtr, manager, ucpAddress }: BootstrapperContext,
   verb: string,
   flags: readonly Value[],
   tlsKey?: { readonly secret: string },
@@ -255,7 +258,7 @@ export function buildBootstrapperCommand(
   }
   const envFlags = Object.keys(env).flatMap(name => ['-e', name])
   const dockerRun = ['docker', 'run', '--rm', ...dockerRunFlags, ...envFlags, dtr.image]
-  const ucpUrl = buildManagerUrl(topology, ucp, manager)
+  const ucpUrl = ucpAddress === undefined ? buildManagerUrl(topology, ucp, manager) : `https://${ucpAddress}`
   return {
     argv: [...dockerRun, verb, '--ucp-url', ucpUrl, '--ucp-ca', buildUcpCaRef(ucp, manager), ...flags],
     env,

@@ -12,6 +12,9 @@ import { isDtrGone, readDtrMembership } from './members.ts'
 import { checkClockSkew } from './clockFindings.ts'
 import { type DtrChanges, computeDtrChanges, isImageCopyConfirmed } from './changes.ts'
 import { queryStorageCopyComparison } from './copyComparison.ts'
+import { listStoppedBalancerQueries } from '../loadBalancer/plays/managed.ts'
+import { loginAddressQuery } from './logins/address.ts'
+import { listRouteOpenChecks } from './logins/route.ts'
 import { mountQuery } from './mount.ts'
 import { adviseOnDtrInstallerContainer } from './facts.ts'
 import { createDtrFinding } from './createFinding.ts'
@@ -56,6 +59,7 @@ export function listDtrQueries(topology: Topology): readonly FactRef[] {
     dtrPingQuery(replica),
     dtrClusterQuery(dtrTopology, replica),
     dtrSettingsQuery(dtrTopology, replica),
+    loginAddressQuery(dtrTopology, replica),
   ])
   const loginManagers =
     dtrTopology.ucp.certificates || allowsRemovingMembers(topology)
@@ -75,6 +79,8 @@ export function listDtrQueries(topology: Topology): readonly FactRef[] {
     ...replicaQueries,
     ...dtrTopology.ucp.managers.map(host => ucpPingQuery(dtrTopology.ucp, host)),
     ...loginManagers,
+    ...listRouteOpenChecks(topology),
+    ...(topology.loadBalancer?.ucp ? listStoppedBalancerQueries(topology) : []),
     ...copies,
     ...mounts,
     ...keys,

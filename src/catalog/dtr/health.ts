@@ -5,6 +5,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { explainClientPullFailure, explainClientPushFailure } from '../acceptance/clientTest.ts'
 import type { ProductHealth } from '../product.ts'
 import { readDtrMembership } from './members.ts'
+import { getBalancedAddress, isBalancedNameDown } from './logins/route.ts'
 import { checkClockSkew } from './clockFindings.ts'
 import { healthReportsQuery, dtrWebCertificateQuery, chooseContactReplica, asDtrTopology } from './queries.ts'
 import {
@@ -70,7 +71,9 @@ export function assessDtrHealth(topology: Topology, facts: Facts): ProductHealth
       ? `${hostsWithoutStorage.join(', ')} cannot reach the image storage: repair the storage, and do not remove any replica; \`runbook recover storage-loss\` verifies the storage and restarts replicas that stay unhealthy`
       : failingManagers.length > 0
         ? `UCP is not healthy on ${failingManagers.join(', ')}; ${ADVICE_BY_VERDICT['no-login']}`
-        : suggestFixForDtrDiagnosis(diagnosis)
+        : verdict === 'no-login' && isBalancedNameDown(topology, facts)
+          ? `nothing listens at ${getBalancedAddress(topology) ?? ''}; ${ADVICE_BY_VERDICT['no-login']}`
+          : suggestFixForDtrDiagnosis(diagnosis)
   return {
     ...common,
     state: toHealthState(diagnosis),

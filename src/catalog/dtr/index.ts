@@ -7,6 +7,8 @@ import { blobLinksFact } from './blobLinks.ts'
 import { copyComparisonFact } from './copyComparison.ts'
 import { imageIntegrityFact } from './images.ts'
 import { lastWriteFact, majorityFact, databaseWorksFact } from './lossFacts.ts'
+import { loginAddressFact } from './logins/address.ts'
+import { routeCaFact, routeFact } from './logins/route.ts'
 import { mountFact } from './mount.ts'
 import { listDtrQueries, listDtrFindings } from './findings.ts'
 import { dtrStepKinds } from './kinds.ts'
@@ -46,6 +48,9 @@ export const dtr: Product = {
     mountFact,
     storeKeyFact,
     serviceImagesFact,
+    loginAddressFact,
+    routeFact,
+    routeCaFact,
   ],
   listPlanningQueries: listDtrQueries,
   plays: { converge: convergeDtr },

@@ -24,11 +24,20 @@ export const dtrStepKinds: readonly KindPage[] = [
   },
   {
     kind: 'dtr.login',
-    title: 'Make DTR authenticate users against a healthy UCP manager',
-    when: 'The database works, but logins fail: DTR checks them with the one UCP address that it was last given, and that manager is away.',
-    does: "Points DTR to a healthy UCP manager for user logins, with the DTR installer's `reconfigure` command. Does nothing if logins already work again. Replicas that you declared lost are removed first.",
+    title: 'Make DTR authenticate users against a working address of UCP',
+    when: 'The database works, but logins fail: DTR checks them with the one UCP address that it was last given, and that manager or balancer is away.',
+    does: "Points DTR's logins at UCP's balanced name if every replica can use it, else at a healthy manager, with the DTR installer's `reconfigure` command. Does nothing if logins already work again. Replicas that you declared lost are removed first.",
     care: 'Recreates the containers of one replica after another. Logins fail until it is done.',
     interrupts: 'logins to the registry until the step is done',
+  },
+  {
+    kind: 'dtr.balanceLogins',
+    title: "Make DTR check logins through UCP's load balancer",
+    when: "The playbook has 'loadBalancer.ucp' and several managers, and DTR checks logins at another address. That is so after DTR is installed, restored or reconfigured.",
+    does: "Runs the DTR installer's `reconfigure` command with UCP's balanced name as --ucp-url. Pushes and private pulls then go on while any one manager is down. The step is skipped if the replicas cannot use the name; the next plan then warns (RB0643).",
+    care: 'Restarts replica by replica. With several replicas the registry stays available, and HAProxy is steered as in an upgrade. From then on, logins need the load balancer.',
+    mayInterrupt: 'requests that reach a replica while it restarts',
+    sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/reconfigure.md'],
   },
   {
     kind: 'dtr.install',
@@ -89,7 +98,7 @@ export const dtrStepKinds: readonly KindPage[] = [
   {
     kind: 'dtr.reconfigure',
     title: "Change the registry's settings",
-    when: "Client name, certificate, a replica's ports or the mount options of its NFS export differ from the playbook, or UCP gets certificates of another authority.",
+    when: "Client name, certificate, a replica's ports or the mount options of its NFS export differ from the playbook, or UCP gets certificates of another authority, or the balanced address at which DTR checks logins goes away.",
     does: "Changes the DTR settings that differ from the playbook, with the DTR installer's `reconfigure` command. These can be the host name, the certificate, the ports, the NFS mount options or the trusted UCP CA. Ports and mount options change on one replica at a time. Image tags are kept (--storage-migrated), and checked after a change of mount options.",
     care: 'Restarts replica by replica. With several replicas the registry stays available, and HAProxy is steered as in an upgrade. After a change of the client name, the old one stays listed in UCP (`[[registries]]` of its configuration) until a person removes it.',
     interrupts: 'requests that reach a replica while it restarts',

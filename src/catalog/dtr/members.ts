@@ -10,6 +10,7 @@ import { buildUcpHealthyCheck } from '../ucp/cluster.ts'
 import { ucpConfigQuery } from '../ucp/facts.ts'
 import { isMemberHealthy, type MemberStatus } from './clusterStatus.ts'
 import type { ReplicaContainers } from './containers.ts'
+import { isBalancedNameDown } from './logins/route.ts'
 import {
   dtrClusterQuery,
   interruptedRunQuery,
@@ -138,9 +139,10 @@ export function readDtrMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
     const databaseWorks = dtr.replicas.some(
       replica => lookUpAnswer(dtrPingQuery(replica), facts)?.database === true,
     )
-    // DTR verifies logins with UCP. If a UCP manager is unhealthy, a login may time out instead of returning an HTTP error.
+    // DTR verifies logins with UCP. If a manager or the balancer is down, a login may time out instead of returning an HTTP error.
     // Both cases count as failing logins.
-    if (databaseWorks && (errorStatuses.length > 0 || failingManagers.length > 0)) return 'no-login'
+    const mayTimeOut = failingManagers.length > 0 || isBalancedNameDown(topology, facts)
+    if (databaseWorks && (errorStatuses.length > 0 || mayTimeOut)) return 'no-login'
     return errorStatuses.length === 0 ? 'silent' : 'broken'
   }
   return {

@@ -26,6 +26,7 @@ import {
   hostUnixTime,
 } from './simulatedState.ts'
 import { removeExitedInstallerContainer } from './modelReplica.ts'
+import { simulateRouteTest } from './modelTrust.ts'
 import { SETTINGS_PATHS } from './shortcuts.ts'
 
 export const dtrModel: CommandModel = (line, host, simulation) => {
@@ -59,6 +60,10 @@ function simulateScript(
     if (!getOsState(simulation, host).curl) return commandNotFound('curl')
     return simulateApiScript(scriptName, args, stdin, host, simulation)
   }
+  if (scriptName === 'runbook-dtr-route')
+    return getOsState(simulation, host).curl
+      ? simulateRouteTest(simulation, host, args[0] ?? '')
+      : commandNotFound('curl')
   if (scriptName === 'runbook-dtr-steady') return { tookMs: 35_000, finish: () => exit(0) }
   if (scriptName === 'runbook-dtr-mark')
     return exit(0, simulation.hosts[host]?.files[`/run/runbook-dtr-${args[0] ?? ''}`] ? 'ours\n' : 'none\n')
@@ -129,7 +134,16 @@ function simulateScript(
         '/api/v0/meta/cluster_status',
       )?.code === 200
         ? exit(0)
-        : simulateBootstrapper({ ...line, argv: args.slice(1) }, simulation)
+        : dtrModel({ ...line, argv: args.slice(1) }, host, simulation)
+    case 'runbook-dtr-prefer': {
+      const [url = '', results = '', ...command] = args
+      const balanced = command.with(command.indexOf('--ucp-url') + 1, url)
+      const result =
+        /^(open )+$/.test(results) && simulateBootstrapper({ ...line, argv: balanced }, simulation)
+      return result && 'finish' in result
+        ? result
+        : simulateBootstrapper({ ...line, argv: command }, simulation)
+    }
     case 'runbook-dtr-try': {
       const result = simulateBootstrapper({ ...line, argv: args }, simulation)
       return 'finish' in result ? result : { ...result, code: 0 }

@@ -54,7 +54,7 @@ export function simulateApiRequest(
   const dtr = getSimulatedDtr(simulation)
   const ping = simulateDtrHealthCheck(simulation, host, port)
   if (!dtr || !ping) return undefined
-  if (ping.code === 500 || !dtrCanReachUcp(simulation))
+  if (ping.code === 500 || !dtrCanReachUcp(simulation, host))
     return {
       code: 500,
       body: '{"errors":[{"code":"INTERNAL_ERROR","message":"An internal server error occurred."}]}',

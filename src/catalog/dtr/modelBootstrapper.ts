@@ -24,7 +24,7 @@ import {
   VOLUMES,
 } from './messages.ts'
 import { parseFlags, findUnknownFlag } from './modelFlags.ts'
-import { ucpEndpointFromFlags, ucpCaAtUrl } from './modelTrust.ts'
+import { isUcpReachable, isUcpTrusted, ucpEndpointFromFlags } from './modelTrust.ts'
 import { simulateEmergencyRepair } from './modelRepair.ts'
 import {
   readMountOptions,
@@ -112,13 +112,11 @@ export function simulateBootstrapper(
   if (line.env['UCP_USERNAME'] === undefined || line.env['UCP_PASSWORD'] === undefined)
     return fatalExit('ucp-username: cannot prompt for a value, the input device is not a TTY')
   const ucp = getSimulatedUcp(simulation)
-  if (!ucp) return fatalExit(`Unable to connect to UCP at ${flag('--ucp-url')}`)
+  if (!ucp || !isUcpReachable(simulation, flag('--ucp-url')))
+    return fatalExit(`Unable to connect to UCP at ${flag('--ucp-url')}`)
   if (ucp.adminUsername !== line.env['UCP_USERNAME'])
     return fatalExit('Failed to authenticate with UCP: unauthorized')
-  if (
-    !flags.has('--ucp-insecure-tls') &&
-    flag('--ucp-ca').trim() !== ucpCaAtUrl(simulation, flag('--ucp-url')).trim()
-  )
+  if (!flags.has('--ucp-insecure-tls') && !isUcpTrusted(simulation, flag('--ucp-url'), flag('--ucp-ca')))
     return fatalExit('x509: certificate signed by unknown authority')
   if (readTomlSetting(ucp.toml, 'scheduling_configuration', 'enable_admin_ucp_scheduling') !== 'true')
     return fatalExit(NO_NODES_ERROR)

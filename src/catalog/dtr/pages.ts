@@ -161,6 +161,23 @@ export const dtrFindingPages: readonly RulePage[] = [
     ],
   },
   {
+    code: 'RB0643',
+    title: "DTR's logins depend on one manager",
+    severity: 'warning',
+    acceptable: true,
+    why: "DTR checks every login at one address of UCP. If that is a manager's own address, pushes and private pulls fail while that manager is down, although every quorum holds. `runbook apply` points DTR at UCP's balanced name, but only if there is one and every replica can use it.",
+    fix: "Set 'loadBalancer.ucp'. Its name must be in DNS, since containers do not read the host's /etc/hosts, and in UCP's certificate. Every replica must reach its port, and the balancer must pass TLS through. Then run apply. If DTR does not say which address it uses, run by hand, with UCP's CA in CA: docker run --rm -e UCP_USERNAME -e UCP_PASSWORD DTR_IMAGE reconfigure --ucp-url https://NAME:PORT --ucp-ca \"$CA\" --existing-replica-id ID.",
+    sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/reconfigure.md'],
+  },
+  {
+    code: 'RB0644',
+    title: 'DTR checks logins at an address that the playbook does not name',
+    severity: 'warning',
+    acceptable: true,
+    why: "DTR checks logins at an address that is neither a manager's nor that of 'loadBalancer.ucp'. It may be a balancer that you run yourself, or one that has left the playbook. runbook leaves it so while logins work. Any change of DTR's settings points DTR at one manager, and runbook cannot point it back.",
+    fix: "If the balancer stays, name it as 'loadBalancer.ucp', with `kind: external` if you run it yourself. If it is to go, switch it off in a quiet hour and run `runbook apply`: logins fail until DTR is pointed at a manager.",
+  },
+  {
     code: 'RB0833',
     title: "UCP's certificate moves to a new CA, but DTR cannot be switched to that CA safely",
     severity: 'error',

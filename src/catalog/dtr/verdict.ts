@@ -53,7 +53,7 @@ export const ADVICE_BY_VERDICT: { readonly [verdict in Verdict]: string } = {
   unwell:
     'the database works, but most replicas are unhealthy: check what they share (storage, UCP, clocks, network) and do not remove any replica. `runbook recover` suggests a recipe',
   'no-login':
-    'the database has its majority, but the UCP manager that checks logins does not answer: bring that manager back, or let `runbook recover dtr-login-loss` point the registry at another one; no replica needs a repair',
+    'the database has its majority, but UCP does not answer where the registry checks logins: bring that manager or balancer back, or let `runbook recover dtr-login-loss` give the registry another address; no replica needs a repair',
   lost: 'the majority is lost: bring nodes back (engine, network, disk); when they are gone for good, `runbook recover dtr-majority-loss`: emergency-repair from the best survivor, then join',
   ghost:
     'the registry lists a replica that no longer exists: remove its id through a healthy replica, then join it again (apply, or `runbook recover dtr-replica-loss`)',

@@ -5,6 +5,7 @@ import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { sharedAddressModel } from './address/model.ts'
 import { haproxyModel } from './haproxyModel.ts'
+import { stripIpv6Brackets } from './pools.ts'
 import { type ProgramName, programNames, balancerPrograms } from './programs.ts'
 import {
   findRunningBalancer,
@@ -66,6 +67,34 @@ export function listUpServers(
   const balancer = getSimulatedBalancer(simulation, host)
   return balancer && programModels[balancer.kind].listUpServers?.(simulation, host, pool)
 }
+
+/**
+ * Returns the names or addresses of the servers to which running balancers send UCP's clients; undefined if none listens on the port.
+ * @param only the balancer to ask, if not all
+ */
+export function listServersBehindUcpPort(
+  simulation: Simulation,
+  port: number,
+  only?: string,
+): readonly string[] | undefined {
+  const pools = (only === undefined ? Object.keys(simulation.hosts) : [only]).flatMap(host => {
+    const config = findRunningBalancer(simulation, host)?.config ?? ''
+    const [, servers = '', listening] = UCP_FRONTEND.exec(config) ?? []
+    if (Number(listening) !== port) return []
+    const upstreams = [...servers.matchAll(NGINX_SERVER_IN_USE)].map(([, address, name = '']) =>
+      stripIpv6Brackets(address ?? name),
+    )
+    return [listUpServers(simulation, host, 'ucp_https') ?? upstreams]
+  })
+  if (pools.length > 0) return pools.flat()
+  const external = (simulation.shared['balancer'] ?? {}) as { readonly ucp?: readonly string[] }
+  return only === undefined ? external.ucp : undefined
+}
+
+/** Matches UCP's listener in either program's configuration. It captures NGINX's servers, and the port. */
+const UCP_FRONTEND =
+  /(?:frontend ucp_https_in\s+bind|upstream ucp_https \{([^}]*)\}\s+server \{\s+listen) \S+:(\d+)/
+const NGINX_SERVER_IN_USE = /(?:server (\S+):\d+|# resolve \S+ (\S+) \d+) max_fails=\d+ fail_timeout=\w+;?$/gm
 
 function simulateBalancerStatusRequest(simulation: Simulation, host: string): Exit {
   const balancer = findRunningBalancer(simulation, host)

@@ -24,8 +24,11 @@ export function steerDtrTraffic(
   const spec = topology.loadBalancer
   const runtime = spec && findRuntimeApi(spec)
   if (!runtime || spec.kind === 'external') return { begin: [], end: [] }
+  // A replica that has left the playbook may be gone from the balancer by the time the step runs.
+  const stays = (server: string): boolean =>
+    topology.dtr?.replicas.some(({ host }) => server.endsWith(`/${host}`)) === true
   const steerable = spec.hosts
-    .map(balancerHost => ({ on: balancerHost, servers: listUpDtrServers(runtime, facts, balancerHost) }))
+    .map(on => ({ on, servers: listUpDtrServers(runtime, facts, on).filter(stays) }))
     .filter(({ servers }) => {
       const hosts = new Set(servers.map(server => server.split('/')[1]))
       return hosts.has(first) && hosts.size > 1

@@ -1,4 +1,7 @@
 import type { Topology } from '../../playbook/topology.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { findBalancersToStart } from '../dtr/plays/login.ts'
+import { buildPingHealthyCheck } from '../dtr/queries.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { balancerLoss } from './balancerLoss.ts'
 import { lockedManagers, lockedSwarm } from './lockedManagers.ts'
@@ -80,12 +83,23 @@ export function findApplicableRecoveryRecipes(context: RecoveryContext): readonl
       !lacksManager(recipe, context) &&
       recipe.applies(contextWithoutNewHosts).every(({ severity }) => severity !== 'error'),
   )
+  const mendsLogins = matching.includes(balancerLoss) && isOnlyBalancerStopped(context)
   const notPartOfAnother = matching.filter(
-    recipe => !matching.some(other => other.includes?.includes(recipe.name)),
+    recipe =>
+      !(mendsLogins && recipe === loginLoss) &&
+      !matching.some(other => other.includes?.includes(recipe.name)),
   )
   // DTR's procedures need a working UCP and hosts that are in the swarm. A load balancer needs something to serve.
   const needsSwarmRepair = notPartOfAnother.includes(quorumLoss) || notPartOfAnother.includes(siteRejoin)
   const rank = ({ name }: Recipe): number =>
     name === 'lb-loss' && context.topology.ucp ? 2 : Number(needsSwarmRepair && name.startsWith('dtr-'))
   return notPartOfAnother.toSorted((a, b) => rank(a) - rank(b))
+}
+
+/** True if a stopped balancer explains failing logins, and no replica needs a repair, which could not be planned without a login. */
+function isOnlyBalancerStopped({ topology, facts }: RecoveryContext): boolean {
+  return (
+    findBalancersToStart(topology, facts).length > 0 &&
+    (topology.dtr?.replicas ?? []).every(replica => checkHolds(buildPingHealthyCheck(replica), facts))
+  )
 }

@@ -1,7 +1,7 @@
 import type { HostName } from '../../plan/step.ts'
 import { getUcpAnswerToAdminLogin } from '../dtr/members.ts'
 import { createDtrContext } from '../dtr/plays/converge.ts'
-import { buildMoveLoginsStep } from '../dtr/plays/login.ts'
+import { planLoginRepair } from '../dtr/plays/login.ts'
 import { asDtrTopology } from '../dtr/queries.ts'
 import { buildDtrRepairPart } from './majorityLoss.ts'
 import { reuseApplySteps } from './applySteps.ts'
@@ -10,7 +10,7 @@ import type { Recipe } from './recipe.ts'
 import { type RecipePart, defineRecoveryRecipe } from './products.ts'
 import { isEngineDown, getSwarmHealth, formatHostList, refuseRecovery, assessDtr } from './verdicts.ts'
 
-/** If DTR logins fail because the UCP manager that verifies them is down, plans pointing DTR at a healthy manager. */
+/** If DTR logins fail because the UCP manager that verifies them is down, plans giving DTR a working address of UCP. */
 export function buildDtrLoginRecoveryPart(lostHosts: readonly HostName[]): RecipePart {
   const { listQueries } = buildDtrRepairPart(lostHosts)
   return {
@@ -23,7 +23,9 @@ export function buildDtrLoginRecoveryPart(lostHosts: readonly HostName[]): Recip
       const { database } = dtrContext.changes.membership
       // A refused login may be a wrong password. The step's preconditions make runbook ask UCP, and the next round decides.
       const isUndecided = database === 'refused' && getUcpAnswerToAdminLogin(dtrContext, facts) === undefined
-      return database === 'no-login' || isUndecided ? [buildMoveLoginsStep(dtrContext, after)] : []
+      return database === 'no-login' || isUndecided
+        ? planLoginRepair({ topology, facts, after }, dtrContext)
+        : []
     },
   }
 }
@@ -33,11 +35,12 @@ const managersPath = ['ucp', 'managers']
 
 export const loginLoss: Recipe = defineRecoveryRecipe({
   name,
-  title: 'The registry is running, but the UCP manager that checks its logins is down',
+  title: 'The registry is running, but cannot check logins with UCP',
   when: 'Replicas report a working database and answer every login with a server error, or refuse a login that UCP accepts. So pushes and private pulls fail.',
   ladder: [
-    'bring the manager back: logins work again at once, and nothing else is needed',
-    'it stays away for now (`--without HOST`): `reconfigure` points the registry at a healthy manager; the absent one stays a manager and may return',
+    'bring back the manager or the balancer that the registry asks: logins work again at once, and nothing else is needed',
+    'the host of the balancer answers: the balancer is installed if need be, and started',
+    "it stays away for now (`--without HOST`): `reconfigure` points the registry at UCP's balanced name if that works, else at a healthy manager; the absent host may return",
     'UCP has another CA than the registry trusts, as after a restore: the same `reconfigure` gives it the current CA',
     'if the manager is permanently lost: the recipe ucp-manager-loss moves the logins and removes the manager',
   ],

@@ -7,6 +7,7 @@ import { listKnownManagers } from '../docker/peers.ts'
 import { findManagersWithQuorum, getSwarmField } from '../docker/preflight.ts'
 import { swarmQuery } from '../docker/swarmFacts.ts'
 import { listDtrQueries } from '../dtr/findings.ts'
+import { isBalancedNameDown } from '../dtr/logins/route.ts'
 import { buildStartContainersStep } from '../dtr/plays/start.ts'
 import { dtrClusterQuery, dtrPingQuery, asDtrTopology } from '../dtr/queries.ts'
 import { stepDefaults } from '../os/steps.ts'
@@ -102,13 +103,14 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
     const [first] = planned
     if (!first) return starts
     const members = Object.fromEntries(completeReplicas.map(({ id }) => [id, { fresh: true, present: true }]))
-    // Listing DTR's replicas needs a login, which fails if the UCP manager that verifies it is down.
-    // So find out whether all managers will be running. If not, the list of replicas is not checked.
+    // Listing DTR's replicas needs a login, which fails if the balancer or the UCP manager that verifies it is down.
+    // So find out whether all of them will be running. If not, the list of replicas is not checked.
     const enginesToStart = findEnginesToStart(dtrTopology.topology, facts)
     const willManage = (host: HostName): boolean =>
       getSwarmField(facts, host, 'manager') === true ||
       enginesToStart.some(engine => engine.host === host && engine.manager)
     const mayLoginFail =
+      isBalancedNameDown(dtrTopology.topology, facts) ||
       !(fullTopology.ucp?.managers ?? []).every(willManage) ||
       findPossibleSwarmMembersWithDockerStopped(fullTopology, facts).some(
         engine => engine.manager && !willManage(engine.host),

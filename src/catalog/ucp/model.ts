@@ -20,6 +20,7 @@ import { CERTIFICATE_VOLUME } from './commands.ts'
 import {
   getServedCa,
   findControllerOnHost,
+  listCertificateNames,
   storeLicense,
   getStoredLicense,
   readTomlSection,
@@ -67,8 +68,7 @@ export const ucpModel: CommandModel = (line, host, simulation) => {
     const controller = findControllerOnHost(simulation, host)
     if (!controller || String(controller.ucp.controllerPort) !== args[3])
       return exit(4, '', 'nothing answers with a certificate\n')
-    const label = findNodeOfHost(simulation, host)?.node.labels['com.docker.ucp.SANs'] ?? ''
-    const names = [...controller.ucp.sans, ...label.split(',').filter(name => name !== '')]
+    const names = listCertificateNames(simulation, host)
     const text = names.map(name => `${/^[\d.]+$/.test(name) ? 'IP Address' : 'DNS'}:${name}`).join(', ')
     const expiry = controller.ucp.certificateEnds ?? 'Jan  1 00:00:00 2031 GMT'
     return exit(0, `notAfter=${expiry}\nnames=${text}\nend=1\n`)

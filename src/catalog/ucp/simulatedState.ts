@@ -6,6 +6,7 @@ import {
   hasQuorum,
   readEngineState,
   findSwarmOfHost,
+  findNodeOfHost,
   type SimulatedSwarm,
 } from '../docker/simulatedState.ts'
 import { isEngineTooNewForUcp } from './modelReleases.ts'
@@ -75,6 +76,12 @@ export function findControllerOnHost(
     ucp,
     healthy: responds && hasQuorum(simulation, swarm.swarm) && (isInFormerSwarm || ucp.stale === undefined),
   }
+}
+
+/** Returns the names in a manager's certificate: those given at installation, and those in its node's label. */
+export function listCertificateNames(simulation: Simulation, host: string): readonly string[] {
+  const label = findNodeOfHost(simulation, host)?.node.labels['com.docker.ucp.SANs'] ?? ''
+  return [...(getSimulatedUcp(simulation)?.sans ?? []), ...label.split(',').filter(name => name !== '')]
 }
 
 export function getServedCa(ucp: SimulatedUcp, host: string): string {

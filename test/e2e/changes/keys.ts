@@ -290,7 +290,7 @@ export const clusters: {
       'loadBalancer(external).remove': ['loadBalancer.remove', ['other', '{product}', '{host}'], words],
       'loadBalancer(external).list': ['loadBalancer.list', ['other', '{product}'], words],
       'loadBalancer(external).ucp.name': ['loadBalancer.ucp.name', 'u.example.com', 'ucp.sans'],
-      'loadBalancer(external).ucp.port': ['loadBalancer.ucp.port', 9443, words],
+      'loadBalancer(external).ucp.port': ['loadBalancer.ucp.port', 9443, 'dtr.balanceLogins'],
       'loadBalancer(external).ucp.bind': ['loadBalancer.ucp.bind', '198.51.100.10', words],
       'loadBalancer(external).dtr.name': ['loadBalancer.dtr.name', 'd.example.com', 'RB0605'],
       'loadBalancer(external).dtr.port': ['loadBalancer.dtr.port', 4443, 'RB0604'],

@@ -20,11 +20,11 @@ import {
 } from '../queries.ts'
 import { buildInstallFirstReplicaStep } from './install.ts'
 import { buildJoinReplicaStep } from './join.ts'
-import { buildMoveLoginsStep } from './login.ts'
+import { planLoginRepair } from './login.ts'
 import { planObjectStorage } from './objectStorage.ts'
 import { buildMigrateStorageStep } from './migrate.ts'
 import { planPortChanges, planDtrReconfiguration } from './reconfigure.ts'
-import { planUcpTrustChange } from './ucpTrustChange.ts'
+import { planLeavingBalancer, planUcpTrustChange } from './ucpTrustChange.ts'
 import { buildRemoveHelperStep } from './clear.ts'
 import { markStepOptionalIfReplicaMayRecover } from '../selfRecovery.ts'
 import { buildStartContainersStep, buildStartReplicaStep } from './start.ts'
@@ -76,13 +76,12 @@ export function planDtrSteps(
     const awaitedReplicas = replica === toStart.at(-1) && !loginsFail ? toStart : []
     steps.push(buildStartReplicaStep(context, replica, needs(), awaitedReplicas))
   }
-  if (loginsFail) steps.push(buildMoveLoginsStep(context, needs()))
+  if (loginsFail) steps.push(...planLoginRepair({ topology, facts, after: needs() }, context))
   const changePorts = (): void => {
     for (const buildStep of planPortChanges(context)) steps.push(buildStep(needs()))
   }
   // A port change takes a replica out of service, so lost replicas are replaced first.
   const isShortOfReplicas = changes.unhealthyToRemove.length > 0 || members.length === 2
-  if (!isShortOfReplicas) changePorts()
   const memberIds = new Set(members.map(member => member.id))
   const removeMember = (stepContext: DtrContext, member: ObservedMember): void => {
     memberIds.delete(member.id)
@@ -90,6 +89,8 @@ export function planDtrSteps(
     steps.push(buildRemoveReplicaStep(stepContext, member, [...memberIds].sort(), needs(), willRejoin))
   }
   for (const member of changes.unhealthyToRemove) removeMember(context, member)
+  for (const buildStep of planLeavingBalancer(context)) steps.push(buildStep(needs()))
+  if (!isShortOfReplicas) changePorts()
   // Mixed DTR versions mean an interrupted upgrade, which must finish before replicas join or leave.
   const upgradesFirst = hasMixedVersions && database === 'listed'
   if (upgradesFirst) steps.push(...planDtrUpgrade(context, needs(), memberIds))

@@ -1,8 +1,19 @@
-import type { Check, Op, Step, StepId } from '../../../plan/step.ts'
-import type { ReplicaSpec } from '../../../playbook/topology.ts'
+import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
+import type { Check, HostName, Op, Step, StepId, Value } from '../../../plan/step.ts'
+import type { ReplicaSpec, Topology } from '../../../playbook/topology.ts'
 import { buildReconfigureCommand, buildRemoveCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
+import { findStoppedBalancers, planBalancerStart } from '../../loadBalancer/plays/managed.ts'
+import type { Context } from '../../product.ts'
+import {
+  findBlockedReplicas,
+  getBalancedAddress,
+  isBalancedNameDown,
+  isDnsObstacle,
+  routeQuery,
+} from '../logins/route.ts'
+import { willChangeCertificate } from '../logins/weakPoint.ts'
 import { dtrClusterQuery, dtrPingQuery, getReplicaRunState } from '../queries.ts'
-import { ignoreFailureScript, unlessLoginWorksScript } from '../scripts.ts'
+import { ignoreFailureScript, preferBalancedUrlScript, unlessLoginWorksScript } from '../scripts.ts'
 import type { DtrContext } from './converge.ts'
 import {
   buildPullInstallerImageOp,
@@ -11,9 +22,21 @@ import {
 } from './preconditions.ts'
 import { reconfigureStepDefaults, buildReconfigureOp } from './reconfigure.ts'
 
-/** Builds the step that points DTR at a healthy UCP manager. DTR verifies all logins with a single manager. */
+/** Returns the stopped balancers that keep DTR's replicas from reaching UCP. */
+export function findBalancersToStart(topology: Topology, facts: Facts): readonly HostName[] {
+  return isBalancedNameDown(topology, facts) ? findStoppedBalancers(topology, facts) : []
+}
+
+/** Plans making failing logins work. A stopped balancer is started first, which usually spares DTR a restart. */
+export function planLoginRepair({ topology, facts, after }: Context, context: DtrContext): readonly Step[] {
+  const starts = planBalancerStart({ topology, facts, after }, findBalancersToStart(topology, facts))
+  const last = starts.at(-1)
+  return [...starts, buildMoveLoginsStep(context, last ? [last.id] : after)]
+}
+
+/** Builds the step that makes failing logins work: it points DTR at UCP's balanced name if that works, else at a healthy manager. */
 export function buildMoveLoginsStep(context: DtrContext, needs: readonly StepId[]): Step {
-  const { contactReplica, installer, ucp } = context
+  const { contactReplica, installer, ucp, topology, facts } = context
   const runningReplicas = installer.dtr.replicas.filter(
     replica => getReplicaRunState(replica, context.facts) === 'running',
   )
@@ -24,14 +47,20 @@ export function buildMoveLoginsStep(context: DtrContext, needs: readonly StepId[
       is: { database: true },
     })),
   ]
-  const hasFailingManagers = context.changes.membership.failingManagers.length > 0
+  const hostsThatMayReturn = [
+    ...(context.changes.membership.failingManagers.length > 0 ? ucp.managers : []),
+    ...findBalancersToStart(topology, facts),
+  ]
+  const address = chooseBalancedAddress(context)
+  const target = `${address === undefined ? '' : `at ${address}, or else `}on ${installer.manager}`
+  const { leaves: _, ...defaults } = reconfigureStepDefaults(context, needs)
   const deadIds = listAbsentReplicaIdsNotRunning(context)
   const removal = deadIds.length === 0 ? '' : `Remove replica ${deadIds.join(', ')} for good, then make`
   return {
-    ...reconfigureStepDefaults(context, needs),
+    ...defaults,
     id: `dtr.login@${contactReplica.host}`,
     kind: 'dtr.login',
-    title: `${removal || 'Make'} the registry check logins with UCP on ${installer.manager}`,
+    title: `${removal || 'Make'} the registry check logins with UCP ${target}`,
     requires: [
       ...listInstallerPreconditions(context),
       { ...dtrPingQuery(contactReplica), is: { database: true } },
@@ -45,7 +74,8 @@ export function buildMoveLoginsStep(context: DtrContext, needs: readonly StepId[
     // Wait up to two minutes for DTR's logins to work, because the UCP manager may have just been started.
     withinSeconds: 120,
     ...(deadIds.length > 0 && { risk: 'irreversible' }),
-    ...(deadIds.length === 0 && hasFailingManagers && { mayFollow: { checks: goal, hosts: ucp.managers } }),
+    ...(deadIds.length === 0 &&
+      hostsThatMayReturn.length > 0 && { mayFollow: { checks: goal, hosts: hostsThatMayReturn } }),
   }
 }
 
@@ -55,9 +85,33 @@ function withCurrentPort({ changes }: DtrContext, replica: ReplicaSpec): Replica
   return { ...replica, httpsPort }
 }
 
-/** Points DTR at the healthy UCP manager, unless the replica already accepts the administrator's login. */
+/** Returns UCP's balanced address, unless a login there could fail on some managers only, which one request would not show. */
+function chooseBalancedAddress({ requested, facts }: DtrContext): string | undefined {
+  const address = getBalancedAddress(requested.topology)
+  if (address === undefined || willChangeCertificate(requested, facts)) return undefined
+  return findBlockedReplicas(requested.topology, facts).some(({ obstacle }) => isDnsObstacle(obstacle))
+    ? undefined
+    : address
+}
+
+/** Returns the words before `reconfigure` that choose the balanced URL when the step runs, as earlier steps may bring UCP back. */
+function buildPreferBalancedPrefix(context: DtrContext): readonly Value[] {
+  const address = chooseBalancedAddress(context)
+  if (address === undefined) return []
+  const results = context.dtr.replicas
+    .map(replica => routeQuery(address, replica))
+    .filter(query => lookUpAnswer(query, context.facts) !== undefined)
+    .flatMap(fact => [{ fact, pick: 'result' }, ' '])
+  if (results.length === 0) return []
+  return ['sh', '-c', preferBalancedUrlScript, 'runbook-dtr-prefer', `https://${address}`, { join: results }]
+}
+
+/** Gives DTR a working address of UCP, unless the replica already accepts the administrator's login. */
 export function buildReconfigureIfLoginFailsOp(context: DtrContext, replica: ReplicaSpec): Op {
-  const guard = [unlessLoginWorksScript, 'runbook-dtr-login', String(replica.httpsPort)]
+  const guard = [
+    ...[unlessLoginWorksScript, 'runbook-dtr-login', String(replica.httpsPort)],
+    ...buildPreferBalancedPrefix(context),
+  ]
   const command = buildReconfigureCommand(context.installer, replica, [])
   return buildReconfigureOp(context.installer, wrapCommandInScriptWithAdminLogin(context, guard, command))
 }

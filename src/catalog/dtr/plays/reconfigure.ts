@@ -15,6 +15,7 @@ import {
   buildPortFlags,
 } from '../commands.ts'
 import { externalHostName, canMigrateStorage } from '../changes.ts'
+import { listLoginsElsewhereChecks } from '../logins/address.ts'
 import {
   dtrMemberQuery,
   dtrPingQuery,
@@ -122,6 +123,7 @@ export function reconfigureStepDefaults(
   context: DtrContext,
   needs: readonly StepId[],
 ): Omit<Step, 'id' | 'title' | 'run' | 'goal'> {
+  const leaves = listLoginsElsewhereChecks(context.requested)
   return {
     kind: 'dtr.reconfigure',
     section: DTR_SECTION,
@@ -135,6 +137,7 @@ export function reconfigureStepDefaults(
     inDoubt: 'repeat',
     lane: BOOTSTRAPPER_LANE,
     takes: { p50Seconds: 90, p90Seconds: 900 },
+    ...(leaves.length > 0 && { leaves }),
   }
 }
 
@@ -145,15 +148,16 @@ export function buildOpsBeforeReconfigure(context: DtrContext): readonly Op[] {
   ]
 }
 
-/**
- * Runs DTR's `reconfigure`, which restarts each replica in turn, while the load balancer sends clients to the others.
- */
 export function buildRollingReconfigureOps(context: DtrContext, command: Command): readonly Op[] {
+  return [...buildOpsBeforeReconfigure(context), ...buildSteeredReconfigureOps(context, command)]
+}
+
+/** Runs DTR's `reconfigure`, which restarts each replica in turn, while the load balancer sends clients to the others. */
+export function buildSteeredReconfigureOps(context: DtrContext, command: Command): readonly Op[] {
   const { topology, facts, dtr } = context
   const trafficShiftSeconds = reconfigureTimeoutSeconds(dtr.replicas.length) + 1200
   const trafficShift = steerDtrTraffic(topology, facts, guessHostRestartedLast(context), trafficShiftSeconds)
   return [
-    ...buildOpsBeforeReconfigure(context),
     ...trafficShift.begin,
     buildReconfigureOp(context, command),
     buildWaitForHealthyReplicasOp(context),

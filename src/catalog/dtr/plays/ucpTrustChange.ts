@@ -1,16 +1,42 @@
 import type { Check, HostName } from '../../../plan/step.ts'
 import { buildReplaceCertificateStep } from '../../ucp/plays/recertify.ts'
 import { buildReconfigureCommand } from '../commands.ts'
+import { findDangerToLoginAddress, readLoginAddress } from '../logins/address.ts'
 import { queryUcpManagerUsedForDtrLogins } from '../queries.ts'
-import type { DtrContext } from './converge.ts'
+import { createDtrContext, type DtrContext, withTargetVersion } from './converge.ts'
+import { buildMoveLoginsStep } from './login.ts'
 import { DTR_SECTION } from './preconditions.ts'
 import { reconfigureStepDefaults, buildRollingReconfigureOps, type StepFactory } from './reconfigure.ts'
 
 /** Heading in the printed plan for the steps that move UCP to a new certificate authority. */
 const section = "Another authority for UCP's certificates"
 
-/** Plans the steps that keep DTR's logins working while its UCP manager is removed or UCP changes its CA. */
-export function planUcpTrustChange(context: DtrContext): readonly StepFactory[] {
+/** Plans the steps that keep DTR's logins working while the balanced address that it uses goes away. */
+export function planLeavingBalancer({ requested, facts, changes }: DtrContext): readonly StepFactory[] {
+  const danger = findDangerToLoginAddress(requested, facts)
+  if (danger === undefined) return []
+  // These steps precede all joins and port changes, so they address the replicas as they are now.
+  const { members, reportingReplica } = changes.membership
+  const replicas = requested.dtr.replicas.flatMap(replica => {
+    const member = members.find(({ id }) => id === replica.id)
+    if (!member || changes.unhealthyToRemove.includes(member)) return []
+    return [{ ...replica, httpsPort: member.httpsPort ?? replica.httpsPort }]
+  })
+  const contactReplica = replicas.find(({ id }) => id === reportingReplica?.id)
+  if (!contactReplica) return []
+  const whole = createDtrContext(requested, facts, contactReplica)
+  const context = { ...whole, dtr: { ...whole.dtr, replicas } }
+  // UCP's steps come earlier, and may already have replaced the certificate or reloaded the balancer.
+  const mend: StepFactory = needs => buildMoveLoginsStep(context, needs)
+  if (danger === 'renamed') return [mend]
+  const buildSwitch = buildSwitchLoginManagerStep(context, context.installer.manager)
+  const id = `dtr.reconfigure@${contactReplica.host}:no-balancer`
+  return [mend, needs => ({ ...buildSwitch(needs), id, section: DTR_SECTION })]
+}
+
+/** Plans the steps that keep DTR's logins working while its UCP manager is removed or UCP changes its CA. They run after any upgrade. */
+export function planUcpTrustChange(currentContext: DtrContext): readonly StepFactory[] {
+  const context = withTargetVersion(currentContext)
   const { caRotation, isLoginManagerLeaving } = context.changes
   const { certificates } = context.ucp
   if (!caRotation) {
@@ -41,43 +67,47 @@ function buildUsesLoginManagerCheck(context: DtrContext, manager: HostName): Che
   return { ...queryUcpManagerUsedForDtrLogins(context, context.contactReplica), is: { manager } }
 }
 
-/** Makes DTR verify logins with the UCP on `manager` and trust its CA. A rollback returns to `previousManager`. */
+/** Makes DTR verify logins with the UCP on `manager` and trust its CA. A rollback returns to `previousManager`, or to the balancer. */
 function buildSwitchLoginManagerStep(
   context: DtrContext,
   manager: HostName,
   previousManager?: HostName,
 ): StepFactory {
-  const { contactReplica, requested, installer } = context
-  const contextFor = (host: HostName): DtrContext => ({
-    ...context,
-    dtr: requested.dtr,
-    installer: { ...installer, dtr: requested.dtr, manager: host },
-  })
-  const buildSwitchOps = (host: HostName) => {
-    const command = buildReconfigureCommand(contextFor(host).installer, contactReplica, [])
-    return buildRollingReconfigureOps(contextFor(host), command)
-  }
-  const step = reconfigureStepDefaults(contextFor(manager), [])
+  const { contactReplica, installer } = context
+  const query = queryUcpManagerUsedForDtrLogins(context, contactReplica)
+  const buildSwitchOps = (target: { readonly manager: HostName; readonly ucpAddress?: string }) =>
+    buildRollingReconfigureOps(
+      context,
+      buildReconfigureCommand({ ...installer, ...target }, contactReplica, []),
+    )
+  const step = reconfigureStepDefaults({ ...context, installer: { ...installer, manager } }, [])
+  const current = readLoginAddress(context.requested, context.facts)
+  const undo =
+    previousManager !== undefined
+      ? {
+          goal: [buildUsesLoginManagerCheck(context, previousManager)],
+          run: buildSwitchOps({ manager: previousManager }),
+        }
+      : current && current.manager === undefined
+        ? {
+            goal: [{ ...query, is: { direct: false } }],
+            run: buildSwitchOps({ manager, ucpAddress: current.at }),
+          }
+        : undefined
   return needs => ({
     ...step,
     section,
     needs,
     id: `dtr.reconfigure@${contactReplica.host}:${previousManager === undefined ? 'one-manager' : 'authority'}`,
     title: `Make the registry check logins with UCP on ${manager}${previousManager === undefined ? '' : ', and trust the authority of its new certificate'}`,
-    run: buildSwitchOps(manager),
+    run: buildSwitchOps({ manager }),
     // Without `previousManager`, this step only has to make DTR contact a UCP manager directly, not through a load balancer.
     // Any manager passes the check, because a later step may point DTR at a different one.
     goal: [
       previousManager === undefined
-        ? { ...queryUcpManagerUsedForDtrLogins(context, contactReplica), is: { direct: true } }
+        ? { ...query, is: { direct: true } }
         : buildUsesLoginManagerCheck(context, manager),
     ],
-    ...(previousManager !== undefined && {
-      undo: {
-        goal: [buildUsesLoginManagerCheck(context, previousManager)],
-        run: buildSwitchOps(previousManager),
-        withinSeconds: step.withinSeconds,
-      },
-    }),
+    ...(undo && { undo: { ...undo, withinSeconds: step.withinSeconds } }),
   })
 }

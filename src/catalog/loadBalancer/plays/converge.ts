@@ -1,3 +1,4 @@
+import { listRouteOpenChecks } from '../../dtr/logins/route.ts'
 import type { StepPlanner } from '../../product.ts'
 import { planExternalBalancer } from './external.ts'
 import { planManagedBalancer } from './managed.ts'
@@ -6,7 +7,11 @@ import { planManagedBalancer } from './managed.ts'
 export const convergeBalancer: StepPlanner = context => {
   const { loadBalancer } = context.topology
   if (!loadBalancer) return []
-  return loadBalancer.kind === 'external'
-    ? planExternalBalancer(context, loadBalancer)
-    : planManagedBalancer(context, loadBalancer)
+  const steps =
+    loadBalancer.kind === 'external'
+      ? planExternalBalancer(context, loadBalancer)
+      : planManagedBalancer(context, loadBalancer)
+  // The forecast expects that DTR reaches UCP through the balancer once that is set up.
+  const leaves = listRouteOpenChecks(context.topology)
+  return leaves.length === 0 ? steps : steps.map(step => ({ ...step, leaves }))
 }

@@ -1,16 +1,19 @@
+import { chainSteps } from '../../../plan/dependencies.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
-import type { HostName, Op, Step } from '../../../plan/step.ts'
+import type { FactRef, HostName, Op, Step } from '../../../plan/step.ts'
+import type { Topology } from '../../../playbook/topology.ts'
 import { scriptOp } from '../../../steps/kinds/scripts.ts'
 import type { Context } from '../../product.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { installByFamilyOp } from '../../os/packages.ts'
+import { keepalivedQuery } from '../address/facts.ts'
 import { addSharedAddressSteps } from '../address/plan.ts'
 import { balancerQuery, findUnchosenBalancerProgramOnHost, serversInStateCheck } from '../facts.ts'
 import { type ManagedSpec, type Pool, listPools } from '../pools.ts'
 import { configLoadedChecks, type RenderedConfig, renderBalancerConfig } from '../renderConfig.ts'
 import { replaceServiceScript } from '../scripts.ts'
 import type { RuntimeApi } from '../program.ts'
-import { balancerPrograms } from '../programs.ts'
+import { balancerPrograms, programNames } from '../programs.ts'
 
 const section = 'Load balancer'
 
@@ -20,6 +23,44 @@ export function planManagedBalancer(context: Context, spec: ManagedSpec): readon
     configureBalancerStep(context, spec, host),
   ])
   return addSharedAddressSteps(context, spec, steps)
+}
+
+export function listStoppedBalancerQueries({ loadBalancer: spec }: Topology): readonly FactRef[] {
+  if (!spec || spec.kind === 'external') return []
+  return spec.hosts.flatMap(host => [
+    ...programNames.map(name => balancerQuery(name, host)),
+    ...(spec.address ? [keepalivedQuery(host)] : []),
+  ])
+}
+
+/** Returns the balancers that answer, but on which the balancer program does not run. With a shared address, keepalived must be set up there. */
+export function findStoppedBalancers({ loadBalancer: spec }: Topology, facts: Facts): readonly HostName[] {
+  if (!spec || spec.kind === 'external') return []
+  return spec.hosts.filter(
+    host =>
+      lookUpAnswer(balancerQuery(spec.kind, host), facts) === null &&
+      findUnchosenBalancerProgramOnHost(spec, facts, host) === undefined &&
+      (spec.address === undefined || !!lookUpAnswer(keepalivedQuery(host), facts)),
+  )
+}
+
+/** Plans starting balancers ahead of their turn, without waiting for the servers behind them. */
+export function planBalancerStart(context: Context, hosts: readonly HostName[]): readonly Step[] {
+  const { topology, after } = context
+  const spec = topology.loadBalancer
+  if (!spec || spec.kind === 'external') return []
+  const rendering = renderBalancerConfig(topology, spec)
+  const steps = hosts.flatMap((host): readonly Step[] => {
+    const { mayFollow: _, ...configure } = configureBalancerStep(context, spec, host)
+    const run = activateConfigOps(rendering)
+    const goal = configLoadedChecks(host, spec, rendering)
+    const title = `Start ${spec.kind} on ${host}, through which the registry checks logins`
+    return [installBalancerStep(context, spec, host), { ...configure, title, run, goal }]
+  })
+  return chainSteps(
+    after,
+    steps.map(step => ({ ...step, id: `${step.id}:start` })),
+  )
 }
 
 function installBalancerStep(context: Context, spec: ManagedSpec, host: HostName): Step {

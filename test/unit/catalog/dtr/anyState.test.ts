@@ -288,6 +288,7 @@ describe('an upgrade that broke off half way', () => {
       'dtr.join@d3',
       'dtr.reconfigure@d1:front',
       'dtr.whole@d1',
+      'dtr.balanceLogins@d1',
     ])
     expect(await pair({ name: 'half', simulation: found }, 'three', wanted)).toMatchObject({ end: 'reached' })
   })
@@ -399,7 +400,10 @@ describe('settings that differ', () => {
       const ready = moved(old, store, copy)
       const { seen, steps, codes } = await will(says, ready)
       expect(codes).toEqual([])
-      expect(steps.map(step => [step.id, step.risk])).toEqual([['dtr.migrate@d1', 'irreversible']])
+      expect(steps.map(step => [step.id, step.risk])).toEqual([
+        ['dtr.migrate@d1', 'irreversible'],
+        ['dtr.balanceLogins@d1', 'interrupts'],
+      ])
       const { performance } = await watched(seen.plan, ready)
       expect(performance.run.outcome).toBe('done')
       // The export of another server is let go of before the new one is added.
@@ -435,6 +439,7 @@ describe('settings that differ', () => {
         'dtr.join@d2',
         'dtr.join@d3',
         'dtr.whole@d1',
+        'dtr.balanceLogins@d1',
       ])
       const { performance } = await watched(seen.plan, one)
       expect(performance.run.outcome).toBe('done')
@@ -467,6 +472,7 @@ describe('settings that differ', () => {
       'dtr.join',
       'dtr.upgrade',
       'dtr.whole',
+      'dtr.balanceLogins',
     ])
     const { performance } = await watched(seen.plan, one)
     expect(performance.run.outcome).toBe('done')
@@ -629,7 +635,7 @@ describe('settings that differ', () => {
       Object.assign(getSimulatedDtr(simulation) ?? {}, { webCertificate: 'the one of before\n' })
     })
     const { seen, steps } = await will(topology, found)
-    expect(steps.map(step => step.id)).toEqual(['dtr.reconfigure@d1:front'])
+    expect(steps.map(step => step.id)).toEqual(['dtr.reconfigure@d1:front', 'dtr.balanceLogins@d1'])
     const { performance } = await watched(seen.plan, found)
     expect(performance.run.outcome).toBe('done')
     expect(getSimulatedDtr(performance.simulation)).toMatchObject({

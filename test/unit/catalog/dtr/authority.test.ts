@@ -14,16 +14,18 @@ import { platform } from '../ucp/topology.ts'
 
 const renewing = example('change-ucp-authority')
 const moves = (steps: readonly Step[]) =>
-  steps.filter(({ id }) => /^ucp\.recertify|:authority$|:one-manager$/.test(id))
+  steps.filter(({ id }) => /^ucp\.recertify|:authority$|:one-manager$|balanceLogins/.test(id))
 
 describe('a UCP certificate of another authority beside a registry', () => {
   it('comes into force manager by manager, and the registry never asks one that it does not trust', async () => {
     const { plan, stage } = await renewing
     expect(moves(plan.steps).map(({ id }) => id)).toEqual([
-      'ucp.recertify@m2',
-      'ucp.recertify@m3',
-      'dtr.reconfigure@d1:authority',
+      'dtr.reconfigure@d1:one-manager',
       'ucp.recertify@m1',
+      'ucp.recertify@m2',
+      'dtr.reconfigure@d1:authority',
+      'ucp.recertify@m3',
+      'dtr.balanceLogins@d1',
     ])
     let calls = 0
     const watch: CommandModel = (_line, _host, simulation) => {
@@ -35,7 +37,7 @@ describe('a UCP certificate of another authority beside a registry', () => {
     expect(run.outcome).toBe('done')
     expect(calls).toBeGreaterThan(50)
     expect(dtrTrustsUcpCertificate(simulation)).toBe(true)
-    expect(getSimulatedDtr(simulation)?.asks?.url).not.toBe(getSimulatedDtr(stage.simulation)?.asks?.url)
+    expect(getSimulatedDtr(simulation)?.asks?.ca).not.toBe(getSimulatedDtr(stage.simulation)?.asks?.ca)
   })
 
   it('would leave the registry alone if the manager that it asks came first', async () => {

@@ -57,12 +57,13 @@ it('installs one beside nodes that the playbook does not name where there was no
 })
 
 it('has the registry ask a manager that stays before the one that it asks leaves', async () => {
+  const unbalanced = text.replace(/^ {2}ucp: .*\n/m, '')
   const replaced = (manager: string): string =>
-    text
+    unbalanced
       .replace(new RegExp(`${manager}: { address: [\\d.]+`), 'm4: { address: 198.51.100.14')
       .replace('[m1, m2, m3]', `[${['m1', 'm2', 'm3'].filter(one => one !== manager).join(', ')}, m4]`)
   const steps = async (manager: string): Promise<readonly string[]> => {
-    const { plan } = await seenAfter(text, replaced(manager), true)
+    const { plan } = await seenAfter(unbalanced, replaced(manager), true)
     return plan.steps.flatMap(({ id }) => (/one-manager|demote/.test(id) ? [id.replace(/:\w{25}$/, '')] : []))
   }
   expect(await steps('m1')).toEqual(['dtr.reconfigure@d1:one-manager', 'ucp.demote@m2'])
