@@ -24,6 +24,7 @@ const longLabFiles = {
   ansible: ['ansible'],
   families: ['families', 'familiesRegistry'],
   advice: ['advice'],
+  anyHost: ['anyHost'],
   scale: ['scale'],
   recover: ['recover'],
   quorum: ['quorum'],

@@ -10,6 +10,7 @@ import { adminPassword, registryName } from './playbook.ts'
 import { pullEverySecond, pushForPulls, tell } from './pulls.ts'
 import { outputOf } from './run.ts'
 import { raiseExample, raiseHosts, type Site } from './shipped.ts'
+import { dtr } from './vendor.ts'
 
 const reason = await whyNoLab()
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
@@ -117,8 +118,13 @@ describe.skipIf(reason !== undefined)('an operator who follows the advice of sta
     expect(await followAdvice()).toContain(`runbook backup create ${example}`)
   })
 
-  test('one manager is off: logins move to another, and no replica is rebuilt', async () => {
+  test('the manager that checks logins is off: they move, and no replica is rebuilt', async () => {
     const { lab } = site
+    // A `reconfigure` by hand leaves DTR with one manager.
+    const id = (await lab.host('d1').must("docker ps --filter name=dtr-nginx- --format '{{.Names}}'")).slice(
+      -12,
+    )
+    expect((await dtr(lab, 'd1', `reconfigure --existing-replica-id ${id}`)).code).toBe(0)
     const canPull = (): Promise<boolean> => pullDigests().then(Boolean, () => false)
     const { pulls, done: typed } = await pullEverySecond(lab, 'w2', async () => {
       // The client logs in first.

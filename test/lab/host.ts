@@ -70,7 +70,7 @@ export async function makeDisk(
   }
   put('etc/hostname', `${host.name}\n`)
   put('etc/hosts', hostsFile(of))
-  // Nobody answers there, but the switch says so at once: a name that is not known costs no time.
+  // The switch refuses an unknown name at once, so it costs no time.
   put('etc/resolv.conf', `nameserver ${gateway(of)}\noptions timeout:1 attempts:1\n`)
   await must([
     'ssh-keygen',

@@ -35,8 +35,10 @@ export interface Layout {
 
 /** The directory every replica sees, to be given as `--dtr-storage-volume`. */
 export const storageMount = '/mnt/dtr-storage'
+/** The only name that the lab has in DNS, so that it also resolves in containers. */
+export const ucpName = 'ucp.lab'
 /** Names that resolve to the balancer on every host. */
-export const balancerNames = ['dtr.lab', 'ucp.lab']
+export const balancerNames = ['dtr.lab', ucpName]
 
 /** The name of the open registry in its example. It resolves to `sharedAddress` on every host. */
 export const openRegistryName = 'registry.example.com'

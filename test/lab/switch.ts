@@ -2,7 +2,8 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { command, must } from './command.ts'
 import type { HostSpec, Layout } from './layout.ts'
-import { gateway, machineAddress, portName, subnet, switchName } from './layout.ts'
+import { address, gateway, machineAddress, portName, subnet, switchName, ucpName } from './layout.ts'
+import { membersOf } from './process.ts'
 
 const instancesPath = '/proc/sys/fs/inotify/max_user_instances'
 
@@ -36,6 +37,18 @@ export async function raiseSwitch(of: Layout): Promise<void> {
     if (!existsSync(saved)) writeFileSync(saved, instances)
     writeFileSync(instancesPath, '8192')
   }
+}
+
+/** Starts a DNS server in the switch for UCP's balanced name. DTR's containers need it: they do not read their host's `/etc/hosts`. */
+export async function raiseNameServer(of: Layout): Promise<void> {
+  const balancer = of.hosts.find(host => host.name.startsWith('lb'))
+  const group = `${of.prefix}/dns-server`
+  if (balancer === undefined || membersOf(group).length > 0) return
+  const start =
+    'mkdir -p "$0" && echo 0 >"$0/cgroup.procs" && exec setsid --fork "$@" </dev/null >/dev/null 2>&1'
+  const server = [process.execPath, join(import.meta.dirname, 'host/nameServer.mjs')]
+  const record = `${ucpName}=${address(of, balancer)}`
+  await inSwitch(of, ['sh', '-c', start, `/sys/fs/cgroup/pids/${group}`, ...server, gateway(of), record])
 }
 
 /** Takes the switch away, the guard route last. Works on whatever is left of it. */

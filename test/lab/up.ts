@@ -12,7 +12,7 @@ import { removeGroup } from './process.ts'
 import { removeTree, rootFileSystem } from './root.ts'
 import { rpmRootFileSystem } from './rpmHosts.ts'
 import { lowerStorage, raiseStorage } from './storage.ts'
-import { lowerSwitch, raiseSwitch } from './switch.ts'
+import { lowerSwitch, raiseNameServer, raiseSwitch } from './switch.ts'
 
 export interface UpOptions {
   /** Host names, NAME@trixie for another release than Debian 12; default the nine of `defaultHosts`. Names beginning with d mount the shared storage. */
@@ -65,6 +65,7 @@ export async function raiseLab(options: UpOptions = {}): Promise<Layout> {
               : rootFileSystem(of, release, say)),
           )
       await raiseSwitch(of)
+      await raiseNameServer(of)
       await makeKeys(of)
       await raiseStorage(of)
       return { root, roots, seed: options.images === false ? undefined : await imageSeed(of, root, say) }
