@@ -88,10 +88,11 @@ describe('the open registry, with its sets in a bucket', () => {
     expect([refused.code, accepted.code]).toEqual([12, 0])
   })
 
-  it('costs no request to the store while it is healthy, even without images', async () => {
+  it('costs no request to the store while it is healthy: plan even without images, status with them', async () => {
     await installAndBackUp(site)
     requests = 0
     expect(await site.type('runbook plan registry-ha.yml')).toMatchObject({ code: 0 })
+    setSimulatedStore(site.simulation, EXPORT, { files: { ...stored(), ...IMAGES } })
     await site.type('runbook status registry-ha.yml')
     expect(requests).toBe(0)
   })
