@@ -5,6 +5,7 @@ import { drillProduct } from './faults/index.ts'
 import { dtr } from './dtr/index.ts'
 import { dtrLogins } from './dtr/logins/index.ts'
 import { images, imagesAhead } from './images/index.ts'
+import { inventory } from './inventory/index.ts'
 import { loadBalancer } from './loadBalancer/index.ts'
 import { migration } from './migrate/index.ts'
 import { os } from './os/index.ts'
@@ -31,6 +32,7 @@ const builtInProducts: readonly Product[] = [
   dtrLogins,
   departure,
   acceptance,
+  inventory,
   backup,
   migration,
 ]

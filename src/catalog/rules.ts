@@ -12,6 +12,7 @@ import { dtrRulePages, checkDtrSpec } from './dtr/rules.ts'
 import { balancerFindingPages } from './loadBalancer/findings.ts'
 import { imageFindingPages } from './images/pages.ts'
 import { bundleRulePages, checkBundleHasReleases } from './images/rules.ts'
+import { inventoryPages } from './inventory/pages.ts'
 import { balancerRulePages, checkBalancerSpec } from './loadBalancer/rules.ts'
 import { certificateRulePages } from './ownCertificates.ts'
 import { recoverPages } from './recover/pages.ts'
@@ -97,6 +98,7 @@ const hostFindingPages = [
   majorityPages,
   outagePages,
   backupRequiredPages,
+  inventoryPages,
   supportPages,
 ].flat()
 

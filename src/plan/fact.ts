@@ -46,6 +46,8 @@ export interface Fact<Answer extends Json = Json> {
   readonly volatile?: true
   /** True if the command returns immediately and so needs no timeout. A timeout would cost the host two extra processes. */
   readonly quick?: true
+  /** Time limit of a query that does much work. Defaults to 30 seconds. */
+  readonly timeoutSeconds?: number
   /** True if each query uses something up on the host, such as a login session. A wait then polls it less and less often. */
   readonly costly?: true
   /** For each field of the query's result, a shell command that extracts it. Shown to operators who run a plan by hand. */

@@ -8,6 +8,8 @@ export interface Finding {
   readonly path: readonly (string | number)[]
   readonly help?: string
   readonly host?: string
+  /** The backup set thanks to which this finding is no error. */
+  readonly reliesOnBackup?: string
 }
 
 /** The help page that `runbook explain` prints for an error or warning code. */

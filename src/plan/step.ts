@@ -71,11 +71,12 @@ export type StoreAddress = {
 )
 
 /**
- * What a backup archive must contain to be valid. Each regular expression in `entries` must match a file name in it.
+ * What a backup archive must contain to be valid. Each regular expression in `entries` must match a file name in it,
+ * a key of its JSON, or a line of its text.
  * An archive of a registry's storage (form 'images') must also have all layers of every tag.
  */
 export interface ArchiveCriteria {
-  readonly form: 'tar' | 'json' | 'images'
+  readonly form: 'tar' | 'json' | 'text' | 'images'
   readonly entries: readonly string[]
   readonly atLeast: number
   readonly passphrase?: { readonly secret: string }

@@ -69,7 +69,10 @@ export async function readFactsFromHosts(
         const distinct = new Map(queries.map(({ commandKey, line }) => [commandKey, line]))
         const askedMs = world.clock.now()
         const exits = await session.probe([...distinct.values()], {
-          timeoutMs: PROBE_TIMEOUT_MS,
+          timeoutMs: queries.reduce(
+            (ms, { fact }) => Math.max(ms, 1000 * (fact.timeoutSeconds ?? 0)),
+            PROBE_TIMEOUT_MS,
+          ),
           ...(onLease && { onLease: (observed: LeaseStatus) => onLease(host, observed) }),
         })
         const asking = { askedMs, answeredMs: world.clock.now() }

@@ -3,7 +3,15 @@ import type { Session } from '../hosts/session.ts'
 import { BLOCK_BYTES } from '../hosts/protocol/calls.ts'
 import { showOp } from '../plan/show.ts'
 import type { FileUpload, HostName, Step, Transfer } from '../plan/step.ts'
-import { type Bytes, readRecord, recordFileName, type Store, type StoredRecord, StoreError } from './store.ts'
+import {
+  type Bytes,
+  readRecord,
+  recordFileName,
+  type Store,
+  type StoredRecord,
+  StoreError,
+  streamText,
+} from './store.ts'
 import { type Meter, createMeter } from './meter.ts'
 import { verifyArchive } from './verifyArchive.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
@@ -258,9 +266,4 @@ async function* hashWhileStreaming(bytes: Bytes, hash: { update(piece: Uint8Arra
     hash.update(piece)
     yield piece
   }
-}
-
-// oxlint-disable-next-line typescript/require-await -- a stream of one piece
-async function* streamText(text: string): Bytes {
-  yield Buffer.from(text)
 }

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { ArchiveCriteria } from '../plan/step.ts'
-import { type Bytes, type Store, type StoredRecord, StoreError } from './store.ts'
+import { type Bytes, readText, type Store, type StoredRecord, StoreError } from './store.ts'
 import type { Meter } from './meter.ts'
 import { CorruptArchiveError, readTar } from './readTar.ts'
 import { verifyRegistryArchive } from './verifyRegistryArchive.ts'
@@ -55,7 +55,7 @@ export async function verifyArchive(
       files = images.files
       wrong.push(...images.wrong.map(problem => `${name}: ${problem}`))
       warnings.push(...images.warnings.map(warning => `warning: ${name}: ${warning}`))
-    } else names = await (proof.form === 'tar' ? listTarFiles(decrypted) : listJsonKeys(decrypted))
+    } else names = await { tar: listTarFiles, json: listJsonKeys, text: listLines }[proof.form](decrypted)
   } catch (error) {
     if (error instanceof StoreError) {
       const problem = `${name} could not be read back: ${error.message}`
@@ -95,6 +95,10 @@ async function listTarFiles(bytes: Bytes): Promise<readonly string[]> {
     return undefined
   })
   return names
+}
+
+async function listLines(bytes: Bytes): Promise<readonly string[]> {
+  return (await readText(bytes)).trimEnd().split('\n')
 }
 
 async function listJsonKeys(bytes: Bytes): Promise<readonly string[]> {

@@ -1,12 +1,7 @@
 import { basename } from 'node:path'
 import { productsForBackup } from '../catalog/backup/creating.ts'
 import type { RestoreSource } from '../catalog/backup/plays/restore.ts'
-import {
-  archiveFileName,
-  clusterIdentityOf,
-  expectedArchiveContents,
-  expectedSetFields,
-} from '../catalog/backup/set.ts'
+import { listSetFiles } from '../catalog/backup/set.ts'
 import { products } from '../catalog/index.ts'
 import type { Product } from '../catalog/product.ts'
 import { getClusterSpec } from '../catalog/swarm/clusterSpec.ts'
@@ -17,15 +12,15 @@ import { readRecord, type Store, StoreError } from '../run/store.ts'
 import { verifyArchive } from '../run/verifyArchive.ts'
 import { openSessions, type Sessions } from '../run/world.ts'
 import { sanitizeOutput } from '../views/clean.ts'
+import { listAssessedSets } from './inventory/sets.ts'
 import { connectWorld } from './reach/connect.ts'
 import { loadValidPlaybook, hashPlaybookFile, type ValidPlaybook } from './reach/load.ts'
 import { fetchSecrets, listSecretReferences } from './reach/secrets.ts'
 import { openStore } from './reach/store/open.ts'
 import {
-  listCompleteBackupsOwnHostsFirst,
+  listCompleteSetsBestFirst,
   type SetSummary,
   readBackupSummary,
-  listBackupSummaries,
   parseChecksumFile,
 } from './reach/store/sets.ts'
 import { Quit } from './terminal/exit.ts'
@@ -79,8 +74,16 @@ export function requireBackupSpec({ topology, file }: Pick<ValidPlaybook, 'topol
   )
 }
 
-export function createBackupProducts({ path }: ValidPlaybook, setName: string): readonly Product[] {
-  return productsForBackup(setName, { playbook: { file: basename(path), sha256: hashPlaybookFile(path) } })
+export function createBackupProducts(
+  { path }: ValidPlaybook,
+  setName: string,
+  hasLogin = true,
+): readonly Product[] {
+  return productsForBackup(
+    setName,
+    { playbook: { file: basename(path), sha256: hashPlaybookFile(path) } },
+    hasLogin,
+  )
 }
 
 /** Reads every file of a backup set and returns the problems found. A set without problems can be restored. */
@@ -97,13 +100,7 @@ export async function findBackupProblems(
   if (set.ucp.encrypted && passphrase === undefined)
     return [`ucp.tar of set ${name} is encrypted by UCP, and the playbook names no backup.passphrase`]
   const key = set.ucp.encrypted ? passphrase : undefined
-  const files = [
-    { file: 'set.json', proof: expectedSetFields },
-    ...set.parts.map(part => ({
-      file: archiveFileName(part),
-      proof: expectedArchiveContents(part, set, part === 'ucp' ? key : undefined),
-    })),
-  ]
+  const files = listSetFiles(set, key)
   const sums = parseChecksumFile((await store.text(`${name}/SHA256SUMS`)) ?? '')
   for (const { file, proof } of files) {
     const path = `${name}/${file}`
@@ -131,9 +128,11 @@ export async function verifyBackupForRestore(
 ): Promise<RestoreSource> {
   const { spec } = opened
   const { file } = opened.playbook
-  const summary = await quitOnStoreError(findNamedOrNewestBackupSet(opened, name))
+  const summary = await quitOnStoreError(findNamedOrNewestBackupSet(opened, name, log))
   const problems = await quitOnStoreError(findBackupProblems(opened, summary, log))
-  const { set } = summary
+  const { set, assessment } = summary
+  if (assessment?.marked !== undefined)
+    log?.(`set ${summary.name} is marked, because ${sanitizeOutput(assessment.marked)}`)
   if (set === undefined || problems.length > 0)
     throw new Quit(
       'refused',
@@ -154,10 +153,11 @@ export async function verifyBackupForRestore(
   }
 }
 
-/** Returns the backup with the given name. The default is this cluster's newest complete backup, or else the newest backup. */
+/** Returns the backup with the given name. The default is this cluster's best complete backup, or else the newest backup. */
 export async function findNamedOrNewestBackupSet(
   { store, playbook: { file, topology } }: Pick<OpenBackups, 'store' | 'playbook'>,
   name: string | undefined,
+  log: (line: string) => void = () => undefined,
 ): Promise<SetSummary> {
   const listCommand = `runbook backup list ${file}`
   if (name !== undefined) {
@@ -166,9 +166,12 @@ export async function findNamedOrNewestBackupSet(
     if ((await store.folders()).includes(name)) return readBackupSummary(store, name)
     throw new Quit('usage', `there is no backup set ${name}`, `${listCommand} shows the existing sets`)
   }
-  const allSets = await listBackupSummaries(store)
-  const newest = listCompleteBackupsOwnHostsFirst(topology, allSets)[0] ?? allSets[0]
-  if (newest) return newest
+  const allSets = await listAssessedSets(store, topology)
+  const best = listCompleteSetsBestFirst(topology, allSets)[0] ?? allSets[0]
+  for (const { name: newer, assessment } of allSets.slice(0, best ? allSets.indexOf(best) : 0))
+    if (assessment?.marked !== undefined)
+      log(`the newer set ${newer} is taken only with --set, because ${sanitizeOutput(assessment.marked)}`)
+  if (best) return best
   const help = `runbook backup create ${file} makes one`
   throw new Quit('refused', 'the backup store contains no backup set', help)
 }
@@ -220,34 +223,5 @@ export async function quitOnStoreError<T>(operation: Promise<T>): Promise<T> {
   } catch (error) {
     if (!(error instanceof StoreError)) throw error
     throw new Quit('refused', error.message, error.help)
-  }
-}
-
-/**
- * Deletes the backup sets that are older than the newest `backup.keep` complete sets.
- * Other clusters may share the store, so only sets of the same cluster as the new set are deleted.
- */
-export async function pruneBackups(file: string, createdName: string, io: Io): Promise<void> {
-  const opened = await openBackups(file, io)
-  try {
-    const { keep } = opened.spec
-    if (keep === undefined) return
-    const sets = await quitOnStoreError(listBackupSummaries(opened.store))
-    const created = sets.find(({ name }) => name === createdName)?.set
-    if (!created || clusterIdentityOf(created) === '') return
-    const clusterSets = sets.filter(
-      ({ set }) => set?.cluster === created.cluster && clusterIdentityOf(set) === clusterIdentityOf(created),
-    )
-    const complete = clusterSets.filter(entry => entry.missing.length === 0)
-    const oldestKept = complete.slice(0, keep).at(-1)
-    if (oldestKept === undefined || complete.length < keep) return
-    for (const entry of clusterSets.slice(clusterSets.indexOf(oldestKept) + 1)) {
-      await quitOnStoreError(opened.store.remove(entry.name))
-      io.err(
-        `removed the old backup set ${entry.name}: only the newest ${String(keep)} complete sets are kept\n`,
-      )
-    }
-  } finally {
-    await opened.sessions.closeAll()
   }
 }

@@ -19,6 +19,7 @@ import type { Survey } from './reach/survey.ts'
 import { readRecentDurations } from './review/durations.ts'
 import { getPlanReport, savePlanOrSnapshot, buildSavedPlan } from './review/planFile.ts'
 import { readCurrentFiles } from './review/currentFiles.ts'
+import { concludeRun, suggestCommandInSummary } from './runs/conclude.ts'
 import { createFreezeExemption, requireUnlocked, requireUnlockedInLeaseSnapshot } from './runs/lock.ts'
 import { requireNoRunningCommands } from './runs/mayResume.ts'
 import { type DisplayFlags, renderPlanBeforeRun } from './runs/display.ts'
@@ -29,7 +30,6 @@ import {
   loadRun,
   type PlanCommand,
   createRunFolder,
-  suggestCommandAfterRun,
   type RunOrigin,
   formatRunArgument,
 } from './runs/runFolder.ts'
@@ -239,7 +239,7 @@ async function requireFreeLocksValidBundleAndBackup(
     )
   if (playbook.topology.bundle)
     await (await import('./bundle/verify.ts')).verifyBundleFiles(playbook, report, io)
-  const backupName = findBackupThatPlanReliesOn(playbook.topology, survey)
+  const backupName = findBackupThatPlanReliesOn(playbook.topology, survey.findings)
   if (backupName !== undefined)
     await (await import('./backups.ts')).requireBackupInStore(backupName, playbook, io)
 }
@@ -303,13 +303,14 @@ async function runPlan(
     parallel: args.parallel,
     ...(args.oneByOne && { oneByOne: true }),
     next: {
-      done: suggestCommandAfterRun(origin),
+      done: suggestCommandInSummary(origin),
       resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
       failed: createNextCommandSuggesterForFailedRun({ at, plan, origin }, io.cwd),
     },
     io,
   }
   const code = await lockAndRun(playbook, report, { ...args, products }, job)
+  if (code === exits.ok) await concludeRun(origin, plan, io)
   const rollbackArgs = { ...args, runsDir: resolve(io.cwd, args.runsDir) }
   const isStopped =
     rollsBackIfInterrupted === true && (code === exits.interrupted || code === exits.terminated)

@@ -48,13 +48,13 @@ export function listBackupQueries(topology: Topology): readonly FactRef[] {
 export function describeNewestBackup(
   topology: Topology,
   facts: Facts,
-): { readonly is?: BackupFreshness['is']; readonly isFresh: boolean; readonly summary: string } {
-  if (topology.backup === undefined) return { isFresh: false, summary: 'the playbook has no `backup:`' }
+): { readonly is?: BackupFreshness['is']; readonly freshSet?: string; readonly summary: string } {
+  if (topology.backup === undefined) return { summary: 'the playbook has no `backup:`' }
   const freshness = rateNewestBackup(topology, facts)
   const hostRole = getClusterSpec(topology) ? 'manager' : 'member'
   return {
     is: freshness.is,
-    isFresh: freshness.is === 'fresh',
+    ...(freshness.is === 'fresh' && { freshSet: freshness.set }),
     summary: describeBackupAge(freshness, topology.backup.maxAgeSeconds, hostRole),
   }
 }
@@ -86,8 +86,14 @@ export function adjustFindingToBackupState(finding: Finding, topology: Topology,
       severity: 'note',
       message: `${finding.message} (the plan creates a backup before each upgrade)`,
     }
-  const { isFresh, summary } = describeNewestBackup(topology, facts)
-  if (isFresh) return { ...withoutHelp, severity: 'note', message: `${finding.message} (${summary})` }
+  const { freshSet, summary } = describeNewestBackup(topology, facts)
+  if (freshSet !== undefined)
+    return {
+      ...withoutHelp,
+      severity: 'note',
+      message: `${finding.message} (${summary})`,
+      reliesOnBackup: freshSet,
+    }
   if (topology.backup === undefined) return finding
   return {
     ...finding,
@@ -101,18 +107,12 @@ export function adjustFindingToBackupState(finding: Finding, topology: Topology,
  * Returns undefined if the plan relies on no backup.
  */
 export function findBackupThatPlanReliesOn(
-  topology: Topology,
-  { findings, facts }: { readonly findings: readonly Finding[]; readonly facts: Facts },
+  { accepts = [] }: Topology,
+  findings: readonly Finding[],
 ): string | undefined {
-  const freshness = rateNewestBackup(topology, facts)
-  if (topology.backup === undefined || freshness.is !== 'fresh') return undefined
-  const { summary } = describeNewestBackup(topology, facts)
-  const isAccepted = (code: string): boolean => topology.accepts?.some(entry => entry.code === code) === true
-  const wasDowngraded = findings.some(
-    finding =>
-      finding.severity === 'note' && finding.message.endsWith(` (${summary})`) && !isAccepted(finding.code),
-  )
-  return wasDowngraded ? freshness.set : undefined
+  const isAccepted = ({ code }: Finding): boolean => accepts.some(entry => entry.code === code)
+  return findings.find(finding => finding.reliesOnBackup !== undefined && !isAccepted(finding))
+    ?.reliesOnBackup
 }
 
 /** Returns the ids of the swarm nodes that are down, and of the DTR replicas whose containers are gone. */

@@ -25,7 +25,11 @@ const quorumProducts = ['docker', 'ucp', 'swarm', 'dtr']
  * Returns the product plugins (Docker, UCP, DTR…) that `runbook backup create` uses. They install nothing.
  * The cluster's plugins keep their quorum checks, because the backup briefly stops a manager.
  */
-export function productsForBackup(backupName: string, args: CreateBackupArgs): readonly Product[] {
+export function productsForBackup(
+  backupName: string,
+  args: CreateBackupArgs,
+  hasLogin = true,
+): readonly Product[] {
   return products.map(product => {
     const { name } = product
     const wanted = (topology: Topology): boolean => product.wanted(topology)
@@ -54,7 +58,7 @@ export function productsForBackup(backupName: string, args: CreateBackupArgs): r
       ],
       plays: {
         converge: ({ topology, facts, after }) => {
-          const backup = createBackupContext(topology, facts, backupName)
+          const backup = createBackupContext(topology, facts, backupName, hasLogin)
           return backup ? buildBackupSteps(backup, args, after) : []
         },
       },

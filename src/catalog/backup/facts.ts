@@ -1,6 +1,8 @@
-import { factQuery, type Fact } from '../../plan/fact.ts'
+import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
 import { parseKeyValueLines, isObject, getProperty, parseJson, requireStringArg } from '../os/text.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { getStorageFolder } from '../registry/config.ts'
 import { PRINT_STORAGE_STATE } from './openScripts.ts'
 import {
   PRINT_BACKUP_NAMES,
@@ -61,6 +63,8 @@ export type BackupRecord = {
   readonly verified?: boolean
   /** True if the host has this backup's record because the backup was restored there, not created there. */
   readonly restored?: boolean
+  /** True if `runbook reset` has removed the cluster since the backup. */
+  readonly reset?: boolean
   readonly parts?: readonly string[]
   readonly versions?: { readonly [product: string]: string }
   /** The id of the swarm that was backed up. */
@@ -112,11 +116,12 @@ export const storedImagesFact: Fact<'some' | 'begun' | 'restored'> = {
   name: 'backup.stored',
   subject: (_, host) => `the images in the storage, seen from ${host}`,
   about:
-    "Whether the open registry's storage has images, args {at, set}: null, 'some', or for a set that is being put back there 'begun' or 'restored'. Test images do not count. With {keepsImages: true}, images that were there before count as restored.",
+    "Whether the open registry's storage has images, args {at, set}: null, 'some', or for a set that is being put back there 'begun' or 'restored'. Test images count only with {countsTests: true}. With {keepsImages: true}, images that were there before count as restored.",
   scope: 'cluster',
   probe(args) {
     const [folder, set] = [requireStringArg(args, 'at'), requireStringArg(args, 'set')]
-    return { argv: ['sh', '-c', PRINT_STORAGE_STATE, 'runbook-backup-stored', folder, set] }
+    const tests = getProperty(args, 'countsTests') === true ? ['tests'] : []
+    return { argv: ['sh', '-c', PRINT_STORAGE_STATE, 'runbook-backup-stored', folder, set, ...tests] }
   },
   parse({ code, stdout }, args) {
     const state = /^(none|some|begun|restored)\n$/.exec(stdout)?.[1]
@@ -126,7 +131,16 @@ export const storedImagesFact: Fact<'some' | 'begun' | 'restored'> = {
   },
 }
 
+export const resetNoteFact: Fact<boolean> = {
+  name: 'backup.reset',
+  about: 'True if every backup set that this host remembers has the note of a later `runbook reset`.',
+  scope: 'host',
+  probe: args => backupSetsFact.probe(args),
+  parse: (exit, args) => backupSetsFact.parse(exit, args)?.every(({ reset }) => reset === true),
+}
+
 export const backupFacts: readonly Fact[] = [
+  resetNoteFact,
   backupPartFact,
   backupSetFact,
   backupSetsFact,
@@ -136,4 +150,25 @@ export const backupFacts: readonly Fact[] = [
 
 export function buildArchiveUploadedCheck(host: HostName, folder: string, file: string): Check {
   return { ...factQuery(backupPartFact, host, { folder, file }), is: { kept: true, staged: false } }
+}
+
+/**
+ * Builds the query for whether the registry's storage has images. It runs on the first registry host by default.
+ * @param set name of the backup whose restore progress to report; '' for any backup
+ */
+export function storedImagesQuery(
+  topology: Topology,
+  set = '',
+  host?: HostName,
+): TypedQuery<'some' | 'begun' | 'restored'> | undefined {
+  const storageFolder = getStorageFolder(topology.storage)
+  const [firstHost] = topology.registry?.hosts ?? []
+  if (firstHost === undefined || storageFolder === undefined) return undefined
+  return factQuery(storedImagesFact, host ?? firstHost, { at: storageFolder, set })
+}
+
+/** Builds the query for whether the storage has any images, counting runbook's test images. */
+export function anyStoredImagesQuery(topology: Topology, host: HostName) {
+  const at = getStorageFolder(topology.storage)
+  return at === undefined ? undefined : factQuery(storedImagesFact, host, { at, set: '', countsTests: true })
 }

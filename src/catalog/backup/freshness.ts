@@ -106,7 +106,7 @@ function findDepartedMember(
 export function rateNewestBackup(topology: Topology, facts: Facts): BackupFreshness {
   const records = listBackupRecords(topology, facts)
   if (records === undefined) return { is: 'unknown' }
-  const createdBackups = records.filter(record => !record.restored)
+  const createdBackups = records.filter(record => !record.restored && !record.reset)
   const [newest] = createdBackups
   if (newest === undefined) return { is: 'none' }
   const usable = createdBackups.find(

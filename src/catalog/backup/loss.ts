@@ -17,7 +17,7 @@ import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { holdsNoSwarmState, isOrphanedNode } from '../swarm/orphans.ts'
 import { ucpNodeQuery } from '../ucp/facts.ts'
 import { listSwarmIds } from './freshness.ts'
-import { storedImagesQuery } from './plays/openImages.ts'
+import { anyStoredImagesQuery, storedImagesQuery } from './facts.ts'
 import type { BackupSet } from './set.ts'
 import {
   findReplicasOlderThanBackup,
@@ -63,7 +63,9 @@ export function findComponentsNeedingRestore(
 export function listLossQueries(topology: Topology, planWithFacts: PlanWithFacts): readonly FactRef[] {
   const registry = findPossiblyWipedRegistry(topology, planWithFacts)
   return [
-    ...(registry?.hosts.flatMap(host => storedImagesQuery(topology, '', host) ?? []) ?? []),
+    ...(registry?.hosts.flatMap(host =>
+      [storedImagesQuery(topology, '', host) ?? [], anyStoredImagesQuery(topology, host) ?? []].flat(),
+    ) ?? []),
     ...listReplicaAgeQueries(listRemainsOfBrokenDtr(topology, planWithFacts.facts)),
   ]
 }
@@ -214,6 +216,12 @@ function classifyStorage(
     return registry.hosts.every(lacksTestImage) ? 'refilled' : undefined
   }
 
+  // A storage that has the test images was not wiped: nobody has pushed to it yet.
+  const hasTestImages = (host: HostName): boolean => {
+    const query = anyStoredImagesQuery(topology, host)
+    return query !== undefined && lookUpAnswer(query, facts) === 'some'
+  }
+  if (registry.hosts.some(hasTestImages)) return undefined
   const target = toDirectlyAccessibleStorage(topology.storage)
   const views = target
     ? registry.hosts.map(host => lookUpAnswer(storageMarkersQuery(topology, target, host), facts))

@@ -7,7 +7,7 @@ export const lossPages: readonly RulePage[] = [
     severity: 'error',
     title: 'The cluster or its images are lost, but can be restored from a backup',
     acceptable: true,
-    why: 'The cluster or its registry images are gone, but a complete backup exists. `runbook apply` does not restore backups: it would install a new, empty cluster. That cluster would block a later restore, and its backups would replace the good ones.',
+    why: 'The cluster or its registry images are gone, but a complete backup exists. `runbook apply` does not restore backups: it would install a new, empty cluster. That cluster would block a later restore, and its backups would replace the good ones. After `runbook reset` this is only a warning.',
     fix: 'Run the `runbook restore` command that the finding names. If the images are only not mounted, mount them first. To start empty, accept the finding with the reason, and delete that entry after the install: it would hide the next loss.',
   },
   {
@@ -43,6 +43,16 @@ export function warnOfWipedStorage({ code, symptom }: Loss, set: string): Findin
     path: ['storage'],
     message: `${symptom}: the storage may have been wiped, and clients may be pushing new images into it`,
     help: `check whether older images are missing from the registry. If so, restore backup set ${set}; 'runbook explain RB0536' shows how to keep the newly pushed images`,
+  }
+}
+
+export function warnOfInstallAfterReset({ code, symptom, part }: Loss, set: string): Finding {
+  return {
+    code,
+    severity: 'warning',
+    path: ['backup'],
+    message: `${symptom}, because \`runbook reset\` removed it. apply makes a new, empty ${part}`,
+    help: `to bring back the old one instead, run \`runbook restore FILE --set ${set}\``,
   }
 }
 

@@ -10,7 +10,7 @@ import {
   findSwarmOfHost,
 } from '../docker/simulatedState.ts'
 import { commandNotFound } from '../docker/model.ts'
-import { hostUnixTime, getSimulatedDtr } from '../dtr/simulatedState.ts'
+import { getBlobStoreId, hostUnixTime, getSimulatedDtr, type SimulatedDtr } from '../dtr/simulatedState.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { findControllerOnHost, getStoredLicense, getSimulatedUcp } from '../ucp/simulatedState.ts'
@@ -82,6 +82,18 @@ function simulateFileScript(
       return exit(0)
     case 'runbook-restore-wanted':
       return simulateFileWrite(simulation, host, `${folder}/images.wanted.kept`, '')
+    case 'runbook-restore-unwanted':
+      Reflect.deleteProperty(files, `${folder}/images.wanted.kept`)
+      return exit(0)
+    case 'runbook-backup-reset':
+      for (const [path, record] of Object.entries(files))
+        if (
+          path.startsWith(`${folder}/`) &&
+          path.endsWith('.json') &&
+          !record.content.includes('"reset":true')
+        )
+          files[path] = { ...record, content: record.content.replace(/^\{/, '{"reset":true,') }
+      return exit(0)
   }
   return undefined
 }
@@ -106,9 +118,10 @@ function simulateDockerScript(
     case 'runbook-backup-printed':
       return simulateStreamedBackup(line, args, host, simulation)
     case 'runbook-backup-images': {
-      const archive = packTextTar({
-        'docker/registry/v2/tags': JSON.stringify(getSimulatedDtr(simulation)?.tags ?? {}),
-      })
+      const dtr = getSimulatedDtr(simulation)
+      const store = dtr ? getBlobStoreId(simulation, dtr, subject) : ''
+      const stored = Object.entries(dtr?.tags ?? {}).filter(([, { stores }]) => stores.includes(store))
+      const archive = packTextTar({ 'docker/registry/v2/tags': JSON.stringify(Object.fromEntries(stored)) })
       return simulateFileWrite(simulation, host, `${folder}/images.tar`, archive)
     }
     case 'runbook-restore-swarm':
@@ -119,8 +132,9 @@ function simulateDockerScript(
     case 'runbook-restore-ucp':
       return simulateUcpRestore(folder, args.slice(1), host, simulation)
     case 'runbook-restore-images': {
-      if (!unpackTextTar(files[`${folder}/images.tar`]?.content ?? ''))
-        return exit(2, '', 'tar: not a tar archive\n')
+      const archive = unpackTextTar(files[`${folder}/images.tar`]?.content ?? '')
+      if (!archive) return exit(2, '', 'tar: not a tar archive\n')
+      simulateUnpackingDtrImages(simulation, subject, archive['docker/registry/v2/tags'] ?? '{}')
       Reflect.deleteProperty(files, `${folder}/images.tar`)
       return markDtrImagesRestored(folder, subject, simulation, host)
     }
@@ -129,6 +143,17 @@ function simulateDockerScript(
       return markDtrImagesRestored(folder, subject, simulation, host)
   }
   return undefined
+}
+
+/** Puts the layers that the archived storage had into the storage of a replica. */
+function simulateUnpackingDtrImages(simulation: Simulation, replicaId: string, archivedTags: string): void {
+  const dtr = getSimulatedDtr(simulation)
+  if (!dtr) return
+  const store = getBlobStoreId(simulation, dtr, replicaId)
+  const archived = Object.values(JSON.parse(archivedTags) as SimulatedDtr['tags'])
+  const digests = new Set(archived.map(({ digest }) => digest))
+  for (const { digest, stores } of Object.values(dtr.tags))
+    if (digests.has(digest) && !stores.includes(store)) stores.push(store)
 }
 
 /** Writes the "images restored" marker into a volume of the simulated DTR replica, so that it vanishes with the replica. */

@@ -3,14 +3,9 @@ import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
 import { exit } from '../os/model.ts'
 import { registryPaths } from '../registry/paths.ts'
 import { resolveFolderStore } from '../registry/state.ts'
-import { setSimulatedStore, getSimulatedStore } from '../storage/state.ts'
+import { setSimulatedStore, getSimulatedStore, listSimulatedImages } from '../storage/state.ts'
 import { writeConfigArchive, simulateFileWrite } from './modelArchives.ts'
 import { packTextTar, unpackTextTar } from './textTar.ts'
-
-/** Returns the files of a simulated storage that represent users' images. Each such file contains just a digest. */
-function filterImageFiles(files: { readonly [name: string]: string }): { readonly [name: string]: string } {
-  return Object.fromEntries(Object.entries(files).filter(([, content]) => content.startsWith('sha256:')))
-}
 
 /** Simulates the backup and restore scripts of the open-source registry. Returns undefined for other scripts. */
 export function simulateRegistryBackupScript(
@@ -28,8 +23,8 @@ export function simulateRegistryBackupScript(
     return writeConfigArchive(simulation, host, folder, Object.fromEntries(configFiles))
   }
   if (scriptName === 'runbook-backup-open-images') {
-    const images = filterImageFiles(
-      getSimulatedStore(simulation, resolveFolderStore(simulation, host, imageFolder)).files,
+    const images = Object.fromEntries(
+      listSimulatedImages(getSimulatedStore(simulation, resolveFolderStore(simulation, host, imageFolder))),
     )
     const archive = packTextTar({ state: JSON.stringify(images) })
     return {
@@ -38,7 +33,7 @@ export function simulateRegistryBackupScript(
     }
   }
   if (scriptName === 'runbook-backup-stored') {
-    const [storageFolder = '', set = ''] = args
+    const [storageFolder = '', set = '', countsTests] = args
     const storedFiles = getSimulatedStore(
       simulation,
       resolveFolderStore(simulation, host, storageFolder),
@@ -47,7 +42,8 @@ export function simulateRegistryBackupScript(
     const isBegun = (name: string): boolean =>
       name.startsWith(`.runbook-restore-${set}`) && name.endsWith('.begun')
     if (Object.keys(storedFiles).some(isBegun)) return exit(0, 'begun\n')
-    return exit(0, Object.keys(filterImageFiles(storedFiles)).length > 0 ? 'some\n' : 'none\n')
+    const hasTests = countsTests !== undefined && Object.values(storedFiles).includes('image')
+    return exit(0, hasTests || listSimulatedImages({ files: storedFiles }).length > 0 ? 'some\n' : 'none\n')
   }
   if (scriptName === 'runbook-restore-open-images') {
     const state = unpackTextTar(files[`${folder}/images.tar`]?.content ?? '')?.['state']
@@ -56,7 +52,7 @@ export function simulateRegistryBackupScript(
     const store = getSimulatedStore(simulation, name)
     const marker = `.runbook-${folder.slice(folder.lastIndexOf('/') + 1)}`
     const isOurs = marker in store.files || `${marker}.begun` in store.files
-    if (!isOurs && Object.keys(filterImageFiles(store.files)).length > 0) {
+    if (!isOurs && listSimulatedImages(store).length > 0) {
       const stderr = `runbook: there are images in ${imageFolder}, and a restore would mix two registries\n`
       return exit(3, '', stderr)
     }

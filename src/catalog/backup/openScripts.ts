@@ -14,7 +14,7 @@ export const NFS_CACHE_SECONDS = 60
 const STORAGE_STATE_FUNCTIONS = `any() {
   said=$(LC_ALL=C ls "$at" 2>&1 >/dev/null) || case $said in *'No such file'*) return 0 ;; *) echo "$said" >&2; return 1 ;; esac
   [ ! -e "$at/${IMAGES_ROOT}/repositories" ] ||
-    find "$at/${IMAGES_ROOT}/repositories" -type f -path '*/_manifests/revisions/*' ! -path '*/repositories/runbook/check/*' -print -quit
+    find "$at/${IMAGES_ROOT}/repositories" -type f -path '*/_manifests/revisions/*' ! -path "*/repositories/\${tests:-runbook/check}/*" -print -quit
 }
 held() {
   image=$(any) || return
@@ -104,9 +104,10 @@ mv -f "$tmp" "$folder/images.tar"`
 
 /**
  * Script that prints whether the registry's storage is empty, has images, or is being restored from a backup.
- * Arguments: STORAGE-FOLDER BACKUP-NAME. With an empty name, an interrupted restore of any backup is reported.
+ * Arguments: STORAGE-FOLDER BACKUP-NAME [tests]. With an empty name, an interrupted restore of any backup is reported.
+ * With `tests`, the test images count too.
  */
-export const PRINT_STORAGE_STATE = `at=$1 mark=$1/.runbook-restore-$2
+export const PRINT_STORAGE_STATE = `at=$1 mark=$1/.runbook-restore-$2 tests=\${3:+-}
 [ -n "$2" ] || for begun in "$mark"*.begun; do [ ! -e "$begun" ] || { echo begun; exit; }; done
 ${STORAGE_STATE_FUNCTIONS}
 held`
@@ -117,7 +118,7 @@ held`
  * Arguments: FOLDER STORAGE UID.
  */
 export const RESTORE_OPEN_IMAGES = `set -u
-folder=$1 at=$2 uid=$3
+folder=$1 at=$2 uid=$3 tests=
 mark=$at/.runbook-\${folder##*/}
 ${STORAGE_STATE_FUNCTIONS}
 as() { setpriv --reuid="$uid" --regid="$uid" --clear-groups "$@"; }

@@ -5,6 +5,7 @@ import { engineQuery, getSwarmField } from '../docker/preflight.ts'
 import { readDtrMembership } from '../dtr/members.ts'
 import { type DtrTopology, asDtrTopology, chooseContactReplica, dtrSettingsQuery } from '../dtr/queries.ts'
 import type { StorageSettings } from '../dtr/settings.ts'
+import { accessDtrReplica, accessRegistryMember, type RegistryAccess } from '../inventory/facts.ts'
 import { type ClusterSpec, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
 import { type RegistryBackup, planRegistryBackup, listReachableRegistryHosts } from './openRegistry.ts'
@@ -28,16 +29,30 @@ export interface BackupContext {
   readonly manager: HostName
   /** The manager whose Docker engine is stopped for the swarm backup; absent without a swarm. */
   readonly swarmHost?: HostName
+  /** The host that lists the registry's tags; absent if the set gets no inventory. */
+  readonly registryAccess?: RegistryAccess
   readonly set: BackupSet
   /** Folder on each host in which archives wait until they are uploaded. */
   readonly folder: string
 }
 
+/** @param hasLogin false if the registry's password is not at hand, so that its tags cannot be listed */
 export function createBackupContext(
   topology: Topology,
   facts: Facts,
   name: string,
+  hasLogin = true,
 ): BackupContext | undefined {
+  const backup = chooseBackupSources(topology, facts, name)
+  const { dtrSource, openRegistry } = backup ?? {}
+  const registryAccess = dtrSource
+    ? accessDtrReplica(dtrSource, dtrSource.replica)
+    : openRegistry && accessRegistryMember(openRegistry.spec, openRegistry.host, facts)
+  if (!backup || !registryAccess || !hasLogin) return backup
+  return { ...backup, registryAccess, set: { ...backup.set, inventory: true } }
+}
+
+function chooseBackupSources(topology: Topology, facts: Facts, name: string): BackupContext | undefined {
   const { ucp, backup: spec } = topology
   if (!spec) return undefined
   const cluster = getClusterSpecWithJoinedManagersOnly(topology, facts)

@@ -2,12 +2,15 @@ import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
-import type { Topology } from '../../playbook/topology.ts'
+import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { readDtrMembership } from '../dtr/members.ts'
-import { asDtrTopology } from '../dtr/queries.ts'
+import { asDtrTopology, chooseContactReplica, getReplicaRunState } from '../dtr/queries.ts'
 import { diagnoseRegistry } from '../dtr/verdict.ts'
+import { disableProduct } from '../idle.ts'
 import { products } from '../index.ts'
 import type { Context, StepPlanner, Product } from '../product.ts'
+import { buildHostSeesMarkerFilesCheck } from '../storage/facts.ts'
+import { toDirectlyAccessibleStorage } from '../storage/target.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import {
   buildLeaveLostSwarmStep,
@@ -21,11 +24,12 @@ import {
   type RestoreSource,
   buildAttachNfsExportSteps,
   buildRestoreDtrStep,
-  buildRestoreImageSteps,
   buildRestoreSwarmStep,
   buildRestoreUcpStep,
   buildSnapshotPendingCheck,
 } from './plays/restore.ts'
+import { buildRestoreImageSteps } from './plays/dtrImages.ts'
+import { listSampleQueriesOfAllHosts } from '../inventory/facts.ts'
 import { ucpNodeQuery } from '../ucp/facts.ts'
 import { substituteSetName } from './set.ts'
 import { findReplicasOlderThanBackup, listReplicaAgeQueries } from '../dtr/outdatedReplicas.ts'
@@ -41,11 +45,13 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
     if (product.name === 'dtr') return adaptDtrToRestore(product, source)
     if (product.name === 'registry' && source.set.registry)
       return { ...product, plays: { converge: withImageRestoreStep(source, converge) } }
-    if (product.name === 'loadBalancer') return adaptBalancersToRestore(product)
     if (product.name === 'dtrLogins')
       return withPlanner(product, context =>
         mustPostponeDtr(context.topology, context.facts, source.set) ? [] : converge(context),
       )
+    if (product.name === 'loadBalancer') return adaptBalancersToRestore(product, source)
+    // Broken images are what a restore repairs, so they must not refuse it.
+    if (product.name === 'inventory') return disableProduct(product)
     if (product.name === 'acceptance')
       return withPlanner(product, markStepsAsPossiblyDoneByRestore(source, converge))
     if (product.name !== 'backup') return product
@@ -55,6 +61,7 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
       listPlanningQueries: topology => [
         ...listRestoreQueries(topology),
         ...listImageRestoreQueries(topology, source),
+        ...(topology.dtr ? listSampleQueriesOfAllHosts(topology) : []),
         ...listReplicaAgeQueries(topology.dtr?.replicas ?? []),
         ...(source.set.dtr && topology.hosts[source.set.dtr.host]
           ? [buildSnapshotPendingCheck(source.set.dtr.host, source)]
@@ -97,11 +104,16 @@ function adaptClusterToRestore(product: Product, source: RestoreSource): Product
 function adaptDtrToRestore(product: Product, source: RestoreSource): Product {
   const restore = replaceSteps(source, product.plays.converge, replaceDtrInstall)
   return {
-    ...withPlanner(product, ({ topology, facts, after }) => {
-      if (mustPostponeDtr(topology, facts, source.set)) return []
+    ...withPlanner(product, context => {
+      const { topology, facts, after } = context
       const outdated = findReplicasOlderThanBackup(topology, facts, source.set)
-      const steps = restore({ topology, facts: factsWithoutReplicas(facts, outdated), after })
-      return steps.map(step => deleteOutdatedReplicasFirst(step, outdated))
+      const steps = mustPostponeDtr(topology, facts, source.set)
+        ? []
+        : restore({ topology, facts: factsWithoutReplicas(facts, outdated), after })
+      return [
+        ...steps.map(step => deleteOutdatedReplicasFirst(step, outdated)),
+        ...restoreImagesOfSurvivingDtr(context, source, steps),
+      ]
     }),
     findings(topology, facts) {
       if (mustPostponeDtr(topology, facts, source.set)) {
@@ -123,6 +135,36 @@ function adaptDtrToRestore(product: Product, source: RestoreSource): Product {
   }
 }
 
+/** Plans the images where no step restores DTR itself: its replicas may have outlived their storage. */
+function restoreImagesOfSurvivingDtr(
+  context: Context,
+  source: RestoreSource,
+  dtrSteps: readonly Step[],
+): readonly Step[] {
+  const { topology, facts, after } = context
+  const dtrTopology = asDtrTopology(topology)
+  if (
+    !dtrTopology ||
+    source.set.images?.kind !== 'copy' ||
+    dtrSteps.some(({ kind }) => kind === 'restore.images')
+  )
+    return []
+  // Without UCP no image can be pulled to see whether they are there. A storage that has its markers was not wiped.
+  const target = toDirectlyAccessibleStorage(topology.storage)
+  const hasMarker = ({ host }: ReplicaSpec): boolean =>
+    target !== undefined && checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, [host]), facts)
+  if (!hasUcpSurvived(topology, facts, source.set) && dtrTopology.dtr.replicas.some(hasMarker)) return []
+  const last = dtrSteps.at(-1)
+  // Without steps that start a replica, only a path of the host is sure to be mounted.
+  if (!last && topology.storage.kind !== 'path') return []
+  return buildRestoreImageSteps(
+    context,
+    source,
+    chooseContactReplica(dtrTopology, facts),
+    last ? [last.id] : after,
+  )
+}
+
 const isAddressConflict = ({ code, severity }: Finding): boolean =>
   ['RB0635', 'RB0639'].includes(code) && severity === 'error'
 
@@ -136,7 +178,15 @@ function mustPostponeBalancers({ topology, facts }: Context): boolean {
   )
 }
 
-function adaptBalancersToRestore(product: Product): Product {
+/** True if the balancers would wait for replicas that this restore does not start. */
+function wouldAwaitStoppedReplica({ topology, facts }: Context, { set }: RestoreSource): boolean {
+  return (
+    mustPostponeDtr(topology, facts, set) &&
+    topology.dtr?.replicas.some(replica => getReplicaRunState(replica, facts) !== 'running') === true
+  )
+}
+
+function adaptBalancersToRestore(product: Product, source: RestoreSource): Product {
   const postpone = (finding: Finding): Finding => ({
     ...finding,
     severity: 'warning',
@@ -144,7 +194,9 @@ function adaptBalancersToRestore(product: Product): Product {
   })
   return {
     ...withPlanner(product, context =>
-      mustPostponeBalancers(context) ? [] : product.plays.converge(context),
+      mustPostponeBalancers(context) || wouldAwaitStoppedReplica(context, source)
+        ? []
+        : product.plays.converge(context),
     ),
     findings: (topology, facts) =>
       product
@@ -269,7 +321,7 @@ const replaceDtrInstall: StepReplacer = (context, source, step) => {
   const needs = [(mounted.at(-1) ?? restored).id]
   const images =
     replica && !mustSkipImageSnapshotRestore(context.topology, context.facts, source)
-      ? buildRestoreImageSteps(context.topology, source, replica, needs)
+      ? buildRestoreImageSteps(context, source, replica, needs)
       : []
   return [restored, ...mounted, ...images]
 }

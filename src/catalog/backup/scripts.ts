@@ -269,6 +269,14 @@ free=$(df -Pm "$1" | awk 'NR == 2 { print $4 }')
  */
 export const MARK_IMAGES_PENDING = `mkdir -p "$1" && : >"$1/images.wanted.kept"`
 
+/** Deletes that marker file. Arguments: FOLDER. */
+export const UNMARK_IMAGES_PENDING = `rm -f "$1/images.wanted.kept"`
+
+/** Script that adds `"reset":true` to the record of each backup set. Arguments: FOLDER. */
+export const NOTE_RESET = `for one in "$1"/*.json; do
+  [ ! -f "$one" ] || grep -q '"reset":true' "$one" || sed -i '1s/^{/{"reset":true,/' "$one" || exit
+done`
+
 /** Records that the image snapshot was restored for a replica. Arguments: FOLDER ID. */
 export const MARK_IMAGES_RESTORED = `set -u
 folder=$1 id=$2

@@ -1,4 +1,5 @@
 import type { StorageSettings } from '../dtr/settings.ts'
+import { INVENTORY_FILE } from './assessment.ts'
 import type { ArchiveCriteria } from '../../plan/step.ts'
 import type { BackupSpec, StorageSpec } from '../../playbook/topology.ts'
 
@@ -33,6 +34,8 @@ export interface BackupSet {
     readonly storage: string
     readonly version: string
   }
+  /** True if the set has a list of the registry's tags. */
+  readonly inventory?: true
   /** How the images are backed up; absent without a registry or without `backup.images`. */
   readonly images?: NonNullable<BackupSpec['images']>
 }
@@ -104,7 +107,24 @@ export function expectedArchiveContents(
   }
 }
 
-export const expectedSetFields: ArchiveCriteria = {
+/** Lists the files of a set, each with what it must contain to pass verification. */
+export function listSetFiles(
+  set: BackupSet,
+  passphrase?: { readonly secret: string },
+): readonly { readonly file: string; readonly proof: ArchiveCriteria }[] {
+  return [
+    { file: 'set.json', proof: expectedSetFields },
+    ...set.parts.map(part => ({
+      file: archiveFileName(part),
+      proof: expectedArchiveContents(part, set, passphrase),
+    })),
+    ...(set.inventory ? [{ file: INVENTORY_FILE, proof: expectedInventoryLines }] : []),
+  ]
+}
+
+const expectedInventoryLines: ArchiveCriteria = { form: 'text', entries: ['^(end|unlisted.*)$'], atLeast: 2 }
+
+const expectedSetFields: ArchiveCriteria = {
   form: 'json',
   entries: ['^format$', '^parts$', '^versions$', '^swarm$'],
   atLeast: 6,

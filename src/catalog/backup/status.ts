@@ -13,7 +13,7 @@ export function buildBackupStatusRows(topology: Topology, facts: Facts): readonl
     ? managers.some(host => getSwarmField(facts, host, 'state') === 'active')
     : registry?.hosts.some(host => lookUpAnswer(registryMemberQuery(registry, host), facts))
   if (!isInstalled) return []
-  const { isFresh, is: rating, summary } = describeNewestBackup(topology, facts)
-  const state = isFresh ? 'ok' : rating === 'unknown' ? 'unknown' : 'degraded'
+  const { is: rating, summary } = describeNewestBackup(topology, facts)
+  const state = rating === 'fresh' ? 'ok' : rating === 'unknown' ? 'unknown' : 'degraded'
   return [{ item: 'backup', state, detail: summary }]
 }

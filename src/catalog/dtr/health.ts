@@ -3,6 +3,7 @@ import type { FactRef } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { explainClientPullFailure, explainClientPushFailure } from '../acceptance/clientTest.ts'
+import { explainBrokenImages } from '../inventory/status.ts'
 import type { ProductHealth } from '../product.ts'
 import { readDtrMembership } from './members.ts'
 import { getBalancedAddress, isBalancedNameDown } from './logins/route.ts'
@@ -54,7 +55,7 @@ export function assessDtrHealth(topology: Topology, facts: Facts): ProductHealth
       verdict: [VERDICT_LABELS.unknown],
       recipe: `${membership.unreadableHosts.join(', ')} could not be checked for DTR replicas: make sure that ${membership.unreadableHosts.length === 1 ? 'the host answers and its engine runs' : 'these hosts answer and their engines run'}`,
     }
-  const pullFailure = explainClientPullFailure(topology, facts)
+  const pullFailure = explainClientPullFailure(topology, facts) ?? explainBrokenImages(topology, facts)
   const failure = pullFailure ?? explainClientPushFailure(topology, facts)
   if (verdict === 'healthy' && failure !== undefined)
     return {

@@ -50,6 +50,8 @@ export interface Recipe {
    * runbook never suggests it, because hosts that have lost everything look just like new hosts that await installation.
    */
   readonly restores?: true
+  /** True if the loss or its repair can cost images. The recovery then ends by comparing the registry with its inventory. */
+  readonly mayLoseImages?: true
   /** True if only this recovery procedure can repair the loss, and `runbook apply` cannot. */
   readonly beyondApply?: true
   /** Recovery procedures that are part of this one. They are not suggested separately when this one matches. */

@@ -1,5 +1,5 @@
 import { lookUpAnswer } from '../../plan/fact.ts'
-import { storedImagesQuery } from '../backup/plays/openImages.ts'
+import { storedImagesQuery } from '../backup/facts.ts'
 import { asDtrTopology } from '../dtr/queries.ts'
 import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'

@@ -39,11 +39,19 @@ export function resolveStorageName(simulation: Simulation, host: string, config:
   const rootDirectory = /filesystem:\n {4}rootdirectory: "([^"]*)"/.exec(config)?.[1]
   const hostSuffix = getSimulatedHostStorage(simulation, host).ownDisk ? `@${host}` : ''
   const objectStoreSettings = /^storage:\n((?: {2,4}\S.*\n)+?) {2}delete/m.exec(config)?.[1] ?? ''
-  if (rootDirectory === undefined) return objectStoreSettings + hostSuffix
+  if (rootDirectory === undefined)
+    return (findBucketUrl(objectStoreSettings) ?? objectStoreSettings) + hostSuffix
   const nfsSource = readSimulatedHostState(simulation, host).mounts[rootDirectory]?.source
   if (nfsSource !== undefined) return `nfs://${nfsSource.replace(':', '')}${hostSuffix}`
   const isLocalDisk = rootDirectory === registryPaths.data
   return `path:${rootDirectory}${isLocalDisk ? `@${host}` : hostSuffix}`
+}
+
+/** Returns the URL under which hosts reach the bucket of these driver settings, if they name an endpoint. */
+function findBucketUrl(settings: string): string | undefined {
+  const read = (key: string) => new RegExp(`^ {4}${key}: "/*(.*?)/*"$`, 'm').exec(settings)?.[1]
+  const parts = ['regionendpoint', 'bucket', 'rootdirectory'].map(read)
+  return parts[0] === undefined ? undefined : parts.filter(Boolean).join('/')
 }
 
 export function resolveFolderStore(simulation: Simulation, host: string, folder: string): string {

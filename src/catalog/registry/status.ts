@@ -3,6 +3,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
+import { buildSampleRows } from '../inventory/status.ts'
 import type { ProductHealth, StatusRow } from '../product.ts'
 import { buildPushPullStatusRows, isStorageFull } from './client.ts'
 import { registryMemberQuery, getUrlScheme } from './facts.ts'
@@ -52,7 +53,7 @@ export function registryHealth(topology: Topology, facts: Facts): ProductHealth 
     compareVersions,
   )
   const common = { product: 'registry', versions, wanted: registry.version }
-  const rows = buildRegistryStatusRows(topology, facts)
+  const rows = [...buildRegistryStatusRows(topology, facts), ...buildSampleRows(topology, facts)]
   const allRowsAre = (state: StatusRow['state']): boolean => rows.every(row => row.state === state)
   if (allRowsAre('ok')) return { ...common, state: 'healthy', verdict: ['healthy'] }
   if (allRowsAre('absent')) return { ...common, state: 'absent', verdict: ['not installed'] }

@@ -1,4 +1,5 @@
 import type { Topology } from '../../playbook/topology.ts'
+import { noteResetInBackupRecords } from '../backup/resetNote.ts'
 import { disableProduct } from '../idle.ts'
 import { products } from '../index.ts'
 import type { StepPlanner, Product } from '../product.ts'
@@ -14,6 +15,7 @@ const removalPlays: readonly (readonly [string, StepPlanner])[] = [
   ['ucp', uninstallUcp],
   ['docker', dissolveSwarm],
   ['loadBalancer', removeSharedAddress],
+  ['backup', noteResetInBackupRecords],
 ]
 
 /** The modules that plan `runbook reset`. They skip the usual quorum checks, because the whole cluster is being removed. */

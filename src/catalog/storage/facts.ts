@@ -3,7 +3,13 @@ import type { Check, HostName, Json } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { noMasking } from '../os/text.ts'
 import { parseOtherClusters, parseMarkerFileListing, markerText } from './markers.ts'
-import { listMarkerFilesCommand, replicaHosts, type DirectStorage } from './target.ts'
+import {
+  findBucketImagesCommand,
+  listMarkerFilesCommand,
+  replicaHosts,
+  toDirectlyAccessibleStorage,
+  type DirectStorage,
+} from './target.ts'
 
 interface MarksArgs {
   readonly cluster: string
@@ -70,7 +76,31 @@ const toolsScript = `nfs=no
 for d in /sbin /usr/sbin; do [ -x "$d/mount.nfs" ] && nfs=yes; done
 echo "nfs=$nfs curl=$(curl --version 2>/dev/null | sed -n '1s/^curl \\([0-9.]*\\).*/\\1/p')"`
 
-export const storageFacts: readonly Fact[] = [markersFact, storageToolsFact]
+const bucketImagesFact: Fact<'some'> = {
+  name: 'storage.images',
+  subject: (_, host) => `the images in the bucket, seen from ${host}`,
+  about:
+    "Whether the open registry's bucket has images, asked without the registry: null or 'some'. Test images do not count.",
+  scope: 'cluster',
+  probe: args => {
+    const { target, cluster } = args as unknown as MarksArgs
+    return findBucketImagesCommand(target, cluster)
+  },
+  parse({ code, stdout }) {
+    if (code !== 0) return undefined
+    return stdout === 'none\n' ? null : stdout === 'some\n' ? 'some' : undefined
+  },
+}
+
+export const storageFacts: readonly Fact[] = [markersFact, storageToolsFact, bucketImagesFact]
+
+/** Returns the query for images in the open registry's bucket. Undefined if hosts cannot look into such a storage. */
+export function bucketImagesQuery({ name, registry, storage }: Topology) {
+  const [host] = registry?.hosts ?? []
+  const target = toDirectlyAccessibleStorage(storage)
+  if (host === undefined || target?.kind !== 's3') return undefined
+  return factQuery(bucketImagesFact, host, { cluster: name, target: { ...target } })
+}
 
 export function storageMarkersQuery(topology: Topology, target: DirectStorage, host: HostName) {
   const args = { cluster: topology.name, hosts: replicaHosts(topology), target: { ...target } }

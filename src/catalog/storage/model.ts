@@ -7,6 +7,7 @@ import {
   getSimulatedHostStorage,
   type SimulatedStore,
   getSimulatedStore,
+  listSimulatedImages,
 } from './state.ts'
 
 const MOUNT_FAILED = 32
@@ -79,6 +80,8 @@ function simulateS3Script(
     return failed(22, `${error}\n403`)
   }
   const name = isUnshared ? `${url}@${host}` : url
+  if (mode === 'images')
+    return exit(0, listSimulatedImages(getSimulatedStore(simulation, name)).length > 0 ? 'some\n' : 'none\n')
   if (mode === 'write')
     return simulateWriteMarkerFile(simulation, name, cluster, rest[0] ?? '', rest[1] ?? '')
   const requestedFiles = Object.entries(getSimulatedStore(simulation, name).files).filter(

@@ -70,6 +70,7 @@ umount "$dir"
  * Usage, with the access key and the secret key as two lines on stdin:
  * - `read URL REGION INSECURE CLUSTER HOST…`
  * - `write URL REGION INSECURE CLUSTER HOST TEXT`
+ * - `images URL REGION INSECURE CLUSTER`, which prints `some` or `none`. The test images do not count.
  *
  * Reading also prints `other NAME` for each other cluster that uses the bucket, or `unlisted` if the bucket cannot be listed.
  * S3 signatures need a sorted and encoded query string. The script writes it that way, because older curl does
@@ -105,6 +106,15 @@ if [ "$mode" = write ]; then
   printf '%s\\n' "$answer" >&2
   exit 22
 fi
+root=\${folder#*/*/}
+bucket=\${folder%"/$root"}
+if [ "$mode" = images ]; then
+  answer=$(request "$bucket?prefix=$(encode "\${root}docker/registry/v2/repositories/")") || exit
+  case $answer in *'<ListBucketResult'*200) ;; *) printf '%s\\n' "$answer" >&2; exit 22 ;; esac
+  if printf '%s\\n' "$answer" | tr '<' '\\n' | grep -E '^(Key>|IsTruncated>true)' | grep -qv /repositories/runbook/check/
+  then echo some; else echo none; fi
+  exit
+fi
 for host in "$@"; do
   answer=$(request "$folder.runbook-$name.$host") || exit
   code=\${answer##*
@@ -116,8 +126,6 @@ for host in "$@"; do
     *) printf '%s\\n' "$answer" >&2; exit 22 ;;
   esac
 done
-root=\${folder#*/*/}
-bucket=\${folder%"/$root"}
 answer=$(request "$bucket?prefix=$(encode "$root.runbook-")") || exit
 case $answer in
   *'<ListBucketResult'*200)

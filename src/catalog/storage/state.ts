@@ -42,3 +42,8 @@ export function updateStorageHost(simulation: Simulation, host: string, change: 
 function asObject(value: MutableJson | undefined): { [key: string]: MutableJson } {
   return typeof value === 'object' && value !== null && !Array.isArray(value) ? value : {}
 }
+
+/** Lists the users' images in a simulated store of the open registry. Each is a file named `REPOSITORY:TAG` with its digest. */
+export function listSimulatedImages({ files }: SimulatedStore): readonly (readonly [string, string])[] {
+  return Object.entries(files).filter(([, content]) => content.startsWith('sha256:'))
+}

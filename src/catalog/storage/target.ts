@@ -72,8 +72,13 @@ export function writeMarkerFileCommand(
   return buildMarkerFileCommand('write', target, [cluster, host, markerText(cluster, host), ...sharedFlag])
 }
 
+/** Builds the command that tells whether a bucket has images of the open registry. */
+export function findBucketImagesCommand(target: DirectStorage, cluster: string): Command {
+  return buildMarkerFileCommand('images', target, [cluster])
+}
+
 function buildMarkerFileCommand(
-  mode: 'read' | 'write',
+  mode: 'read' | 'write' | 'images',
   target: DirectStorage,
   args: readonly string[],
 ): Command {

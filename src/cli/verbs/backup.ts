@@ -1,4 +1,6 @@
 import { randomBytes } from 'node:crypto'
+import { formatCount } from '../../catalog/inventory/inventory.ts'
+import { chooseTestAccount } from '../../catalog/registry/facts.ts'
 import { formatBackupLocation } from '../../plan/show.ts'
 import { formatBytes } from '../../plan/size.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -7,7 +9,6 @@ import {
   openBackups,
   quitOnStoreError,
   createBackupProducts,
-  pruneBackups,
   requireBackupSpec,
   findBackupProblems,
 } from '../../workflow/backups.ts'
@@ -17,7 +18,8 @@ import {
   type RunArgs,
   type PlanRequest,
 } from '../../workflow/planAndRun.ts'
-import { loadValidPlaybook } from '../../workflow/reach/load.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/reach/load.ts'
+import { fetchSecrets, listSecretReferences } from '../../workflow/reach/secrets.ts'
 import { type SetSummary, listBackupSummaries, readBackupSummary } from '../../workflow/reach/store/sets.ts'
 import { confirmPlan } from '../../workflow/terminal/consent.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
@@ -52,7 +54,7 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   const help = 'the backup is complete anyway, because it needs no data from the skipped hosts'
   const request: PlanRequest = {
     playbook,
-    products: createBackupProducts(playbook, setName),
+    products: createBackupProducts(playbook, setName, await hasRegistryLogin(playbook, io)),
     by: { verb: 'backup', set: setName },
     // Skip unreachable hosts that the backup does not need, so that one dead worker node cannot block the backup.
     skipsUnneededHosts: true,
@@ -63,8 +65,22 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   if (code !== exits.ok || args.dryRun) return code
   if (isNew && steps === 0)
     throw createBackupNameTakenError(setName, 'was made before, according to the hosts')
-  await pruneBackups(args.file, setName, io)
   return code
+}
+
+/** True unless the open registry's password is missing here. Only the inventory needs it, so the backup goes on without. */
+async function hasRegistryLogin({ topology: { registry }, folder }: ValidPlaybook, io: Io): Promise<boolean> {
+  const references = listSecretReferences(registry && chooseTestAccount(registry))
+  try {
+    await fetchSecrets(references, { env: io.env, folder })
+    return true
+  } catch (error) {
+    if (!(error instanceof Quit) || error.exit !== 'unanswered') throw error
+    io.err(
+      `warning[RB1124] the set gets no list of tags, because the secret ${references.join(', ')} is missing\n`,
+    )
+    return false
+  }
 }
 
 /** A new plan for an interrupted backup goes on with its set. If that set is complete, it is kept and another is made. */
@@ -111,10 +127,12 @@ async function listBackupSets(args: BackupArgs, io: Io): Promise<number> {
   try {
     const backupSets = await quitOnStoreError(listBackupSummaries(opened.store))
     if (args.json) {
-      const sets = backupSets.map(({ name, keptAt: storedAt, bytes, missing, parts }) => ({
+      const sets = backupSets.map(({ name, keptAt: storedAt, bytes, missing, parts, assessment }) => ({
         set: name,
         complete: missing.length === 0,
         missing,
+        ...(assessment?.tags !== undefined && { tags: assessment.tags }),
+        ...(assessment?.marked !== undefined && { marked: assessment.marked }),
         ...(storedAt !== undefined && { keptAt: storedAt }),
         bytes,
         parts: parts.map(({ part, record }) => ({
@@ -138,7 +156,7 @@ async function listBackupSets(args: BackupArgs, io: Io): Promise<number> {
 }
 
 function formatBackupSet(
-  { name, keptAt: storedAt, bytes, missing, set: manifest }: SetSummary,
+  { name, keptAt: storedAt, bytes, missing, set: manifest, assessment }: SetSummary,
   cluster: string,
   maxAgeSeconds: number,
   io: Io,
@@ -151,7 +169,9 @@ function formatBackupSet(
   const clusterNote =
     manifest === undefined || manifest.cluster === cluster ? '' : `, of ${sanitizeOutput(manifest.cluster)}`
   const contents = manifest === undefined ? '' : ` ${manifest.parts.join(' ')}${clusterNote}`
-  return `${name}  ${age}  ${formatBytes(bytes)} ${contents}\n  ${state}\n`
+  const tags = assessment?.tags === undefined ? '' : `; tags: ${formatCount(assessment.tags)}`
+  const mark = assessment?.marked === undefined ? '' : `\n  marked: ${sanitizeOutput(assessment.marked)}`
+  return `${name}  ${age}  ${formatBytes(bytes)} ${contents}\n  ${state}${tags}${mark}\n`
 }
 
 function formatBackupAge(seconds: number): string {
@@ -163,10 +183,9 @@ function formatBackupAge(seconds: number): string {
 async function verifyBackupSet(args: BackupArgs, io: Io): Promise<number> {
   const opened = await openBackups(args.file, io)
   try {
-    const backupSet = await quitOnStoreError(findNamedOrNewestBackupSet(opened, args.set))
-    const problems = await quitOnStoreError(
-      findBackupProblems(opened, backupSet, text => io.err(`${text}\n`)),
-    )
+    const log = (text: string): void => io.err(`${text}\n`)
+    const backupSet = await quitOnStoreError(findNamedOrNewestBackupSet(opened, args.set, log))
+    const problems = await quitOnStoreError(findBackupProblems(opened, backupSet, log))
     if (args.json)
       io.out(
         `${JSON.stringify({ format: 'runbook.backup-verify/1', set: backupSet.name, good: problems.length === 0, wrong: problems })}\n`,

@@ -4,6 +4,7 @@ import { readLeases } from '../../run/leaseState.ts'
 import { loadToolsToRun } from '../../steps/language/interpreters.ts'
 import { getWithoutAndOnlyFlagValues } from '../../workflow/reach/onlyFlag.ts'
 import { listEditedUnfinishedSteps } from '../../workflow/runs/editedSteps.ts'
+import { concludeRun, suggestCommandInSummary } from '../../workflow/runs/conclude.ts'
 import { fetchRun } from '../../workflow/runs/fetchRun.ts'
 import { mayHaveStepsStillRunning } from '../../workflow/runs/openCommands.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
@@ -25,12 +26,7 @@ import {
 import { requireNoRebuiltHost } from '../../workflow/runs/rebuiltHosts.ts'
 import { connectToContinueRun } from '../../workflow/runs/reconnect.ts'
 import { rollBackIfRequested } from '../../workflow/runs/rollback.ts'
-import {
-  type StoredRun,
-  loadRun,
-  suggestCommandAfterRun,
-  formatRunArgument,
-} from '../../workflow/runs/runFolder.ts'
+import { type StoredRun, loadRun, formatRunArgument } from '../../workflow/runs/runFolder.ts'
 import { runLocked, listHostsToLock } from '../../workflow/runs/runLocked.ts'
 import type { DisplayFlags } from '../../workflow/runs/display.ts'
 import { exits, Quit, withPlaybookPath } from '../../workflow/terminal/exit.ts'
@@ -83,7 +79,8 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
     const print = args.output === 'json' ? io.err : io.out
     print(`${at.id} is done already${freed === 0 ? '' : `; hosts that it still held are free: ${freed}`}\n`)
     for (const failure of unreachable) io.err(`could not reach ${failure.host} to release its lock\n`)
-    io.err(`next: ${suggestCommandAfterRun(origin)}\n`)
+    await concludeRun(origin, plan, io)
+    if (suggestCommandInSummary(origin) !== '') io.err(`next: ${suggestCommandInSummary(origin)}\n`)
     return exits.ok
   }
   const isEdited = await hasPlaybookChanged(storedRun, io)
@@ -121,7 +118,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
         done:
           changes.length > 0 && origin.by === undefined
             ? formatApplyCommand(storedRun, io.cwd)
-            : suggestCommandAfterRun(origin),
+            : suggestCommandInSummary(origin),
         resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
         failed: createNextCommandSuggesterForFailedRun(storedRun, io.cwd, changes.length > 0),
       },
@@ -132,8 +129,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
       despiteFreeze: args.despiteFreeze,
       ...(args.onFailure && { onFailure: args.onFailure }),
     })
-    if (code === exits.ok && origin.by?.verb === 'backup')
-      await (await import('../../workflow/backups.ts')).pruneBackups(origin.playbook, origin.by.set, io)
+    if (code === exits.ok) await concludeRun(origin, plan, io)
     return await rollBackIfRequested(code, args.onFailure, at.id, { ...args, runsDir }, io)
   } catch (error) {
     throw withPlaybookPath(error, origin.named)

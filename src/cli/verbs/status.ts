@@ -2,6 +2,7 @@ import { resolve } from 'node:path'
 import { products } from '../../catalog/index.ts'
 import { renderStatusJson, type StatusReport, renderStatusText } from '../../views/status.ts'
 import { findOverdueDrills } from '../../drills/overdue.ts'
+import { adviseOnLostImages } from '../../workflow/inventory/advice.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { readHosts } from '../../workflow/reach/readHosts.ts'
@@ -15,6 +16,7 @@ import {
   statusExitCode,
   buildStatusReport,
   listExpectedStatusQueries,
+  readStatusFacts,
 } from '../../workflow/review/statusReport.ts'
 import { type Survey, surveyHosts } from '../../workflow/reach/survey.ts'
 import { watchStatus } from '../../workflow/review/watch.ts'
@@ -51,9 +53,18 @@ export async function status(args: StatusArgs, io: Io): Promise<number> {
         io,
       ))
     unusedFirstSurvey = undefined
-    const report = await buildStatusReport(topology, survey, args.file, world, sessions, overdue)
+    const seen = await readStatusFacts(topology, survey, firstRead)
+    const report = buildStatusReport(topology, survey, seen, args.file, world.clock.now(), overdue)
     return addUnfinishedRun(
-      adviseRestore(report, survey.restorable),
+      survey.restorable?.next === undefined
+        ? await adviseOnLostImages(
+            adviseRestore(report, survey.restorable),
+            playbook,
+            seen.facts,
+            firstRead,
+            io,
+          )
+        : adviseRestore(report, survey.restorable),
       survey,
       args.file,
       resolve(io.cwd, RUNS_DIR),

@@ -4,8 +4,11 @@ import {
   lossPages,
   reportRestorableBackup,
   reportUnreadableBackupStore,
+  warnOfInstallAfterReset,
   warnOfWipedStorage,
 } from '../../catalog/backup/lossFindings.ts'
+import { wasResetSince } from '../../catalog/backup/resetNote.ts'
+import { listRegistryAccesses } from '../../catalog/inventory/facts.ts'
 import { checkPlaybookFitsBackup } from '../../catalog/backup/restoreFindings.ts'
 import { checkRestoreStorage } from '../../catalog/backup/restoreStorage.ts'
 import type { BackupSet } from '../../catalog/backup/set.ts'
@@ -25,7 +28,7 @@ import type { Io } from '../terminal/io.ts'
 import type { ValidPlaybook } from './load.ts'
 import { fetchSecrets, listSecretReferences } from './secrets.ts'
 import { openStore } from './store/open.ts'
-import { listCompleteBackupsOwnHostsFirst, type SetSummary, listBackupSummaries } from './store/sets.ts'
+import { listCompleteSetsBestFirst, type SetSummary, listBackupSummaries } from './store/sets.ts'
 import type { Survey } from './survey.ts'
 
 /** Advice for a cluster whose data is missing on the hosts but may be available in a backup. */
@@ -37,7 +40,7 @@ export interface Restorable {
   readonly recipe?: RecipeName
 }
 
-interface Connection {
+export interface Connection {
   readonly world: World
   readonly sessions: Sessions
 }
@@ -92,7 +95,7 @@ const BACKUP_REQUIRED = 'RB0869'
 
 type Listing = readonly SetSummary[] | { readonly unreadable: string }
 
-async function listSets(
+export async function listSets(
   address: StoreAddress,
   folder: string,
   { world, sessions }: Connection,
@@ -142,11 +145,14 @@ function judgeLoss(
     const next = `runbook backup list ${quote(file)}`
     return unlessAccepted({ finding: reportUnreadableBackupStore(loss, sets.unreadable, next), next })
   }
-  const newest = listCompleteBackupsOwnHostsFirst(topology, sets).find(
+  const newest = listCompleteSetsBestFirst(topology, sets).find(
     ({ set: backupSet }) => backupSet && loss.isRestorableFrom(backupSet),
   )
   if (newest === undefined) return undefined
   if (loss.code === 'RB1122') return { finding: warnOfWipedStorage(loss, newest.name) }
+  const isUninstalled = loss.part === 'cluster' || listRegistryAccesses(topology, facts).length === 0
+  if (loss.code === 'RB1120' && isUninstalled && wasResetSince(topology, facts, newest.name))
+    return { finding: warnOfInstallAfterReset(loss, newest.name) }
   const restore = `runbook restore ${quote(file)} --set ${quote(newest.name)}`
   const mismatches = newest.set ? findRestoreBlockers(topology, newest.set, facts) : []
   const next = mismatches[0] ? `runbook explain ${mismatches[0].code}` : restore

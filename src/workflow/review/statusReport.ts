@@ -1,19 +1,19 @@
 import { products } from '../../catalog/index.ts'
 import { findApplicableRecoveryRecipes } from '../../catalog/recover/index.ts'
-import { factKey, type Facts } from '../../plan/fact.ts'
+import { factKey } from '../../plan/fact.ts'
 import { forecastPlan } from '../../plan/preview.ts'
 import { computeQuorumMargins } from '../../plan/quorum.ts'
 import { quote, insertPlaybookPath } from '../../plan/quote.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
-import type { Sessions, World } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { degradeStatusRowIfExpiringSoon } from '../../views/expiry.ts'
 import { getOverallState, type OverdueDrill, type StatusReport } from '../../views/status.ts'
 import { suggestNextCommands } from './nextCommands.ts'
 import { reportSupportDates } from './support.ts'
 import { exits } from '../terminal/exit.ts'
+import type { Connection } from '../reach/restorable.ts'
 import type { Survey } from '../reach/survey.ts'
 
 /** Returns the exit code of `runbook status`. A healthy cluster gives 0, even if it differs from the playbook. */
@@ -30,14 +30,12 @@ export function listExpectedStatusQueries(topology: Topology): readonly FactRef[
     .flatMap(product => product.listExpectedStatusQueries?.(topology) ?? [])
 }
 
-export async function buildStatusReport(
+/** Adds to a survey the facts that only `status` reads. */
+export async function readStatusFacts(
   topology: Topology,
-  { plan, facts: planned, unreachable, firstRound }: Survey,
-  file: string,
-  world: World,
-  sessions: Sessions,
-  overdue: readonly OverdueDrill[] = [],
-): Promise<StatusReport> {
+  { facts: planned, unreachable, firstRound }: Survey,
+  { world, sessions }: Connection,
+): Promise<Pick<Survey, 'facts' | 'unreachable'>> {
   const wanted = products.filter(product => product.wanted(topology))
   const refs = wanted.flatMap(product => product.listStatusQueries?.(topology, planned) ?? [])
   const neededKeys = new Set(refs.map(factKey))
@@ -47,8 +45,21 @@ export async function buildStatusReport(
     world,
     sessions,
   )
-  const facts: Facts = new Map([...planned, ...prefetched, ...more.facts])
-  const nowMs = world.clock.now()
+  return {
+    facts: new Map([...planned, ...prefetched, ...more.facts]),
+    unreachable: new Map([...unreachable, ...more.unreachable]),
+  }
+}
+
+export function buildStatusReport(
+  topology: Topology,
+  { plan, facts: planned, unreachable }: Survey,
+  { facts, unreachable: allUnreachable }: Pick<Survey, 'facts' | 'unreachable'>,
+  file: string,
+  nowMs: number,
+  overdue: readonly OverdueDrill[] = [],
+): StatusReport {
+  const wanted = products.filter(product => product.wanted(topology))
   const steps = new Map(plan.steps.map(step => [step.id, step]))
   // When choosing which recovery procedures to suggest, assume that the unreachable hosts are permanently lost.
   const lost = [...unreachable.keys()].sort()
@@ -87,7 +98,7 @@ export async function buildStatusReport(
       }),
     ),
     unreachable: Object.fromEntries(
-      [...unreachable, ...more.unreachable].map(([host, error]) => [host, sanitizeOutput(error.message)]),
+      [...allUnreachable].map(([host, error]) => [host, sanitizeOutput(error.message)]),
     ),
     ...(recipes.length > 0 && { recipes }),
     ...(overdue.length > 0 && { overdue }),

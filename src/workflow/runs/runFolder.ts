@@ -61,7 +61,6 @@ export type PlanCommand =
 export function suggestCommandAfterRun(origin: Pick<RunOrigin, 'by' | 'named'>): string {
   const playbookPath = quote(origin.named)
   if (origin.by?.verb === 'reset') return `runbook apply ${playbookPath}`
-  if (origin.by?.verb === 'backup') return `runbook backup list ${playbookPath}`
   return `runbook status ${playbookPath}`
 }
 

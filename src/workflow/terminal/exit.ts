@@ -31,7 +31,8 @@ export const exitMeanings: { readonly [name in ExitName]: string } = {
   refused: 'A safety rule refused the plan. The message contains its code: `runbook explain CODE`.',
   stale: 'The cluster has changed since the plan was made. Make a new plan and review it.',
   locked: 'A host is locked by another run, or frozen. `runbook lock status FILE` shows by whom.',
-  failed: 'A step failed; the run stopped cleanly. `runbook resume` continues it.',
+  failed:
+    'A step failed; the run stopped cleanly. `runbook resume` continues it. Or images are missing after a restore or recovery.',
   rolledBack: 'A step failed, and what the run had changed was undone (`--on-failure rollback`).',
   inDoubt:
     'The result of a step is unknown. Check the host, then `runbook resume RUN STEP --assume done|not-done`.',

@@ -38,7 +38,7 @@ const create: BackupArgs = { ...common, what: 'create', dryRun: false, yes: true
 const list: BackupArgs = { ...create, what: 'list' }
 const verify: BackupArgs = { ...create, what: 'verify' }
 const back: RestoreArgs = { ...common, dryRun: false, yesName: 'minimal' }
-const TAGS = { 'team/app:1': { digest: `sha256:${'a'.repeat(64)}`, stores: ['elsewhere'] } }
+const TAGS = { 'team/app:1': { digest: `sha256:${'a'.repeat(64)}`, stores: ['local:10eb478c4d60'] } }
 
 const kept = (file: string): string => join(cluster.folder, 'backups/first', file)
 
@@ -127,7 +127,17 @@ it('makes a set that is complete, its files its owner’s alone, and leaves noth
   expect(made.code).toBe(0)
   const files = readdirSync(kept('.')).sort()
   expect(files.filter(file => !file.endsWith('.record.json'))).toEqual(
-    ['SHA256SUMS', 'dtr.tar', 'images.tar', 'papers.tar', 'set.json', 'swarm.tar', 'ucp.tar'].sort(),
+    [
+      'SHA256SUMS',
+      'assessment.json',
+      'dtr.tar',
+      'images.tar',
+      'inventory.txt',
+      'papers.tar',
+      'set.json',
+      'swarm.tar',
+      'ucp.tar',
+    ].sort(),
   )
   for (const file of files) expect(statSync(kept(file)).mode & 0o777).toBe(0o600)
   for (const line of readFileSync(kept('SHA256SUMS'), 'utf8').trim().split('\n')) {

@@ -43,6 +43,7 @@ import {
   BACK_UP_UCP_BY_API,
 } from '../scripts.ts'
 import { archiveFileName, type PartName, substituteSetName } from '../set.ts'
+import { buildInventoryStep } from './inventory.ts'
 import { ARCHIVE_TIMEOUT_SECONDS, buildVerifyBackupStep } from './verify.ts'
 
 export interface CreateBackupArgs {
@@ -59,6 +60,7 @@ export function buildBackupSteps(
   const steps = [buildBackUpConfigStep(backup, args)]
   if (swarmHost !== undefined) steps.push(buildBackUpSwarmStep(backup, swarmHost))
   if (ucp) steps.push(buildBackUpUcpStep(backup, ucp))
+  if (backup.registryAccess) steps.push(buildInventoryStep(backup, backup.registryAccess))
   if (dtrSource) steps.push(buildBackUpDtrMetadataStep(backup, dtrSource))
   if (dtrSource && spec.images?.kind === 'copy')
     steps.push(buildBackUpDtrImagesStep(backup, dtrSource.replica))

@@ -1,6 +1,6 @@
-import { lookUpAnswer, factQuery, type Facts, type TypedQuery } from '../../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
 import type { Finding } from '../../../plan/finding.ts'
-import type { FactRef, HostName, Step, StepId } from '../../../plan/step.ts'
+import type { FactRef, Step, StepId } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { scriptOp } from '../../../steps/kinds/scripts.ts'
 import type { Context, StepPlanner } from '../../product.ts'
@@ -9,7 +9,9 @@ import { registryMemberQuery } from '../../registry/facts.ts'
 import { findOutdatedNfsExport, planNfsMount } from '../../registry/mount.ts'
 import { folderScript, registryScriptOp, unmountScript } from '../../registry/scripts.ts'
 import { getClusterSpec } from '../../swarm/clusterSpec.ts'
-import { storedImagesFact } from '../facts.ts'
+import { listRegistryAccesses } from '../../inventory/facts.ts'
+import { storedImagesFact, storedImagesQuery } from '../facts.ts'
+import { buildSnapshotSteps, inspectSnapshotTarget, listSnapshotTargetQueries } from './openSnapshot.ts'
 import { RESTORE_OPEN_IMAGES } from '../openScripts.ts'
 import { createFinding } from '../restoreFindings.ts'
 import { nameStorage, substituteSetName } from '../set.ts'
@@ -18,40 +20,17 @@ import {
   type RestoreSource,
   restoreFolderOf,
   buildRequireDiskSpaceOp,
-  buildRestoreSnapshotStep,
   imageRestoreDefaults,
 } from './restore.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from './verify.ts'
 
-/**
- * Builds the query for whether the registry's storage has images. It runs on the first registry host by default.
- * @param set name of the backup whose restore progress to report; '' for any backup
- */
-export function storedImagesQuery(
-  topology: Topology,
-  set = '',
-  host?: HostName,
-): TypedQuery<'some' | 'begun' | 'restored'> | undefined {
-  const storageFolder = getStorageFolder(topology.storage)
-  const [firstHost] = topology.registry?.hosts ?? []
-  if (firstHost === undefined || storageFolder === undefined) return undefined
-  return factQuery(storedImagesFact, host ?? firstHost, { at: storageFolder, set })
-}
-
 export function listImageRestoreQueries(topology: Topology, source: RestoreSource): readonly FactRef[] {
   const imagesQuery = storedImagesQuery(topology, source.set.set)
   const hasRestorableImages = (source.set.images?.kind ?? 'elsewhere') !== 'elsewhere'
-  return imagesQuery && hasRestorableImages ? [imagesQuery] : []
-}
-
-/** True if the registry is running and its storage may contain images, which a restore must not overwrite. */
-function isRegistryServingStoredImages(topology: Topology, facts: Facts, { set }: RestoreSource): boolean {
-  const { registry } = topology
-  const imagesQuery = storedImagesQuery(topology, set.set)
-  if (imagesQuery && lookUpAnswer(imagesQuery, facts) === null) return false
-  return (
-    registry?.hosts.some(host => lookUpAnswer(registryMemberQuery(registry, host), facts)?.serves) === true
-  )
+  return [
+    ...(imagesQuery && hasRestorableImages ? [imagesQuery] : []),
+    ...listSnapshotTargetQueries(topology, source),
+  ]
 }
 
 /** Reports anything that keeps a backup's images from being restored into the open-source registry. */
@@ -78,18 +57,20 @@ export function checkRegistryRestore(
     const help = 'restore onto a folder or an NFS export, then move the images by `runbook migrate`'
     return [createFinding('RB0531', ['storage'], message, help)]
   }
-  if (
-    images?.kind === 'copy' &&
-    imagesQuery &&
-    isRegistryOnly &&
-    lookUpAnswer(imagesQuery, facts) === 'some'
-  ) {
-    const message = `the storage has images already, as ${imagesQuery.host} sees it`
+  const snapshotTarget =
+    images?.kind === 'snapshot' ? inspectSnapshotTarget(topology, facts, source).is : undefined
+  // Members that serve a filled storage need nothing of a snapshot, and their restore goes on without it.
+  const isInTheWay =
+    images?.kind === 'copy'
+      ? imagesQuery !== undefined && lookUpAnswer(imagesQuery, facts) === 'some'
+      : snapshotTarget === 'filled' && listRegistryAccesses(topology, facts).length === 0
+  if (isRegistryOnly && isInTheWay) {
+    const message = `the storage has images already, as ${topology.registry.hosts[0] ?? ''} sees it`
     const help =
       'if these are all its images, `runbook apply FILE` is all that is needed. If clients pushed them after a loss, `runbook explain RB0536` shows how to keep both'
     return [createFinding('RB0536', ['storage'], message, help)]
   }
-  if (images?.kind === 'snapshot' && isRegistryServingStoredImages(topology, facts, source)) {
+  if (images?.kind === 'snapshot' && snapshotTarget === 'filled') {
     const message = `the registry still exists, so its images are kept and snapshot ${set} is not restored`
     const help = `restoring the snapshot would delete the images pushed since; to do it anyway, run on ${images.host}: ${substituteSetName(images.restore, source.set.set).join(' ')}`
     return [createFinding('RB0535', ['registry'], message, help)]
@@ -102,17 +83,28 @@ export function checkRegistryRestore(
   return []
 }
 
-/** Extends the registry's installation steps so that the images are restored before any registry host starts. */
+/**
+ * Extends the registry's installation steps so that the images are restored before any registry host starts.
+ * The exception is a snapshot of a storage that only the registry can look into.
+ */
 export function withImageRestoreStep(source: RestoreSource, planSteps: StepPlanner): StepPlanner {
   return context => {
     const steps = planSteps(context)
-    const isRegistryStart = ({ kind }: Step): boolean => kind === 'registry.member'
+    const { images } = source.set
+    const needsMember =
+      images?.kind === 'snapshot' &&
+      inspectSnapshotTarget(context.topology, context.facts, source).is === 'member'
+    const isRegistryStart = ({ kind }: Step): boolean => kind === 'registry.member' && !needsMember
     const earlierSteps = steps.filter(step => !isRegistryStart(step))
     const needs = earlierSteps.length > 0 ? earlierSteps.map(({ id }) => id) : context.after
-    const restoreStep = buildImageRestoreStep(context, source, needs)
-    if (!restoreStep) return steps
-    const afterRestore = (step: Step): Step => ({ ...step, needs: [...step.needs, restoreStep.id] })
-    return [...earlierSteps, restoreStep, ...steps.filter(isRegistryStart).map(afterRestore)]
+    const restoreSteps =
+      images?.kind === 'snapshot'
+        ? buildSnapshotSteps(context.topology, context.facts, source, images, needs)
+        : [buildImageRestoreStep(context, source, needs) ?? []].flat()
+    const last = restoreSteps.at(-1)
+    if (!last) return steps
+    const afterRestore = (step: Step): Step => ({ ...step, needs: [...step.needs, last.id] })
+    return [...earlierSteps, ...restoreSteps, ...steps.filter(isRegistryStart).map(afterRestore)]
   }
 }
 
@@ -122,10 +114,6 @@ function buildImageRestoreStep(
   needs: readonly StepId[],
 ): Step | undefined {
   const { images } = source.set
-  if (images?.kind === 'snapshot') {
-    if (isRegistryServingStoredImages(topology, facts, source)) return undefined
-    return { ...buildRestoreSnapshotStep(source, images, needs), opaque: true }
-  }
   const { registry } = topology
   const imageFolder = getStorageFolder(topology.storage)
   const imagesQuery = storedImagesQuery(topology, source.set.set)

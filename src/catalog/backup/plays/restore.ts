@@ -1,6 +1,6 @@
 import type { Check, HostName, Op, Step, StepId, StoreAddress } from '../../../plan/step.ts'
 import { isVersionAtLeast } from '../../../plan/version.ts'
-import type { ReplicaSpec, Topology, UcpSpec } from '../../../playbook/topology.ts'
+import type { Topology, UcpSpec } from '../../../playbook/topology.ts'
 import { scriptOp } from '../../../steps/kinds/scripts.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
 import { engineRunningCheck } from '../../docker/engine.ts'
@@ -21,10 +21,8 @@ import { buildUcpManagerChecks } from '../../ucp/cluster.ts'
 import { bootstrapperQuery, pickExtraFlags, buildInstallerRunArgs } from '../../ucp/commands.ts'
 import { buildArchiveUploadedCheck, BACKUP_RECORDS_DIR } from '../facts.ts'
 import {
-  MARK_IMAGES_RESTORED,
   REMOVE_STALE_UCP,
   FEED_ARCHIVE,
-  RESTORE_IMAGES,
   RESTORE_SWARM,
   REQUIRE_DISK_SPACE,
   REMOVE_RESTORED_NODES,
@@ -218,49 +216,6 @@ export function buildRestoreDtrStep(
 /** Builds a check that passes if a DTR restore has begun on this host and still has to restore the snapshot of the images. */
 export function buildSnapshotPendingCheck(host: HostName, source: RestoreSource): Check {
   return buildArchiveUploadedCheck(host, restoreFolderOf(source), 'images.wanted')
-}
-
-/** Builds the step that restores DTR's images. It must run after the metadata restore, which creates the replica's volume. */
-export function buildRestoreImageSteps(
-  topology: Topology,
-  source: RestoreSource,
-  replica: ReplicaSpec,
-  needs: readonly StepId[],
-): readonly Step[] {
-  const { images } = source.set
-  const folder = restoreFolderOf(source)
-  const done: Check = {
-    fact: 'backup.part',
-    host: replica.host,
-    args: { folder, file: 'images.restored' },
-    is: { kept: true },
-  }
-  if (images?.kind === 'snapshot') {
-    const step = buildRestoreSnapshotStep(source, images, needs)
-    const markRestored = scriptOp(MARK_IMAGES_RESTORED, 'runbook-restore-mark', [folder, replica.id], 60)
-    return [
-      { ...step, run: [...step.run, { ...markRestored, on: replica.host }], goal: [done], withinSeconds: 10 },
-    ]
-  }
-  if (images?.kind !== 'copy') return []
-  const scriptArgs = [folder, replica.id, topology.storage.kind === 'path' ? topology.storage.path : '']
-  return [
-    {
-      ...imageRestoreDefaults,
-      id: `restore.images@${replica.host}`,
-      kind: 'restore.images',
-      title: `Restore missing images from set ${source.set.set} to where ${replica.host} keeps them`,
-      host: replica.host,
-      needs,
-      goal: [done],
-      run: [
-        buildRequireDiskSpaceOp(source),
-        buildFetchArchiveOp(source, 'images'),
-        scriptOp(RESTORE_IMAGES, 'runbook-restore-images', scriptArgs, ARCHIVE_TIMEOUT_SECONDS),
-      ],
-      withinSeconds: 10,
-    },
-  ]
 }
 
 export const imageRestoreDefaults = {

@@ -2,13 +2,7 @@ import type { HostName, Json, Op, Step } from '../../../plan/step.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { buildArchiveUploadedCheck, BACKUP_RECORDS_DIR } from '../facts.ts'
 import type { BackupContext } from '../plan.ts'
-import {
-  type BackupSet,
-  archiveFileName,
-  type PartName,
-  expectedArchiveContents,
-  expectedSetFields,
-} from '../set.ts'
+import { type BackupSet, archiveFileName, type PartName, listSetFiles } from '../set.ts'
 
 /** Timeout for operations on archives, which can be many gigabytes. */
 export const ARCHIVE_TIMEOUT_SECONDS = 12 * 3600
@@ -54,13 +48,10 @@ export function buildVerifyBackupStep(backup: BackupContext): Step {
     requires: set.parts.map(part => buildArchiveUploadedCheck(hosts[part], folder, archiveFileName(part))),
     run: [
       {
-        prove: [
-          { name: `${set.set}/set.json`, proof: expectedSetFields },
-          ...set.parts.map(part => ({
-            name: `${set.set}/${archiveFileName(part)}`,
-            proof: expectedArchiveContents(part, set, spec.passphrase),
-          })),
-        ],
+        prove: listSetFiles(set, spec.passphrase).map(({ file, proof }) => ({
+          name: `${set.set}/${file}`,
+          proof,
+        })),
         manifest: `${set.set}/SHA256SUMS`,
         store: spec.store,
         timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,

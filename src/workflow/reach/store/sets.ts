@@ -1,6 +1,8 @@
+import { ASSESSMENT_FILE, type Assessment, parseAssessment } from '../../../catalog/backup/assessment.ts'
 import {
   type BackupSet,
   archiveFileName,
+  nameStorage,
   type PartName,
   parseBackupSet,
 } from '../../../catalog/backup/set.ts'
@@ -22,6 +24,8 @@ export interface SetSummary {
   readonly bytes: number
   /** Reasons why the backup set is incomplete. Empty for a complete backup. */
   readonly missing: readonly string[]
+  /** Absent if the set has no inventory, or was not assessed yet. */
+  readonly assessment?: Assessment
 }
 
 /** Lists the backup sets in a store, newest first. Sorts by creation time, because a set can have any name. */
@@ -53,8 +57,10 @@ export async function readBackupSummary(store: Store, name: string): Promise<Set
   if (sums === undefined) missing.push('it was never read back whole: no SHA256SUMS')
   else if (parts.some(({ part, record }) => record && listed.get(archiveFileName(part)) !== record.sha256))
     missing.push('it was never read back whole: SHA256SUMS names other files')
+  const assessment = set?.inventory && parseAssessment(await store.text(`${name}/${ASSESSMENT_FILE}`))
   return {
     name,
+    ...(assessment && { assessment }),
     ...(set && { set }),
     parts,
     ...(setRecord && { keptAt: setRecord.keptAt }),
@@ -63,30 +69,40 @@ export async function readBackupSummary(store: Store, name: string): Promise<Set
   }
 }
 
-/** Lists the complete backups with this cluster's name. Backups made on the playbook's own hosts come first. */
-export function listCompleteBackupsOwnHostsFirst(
+/**
+ * Lists the complete backups with this cluster's name, in the order in which a restore prefers them: those made on the
+ * playbook's own hosts, then those without a mark, then the newest.
+ */
+export function listCompleteSetsBestFirst<Summary extends SetSummary>(
   topology: Topology,
-  summaries: readonly SetSummary[],
-): readonly SetSummary[] {
-  const complete = summaries.filter(
-    ({ set, missing }) => missing.length === 0 && set?.cluster === topology.name,
-  )
+  summaries: readonly Summary[],
+): readonly Summary[] {
   const isFromPlaybookHosts = ({ set: backup }: SetSummary): boolean => {
-    const isRegistryOnly = backup?.swarm.host === ''
-    if (isRegistryOnly) return isSameRegistry(topology, backup)
-    return topology.hosts[backup?.swarm.host ?? '']?.address === backup?.swarm.address
+    const { registry, storage, hosts } = topology
+    if (backup?.swarm.host !== '') return hosts[backup?.swarm.host ?? '']?.address === backup?.swarm.address
+    return isSameRegistry(backup, { externalUrl: registry?.externalUrl ?? '', storage: nameStorage(storage) })
   }
-  return [
-    ...complete.filter(isFromPlaybookHosts),
-    ...complete.filter(summary => !isFromPlaybookHosts(summary)),
-  ]
+  const rank = (summary: SetSummary): number =>
+    (isFromPlaybookHosts(summary) ? 0 : 2) + (summary.assessment?.marked === undefined ? 0 : 1)
+  return summaries
+    .filter(({ set, missing }) => missing.length === 0 && set?.cluster === topology.name)
+    .sort((a, b) => rank(a) - rank(b))
 }
 
-/** True if the backup has the registry's name or its export. Port and scheme may have been edited since. */
-function isSameRegistry({ registry, storage }: Topology, { registry: backedUp }: BackupSet): boolean {
+/** True if the backup has the open registry's name or its export. Port and scheme may have been edited since. */
+function isSameRegistry(
+  { registry: backedUp }: BackupSet,
+  { externalUrl, storage }: { readonly externalUrl: string; readonly storage: string },
+): boolean {
   const hostNameOf = (url = ''): string => url.replace(/^\w+:\/\/|(:\d+)?\/?$/g, '')
-  const hasSameExport = storage.kind === 'nfs' && storage.url === backedUp?.storage
-  return hasSameExport || hostNameOf(backedUp?.externalUrl) === hostNameOf(registry?.externalUrl)
+  const hasSameExport = storage.startsWith('nfs://') && storage === backedUp?.storage
+  return hasSameExport || hostNameOf(backedUp?.externalUrl) === hostNameOf(externalUrl)
+}
+
+/** True if both sets were made of one registry. A DTR in a new swarm is another registry, whatever its name. */
+export function areOfSameRegistry(a: BackupSet | undefined, b: BackupSet | undefined): boolean {
+  if (!a || a.cluster !== b?.cluster) return false
+  return b.registry ? isSameRegistry(a, b.registry) : a.swarm.clusterId === b.swarm.clusterId
 }
 
 export function parseChecksumFile(text: string): ReadonlyMap<string, string> {

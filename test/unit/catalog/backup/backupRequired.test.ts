@@ -2,6 +2,7 @@ import { beforeAll, describe, expect, it } from 'vitest'
 import {
   listBackupQueries,
   checkBackupRequired,
+  findBackupThatPlanReliesOn,
   adjustFindingToBackupState,
 } from '../../../../src/catalog/backup/backupRequired.ts'
 import { products } from '../../../../src/catalog/index.ts'
@@ -114,4 +115,15 @@ describe('what cannot be undone', () => {
     expect(checkBackupRequired(without, plan, seen)).toEqual([])
     expect(adjustFindingToBackupState(finding, without, seen)).toBe(finding)
   })
+})
+
+it('knows which backup a plan relies on, however its finding is worded', () => {
+  const reworded = checkBackupRequired(topology, plan, knowing([set(60)])).map(note => ({
+    ...note,
+    message: 'in other words',
+  }))
+  expect(findBackupThatPlanReliesOn(topology, reworded)).toBe('s60')
+  expect(
+    findBackupThatPlanReliesOn(topology, checkBackupRequired(topology, plan, knowing([]))),
+  ).toBeUndefined()
 })

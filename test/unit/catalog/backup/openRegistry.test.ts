@@ -2,6 +2,8 @@ import { beforeAll, describe, expect, it } from 'vitest'
 import { productsForBackup } from '../../../../src/catalog/backup/creating.ts'
 import { listBackupRecordQueries, rateNewestBackup } from '../../../../src/catalog/backup/freshness.ts'
 import { products } from '../../../../src/catalog/index.ts'
+import { registryPaths } from '../../../../src/catalog/registry/paths.ts'
+import { getFilesLoadedByRegistry, resolveStorageName } from '../../../../src/catalog/registry/state.ts'
 import { setSimulatedStore, getSimulatedStore } from '../../../../src/catalog/storage/state.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
@@ -50,6 +52,7 @@ describe('the open registry on pretended hosts', () => {
     expect(errors(create)).toEqual([])
     expect(create.plan.steps.map(({ id }) => id)).toEqual([
       'backup.papers@r1',
+      'backup.inventory@r1',
       'backup.images@r1',
       'backup.verify@r1',
     ])
@@ -111,6 +114,14 @@ describe('the open registry on pretended hosts', () => {
     const { plan } = await planned(bucket, own, creating('registry-ha'))
     const { run, simulation } = await simulateRun(plan, own, {})
     expect(run.outcome).toBe('done')
+    const store = resolveStorageName(
+      simulation,
+      'r1',
+      getFilesLoadedByRegistry(simulation, 'r1')?.[registryPaths.config] ?? '',
+    )
+    setSimulatedStore(simulation, store, {
+      files: { ...getSimulatedStore(simulation, store).files, 'team/app:1': `sha256:${'a'.repeat(64)}` },
+    })
     const stands = await planned(bucket, { ...own, simulation }, restoring(simulation))
     expect(stands.findings.map(({ code }) => code)).toContain('RB0535')
     expect(stands.plan.steps.map(({ kind }) => kind)).not.toContain('restore.snapshot')
@@ -121,7 +132,9 @@ describe('the open registry on pretended hosts', () => {
     )
     const ids = lost.plan.steps.map(({ id }) => id)
     expect(ids).toContain('restore.snapshot@r1')
-    expect(ids.indexOf('restore.snapshot@r1')).toBeLessThan(ids.indexOf('registry.member@r1'))
+    // Only a member can look into Swift, and the snapshot must not replace images that have survived there.
+    expect(ids.indexOf('restore.claim@r1')).toBeGreaterThan(ids.indexOf('registry.member@r3'))
+    expect(ids.indexOf('restore.snapshot@r1')).toBeGreaterThan(ids.indexOf('restore.claim@r1'))
   })
 
   it('is not backed up where it was never installed', async () => {

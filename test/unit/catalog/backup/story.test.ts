@@ -47,7 +47,7 @@ describe.each(['minimal', 'dtr-ha', 'msr-2.9-mke-3'])('backup, wipe, restore of 
     const { plan, findings } = await planned(topology, stage, creating(name))
     expect(findings.filter(one => one.severity === 'error')).toEqual([])
     expect(plan.steps.map(step => step.kind)).toEqual(
-      ['papers', 'swarm', 'ucp', 'dtr', 'images', 'verify'].map(part => `backup.${part}`),
+      ['papers', 'swarm', 'ucp', 'inventory', 'dtr', 'images', 'verify'].map(part => `backup.${part}`),
     )
     const made = await simulateRun(plan, stage, {})
     expect(made.events.filter(event => event.kind === 'step-failed')).toEqual([])

@@ -10,6 +10,7 @@ import { suggestNextCommands } from '../../../../src/workflow/review/nextCommand
 import {
   statusExitCode,
   buildStatusReport,
+  readStatusFacts,
   listExpectedStatusQueries,
 } from '../../../../src/workflow/review/statusReport.ts'
 import { surveyHosts } from '../../../../src/workflow/reach/survey.ts'
@@ -53,13 +54,9 @@ async function reported(
   const ask = (): Promise<never> => Promise.reject(new Error('status asks nobody'))
   const world = { ...stage, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
   const sessions = openSessions(of.hosts, connect)
-  return await buildStatusReport(
-    of,
-    await surveyHosts(of, 'x', products, world, sessions, [], prefetch),
-    'site.yml',
-    world,
-    sessions,
-  )
+  const survey = await surveyHosts(of, 'x', products, world, sessions, [], prefetch)
+  const seen = await readStatusFacts(of, survey, { world, sessions })
+  return buildStatusReport(of, survey, seen, 'site.yml', clock.now())
 }
 
 /** The whole cluster after one of the matrix's changes, some time later: self-reports have grown old by then. */

@@ -1,0 +1,33 @@
+import { factQuery, lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { scriptOp } from '../../steps/kinds/scripts.ts'
+import { stepDefaults } from '../os/steps.ts'
+import type { StepPlanner } from '../product.ts'
+import { BACKUP_RECORDS_DIR, resetNoteFact } from './facts.ts'
+import { listBackupRecordQueries } from './freshness.ts'
+import { NOTE_RESET } from './scripts.ts'
+
+/** Plans the last steps of a reset. Their note tells a cluster that was removed on purpose from one that was lost. */
+export const noteResetInBackupRecords: StepPlanner = ({ topology, after }) =>
+  (topology.backup ? listBackupRecordQueries(topology) : []).map(({ host }): Step => ({
+    ...stepDefaults,
+    id: `backup.reset@${host}`,
+    kind: 'backup.reset',
+    title: `Note on ${host} that the cluster was removed on purpose`,
+    section: 'Backup',
+    host,
+    needs: after,
+    run: [scriptOp(NOTE_RESET, 'runbook-backup-reset', [BACKUP_RECORDS_DIR], 60)],
+    goal: [{ ...factQuery(resetNoteFact, host), is: true }],
+    withinSeconds: 10,
+    takes: { p50Seconds: 1, p90Seconds: 5 },
+  }))
+
+/** True if the cluster was reset after this set was made. A restore of the set writes a record without the note. */
+export function wasResetSince(topology: Topology, facts: Facts, set: string): boolean {
+  const records = listBackupRecordQueries(topology)
+    .flatMap(query => lookUpAnswer(query, facts) ?? [])
+    .filter(record => record.set === set)
+  return records.length > 0 && records.every(({ reset }) => reset === true)
+}

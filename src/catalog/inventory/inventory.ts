@@ -1,0 +1,105 @@
+import { INVENTORY_FORMAT } from './script.ts'
+
+/** A tag of a registry, such as 'team/app:1.4'. */
+export type ListedTag = {
+  readonly tag: string
+  /** The digest of the tag's manifest; '' if the registry gave none. */
+  readonly digest: string
+  /** Why a client cannot pull the tag. Absent if it can. */
+  readonly fault?: string
+}
+
+/** The tags that a registry lists, each checked as a client would pull it. */
+export type Inventory = {
+  readonly tags: readonly ListedTag[]
+  /** True if these are all tags of the registry. */
+  readonly isWhole: boolean
+  /** The repository behind which the next page begins. */
+  readonly more?: string
+  readonly unlisted?: never
+}
+
+/** The reason why a registry did not list its images. `isDenied` is true if it works, but the login lacks the right. */
+export type Unlisted = {
+  readonly unlisted: string
+  readonly isDenied: boolean
+  readonly tags?: never
+  readonly isWhole?: never
+}
+
+/** Parses the output of the inventory script. Returns undefined if the text is incomplete or something else. */
+export function parseInventory(text: string): Inventory | Unlisted | undefined {
+  const [format, ...lines] = text.trimEnd().split('\n')
+  const [ending = '', detail = ''] = lines.pop()?.split(' ') ?? []
+  if (format !== INVENTORY_FORMAT) return undefined
+  if (ending === 'unlisted') {
+    const isDenied = detail === '401' || detail === '403'
+    const unlisted = isDenied
+      ? `the playbook's login may not list them (HTTP ${detail})`
+      : `the registry ${describeAnswer(detail)}`
+    return { unlisted, isDenied }
+  }
+  const tags = lines.flatMap(line => parseTag(line) ?? [])
+  if (tags.length < lines.length || !['end', 'sampled', 'more'].includes(ending)) return undefined
+  return { tags, isWhole: ending === 'end', ...(ending === 'more' && { more: detail }) }
+}
+
+function parseTag(line: string): ListedTag | undefined {
+  const [, tag, digest = '', part, status = ''] =
+    /^(?:ok|broken) ([\w./-]+:[\w.-]+) (?:-|(\w+:\w+))(?: (manifest|layer) (\w+))?$/.exec(line) ?? []
+  if (tag === undefined) return undefined
+  if (part === undefined) return { tag, digest }
+  const subject = part === 'layer' ? 'a layer' : 'a manifest'
+  const isMissing = status === '404' || status === 'empty'
+  const fault = isMissing ? `${subject} is missing` : `for ${subject}, the registry ${describeAnswer(status)}`
+  return { tag, digest, fault }
+}
+
+function describeAnswer(httpStatus: string): string {
+  return httpStatus === '000' || httpStatus === '' ? 'does not answer' : `answers HTTP ${httpStatus}`
+}
+
+export function listBrokenTags({ tags }: Pick<Inventory, 'tags'>): readonly ListedTag[] {
+  return tags.filter(({ fault }) => fault !== undefined)
+}
+
+/** The state of the expected tags in a registry. */
+export interface Comparison {
+  readonly expected: number
+  /** Expected tags that cannot be pulled, or that the registry does not list. */
+  readonly missing: readonly ListedTag[]
+  /** Expected tags that can be pulled, but name another image now. */
+  readonly moved: readonly ListedTag[]
+  /** Tags that were not expected, and cannot be pulled either. */
+  readonly otherBroken: readonly ListedTag[]
+}
+
+export function compareInventories(expected: readonly ListedTag[], actual: readonly ListedTag[]): Comparison {
+  const found = new Map(actual.map(entry => [entry.tag, entry]))
+  const expectedNames = new Set(expected.map(({ tag }) => tag))
+  const current = expected.map(entry => found.get(entry.tag) ?? { ...entry, fault: 'the tag is gone' })
+  return {
+    expected: expected.length,
+    missing: listBrokenTags({ tags: current }),
+    moved: current.filter(({ fault, digest }, i) => fault === undefined && digest !== expected[i]?.digest),
+    otherBroken: listBrokenTags({ tags: actual }).filter(({ tag }) => !expectedNames.has(tag)),
+  }
+}
+
+export function formatCount(count: number): string {
+  return String(count).replaceAll(/\B(?=(\d{3})+$)/g, ',')
+}
+
+/** Formats a share such as '4,810 of 4,812 tags'. */
+export function formatTagShare(part: number, total: number): string {
+  return `${formatCount(part)} of ${formatCount(total)} ${total === 1 ? 'tag' : 'tags'}`
+}
+
+const NAMED_TAGS = 3
+
+/** Names the first few tags, and counts the others. */
+export function nameSomeTags(tags: readonly ListedTag[]): string {
+  const names = tags.slice(0, NAMED_TAGS).map(({ tag, fault }) => (fault ? `${tag} (${fault})` : tag))
+  const more = tags.length - names.length
+  return `${names.join(', ')}${more > 0 ? ` and ${formatCount(more)} more` : ''}`
+}

@@ -1,0 +1,48 @@
+import { resolve } from 'node:path'
+import { listRegistryAccesses } from '../../catalog/inventory/facts.ts'
+import { findRecipeByName } from '../../catalog/recover/index.ts'
+import type { Plan } from '../../plan/step.ts'
+import { loadValidPlaybook } from '../reach/load.ts'
+import { getWithoutAndOnlyFlagValues } from '../reach/onlyFlag.ts'
+import { Quit } from '../terminal/exit.ts'
+import type { Io } from '../terminal/io.ts'
+import { type RunOrigin, suggestCommandAfterRun } from './runFolder.ts'
+
+function mayLoseImages({ by }: RunOrigin): boolean {
+  return (
+    by?.verb === 'restore' || (by?.verb === 'recover' && findRecipeByName(by.recipe)?.mayLoseImages === true)
+  )
+}
+
+/** Returns the command that a run's summary suggests on success; '' if `concludeRun` has the last word. */
+export function suggestCommandInSummary(origin: RunOrigin): string {
+  return origin.by?.verb === 'backup' || mayLoseImages(origin) ? '' : suggestCommandAfterRun(origin)
+}
+
+/**
+ * Looks at the result of a run whose steps have all ended well: the images after a restore or recovery, and each new backup.
+ * @throws Quit 'failed' if images are missing
+ */
+export async function concludeRun(origin: RunOrigin, plan: Plan, io: Io): Promise<void> {
+  const { by } = origin
+  const isCurrentFolder = resolve(io.cwd, origin.named) === origin.playbook
+  const file = isCurrentFolder ? origin.named : origin.playbook
+  if (by?.verb === 'backup' || plan.steps.some(({ kind }) => kind === 'backup.inventory')) {
+    const { concludeBackup } = await import('../inventory/afterBackup.ts')
+    await concludeBackup(file, by?.verb === 'backup' ? by.set : undefined, io)
+  }
+  if (!mayLoseImages(origin)) return
+  const { without } = getWithoutAndOnlyFlagValues(plan)
+  const playbook = await loadValidPlaybook(file, { ...io, err: () => undefined }, false, without).catch(
+    (error: unknown) => {
+      // A resumed run needs no playbook, so it has not failed if that is gone.
+      if (!(error instanceof Quit) || error.exit !== 'invalid') throw error
+      io.err(`the images were not checked, because the playbook ${file} is now missing or invalid\n`)
+    },
+  )
+  if (playbook && listRegistryAccesses(playbook.topology, new Map()).length > 0) {
+    const { compareRegistryWithBackup } = await import('../inventory/compare.ts')
+    io.err(`${await compareRegistryWithBackup(playbook, by?.verb === 'restore' ? by.set : undefined, io)}\n`)
+  }
+  io.err(`next: ${suggestCommandAfterRun(origin)}\n`)
+}

@@ -1,0 +1,265 @@
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { simulateEngineStop } from '../../../src/catalog/docker/simulatedState.ts'
+import { getBlobStoreId, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
+import { getOsState } from '../../../src/catalog/os/bareHost.ts'
+import {
+  getSimulatedStore,
+  listSimulatedImages,
+  setSimulatedStore,
+} from '../../../src/catalog/storage/state.ts'
+import type { Connect } from '../../../src/hosts/session.ts'
+import { operate, type Operated, type Screen } from './operated.ts'
+
+const TAGS = ['team/app:1', 'team/app:2', 'team/web:1']
+const digestOf = (tag: string): string => `sha256:${Buffer.from(tag).toString('hex').padEnd(64, '0')}`
+const IMAGES = Object.fromEntries(TAGS.map(tag => [tag, digestOf(tag)]))
+
+async function install(name: string, more: string, spoil?: (connect: Connect) => Connect): Promise<Operated> {
+  const site = await operate(name, more, spoil)
+  onTestFinished(site.close)
+  await succeed(site, `runbook apply ${name}.yml --yes`)
+  return site
+}
+
+async function succeed(site: Operated, command: string): Promise<Screen> {
+  const screen = await site.type(command)
+  expect(screen.code, screen.text).toBe(0)
+  return screen
+}
+
+function edit({ folder, topology }: Operated, change: (text: string) => string): void {
+  const path = join(folder, `${topology.name}.yml`)
+  writeFileSync(path, change(readFileSync(path, 'utf8')))
+}
+
+/** Types `status` and then each `next:`, until `status` says that all is well. Returns the screens of what was advised. */
+async function followAdvice(site: Operated): Promise<readonly (Screen & { readonly command: string })[]> {
+  const status = `runbook status ${site.topology.name}.yml`
+  const screens = []
+  for (let command = status; screens.length < 16;) {
+    const screen = await site.type(command)
+    if (command === status && screen.code === 0 && screen.text.includes('Drift: none')) return screens
+    screens.push({ ...screen, command })
+    command = screen.next.find(next => !/^runbook (plan|explain)/.test(next)) ?? status
+  }
+  throw new Error(
+    `the advice does not end:\n${screens.map(({ command, text }) => `${command}\n${text.slice(-900)}`).join('\n')}`,
+  )
+}
+
+describe('the images of DTR', { timeout: 240_000 }, () => {
+  const BACKUP = 'backup: { to: { directory: backups }, images: { copy: true }, keep: 1 }\n'
+  const dtrOf = ({ simulation }: Operated) => {
+    const dtr = getSimulatedDtr(simulation)
+    if (!dtr) throw new Error('no DTR is installed')
+    return dtr
+  }
+  const push = (site: Operated, tags: readonly string[]): void => {
+    const dtr = dtrOf(site)
+    const store = getBlobStoreId(site.simulation, dtr, Object.keys(dtr.members)[0] ?? '')
+    for (const tag of tags) dtr.tags[tag] = { digest: digestOf(tag), stores: [store] }
+  }
+  const listPullable = (site: Operated) => TAGS.filter(tag => (dtrOf(site).tags[tag]?.stores.length ?? 0) > 0)
+  const loseLayers = (site: Operated, tags = Object.keys(dtrOf(site).tags)): void => {
+    for (const tag of tags) Object.assign(dtrOf(site).tags[tag] ?? {}, { stores: [] })
+  }
+  const installAndBackUp = async (name: string): Promise<Operated> => {
+    const site = await install(name, BACKUP)
+    push(site, TAGS)
+    const { text } = await succeed(site, `runbook backup create ${name}.yml --set good --yes`)
+    expect(text).toContain('set good: 3 of 3 tags can be pulled')
+    return site
+  }
+
+  it.each([
+    ['the only replica', 'minimal', 'd1'],
+    ['one of three replicas', 'dtr-ha', 'd3'],
+  ])('come back after a total loss that %s survives with its engine off', async (_, name, survivor) => {
+    const site = await installAndBackUp(name)
+    const { simulation } = site
+    loseLayers(site)
+    site.reinstall(Object.keys(simulation.hosts).filter(host => host !== survivor))
+    for (const key of ['ucp', 'storage']) Reflect.deleteProperty(simulation.shared, key)
+    simulateEngineStop(simulation, survivor)
+    Object.assign(getOsState(simulation, survivor).services['docker'] ?? {}, {
+      active: false,
+      enabled: false,
+    })
+    const screens = await followAdvice(site)
+    expect(listPullable(site)).toEqual(TAGS)
+    expect(screens.map(({ command }) => command).join()).not.toMatch(/resume|backup create.*restore/)
+  })
+
+  it('are missed by status and by a backup, which marks its set and prunes nothing', async () => {
+    const site = await installAndBackUp('minimal')
+    loseLayers(site, ['team/app:2'])
+    const status = await site.type('runbook status minimal.yml')
+    expect(status.text).toContain(
+      '1 of 3 tags that were tried cannot be pulled: team/app:2 (a layer is missing)',
+    )
+    expect(status.text).not.toMatch(/DTR healthy/)
+    expect(status).toMatchObject({ code: 18, next: ['runbook restore minimal.yml --set good'] })
+
+    const backup = await succeed(site, 'runbook backup create minimal.yml --set later --yes')
+    expect(backup.text).toContain('set later is marked, because 1 of 3 tags cannot be pulled: team/app:2')
+    expect(readdirSync(join(site.folder, 'backups'))).toEqual(['good', 'later'])
+    expect((await site.type('runbook backup list minimal.yml')).text).toContain('marked: 1 of 3 tags')
+
+    const restore = await succeed(site, 'runbook restore minimal.yml')
+    expect(restore.text).toContain('the newer set later is taken only with --set')
+    expect(restore.text).toContain('3 of 3 tags can be pulled (compared with set good)')
+    loseLayers(site, ['team/web:1'])
+    await succeed(site, 'runbook restore minimal.yml')
+    expect(listPullable(site)).toEqual(TAGS)
+  })
+
+  it('fail a restore that cannot bring them back, which status then does not advise again', async () => {
+    const site = await installAndBackUp('minimal')
+    push(site, ['team/new:1'])
+    loseLayers(site, ['team/new:1'])
+    const restore = await site.type('runbook restore minimal.yml')
+    expect(restore.text).toContain('team/new:1: a layer is missing, and the set does not have it')
+    expect(restore.code).toBe(15)
+    expect((await site.type('runbook status minimal.yml')).next).toEqual(['runbook explain RB1123'])
+  })
+
+  it('are compared with the backup after an emergency repair', async () => {
+    const site = await installAndBackUp('dtr-ha')
+    site.reinstall(['d1', 'd2'])
+    Reflect.deleteProperty(dtrOf(site).tags, 'team/web:1')
+    const { code, text } = await site.type('runbook recover dtr-majority-loss dtr-ha.yml --yes-name dtr-ha')
+    expect(text).toContain('2 of 3 tags can be pulled (compared with set good) team/web:1: the tag is gone')
+    expect(code).toBe(15)
+  })
+
+  it('are not asked for after a reset, but after the next loss', async () => {
+    const site = await installAndBackUp('minimal')
+    await succeed(site, 'runbook reset minimal.yml --yes-name minimal')
+    expect((await succeed(site, 'runbook apply minimal.yml --yes')).text).toContain('warning[RB1120]')
+    expect((await site.type('runbook status minimal.yml')).text).not.toContain('RB1123')
+    await succeed(site, 'runbook backup create minimal.yml --yes')
+    site.reinstall(['m1', 'd1'])
+    expect((await site.type('runbook apply minimal.yml --yes')).text).toContain('a rule says no: RB1120')
+  })
+})
+
+describe('the images of the open registry', { timeout: 120_000 }, () => {
+  const EXPORT = 'nfs://198.51.100.40/export/registry'
+  const BUCKET = 'https://s3.example.com/images'
+  const S3 =
+    '{ kind: s3, bucket: images, region: r, endpoint: "https://s3.example.com", accessKey: "env:S3_KEY", secretKey: "env:S3_SECRET" }'
+  const NFS = `{ kind: nfs, url: "${EXPORT}" }`
+  const SNAPSHOT = '{ snapshot: { host: r1, command: [echo, take], restore: [echo, put-back] } }'
+  const playbookOn = (storage: string, images: string): string => `runbook: 1
+name: own
+hosts: { r1: { address: 192.0.2.1 }, r2: { address: 192.0.2.2 } }
+registry: { hosts: [r1, r2], version: '2.8', secret: "env:REGISTRY_SECRET" }
+storage: ${storage}
+backup: { to: { directory: backups }, images: ${images}, keep: 1 }
+`
+  const put = ({ simulation }: Operated, store: string, files: { readonly [name: string]: string }): void =>
+    setSimulatedStore(simulation, store, {
+      files: { ...getSimulatedStore(simulation, store).files, ...files },
+    })
+  const wipe = ({ simulation }: Operated, store: string): void =>
+    setSimulatedStore(simulation, store, { files: {} })
+  const listTags = ({ simulation }: Operated, store: string) =>
+    listSimulatedImages(getSimulatedStore(simulation, store)).map(([tag]) => tag)
+
+  /** Installs and backs up a registry with images, whose snapshot commands keep and replace the whole store. */
+  async function installAndBackUp(storage: string, store: string, images: string): Promise<Operated> {
+    let snapshot = { files: {} }
+    const site: Operated = await install('own', playbookOn(storage, images), connect => async host => {
+      const session = await connect(host)
+      return {
+        ...session,
+        exec(line, options) {
+          if (line.argv[0] !== 'echo') return session.exec(line, options)
+          if (line.argv[1] === 'take') snapshot = getSimulatedStore(site.simulation, store)
+          else setSimulatedStore(site.simulation, store, snapshot)
+          return Promise.resolve({ code: 0, stdout: '', stderr: '' })
+        },
+      }
+    })
+    put(site, store, IMAGES)
+    await succeed(site, 'runbook backup create own.yml --set good --yes')
+    return site
+  }
+
+  it('fail a restore if the bucket is empty and the set keeps them elsewhere', async () => {
+    const site = await installAndBackUp(S3, BUCKET, '{ elsewhere: the replica bucket in Dublin }')
+    wipe(site, BUCKET)
+    const restore = await site.type('runbook restore own.yml')
+    expect(restore.text).toMatch(/0 of 3 tags can be pulled.*storage is empty.*the replica bucket in Dublin/)
+    expect(restore.text).not.toContain('make a new backup')
+    expect(restore.code).toBe(15)
+    const status = await site.type('runbook status own.yml')
+    expect(status.text).toContain('the registry has no images, but had 3 tags when set good was made')
+    expect(status.code).toBe(18)
+  })
+
+  it('are not replaced by a snapshot if only the members were lost', async () => {
+    const site = await installAndBackUp(S3, BUCKET, SNAPSHOT)
+    put(site, BUCKET, { 'team/new:1': digestOf('new') })
+    site.reinstall(['r1', 'r2'])
+    const restore = await site.type('runbook restore own.yml')
+    expect(restore.text).toContain('a rule says no: RB0536')
+    expect(listTags(site, BUCKET)).toContain('team/new:1')
+  })
+
+  it.each([
+    ['an export that new members have not mounted yet', NFS, EXPORT],
+    ['a bucket that only the registry can read', S3.replace(/, accessKey.*"/, ''), BUCKET],
+  ])('are replaced by a snapshot only if they are gone from %s', async (_, storage, store) => {
+    const site = await installAndBackUp(storage, store, SNAPSHOT)
+    put(site, store, { 'team/new:1': digestOf('new') })
+    site.reinstall(['r1', 'r2'])
+    await succeed(site, 'runbook restore own.yml')
+    expect(listTags(site, store)).toContain('team/new:1')
+    site.reinstall(['r1', 'r2'])
+    wipe(site, store)
+    expect((await succeed(site, 'runbook restore own.yml')).text).toContain('3 of 3 tags can be pulled')
+  })
+
+  it('come back from a snapshot if the bucket was emptied below running members', async () => {
+    const site = await installAndBackUp(S3, BUCKET, SNAPSHOT)
+    wipe(site, BUCKET)
+    await followAdvice(site)
+    expect(listTags(site, BUCKET)).toEqual(TAGS)
+  })
+
+  it('mark every set while most of them are gone, until the playbook accepts that', async () => {
+    const site = await installAndBackUp(NFS, EXPORT, '{ copy: true }')
+    const { files } = getSimulatedStore(site.simulation, EXPORT)
+    const kept = Object.entries(files).filter(([name]) => !name.startsWith('team/app'))
+    setSimulatedStore(site.simulation, EXPORT, { files: Object.fromEntries(kept) })
+    for (const set of ['second', 'third']) {
+      const { text } = await succeed(site, `runbook backup create own.yml --set ${set} --yes`)
+      expect(text).toContain(
+        `set ${set} is marked, because 2 of 3 tags of set good are gone: team/app:1, team/app:2`,
+      )
+    }
+    // A controller may die between the set and its assessment.
+    rmSync(join(site.folder, 'backups/third/assessment.json'))
+    expect((await site.type('runbook backup verify own.yml')).text).toContain('set good is complete')
+    edit(site, text => `${text}accept: [{ code: RB1123, reason: the team has left }]\n`)
+    await succeed(site, 'runbook backup create own.yml --set fourth --yes')
+    expect(readdirSync(join(site.folder, 'backups'))).toEqual(['fourth'])
+  })
+
+  it('need not exist for a second backup, which needs no password of a user either', async () => {
+    const site = await install('registry-ha', 'backup: { to: { directory: backups } }\n')
+    await succeed(site, 'runbook backup create registry-ha.yml --yes')
+    edit(site, text => text.replace('env:ALICE_PASSWORD', 'env:NOT_SET'))
+    const { text } = await succeed(site, 'runbook backup create registry-ha.yml --set second --yes')
+    expect(text).toContain('the set gets no list of tags, because the secret env:NOT_SET is missing')
+    put(site, EXPORT, IMAGES)
+    await succeed(site, 'runbook backup create registry-ha.yml --set third --yes')
+    edit(site, text => text.replace('env:NOT_SET', 'env:ALICE_PASSWORD'))
+    wipe(site, EXPORT)
+    const restore = await succeed(site, 'runbook restore registry-ha.yml')
+    expect(restore.text).toContain("3 of 3 tags can be pulled (by the registry's own list)")
+  })
+})
