@@ -29,6 +29,7 @@ const longLabFiles = {
   recover: ['recover'],
   quorum: ['quorum'],
   restore: ['restore'],
+  'total-loss': ['totalLoss', 'totalLossRegistry'],
   climb: ['climb'],
   autolock: ['autolock'],
   hangs: ['hangs'],

@@ -3,6 +3,10 @@ import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { type Document, parseDocument } from 'yaml'
 import { makePlain } from './archive.ts'
+import { must } from './command.ts'
+import { hostDirectory, spelled } from './layout.ts'
+import { removeTree } from './root.ts'
+import { diskOf } from './storage.ts'
 import { giveEarlierLives } from './earlierLife.ts'
 import { copyExampleFiles, fillExample, readExample, valuesOf } from './example.ts'
 import { type Lab, labDown, labUp } from './harness.ts'
@@ -126,4 +130,24 @@ export async function raiseHosts(example: string, options: HostOptions = {}): Pr
 /** New hosts for an example, and the example filled in for them. End with `labDown()` and `site.discard()`. */
 export async function raiseExample(example: string, options: HostOptions & PlaceOptions = {}): Promise<Site> {
   return placeExample(await raiseHosts(example, options), example, options)
+}
+
+/**
+ * Empties the storage, and replaces the hosts by new machines at the same addresses.
+ * @param survivors the hosts that keep their disks, each with the units that are stopped and disabled there
+ */
+export async function loseEverything(
+  { lab, file }: Site,
+  survivors: { readonly [host: string]: string } = {},
+): Promise<void> {
+  const { layout } = lab
+  const { registry, ucp } = valuesOf(readExample(file))
+  const lost = lab.hosts.filter(({ name }) => name !== 'nfs' && !(name in survivors))
+  await Promise.all(lost.map(host => host.kill()))
+  for (const { name } of lost) await removeTree(hostDirectory(layout, name))
+  await labUp({ hosts: layout.hosts.map(spelled), images: ucp !== undefined })
+  if (registry) await Promise.all(lost.map(makePlain))
+  for (const [name, units] of Object.entries(survivors))
+    await lab.host(name).must(`systemctl disable --now ${units}`)
+  await must(['find', join(diskOf(layout), 'export'), '-mindepth', '2', '-delete'])
 }

@@ -1,0 +1,53 @@
+import type { Site } from './shipped.ts'
+
+/** The operator stops following advice after so many commands. */
+const MOST_COMMANDS = 20
+
+/** A command that the operator typed, with its exit code and all that it printed. */
+export interface Typed {
+  readonly command: string
+  readonly code: number | undefined
+  readonly printed: string
+}
+
+/** Runs a command as it was printed. There is no terminal, so flags answer its questions. */
+export async function typeCommand(site: Site, command: string): Promise<Typed> {
+  const [, ...words] = command.split(' ')
+  const [verb = '', subcommand] = words
+  const asksName = ['recover', 'restore'].includes(verb)
+  const asks =
+    (asksName || ['apply', 'resume'].includes(verb) || subcommand === 'create') &&
+    !words.includes('--dry-run')
+  const name = site.file.replace('.yml', '')
+  const beganMs = Date.now()
+  const { code, out, err } = await site.run([
+    ...words,
+    ...(!asks ? [] : asksName ? ['--yes-name', name] : ['--yes']),
+  ])
+  const printed = `${out}\n${err}`
+  const gist = printed.match(/^(?:\S+: (?:done|failed).*|runbook: .*|.* can be pulled.*|next: .*)$/gm) ?? []
+  console.info(
+    [`${command}: exit ${String(code)}, ${((Date.now() - beganMs) / 1000).toFixed(0)} s`, ...gist].join(
+      '\n  ',
+    ),
+  )
+  if (code !== 0 && verb !== 'status') console.info(printed.slice(-2500))
+  return { command, code, printed }
+}
+
+/**
+ * Types `status`, then the first `next:` of each screen that does something, until `status` finds all well and no drift.
+ * @throws if the advice does not come to an end
+ */
+export async function followAdvice(site: Site): Promise<readonly Typed[]> {
+  const status = `runbook status ${site.file}`
+  const typed: Typed[] = []
+  for (let command = status; typed.length < MOST_COMMANDS;) {
+    const last = await typeCommand(site, command)
+    if (command === status && last.code === 0 && last.printed.includes('Drift: none')) return typed
+    typed.push(last)
+    const advised = [...last.printed.matchAll(/^next: (.*)$/gm)].map(([, next = '']) => next)
+    command = advised.find(next => !/^runbook (plan|explain|drill|backup list)/.test(next)) ?? status
+  }
+  throw new Error(`the advice does not come to an end:\n${typed.at(-1)?.printed ?? ''}`)
+}
