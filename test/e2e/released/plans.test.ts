@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
@@ -71,6 +71,15 @@ describe.each(unpackReleases())('what %s wrote', { timeout: 60_000 }, (version, 
     expect(is.filter(id => !added.includes(id))).toEqual(was.filter(id => !gone.includes(id)))
     expect(await run('plan', 'diff', before, 'now.json')).toContain(saved(before).digest.slice(0, 12))
   })
+
+  const otherPlaybooks = ['everyday', 'library/examples']
+    .filter(name => existsSync(join(released, 'playbooks', name)))
+    .flatMap(name => ymlIn(join(released, 'playbooks', name)).map(file => join('playbooks', name, file)))
+    .filter(file => /^runbook: 1/m.test(readFileSync(join(released, file), 'utf8')))
+  for (const file of otherPlaybooks)
+    it(`${file} is valid and can be planned`, async () => {
+      await run('plan', file, '--offline')
+    })
 
   it('every drill is valid, and one can be planned and rehearsed', async () => {
     const drills = join('playbooks', 'drills')

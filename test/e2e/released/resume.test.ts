@@ -140,7 +140,7 @@ describe.skipIf(why !== undefined).each(releasesWith('in-window'))('a run of %s'
         // Eight times as fast: the controller waits 10 s for what may still come about by itself.
         clock: createDemoClock(Date.now(), 8),
         detour: {
-          at: host => ({ ...host, port: sshd.port, identityFile: join(sshd.folder, 'client') }),
+          at: host => ({ ...host, address: '127.0.0.1', port: sshd.port, identityFile: join(sshd.folder, 'client') }),
           options: { knownHosts: sshd.knownHosts },
         },
       })
@@ -194,6 +194,46 @@ it.skipIf(why !== undefined).each(releasesWith('owed'))(
     expect(await typed(['resume', run, '--output', 'plain'], said.io), said.out + said.err).toBe(0)
     expect(readFileSync(join(root, 'tmp/restarts'), 'utf8')).toBe('restarted\n')
     expect(existsSync(join(root, 'lib/runbook/owed/owed/restart@a/settings'))).toBe(false)
+  },
+  120_000,
+)
+
+it
+  .skipIf(why !== undefined)
+  .each(releases.filter(([, released]) => existsSync(join(released, 'notes/undo'))))(
+  'a run of %s is rolled back by the notes on its host, whose freeze still holds',
+  async (_, released) => {
+    const root = mkdtempSync(join(tmpdir(), 'runbook-released-'))
+    folders.push(root)
+    cpSync(join(released, 'notes/undo'), root, { recursive: true })
+    for (const folder of ['lib', 'log', 'tmp']) mkdirSync(join(root, folder))
+    execFileSync('tar', ['-xzf', join(root, 'host-folder.tar.gz'), '-C', join(root, 'lib')])
+    execFileSync('tar', ['-xzf', join(root, 'host-files.tar.gz'), '-C', root])
+    const [run = ''] = readdirSync(join(root, '.runbook/runs'))
+    const path = join(root, '.runbook/runs', run, 'run.json')
+    const origin = JSON.parse(readFileSync(path, 'utf8')) as RunOrigin
+    writeFileSync(path, JSON.stringify({ ...origin, playbook: join(root, 'site.yml') }))
+    const ownFiles = `mkdir /run/upper /run/work && mount --bind "$0/srv" /srv &&
+    mount -t overlay -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work overlay /etc && groupadd released || exit`
+    const sshd = await startSshd([], {}, isolated(root, ownFiles))
+    servers.push(sshd)
+    const said = heard(root, {
+      clock: createDemoClock(Date.now(), 8),
+      detour: {
+        at: host => ({
+          ...host,
+          address: '127.0.0.1',
+          port: sshd.port,
+          identityFile: join(sshd.folder, 'client'),
+        }),
+        options: { knownHosts: sshd.knownHosts },
+      },
+    })
+    const rollBack = (...flags: readonly string[]): Promise<number> =>
+      typed(['rollback', run, '--yes', '--output', 'plain', ...flags], said.io)
+    await expect(rollBack()).rejects.toThrow(/frozen by root@vm.*audit/)
+    expect(await rollBack('--despite-freeze', 'test'), said.out + said.err).toBe(0)
+    expect(readFileSync(join(root, 'srv/app/conf'), 'utf8')).toBe('a=1\nswap on\n')
   },
   120_000,
 )
