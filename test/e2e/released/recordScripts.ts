@@ -1,0 +1,97 @@
+// Writes into scripts.txt the exit codes that the released versions give. Needs the history of this repository.
+// Usage: npx tsx test/e2e/released/recordScripts.ts [PATTERN].
+// Without a pattern of script names, it runs the scripts that lack a code.
+import { execFileSync } from 'node:child_process'
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { extract } from 'tar'
+import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import { type Program, runScript } from './runScript.ts'
+import { readScripts, RECORDED_CODES, SCRIPTS_PATH } from './scriptFile.ts'
+
+const root = findPackageRoot()
+const scratch = mkdtempSync(join(tmpdir(), 'runbook-record-'))
+process.once('exit', () => rmSync(scratch, { recursive: true, force: true }))
+
+/** Loads a version from its commit. Its only change is that the members of its `Io` can be replaced. */
+async function loadProgram(version: string): Promise<Program> {
+  const folder = join(scratch, version)
+  execFileSync('tar', ['-x', '-C', folder], {
+    input: execFileSync('git', ['archive', version, 'src', 'schemas', 'playbooks', 'package.json'], {
+      cwd: root,
+      maxBuffer: 2 ** 28,
+    }),
+  })
+  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
+  const sources = readdirSync(join(folder, 'src'), { recursive: true, encoding: 'utf8' })
+    .filter(name => name.endsWith('.ts'))
+    .map(name => join(folder, 'src', name))
+    .map(path => ({ path, text: readFileSync(path, 'utf8') }))
+  // Functions were renamed and moved between the versions, so each is looked up by all its names.
+  const find = (names: string) => {
+    const declaration = new RegExp(`export (?:async )?function (${names})\\((?!estate)`)
+    const source = sources.find(({ text }) => declaration.test(text))
+    if (source === undefined) throw new Error(`${version} exports none of ${names}`)
+    return { ...source, declaration, name: declaration.exec(source.text)?.[1] ?? '' }
+  }
+  const load = async <T>({ path, name }: { readonly path: string; readonly name: string }): Promise<T> =>
+    ((await import(path)) as Record<string, T>)[name] as T
+  const io = find('createProcessIo|processIo')
+  const seam = `let overrides = {}
+export const overrideIo = given => { overrides = given }
+export const $1 = (...args) => ({ ...createRealIo(...args), ...overrides })
+function createRealIo(`
+  writeFileSync(io.path, io.text.replace(io.declaration, seam))
+  const serve = await load<Program['serveHosts']>(
+    find('serveSimulatedClusterOverSsh|simulateCluster|pretend'),
+  )
+  return {
+    start: await load({ path: join(folder, 'src/cli/start.ts'), name: 'start' }),
+    overrideIo: await load({ path: io.path, name: 'overrideIo' }),
+    loadPlaybook: await load(find('loadValidPlaybook|loadGood')),
+    async serveHosts(topology, baseIo, options) {
+      const underBothNames = { ...options, faster: options.speedFactor }
+      const cluster = await serve(topology, baseIo, underBothNames)
+      return 'estate' in cluster ? { ...cluster, simulation: cluster.estate as never } : cluster
+    },
+  }
+}
+
+const { versions, scripts } = readScripts()
+const [pattern] = process.argv.slice(2)
+const chosen = scripts.filter(({ name, lines }) =>
+  pattern === undefined
+    ? lines.some(({ text, codes }) => !/^[$!]/.test(text) && codes.length < versions.length)
+    : new RegExp(pattern).test(name),
+)
+const releases = versions.map(version => {
+  const cwd = join(scratch, version, 'released')
+  mkdirSync(cwd, { recursive: true })
+  extract({ file: join(root, 'test/support/fixtures/released', `${version}.tar.gz`), cwd, sync: true })
+  return cwd
+})
+const columns = new Map<number, string>()
+for (const version of versions) {
+  const program = await loadProgram(version)
+  for (const script of chosen)
+    for (const { line, code, output } of await runScript(script, program, releases)) {
+      columns.set(line.number, `${columns.get(line.number) ?? ''}${String(code).padStart(2)} `)
+      const reason = code === 0 ? '' : ` (${/^runbook: (.*)/m.exec(output)?.[1] ?? ''})`
+      process.stdout.write(`${version} ${code} ${line.text}${reason}\n`)
+    }
+}
+const recorded = readFileSync(SCRIPTS_PATH, 'utf8')
+  .split('\n')
+  .map((line, index) =>
+    columns.has(index + 1) ? line.replace(RECORDED_CODES, `${columns.get(index + 1)} `) : line,
+  )
+writeFileSync(SCRIPTS_PATH, recorded.join('\n'))

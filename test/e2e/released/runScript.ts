@@ -1,0 +1,153 @@
+import { execFileSync } from 'node:child_process'
+import { chmodSync, cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Connect } from '../../../src/hosts/session.ts'
+import type { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
+import type {
+  serveSimulatedClusterOverSsh,
+  SimulatedCluster,
+} from '../../../src/workflow/review/simulated.ts'
+import type { Io } from '../../../src/workflow/terminal/io.ts'
+import type { Script, ScriptLine } from './scriptFile.ts'
+
+/** The parts of one version of runbook that run a script. */
+export interface Program {
+  readonly start: (argv: readonly string[]) => Promise<number>
+  /** Makes later commands use these members in place of those of the process. */
+  readonly overrideIo: (overrides: Partial<Io>) => void
+  readonly loadPlaybook: typeof loadValidPlaybook
+  readonly serveHosts: typeof serveSimulatedClusterOverSsh
+}
+
+interface Result {
+  readonly line: ScriptLine
+  readonly code: number
+  readonly output: string
+}
+
+const SECRETS = {
+  UCP_ADMIN_PASSWORD: 'Pa55-phrase',
+  REGISTRY_SECRET: 'shared-by-members',
+  ALICE_PASSWORD: 'alice-Pa55',
+  CI_PASSWORD: 'ci-Pa55-word',
+}
+
+/**
+ * Runs a script in this process and in a temporary folder, against that version's simulated hosts on loopback.
+ * @param releases the folders of released versions, oldest first. Each example playbook is taken from the first that has it.
+ */
+export async function runScript(
+  { lines }: Script,
+  program: Program,
+  releases: readonly string[],
+): Promise<readonly Result[]> {
+  const [cwd, previousCwd] = [mkdtempSync(join(tmpdir(), 'runbook-script-')), process.cwd()]
+  for (const release of releases) cpSync(join(release, 'playbooks'), cwd, { recursive: true, force: false })
+  for (const name of readdirSync(join(cwd, 'files'))) chmodSync(join(cwd, 'files', name), 0o600)
+  const env = { PATH: process.env['PATH'], HOME: cwd, ...SECRETS }
+  const hosts = new ScriptedHosts(program, { cwd, env, err: () => undefined, coloured: {} } as unknown as Io)
+  const results: Result[] = []
+  process.chdir(cwd)
+  try {
+    for (const line of lines) {
+      const words = (line.text.match(/'[^']*'|\S+/g) ?? []).map(word => word.replace(/^'(.*)'$/, '$1'))
+      if (words[0] === '$') execFileSync('sh', ['-ec', line.text.slice(2)], { cwd, env, stdio: 'pipe' })
+      else if (words[0] === '!') await hosts.cause(words.slice(1))
+      else {
+        const at = words.indexOf('runbook')
+        const variables = Object.fromEntries(
+          words.slice(0, at).map(word => word.split('=') as [string, string]),
+        )
+        const { clock, detour } = hosts.cluster.io
+        const io = { env: { ...env, ...variables }, interactive: false, terminal: undefined }
+        program.overrideIo({ ...io, clock, ...(detour && { detour }) })
+        results.push({ line, ...(await captureCommand(() => program.start(words.slice(at + 1)))) })
+      }
+    }
+    return results
+  } finally {
+    process.chdir(previousCwd)
+    await hosts.close()
+    rmSync(cwd, { recursive: true, force: true })
+  }
+}
+
+/** The simulated hosts of a script, and the events that happen to them. */
+class ScriptedHosts {
+  readonly #program: Program
+  readonly #io: Io
+  #cluster: SimulatedCluster | undefined
+  #fault: { readonly pattern: RegExp; readonly code: number | undefined } | undefined
+
+  constructor(program: Program, io: Io) {
+    this.#program = program
+    this.#io = io
+  }
+
+  get cluster(): SimulatedCluster {
+    if (this.#cluster === undefined) throw new Error("a script needs '! hosts FILE' before its first command")
+    return this.#cluster
+  }
+
+  async cause([event, ...args]: readonly string[]): Promise<void> {
+    const [first = ''] = args
+    if (event === 'hosts') {
+      // A version that cannot read the playbook gets other hosts. Its commands fail before they need any.
+      const load = (file: string) => this.#program.loadPlaybook(file, this.#io)
+      const { topology } = await load(first).catch(() => load('minimal.yml'))
+      const spoil = (connect: Connect): Connect => this.#injectFault(connect)
+      this.#cluster = await this.#program.serveHosts(topology, this.#io, { speedFactor: 5000, spoil })
+    } else if (event === 'wait') await this.cluster.io.clock.sleep(Number(first) * 1000)
+    else if (event === 'fail' || event === 'lose')
+      this.#fault = { pattern: new RegExp(first), code: event === 'fail' ? 1 : undefined }
+    else if (event === 'off')
+      for (const name of args) Object.assign(this.cluster.simulation.hosts[name] ?? {}, { up: false })
+    else throw new Error(`unknown event '${event}'`)
+  }
+
+  async close(): Promise<void> {
+    await this.#cluster?.close()
+  }
+
+  #injectFault(connect: Connect): Connect {
+    return async host => {
+      const session = await connect(host)
+      return {
+        ...session,
+        exec: (line, options) => {
+          const fault = this.#fault
+          if (!fault?.pattern.test(line.argv.join(' '))) return session.exec(line, options)
+          this.#fault = undefined
+          return Promise.resolve({ code: fault.code, stdout: '', stderr: '' })
+        },
+      }
+    }
+  }
+}
+
+/** Collects what a command prints, and removes the listeners that it adds to the process as if it had that to itself. */
+async function captureCommand(run: () => Promise<number>): Promise<Omit<Result, 'line'>> {
+  let output = ''
+  const write = (text: string): boolean => {
+    output += text
+    return true
+  }
+  const streams = [process.stdout, process.stderr]
+  const watched: readonly (readonly [NodeJS.EventEmitter, string])[] = [
+    [process, 'uncaughtException'],
+    ...streams.map(stream => [stream, 'error'] as const),
+  ]
+  const before = watched.flatMap(([emitter, event]) => emitter.listeners(event))
+  const writers = streams.map(stream => stream.write.bind(stream))
+  for (const stream of streams) stream.write = write
+  try {
+    const code = await run()
+    return { code, output }
+  } finally {
+    for (const [i, stream] of streams.entries()) Object.assign(stream, { write: writers[i] })
+    for (const [emitter, event] of watched)
+      for (const listener of emitter.listeners(event))
+        if (!before.includes(listener)) emitter.off(event, listener as () => void)
+  }
+}

@@ -1,0 +1,39 @@
+import { expect, it, onTestFinished, vi } from 'vitest'
+import * as processIo from '../../../src/cli/processIo.ts'
+import { start } from '../../../src/cli/start.ts'
+import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
+import { serveSimulatedClusterOverSsh } from '../../../src/workflow/review/simulated.ts'
+import { type Program, runScript } from './runScript.ts'
+import { getPromisedCode, readScripts } from './scriptFile.ts'
+import { unpackReleases } from './versions.ts'
+
+const { versions, scripts } = readScripts()
+const releases = new Map(unpackReleases())
+const { createProcessIo } = processIo
+
+it('every released version has a column in scripts.txt', () => {
+  expect(versions.toSorted()).toEqual([...releases.keys()].toSorted())
+})
+
+it.each(scripts)(
+  'a script of a released version gets its exit codes: $name',
+  async script => {
+    const spy = vi.spyOn(processIo, 'createProcessIo')
+    onTestFinished(() => spy.mockRestore())
+    const today: Program = {
+      start,
+      overrideIo: overrides =>
+        spy.mockImplementation((...args) => ({ ...createProcessIo(...args), ...overrides })),
+      loadPlaybook: loadValidPlaybook,
+      serveHosts: serveSimulatedClusterOverSsh,
+    }
+    const folders = versions.flatMap(version => releases.get(version) ?? [])
+    for (const { line, code, output } of await runScript(script, today, folders)) {
+      expect(line.codes, `scripts.txt:${line.number} was not recorded`).toHaveLength(versions.length)
+      expect(code, `scripts.txt:${line.number}: ${line.text}\n${output.slice(-2000)}`).toBe(
+        getPromisedCode(line),
+      )
+    }
+  },
+  180_000,
+)
