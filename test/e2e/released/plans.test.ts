@@ -37,6 +37,14 @@ const corrected: {
   },
 }
 
+/** Steps that no released version planned, by playbook: DTR checks logins at UCP's balanced name, so that any manager may fail. */
+const unreleased: { readonly [playbook: string]: readonly string[] } = {
+  'dtr-5-s3.yml': ['dtr.balanceLogins@d1'],
+  'dtr-ha.yml': ['dtr.balanceLogins@d1'],
+  'msr-2.9-mke-3.yml': ['dtr.balanceLogins@msr1'],
+  'multi-site.yml': ['dtr.balanceLogins@d1.east.example.com'],
+}
+
 /** Every node gets the images of UCP, and replicas those of DTR too. */
 function pulled(ucp: string, nodes: string, dtr: string, replicas: string, domain = ''): readonly string[] {
   const on = (hosts: string, release: string): readonly string[] =>
@@ -68,7 +76,8 @@ describe.each(unpackReleases())('what %s wrote', { timeout: 60_000 }, (version, 
     const before = join('plans', name.replace(/yml$/, 'json'))
     const { gone = [], added = [] } = corrected[version]?.[name] ?? {}
     const [was, is] = [idsIn(before), idsIn('now.json')]
-    expect(is.filter(id => !added.includes(id))).toEqual(was.filter(id => !gone.includes(id)))
+    const newIds = [...added, ...(unreleased[name] ?? [])]
+    expect(is.filter(id => !newIds.includes(id))).toEqual(was.filter(id => !gone.includes(id)))
     expect(await run('plan', 'diff', before, 'now.json')).toContain(saved(before).digest.slice(0, 12))
   })
 

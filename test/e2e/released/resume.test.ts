@@ -140,7 +140,12 @@ describe.skipIf(why !== undefined).each(releasesWith('in-window'))('a run of %s'
         // Eight times as fast: the controller waits 10 s for what may still come about by itself.
         clock: createDemoClock(Date.now(), 8),
         detour: {
-          at: host => ({ ...host, address: '127.0.0.1', port: sshd.port, identityFile: join(sshd.folder, 'client') }),
+          at: host => ({
+            ...host,
+            address: '127.0.0.1',
+            port: sshd.port,
+            identityFile: join(sshd.folder, 'client'),
+          }),
           options: { knownHosts: sshd.knownHosts },
         },
       })
