@@ -1,5 +1,6 @@
 import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { cannotExitCode } from '../test/lab/machine.ts'
 import { runSuite } from './runSuite.ts'
 import type { Suite } from './suites.ts'
 import { countTests } from './vitestReport.mjs'
@@ -52,9 +53,10 @@ async function measureSuite(suite: Suite, commit: string, folder: string): Promi
   const startedMs = Date.now()
   const { exitCode, isInterrupted } = await runSuite(suite, args)
   if (isInterrupted) return undefined
+  const hasFailed = exitCode !== 0 && exitCode !== cannotExitCode
   const { passed, failed } = countTests(report) ?? { passed: exitCode === 0 && !isVitest ? 1 : 0, failed: 0 }
   const minutes = (Date.now() - startedMs) / 60_000
-  return { suite: suite.id, commit, passed, failed: exitCode === 0 ? failed : Math.max(failed, 1), minutes }
+  return { suite: suite.id, commit, passed, failed: hasFailed ? Math.max(failed, 1) : failed, minutes }
 }
 
 /** Runs suites one after another, and keeps each result as soon as it is known. */

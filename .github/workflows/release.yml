@@ -38,7 +38,8 @@ jobs:
         run: |
           npm ci --no-audit --no-fund
           npm run check
-          npm test
+          # This runner lacks some programs; the workflow `ci` has run their tests.
+          CI=false npm test
       - name: Package
         run: npm run package -- --repository "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
       - name: Compare Node.js with the builds of nodejs.org

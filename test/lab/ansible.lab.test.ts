@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { loadStepTools } from '../../src/steps/language/interpreters.ts'
 import { Comparison } from '../external/ansible/compareCases.ts'
-import { hasAnsible } from '../external/ansible/compareJinja.ts'
+import { whyNoAnsible } from '../external/ansible/compareJinja.ts'
 import {
   type Arguments,
   callModule,
@@ -15,7 +15,7 @@ import { initOf } from './host.ts'
 import { hostNamed } from './layout.ts'
 import { whyNoLab } from './machine.ts'
 
-const reason = hasAnsible() ? await whyNoLab() : "Debian's ansible-core is not installed"
+const reason = whyNoAnsible() ?? (await whyNoLab())
 if (reason !== undefined) console.warn(`skipped: the comparison with Ansible: ${reason}`)
 
 const { CASES = '2000', SEED = '1' } = process.env

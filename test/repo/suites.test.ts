@@ -81,6 +81,11 @@ describe('test:all', () => {
     expect(readCalls()).toEqual(['a', 'a', 'a'])
   })
 
+  it('takes a suite that this machine cannot run for neither passed nor failed, and is red', async () => {
+    expect(await run([fakeSuite('a', 'exit 69')])).toBe('red')
+    expect(readResults(folder)).toMatchObject([{ passed: 0, failed: 0 }])
+  })
+
   const unloadable = { status: 'failed', assertionResults: [] }
   it.each([
     ['passed tests', 7, 0, [], 0, 0, 'green'],

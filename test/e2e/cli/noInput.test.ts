@@ -1,4 +1,4 @@
-import { spawn, spawnSync } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -6,10 +6,10 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
 import { readSecretCommand } from '../../../src/workflow/reach/secretCommand.ts'
 import { shipped } from '../../support/shipped.ts'
+import { whyMissing } from '../../support/programs.ts'
 
 /** Real processes behind a real terminal, which util-linux' `script` makes. */
-const hasTerminal = spawnSync('script', ['--version']).status === 0
-if (!hasTerminal) process.stdout.write('no `script` on this machine: what a terminal shows is not tested\n')
+const hasTerminal = whyMissing('script') === undefined
 
 let folder = ''
 beforeAll(() => {

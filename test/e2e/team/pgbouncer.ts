@@ -1,12 +1,10 @@
-import { spawn, spawnSync } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { findFreePort } from '../../../src/team/postgres.ts'
 
 const env = { PATH: `${process.env['PATH'] ?? ''}:/usr/sbin` }
-
-export const hasPgBouncer = (): boolean => spawnSync('pgbouncer', ['--version'], { env }).status === 0
 
 /** Starts PgBouncer on loopback in front of a server. @param more lines for its configuration */
 export async function startPgBouncer(serverUrl: string, mode: string, ...more: readonly string[]) {

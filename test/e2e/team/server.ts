@@ -1,8 +1,9 @@
-import { execFileSync, spawnSync } from 'node:child_process'
+import { execFileSync } from 'node:child_process'
 import { chmodSync, existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { startLocalPostgres } from '../../../src/team/postgres.ts'
+import { whyMissing } from '../../support/programs.ts'
 import { startPgBouncer } from './pgbouncer.ts'
 
 /** A PostgreSQL server for tests, as `runbook team start` makes it. */
@@ -15,10 +16,7 @@ export interface TestServer {
 }
 
 /** Why no server can be started here; undefined when one can. */
-export const noServer =
-  existsSync('/usr/lib/postgresql') || spawnSync('initdb', ['--version']).status === 0
-    ? undefined
-    : 'there is no PostgreSQL (apt-get install -y postgresql)'
+export const noServer = existsSync('/usr/lib/postgresql') ? undefined : whyMissing('initdb')
 
 /** With RUNBOOK_TEAM_POOLER=session, the server is behind PgBouncer. */
 export async function testServer(): Promise<TestServer> {

@@ -3,7 +3,8 @@ import { get } from 'node:http'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { playbook, start } from '../../simulation/faults/processes.ts'
-import { hasPgBouncer, startPgBouncer } from './pgbouncer.ts'
+import { whyMissing } from '../../support/programs.ts'
+import { startPgBouncer } from './pgbouncer.ts'
 import { startMailServer, startWebhook } from './receivers.ts'
 import { noServer, type TestServer, testServer } from './server.ts'
 import { team, until } from './team.ts'
@@ -13,7 +14,6 @@ if (!isLong)
   process.stdout.write(
     'notices, the page and poolers are not tried with workers: npm run test:sim team does\n',
   )
-else if (!hasPgBouncer()) process.stdout.write('poolers are not tried: apt-get install -y pgbouncer\n')
 
 describe.skipIf(noServer !== undefined || !isLong)('a worker', () => {
   let server: TestServer
@@ -116,7 +116,7 @@ schedules: { drift: { drift: ${playbook}, at: '*/20 * * * * *' } }
     }
   }, 300_000)
 
-  it.runIf(hasPgBouncer()).each([
+  it.runIf(isLong && whyMissing('pgbouncer') === undefined).each([
     ['transaction', 'server_round_robin=0'],
     ['transaction', 'server_round_robin=1'],
     ['statement', 'default_pool_size=1'],

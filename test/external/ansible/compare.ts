@@ -2,10 +2,11 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
+import { cannotExitCode } from '../../lab/machine.ts'
 import { ACCOUNT_CASES } from './accountCases.ts'
 import { COMMAND_CASES } from './commandCases.ts'
 import { Comparison } from './compareCases.ts'
-import { hasAnsible } from './compareJinja.ts'
+import { whyNoAnsible } from './compareJinja.ts'
 import { DATABASE_CASES } from './databaseCases.ts'
 import { Draw } from './draw.ts'
 import { EDIT_CASES } from './editCases.ts'
@@ -51,9 +52,9 @@ const { values, positionals } = parseArgs({
     verbose: { type: 'boolean', default: false },
   },
 })
-if (!hasAnsible() || !canIsolate()) {
+if (whyNoAnsible() !== undefined || !canIsolate()) {
   print("skipped: the comparison needs Debian's ansible-core, and root on Linux with overlayfs")
-  process.exit(0)
+  process.exit(cannotExitCode)
 }
 await loadStepTools()
 

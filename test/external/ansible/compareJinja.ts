@@ -7,6 +7,7 @@ import { showValue } from '../../../src/plan/show.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { readPlaybook } from '../../../src/playbook/read.ts'
 import { expandSteps } from '../../../src/steps/expand.ts'
+import { reportMissing } from '../../support/programs.ts'
 import { Draw } from './draw.ts'
 import { drawJinja, drawVariables, type JinjaKind } from './jinjaCases.ts'
 
@@ -16,8 +17,9 @@ const CASES_PER_PLAYBOOK = 20
 
 type Variables = { readonly [name: string]: Json }
 
-export function hasAnsible(): boolean {
-  return spawnSync(PYTHON, ['-c', 'import ansible']).status === 0
+export function whyNoAnsible(): string | undefined {
+  const isInstalled = spawnSync(PYTHON, ['-c', 'import ansible']).status === 0
+  return isInstalled ? undefined : reportMissing("Debian's ansible-core")
 }
 
 export interface JinjaTally {

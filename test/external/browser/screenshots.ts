@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { reportMissing } from '../../support/programs.ts'
 import { browser, open } from './chromium.ts'
 import { faults, look } from './look.ts'
 import { pages } from './pages.ts'
@@ -14,7 +15,7 @@ import { pages } from './pages.ts'
  */
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { out: { type: 'string' } } })
 const found = browser()
-if ('reason' in found) console.log(`skipped: ${found.reason}`)
+if ('reason' in found) reportMissing(`chromium (${found.reason})`)
 else {
   const folder = values.out ?? mkdtempSync(join(tmpdir(), 'runbook-screenshots-'))
   mkdirSync(folder, { recursive: true })

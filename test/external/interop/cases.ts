@@ -4,6 +4,7 @@ import { appendFileSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
 import type { SshOptions } from '../../../src/hosts/login/options.ts'
+import { whyMissing } from '../../support/programs.ts'
 import type { Host } from '../../../src/plan/step.ts'
 import { dropbearCases } from './dropbearCases.ts'
 import { expect, sh, type Stage, text, type Transport } from './stage.ts'
@@ -20,8 +21,7 @@ export function cases(here: Stage): readonly Case[] {
   const { sshd, key, server, forUsers, user, tryOut } = here
   const me = userInfo().username
   const needsRoot = (): string | undefined => (here.isRoot ? undefined : 'only root can make users')
-  const login = (shell: string) => (): string | undefined =>
-    needsRoot() ?? (existsSync(shell) ? undefined : `${shell} is not installed`)
+  const login = (shell: string) => (): string | undefined => needsRoot() ?? whyMissing(shell)
   /** The key of a host that nobody named a key for. */
   const noKey: Partial<Host> = { identityFile: '/nonexistent' }
   const admit = (file: string): void => {
@@ -216,7 +216,7 @@ process.stdin.pipe(socket).pipe(process.stdout)
     })),
     {
       name: 'OpenSSH, sudo with a password',
-      missing: () => needsRoot() ?? (existsSync('/usr/bin/sudo') ? undefined : 'sudo is not installed'),
+      missing: () => needsRoot() ?? whyMissing('sudo'),
       async run(transport) {
         const name = user('sp', '/bin/bash', 'root please')
         mkdirSync('/etc/sudoers.d', { recursive: true })

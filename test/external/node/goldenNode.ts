@@ -12,6 +12,7 @@ import { compilePlanOffline } from '../../../src/workflow/reach/survey.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
 import { noPaint } from '../../../src/views/layout.ts'
 import { changes, planOf } from '../../e2e/changes/changes.ts'
+import { reportMissing } from '../../support/programs.ts'
 
 /**
  * Draws every golden plan anew under other versions of Node, in other locales and time zones, and compares the bytes with the
@@ -99,11 +100,11 @@ function fetchNode(major: number, folder: string): string | undefined {
     execFileSync('npm', [...argv, `${name}@${major}`], { stdio: ['ignore', 'ignore', 'pipe'] })
     const node = join(prefix, 'node_modules', name, 'bin/node')
     if (existsSync(node)) return node
-    console.log(`node ${major}: skipped: the package ${name} has no bin/node`)
+    throw new Error(`the package ${name} has no bin/node`)
   } catch (error) {
     const said = String((error as { readonly stderr?: unknown }).stderr ?? error)
     const line = said.split('\n').find(one => /error/i.test(one)) ?? 'it cannot be installed'
-    console.log(`node ${major}: skipped: ${line.trim()}`)
+    reportMissing(`node ${major} (${line.trim()})`)
   }
   return undefined
 }

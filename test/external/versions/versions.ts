@@ -27,7 +27,7 @@ import type { Json } from '../../../src/plan/step.ts'
 import { buildVirtualIpSpec } from '../../../src/playbook/virtualAddress.ts'
 import { example } from '../../unit/catalog/dtr/onTwin.ts'
 import { command } from '../../lab/command.ts'
-import { whyNoLab } from '../../lab/machine.ts'
+import { cannotExitCode, whyNoLab } from '../../lab/machine.ts'
 import { type Ended, inRoot, type Release, releases, rootOf } from './release.ts'
 
 /** `npm run test:external versions [RELEASE…]`: what we write and send, given to the programs of several Debian releases. Ends with 1 when one refuses it. */
@@ -186,7 +186,10 @@ const selfSigned =
 const asked = process.argv.slice(2)
 const reason = await whyNoLab()
 if (reason === undefined) process.exitCode = (await tryAll()) === 0 ? 0 : 1
-else process.stdout.write(`skipped: this machine cannot carry other releases: ${reason}\n`)
+else {
+  process.stdout.write(`skipped: this machine cannot carry other releases: ${reason}\n`)
+  process.exitCode = cannotExitCode
+}
 
 async function tryAll(): Promise<number> {
   let refused = 0

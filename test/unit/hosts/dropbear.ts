@@ -1,12 +1,13 @@
 import { execFileSync, spawn } from 'node:child_process'
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { findProgram, whyMissing } from '../../support/programs.ts'
 import { freePort, listening } from './sshd.ts'
 
-const DROPBEAR = ['/usr/sbin/dropbear', '/usr/bin/dropbear'].find(path => existsSync(path))
+const DROPBEAR = findProgram('dropbear')
 
 /** Why dropbear cannot be started here; undefined when it can. */
-export const noDropbear = DROPBEAR === undefined ? 'dropbear is not installed (dropbear-bin)' : undefined
+export const noDropbear = whyMissing('dropbear')
 
 export interface Dropbear {
   readonly port: number

@@ -1,10 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process'
-import { existsSync } from 'node:fs'
 import { Duplex } from 'node:stream'
 import type { ShellSetup } from '../../../src/hosts/protocol/calls.ts'
 import type { HostLink } from '../../../src/hosts/protocol/link.ts'
 import { createShellPool } from '../../../src/hosts/protocol/pool.ts'
 import { openShell, type Shell, type ShellChannel } from '../../../src/hosts/protocol/shell.ts'
+import { whyMissing } from '../../support/programs.ts'
 
 /** The shells of this machine that can run the prelude: name and command. */
 export const SHELLS: readonly (readonly [string, readonly string[]])[] = (
@@ -13,7 +13,7 @@ export const SHELLS: readonly (readonly [string, readonly string[]])[] = (
     ['bash', ['/bin/bash', '--posix']],
     ['busybox', ['/bin/busybox', 'sh']],
   ] as const
-).filter(([, [path]]) => existsSync(path))
+).filter(([, [path]]) => whyMissing(path) === undefined)
 
 /** A channel to a shell on this machine, as sshd would give it: pipes, no terminal, a session of its own. */
 function spawnShell(command: readonly string[]): {

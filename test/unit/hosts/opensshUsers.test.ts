@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Session } from '../../../src/hosts/session.ts'
 import { connectSsh } from '../../../src/hosts/login/ssh.ts'
+import { whyMissing } from '../../support/programs.ts'
 import { noDropbear, startDropbear } from './dropbear.ts'
 import { one, opensshServers, quiet, run, sh, why, withoutKey } from './opensshServers.ts'
 import { noSshd, type Sshd } from './sshd.ts'
@@ -18,7 +19,9 @@ describe.skipIf(noSshd !== undefined)('users of a real OpenSSH server', { timeou
     sshd = await server()
   })
 
-  const loginShells = ['/usr/bin/fish', '/bin/csh', '/bin/bash', '/bin/dash'].filter(path => existsSync(path))
+  const loginShells = ['/usr/bin/fish', '/bin/csh', '/bin/bash', '/bin/dash'].filter(
+    path => whyMissing(path) === undefined,
+  )
   const root = userInfo().uid === 0
   if (!root)
     process.stdout.write(
@@ -171,8 +174,6 @@ describe.skipIf(noSshd !== undefined)('users of a real OpenSSH server', { timeou
       expect(await one(session, 'id -un')).toBe(`${login}\n`)
     })
 
-    if (noDropbear !== undefined)
-      process.stdout.write(`test/unit/hosts: dropbear is skipped: ${noDropbear}\n`)
     test.skipIf(noDropbear !== undefined)('dropbear', async () => {
       const login = user('db', '/bin/sh')
       const { port, knownHosts, stop } = await startDropbear(
@@ -196,51 +197,60 @@ describe.skipIf(noSshd !== undefined)('users of a real OpenSSH server', { timeou
       }
     })
 
-    const sudo = existsSync('/usr/bin/sudo')
-    if (!sudo) process.stdout.write('test/unit/hosts: sudo is skipped: it is not installed\n')
-    test.skipIf(!sudo)('sudo without a password, with one, with a wrong one, and refused', async () => {
-      const at = await forUsers()
-      const [free, asked, none] = [
-        user('su', '/bin/bash'),
-        user('sp', '/usr/bin/fish', 'root please'),
-        user('sn', '/bin/sh', 'pw'),
-      ]
-      mkdirSync('/etc/sudoers.d', { recursive: true })
-      writeFileSync(`/etc/sudoers.d/${free}`, `${free} ALL=(ALL) NOPASSWD: ALL\nDefaults:${free} use_pty\n`, {
-        mode: 0o440,
-      })
-      writeFileSync(`/etc/sudoers.d/${asked}`, `${asked} ALL=(ALL) ALL\nDefaults:${asked} use_pty\n`, {
-        mode: 0o440,
-      })
-      const password = { secret: 'env:P' }
+    const noSudo = whyMissing('sudo')
+    test.skipIf(noSudo !== undefined)(
+      'sudo without a password, with one, with a wrong one, and refused',
+      async () => {
+        const at = await forUsers()
+        const [free, asked, none] = [
+          user('su', '/bin/bash'),
+          user('sp', '/usr/bin/fish', 'root please'),
+          user('sn', '/bin/sh', 'pw'),
+        ]
+        mkdirSync('/etc/sudoers.d', { recursive: true })
+        writeFileSync(
+          `/etc/sudoers.d/${free}`,
+          `${free} ALL=(ALL) NOPASSWD: ALL\nDefaults:${free} use_pty\n`,
+          {
+            mode: 0o440,
+          },
+        )
+        writeFileSync(`/etc/sudoers.d/${asked}`, `${asked} ALL=(ALL) ALL\nDefaults:${asked} use_pty\n`, {
+          mode: 0o440,
+        })
+        const password = { secret: 'env:P' }
 
-      const nopasswd = await open({}, { user: free, sudo: 'nopasswd' }, at)
-      expect(await one(nopasswd, 'id -u; echo $HOME')).toBe('0\n/root\n')
-      const binary = randomBytes(50_000)
-      expect((await nopasswd.write(join(at.folder, 'by-root'), binary, '0600')).code).toBe(0)
-      expect(readFileSync(join(at.folder, 'by-root')).equals(binary)).toBe(true)
-      const unneeded = await open({ secret: () => 'never asked' }, { user: free, sudo: password }, at)
-      expect(await one(unneeded, 'id -u')).toBe('0\n')
+        const nopasswd = await open({}, { user: free, sudo: 'nopasswd' }, at)
+        expect(await one(nopasswd, 'id -u; echo $HOME')).toBe('0\n/root\n')
+        const binary = randomBytes(50_000)
+        expect((await nopasswd.write(join(at.folder, 'by-root'), binary, '0600')).code).toBe(0)
+        expect(readFileSync(join(at.folder, 'by-root')).equals(binary)).toBe(true)
+        const unneeded = await open({ secret: () => 'never asked' }, { user: free, sudo: password }, at)
+        expect(await one(unneeded, 'id -u')).toBe('0\n')
 
-      const right = await open({ secret: () => 'root please' }, { user: asked, sudo: password }, at)
-      expect(await one(right, 'id -u')).toBe('0\n')
-      expect(
-        (await right.exec(sh('id -u; sleep 0.3; echo done'), { job: `${run}/sudo`, ...quiet })).stdout,
-      ).toBe('0\ndone\n')
+        const right = await open({ secret: () => 'root please' }, { user: asked, sudo: password }, at)
+        expect(await one(right, 'id -u')).toBe('0\n')
+        expect(
+          (await right.exec(sh('id -u; sleep 0.3; echo done'), { job: `${run}/sudo`, ...quiet })).stdout,
+        ).toBe('0\ndone\n')
 
-      const wrong = await open({ secret: () => 'not-it' }, { user: asked, sudo: password }, at)
-      const error = await why(one(wrong, 'id -u'))
-      expect([error.reason, error.message]).toEqual(['sudo', expect.stringContaining('refused the password')])
-      expect(error.message).not.toContain('not-it')
-      const required = await why(one(await open({}, { user: asked, sudo: 'nopasswd' }, at), 'id -u'))
-      expect([required.reason, required.message]).toEqual([
-        'sudo',
-        expect.stringContaining('password is required'),
-      ])
-      const refused = await why(
-        one(await open({ secret: () => 'pw' }, { user: none, sudo: password }, at), 'id -u'),
-      )
-      expect([refused.reason, refused.message]).toEqual(['sudo', expect.stringContaining('sudoers')])
-    })
+        const wrong = await open({ secret: () => 'not-it' }, { user: asked, sudo: password }, at)
+        const error = await why(one(wrong, 'id -u'))
+        expect([error.reason, error.message]).toEqual([
+          'sudo',
+          expect.stringContaining('refused the password'),
+        ])
+        expect(error.message).not.toContain('not-it')
+        const required = await why(one(await open({}, { user: asked, sudo: 'nopasswd' }, at), 'id -u'))
+        expect([required.reason, required.message]).toEqual([
+          'sudo',
+          expect.stringContaining('password is required'),
+        ])
+        const refused = await why(
+          one(await open({ secret: () => 'pw' }, { user: none, sudo: password }, at), 'id -u'),
+        )
+        expect([refused.reason, refused.message]).toEqual(['sudo', expect.stringContaining('sudoers')])
+      },
+    )
   })
 })

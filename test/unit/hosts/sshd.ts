@@ -5,13 +5,14 @@ import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import type { Host } from '../../../src/plan/step.ts'
 import type { SshOptions } from '../../../src/hosts/login/options.ts'
+import { reportMissing } from '../../support/programs.ts'
 
 const SSHD = ['/usr/sbin/sshd', '/usr/local/sbin/sshd'].find(path => existsSync(path))
 
 /** Why no real OpenSSH server can be started here; undefined when one can. */
 export const noSshd =
   SSHD === undefined
-    ? 'there is no sshd (apt-get install -y openssh-server)'
+    ? reportMissing('sshd (openssh-server)')
     : userInfo().uid !== 0 && !existsSync('/run/sshd')
       ? '/run/sshd is missing and only root can make it'
       : undefined

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { compareSources, hasAnsible } from '../../external/ansible/compareJinja.ts'
+import { compareSources, whyNoAnsible } from '../../external/ansible/compareJinja.ts'
 import { importFiles } from './importFiles.ts'
 
 /** A task that writes the text, so that the text is the effect of its step. */
@@ -169,7 +169,7 @@ const VARIABLES = {
   json: '{"a": [1, 2.0, null], "b": "\\u00e9"}',
 }
 
-it.skipIf(!hasAnsible()).each([
+it.skipIf(whyNoAnsible() !== undefined).each([
   [
     'template',
     [

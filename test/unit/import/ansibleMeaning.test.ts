@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
-import { compareJinja, hasAnsible } from '../../external/ansible/compareJinja.ts'
+import { compareJinja, whyNoAnsible } from '../../external/ansible/compareJinja.ts'
 import { importFiles } from './importFiles.ts'
 
 const NOTIFYING =
@@ -238,11 +238,7 @@ it('refuses a task that is not translated only on the hosts that need it', () =>
   expect(expand({ wanted: true }).codes).toEqual(['RB0962'])
 })
 
-const isMissing = !hasAnsible()
-if (isMissing)
-  process.stderr.write("skipped: the comparison with Ansible's templating needs Debian's ansible-core\n")
-
-it.skipIf(isMissing).each(['when', 'string', 'template'] as const)(
+it.skipIf(whyNoAnsible() !== undefined).each(['when', 'string', 'template'] as const)(
   'gives what Ansible gives for a random %s',
   { timeout: 600_000 },
   kind => {

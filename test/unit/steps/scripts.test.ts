@@ -4,12 +4,10 @@ import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Command } from '../../../src/plan/step.ts'
 import type { ActionSpec } from '../../../src/playbook/steps.ts'
+import { whyMissing } from '../../support/programs.ts'
 import { facts, made, seen } from './toy.ts'
 
-const has = (program: string): boolean => spawnSync(program, ['--help']).error === undefined
-const missing = ['shellcheck', 'dash', 'busybox', 'bash'].filter(program => !has(program))
-if (missing.length > 0)
-  process.stdout.write(`test/unit/steps/scripts.test.ts goes without ${missing.join(', ')}\n`)
+const missing = ['shellcheck', 'dash', 'busybox', 'bash'].filter(name => whyMissing(name) !== undefined)
 
 const validate = { argv: ['test', '-s', '${{ file }}'] }
 const specs: readonly ActionSpec[] = [

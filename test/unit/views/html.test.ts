@@ -5,13 +5,11 @@ import { describe, expect, it } from 'vitest'
 import { renderPlanHtml } from '../../../src/views/html.ts'
 import { installed, open } from '../../external/browser/chromium.ts'
 import { faults, look } from '../../external/browser/look.ts'
+import { reportMissing } from '../../support/programs.ts'
 import { half, report } from './sample.ts'
 
 const name = installed()
-if (name === undefined)
-  process.stderr.write(
-    'skipped: no chromium is installed here; `npm run test:external browser` installs one as root\n',
-  )
+if (name === undefined) reportMissing('chromium')
 
 describe.skipIf(name === undefined)('the page of a plan in a real browser', () => {
   it('is whole in light, dark, on a phone and on paper, and the browser finds what is wrong with a bad one', async () => {

@@ -16,6 +16,12 @@ describe('actionlint has nothing to say', () => {
     expect(said(readFileSync('templates/github.yml', 'utf8'))).toEqual([])
   })
 
+  it.each(['ci', 'nightly'])('of our own workflow %s', name => {
+    const messages = said(readFileSync(`.github/workflows/${name}.yml`, 'utf8'))
+    // The build of actionlint on npm is older than the context `vars`.
+    expect(messages.filter(message => !message.includes('undefined variable "vars"'))).toEqual([])
+  })
+
   it('of the workflows in docs/ci.md', () => {
     const shown = [...readFileSync('docs/ci.md', 'utf8').matchAll(/```yaml\n([^]*?)```/g)].map(one => one[1])
     expect(shown.length).toBeGreaterThan(0)

@@ -14,12 +14,12 @@ import type { Topology } from '../../../../src/playbook/topology.ts'
 import { haproxySetStateScript } from '../../../../src/catalog/loadBalancer/scripts.ts'
 import { bench } from '../sh.ts'
 import { example } from '../dtr/onTwin.ts'
+import { whyMissing } from '../../../support/programs.ts'
 
 const recorded = readFileSync(
   new URL('../../../support/fixtures/haproxy/info-and-stat-2.6.12.txt', import.meta.url),
   'utf8',
 )
-const has = (program: string) => spawnSync('sh', ['-c', `command -v ${program}`]).status === 0
 const dtrHa = listPools(example('dtr-ha'))
 
 describe('what HAProxy 2.6 says on its socket', () => {
@@ -105,7 +105,9 @@ describe('the configuration', () => {
     const { text } = renderHaproxyConfig('dtr-ha', dtrHa)
     for (const release of ['1.8.8-1ubuntu0.13', '2.0.13', '2.2.9', '2.6.12', '2.8.5', '3.0.11', '3.2.1'])
       expect(findLineRejectedByHaproxy(text, release)).toBeUndefined()
-    expect(findLineRejectedByHaproxy(text, '1.5.18-9.el7')).toMatchObject({ why: /expose-fd/ })
+    expect(findLineRejectedByHaproxy(text, '1.5.18-9.el7')).toMatchObject({
+      why: expect.stringMatching(/expose-fd/) as string,
+    })
     // The two forms that each are refused by some.
     const hidden = '    option httpchk GET /_ping HTTP/1.1\\r\\nHost:\\ dtr.example.com'
     const sent =
@@ -173,8 +175,8 @@ describe('the configuration', () => {
     return { status, stderr }
   }
 
-  it.skipIf(!has('haproxy'))(
-    'passes the test of a real HAProxy without a warning (skipped where haproxy is not installed)',
+  it.skipIf(whyMissing('haproxy') !== undefined)(
+    'passes the test of a real HAProxy without a warning',
     () => {
       const good = renderHaproxyConfig('dtr-ha', free).text
       const { status, stderr } = tested('h.cfg', good, path => ['haproxy', '-c', '-f', path])
@@ -185,11 +187,14 @@ describe('the configuration', () => {
     },
   )
 
-  it.skipIf(!has('nginx') || process.getuid?.() !== 0)(
-    'passes the test of a real NGINX (skipped without nginx or root)',
-    () => {
-      const good = renderNginxConfig('dtr-ha', free, ['d2']).text
-      expect(tested('n.conf', good, path => ['nginx', '-t', '-c', path])).toMatchObject({ status: 0 })
-    },
-  )
+  it.skipIf(
+    whyMissing('nginx', '/usr/lib/nginx/modules/ngx_stream_module.so') !== undefined ||
+      process.getuid?.() !== 0,
+  )('passes the test of a real NGINX (needs root)', () => {
+    const good = renderNginxConfig('dtr-ha', free, ['d2']).text
+    expect(tested('n.conf', good, path => ['nginx', '-t', '-c', path])).toEqual({
+      status: 0,
+      stderr: expect.stringContaining('test is successful') as string,
+    })
+  })
 })

@@ -1,5 +1,4 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { holdsAddressFact } from '../../../../src/catalog/loadBalancer/address/facts.ts'
 import {
@@ -18,6 +17,7 @@ import type { Fact } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 import { loadPlaybook } from '../../../../src/playbook/read.ts'
 import { buildVirtualIpSpec } from '../../../../src/playbook/virtualAddress.ts'
+import { whyMissing } from '../../../support/programs.ts'
 
 /**
  * The real keepalived and HAProxy with the files that we write: two balancers and a client, each with network, mounts and processes of its own, which
@@ -30,13 +30,7 @@ const needed = [
   '/usr/sbin/ip',
   '/usr/bin/unshare',
 ]
-const lacking = needed.filter(path => !existsSync(path))
-const why =
-  process.getuid?.() !== 0
-    ? 'not root'
-    : lacking.length > 0
-      ? `not installed: ${lacking.join(', ')}`
-      : mayNot()
+const why = process.getuid?.() === 0 ? (whyMissing(...needed) ?? mayNot()) : 'not root'
 if (why !== undefined) process.stderr.write(`skipped, keepalived in network namespaces: ${why}\n`)
 
 /** Containers may be root and have no right to a network of their own. */

@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseHaproxyState } from '../../../../src/catalog/loadBalancer/haproxy.ts'
@@ -7,12 +6,10 @@ import type { Pool } from '../../../../src/catalog/loadBalancer/pools.ts'
 import { haproxyActivate } from '../../../../src/catalog/loadBalancer/activation.ts'
 import { haproxySetStateScript, haproxyStateScript } from '../../../../src/catalog/loadBalancer/scripts.ts'
 import { bench } from '../sh.ts'
+import { whyMissing } from '../../../support/programs.ts'
 
 /** Why these tests cannot run here; undefined if they can. */
-export const whyNoHaproxy =
-  spawnSync('sh', ['-c', 'command -v haproxy && command -v socat']).status === 0
-    ? undefined
-    : 'haproxy or socat is not installed'
+export const whyNoHaproxy = whyMissing('haproxy', 'socat')
 
 /** Stands in for systemd. Like the real unit, `reload` only sends a signal. */
 const systemctl = `case $1 in

@@ -1,4 +1,4 @@
-import { execFile, spawnSync } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -15,6 +15,7 @@ import type { Json } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { checkPlaybook } from '../../../../src/workflow/reach/load.ts'
 import { json, TokenFront } from '../../workflow/images/tokenFront.ts'
+import { whyMissing } from '../../../support/programs.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-clients-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -87,10 +88,8 @@ it('names every source that it could not read', async () => {
   expect(unread.join('\n')).toMatch(/DTR on d1.*HAProxy on lb1.*swarm services.*Kubernetes/s)
 })
 
-const hasKubectl = spawnSync('sh', ['-c', 'command -v kubectl']).status === 0
-
-it.skipIf(!hasKubectl)(
-  'finds and changes containers with the real kubectl (skipped without it)',
+it.skipIf(whyMissing('kubectl') !== undefined)(
+  'finds and changes containers with the real kubectl',
   async () => {
     const pod = {
       containers: [{ name: 'web', image: 'dtr.example.com/a/web:1' }],

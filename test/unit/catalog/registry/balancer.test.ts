@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -7,11 +7,10 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { parseHaproxyState } from '../../../../src/catalog/loadBalancer/haproxy.ts'
 import { renderHaproxyConfig } from '../../../../src/catalog/loadBalancer/haproxyConfig.ts'
 import { listPools } from '../../../../src/catalog/loadBalancer/pools.ts'
+import { whyMissing } from '../../../support/programs.ts'
 import { freePort, Members, missing as noRegistry, playbookOn } from './real.ts'
 
-const hasHaproxy = spawnSync('sh', ['-c', 'command -v haproxy']).status === 0
-const missing = hasHaproxy ? noRegistry : 'haproxy is not installed'
-if (missing !== undefined) process.stdout.write(`no real balancer before registries: ${missing}\n`)
+const missing = noRegistry ?? whyMissing('haproxy')
 
 describe.skipIf(missing !== undefined)('a real HAProxy before real registries', () => {
   const members = new Members()

@@ -47,8 +47,6 @@ describe('the configuration for an object store', () => {
   })
 })
 
-if (missing !== undefined) process.stderr.write(`skipped: ${missing}\n`)
-
 describe.skipIf(missing !== undefined)('a real registry', () => {
   const members = new Members()
   afterAll(() => members.done())

@@ -1,4 +1,4 @@
-import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { createHash, randomBytes } from 'node:crypto'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { request as plainRequest } from 'node:http'
@@ -13,16 +13,14 @@ import { renderUnit } from '../../../../src/catalog/registry/unit.ts'
 import type { Value } from '../../../../src/plan/step.ts'
 import type { RegistrySpec, Topology } from '../../../../src/playbook/topology.ts'
 import { loadPlaybook } from '../../../../src/playbook/read.ts'
+import { whyMissing } from '../../../support/programs.ts'
 
 const files = new URL('../../../../playbooks/files/', import.meta.url)
 const ca = readFileSync(new URL('registry-ca.pem', files))
 const LOGIN = { alice: 'al"ice $1', ci: 'ci' }
 
 /** Why real registries cannot run here; undefined: they can. */
-export const missing =
-  spawnSync('sh', ['-c', 'command -v docker-registry && command -v curl && command -v perl']).status === 0
-    ? undefined
-    : 'docker-registry, curl or perl is not installed (apt-get install docker-registry)'
+export const missing = whyMissing('docker-registry', 'curl', 'perl')
 
 /** The worked example with its images in a folder of this machine. */
 export function playbookOn(folder: string): { readonly topology: Topology; readonly spec: RegistrySpec } {

@@ -13,8 +13,9 @@ import {
   CURL_AS_ADMIN_SCRIPT,
   LICENSE_PUT,
 } from '../../../../src/catalog/ucp/scripts.ts'
+import { whyMissing } from '../../../support/programs.ts'
 
-const has = (program: string): boolean => spawnSync('sh', ['-c', `command -v ${program}`]).status === 0
+const has = (program: string): boolean => whyMissing(program) === undefined
 const shells = [['sh'], ...(has('dash') ? [['dash']] : []), ...(has('busybox') ? [['busybox', 'sh']] : [])]
 const isReady = has('curl') && has('openssl')
 const DOCUMENT =

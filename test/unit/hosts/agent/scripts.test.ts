@@ -331,9 +331,5 @@ describe.each(SHELLS)('under %s', (name, command) => {
 })
 
 test('there is a shell to test with', () => {
-  if (SHELLS.length < 3)
-    process.stdout.write(
-      `test/unit/hosts: only these shells are here: ${SHELLS.map(([name]) => name).join(', ')}\n`,
-    )
   expect(SHELLS.length).toBeGreaterThan(0)
 })

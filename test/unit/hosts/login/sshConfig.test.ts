@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import fc from 'fast-check'
@@ -9,12 +9,9 @@ import { Unreachable } from '../../../../src/hosts/session.ts'
 import { expandTokens, parseSshConfig, createSshConfigReader } from '../../../../src/hosts/login/sshConfig.ts'
 import { parseJumpHop, resolveRoute } from '../../../../src/hosts/login/route.ts'
 import type { Host } from '../../../../src/plan/step.ts'
+import { whyMissing } from '../../../support/programs.ts'
 
-const noSsh = ['/usr/bin/ssh', '/usr/local/bin/ssh'].some(path => existsSync(path))
-  ? undefined
-  : 'there is no ssh (apt-get install -y openssh-client)'
-if (noSsh !== undefined)
-  process.stdout.write(`test/unit/hosts/login/sshConfig.test.ts: real ssh -G is skipped: ${noSsh}\n`)
+const noSsh = whyMissing('ssh')
 
 let folder = ''
 let file = ''

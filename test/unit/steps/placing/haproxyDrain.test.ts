@@ -12,10 +12,9 @@ import {
 import { showValue } from '../../../../src/plan/show.ts'
 import type { Value } from '../../../../src/plan/step.ts'
 import { freePort } from '../../hosts/sshd.ts'
+import { whyMissing } from '../../../support/programs.ts'
 
-const missing = ['haproxy', 'socat'].filter(
-  name => spawnSync('sh', ['-c', `command -v ${name}`]).status !== 0,
-)
+const missing = whyMissing('haproxy', 'socat')
 const member = (server: string, address = '198.51.100.9') => ({ backend: 'app', server, address })
 
 const serving = (text: string, port: number): Promise<Server> =>
@@ -25,8 +24,8 @@ const serving = (text: string, port: number): Promise<Server> =>
     })
   })
 
-it.skipIf(missing.length > 0)(
-  `a real HAProxy sends to a server, not while it is out, and again${missing.length === 0 ? '' : ` (${missing.join(' and ')} not installed)`}`,
+it.skipIf(missing !== undefined)(
+  'a real HAProxy sends to a server, not while it is out, and again',
   async () => {
     const folder = mkdtempSync(join(tmpdir(), 'balancer-'))
     const socket = join(folder, 'admin.sock')

@@ -1,15 +1,13 @@
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { digestOf, freePort } from '../../catalog/registry/real.ts'
+import { whyMissing } from '../../../support/programs.ts'
 
 /** Why real registries cannot run here; undefined: they can. */
-export const missing =
-  spawnSync('sh', ['-c', 'command -v docker-registry']).status === 0
-    ? undefined
-    : 'docker-registry is not installed (apt-get install docker-registry)'
+export const missing = whyMissing('docker-registry')
 
 export const IMAGE = 'application/vnd.docker.distribution.manifest.v2+json'
 export const LIST = 'application/vnd.docker.distribution.manifest.list.v2+json'

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { findPackageRoot } from '../../../../src/workflow/terminal/package.ts'
 import { choosePager, showInPager } from '../../../../src/workflow/terminal/pager.ts'
+import { whyMissing } from '../../../support/programs.ts'
 
 describe('the pager', () => {
   it('is less, or what the environment names, and only where somebody looks', () => {
@@ -19,9 +20,7 @@ describe('the pager', () => {
     expect(showInPager('text\n'.repeat(100_000), 'true', process.env)).toBe(true)
   })
 
-  const script = spawnSync('script', ['--version']).status === 0
-  if (!script) process.stderr.write('skipped: no script(1) here to be a terminal\n')
-  it.skipIf(!script)(
+  it.skipIf(whyMissing('script') !== undefined)(
     'is used at a terminal',
     () => {
       const root = findPackageRoot()

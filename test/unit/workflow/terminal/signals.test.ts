@@ -6,6 +6,7 @@ import { buildSync } from 'esbuild'
 import { afterEach, describe, expect, it } from 'vitest'
 import { type Interrupt, handleInterrupts } from '../../../../src/workflow/terminal/signals.ts'
 import { hideEarlierSigintListeners } from '../../../support/ownSignals.ts'
+import { reportMissing } from '../../../support/programs.ts'
 
 hideEarlierSigintListeners()
 
@@ -20,8 +21,7 @@ os.close(terminal)
 print(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
 `
 const hasPython = spawnSync('python3', ['-c', 'import os; os.waitstatus_to_exitcode']).status === 0
-if (!hasPython)
-  process.stdout.write('no Python 3.9 on this machine: what becomes of a closed terminal is not tested\n')
+if (!hasPython) reportMissing('Python 3.9 or later')
 
 let interrupt: Interrupt | undefined
 afterEach(() => interrupt?.release())

@@ -6,13 +6,13 @@ import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { decryptOpenPgp } from '../../../../../src/workflow/reach/store/openpgp.ts'
 import type { Bytes } from '../../../../../src/run/store.ts'
+import { whyMissing } from '../../../../support/programs.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'runbook-pgp-'))
 afterAll(() => {
   rmSync(home, { recursive: true, force: true })
 })
-const hasGpg = spawnSync('gpg', ['--version']).status === 0
-if (!hasGpg) process.stderr.write('skipped: there is no gpg on this machine\n')
+const hasGpg = whyMissing('gpg') === undefined
 
 async function* of(bytes: Uint8Array): Bytes {
   await Promise.resolve()

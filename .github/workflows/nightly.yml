@@ -1,0 +1,30 @@
+# Every suite, also those that are too long for a pull request: see test/README.md.
+name: nightly
+
+on:
+  schedule:
+    - cron: '17 1 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: nightly
+
+jobs:
+  all:
+    # The lab needs cgroup v1. On GitHub's own runners its suites run no test, so the job fails, and they stop it after 6 hours.
+    runs-on: ${{ vars.LAB_RUNNER || 'ubuntu-latest' }}
+    timeout-minutes: 1380
+    container:
+      image: node:22-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+        with: { persist-credentials: false, fetch-depth: 0 }
+      - uses: mamba-org/setup-micromamba@v2
+      - run: git config --system --add safe.directory '*'
+      - run: .ci/install
+      - run: npm ci --no-audit --no-fund
+      - run: npm run test:all
