@@ -84,7 +84,10 @@ describe.skipIf(missing !== undefined)('a client of a registry with a token serv
     const { code, stderr } = await push(server.spec.realm)
     expect(code, stderr).toBe(0)
     const before = server.given.length
-    expect(await push('http://127.0.0.1:1/token')).toMatchObject({ code: 4, stderr: /tokens come from/ })
+    expect(await push('http://127.0.0.1:1/token')).toMatchObject({
+      code: 4,
+      stderr: expect.stringMatching(/tokens come from/) as string,
+    })
     expect(server.given).toHaveLength(before)
   })
 })

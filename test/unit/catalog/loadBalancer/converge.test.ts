@@ -85,10 +85,17 @@ describe('a balancer of ours', () => {
     const edited = structuredClone(whole)
     const file = edited.hosts['lb1']?.files[haproxyPaths.config]
     if (file) file.content += 'frontend shop\n    bind *:8080\n'
-    expect(await said(edited)).toMatchObject([{ host: 'lb1', message: /changed by hand/ }])
+    expect(await said(edited)).toMatchObject([
+      { host: 'lb1', message: expect.stringMatching(/changed by hand/) as string },
+    ])
     const foreign = structuredClone(edited)
     delete foreign.hosts['lb1']?.state['loadBalancer']
-    expect(await said(foreign)).toMatchObject([{ host: 'lb1', message: /of somebody else/ }])
+    expect(await said(foreign)).toMatchObject([
+      {
+        host: 'lb1',
+        message: expect.stringMatching(/a configuration that runbook has not written/) as string,
+      },
+    ])
   })
 
   it('has nothing to drain for a host in no pool', () => {

@@ -52,7 +52,9 @@ it('refuses while a former member may take pushes', () => {
   const seen = (marks: object) =>
     reportHostsBlockingGarbageCollection(topology, new Map([[factKey(ask), { marks } as Json]]))
   expect(seen({ r1: 'x', r2: 'x' })).toEqual([])
-  expect(seen({ r1: 'x', r4: 'x' })).toMatchObject([{ code: 'RB1052', severity: 'error', message: /'r4'/ }])
+  expect(seen({ r1: 'x', r4: 'x' })).toMatchObject([
+    { code: 'RB1052', severity: 'error', message: expect.stringMatching(/'r4'/) as string },
+  ])
 })
 
 it('refuses while the markers of former members cannot be read', () => {

@@ -106,7 +106,10 @@ esac`,
     expect(await pull('3')).toMatchObject({ code: 0 })
     expect(await seen('3')).toEqual({ version: '3.0.0', asWanted: true })
     expect(await pull('3.0')).toMatchObject({ code: 0 })
-    expect(await pull('3.1')).toMatchObject({ code: 3, stderr: /has a registry 3\.0\.0, .* wants 3\.1/ })
+    expect(await pull('3.1')).toMatchObject({
+      code: 3,
+      stderr: expect.stringMatching(/has a registry 3\.0\.0, .* wants 3\.1/) as string,
+    })
     expect(readFileSync(join(sh.dir, 'log'), 'utf8')).toBe('pulled\n'.repeat(3))
   })
 

@@ -27,7 +27,10 @@ it('only a registry that the playbook has made is taken away, with all of its fi
     registryPaths.unit,
     '# Written by runbook for site-b. Changes made here are replaced by the next apply.\n[Unit]\n',
   )
-  expect(await remove('site')).toMatchObject({ code: 3, stderr: /is not that of site, and stays as it is/ })
+  expect(await remove('site')).toMatchObject({
+    code: 3,
+    stderr: expect.stringMatching(/is not that of site, and stays as it is/) as string,
+  })
   expect(there()).toEqual([...config, registryPaths.unit])
   expect(existsSync(at('log'))).toBe(false)
   expect(await remove('site-b')).toMatchObject({ code: 0 })

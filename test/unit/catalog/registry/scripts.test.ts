@@ -49,6 +49,9 @@ it.skipIf(!isRoot)(
     expect(statSync(folder).uid).toBe(5000)
     mkdirSync(join(folder, 'docker/registry/v2/repositories'), { recursive: true })
     const refused = await sh.run(folderScript, [folder, '5000'])
-    expect(refused).toMatchObject({ code: 1, stderr: /write 'uid: 0' under 'registry'/ })
+    expect(refused).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/write 'uid: 0' under 'registry'/) as string,
+    })
   },
 )

@@ -41,7 +41,7 @@ describe.skipIf(missing !== undefined)('a real registry with a token server', ()
     return testImageFact.parse({ ...exit, code: exit.code ?? undefined }, {})
   }
 
-  it('takes the test image from who has a token, and gives it back', async () => {
+  it('accepts and serves the test image for a client with a token', async () => {
     expect((await members.ask('r1', 'GET', '/v2/')).status).toBe(401)
     expect(await look(own)).toBe('absent')
     expect(await push(server.spec.realm, own)).toMatchObject({ code: 0 })
@@ -51,14 +51,20 @@ describe.skipIf(missing !== undefined)('a real registry with a token server', ()
 
   it('could not be told of where the server gives no token, and is down where it does not answer', async () => {
     expect(await look('other')).toBeUndefined()
-    expect(await push(server.spec.realm, 'other')).toMatchObject({ code: 1, stderr: /no token from http/ })
+    expect(await push(server.spec.realm, 'other')).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/no token from http/) as string,
+    })
     expect(await look(own, '1')).toBe('down')
   })
 
   it('is given no password for another server than the playbook has', async () => {
     const before = server.given.length
     const elsewhere = server.spec.realm.replace('/token', '/other')
-    expect(await push(elsewhere, own)).toMatchObject({ code: 22, stderr: /does not send its clients to/ })
+    expect(await push(elsewhere, own)).toMatchObject({
+      code: 22,
+      stderr: expect.stringMatching(/does not send its clients to/) as string,
+    })
     expect(server.given).toHaveLength(before)
   })
 })
