@@ -201,7 +201,7 @@ it('in doubt and not done is done again, once', async () => {
   expect(ran.filter(words => words.includes('for-good'))).toEqual(['w1 for-good'])
 })
 
-it('a run is gone on with by the same minor version only, or planned anew', async () => {
+it('a run is resumed by the same minor version only, or planned anew', async () => {
   spoilt = (_, words) => (words.startsWith('for-good') ? 3 : undefined)
   expect(await applying('stuck.yml')).toBe(15)
   const id = readdirSync(join(folder, 'runs')).sort().at(-1) ?? ''
@@ -240,7 +240,7 @@ it('a plan or a journal that was changed afterwards is refused', async () => {
   })
 })
 
-it('a run whose folder will be gone does not ask to be gone on with when it is stopped', async () => {
+it('a run whose folder will be gone does not ask to be resumed when it is stopped', async () => {
   spoilt = (_, words) => {
     if (words.startsWith('first-do')) process.emit('SIGINT', 'SIGINT')
     return /^(first|second)-/.test(words) ? 0 : undefined

@@ -160,7 +160,7 @@ it('a step: what follows it is owed, in this plan and in later ones, until a who
   expect(out).not.toContain('left for the next apply')
 })
 
-it('a run keeps the choice when it is gone on with by a new plan', async () => {
+it('a run keeps the choice when it is resumed by a new plan', async () => {
   const { hosts } = cluster.simulation
   for (const host of Object.values(hosts)) Reflect.deleteProperty(host.files, '/srv/release')
   expect(await applying('w2,Release')).toBe(0)

@@ -60,7 +60,7 @@ describe('rehearse', () => {
     },
   )
 
-  it('plays a drill with failures: it is gone on with, and no fault stays on', async () => {
+  it('plays a drill with failures: it is resumed, and no fault stays on', async () => {
     out = ''
     expect(await rehearsePlaybookOrDrill({ ...few, file: 'drills/storage-loss.yml', format: 'md' }, io)).toBe(
       0,

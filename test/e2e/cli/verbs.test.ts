@@ -152,7 +152,7 @@ describe('on the way', () => {
     )
   })
 
-  it('Ctrl-C lets what runs end, and the run can be gone on with', async () => {
+  it('Ctrl-C lets what runs end, and the run can be resumed', async () => {
     let stopped = false
     onExec = words => {
       if (!stopped && /dtr:\S+ install/.test(words)) {

@@ -45,7 +45,7 @@ const records = (one: Started, wanted: number): Promise<unknown> =>
   ])
 const once = ['dtr install', 'ucp install']
 /** Free, or gone with its run: nobody is held. */
-const held = (at: Hosts): readonly string[] =>
+const listLeasedHosts = (at: Hosts): readonly string[] =>
   Object.entries(at.simulation.hosts).flatMap(([name, host]) =>
     host.custody?.leases.at(-1)?.ended === undefined ? [name] : [],
   )
@@ -57,7 +57,7 @@ describe('controllers that are processes of their own', () => {
     await records(one, 1)
     one.child.stdout?.destroy()
     expect(await one.ended).toEqual({ code: 0, signal: null })
-    expect({ installs: installs(here), held: held(here) }).toEqual({ installs: once, held: [] })
+    expect({ installs: installs(here), held: listLeasedHosts(here) }).toEqual({ installs: once, held: [] })
   }, 60_000)
 
   test.each(RACES)(
@@ -75,7 +75,7 @@ describe('controllers that are processes of their own', () => {
         changed,
         others: codes.filter(code => code !== 0),
         installs: installs(here),
-        held: held(here),
+        held: listLeasedHosts(here),
       }).toEqual({
         changed: 1,
         others: Array<number>(many - 1 - idle).fill(14),
@@ -139,7 +139,7 @@ describe('controllers that are processes of their own', () => {
         said += third.said()
       }
       const wrong =
-        installs(here).join() === once.join() && held(here).length === 0
+        installs(here).join() === once.join() && listLeasedHosts(here).length === 0
           ? ''
           : `, began ${installs(here).join()}`
       if (code !== 0 || wrong !== '')

@@ -23,7 +23,7 @@ function plansKept() {
   }
 }
 
-describe('a drill that was killed and is gone on with', () => {
+describe('a drill that was killed and is resumed', () => {
   it.each([true, false])(
     'begins what a host never heard of only where the step may still begin (it may: %s)',
     async mayBegin => {
@@ -163,7 +163,7 @@ it('takes nothing for well that was last seen before it was broken', async () =>
   expect(events.at(-1)).toMatchObject({ detail: expect.stringMatching(/^not well after 60 s/) as string })
 })
 
-it('takes nothing for well that nobody can try any more', async () => {
+it('fails a drill whose client is lost while recovery is verified', async () => {
   let good = 0
   const { outcome } = await rehearse('dtr-replica-loss.yml', (event, simulation) => {
     const client = simulation.hosts['w1']

@@ -89,7 +89,7 @@ describe('the verbs of drills', () => {
     expect((JSON.parse(heard()) as { drills: unknown[] }).drills).toHaveLength(1)
   })
 
-  it('are not gone on with where one of another cluster may be meant', async () => {
+  it('are not resumed where one of another cluster may be meant', async () => {
     const two = join(folder, 'two')
     const [id = ''] = readdirSync(drillsDir)
     cpSync(join(drillsDir, id), join(two, id), { recursive: true })
@@ -107,7 +107,7 @@ describe('the verbs of drills', () => {
     heard()
   })
 
-  it('name the lever while a fault is on, also where the drill was ended early and is not gone on with', async () => {
+  it('name the lever while a fault is on, also where the drill was ended early and is not resumed', async () => {
     const ended = join(folder, 'ended')
     const [id = ''] = readdirSync(drillsDir)
     cpSync(join(drillsDir, id), join(ended, id), { recursive: true })
@@ -285,7 +285,7 @@ phases:
       expect(events.filter(one => one.kind === 'fault' && one.state === 'undone')).toHaveLength(3)
     })
 
-    it('Ctrl-C in place of an answer stops it, so that it can be gone on with', async () => {
+    it('Ctrl-C in place of an answer stops it, so that it can be resumed', async () => {
       const { code, events } = await run(() => Promise.reject(new Quit('interrupted', 'no answer')))
       expect(code).toBe(exits.unanswered)
       expect(events.at(-1)).toMatchObject({ outcome: 'stopped', detail: 'no answer' })

@@ -53,7 +53,7 @@ describe('contradicts', () => {
     expect(contradictsExpectedJson(wanted, seen)).toBe(expected)
   })
 
-  it('is never so of what matches', () => {
+  it('never finds a contradiction in an answer that matches', () => {
     fc.assert(fc.property(json, json, (a, b) => !(matchesSubset(a, b) && contradictsExpectedJson(a, b))))
   })
 })

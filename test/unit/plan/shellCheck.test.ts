@@ -15,7 +15,7 @@ it('reads code, output without its line ends, and the first line of what went wr
   expect(classifyCommandResultByGlobs(telling, exit(5, '', 'not there'))).toBe('unknown')
 })
 
-it('makes nothing of an end that nobody saw, or that a time limit made', () => {
+it('gives no answer for a command whose end was not seen, or that timed out', () => {
   const any = { holds: '*', known: ['*', '*'] } as const
   expect([undefined, 124, 137].map(code => classifyCommandResultByGlobs(any, exit(code)))).toEqual(
     Array(3).fill('unknown'),

@@ -50,7 +50,7 @@ describe('unknowns', () => {
     ])
   })
 
-  it('are none of what a machine tells of itself', () => {
+  it("do not include a machine's own facts, such as its host name", () => {
     const file = step('file', [goal('os.file')], exec('x'))
     expect(of([file, step('named', [goal('web.up')], exec(late('os.machine', 'hostname')))])).toEqual([])
   })

@@ -27,7 +27,7 @@ describe('argv', () => {
       resolveCommandPlaceholders({ argv: ['web', word] }, world, late({ token: 'x' })),
     ).rejects.toThrow('must not be passed in argv')
   })
-  it('may carry a late value that is none', async () => {
+  it('may carry a late value that is not secret', async () => {
     const seen = { fact: { fact: 'web.member', host: 'a' }, pick: 'version' }
     expect(await resolveCommandPlaceholders({ argv: ['web', seen] }, world, late({ version: 2 }))).toEqual({
       argv: ['web', '2'],

@@ -122,7 +122,7 @@ describe('a journal that cannot be written', () => {
       expect(effects(a)).toEqual([])
   })
 
-  it('is told of before the effect: the intent is on record first', async () => {
+  it('has its intent in the journal before its effect', async () => {
     const order: string[] = []
     const a = scripted({
       exec: () => {
@@ -542,7 +542,7 @@ describe('the events', () => {
   })
 })
 
-it('keeps nothing in memory of what commands printed that are over', async () => {
+it('keeps no output of finished commands in memory', async () => {
   setFlagsFromString('--expose-gc')
   const collect = runInNewContext('gc') as () => void
   const exits: WeakRef<Exit>[] = []

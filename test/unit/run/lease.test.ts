@@ -103,7 +103,7 @@ it('of runs that reach for overlapping hosts at once at least one gets all of it
   )
 })
 
-it('who comes later is told at once who holds it', async () => {
+it('a second controller learns at once who holds the lease', async () => {
   const clock = createVirtualClock(1_000_000)
   const { from } = hosts(clock)
   expect(await reach('r1', ['h1', 'h2'], from([1]), clock)).toBeUndefined()
@@ -112,7 +112,7 @@ it('who comes later is told at once who holds it', async () => {
   expect(clock.now() - startedMs).toBeLessThan(100)
 })
 
-it('a run that is not over keeps others off also when it could not be gone on with, since a host was lost just then', async () => {
+it('a run that is not over keeps others off also when it could not be resumed, since a host was lost just then', async () => {
   const clock = createVirtualClock(1_000_000)
   const { custody, from } = hosts(clock)
   for (const name of ['h1', 'h2']) custody.get(name)?.leases.push(leftBy('r1'))

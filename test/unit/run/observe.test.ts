@@ -107,7 +107,7 @@ describe('observe', () => {
     const { facts } = await readFactsFromHosts([{ fact: fact.name, host: 'a', args }], world, sessions)
     expect(JSON.stringify([...facts.values()])).toMatch(/xxx‹masked›"/)
   })
-  it('asks nobody nothing', async () => {
+  it('calls no host when there are no questions', async () => {
     const a = scripted()
     await look({ a }, [])
     expect(a.calls).toEqual([])
@@ -118,7 +118,7 @@ describe('observe', () => {
   ])('throws for %s, which is a mistake in the catalog', async (_, refs, message) => {
     await expect(look({ a: scripted() }, refs)).rejects.toThrow(message)
   })
-  it('asks first what a question needs, and nothing more where that is not to be had', async () => {
+  it("asks for a question's prerequisite first, and stops where that has no answer", async () => {
     const needing: Fact = {
       ...member,
       name: 'web.needing',

@@ -85,7 +85,7 @@ it.each([
   expect(kept()).toEqual({ 'R/journal.jsonl': 'one, two and three\n' })
 })
 
-it('of a run gone on with it is asked, and what is there is not sent again', async () => {
+it('a resumed run reads the copy on the host, and sends only what is missing', async () => {
   const { sessions, kept, asked } = host({ 'R/journal.jsonl': packed('one\n') })
   const keeper = createJournalReplicator('R', ['h'], sessions, sleep)
   keeper.append('journal.jsonl', 'one\ntwo\n')
@@ -94,7 +94,7 @@ it('of a run gone on with it is asked, and what is there is not sent again', asy
   expect(asked.slice(0, 2)).toEqual(['get', 'get'])
 })
 
-it('a copy is read as far as it came, and one that was altered is none', async () => {
+it('a truncated copy is read up to the cut, and an altered one is refused', async () => {
   const { sessions } = host({
     'R/cut.kept': packed('one\n') + packed('two\n').slice(0, 9),
     'R/altered.kept': packed('one\n').replace(/.{6}\n$/, 'AAAA==\n'),

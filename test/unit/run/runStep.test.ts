@@ -289,7 +289,7 @@ describe('an op that ends badly', () => {
     expect(clock.now() - startedMs).toBeLessThanOrEqual(9_500)
   })
 
-  it('asks only for what is missing meanwhile, and at the end whether all of it is so at once', async () => {
+  it('asks only for what is missing meanwhile, and at the end whether all checks hold together', async () => {
     const [a, b] = [scripted(), scripted({ show: () => up })]
     const stage = setting({ a, b })
     const { clock } = stage.world

@@ -82,7 +82,7 @@ describe('the way back', () => {
 
   it('takes nobody out of a group that has lost another and would be without its majority', () => {
     const { plan } = after(all, ...done(third))
-    const held = (ups: readonly boolean[]): unknown => {
+    const findBrokenQuorum = (ups: readonly boolean[]): unknown => {
       const believed = new Map(
         ['a', 'b', 'c'].map((host, i) => [`web.member@${host}`, { joined: true, up: ups[i] === true }]),
       )
@@ -91,10 +91,10 @@ describe('the way back', () => {
         step && findQuorumThatStepWouldBreak(step, [], plan, { latest: () => believed, isFresh: () => false })
       )
     }
-    expect(held([true, true, true])).toBeUndefined()
-    expect(held([true, false, true])).toMatchObject({ quorum: 'web', up: 1, members: 2 })
+    expect(findBrokenQuorum([true, true, true])).toBeUndefined()
+    expect(findBrokenQuorum([true, false, true])).toMatchObject({ quorum: 'web', up: 1, members: 2 })
     // The one that is to go is the one that is down.
-    expect(held([true, true, false])).toBeUndefined()
+    expect(findBrokenQuorum([true, true, false])).toBeUndefined()
   })
 
   it('is empty where nothing was changed', () => {

@@ -124,7 +124,7 @@ test('a secret is found in argv and in the plan', async () => {
   expect((await rehearse({ ...toyPlan(['a']), steps: [open] }, toyStage(['a']))).leaks).toEqual([])
 })
 
-test('a command that was planned and is not needed is told', async () => {
+test('a planned command that did not run is reported', async () => {
   const first = join('a', [])
   // What the join brings along, and its goal does not say.
   const tag = {

@@ -53,7 +53,7 @@ describe('progress', () => {
     )
   })
 
-  it('shows what a run that is gone on with had done before', async () => {
+  it('shows what a run that is resumed had done before', async () => {
     const term = terminal(80, 24)
     const view = createProgressView(plan, term, events.slice(0, 6))
     await settle()

@@ -46,7 +46,7 @@ describe('the proof image seen through one replica', () => {
     expect(refused.stderr).toContain('UNAUTHORIZED')
   })
 
-  it('cannot be told from an answer that is none', async () => {
+  it('fails and prints nothing when the server answers 500', async () => {
     expect(await pull(500, '{"token":"t0ken"}')).toMatchObject({ code: 22, stdout: '' })
   })
 })

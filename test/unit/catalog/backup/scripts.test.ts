@@ -300,7 +300,7 @@ describe('an archive of the images', () => {
   })
 
   it.each(['ARCHIVE_DTR_IMAGES', 'REQUIRE_DISK_SPACE'] as const)(
-    'has the room of what an attempt before left there: %s',
+    'counts the space of an archive from an earlier attempt as free: %s',
     async name => {
       const df = `[ -e "$2/images.tar" ] && free=1000 || free=9999\nprintf 'Filesystem\\nx 9 9 %s\\n' $free`
       const one = host('', { df })

@@ -89,7 +89,7 @@ describe('a swarm with autolock', () => {
 describe('the key', () => {
   const parse = (code: number, stdout: string, stderr = '') =>
     unlockKeyFact.parse({ code, stdout, stderr }, undefined)
-  it('is told, is none, or could not be told', () => {
+  it('is read as a key, as not set, or as unknown', () => {
     expect(parse(0, `${KEY}\n`)).toEqual({ key: KEY })
     expect(parse(1, '', 'no unlock key is set\n')).toEqual({ key: '' })
     expect(parse(1, '', 'Error response from daemon: rpc error: … does not have a leader')).toBeUndefined()

@@ -75,7 +75,7 @@ describe('which manager a registry asks', () => {
   const args = { managers: { m1: '10.0.0.1', m2: '10.0.0.2:8443' } }
   const told = (stdout: string, code = 0) => loginManagerFact.parse({ code, stdout, stderr: '' }, args)
 
-  it('is told by name, or that it is none of them; anything else is no answer', () => {
+  it('names the manager, or says that the address is of no manager; other output is unknown', () => {
     expect(told('{"ucpHost":"10.0.0.1:443"}\n200\n')).toEqual({ manager: 'm1', direct: true })
     expect(told('{"ucpHost":"10.0.0.2:8443"}\n200\n')).toEqual({ manager: 'm2', direct: true })
     expect(told('{"ucpHost":"ucp.example.com"}\n200\n')).toEqual({

@@ -96,7 +96,7 @@ describe('the bootstrapper’s command lines', () => {
 })
 
 describe('storage as the settings tell it', () => {
-  it('is told without secrets for every kind', () => {
+  it('has no secrets, for every kind of storage', () => {
     for (const name of ['dtr-ha', 'dtr-5-s3', 'multi-site', 'minimal', 'msr-2.9-mke-3']) {
       const { storage } = example(name)
       expect(publicStorageSettings(storage)['kind']).toBe(storage.kind)

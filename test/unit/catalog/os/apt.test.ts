@@ -6,19 +6,19 @@ import { bench } from '../sh.ts'
 const HELD = `E: Could not get lock /var/cache/apt/archives/lock. It is held by process 24576 (apt-get)
 E: Unable to lock directory /var/cache/apt/archives/`
 
-const held = (times: number): string => `echo >>$BENCH/asked
+const fakeLockedApt = (times: number): string => `echo >>$BENCH/asked
 if [ "$(wc -l <$BENCH/asked)" -le ${String(times)} ]; then echo '${HELD}' >&2; exit 100; fi
 echo "$@"`
 
 it('is waited for while another one holds its locks', async () => {
-  const one = bench({ 'apt-get': held(2), sleep: 'echo >>$BENCH/slept' })
+  const one = bench({ 'apt-get': fakeLockedApt(2), sleep: 'echo >>$BENCH/slept' })
   const { code, stdout } = await one.run(aptScript, ['--quiet', 'install', 'a b'])
   expect([code, stdout]).toEqual([0, '-o DPkg::Lock::Timeout=120 --quiet install a b\n'])
   one.done()
 })
 
 it('is given up after two minutes, with its own words', async () => {
-  const one = bench({ 'apt-get': held(99), sleep: '' })
+  const one = bench({ 'apt-get': fakeLockedApt(99), sleep: '' })
   const { code, stderr } = await one.run(aptScript, ['update'])
   expect([code, stderr.match(/Could not get lock/g)?.length]).toEqual([100, 24])
   one.done()

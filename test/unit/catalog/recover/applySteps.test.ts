@@ -163,7 +163,7 @@ describe('recipes', () => {
     expect(findApplicableRecoveryRecipes({ topology, facts, lost: [] }).map(({ name }) => name)).toEqual([])
   })
 
-  it('says of a whole cluster that it is none of them', async () => {
+  it('refuses every recipe for a healthy cluster', async () => {
     for (const own of [cluster, open])
       for (const recipe of recipes) {
         const seen = await own.look(own.stage.simulation, recipe.products([]))

@@ -30,7 +30,7 @@ beforeAll(async () => {
 describe.each(losses.filter(one => one.does.some(step => step.startsWith('docker.refound@'))))(
   '$what',
   ({ from, recipe: name, lost = [], change }) => {
-    it('is gone on with by a new plan, wherever an earlier run of it ended', async () => {
+    it('is resumed by a new plan, wherever an earlier run of it ended', async () => {
       const own = from === 'swarm-ha' ? plain : cluster
       const recipe = findRecipeByName(name)
       if (!recipe) throw new Error(`there is no recipe ${name}`)
@@ -83,7 +83,7 @@ it('keeps the manager that leads already, also while its databases are off: anot
   expect(steps[0]).toMatchObject({ kind: 'docker.refound', host: 'm3' })
 })
 
-it('waits for a manager that has joined and is not well yet, when it is gone on with', async () => {
+it('waits for a manager that has joined and is not well yet, when it is resumed', async () => {
   const simulation: Simulation = structuredClone(cluster.stage.simulation)
   const bare = createBareSimulation(cluster.topology)
   for (const host of ['m1', 'm2'])

@@ -9,7 +9,7 @@ afterEach(() => {
   vi.unstubAllEnvs()
 })
 
-test('who has no name on this machine is told by their number', () => {
+test('a user without a name on this machine is shown by user id', () => {
   // As in a container that was started with another machine's user id.
   const nameless = (): never => {
     throw new Error('uv_os_get_passwd returned ENOENT')

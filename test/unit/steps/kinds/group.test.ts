@@ -21,7 +21,7 @@ const group = (more: Partial<GroupSpec> = {}): GroupSpec => ({
 describe('a group', () => {
   beforeAll(loadStepTools)
 
-  it('is refused when it is none', () => {
+  it('is refused when it is invalid', () => {
     expect(wrong(group({ name: 'a b' }))).toMatchObject([
       expect.stringContaining('RB0907 steps.0.group.name'),
     ])

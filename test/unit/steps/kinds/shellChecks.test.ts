@@ -43,7 +43,7 @@ function ask(fact: Fact, args: Json): Exit {
 }
 
 /** The host's word must be the parser's, wherever it has one. Answers what it made of it. */
-function held(fact: Fact, args: Json, is: Json, exit: Exit): string | undefined {
+function compareWithParser(fact: Fact, args: Json, is: Json, exit: Exit): string | undefined {
   const check = fact.shellCheck?.(args, is)
   if (check === undefined) return undefined
   const told = classifyCommandResultByGlobs(check, exit)
@@ -81,22 +81,28 @@ const kinds: readonly Json[] = [
 describe('the word of a host on a path is the word of the parser', () => {
   it.each(paths)('%s', path => {
     for (const is of kinds) {
-      expect(held(pathFact, { path }, is, ask(pathFact, { path }))).not.toBeUndefined()
-      for (const exit of broken) held(pathFact, { path }, is, exit)
+      expect(compareWithParser(pathFact, { path }, is, ask(pathFact, { path }))).not.toBeUndefined()
+      for (const exit of broken) compareWithParser(pathFact, { path }, is, exit)
     }
     for (const text of ['text\n', '', 'another']) {
       const says = { kind: 'file', mode: '0644', sha256: sum(text) }
-      held(fileFact, { path }, says, ask(fileFact, { path }))
-      for (const exit of broken) held(fileFact, { path }, says, exit)
+      compareWithParser(fileFact, { path }, says, ask(fileFact, { path }))
+      for (const exit of broken) compareWithParser(fileFact, { path }, says, exit)
       const args = { path, content: text }
       for (const mode of ['0600', '0644'])
-        held(sameContentFact, args, { kind: 'file', mode, same: true }, ask(sameContentFact, args))
-      for (const exit of broken) held(sameContentFact, args, { kind: 'file', same: true }, exit)
+        compareWithParser(
+          sameContentFact,
+          args,
+          { kind: 'file', mode, same: true },
+          ask(sameContentFact, args),
+        )
+      for (const exit of broken) compareWithParser(sameContentFact, args, { kind: 'file', same: true }, exit)
     }
   })
 
   it('and tells them apart by itself where it matters', () => {
-    const told = (fact: Fact, args: Json, is: Json): unknown => held(fact, args, is, ask(fact, args))
+    const told = (fact: Fact, args: Json, is: Json): unknown =>
+      compareWithParser(fact, args, is, ask(fact, args))
     const file = { kind: 'file', mode: '0644', sha256: sum('text\n') }
     expect(told(fileFact, { path: at('file') }, file)).toBe('holds')
     expect(told(fileFact, { path: at('empty') }, file)).toBe('lacks')
@@ -129,8 +135,8 @@ describe('the word of a host on a command is the word of the parser', () => {
     ['is killed', run('kill -9 $$'), { exit: 0 }, 'unknown'],
     ['takes too long', run('exit 124'), { exit: 0 }, 'unknown'],
   ])('%s', (_, args, is, told) => {
-    expect(held(commandFact, args, is, ask(commandFact, args))).toBe(told)
-    for (const exit of broken) held(commandFact, args, is, exit)
+    expect(compareWithParser(commandFact, args, is, ask(commandFact, args))).toBe(told)
+    for (const exit of broken) compareWithParser(commandFact, args, is, exit)
   })
 
   it('and has none where only the parser can tell', () => {

@@ -25,7 +25,7 @@ describe('a parameter of the kernel', () => {
     })
   })
 
-  it('is refused when it is none', () => {
+  it('is refused when it is invalid', () => {
     expect(wrong(sysctl('../../etc/shadow', 1))).toMatchObject([
       expect.stringContaining('RB0907 steps.0.sysctl.name'),
     ])

@@ -49,7 +49,7 @@ describe('a user', () => {
     ])
   })
 
-  it('is refused when it is none', () => {
+  it('is refused when it is invalid', () => {
     expect(wrong(user({ name: 'a b' }))).toMatchObject([expect.stringContaining('RB0907 steps.0.user.name')])
     expect(wrong(user({ name: 'root', state: 'absent' }))).toMatchObject([
       expect.stringContaining('is protected and cannot be removed'),

@@ -81,7 +81,7 @@ describe('waiting', () => {
     expect(portFact.parse({ code: 127, stdout: '', stderr: 'bash: not found' }, {})).toBeUndefined()
   })
 
-  it('ends when it is so, and fails when it never is', async () => {
+  it('ends when its condition holds, and fails when it never does', async () => {
     const stage = stageOf(topologyOf([step(wait({ command: { argv: ['cat', '/up'], output: 'yes' } }))]))
     const files = stage.simulation.hosts['m1']?.files ?? {}
     expect((await stage.apply()).how).toEqual({ 'step.waitFor@m1:try-it': 'goal-not-met' })

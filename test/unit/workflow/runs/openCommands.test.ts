@@ -231,7 +231,7 @@ it('a resume that waited for the hosts goes on where the run has come to by then
   expect(site.ran).toEqual(['h1 one', 'h1 two', 'h1 three'])
 })
 
-it('a run that was undone is not gone on with as if what it did were there, nor undone again', async () => {
+it('a run that was undone is not resumed as if what it did were there, nor undone again', async () => {
   const site = await cluster(['one', 'two'], words => ended(words === 'two' ? 3 : 0))
   expect(await site.applying()).toBe(15)
   const [run = ''] = site.runs()
@@ -246,7 +246,7 @@ it('a run that was undone is not gone on with as if what it did were there, nor 
   expect(site.ran).toHaveLength(4)
 })
 
-it('a copy of a run knows from the hosts that it was undone, or gone on with, on another machine', async () => {
+it('a copy of a run knows from the hosts that it was undone, or resumed, on another machine', async () => {
   let code = 3
   const site = await cluster(['one', 'two'], words => ended(words === 'two' ? code : 0))
   expect(await site.applying()).toBe(15)
@@ -324,7 +324,7 @@ it('undoing a run that changed nothing gives its hosts back, and no line of it s
   expect(await site.locks()).toBe('h1,h2: free\n')
 })
 
-it('what another run came after is not gone on with unseen, but by a new plan', async () => {
+it('a run that another run followed is resumed only by a new plan', async () => {
   let code = 3
   const site = await cluster(['one', 'two'], words => ended(words === 'two' ? code : 0))
   expect(await site.applying()).toBe(15)
@@ -340,7 +340,7 @@ it('what another run came after is not gone on with unseen, but by a new plan', 
   expect(site.ran).toHaveLength(after)
 })
 
-it('is gone on with after a backup and single commands, and not where one of them came after another run', async () => {
+it('is resumed after a backup and single commands, and not where one of them came after another run', async () => {
   let code = 3
   const site = await cluster(['one', 'two'], words => ended(words === 'two' ? code : 0))
   expect(await site.applying()).toBe(15)
@@ -364,7 +364,7 @@ it('is gone on with after a backup and single commands, and not where one of the
   })
 })
 
-it('a word on a step that is in no doubt is refused, and the run can be gone on with', async () => {
+it('a verdict on a step that is not in doubt is refused, and the run can be resumed', async () => {
   let code = 3
   const site = await cluster(['one', 'two'], () => ended(code))
   expect(await site.applying()).toBe(15)

@@ -162,7 +162,7 @@ it('nobody is asked about a plan whose hosts somebody else has', async () => {
   expect(said).toContain('by run other')
 })
 
-it('a run whose host is gone is not gone on with, and the host is named', async () => {
+it('a run whose host is gone is not resumed, and the host is named', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-undertake-'))
   ends.push(() => rmSync(folder, { recursive: true }))
   const steps = [{ name: 'Fail', command: { argv: ['no-such-program'] } }]
