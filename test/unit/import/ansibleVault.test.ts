@@ -5,12 +5,12 @@ import { dirname, join } from 'node:path'
 import { createCipheriv, createHmac, pbkdf2Sync } from 'node:crypto'
 import { expect, it, onTestFinished } from 'vitest'
 import { importAnsibleInventoryFile } from '../../../src/cli/verbs/importInventory.ts'
+import { whyMissing } from '../../support/programs.ts'
 import { importFiles } from './importFiles.ts'
 
 type Files = { readonly [path: string]: string }
 
-const hasAnsible = spawnSync('sh', ['-c', 'command -v ansible-playbook']).status === 0
-if (!hasAnsible) process.stdout.write('precedence is not compared with Ansible: it is not installed\n')
+const hasAnsible = whyMissing('ansible-playbook') === undefined
 
 /** Encrypts as `ansible-vault` does, with the password 'pw'. */
 function encrypt(text: string): string {
