@@ -29,7 +29,7 @@ function failFirstJoin(connect: Connect): Connect {
   }
 }
 
-it('logs 46 steps, one of them failing, in 40 lines that end with the reason', async () => {
+it('logs 47 steps, one of them failing, in 40 lines that end with the reason', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-log-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })

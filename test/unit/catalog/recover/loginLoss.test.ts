@@ -18,6 +18,8 @@ import { type Built, built, errors, recovered } from './onTwin.ts'
 let cluster: Built
 beforeAll(async () => {
   cluster = await built('dtr-ha')
+  // A `reconfigure` by hand leaves DTR with one manager.
+  Object.assign(getSimulatedDtr(cluster.stage.simulation)?.asks ?? {}, { url: 'https://198.51.100.11' })
 })
 
 function powerOff(...hosts: readonly string[]): Simulation {
@@ -73,14 +75,15 @@ describe('the manager that checks the logins of DTR is away', () => {
     expect(memberHosts(simulation)).toEqual(['d2', 'd3'])
   })
 
-  it('apply starts its engine and leaves the registry as it is', async () => {
+  it('apply starts its engine, and then moves the logins to the balancer', async () => {
     const simulation = powerOff()
     Object.assign(getOsState(simulation, 'm1').services['docker'] ?? {}, { active: false })
     const seen = await cluster.look(simulation, products)
     expect(errors(seen)).toEqual([])
     const { run, simulation: after } = await simulateRun(seen.plan, { ...cluster.stage, simulation }, {})
     expect(run.outcome).toBe('done')
-    expect(getSimulatedDtr(after)?.asks).toEqual(getSimulatedDtr(simulation)?.asks)
+    expect(run.steps.get('dtr.login@d1')?.how).toBe('already')
+    expect(getSimulatedDtr(after)?.asks?.url).toBe('https://ucp.example.com:8443')
   })
 })
 
