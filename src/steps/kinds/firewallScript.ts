@@ -54,7 +54,7 @@ require_way_in() {
 const FUNCTIONS = [DETECT_BACKEND, BACKEND_FUNCTIONS].join('\n')
 
 /** Prints the name of the host's firewall, whether it is active, and the state of its rule for the port in $3. */
-export const CHECK_SCRIPT = `backend=$1 from=$2
+export const CHECK_SCRIPT = `backend=$1 from=$2 note=''
 ${FUNCTIONS}
 state=no
 [ "$backend" = none ] || state=$("\${backend}_state" "$3") || exit
