@@ -1,6 +1,7 @@
 import { copyFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { whyMissing } from '../support/programs.ts'
 import { must } from './command.ts'
 import { labDown } from './harness.ts'
 import { machineAddress } from './layout.ts'
@@ -13,7 +14,7 @@ import { pushImage } from './registryRequests.ts'
 import { loseEverything, raiseExample, type Site } from './shipped.ts'
 import { diskOf } from './storage.ts'
 
-const reason = await whyNoLab()
+const reason = (await whyNoLab()) ?? whyMissing('minio', 'mc')
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
 
 const example = 'registry-ha.yml'

@@ -9,8 +9,6 @@ import { json, tokenAuth, TokenFront } from '../../workflow/images/tokenFront.ts
 import { digestOf } from '../registry/real.ts'
 import { bench } from '../sh.ts'
 
-if (missing !== undefined) process.stdout.write(`inventories of real registries are not tried: ${missing}\n`)
-
 const LOGIN = 'user = "admin:pass word"\n'
 const readExample = (name: string): string =>
   readFileSync(new URL(`../../../../playbooks/files/${name}`, import.meta.url), 'utf8')
