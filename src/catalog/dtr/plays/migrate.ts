@@ -57,15 +57,16 @@ export function buildMigrateStorageStep(context: DtrContext): StepFactory {
     : storageSwitchCommands(context, target, settings?.storage).flatMap(command =>
         buildRollingReconfigureOps(context, command),
       )
+  const { leaves, ...defaults } = reconfigureStepDefaults(context, [])
   return needs => ({
-    ...reconfigureStepDefaults(context, needs),
+    ...defaults,
+    // An object store is switched through DTR's API, which leaves the address for logins as it is.
+    ...(leaves && !objectStoreJson && { leaves }),
+    needs,
     id: `dtr.migrate@${contactReplica.host}`,
     kind: 'dtr.migrate',
     title: `Move the registry to ${target.kind} storage and keep its tags (${copyQuery ? 'first checks that every file is there' : 'the playbook says that the files were copied'})`,
-    requires: [
-      ...reconfigureStepDefaults(context, needs).requires,
-      ...(copyQuery ? [{ ...copyQuery, is: { missing: 0 } }] : []),
-    ],
+    requires: [...defaults.requires, ...(copyQuery ? [{ ...copyQuery, is: { missing: 0 } }] : [])],
     run: [
       ...(compareAll
         ? [{ exec: compareAll, timeoutSeconds: COMPARE_TIMEOUT_SECONDS, failsOn: '^missing=[1-9]' }]

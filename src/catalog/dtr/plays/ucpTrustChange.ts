@@ -1,7 +1,9 @@
+import { checkHolds } from '../../../plan/check.ts'
 import type { Check, HostName } from '../../../plan/step.ts'
+import { buildCertificateServedCheck } from '../../ucp/ownCertificate.ts'
 import { buildReplaceCertificateStep } from '../../ucp/plays/recertify.ts'
 import { buildReconfigureCommand } from '../commands.ts'
-import { findDangerToLoginAddress, readLoginAddress } from '../logins/address.ts'
+import { findDangerToLoginAddress, loginAddressQuery, readLoginAddress } from '../logins/address.ts'
 import { queryUcpManagerUsedForDtrLogins } from '../queries.ts'
 import { createDtrContext, type DtrContext, withTargetVersion } from './converge.ts'
 import { buildMoveLoginsStep } from './login.ts'
@@ -29,7 +31,7 @@ export function planLeavingBalancer({ requested, facts, changes }: DtrContext): 
   // UCP's steps come earlier, and may already have replaced the certificate or reloaded the balancer.
   const mend: StepFactory = needs => buildMoveLoginsStep(context, needs)
   if (danger === 'renamed') return [mend]
-  const buildSwitch = buildSwitchLoginManagerStep(context, context.installer.manager)
+  const buildSwitch = switchUntilBalanced(context)
   const id = `dtr.reconfigure@${contactReplica.host}:no-balancer`
   return [mend, needs => ({ ...buildSwitch(needs), id, section: DTR_SECTION })]
 }
@@ -41,7 +43,7 @@ export function planUcpTrustChange(currentContext: DtrContext): readonly StepFac
   const { certificates } = context.ucp
   if (!caRotation) {
     if (!isLoginManagerLeaving) return []
-    const buildStep = buildSwitchLoginManagerStep(context, context.installer.manager)
+    const buildStep = switchUntilBalanced(context)
     return [needs => ({ ...buildStep(needs), section: DTR_SECTION })]
   }
   if ('why' in caRotation || !certificates) return []
@@ -54,13 +56,35 @@ export function planUcpTrustChange(currentContext: DtrContext): readonly StepFac
       const requires = [...step.requires, buildUsesLoginManagerCheck(context, managerInUse)]
       return { ...step, section, requires }
     }
+  const renewed = ucp.managers.map(host => buildCertificateServedCheck(ucp, certificates, host))
   const firstSteps = [
-    ...(needsDirectAddress ? [buildSwitchLoginManagerStep(context, loginManager)] : []),
+    ...(needsDirectAddress
+      ? [markAsInterim(context, renewed, buildSwitchLoginManagerStep(context, loginManager))]
+      : []),
     ...renewFirst.map(host => renew(host, loginManager)),
   ]
   if (nextLoginManager === undefined) return firstSteps
-  const switchStep = buildSwitchLoginManagerStep(context, nextLoginManager, loginManager)
+  const switchStep = markAsInterim(
+    context,
+    renewed,
+    buildSwitchLoginManagerStep(context, nextLoginManager, loginManager),
+  )
   return [...firstSteps, switchStep, renew(loginManager, nextLoginManager)]
+}
+
+/** Points DTR at one manager for the time until it can use UCP's balanced name. */
+function switchUntilBalanced(context: DtrContext): StepFactory {
+  const isBalanced = {
+    ...loginAddressQuery(context.requested, context.contactReplica),
+    is: { elsewhere: false },
+  }
+  return markAsInterim(context, [isBalanced], buildSwitchLoginManagerStep(context, context.installer.manager))
+}
+
+/** Marks a switch of DTR's logins as needed only until these checks pass, because the plan's last `reconfigure` reverses it. */
+function markAsInterim({ facts }: DtrContext, until: readonly Check[], buildStep: StepFactory): StepFactory {
+  if (until.every(check => checkHolds(check, facts))) return buildStep
+  return needs => ({ ...buildStep(needs), onlyFor: until })
 }
 
 function buildUsesLoginManagerCheck(context: DtrContext, manager: HostName): Check {
