@@ -128,7 +128,7 @@ describe('reportOf', () => {
     const report = await after('three, the balancer is off')
     expect(report.health[2]).toMatchObject({
       state: 'degraded',
-      recipe: expect.stringContaining('a pull from https://dtr.example.com fails') as string,
+      recipe: expect.stringContaining('nothing listens at ucp.example.com:8443') as string,
     })
     expect(report.rows.filter(row => row.item.startsWith('client')).map(row => row.detail)).toEqual([
       'dtr.example.com: fails, the connection is refused',
