@@ -53,7 +53,7 @@ describe.each(['minimal', 'dtr-ha', 'msr-2.9-mke-3'])('backup, wipe, restore of 
     expect(made.events.filter(event => event.kind === 'step-failed')).toEqual([])
     expect(made.run.outcome).toBe('done')
     const kept = made.simulation.shared['store'] as { readonly [name: string]: string }
-    expect(kept[`${SET}/SHA256SUMS`]?.split('\n').length).toBe(7)
+    expect(kept[`${SET}/SHA256SUMS`]?.split('\n').length).toBe(8)
 
     const gone: SimulationSetup = { ...stage, simulation: wiped(topology, made.simulation) }
     const back = restoring(made.simulation)
