@@ -48,7 +48,10 @@ export function buildMoveLoginsStep(context: DtrContext, needs: readonly StepId[
     })),
   ]
   const hostsThatMayReturn = [
-    ...(context.changes.membership.failingManagers.length > 0 ? ucp.managers : []),
+    ...(context.changes.membership.failingManagers.length > 0 ||
+    willChangeCertificate(context.requested, facts)
+      ? ucp.managers
+      : []),
     ...findBalancersToStart(topology, facts),
   ]
   const address = chooseBalancedAddress(context)

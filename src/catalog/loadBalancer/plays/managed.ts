@@ -4,6 +4,7 @@ import type { FactRef, HostName, Op, Step } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { scriptOp } from '../../../steps/kinds/scripts.ts'
 import type { Context } from '../../product.ts'
+import { isBalancedNameDown } from '../../dtr/logins/route.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { installByFamilyOp } from '../../os/packages.ts'
 import { keepalivedQuery } from '../address/facts.ts'
@@ -118,7 +119,15 @@ function configureBalancerStep(context: Context, spec: ManagedSpec, host: HostNa
   const servers = allPools.flatMap(pool => pool.servers.map(server => `${pool.name}/${server.host}`))
   const { runtime } = balancerPrograms[spec.kind]
   const up = runtime ? [serversInStateCheck(runtime, host, allPools, 'up')] : []
-  const hosts = runtime ? listBackendHostsNotUp(runtime, context.facts, host, allPools) : []
+  // A balancer that DTR's logins need is started ahead of this step, and then finds its servers by itself.
+  const startsEarlier =
+    isBalancedNameDown(context.topology, context.facts) &&
+    findStoppedBalancers(context.topology, context.facts).includes(host)
+  const hosts = !runtime
+    ? []
+    : startsEarlier
+      ? [host]
+      : listBackendHostsNotUp(runtime, context.facts, host, allPools)
   const replaced = findUnchosenBalancerProgramOnHost(spec, context.facts, host)
   return {
     ...stepDefaults,
