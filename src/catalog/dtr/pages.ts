@@ -161,7 +161,7 @@ export const dtrFindingPages: readonly RulePage[] = [
     ],
   },
   {
-    code: 'RB0643',
+    code: 'RB1125',
     title: "DTR's logins depend on one manager",
     severity: 'warning',
     acceptable: true,
@@ -170,7 +170,7 @@ export const dtrFindingPages: readonly RulePage[] = [
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/reconfigure.md'],
   },
   {
-    code: 'RB0644',
+    code: 'RB1126',
     title: 'DTR checks logins at an address that the playbook does not name',
     severity: 'warning',
     acceptable: true,

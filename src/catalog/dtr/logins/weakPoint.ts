@@ -73,7 +73,7 @@ export function checkLoginWeakPoint(dtrTopology: DtrTopology, facts: Facts): rea
   if (staysBalanced) {
     const message = `the registry checks logins at ${current.at}, which the playbook does not name: without that address, pushes and private pulls fail`
     const help = address === undefined ? "name it as 'loadBalancer.ucp'" : `${cause.why}: ${cause.help}`
-    return [createDtrFinding('RB0644', path, message, help)]
+    return [createDtrFinding('RB1126', path, message, help)]
   }
   if (ucp.managers.length < 2) return []
   const manager = current?.manager === undefined ? 'one manager' : `${current.manager} alone`
@@ -81,7 +81,7 @@ export function checkLoginWeakPoint(dtrTopology: DtrTopology, facts: Facts): rea
     current === null && address !== undefined
       ? `the registry may check logins with one manager, without which pushes and private pulls fail: ${cause.why}`
       : `the registry checks logins with ${manager}, and pushes and private pulls fail while that manager is down: ${cause.why}`
-  return [createDtrFinding('RB0643', path, message, cause.help)]
+  return [createDtrFinding('RB1125', path, message, cause.help)]
 }
 
 /** Returns why `apply` cannot point DTR at UCP's balanced name; undefined if nothing is known to prevent it. */
@@ -100,7 +100,7 @@ function findCause(
   if (readLoginAddress(dtrTopology, facts) === null)
     return {
       why: 'it does not say which address it uses',
-      help: `run the DTR command \`reconfigure --ucp-url https://${address}\` by hand; see runbook explain RB0643`,
+      help: `run the DTR command \`reconfigure --ucp-url https://${address}\` by hand; see runbook explain RB1125`,
     }
   if (leadsToOtherUcp(dtrTopology, address, facts))
     return { why: `${address} leads to another UCP`, help: `let the name lead to the balancer${thenApply}` }

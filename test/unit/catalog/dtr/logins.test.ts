@@ -71,7 +71,7 @@ async function plan(simulation: Simulation, topology = cluster.topology, lost: r
     seen,
     announced: forecasts.filter(({ will }) => will !== 'hold').map(({ step }) => step),
     warnings: seen.findings
-      .filter(({ code }) => ['RB0643', 'RB0644'].includes(code))
+      .filter(({ code }) => ['RB1125', 'RB1126'].includes(code))
       .map(({ severity, code, message }) => `${severity} ${code} ${message}`),
   }
 }
@@ -178,7 +178,7 @@ describe('no login fails when the balancer', () => {
     const { loadBalancer: _, ...topology } = cluster.topology
     const { changed, laterWarnings } = await apply(copyCluster(), topology)
     expect(changed).toEqual([])
-    expect(laterWarnings.join()).toMatch(/^warning RB0644 .* at ucp.example.com:8443/)
+    expect(laterWarnings.join()).toMatch(/^warning RB1126 .* at ucp.example.com:8443/)
     expect(getLoginUrl((await apply(stopBalancer(copyCluster()), topology)).simulation)).toBe(M1)
   })
 })
@@ -186,8 +186,8 @@ describe('no login fails when the balancer', () => {
 describe('where DTR cannot use a balanced name, a warning names the weak point', () => {
   it('without a balancer for UCP', async () => {
     const { warnings, laterWarnings } = await apply(createBareSimulation(cluster.topology), withFrontend())
-    expect(warnings.join()).toMatch(/^warning RB0643 .* one manager.*no load balancer for UCP/)
-    expect(laterWarnings.join()).toMatch(/^warning RB0643 .* m1 alone/)
+    expect(warnings.join()).toMatch(/^warning RB1125 .* one manager.*no load balancer for UCP/)
+    expect(laterWarnings.join()).toMatch(/^warning RB1125 .* m1 alone/)
   })
 
   describe.each([
@@ -206,7 +206,7 @@ describe('where DTR cannot use a balanced name, a warning names the weak point',
       const bare = block(createBareSimulation(cluster.topology), obstacle, ['d1', 'd2', 'd3'])
       const { simulation, laterWarnings } = await apply(bare)
       expect(getLoginUrl(simulation)).toBe(M1)
-      expect(laterWarnings.join()).toMatch(/^warning RB0643 .* m1 alone/)
+      expect(laterWarnings.join()).toMatch(/^warning RB1125 .* m1 alone/)
     })
   })
 
