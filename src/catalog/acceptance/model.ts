@@ -15,6 +15,7 @@ import {
 import { listUpServers } from '../loadBalancer/model.ts'
 import { findRunningBalancer, getSimulatedBalancer } from '../loadBalancer/state.ts'
 import { exit } from '../os/model.ts'
+import { isStoreFull } from '../registry/state.ts'
 import { getStoredLicense, getSimulatedUcp } from '../ucp/simulatedState.ts'
 import { daemonError, daemonUnreachable } from '../docker/modelErrors.ts'
 
@@ -94,6 +95,8 @@ function simulatePush(
   if (getStoredLicense(findSwarmOfHost(simulation, member?.host ?? '')?.swarm) === undefined)
     return exit(1, output, 'Error: Status 402 trying to push repository: "DTR doesn\'t have a license"\n')
   if (dtr.readOnly === true) return exit(1, output, 'denied: the registry is read-only\n')
+  if (isStoreFull(simulation, getBlobStoreId(simulation, dtr, replicaId)))
+    return exit(1, output, 'received unexpected HTTP status: 500 Internal Server Error\n')
   const digest = `sha256:${createHash('sha256').update(image).digest('hex')}`
   dtr.tags[`${name}:${tag}`] = { digest, stores: [getBlobStoreId(simulation, dtr, replicaId)] }
   return exit(0, `${output}${tag}: digest: ${digest} size: 525\n`)
@@ -132,12 +135,14 @@ function simulatePullThroughBalancer(
   curlConfig: string,
 ): Exit {
   const dtr = getSimulatedDtr(simulation)
-  const replica = dtr?.members[findReplicaIdThatServesClients(simulation, dtr) ?? '']
+  const replicaId = (dtr && findReplicaIdThatServesClients(simulation, dtr)) ?? ''
+  const replica = dtr?.members[replicaId]
   if (!replica) return exit(7, '', `curl: (7) Failed to connect to ${registry}\n`)
   const pullArgs = [registry, String(replica.httpsPort), repository, ref]
   const pull = simulatePull(simulation, replica.host, pullArgs, curlConfig)
   if (actions === 'pull' || !pull.stdout.startsWith('digest')) return pull
-  return { ...pull, stdout: `${pull.stdout}push ${dtr.readOnly === true ? 405 : 201}\n` }
+  const isFull = isStoreFull(simulation, getBlobStoreId(simulation, dtr, replicaId))
+  return { ...pull, stdout: `${pull.stdout}push ${dtr.readOnly === true ? 405 : isFull ? 500 : 201}\n` }
 }
 
 /** Simulates a tag lookup, which succeeds even on a replica that lacks the image's blobs. */
