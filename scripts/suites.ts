@@ -60,11 +60,7 @@ export const suites: readonly Suite[] = [
   { id: 'sim/pairs', command: `${bundled} test/simulation/sweep/pairs.ts` },
   { id: 'sim/matrix', command: `${bundled} test/simulation/matrix/matrix.ts` },
   { id: 'sim/lives', command: lives },
-  { id: 'sim/lives-ci', command: `${lives} --known --lives 2 --events 5 --no-shrink` },
-  {
-    id: 'sim/lives-new',
-    command: `${lives} --lives 1000 --events 15 --no-shrink --seed $(git rev-list --count HEAD)000 --cpu-seconds 8`,
-  },
+  { id: 'sim/lives-ci', command: `${lives} --ci` },
   { id: 'sim/lives-guards', command: 'tsx test/simulation/lives/guards.ts' },
   {
     id: 'sim/faults',

@@ -1,6 +1,7 @@
 import { getOrCompute } from '../../../src/plan/cached.ts'
-import type { Exit, Fact, Facts } from '../../../src/plan/fact.ts'
+import type { Facts } from '../../../src/plan/fact.ts'
 import type { FactRef, Json } from '../../../src/plan/step.ts'
+import type { tryParseQueryOutput } from '../../../src/run/observe.ts'
 
 /** Caches for pure functions of the program. Each takes a function and returns one with the same results. */
 
@@ -170,7 +171,7 @@ export function byQuery(factKey: (query: FactRef) => string): typeof factKey {
   }
 }
 
-type Parse = (fact: Fact, exit: Exit, args: Json | undefined, world: unknown) => Json | undefined
+type Parse = typeof tryParseQueryOutput
 
 /** Caches the parsing of answers. Equal answers are then one object, which is quick to compare. */
 export function byOutput(parse: Parse): Parse {
@@ -178,7 +179,17 @@ export function byOutput(parse: Parse): Parse {
   return (fact, exit, args, world) => {
     // The answer of a volatile fact may depend on the time.
     if (fact.volatile || exit.stderr !== '') return parse(fact, exit, args, world)
+    const answers = answersByOutput(exit.stdout)
     const key = `${fact.name} ${exit.code} ${findId(args, 'value')}`
-    return getOrCompute(answersByOutput(exit.stdout), key, () => parse(fact, exit, args, world))
+    if (answers.has(key)) return answers.get(key)
+    // An answer in which the parser masks secrets depends on the secrets that this command knows, so it is not cached.
+    let maskings = 0
+    const text = (plain: string): string => {
+      maskings++
+      return world.redact.text(plain)
+    }
+    const answer = parse(fact, exit, args, { redact: { ...world.redact, text } })
+    if (maskings === 0) answers.set(key, answer)
+    return answer
   }
 }

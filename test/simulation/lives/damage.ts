@@ -4,7 +4,11 @@ import {
   readEngineState,
   simulateEngineStop,
 } from '../../../src/catalog/docker/simulatedState.ts'
-import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
+import {
+  simulateReplicaCrash,
+  getBlobStoreId,
+  getSimulatedDtr,
+} from '../../../src/catalog/dtr/simulatedState.ts'
 import {
   recordWhenHostStoppedResponding,
   simulateContainerRestart,
@@ -15,6 +19,7 @@ import { createBareHost, getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { FILLER, simulateRegistryLoadingFiles } from '../../../src/catalog/registry/state.ts'
 import { getSimulatedStore, setSimulatedStore } from '../../../src/catalog/storage/state.ts'
 import { getSimulatedUcp } from '../../../src/catalog/ucp/simulatedState.ts'
+import { listDataInNewestBackup, REPOSITORY } from './data.ts'
 import type { Site } from './site.ts'
 
 /** Something that happens to a host or to the storage. Does nothing where there is nothing to damage. */
@@ -131,7 +136,12 @@ export const siteDamage: { readonly [event: string]: (site: Site) => void } = {
     for (const host of Object.keys(site.simulation.hosts)) replaceDisk(site, host)
     Reflect.deleteProperty(site.simulation.shared, 'dtr')
   },
-  'lose-storage': site => changeStore(site, store => (store.files = {})),
+  'lose-storage'(site) {
+    changeStore(site, store => (store.files = {}))
+    // The simulation keeps the layers of DTR's images with their tags.
+    for (const tag of Object.values(getSimulatedDtr(site.simulation)?.tags ?? {})) tag.stores = []
+    site.hasLostData = true
+  },
   'storage-down': site => changeStore(site, store => (store.down = true)),
   'storage-full': site => changeStore(site, store => (store.files[FILLER] = '')),
   'repair-storage': repairStorage,
@@ -157,8 +167,26 @@ export function endOutages(site: Site): void {
   repairStorage(site)
 }
 
-export function renewCertificates(site: Site): void {
-  setCertificatesEnd(site, new Date(site.simulation.clockMs).getUTCFullYear() + 2)
+/** Brings back the layers that DTR's storage had at the newest backup, and deletes the later tags. Returns false if none is missing. */
+export function restoreSnapshot(site: Site): boolean {
+  const dtr = getSimulatedDtr(site.simulation)
+  const broken = Object.entries(dtr?.tags ?? {}).filter(([, { stores }]) => stores.length === 0)
+  if (!dtr || broken.length === 0 || listOutages(site).includes('storage')) return false
+  const backedUp = listDataInNewestBackup(site).map(name => `${REPOSITORY}:${name}`)
+  for (const [name, tag] of broken)
+    if (backedUp.includes(name)) tag.stores = [getBlobStoreId(site.simulation, dtr, '')]
+    else Reflect.deleteProperty(dtr.tags, name)
+  return true
+}
+
+/** Returns false if no certificate ends within a year. */
+export function renewCertificates(site: Site): boolean {
+  const year = new Date(site.simulation.clockMs).getUTCFullYear()
+  const endsSoon = [getSimulatedDtr(site.simulation), getSimulatedUcp(site.simulation)].some(
+    product => product && new Date(product.certificateEnds ?? '2031').getUTCFullYear() <= year + 1,
+  )
+  if (endsSoon) setCertificatesEnd(site, year + 2)
+  return endsSoon
 }
 
 function setCertificatesEnd({ simulation }: Site, year: number): void {

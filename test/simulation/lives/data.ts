@@ -13,10 +13,11 @@ import { normalizeHostName } from '../../../src/catalog/dtr/settings.ts'
 import { getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { simulateDtrCanary } from '../../../src/catalog/faults/canaryModel.ts'
 import { simulateRegistryCanary } from '../../../src/catalog/faults/openCanaryModel.ts'
+import { getSimulatedUcp } from '../../../src/catalog/ucp/simulatedState.ts'
 import { isStoreOut } from './damage.ts'
 import { backupsFolder, listManagers, savePlaybook, type Site } from './site.ts'
 
-const REPOSITORY = 'team/app'
+export const REPOSITORY = 'team/app'
 
 /** Once neither the playbook nor its balancers have a shared address, clients no longer go to a former balancer that has one. */
 function withoutForgottenBalancers({ simulation, playbook }: Site): Site['simulation'] {
@@ -44,7 +45,7 @@ function requestAsClient(site: Site, verb: 'push' | 'find', tag: string): boolea
   return ('finish' in answer ? answer.finish(simulation) : answer).code === 0
 }
 
-function findWorkingSwarm({ simulation, playbook }: Site) {
+export function findWorkingSwarm({ simulation, playbook }: Site) {
   return listManagers(playbook)
     .flatMap(host => findSwarmOfHost(simulation, host)?.swarm ?? [])
     .find(swarm => hasQuorum(simulation, swarm))
@@ -93,9 +94,40 @@ export function noteBackups(site: Site): void {
   for (const set of listSets()) site.backedUp[set] ??= [...site.acknowledged]
 }
 
+const readSet = (name: string): BackupSet =>
+  JSON.parse(readFileSync(join(backupsFolder, name, 'set.json'), 'utf8')) as BackupSet
+
+/** Lists the complete backup sets, oldest first. */
+export function listCompleteSets(): readonly BackupSet[] {
+  return listSets()
+    .filter(set => existsSync(join(backupsFolder, set, 'SHA256SUMS')))
+    .map(readSet)
+}
+
 export function listDataInNewestBackup(site: Site): readonly string[] {
-  const newest = listSets().findLast(set => existsSync(join(backupsFolder, set, 'SHA256SUMS')))
-  return site.backedUp[newest ?? ''] ?? []
+  return site.backedUp[listCompleteSets().at(-1)?.set ?? ''] ?? []
+}
+
+/** True if the newest complete backup is younger than `backup.maxAgeHours`. */
+export function isBackupFresh({ simulation, playbook }: Site, { ofRunningVersions = false } = {}): boolean {
+  const newest = listCompleteSets().at(-1)
+  if (!newest) return false
+  const madeMs = Date.parse(newest.set.replace(/^(....)(..)(..T..)(..)(..Z).*/, '$1-$2-$3:$4:$5'))
+  const running = {
+    ...newest.versions,
+    ucp: getSimulatedUcp(simulation)?.version ?? '',
+    dtr: getSimulatedDtr(simulation)?.version ?? '',
+  }
+  if (ofRunningVersions && !isDeepStrictEqual(running, newest.versions)) return false
+  // The age counts from the end of a backup, and the name tells its start.
+  return (
+    simulation.clockMs - madeMs <
+    ((playbook.backup?.maxAgeHours ?? 24) + (ofRunningVersions ? 0 : 1)) * 3_600_000
+  )
+}
+
+export function listStoreUrls({ simulation }: Site): readonly string[] {
+  return Object.keys(simulation.shared['storage'] ?? {})
 }
 
 /** Lists the files of complete backup sets that no longer have their checksums. */
@@ -114,29 +146,9 @@ export function listDamagedBackupFiles(): readonly string[] {
   })
 }
 
-/** After the loss of all copies, only the data in the newest complete backup can come back. */
-export function forgetDataSinceBackup(site: Site): void {
-  site.acknowledged = [...listDataInNewestBackup(site)]
-  site.hasLostData = true
-}
-
-/** Forgets the images that only lost replicas knew: all that are left had stopped before, and no backup has them. */
-export function forgetImagesOnNoReplica(site: Site): void {
-  const holders = listDataHosts(site).dtr
-  const stoppedMs = Object.values(getSimulatedDtr(site.simulation)?.members ?? {})
-    .filter(({ host }) => holders.includes(host))
-    .map(({ downFromMs = Infinity }) => downFromMs)
-  const lastWriteMs = Math.max(...stoppedMs)
-  if (!Number.isFinite(lastWriteMs)) return
-  const backedUp = listDataInNewestBackup(site)
-  site.acknowledged = site.acknowledged.filter(
-    name => Number(name.slice(1)) <= lastWriteMs || backedUp.includes(name),
-  )
-}
-
 /** Edits the playbook so that it has the versions, manager, replica and storage of a backup set. Returns false if it has them. */
 export function fitPlaybookToBackup(site: Site, name: string): boolean {
-  const set = JSON.parse(readFileSync(join(backupsFolder, name, 'set.json'), 'utf8')) as BackupSet
+  const set = readSet(name)
   const including = (hosts: readonly string[], host: string) =>
     hosts.includes(host) ? hosts : hosts.with(-1, host)
   const { ucp, swarm, dtr } = site.playbook
@@ -155,13 +167,6 @@ export function fitPlaybookToBackup(site: Site, name: string): boolean {
   if (isDeepStrictEqual(fitting, site.playbook)) return false
   savePlaybook(site, fitting)
   return true
-}
-
-/** True if the playbook names another storage, and no member is left that knows the open registry's old one. */
-export function isStorageForgotten({ simulation, playbook, acceptedPlaybook }: Site): boolean {
-  const isMoved = playbook.registry !== undefined && playbook.storage?.url !== acceptedPlaybook.storage?.url
-  const members = [playbook, acceptedPlaybook].flatMap(({ registry }) => registry?.hosts ?? [])
-  return isMoved && members.every(host => simulation.hosts[host]?.state['registry'] === undefined)
 }
 
 /** True if a swarm works, and the host is not one of its nodes. */

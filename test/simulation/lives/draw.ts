@@ -1,6 +1,6 @@
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { listOutages } from './damage.ts'
-import { listUsedHosts, type Site } from './site.ts'
+import { listRuns, listUsedHosts, type Site } from './site.ts'
 import { mishapKinds } from './terminal.ts'
 
 /** Draws the next event of a life. @param random returns numbers from 0 to below 1 */
@@ -10,7 +10,7 @@ export function drawEvent(site: Site, random: () => number): string {
   const pickSmall = (most: number): number => Math.floor(random() ** 3 * most)
   const host = pick(listUsedHosts(playbook))
   const outages = listOutages(site)
-  const key = pick(Object.keys(kind.edits))
+  const [key, values] = pick(Object.entries(kind.edits))
   const units = Object.keys(getOsState(simulation, host).services).filter(
     unit => !/^(ssh|unattended)/.test(unit),
   )
@@ -28,8 +28,11 @@ export function drawEvent(site: Site, random: () => number): string {
     [6, true, 'apply --prune'],
     [2, playbook.backup, 'backup create'],
     [1, playbook.registry, 'collect'],
+    [4, listRuns().length, 'rollback'],
+    [0.5, playbook.backup, 'reset'],
     [0.3, kind.drills.length, `drill ${pick(kind.drills)}`],
-    [18, true, `set ${key} ${JSON.stringify(pick(kind.edits[key] ?? []))}`],
+    [18, true, `set ${key} ${JSON.stringify(pick(values))}`],
+    [2, kind.ownSteps, `own-steps ${pick([1, 2, 3])}`],
     [2, kind.rotated.length, `rotate ${pick(kind.rotated)}`],
     [12, true, `next-run ${pick(mishapKinds)} ${pickSmall(25)} ${pickSmall(12)}`],
     [2, true, `days-pass ${pick([1, 40, 400])}`],
@@ -45,9 +48,9 @@ export function drawEvent(site: Site, random: () => number): string {
     [2, true, 'power-cut'],
     [2, hasEngines, 'stop-engines'],
     [0.5, true, 'lose-all-hosts'],
-    [0.5, playbook.registry, 'lose-storage'],
+    [0.5, playbook.storage, 'lose-storage'],
     [1, playbook.storage, 'storage-down'],
-    [1, playbook.registry, 'storage-full'],
+    [1, playbook.storage, 'storage-full'],
     [0.5, playbook.ucp, 'expire-certificates'],
   ]
   const possible = choices.filter(([, condition]) => condition)

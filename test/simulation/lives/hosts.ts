@@ -12,6 +12,8 @@ import type { Job, Witness } from './witness.ts'
 export interface CallHooks {
   /** Called for each command that a host starts. */
   readonly onJob: (name: string) => Job | undefined
+  /** Called when a command that began at this time has succeeded. */
+  readonly onSuccess: (startMs: number) => void
   /** Called before each command or file write. Returns how the effect is to go wrong, if at all. */
   readonly beforeEffect: () => 'fails' | 'hangs' | undefined
   /** Called after each call has been sent. Returns true if the answer is to be lost. */
@@ -45,7 +47,9 @@ export class Hosts {
   private readonly site: Site
   private readonly witness: Witness
   private readonly twin: Connect
-  private starting: { line: CommandLine; job: Job | undefined; mishap: string | undefined } | undefined
+  private starting:
+    | { line: CommandLine; hooks: CallHooks; job: Job | undefined; mishap: string | undefined }
+    | undefined
 
   constructor(site: Site, witness: Witness) {
     this.site = site
@@ -62,12 +66,14 @@ export class Hosts {
 
   private readonly watchCommand: CommandModel = (line, host, _, within) => {
     if (this.starting?.line !== line) return undefined
-    const { job, mishap } = this.starting
+    const { job, mishap, hooks } = this.starting
+    const startMs = time.now()
     this.starting = undefined
     if (mishap !== undefined) return mishap === 'fails' ? FAILURE : HANGING
-    const watch = <T>(effect: () => T): T => (job ? this.witness.watchMajorities(job, effect) : effect())
+    const watch = <T>(effect: () => T): T => (job ? this.witness.watchEffect(job, effect) : effect())
     const end = (exit: Exit): Exit => {
       if (job) this.witness.endJob(job, exit.code)
+      if (exit.code === 0) hooks.onSuccess(startMs)
       return exit
     }
     const answer = watch(() => within?.(line))
@@ -102,7 +108,10 @@ export class Hosts {
       const session: Session = {
         ...twin,
         probe: (lines, options) => {
-          this.witness.checkCommandLine(lines.flatMap(({ argv }) => argv.slice(3)))
+          this.witness.keepTexts(
+            'a command line',
+            lines.flatMap(({ argv }) => argv),
+          )
           return send(twin.probe(lines, options))
         },
         exec: (line, options) => {
@@ -111,8 +120,8 @@ export class Hosts {
             !options.attachOnly &&
             this.site.simulation.hosts[name]?.jobs[options.job] === undefined
           ) {
-            this.witness.checkCommandLine(line.argv)
-            this.starting = { line, job: hooks.onJob(options.job), mishap: hooks.beforeEffect() }
+            this.witness.keepTexts('a command line', line.argv)
+            this.starting = { line, hooks, job: hooks.onJob(options.job), mishap: hooks.beforeEffect() }
           }
           return send(twin.exec(line, options))
         },

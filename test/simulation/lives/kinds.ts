@@ -1,5 +1,7 @@
+import type { CheckedKey } from './declared.ts'
+
 /** Values that a key of the playbook is set to in lives. `null` removes the key. */
-export type Edits = { readonly [key: string]: readonly unknown[] }
+type Edits = { readonly [key in CheckedKey]?: readonly unknown[] }
 
 /** A kind of cluster: its playbook, and what can happen to it. */
 export interface Kind {
@@ -10,7 +12,9 @@ export interface Kind {
   readonly additions: { readonly [key: string]: unknown }
   readonly edits: Edits
   /** Environment variables whose values are rotated. */
-  readonly rotated: readonly string[]
+  readonly rotated: readonly CheckedKey[]
+  /** Steps that the event `own-steps` adds to a cluster's playbook. */
+  readonly ownSteps?: readonly object[]
   readonly drills: readonly string[]
 }
 
@@ -22,6 +26,20 @@ const certificatesOf = (product: string): object => ({
   cert: `files/${product}-cert.pem`,
   key: `file:files/${product}-key.pem`,
 })
+
+/** Steps on the members of a cluster. A new release restarts the service that the cluster lives on. */
+const listOwnSteps = (hosts: readonly string[], service: string): readonly object[] =>
+  [
+    { name: 'Swapping', sysctl: { name: 'vm.swappiness', value: '${{ vars.swappiness }}' } },
+    { name: 'Account', forEach: '${{ vars.users }}', user: { name: '${{ item }}' } },
+    {
+      name: 'Password',
+      file: { path: '/etc/app/password', content: '${{ secret("env:APP_PASSWORD") }}', mode: '0600' },
+    },
+    { name: 'Release', file: { path: '/etc/app/release', content: '${{ vars.release }}\n' } },
+    { name: 'Load', command: { argv: ['cp', '/etc/app/release', '/etc/app/loaded'] }, onChange: ['Release'] },
+    { name: 'Restart', service: { name: service, state: 'restarted' }, onChange: ['Release'] },
+  ].map(step => ({ ...step, hosts: [...hosts] }))
 
 const backup = { to: { directory: 'backups' }, keep: 2 }
 const backupEdits: Edits = { 'backup.maxAgeHours': [12, 720], 'backup.keep': [1, 3] }
@@ -62,7 +80,8 @@ export const kinds: readonly Kind[] = [
       'loadBalancer.address': ['198.51.100.7', null],
       'loadBalancer.ucp.port': [8443, 9443],
     },
-    rotated: [],
+    rotated: ['UCP_ADMIN_PASSWORD'],
+    ownSteps: listOwnSteps(['manager', 'dtr'], 'docker'),
     drills: ['dtr-replica-loss', 'dtr-node-loss', 'dtr-majority-loss', 'ucp-manager-loss', 'lb-loss'],
   },
   {
@@ -86,6 +105,7 @@ export const kinds: readonly Kind[] = [
       'loadBalancer.registry.port': [443, 8443],
     },
     rotated: ['REGISTRY_SECRET', 'ALICE_PASSWORD'],
+    ownSteps: listOwnSteps(['registry'], 'docker-registry'),
     drills: ['registry-member-loss', 'registry-lb-loss'],
   },
   {
@@ -113,6 +133,7 @@ export const kinds: readonly Kind[] = [
       })),
     },
     rotated: [],
+    ownSteps: listOwnSteps(['manager'], 'docker'),
     drills: [],
   },
   {

@@ -1,88 +1,96 @@
-import { cpSync, existsSync, readdirSync, rmSync } from 'node:fs'
+import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { exits } from '../../../src/workflow/terminal/exit.ts'
-import { endOutages, hostDamage, siteDamage } from './damage.ts'
-import {
-  forgetDataSinceBackup,
-  forgetImagesOnNoReplica,
-  isStorageForgotten,
-  listDataHosts,
-  uploadData,
-} from './data.ts'
+import { setAdminPassword } from './byHand.ts'
+import { forgetUploadsLostTo } from './copies.ts'
+import { endOutages, hostDamage, listOutages, siteDamage } from './damage.ts'
+import { isBackupFresh, listDamagedBackupFiles, listMissingData, uploadData } from './data.ts'
+import { listDifferences, listLeftovers } from './declared.ts'
 import type { Kind } from './kinds.ts'
-import { followAdvice, typeCommand } from './operator.ts'
-import { forgetUploadsLostTo } from './secondSwarm.ts'
+import { DeadEnd, followAdvice, typeCommand } from './operator.ts'
+import { atEnd, whenWell } from './rules.ts'
 import {
   backupsFolder,
   createSite,
   fileOf,
   folder,
+  listRuns,
+  listStorageHosts,
   root,
   runsFolder,
   savePlaybook,
   type Site,
   withKey,
 } from './site.ts'
-import { type Mishap, type Screen, Terminal } from './terminal.ts'
+import { describeEnding, listUnmetExpectations } from './story.ts'
+import { type Mishap, Terminal } from './terminal.ts'
 import { time } from './virtualTime.ts'
-import { Violation } from './witness.ts'
 
 export interface Life {
   readonly kind: Kind
   readonly events: readonly string[]
-  /** All commands that were typed, and the index of the first one after each event. */
-  readonly screens: readonly Screen[]
-  readonly firstScreens: readonly number[]
-  /** Answers that a person had to give. */
-  readonly answered: readonly string[]
-  readonly mishaps: number
-  /** Number of events after which the cluster was last seen well. */
-  readonly wellAfter: number
-  readonly violation?: Violation
+  readonly story: Terminal['story']
+  /** Numbers of events after which the cluster was well. */
+  readonly wellAfter: readonly number[]
+  /** Each fault as 'RULE: WORDS', with the number of events after which it first showed. */
+  readonly faults: ReadonlyMap<string, number>
 }
 
 /** Time between two events. */
 const PAUSE_MS = 30_000
 
-/** Plays a life on an installed cluster. At its end all outages are repaired, and the operator follows the advice. */
+/**
+ * Plays a life on an installed cluster. Only a dead end or a crash ends it early.
+ * @param expectations what its story must show (story.ts)
+ */
 export async function playLife(
   kind: Kind,
   nextEvent: (site: Site, index: number) => string | undefined,
+  expectations: readonly string[] = [],
 ): Promise<Life> {
   const terminal = await install(kind)
-  const { site, screens, witness } = terminal
-  const life = {
-    kind,
-    events: [] as string[],
-    firstScreens: [] as number[],
-    answered: [] as string[],
-    screens,
-    wellAfter: 0,
-  }
+  const { site, story, witness } = terminal
+  const [events, wellAfter] = [[] as string[], [] as number[]]
+  let error: Error | undefined
   try {
-    for (let event; (event = nextEvent(site, life.events.length)) !== undefined;) {
-      life.events.push(event)
-      life.firstScreens.push(screens.length)
-      const { timesWell } = witness
-      await playEvent(terminal, event, life.answered)
-      if (witness.timesWell > timesWell) life.wellAfter = life.events.length
+    for (let event; (event = nextEvent(site, events.length)) !== undefined;) {
+      witness.eventCount = events.push(event)
+      await playEvent(terminal, event)
+      if (event === 'follow-advice' && !witness.isDamaged) wellAfter.push(events.length)
     }
-    life.firstScreens.push(screens.length)
-    endOutages(site)
-    witness.disturbances++
-    terminal.mishap = undefined
-    await terminal.wait(PAUSE_MS)
-    await attend(terminal, life.answered)
-    return { ...life, mishaps: terminal.struck }
-  } catch (error) {
-    const violation =
-      error instanceof Violation ? error : new Violation('no crash', (error as Error).stack ?? '')
-    return { ...life, mishaps: terminal.struck, violation }
+    await finishLife(terminal)
+  } catch (thrown) {
+    error = thrown as Error
+    if (!(error instanceof DeadEnd)) story.push({ line: error.stack ?? '' })
   }
+  witness.keepRecords()
+  witness.judge(atEnd, {
+    crash: error instanceof DeadEnd ? undefined : error?.message,
+    deadEnd: error instanceof DeadEnd ? error.message : undefined,
+    placesWithSecrets: witness.listPlacesWithSecrets(),
+    unmetExpectations: listUnmetExpectations(
+      story.map(({ line }) => line),
+      expectations,
+    ),
+  })
+  return { kind, events, story, wellAfter, faults: witness.faults }
 }
 
-export function replayLife(kind: Kind, events: readonly string[]): Promise<Life> {
-  return playLife(kind, (_, index) => events[index])
+/** Repairs all outages, follows the advice, and removes what has left the playbook. */
+async function finishLife(terminal: Terminal): Promise<void> {
+  const { site, story, witness } = terminal
+  story.push({ line: 'event the end' })
+  witness.noteDamage(
+    listOutages(site).flatMap(name => (name === 'storage' ? listStorageHosts(site.playbook) : name)),
+  )
+  endOutages(site)
+  terminal.mishap = undefined
+  await terminal.wait(PAUSE_MS)
+  await attend(terminal)
+  if (listLeftovers(site).length === 0) return
+  if (!isBackupFresh(site, { ofRunningVersions: true })) await playEvent(terminal, 'backup create')
+  await playEvent(terminal, 'apply --prune')
+  await attend(terminal)
 }
 
 const installed = new Map<Kind, Site>()
@@ -111,76 +119,77 @@ async function install(kind: Kind): Promise<Terminal> {
   return install(kind)
 }
 
-async function playEvent(terminal: Terminal, event: string, answered: string[]): Promise<void> {
-  const { site, witness } = terminal
+async function playEvent(terminal: Terminal, event: string): Promise<void> {
+  const { site, witness, story } = terminal
   const [name = '', first = '', ...rest] = event.split(' ')
-  if (name === 'follow-advice') await attend(terminal, answered)
-  else if (['apply', 'backup', 'collect'].includes(name))
+  story.push({ line: `event ${event}` })
+  if (name === 'follow-advice') await attend(terminal)
+  else if (['apply', 'backup', 'collect', 'reset'].includes(name))
     await typeCommand(terminal, `runbook ${event} ${fileOf(site)}`)
+  else if (name === 'rollback') await terminal.type('runbook rollback')
   else if (name === 'drill') await runDrill(terminal, first)
   else if (name === 'set') savePlaybook(site, withKey(site.playbook, first, JSON.parse(rest.join(' '))))
-  else if (name === 'rotate') {
-    witness.disturbances++
+  else if (name === 'own-steps') {
+    const vars = { release: Number(first), swappiness: 10 * Number(first), users: [`user${first}`] }
+    savePlaybook(site, { ...site.playbook, vars, steps: site.kind.ownSteps ?? [] })
+  } else if (name === 'rotate') {
+    witness.noteDamage([first])
     site.secrets.push((site.env[first] = `Pa55-rotated-${site.secrets.length}-x`))
+    if (first === 'UCP_ADMIN_PASSWORD') setAdminPassword(site)
   } else if (name === 'next-run')
     terminal.mishap = { kind: first as Mishap['kind'], effects: Number(rest[0]), calls: Number(rest[1]) }
   else if (name === 'days-pass') await terminal.wait(Number(first) * 86_400_000)
   else {
     const damage = hostDamage[name] ?? siteDamage[name]
     if (damage === undefined) throw new Error(`there is no event '${event}'`)
-    const before = listDataHosts(site)
     forgetUploadsLostTo(site, () => damage(site, first, rest.join(' ')))
-    witness.disturbances++
-    const after = listDataHosts(site)
-    const isGroupGone = (['swarm', 'dtr'] as const).some(
-      group => before[group].length > 0 && after[group].length === 0,
-    )
-    if (isGroupGone || name === 'lose-storage') forgetDataSinceBackup(site)
-    else if (after.dtr.length < before.dtr.length) forgetImagesOnNoReplica(site)
+    const hosts = name.includes('storage')
+      ? listStorageHosts(site.playbook)
+      : Object.keys(site.simulation.hosts)
+    witness.noteDamage(name in hostDamage ? [first] : hosts)
   }
-  if (isStorageForgotten(site)) forgetDataSinceBackup(site)
   await terminal.wait(PAUSE_MS)
   if (!site.hasLostData) uploadData(site)
-  if (witness.violation) throw witness.violation
 }
 
 /** Runs a shipped drill live. Its file is copied only now, because `status` reads every drill beside the playbook. */
 async function runDrill(terminal: Terminal, name: string): Promise<void> {
   const drills = join(root, 'playbooks/drills')
   cpSync(join(drills, `${name}.yml`), join(folder, `drills/${name}.yml`))
-  terminal.witness.disturbances++
   await terminal.type(
     `runbook drill run drills/${name}.yml --mode live --answers '${drills}/answers/rehearsal.yml'`,
   )
+  terminal.witness.noteDamage(Object.keys(terminal.site.simulation.hosts))
 }
 
-/** Follows the advice. If the cluster is then well, checks the hosts, the data and a second apply. */
-async function attend(terminal: Terminal, answered: string[]): Promise<void> {
+/** Follows the advice. If `status` then reports no work, judges the hosts, the data and a second apply. */
+async function attend(terminal: Terminal): Promise<void> {
   const { site, witness } = terminal
-  if ((await followAdvice(terminal, answered)) === 'waiting') return
-  site.hasLostData = false
-  witness.checkAsDeclared()
+  if ((await followAdvice(terminal)) === 'waiting') return
+  const cluster = {
+    kind: site.kind.name,
+    differences: [...listDifferences(site), ...listDifferences(site, ['backup.maxAgeHours'])],
+    canUpload: uploadData(site),
+    missingUploads: listMissingData(site),
+    damagedBackupFiles: listDamagedBackupFiles(),
+  }
   const { mishap } = terminal
   terminal.mishap = undefined
-  const { code, effects } = await typeCommand(terminal, `runbook apply ${fileOf(site)}`)
+  // The rule for the second apply is the stricter one, so the rule for exit codes need not repeat it.
+  witness.isDamaged = true
+  const screen = await typeCommand(terminal, `runbook apply ${fileOf(site)}`)
   terminal.mishap = mishap
-  if (site.acceptedPlaybook !== site.playbook && code === exits.refused)
-    savePlaybook(site, site.acceptedPlaybook)
-  else if (code !== exits.ok || effects > 0)
-    witness.report(
-      'second apply',
-      `status has nothing to say, but apply ${effects > 0 ? 'changes hosts' : `ends with ${code}`}`,
-    )
-  witness.checkStoredSecrets()
-  if (witness.violation) throw witness.violation
-  witness.timesWell++
-  forgetOldRuns(site)
+  witness.judge(whenWell, { ...cluster, secondApply: { ...screen, ending: describeEnding(screen) } })
+  witness.isDamaged = listOutages(site).length > 0 || screen.code !== exits.ok
+  site.hasLostData = false
+  site.wellPlaybook = site.playbook
+  witness.keepRecords()
+  if (screen.code === exits.ok) forgetOldRuns(site)
 }
 
 /** Deletes the records of runs once the cluster is well, so that long lives stay cheap. */
 function forgetOldRuns({ simulation }: Site): void {
-  for (const run of existsSync(runsFolder) ? readdirSync(runsFolder) : [])
-    rmSync(join(runsFolder, run), { recursive: true })
+  for (const run of listRuns()) rmSync(join(runsFolder, run), { recursive: true })
   for (const host of Object.values(simulation.hosts)) {
     host.jobs = {}
     if (host.custody) host.custody.kept = {}

@@ -4,15 +4,18 @@ import type { SimulatedHost } from '../../../src/twin/simulation.ts'
 import type { StatusReport } from '../../../src/views/status.ts'
 import type { RunOrigin } from '../../../src/workflow/runs/runFolder.ts'
 import { exits } from '../../../src/workflow/terminal/exit.ts'
-import { answerByHand, loadReleaseByHand } from './byHand.ts'
+import { answerByHand } from './byHand.ts'
 import { listOutages } from './damage.ts'
-import { discardLateWrites, giveUpUploadsOnNoManager } from './secondSwarm.ts'
+import { answerPermittedRefusal } from './refusals.ts'
+import { atRefusal, MOST_CHANGES } from './rules.ts'
 import { fileOf, runsFolder, savePlaybook } from './site.ts'
-import { KILLED, type Screen, type Terminal } from './terminal.ts'
-import { Violation } from './witness.ts'
+import { describeEnding, findVerb } from './story.ts'
+import type { Screen, Terminal } from './terminal.ts'
 
-/** Most commands that may change hosts until all is as declared. A mishap or a person's answer starts the count anew. */
-const MOST_CHANGES = 5
+/** Ends a life in which the operator cannot go on. */
+export class DeadEnd extends Error {}
+
+const TAKES_BACK_ALL = 'takes back all edits'
 /** Most rounds of `status` and its advice, whatever starts the count anew. */
 const MOST_ROUNDS = 20
 /** Time that an operator gives a cluster to settle, or a lock to expire, when there is nothing to type. */
@@ -21,16 +24,21 @@ const PATIENCE_MS = 120_000
 /** 'waiting': a host or the storage is down, and the program has no more advice until somebody repairs that. */
 export type Ending = 'well' | 'waiting'
 
-/** Types what the program advises, until all is as declared. @throws Violation */
-export async function followAdvice(terminal: Terminal, answered: string[]): Promise<Ending> {
+/** Types what the program advises, until all is as declared. @throws DeadEnd */
+export async function followAdvice(terminal: Terminal): Promise<Ending> {
   const { site } = terminal
   /** Advice that was typed without effect since the last change. */
   const tried = new Set<string>()
   let [changes, hasWaited, firstScreen] = [0, false, terminal.screens.length]
+  let refused: string | undefined
   for (let round = 0; round < MOST_ROUNDS; round++) {
     const status = await terminal.type(`runbook status ${fileOf(site)} --json`)
     const report = status.out === '' ? undefined : (JSON.parse(status.out) as StatusReport)
-    if (report && isWell(report)) return 'well'
+    if (report && isWell(report)) {
+      // Only now is it certain that the edits were the obstacle.
+      if (refused !== undefined) terminal.witness.judge(atRefusal, { ending: refused })
+      return 'well'
+    }
     const advice = (report?.next ?? []).find(
       line => !/^runbook (plan|explain) /.test(line) && !tried.has(line),
     )
@@ -40,7 +48,7 @@ export async function followAdvice(terminal: Terminal, answered: string[]): Prom
       report?.drift.length === 0 && advice?.startsWith('runbook backup create ') === true
     const mostChanges = MOST_CHANGES + Number(isOnlyBackupDue)
     if (advice !== undefined && changes < mostChanges) {
-      const used = await typeAndFollow(terminal, advice, mostChanges - changes)
+      const used = await typeAndFollow(terminal, advice, mostChanges - changes, 'status')
       changes = terminal.struck > struck ? 0 : changes + used
       if (used > 0 || terminal.struck > struck) {
         tried.clear()
@@ -48,9 +56,11 @@ export async function followAdvice(terminal: Terminal, answered: string[]): Prom
       } else tried.add(advice)
       continue
     }
-    const answer = await answerAsPerson(terminal, terminal.screens.slice(firstScreen))
+    const screens = terminal.screens.slice(firstScreen)
+    const answer = await answerAsPerson(terminal, screens, hasWaited)
+    if (answer === TAKES_BACK_ALL) refused = summarize(screens)
     if (answer !== undefined) {
-      answered.push(answer)
+      terminal.story.push({ line: `person ${answer}` })
       ;[changes, firstScreen] = [0, terminal.screens.length]
     } else if (listOutages(site).length > 0 && report?.run?.interrupted !== false) return 'waiting'
     else if (hasWaited) break
@@ -61,7 +71,7 @@ export async function followAdvice(terminal: Terminal, answered: string[]): Prom
     }
     tried.clear()
   }
-  throw new Violation('advice', `the advice leads nowhere: ${summarize(terminal.screens.slice(firstScreen))}`)
+  throw new DeadEnd(`the advice leads nowhere: ${summarize(terminal.screens.slice(firstScreen))}`)
 }
 
 /** True if `status` reports no work. An overdue drill and the end of a vendor's support are no work for `apply`. */
@@ -77,38 +87,37 @@ function isWell({ next, health, rows, drift, findings, unreachable, run }: Statu
 }
 
 /** Types a command, then the advice on each screen that follows. Returns the number of commands that changed hosts. */
-async function typeAndFollow(terminal: Terminal, first: string, mostChanges: number): Promise<number> {
+async function typeAndFollow(
+  terminal: Terminal,
+  first: string,
+  mostChanges: number,
+  firstAdviser?: string,
+): Promise<number> {
   const typed = new Set<string>()
-  let changes = 0
+  let [changes, adviser] = [0, firstAdviser]
   for (let line: string | undefined = first; line !== undefined && changes < mostChanges;) {
     if (typed.add(line).size > MOST_ROUNDS)
-      throw new Violation(
-        'advice',
-        `the advice goes in a circle: ${summarize(terminal.screens.slice(-MOST_ROUNDS))}`,
-      )
-    const screen = await typeCommand(terminal, line)
+      throw new DeadEnd(`the advice goes in a circle: ${summarize(terminal.screens.slice(-MOST_ROUNDS))}`)
+    const screen = await typeCommand(terminal, line, adviser)
     if (screen.code === exits.usage && !screen.refusal.includes('If no copy is left'))
-      throw new Violation('advice', `${line} cannot be typed: ${screen.text}`)
+      throw new DeadEnd(`the advised ${findVerb(line)} ${describeEnding(screen)}`)
     if (screen.effects > 0) changes++
     line = listAdvice(screen).find(next => !typed.has(next))
+    // The help of a refusal names commands for several cases, so only a `next:` has to be useful.
+    adviser = screen.text.includes(`next: ${line}`) ? findVerb(screen.command) : undefined
   }
   return changes
 }
 
 /** Types a command, and notes if the program has accepted the playbook. */
-export async function typeCommand(terminal: Terminal, line: string): Promise<Screen> {
-  const screen = await terminal.type(line)
+export async function typeCommand(terminal: Terminal, line: string, advisedBy?: string): Promise<Screen> {
+  const screen = await terminal.type(line, advisedBy)
   if (screen.code !== exits.usage && /runbook [\w -]+ FILE/.test(screen.refusal))
-    throw new Violation('advice', 'a refusal advises a command with FILE in place of the playbook')
+    throw new DeadEnd('a refusal advises a command with FILE in place of the playbook')
   const kinds = screen.plan?.plan.steps.map(({ kind }) => kind) ?? []
   const isRefused = screen.plan?.findings.some(({ finding }) => finding.severity === 'error') !== false
   const onlyStarts = kinds.every(kind => /^(docker|dtr)\.(start|awake)$/.test(kind))
   const isApply = ['apply', 'restore'].includes(findPlanningVerb(line)) && !onlyStarts
-  for (const { finding } of isRefused ? [] : screen.plan.findings) {
-    if (finding.code === 'RB0542') discardLateWrites(terminal.site, finding.host ?? '')
-    if (finding.code === 'RB0541') giveUpUploadsOnNoManager(terminal.site)
-    if (finding.code === 'RB0918') loadReleaseByHand(terminal.site, finding.host ?? '')
-  }
   if (isApply && !isRefused) terminal.site.acceptedPlaybook = terminal.site.playbook
   return screen
 }
@@ -138,7 +147,11 @@ const COMMAND_IN_TEXT =
   /runbook (?:apply|resume|recover(?: [a-z]+(?:-[a-z]+)+)?|restore|abandon|backup create)(?: (?:--(?:without|set|from-host) [\w,-]+|--[a-z-]+|\S+\.yml|\d{8}-[\w-]+))+/g
 
 /** Answers a question that only a person can answer. Returns the answer's name, or undefined if none was asked. */
-async function answerAsPerson(terminal: Terminal, screens: readonly Screen[]): Promise<string | undefined> {
+async function answerAsPerson(
+  terminal: Terminal,
+  screens: readonly Screen[],
+  hasWaited: boolean,
+): Promise<string | undefined> {
   const { site, witness } = terminal
   const text = screens.map(screen => screen.text).join('\n')
   const [, run, step] = /runbook resume (\S+) --assume (\S+)=done/.exec(text) ?? []
@@ -154,10 +167,15 @@ async function answerAsPerson(terminal: Terminal, screens: readonly Screen[]): P
     const hasCopy = ({ custody }: SimulatedHost): boolean =>
       ['plan', 'run', 'journal'].every(part => custody?.kept[`${lostRun}/${part}.kept`])
     if (Object.values(site.simulation.hosts).some(hasCopy))
-      throw new Violation('advice', 'the lock is to be broken, although a host has a copy of the run')
+      throw new DeadEnd('the lock is to be broken, although a host has a copy of the run')
     await terminal.type(`${lockBreak} 'no command runs any more'`)
     return 'breaks the lock of a lost run'
   }
+  const reason = answerPermittedRefusal(
+    site,
+    screens.flatMap(({ errors }) => errors),
+  )
+  if (reason !== undefined) return `edits the playbook, as ${reason}`
   const answer = answerByHand(site, text)
   if (answer !== undefined) return answer
   const prune = `runbook apply ${fileOf(site)} --prune`
@@ -173,36 +191,24 @@ async function answerAsPerson(terminal: Terminal, screens: readonly Screen[]): P
     const asksToBreakLock =
       listOutages(site).length === 0 && terminal.screens.at(-1)?.refusal.includes('If no copy is left')
     if (terminal.screens[first]?.code !== exits.locked || asksToBreakLock)
-      return answerAsPerson(terminal, [...screens, ...terminal.screens.slice(first)])
+      return answerAsPerson(terminal, [...screens, ...terminal.screens.slice(first)], hasWaited)
   }
-  const isRefused = screens.some(
-    ({ code, out }) =>
-      code === exits.invalid ||
-      code === exits.refused ||
-      (out.includes('"severity":"error"') && !out.includes('"next":["runbook restore ')),
-  )
-  if (isRefused && JSON.stringify(site.playbook) !== JSON.stringify(site.acceptedPlaybook)) {
-    savePlaybook(site, site.acceptedPlaybook)
-    witness.disturbances++
-    return 'takes back a refused edit'
-  }
-  return undefined
+  // The life goes on after a refusal that is not permitted, so that it can show further faults.
+  const isRefused = screens.some(({ errors }) => errors.length > 0)
+  if (!isRefused || !hasWaited || JSON.stringify(site.playbook) === JSON.stringify(site.acceptedPlaybook))
+    return undefined
+  savePlaybook(site, site.acceptedPlaybook)
+  return TAKES_BACK_ALL
 }
 
 /** Describes why the operator is stuck, in words that are the same for lives with the same fault. */
 function summarize(screens: readonly Screen[]): string {
-  const reasons = screens.map(({ command, code, text, out }) => {
-    const verb = command.split(' ')[1] ?? ''
-    if (verb === 'status' && out !== '') {
-      const { findings, health } = JSON.parse(out) as StatusReport
-      const errors = findings.filter(({ severity }) => severity === 'error').map(({ code }) => code)
-      const unwell = health
-        .filter(({ state }) => state !== 'healthy')
-        .map(({ product, state }) => `${product} ${state}`)
-      return `status (${[...new Set([...errors, ...unwell])].join(', ')})`
-    }
-    const cause = /says? no: (.*)/.exec(text)?.[1] ?? /^(?:failed|in doubt): .*\(([\w.]+)/m.exec(text)?.[1]
-    return `${verb} (${cause ?? (code === KILLED ? 'killed' : `exit ${code}`)})`
-  })
-  return [...new Set(reasons)].sort().join(', ')
+  const status = screens.findLast(({ command }) => findVerb(command) === 'status')
+  const other = screens.findLast(({ command }) => findVerb(command) !== 'status')
+  const { health = [], rows = [] } = JSON.parse(status?.out || '{}') as Partial<StatusReport>
+  const unwell = health.flatMap(({ product, state }) => (state === 'healthy' ? [] : `${product} ${state}`))
+  const items = rows.flatMap(({ item, state }) => (state === 'ok' ? [] : item))
+  const [complaints = []] = [status?.errors ?? [], unwell, items].filter(list => list.length > 0)
+  const reported = `status reports ${[...new Set(complaints)].join(' and ') || 'work'}`
+  return other ? `${reported}, and ${findVerb(other.command)} ${describeEnding(other)}` : reported
 }

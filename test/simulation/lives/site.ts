@@ -1,4 +1,13 @@
-import { chmodSync, cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parse, stringify } from 'yaml'
@@ -14,26 +23,57 @@ export interface Playbook {
   readonly ucp?: SwarmKeys & {
     readonly version: string
     readonly sans?: readonly string[]
-    readonly certificates?: object
+    readonly certificates?: Certificates
+    readonly config?: { readonly auth: object }
   }
-  readonly swarm?: SwarmKeys
+  readonly swarm?: SwarmKeys & {
+    readonly nodes: { readonly [host: string]: { readonly availability?: string; readonly labels?: object } }
+    readonly autolock?: boolean
+    readonly dataPathPort?: number
+  }
   readonly docker?: { readonly version: string }
   readonly dtr?: {
     readonly version: string
-    readonly certificates?: object
-    readonly replicas: readonly { readonly host: string }[]
+    readonly externalUrl: string
+    readonly certificates?: Certificates
+    readonly replicas: readonly { readonly host: string; readonly httpsPort?: number }[]
   }
-  readonly registry?: { readonly hosts: readonly string[]; readonly port?: number }
-  readonly loadBalancer?: { readonly hosts: readonly string[]; readonly address?: string }
-  readonly storage?: { readonly url: string }
-  readonly backup?: object
-  readonly accept?: readonly { readonly code: string; readonly reason: string }[]
-  readonly vars?: { readonly release: number }
+  readonly registry?: {
+    readonly hosts: readonly string[]
+    readonly version: string
+    readonly port?: number
+    readonly uid?: number
+    readonly users: { readonly [name: string]: string }
+    readonly certificates?: Certificates
+    readonly foreignLayers?: readonly string[]
+  }
+  readonly loadBalancer?: {
+    readonly kind: string
+    readonly hosts: readonly string[]
+    readonly address?: string
+    readonly ucp?: { readonly port: number }
+    readonly registry?: { readonly port: number }
+  }
+  readonly storage?: { readonly url: string; readonly options?: string }
+  readonly backup?: { readonly keep: number; readonly maxAgeHours?: number }
+  readonly steps?: readonly object[]
+  readonly vars?: {
+    readonly release: number
+    readonly swappiness: number
+    readonly users?: readonly string[]
+    readonly server?: string
+    readonly motd?: string
+  }
 }
 
 interface SwarmKeys {
   readonly managers: readonly string[]
   readonly workers: readonly string[]
+}
+
+export interface Certificates {
+  readonly ca: string
+  readonly cert: string
 }
 
 /** All that a life changes, apart from the files in `folder`. Plain data, so that it can be copied. */
@@ -43,6 +83,8 @@ export interface Site {
   playbook: Playbook
   /** The newest playbook for which `apply` had nothing to refuse. */
   acceptedPlaybook: Playbook
+  /** The playbook with which the cluster was last well. */
+  wellPlaybook: Playbook
   readonly env: { [name: string]: string }
   /** Every secret that was ever in `env`. */
   readonly secrets: string[]
@@ -70,6 +112,8 @@ for (const product of ['registry', 'dtr', 'ucp']) chmodSync(join(folder, `files/
 export const runsFolder = join(folder, '.runbook/runs')
 export const backupsFolder = join(folder, 'backups')
 
+export const listRuns = (): readonly string[] => (existsSync(runsFolder) ? readdirSync(runsFolder) : [])
+
 export const fileOf = ({ kind }: Site): string => `${kind.name}.yml`
 
 /** Creates the playbook of a kind, and bare hosts for it. */
@@ -90,6 +134,7 @@ export function createSite(kind: Kind): Site {
     simulation: { clockMs: START_MS, hosts: Object.fromEntries(hosts), shared: {} },
     playbook,
     acceptedPlaybook: playbook,
+    wellPlaybook: playbook,
     env,
     secrets: Object.values(env),
     poweredOffMs: {},
@@ -119,16 +164,31 @@ export function listManagers({ ucp, swarm }: Playbook): readonly string[] {
   return (ucp ?? swarm)?.managers ?? []
 }
 
+// An edit of a replica that does not exist leaves an entry without a host.
+const listReplicaHosts = ({ dtr }: Playbook): readonly string[] =>
+  dtr?.replicas.map(({ host }) => host).filter(Boolean) ?? []
+
+/** Lists the hosts that the playbook wants in the swarm. */
+export function listNodes(playbook: Playbook): readonly string[] {
+  const workers = (playbook.ucp ?? playbook.swarm)?.workers ?? []
+  return [...new Set([...listManagers(playbook), ...workers, ...listReplicaHosts(playbook)])]
+}
+
+/** Lists the hosts that mount the storage. */
+export function listStorageHosts(playbook: Playbook): readonly string[] {
+  return playbook.registry?.hosts ?? listReplicaHosts(playbook)
+}
+
+/** Lists the hosts on which the playbook's own steps run. */
+export function listStepHosts(playbook: Playbook): readonly string[] {
+  if (!playbook.steps) return []
+  const members = [...listManagers(playbook), ...listStorageHosts(playbook)]
+  return members.length > 0 ? members : Object.keys(playbook.hosts)
+}
+
 /** Lists the hosts that have a part in the playbook, without the spare ones. */
 export function listUsedHosts(playbook: Playbook): readonly string[] {
-  const { ucp, swarm, dtr, registry, loadBalancer, hosts } = playbook
-  const used = [
-    ...listManagers(playbook),
-    ...((ucp ?? swarm)?.workers ?? []),
-    // An edit of a replica that does not exist leaves an entry without a host.
-    ...(dtr?.replicas.map(({ host }) => host).filter(Boolean) ?? []),
-    ...(registry?.hosts ?? []),
-    ...(loadBalancer?.hosts ?? []),
-  ]
+  const { registry, loadBalancer, hosts } = playbook
+  const used = [...listNodes(playbook), ...(registry?.hosts ?? []), ...(loadBalancer?.hosts ?? [])]
   return used.length > 0 ? [...new Set(used)] : Object.keys(hosts)
 }

@@ -1,18 +1,22 @@
-import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
 import { runCommand } from '../../../src/cli/commands.ts'
 import { parseSimpleArgs } from '../../../src/cli/plainArgs.ts'
 import { verbTable } from '../../../src/cli/verbTable.ts'
-import { type Connect, type Session, Unreachable } from '../../../src/hosts/session.ts'
-import { ControllerKilled } from '../../../src/twin/faults.ts'
+import { Unreachable } from '../../../src/hosts/session.ts'
 import type { PlanReport } from '../../../src/views/text.ts'
 import { exits, Quit } from '../../../src/workflow/terminal/exit.ts'
 import type { Io } from '../../../src/workflow/terminal/io.ts'
 import { heard } from '../../e2e/cli/heard.ts'
-import { powerOff } from './damage.ts'
-import { noteBackups, noteUnlockKey } from './data.ts'
+import { loadReleaseOnFormerHosts } from './byHand.ts'
+import { Controller } from './controller.ts'
+import { forgetDiscardedWrites, hasTwoSwarms, listUnreadableWrites } from './copies.ts'
+import { listOutages, powerOff } from './damage.ts'
+import { listCompleteSets, noteBackups, noteUnlockKey } from './data.ts'
 import { type CallHooks, Hosts } from './hosts.ts'
+import { listUndoneWork } from './promises.ts'
+import { isRefusalPermitted } from './refusals.ts'
+import { afterCommandLine } from './rules.ts'
 import { fileOf, folder, type Site } from './site.ts'
+import { describeEnding, describeScreen, findVerb, listFindingCodes } from './story.ts'
 import { time } from './virtualTime.ts'
 import { Witness } from './witness.ts'
 
@@ -45,6 +49,11 @@ export interface Screen {
   /** Number of commands and file writes that were sent to hosts. */
   readonly effects: number
   readonly plan: PlanReport | undefined
+  /** Codes of all findings, and of those that are errors. */
+  readonly codes: readonly string[]
+  readonly errors: readonly string[]
+  /** Ids of the steps that started a command on a host. */
+  readonly steps: readonly string[]
   /** Duration on the virtual clock. */
   readonly seconds: number
   readonly hadMishap: boolean
@@ -52,20 +61,21 @@ export interface Screen {
 
 /** Exit code of a process that got SIGKILL. */
 export const KILLED = 137
-/** Above Linux's highest process id, so no such process exists. */
-const DEAD_PID = 2 ** 22 + 1
 
 /** Runs command lines in this process, against the simulated hosts. Whoever sits here agrees to every plan. */
 export class Terminal {
   readonly site: Site
   readonly witness: Witness
   readonly screens: Screen[] = []
+  /** One line for each event, command and answer of a person. */
+  readonly story: { readonly line: string; readonly screen?: Screen }[] = []
   mishap: Mishap | undefined
   /** Number of mishaps that have happened. */
   struck = 0
   private readonly hosts: Hosts
   private secondOperator: Promise<unknown> | undefined
   private lastActor: object | undefined
+  private wasInterleaved = false
 
   constructor(site: Site) {
     this.site = site
@@ -73,16 +83,55 @@ export class Terminal {
     this.hosts = new Hosts(site, this.witness)
   }
 
-  /** @throws Violation */
-  async type(command: string): Promise<Screen> {
-    const screen = await time.advanceUntil(this.run(command))
+  /** Runs a command line, and judges how it ends. @param advisedBy the verb whose `next:` named it */
+  async type(command: string, advisedBy?: string): Promise<Screen> {
+    const { site, witness } = this
+    const [verb, controller] = [findVerb(command), new Controller(site)]
+    const [wasDamaged, locks, unreadableWrites] = [
+      witness.isDamaged,
+      this.listLocks(),
+      listUnreadableWrites(site),
+    ]
+    const before = {
+      newestSet: listCompleteSets().at(-1)?.set,
+      isUntouched: !wasDamaged && site.playbook === site.wellPlaybook,
+    }
+    const screen = await time.advanceUntil(this.run(command, controller))
+    const longestWaitSeconds = controller.measureLongestWaitMs() / 1000
     if (this.secondOperator) await time.advanceUntil(this.secondOperator)
     this.secondOperator = undefined
     await this.wait(2_000)
-    noteBackups(this.site)
-    noteUnlockKey(this.site)
-    if (this.witness.violation) throw this.witness.violation
+    forgetDiscardedWrites(site, unreadableWrites)
+    noteBackups(site)
+    noteUnlockKey(site)
+    loadReleaseOnFormerHosts(site)
+    const { code, errors, effects, hadMishap } = screen
+    const hasOutage = listOutages(site).length > 0
+    const isPermitted = errors.length > 0 && errors.every(error => isRefusalPermitted(site, error))
+    // The other commands are about the cluster as it runs, which an edit that awaits its `apply` does not describe.
+    const isRoutine =
+      ['apply', 'backup create'].includes(verb) || (before.isUntouched && /^(collect|drill|reset)/.test(verb))
+    const showsWork =
+      command.includes('--dry-run') && screen.plan?.outlooks.some(({ will }) => will !== 'hold')
+    const hasServed = code === exits.ok && (showsWork === true || verb === 'resume')
+    witness.judge(afterCommandLine, {
+      ...{ verb, code, hasOutage, ending: describeEnding(screen), wasInterleaved: this.wasInterleaved },
+      undoneWork: code === exits.ok && !hasOutage ? listUndoneWork(site, command, before) : [],
+      isRoutine: isRoutine && !wasDamaged && !hadMishap,
+      isRefusalPermitted: isPermitted,
+      advisedBy: hadMishap ? undefined : advisedBy,
+      hasDoneWork: effects > 0 || hasServed || this.listLocks() !== locks,
+      asksPerson: code === exits.inDoubt || (errors.includes('RB0540') && hasTwoSwarms(site)),
+      longestWaitSeconds: hadMishap ? 0 : longestWaitSeconds,
+    })
+    if (effects > 0 && (code !== exits.ok || ['reset', 'rollback'].includes(verb))) witness.isDamaged = true
     return screen
+  }
+
+  /** Lists the leases that have not ended, as one text. */
+  private listLocks(): string {
+    const leases = Object.values(this.site.simulation.hosts).map(({ custody }) => custody?.leases.at(-1))
+    return leases.map(lease => (lease?.ended === undefined ? lease?.nonce : undefined)).join()
   }
 
   async wait(ms: number): Promise<void> {
@@ -90,8 +139,7 @@ export class Terminal {
     this.site.simulation.clockMs = time.now()
   }
 
-  private async run(command: string): Promise<Screen> {
-    const controller = new Controller(this.site)
+  private async run(command: string, controller: Controller): Promise<Screen> {
     const said = heard(folder, {
       env: this.site.env,
       interactive: true,
@@ -107,30 +155,37 @@ export class Terminal {
     const code = await runLine(command, said.io).catch((error: unknown) => {
       if (controller.isDead) return KILLED
       const quit = error instanceof Unreachable ? new Quit('unreachable', error.message, error.help) : error
-      if (!(quit instanceof Quit)) this.witness.report('no crash', (quit as Error).stack ?? String(quit))
-      else refusal = `runbook: ${quit.message}\n  = help: ${quit.help ?? ''}\n`
-      return quit instanceof Quit ? exits[quit.exit] : exits.bug
+      if (!(quit instanceof Quit)) throw quit
+      refusal = `runbook: ${quit.message}\n  = help: ${quit.help ?? ''}\n`
+      return exits[quit.exit]
     })
     controller.cleanUpAfterDeath()
     const text = controller.isDead ? '' : said.out + said.err + refusal
-    this.witness.checkSecrets(`the output of ${command}`, [text])
+    this.witness.keepTexts(`the output of ${findVerb(command)}`, [text])
     const { effects, plan, isDead } = controller
     const screen = {
       ...{ command, code: isDead ? KILLED : code, out: said.out, text, refusal, effects, plan },
+      ...listFindingCodes(text, refusal),
+      steps: [...controller.steps],
       seconds: Math.round((time.now() - startMs) / 1000),
       hadMishap: this.struck > struckBefore,
     }
     this.screens.push(screen)
+    this.story.push({ line: describeScreen(screen), screen })
     return screen
   }
 
   private createHooks(controller: Controller, command: string): CallHooks {
     const isExposed = !/^runbook (status|plan) | --dry-run/.test(command)
     return {
-      onJob: name => this.witness.startJob(name, controller.plan),
+      onJob: name => {
+        controller.steps.add(name.replace(/^[^.]+\.|\.\d+\.\d+$/g, ''))
+        return this.witness.startJob(name, findVerb(command), controller.plan)
+      },
+      onSuccess: startMs => controller.successes.push([startMs, time.now()]),
       beforeEffect: () => {
         if (controller.effects++ > 0 && this.lastActor !== controller && !controller.isDead)
-          this.witness.report('one at a time', 'two runs changed the hosts at the same time')
+          this.wasInterleaved = true
         this.lastActor = controller
         const { mishap } = this
         if (mishap === undefined || --mishap.effects > 0) return undefined
@@ -152,82 +207,20 @@ export class Terminal {
   private takeMishap(): void {
     this.mishap = undefined
     this.struck++
+    this.witness.isDamaged = true
   }
 
   private strike(kind: Mishap['kind'], controller: Controller, host: string): void {
     if (kind === 'killed' || kind === 'controller-lost') controller.kill(kind === 'controller-lost')
     if (kind === 'ctrl-c') process.emit('SIGINT', 'SIGINT')
     if (kind === 'second-operator')
-      this.secondOperator = this.run(`runbook apply ${fileOf(this.site)} --lock-timeout 10m`)
+      this.secondOperator = this.run(
+        `runbook apply ${fileOf(this.site)} --lock-timeout 10m`,
+        new Controller(this.site),
+      )
     if (kind !== 'host-dies') return
-    this.witness.disturbances++
+    this.witness.noteDamage([host])
     powerOff(this.site, host)
-  }
-}
-
-const stateFolder = join(folder, '.runbook')
-const stateAtDeath = join(folder, 'state-at-death')
-
-/** One process of the program. After its death its calls fail, and its later writes to the disk are taken back. */
-class Controller {
-  plan: PlanReport | undefined
-  effects = 0
-  isDead = false
-  private isMachineLost = false
-  private readonly site: Site
-  private readonly waiting = new Set<(error: Error) => void>()
-
-  constructor(site: Site) {
-    this.site = site
-  }
-
-  whileAlive<T>(call: () => Promise<T>): Promise<T> {
-    if (this.isDead) return Promise.reject(new ControllerKilled())
-    return new Promise((resolve, reject) => {
-      this.waiting.add(reject)
-      void call()
-        .then(resolve, reject)
-        .finally(() => this.waiting.delete(reject))
-    })
-  }
-
-  guard(connect: Connect): Connect {
-    return async host => {
-      const session = await this.whileAlive(() => connect(host))
-      const methods = Object.entries(session) as [string, (...args: unknown[]) => Promise<unknown>][]
-      const guarded = Object.fromEntries(
-        methods.map(([name, method]) => [
-          name,
-          (...args: unknown[]) => this.whileAlive(() => method(...args)),
-        ]),
-      ) as unknown as Required<Session>
-      // A host works through its batch even if nobody listens any more.
-      const mute = <T extends object>(listener: T): T =>
-        new Proxy(listener, { get: (to, name) => (this.isDead ? () => undefined : to[name as keyof T]) })
-      return { ...guarded, batch: batch => guarded.batch({ ...batch, listener: mute(batch.listener) }) }
-    }
-  }
-
-  /** @param isMachineLost true if the journals are gone too, and the operator goes on from another machine */
-  kill(isMachineLost: boolean): void {
-    Object.assign(this, { isDead: true, isMachineLost })
-    mkdirSync(stateAtDeath)
-    if (!isMachineLost && existsSync(stateFolder)) cpSync(stateFolder, stateAtDeath, { recursive: true })
-    for (const reject of this.waiting) reject(new ControllerKilled())
-  }
-
-  cleanUpAfterDeath(): void {
-    if (!this.isDead) return
-    rmSync(stateFolder, { recursive: true, force: true })
-    renameSync(stateAtDeath, stateFolder)
-    const gone = this.isMachineLost ? { table: 'another machine' } : { pid: DEAD_PID }
-    for (const lease of Object.values(this.site.simulation.hosts).flatMap(
-      ({ custody }) => custody?.leases ?? [],
-    )) {
-      const holder = JSON.parse(lease.record) as { process: object }
-      const from = this.isMachineLost ? { from: 'another-machine' } : {}
-      lease.record = JSON.stringify({ ...holder, ...from, process: { ...holder.process, ...gone } })
-    }
   }
 }
 

@@ -1,0 +1,88 @@
+import { dockerModel } from '../../../src/catalog/docker/model.ts'
+import { findSwarmOfHost, hasQuorum } from '../../../src/catalog/docker/simulatedState.ts'
+import { getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
+import { getSimulatedStore } from '../../../src/catalog/storage/state.ts'
+import { listDataHosts, listDataInNewestBackup, listStoreUrls, REPOSITORY } from './data.ts'
+import type { Site } from './site.ts'
+
+/** Decides which acknowledged uploads the program still owes: all but those whose last copy an event has destroyed. */
+
+/** Lists the uploads that the disks of these managers hold. After a quorum recovery, managers may hold different ones. */
+function listUploadsOn({ simulation }: Site, hosts: readonly string[]): readonly string[] {
+  return hosts.flatMap(host => Object.keys(findSwarmOfHost(simulation, host)?.swarm.configs ?? {}))
+}
+
+/** An image in DTR needs its layers in the storage, and its tag on a replica that ran when it was pushed. */
+function listImagesInDtr(site: Site): readonly string[] {
+  const { members = {}, tags = {} } = getSimulatedDtr(site.simulation) ?? {}
+  const holders = listDataHosts(site).dtr
+  const lastWriteMs = Math.max(
+    ...Object.values(members)
+      .filter(({ host }) => holders.includes(host))
+      .map(({ downFromMs = Infinity }) => downFromMs),
+  )
+  return site.acknowledged.filter(
+    name => Number(name.slice(1)) <= lastWriteMs && tags[`${REPOSITORY}:${name}`]?.stores.length,
+  )
+}
+
+function listUploadsOnDisks(site: Site): readonly string[] {
+  if (site.playbook.swarm) return listUploadsOn(site, listDataHosts(site).swarm)
+  if (site.playbook.dtr) return listImagesInDtr(site)
+  const stores = listStoreUrls(site).map(url => getSimulatedStore(site.simulation, url))
+  return site.acknowledged.filter(name => stores.some(({ files }) => `${REPOSITORY}:${name}` in files))
+}
+
+/** Runs damage. An upload whose last copy on a disk it destroys is still owed if the newest backup has it and the loss was not intended. */
+export function forgetUploadsLostTo<T>(site: Site, damage: () => T, { isIntended = false } = {}): T {
+  const [before, holdersBefore] = [listUploadsOnDisks(site), listDataHosts(site)]
+  const result = damage()
+  const [after, holders] = [new Set(listUploadsOnDisks(site)), listDataHosts(site)]
+  const lost = before.filter(name => !after.has(name))
+  const backedUp = lost.length > 0 && !isIntended ? listDataInNewestBackup(site) : []
+  site.acknowledged = site.acknowledged.filter(name => !lost.includes(name) || backedUp.includes(name))
+  const isGone = (group: 'swarm' | 'dtr'): boolean =>
+    holdersBefore[group].length > 0 && holders[group].length === 0
+  if (isGone('swarm') || isGone('dtr')) site.hasLostData = true
+  return result
+}
+
+export function hasTwoSwarms(site: Site): boolean {
+  return new Set(listDataHosts(site).swarm.map(host => findSwarmOfHost(site.simulation, host)?.id)).size > 1
+}
+
+/** Lists the writes that only the given managers hold, if other disks hold another swarm. Two swarms cannot be merged. */
+function listWritesOfSecondSwarm(site: Site, hosts: readonly string[]): readonly string[] {
+  if (!hasTwoSwarms(site)) return []
+  const others = listDataHosts(site).swarm.filter(host => !hosts.includes(host))
+  const elsewhere = new Set(listUploadsOn(site, others))
+  return listUploadsOn(site, hosts).filter(name => !elsewhere.has(name))
+}
+
+/** Lists the writes that managers have accepted after they were given up, while they have no leader who could list them. */
+export function listUnreadableWrites(site: Site): readonly string[] {
+  const isUnreadable = (host: string): boolean => {
+    const { id = '', swarm } = findSwarmOfHost(site.simulation, host) ?? {}
+    return id.endsWith('-as-it-was') && swarm !== undefined && !hasQuorum(site.simulation, swarm)
+  }
+  return listWritesOfSecondSwarm(site, listDataHosts(site).swarm.filter(isUnreadable))
+}
+
+/** Forgets those of the given writes of a second swarm that no manager holds any more. */
+export function forgetDiscardedWrites(site: Site, writes: readonly string[]): void {
+  if (writes.length === 0) return
+  const left = new Set(listUploadsOn(site, listDataHosts(site).swarm))
+  const isKept = (name: string): boolean => left.has(name) || !writes.includes(name)
+  site.acknowledged = site.acknowledged.filter(isKept)
+  for (const [set, names] of Object.entries(site.backedUp)) site.backedUp[set] = names.filter(isKept)
+}
+
+/** Does what `docker swarm leave --force` does. Returns false if the host is in no swarm. */
+export function forceLeave(site: Site, host: string): boolean {
+  const { simulation } = site
+  if (!findSwarmOfHost(simulation, host)) return false
+  const writes = listWritesOfSecondSwarm(site, [host])
+  dockerModel({ argv: ['docker', 'swarm', 'leave', '--force'], env: {} }, host, simulation)
+  forgetDiscardedWrites(site, writes)
+  return !findSwarmOfHost(simulation, host)
+}

@@ -1,0 +1,374 @@
+# Lives that CI plays: the shortest life of each mended fault, and some that cover what chance seldom draws.
+# Below each title come the life, and then what its story must show for the title to be true (story.ts).
+a plain swarm with a fresh backup can be pruned:
+  - 'swarm-ha: set swarm.managers ["m1","m2","m4"]'
+  - apply --prune 0 swarm.leave@m3; never --prune 12
+a refusal names the playbook in the command that it advises:
+  - 'swarm-ha: set swarm.managers ["m1","m2","m4"]; days-pass 40; apply --prune'
+  - apply --prune 12 RB0869
+status names the recipe for two managers that return after they were given up:
+  - 'swarm-ha: power-off m1; power-off m2; follow-advice'
+  - status next:recover:site-rejoin; recover site-rejoin 0 swarm.rejoin@m1
+former balancers are pruned even if the address has left the playbook:
+  - 'registry-ha: set loadBalancer.address null; set loadBalancer.hosts ["lb2"]; set registry.certificates null'
+  - apply --prune 0 loadBalancer.addressGone@lb1
+status reports a leftover address that no balancer has:
+  - 'registry-ha: set loadBalancer.address null; stop lb2 keepalived; replace-disk lb1'
+  - apply 0; status 18; apply --prune 0 loadBalancer.addressGone@lb2
+a former balancer is pruned although no balancer remembers it:
+  - 'registry-ha: set loadBalancer.hosts ["lb2"]; replace-disk lb2'
+  - apply --prune 0 loadBalancer.addressGone@lb1
+removing configuration needs no backup:
+  - 'registry-ha: set registry.hosts ["r3","r4"]; follow-advice; set loadBalancer.hosts ["lb1","lb3"]; replace-disk r3; set registry.port 5001'
+  - apply --prune 0 registry.remove@r1; never apply 12 RB0869
+no restore is advised while former members have the images:
+  - 'registry-ha: replace-disk r3; set registry.hosts ["r3","r4"]; set storage.url "nfs://198.51.100.41/export/registry"'
+  - status RB1057; never status RB1057 next:restore
+no restore is resumed on a host that was rebuilt:
+  - 'registry-ha: lose-storage; replace-disk r1; next-run host-dies 7 1; follow-advice; replace-disk r1'
+  - restore 17; resume --replan 0 restore.images
+the newest backup is restored, whatever port it was made at:
+  - 'registry-ha: days-pass 40; set loadBalancer.registry.port 8443; follow-advice; set loadBalancer.registry.port 443; lose-storage'
+  - backup create 0; restore 0 restore.images
+a restore that is no longer needed can be given up:
+  - 'registry-ha: lose-all-hosts; next-run host-dies 20 0; set registry.hosts ["r3","r4"]; follow-advice; replace-disk r4'
+  - restore 17; abandon 0
+a rebuilt member does not serve an empty storage while the others are off:
+  - 'registry-ha: power-off r1; power-off r2; replace-disk r3; set storage.url "nfs://198.51.100.41/export/registry"; follow-advice'
+  - status RB1057; never RB1057 registry.member
+a lost controller is resumed from whichever host has the copy:
+  - 'registry-ha: set registry.port 5001; next-run controller-lost 9 0; apply; replace-disk lb1'
+  - apply 137; resume --from-host lb2
+a run without any copy ends with a way out:
+  - 'steps: set vars.release 2; next-run controller-lost 2 0; apply; replace-disk w1; replace-disk w2'
+  - apply 137; lock break 0
+a backup can be made before new managers have joined:
+  - 'swarm-ha: set swarm.managers ["m1","m2","m4"]; next-run killed 1 0; backup create'
+  - resume 0 backup.swarm; swarm.join@m4
+a broken-off backup does not wait for ever for a manager that was rebuilt:
+  - 'swarm-ha: next-run killed 1 0; backup create; replace-disk m3'
+  - backup create 137; abandon 0
+no backup is restored beside managers that have left the playbook:
+  - 'swarm-ha: set swarm.managers ["m3","m4","m5"]; replace-disk m3'
+  - status RB1210; never next:restore; never restore.swarm
+the managers get their quorum back before DTR is repaired:
+  - 'dtr-ha: set ucp.managers ["m1"]; stop-engines; replace-disk d2'
+  - apply docker.engine@m2 dtr.join@d2
+a backup reaches a replica on the port that it has now:
+  - 'dtr-ha: set dtr.replicas.1.httpsPort 4443; next-run killed 6 6; stop-replica d1; backup create'
+  - resume 0 backup.dtr@d2; dtr.reconfigure@d2:ports
+no backup is planned through a stopped replica:
+  - 'dtr-ha: next-run killed 6 6; backup create; stop-replica d1; stop-replica d3'
+  - backup create 137; 12 RB0538
+no manager joins while UCP's certificate lacks its address:
+  - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.managers ["m1","m2","m3","m4","m5"]'
+  - 12 RB0216; ucp.join@m4; never RB0216 ucp.join
+no restore is advised that the playbook does not fit:
+  - 'swarm-ha: set swarm.managers ["m1","m2","m4"]; apply --prune; lose-all-hosts'
+  - status RB1120 next:explain:RB0532; person fit backup; restore 0
+a backup of a manager that has left is renewed:
+  - 'swarm-ha: set swarm.managers ["m1","m2","m4"]; follow-advice; lose-all-hosts'
+  - swarm.leave@m3; backup create 0; restore 0; never person fit backup
+nobody waits for a leader that cannot come:
+  - 'swarm-ha: replace-disk m2; replace-disk m3; stop-engines; apply'
+  - apply 12 RB0809
+a minority of replicas gets a short wait, and is repaired without the rebuilt hosts:
+  - 'dtr-ha: replace-disk d2; replace-disk d3; stop-replica d1; apply'
+  - apply 15 dtr.start@d1; recover dtr-majority-loss 0 dtr.repair@d1; never recover dtr.join
+DTR is not restored onto a storage without its images:
+  - 'dtr-ha: set storage.url "nfs://198.51.100.41/export/dtr"; lose-all-hosts'
+  - status next:explain:RB0858; person fit backup; restore.dtr
+stopped replicas are started before the storage is compared:
+  - 'dtr-ha: set storage.url "nfs://198.51.100.41/export/dtr"; stop-replica d2; stop-replica d3; apply'
+  - apply 12 RB0858 dtr.start@d2
+the recovery of a DTR host demotes a rebuilt manager before it removes its node:
+  - 'dtr-ha: power-off d1; follow-advice; replace-disk m2; set storage.url "nfs://198.51.100.41/export/dtr"; follow-advice'
+  - recover dtr-node-loss 0 ucp.demote ucp.strike
+the plan shows that a rebuilt node gets its labels again:
+  - 'swarm-ha: set swarm.nodes.w1.labels.disk "hdd"; set swarm.nodes.w1.availability "drain"; apply; replace-disk w1; apply'
+  - apply 0 swarm.join@w1 swarm.node@w1
+a failed run of an edited playbook releases the host that was down:
+  - 'swarm-ha: next-run host-dies 2 7; stop m2 docker; follow-advice; set backup.keep 1'
+  - apply 15; resume 0; never lock break
+no backup is planned while the engines are stopped:
+  - 'dtr-ha: next-run killed 1 0; backup create; stop-engines; set backup.keep 1'
+  - backup create 137; 12 RB0539
+nobody waits for a replica that was given up:
+  - 'dtr-ha: power-off d2; follow-advice; stop-replica d3; power-on d2; apply'
+  - apply 12 RB0857 dtr.start@d3
+a new plan that cannot begin is not made again and again:
+  - 'swarm-ha: power-off m1; follow-advice; replace-disk m3; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; power-on m1; power-off m2; follow-advice'
+  - recover swarm-quorum-loss 0 docker.refound@m2; never resume --replan
+DTR is restored into a running swarm whose engine is newer than the backup:
+  - 'dtr-ha: set docker.install.packages ["docker-ee=5:19.03.15~3-0~ubuntu-bionic"]; replace-disk m3; apply; wipe-replica d1; wipe-replica d2; wipe-replica d3'
+  - restore 0 restore.dtr; never RB0531
+status says what to do about a name that UCP's own certificate lacks:
+  - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.sans ["one.example.com"]'
+  - person does without a name
+the address of a keepalived without its file is not taken for a static one:
+  - 'registry-ha: delete-file lb1 /etc/keepalived/keepalived.conf; delete-file lb2 /etc/keepalived/keepalived.conf'
+  - apply 0 loadBalancer.address@lb1; never RB0635
+collect does not hide that the storage was wiped:
+  - 'registry-ha: lose-storage; collect'
+  - collect 12 RB1120
+a drill does not hide that the storage was wiped:
+  - 'registry-ha: lose-storage; drill registry-member-loss'
+  - drill run 12 RB1120
+no backup is made of a wiped storage:
+  - 'registry-ha: lose-storage; backup create'
+  - backup create 12 RB1120
+a resume does not hide that the storage was wiped:
+  - 'registry-ha: set registry.port 5001; next-run killed 2 0; apply; lose-storage'
+  - apply 137; restore 0 restore.images; never resume 0
+no UCP is installed on a removed manager beside the running swarm:
+  - 'dtr-ha: power-off m1; follow-advice; set ucp.managers ["m1"]; power-on m1'
+  - status RB1210; never ucp.install
+a drill whose journal is lost can be given up:
+  - 'registry-ha: next-run controller-lost 2 0; drill registry-member-loss'
+  - drill run 137; lock break 0
+a former balancer that was rebuilt can be pruned:
+  - 'registry-ha: replace-disk lb2; set loadBalancer.hosts ["lb1","lb3"]'
+  - apply --prune 0 loadBalancer.address@lb3
+a stopped manager is started although apply needs a backup first:
+  - 'swarm-ha: days-pass 40; replace-disk w1; stop m3 docker'
+  - apply 0 docker.engine@m3; backup create 0
+the twin leads clients past a former HAProxy:
+  - 'registry-ha: set loadBalancer.hosts ["lb2"]; set loadBalancer.kind "nginx"; set registry.certificates null'
+  - apply --prune 0 loadBalancer.addressGone@lb1
+no swarm is started beside stopped managers that await an upgrade:
+  - 'swarm-ha: set docker {"version":"24.0","install":{"manager":"apt","packages":["docker.io=24.0.6"]}}; stop-engines; replace-disk m1'
+  - docker.upgrade@m2; never swarm.init
+a backup is restored if the last replica is older:
+  - 'dtr-ha: power-off d3; follow-advice; backup create; wipe-replica d1; wipe-replica d2'
+  - status RB0550; restore 0 restore.dtr; never dtr.repair
+DTR is repaired from a removed replica that is newer than the backup:
+  - 'dtr-ha: power-off d3; follow-advice; wipe-replica d1; wipe-replica d2'
+  - recover dtr-majority-loss 0 dtr.repair@d3; never restore.dtr
+a removed host rejoins the swarm before DTR is repaired:
+  - 'dtr-ha: power-off d1; follow-advice; wipe-replica d2; power-cut'
+  - recover site-rejoin 0 ucp.join@d1; dtr.repair@d3
+a rebuilt manager and DTR host are repaired before an upgrade:
+  - 'dtr-ha: set dtr.version "2.7.8"; days-pass 40; replace-disk d2; replace-disk m1; replace-disk lb1'
+  - ucp.join@m1; backup create 0; apply 0 dtr.upgrade
+dead members are removed without a backup:
+  - 'dtr-ha: days-pass 40; replace-disk m2; wipe-replica d1; replace-disk w1; replace-disk lb1; set ucp.sans ["one.example.com"]'
+  - apply 0 ucp.strike dtr.remove; backup create 0; never 12 RB0869
+an edited storage is refused while DTR cannot name its own:
+  - 'dtr-ha: set storage.url "nfs://198.51.100.41/export/dtr"; power-off m1; apply --without m1'
+  - apply --without 12 RB0858
+UCP is restored although DTR has lost its majority:
+  - 'dtr-ha: replace-disk m1; replace-disk m2; replace-disk m3; wipe-replica d1; replace-disk d2'
+  - restore restore.ucp; dtr.repair@d3
+UCP is restored beside workers with a newer version:
+  - 'dtr-ha: set ucp.version "3.2.7"; apply; replace-disk m1; replace-disk m2; replace-disk m3'
+  - ucp.upgrade; restore 0 restore.ucp
+DTR is restored into a UCP that has changed since the backup:
+  - 'dtr-ha: set ucp.version "3.2.7"; apply; replace-disk m3; wipe-replica d1; wipe-replica d2; wipe-replica d3'
+  - ucp.upgrade; restore 0 restore.dtr; never restore.ucp
+a restore clears a removed manager that outlived the others:
+  - 'swarm-ha: power-off m3; follow-advice; replace-disk m1; replace-disk m2; power-on m3'
+  - restore 0 restore.leave@m3
+the writes of a second swarm are not discarded unasked:
+  - 'swarm-ha: power-off m1; power-off m2; follow-advice; power-on m1; power-on m2'
+  - recover site-rejoin 12 RB0540; person discards; never swarm.rejoin
+the plan says that a second swarm without a leader may have writes:
+  - 'swarm-ha: power-off m1; power-off m2; follow-advice; power-on m1; power-on m2; stop m2 docker'
+  - recover site-rejoin 0 RB0542 swarm.rejoin@m1
+a second swarm on hosts without a role is reported:
+  - 'swarm-ha: power-off m1; power-off m2; follow-advice; power-on m1; power-on m2; set swarm.managers ["m3","m4","m5"]'
+  - status RB0544
+a second swarm is not taken for the swarm whose manager is off:
+  - 'swarm-ha: power-off m1; power-off m2; follow-advice; power-off m3; power-on m1; power-on m2; follow-advice'
+  - status RB0541; never docker.refound@m1; never docker.refound@m2
+a manager that was given up is the last resort:
+  - 'swarm-ha: power-off m1; power-off m2; follow-advice; replace-disk m3; replace-disk m2'
+  - recover swarm-quorum-loss 0 RB0541 docker.refound@m1
+a manager that was given up is not chosen as the survivor:
+  - 'swarm-ha: replace-disk m3; power-off m1; follow-advice; replace-disk m3'
+  - docker.refound@m2; docker.refound@m2; never docker.refound@m1
+a dropped manager that is still listed is not promoted:
+  - 'swarm-ha: power-off m1; power-off m2; next-run fails 2 0; follow-advice'
+  - recover swarm-quorum-loss 15; swarm.rejoin@m1; never swarm.promote
+stopped managers that have left the playbook are started, not given up:
+  - 'swarm-ha: set swarm.managers ["m1"]; stop-engines'
+  - apply 0 docker.engine@m2 docker.engine@m3; never docker.refound
+a locked manager that has left the playbook is unlocked:
+  - 'swarm-ha: set swarm.managers ["m1","m2","m4"]; set swarm.autolock true; apply; days-pass 40; power-cut'
+  - recover swarm-locked 0 docker.unlock@m3
+a manager is unlocked although another cannot join yet:
+  - 'swarm-ha: set swarm.managers ["m1","m2","m4"]; set swarm.autolock true; apply; set swarm.managers ["m1","m2","m5"]; reboot m2; stop m3 docker'
+  - recover swarm-locked 0 docker.unlock@m2; swarm.join@m5
+no impossible backup is demanded before a dead manager is pruned:
+  - 'swarm-ha: set swarm.managers ["m1"]; replace-disk m3; days-pass 40'
+  - apply 0 swarm.strike; backup create 0
+a refused port does not hold up the upgrade that a recovery has begun:
+  - 'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; set swarm.dataPathPort 7789; replace-disk m1; replace-disk m2'
+  - docker.refound@m3; status RB0813; apply 0 docker.upgrade@m3
+a failed restore onto a newer engine can be resumed:
+  - 'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; lose-all-hosts; next-run fails 22 0; follow-advice; replace-disk w1'
+  - restore 15 RB0543; resume 0
+a replaced run frees the hosts that its successor does not use:
+  - 'swarm-ha: set swarm.managers ["m1","m2","m3","m4","m5"]; apply; next-run killed 5 1; backup create; power-cut; set swarm.managers ["m1","m2","m3"]; replace-disk w1'
+  - backup create 137; resume --replan 0; never lock break
+an interrupted start is planned anew after a manager was rebuilt:
+  - 'swarm-ha: set swarm.autolock true; apply; stop-engines; next-run host-dies 5 0; apply; replace-disk m1'
+  - apply 17; resume --replan 0 swarm.join@m1
+no emergency repair is advised beside replicas that have left the playbook:
+  - 'dtr-ha: power-off d2; follow-advice; set dtr.replicas [{"host":"d2"},{"host":"d4"},{"host":"d5"}]'
+  - status RB0893; never next:recover:dtr-majority-loss
+DTR is found again when its last listed replica is lost:
+  - 'dtr-ha: set dtr.replicas [{"host":"d3"},{"host":"d4"},{"host":"d5"}]; next-run killed 1 0; apply --prune; replace-disk d3'
+  - status RB0888; person edits; dtr.join@d3; never dtr.install; never restore.dtr
+the last replica is repaired although its port was to change:
+  - 'dtr-ha: set dtr.replicas.1.httpsPort 4443; next-run fails 0 0; apply; wipe-replica d1; wipe-replica d3'
+  - status RB0817; dtr.repair@d2
+no recipe waits for a stopped replica that has left the playbook:
+  - 'dtr-ha: set dtr.replicas [{"host":"d3"},{"host":"d4"},{"host":"d5"}]; next-run fails 1 0; apply --prune; stop-replica d2'
+  - apply --prune 15; apply --prune 0 dtr.remove; never recover 15
+the swarm gets its quorum back before stopped replicas are started:
+  - 'dtr-ha: stop-replica d1; replace-disk d3; replace-disk m1; replace-disk m3'
+  - recover ucp-quorum-loss 0 docker.refound@m2; dtr.start@d1
+a lost replica is replaced before another one changes its port:
+  - 'dtr-ha: set dtr.replicas.1.httpsPort 4443; next-run fails 0 0; apply; replace-disk d1'
+  - apply 15; apply 0 dtr.join@d1 dtr.reconfigure@d2:ports
+a stopped replica is started before it changes its port:
+  - 'dtr-ha: set dtr.replicas.1.httpsPort 4443; next-run fails 0 0; apply; stop-replica d2'
+  - apply 15; apply 0 dtr.start@d2 dtr.reconfigure@d2:ports
+a lost replica joins on its new port:
+  - 'dtr-ha: set dtr.replicas.1.httpsPort 4443; next-run fails 0 0; apply; wipe-replica d2'
+  - apply 15; apply 0 dtr.join@d2; never 0 dtr.reconfigure@d2:ports
+a rebuilt manager with a stopped engine is not counted on:
+  - 'swarm-ha: replace-disk m3; power-off m1; replace-disk m2; follow-advice; power-on m1; stop m3 docker'
+  - recover swarm-quorum-loss 0 docker.refound@m1
+a quorum recovery does not wait for a removed worker:
+  - 'swarm-ha: power-off w1; power-off m3; follow-advice; replace-disk m2'
+  - recover swarm-quorum-loss 0 docker.refound@m1; swarm.join@w1
+workers that outlived all managers get their upgrade in a restore:
+  - 'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; replace-disk m1; replace-disk m2; replace-disk m3'
+  - restore 0 docker.upgrade@w1 docker.upgrade@w2
+a resume that is held back again advises a new plan:
+  - 'swarm-ha: next-run host-dies 1 10; backup create; power-on m3; stop m1 docker'
+  - backup create 17; resume --replan
+a rebuilt manager that has left the playbook blocks no upgrade:
+  - 'swarm-ha: replace-disk m2; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; set swarm.managers ["m3","m4","m5"]'
+  - apply 0 docker.upgrade@m3
+an interrupted upgrade gives way to the repair of a rebuilt manager:
+  - 'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; next-run host-dies 10 0; apply; replace-disk m1'
+  - apply 17 docker.upgrade; swarm.join@m1; docker.upgrade@m3
+the workers of a discarded swarm rejoin:
+  - 'swarm-ha: power-off m1; power-off m2; follow-advice; power-on m1; power-on m2; power-off w1; power-off w2; power-off m3; follow-advice'
+  - person discards; swarm.join@w1
+nobody waits for a started replica on a port that it does not have yet:
+  - 'dtr-ha: set dtr.replicas.1.httpsPort 4443; stop-replica d1; stop-replica d2'
+  - apply 0 dtr.start@d2 dtr.reconfigure@d2:ports
+no empty DTR is installed because one of its hosts has Docker off:
+  - 'dtr-ha: wipe-replica d1; wipe-replica d2; wipe-replica d3; stop d3 docker'
+  - restore 0 restore.dtr; never dtr.install
+no empty DTR is installed because a rebuilt host has Docker off:
+  - 'dtr-ha: replace-disk d3; next-run killed 3 0; apply; wipe-replica d1; wipe-replica d2; stop d3 docker'
+  - apply 137; restore 0 restore.dtr; never dtr.install
+the twin sends clients of NGINX only to its servers:
+  - 'registry-ha: set loadBalancer.kind "nginx"; set registry.hosts ["r1","r2"]; rotate REGISTRY_SECRET'
+  - apply 0 loadBalancer.configure; registry.remove@r3
+a resume without a host does not hide that the storage was wiped:
+  - 'registry-ha: power-off r1; next-run host-dies 11 0; rotate ALICE_PASSWORD; follow-advice; lose-storage'
+  - apply --without 17; restore 0 restore.images; never resume 0
+a new plan for a backup does not overwrite the set that is complete:
+  - 'dtr-ha: next-run killed 17 0; backup create; replace-disk m1'
+  - backup create 137 backup.dtr; resume --replan
+a locked apply advises fetching a run that began on another machine:
+  - 'registry-ha: replace-disk r3; set registry.hosts ["r1","r2"]; follow-advice; storage-full; next-run controller-lost 0 8; set registry.uid 5001; follow-advice'
+  - apply --prune 14; resume --from-host
+DTR is not pointed at a manager whose new certificate is half installed:
+  - 'dtr-ha: next-run fails 16 0; wipe-replica d2; set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply --prune'
+  - apply --prune 15 ucp.recertify; 0 ucp.recertify
+an edited storage does not hide from a resume that the old one was wiped:
+  - 'registry-ha: next-run host-dies 17 0; lose-storage; follow-advice; power-on r1; set storage.url "nfs://198.51.100.41/export/registry"; lose-storage'
+  - restore 17; restore 0 restore.images; never resume 0
+no UCP is installed on a removed manager while the swarm has no leader:
+  - 'dtr-ha: power-off m1; follow-advice; power-on m1; power-off m3; apply --without m3'
+  - apply --without m3 12; never ucp.install
+DTR is repaired although a host without a replica has Docker off:
+  - 'dtr-ha: stop d3 docker; wipe-replica d1; wipe-replica d3'
+  - dtr.repair@d2
+a former balancer does not block a restore:
+  - 'registry-ha: set loadBalancer.hosts ["lb1","lb3"]; power-off lb1; follow-advice; power-on lb1; lose-storage'
+  - restore 0 RB0639 restore.images
+collect does not start a second holder of the shared address:
+  - 'registry-ha: set loadBalancer.hosts ["lb1","lb3"]; collect; power-off lb1'
+  - collect 0; never collect loadBalancer.address
+no recipe is advised or planned without any manager:
+  - 'dtr-ha: set ucp.managers ["m1"]; power-off d3; power-off m1; follow-advice'
+  - status 11; never recover
+the plan says that the managers which are left were given up:
+  - 'swarm-ha: power-off m1; power-off m3; follow-advice; power-on m1; power-on m3; backup create; replace-disk m2'
+  - recover RB0541
+DTR trusts UCP again after a restore has brought back an older CA:
+  - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; replace-disk m1; replace-disk m2; replace-disk m3; stop-replica d2'
+  - restore restore.ucp; dtr.login
+a resumed join puts its replica back into NGINX:
+  - 'dtr-ha: set loadBalancer.kind "nginx"; apply; next-run killed 20 0; replace-disk d3; follow-advice'
+  - apply 137 dtr.join@d3; resume 0 dtr.join@d3
+a stopped manager that has left the playbook is started for an upgrade:
+  - 'swarm-ha: set swarm.managers ["m2","m3","m4"]; apply; power-off m3; follow-advice; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; replace-disk m4; follow-advice; stop-engines'
+  - apply docker.engine@m1; apply 0 docker.upgrade@m2
+a stopped host outside the swarm does not block the repair of DTR:
+  - 'dtr-ha: power-off d2; follow-advice; replace-disk d1; power-on d2; stop d2 docker'
+  - recover dtr-majority-loss 0 dtr.repair@d3
+a collection that cannot be planned again can be given up:
+  - 'registry-ha: next-run link-lost 17 0; collect; replace-disk r1'
+  - collect 17; abandon 0
+a finished drill releases the host that was down at its end:
+  - 'dtr-ha: set loadBalancer.hosts ["lb2"]; next-run host-dies 23 0; apply --prune; drill dtr-replica-loss'
+  - drill run 0; drill resume 0; never lock break
+a locked manager that was removed does not block a quorum recovery:
+  - 'swarm-ha: set swarm.autolock true; apply; power-off m1; follow-advice; set swarm.autolock false; follow-advice; replace-disk m2; power-on m1'
+  - recover swarm-quorum-loss 0 docker.refound@m3
+a forgotten balancer with the shared address does not block a restore:
+  - 'registry-ha: storage-full; set loadBalancer.hosts ["lb1","lb3"]; set registry.certificates null; apply --prune; replace-disk lb1; lose-storage'
+  - restore 0 RB0635 restore.images
+no UCP is installed on a removed manager while the last one is off:
+  - 'dtr-ha: power-off m1; follow-advice; replace-disk m2; power-off m3; power-on m1; apply --without m3'
+  - apply --without m3 12; never ucp.install
+a former balancer is pruned although its configuration was deleted:
+  - 'registry-ha: set loadBalancer.hosts ["lb1","lb3"]; follow-advice; delete-file lb3 /etc/keepalived/keepalived.conf; set loadBalancer.hosts ["lb2"]'
+  - apply --prune 0 loadBalancer.addressGone@lb3
+a member that never started does not pin the registry to its export:
+  - 'registry-ha: storage-down; set storage.url "nfs://198.51.100.41/export/registry"; replace-disk r3; set registry.hosts ["r3","r4"]; apply --prune'
+  - apply --prune 15; person edits storage; apply 0 registry.member@r3
+no drill starts while a manager is missing from the swarm:
+  - 'dtr-ha: power-off m2; follow-advice; power-on m2; drill ucp-manager-loss'
+  - drill run 12
+every key of own steps is carried out:
+  - 'steps: set vars.swappiness 30; set vars.users ["ann","bob"]; set vars.server "1.pool.example.org"; set vars.motd "Closed"; rotate APP_PASSWORD; apply'
+  - apply 0 step.sysctl step.user
+labels, availability and autolock of a swarm are set:
+  - 'swarm-ha: set swarm.nodes.w1.labels.disk "hdd"; set swarm.nodes.m2 {"availability":"drain"}; set swarm.autolock true; apply'
+  - apply 0 swarm.node@w1 swarm.node@m2 swarm.autolock
+the settings of the open registry are changed:
+  - 'registry-ha: set registry.version "2.9"; set registry.uid 5001; set registry.users.bob "env:BOB_PASSWORD"; set registry.foreignLayers ["https://layers.example.com/"]; set loadBalancer.address "198.51.100.6"; rotate ALICE_PASSWORD; apply'
+  - apply 0 registry.member
+DTR is upgraded, and its settings are changed:
+  - 'dtr-ha: set dtr.version "2.7.8"; set ucp.config {"auth":{"default_new_user_role":"viewonly"}}; set storage.options "rw,nfsvers=4.1,lookupcache=positive"; set loadBalancer.ucp.port 9443; apply'
+  - apply 0 dtr.upgrade
+own steps restart the members of a registry:
+  - 'registry-ha: own-steps 1; apply'
+  - apply 0 step.service
+a rollback takes back a join:
+  - 'dtr-ha: set ucp.workers ["w1","w2","d4"]; apply; rollback'
+  - apply 0 ucp.join@d4; rollback 0
+a swarm starts empty after a reset:
+  - 'swarm-ha: reset'
+  - reset 0; apply 0 swarm.init
+a restore tells that the administrator's password has changed since the backup:
+  - 'dtr-ha: rotate UCP_ADMIN_PASSWORD; replace-disk m1; replace-disk m2; replace-disk m3'
+  - restore.ucp; RB0845
+status reports that DTR's storage is full:
+  - 'dtr-ha: storage-full; follow-advice'
+  - status 18
+the registry does not move to a storage without its images:
+  - 'registry-ha: set storage.url "nfs://198.51.100.41/export/registry"; apply'
+  - apply 12 RB1057
+a restart is still owed after a run has failed:
+  - 'steps: set vars.release 2; next-run fails 4 0; apply'
+  - apply 15; apply 0 step.command

@@ -1,0 +1,71 @@
+/** What the rules in rules.ts get to see. */
+
+export type Group = 'swarm' | 'dtr'
+
+/** A command that a run starts on a host. "Damaged" means: an event hit the step's host, or a host that its goal names. */
+export interface HostCommand {
+  /** Kind of the step, such as `dtr.join`. */
+  readonly step: string
+  /** How the plan showed the step. A step that was shown as done is 'due' once its hosts are damaged. */
+  readonly shownAs: 'due' | 'done' | 'missing'
+  /** True if the step has succeeded in this run, and its hosts were not damaged since. */
+  readonly hasSucceededBefore: boolean
+  readonly mayRepeat: boolean
+  /** For a step that installs a swarm, UCP or DTR: the hosts whose disks hold the old one. */
+  readonly installsBeside: readonly string[]
+  readonly lostMajorities: readonly Group[]
+  /** Groups for which the plan showed, at this step, that the majority would be lost. */
+  readonly announcedLosses: readonly Group[]
+}
+
+/** A command line that has ended. If a mishap struck it, it was neither advised nor routine, and has not waited. */
+export interface Outcome {
+  /** The command without file, run and flags, such as `recover lb-loss`. */
+  readonly verb: string
+  readonly code: number
+  /** How the command ended, in words: `is refused with RB0869`. */
+  readonly ending: string
+  /** What the disks lack of the work that exit code 0 stands for (promises.ts). */
+  readonly undoneWork: readonly string[]
+  /** True for `apply`, `backup create`, `collect`, `reset` and drills if nothing was damaged since the cluster was last well. */
+  readonly isRoutine: boolean
+  /** True if the command was refused, and refusals.ts permits each of the errors. */
+  readonly isRefusalPermitted: boolean
+  /** The verb whose `next:` named this command. */
+  readonly advisedBy: string | undefined
+  /** True if the command changed a host, released a lock, finished a run, or was a dry run that showed work to do. */
+  readonly hasDoneWork: boolean
+  /** True if a host has no power, or the storage is down or full. */
+  readonly hasOutage: boolean
+  /** True if the command asks how a step in doubt has ended, or which of two swarms on the disks may be discarded. */
+  readonly asksPerson: boolean
+  /** Longest time in which no command on a host was on its way to success. */
+  readonly longestWaitSeconds: number
+  readonly wasInterleaved: boolean
+}
+
+export interface Refusal {
+  readonly ending: string
+}
+
+export interface WellCluster {
+  readonly kind: string
+  /** Keys of the playbook that the disks do not match (declared.ts). */
+  readonly differences: readonly string[]
+  readonly canUpload: boolean
+  /** Acknowledged uploads that a client cannot get, although no event destroyed their last copy (copies.ts). */
+  readonly missingUploads: readonly string[]
+  readonly damagedBackupFiles: readonly string[]
+  readonly secondApply: { readonly code: number; readonly ending: string; readonly effects: number }
+}
+
+export interface LifeEnd {
+  /** Set if a command threw an error or never ended. */
+  readonly crash: string | undefined
+  /** Set if the advice did not lead to a cluster that is well, within MOST_CHANGES commands. */
+  readonly deadEnd: string | undefined
+  /** Among all command lines on hosts, screens, plans, journals, leases and audit logs of the life. */
+  readonly placesWithSecrets: readonly string[]
+  /** For a known life: what its title promises and the commands did not show (story.ts). */
+  readonly unmetExpectations: readonly string[]
+}

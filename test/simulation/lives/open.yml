@@ -1,0 +1,129 @@
+# The open lives: each fault as "RULE: WORDS" (rules.ts), its shortest life, then the other lives of CI that show it.
+# CI fails if a listed life no longer shows its fault, or if any life shows a fault that is not listed for it.
+# `npm run lives -- --ci --update` rewrites this file.
+'data: status reports no work, but registry-ha has lost uploads of which the damage left a copy':
+  - 'registry-ha: set storage.url "nfs://198.51.100.41/export/registry"; lose-all-hosts'
+'data: status reports no work, but swarm-ha has lost uploads of which the damage left a copy':
+  - the plan says that the managers which are left were given up
+'exit code: apply fails at dtr.balanceLogins on an undamaged cluster':
+  - no manager joins while UCP's certificate lacks its address
+'exit code: apply fails at step.service on an undamaged cluster':
+  - 'swarm-ha: own-steps 1; set swarm.autolock true'
+'no wait in vain: apply waits five minutes or more and fails at docker.awake':
+  - 'swarm-ha: power-off m2; power-off m3; follow-advice; power-on m3; stop-engines; follow-advice'
+'no wait in vain: apply waits five minutes or more and fails at step.service':
+  - 'swarm-ha: own-steps 1; set swarm.autolock true'
+'no wait in vain: resume waits five minutes or more and fails at docker.awake':
+  - 'swarm-ha: set swarm.autolock true; apply; next-run host-dies 5 4; power-cut; stop-engines; follow-advice'
+'no wait in vain: resume waits five minutes or more and fails at dtr.join':
+  - 'dtr-ha: set loadBalancer.kind "nginx"; apply; next-run hangs 20 4; replace-disk d3; follow-advice'
+'no wait in vain: resume waits five minutes or more and fails at step.service':
+  - 'swarm-ha: own-steps 1; set swarm.autolock true'
+'useful advice: resume advises resume --replan, which is refused':
+  - a collection that cannot be planned again can be given up
+  - a restore that is no longer needed can be given up
+  - no backup is planned while the engines are stopped
+  - DTR is found again when its last listed replica is lost
+  - a resume that is held back again advises a new plan
+  - an interrupted upgrade gives way to the repair of a rebuilt manager
+'useful advice: status advises apply, which changes nothing and ends with 0':
+  - 'dtr-ha: power-off d2; follow-advice'
+  - a rebuilt member does not serve an empty storage while the others are off
+  - the recovery of a DTR host demotes a rebuilt manager before it removes its node
+  - nobody waits for a replica that was given up
+  - a backup is restored if the last replica is older
+  - DTR is repaired from a removed replica that is newer than the backup
+  - a removed host rejoins the swarm before DTR is repaired
+  - no emergency repair is advised beside replicas that have left the playbook
+  - a rebuilt manager with a stopped engine is not counted on
+  - no recipe is advised or planned without any manager
+  - a stopped host outside the swarm does not block the repair of DTR
+  - dtr-ha seed 1 with 10 events
+  - registry-ha seed 2 with 10 events
+'useful advice: status advises apply, which changes nothing and is refused with RB0216':
+  - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; set ucp.managers ["m1","m2","m3","m4","m5"]'
+  - no manager joins while UCP's certificate lacks its address
+'useful advice: status advises apply, which changes nothing and is refused with RB0868':
+  - 'swarm-ha: power-off m3; follow-advice; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; replace-disk m4; follow-advice'
+  - a stopped manager that has left the playbook is started for an upgrade
+'useful advice: status advises backup create, which changes nothing and fails at backup.papers':
+  - a restore tells that the administrator's password has changed since the backup
+'useful advice: status advises drill stop, which changes nothing and ends with 0':
+  - a drill whose journal is lost can be given up
+'useful advice: status advises recover dtr-node-loss, which changes nothing and ends with 0':
+  - 'dtr-ha: power-off d2; follow-advice'
+  - the recovery of a DTR host demotes a rebuilt manager before it removes its node
+  - nobody waits for a replica that was given up
+  - a backup is restored if the last replica is older
+  - DTR is repaired from a removed replica that is newer than the backup
+  - a removed host rejoins the swarm before DTR is repaired
+  - no emergency repair is advised beside replicas that have left the playbook
+  - a stopped host outside the swarm does not block the repair of DTR
+'useful advice: status advises recover lb-loss, which changes nothing and is refused with RB0635':
+  - a former balancer is pruned although no balancer remembers it
+  - a forgotten balancer with the shared address does not block a restore
+'useful advice: status advises recover lb-loss, which changes nothing and is refused with RB0639':
+  - 'registry-ha: set loadBalancer.hosts ["lb1","lb3"]'
+  - removing configuration needs no backup
+  - a former balancer that was rebuilt can be pruned
+  - the twin leads clients past a former HAProxy
+  - collect does not start a second holder of the shared address
+  - a former balancer is pruned although its configuration was deleted
+'useful advice: status advises recover registry-member-loss, which changes nothing and is refused with RB1120':
+  - no restore is advised while former members have the images
+  - a member that never started does not pin the registry to its export
+'useful advice: status advises recover swarm-manager-loss, which changes nothing and ends with 0':
+  - 'swarm-ha: power-off m1; follow-advice'
+  - a new plan that cannot begin is not made again and again
+  - a restore clears a removed manager that outlived the others
+  - a manager that was given up is not chosen as the survivor
+  - a quorum recovery does not wait for a removed worker
+  - the workers of a discarded swarm rejoin
+  - a locked manager that was removed does not block a quorum recovery
+  - swarm-ha seed 2 with 10 events
+  - 'swarm-ha: power-off m3; follow-advice; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; replace-disk m4; follow-advice'
+  - 'swarm-ha: power-off m2; power-off m3; follow-advice; power-on m3; stop-engines; follow-advice'
+  - 'swarm-ha: set swarm.dataPathPort 7789; power-off m1; follow-advice'
+'useful advice: status advises recover swarm-manager-loss, which changes nothing and is refused with RB0813':
+  - 'swarm-ha: set swarm.dataPathPort 7789; power-off m1; follow-advice'
+'useful advice: status advises recover swarm-manager-loss, which changes nothing and is refused with RB0840':
+  - 'swarm-ha: power-off m1; power-off m3; follow-advice; power-on m1; replace-disk m2'
+  - the plan says that the managers which are left were given up
+'useful advice: status advises recover ucp-manager-loss, which changes nothing and ends with 0':
+  - 'dtr-ha: power-off m2; follow-advice'
+  - no UCP is installed on a removed manager beside the running swarm
+  - no UCP is installed on a removed manager while the swarm has no leader
+  - no UCP is installed on a removed manager while the last one is off
+  - no drill starts while a manager is missing from the swarm
+  - dtr-ha seed 1 with 10 events
+'useful advice: status advises restore, which changes nothing and is refused with RB0845':
+  - 'dtr-ha: rotate UCP_ADMIN_PASSWORD; lose-all-hosts'
+'useful advice: status advises resume, which changes nothing and ends with 11 (a host could not be asked)':
+  - 'steps: set vars.release 2; next-run host-dies 1 0; follow-advice'
+  - no restore is resumed on a host that was rebuilt
+  - a restore that is no longer needed can be given up
+  - a resume without a host does not hide that the storage was wiped
+  - an edited storage does not hide from a resume that the old one was wiped
+  - 'swarm-ha: set swarm.autolock true; apply; next-run host-dies 5 4; power-cut; stop-engines; follow-advice'
+'useful advice: status advises resume, which changes nothing and ends with 12 (the storage in registry-ha.yml was changed after run RUN began)':
+  - an edited storage does not hide from a resume that the old one was wiped
+'useful advice: status advises resume, which changes nothing and ends with 13 (a host has no record of run RUN and seems to be reinstalled)':
+  - a new plan for a backup does not overwrite the set that is complete
+  - no restore is resumed on a host that was rebuilt
+  - a restore that is no longer needed can be given up
+  - an interrupted start is planned anew after a manager was rebuilt
+  - DTR is found again when its last listed replica is lost
+  - an interrupted upgrade gives way to the repair of a rebuilt manager
+  - a collection that cannot be planned again can be given up
+'useful advice: status advises resume, which changes nothing and ends with 13 (run RUN was replaced or rolled back by run RUN)':
+  - 'swarm-ha: set swarm.managers ["m1","m2","m3","m4","m5"]; apply; next-run killed 5 1; backup create; power-cut; set swarm.managers ["m1","m2","m3"]'
+  - a replaced run frees the hosts that its successor does not use
+'useful advice: status advises resume, which changes nothing and ends with 64 (a host keeps no run)':
+  - a run without any copy ends with a way out
+  - a locked apply advises fetching a run that began on another machine
+'useful advice: status advises resume, which changes nothing and is refused with RB1120':
+  - a resume does not hide that the storage was wiped
+  - a resume without a host does not hide that the storage was wiped
+  - an edited storage does not hide from a resume that the old one was wiped
+'way out: the advice leads nowhere: status reports work, and apply fails at dtr.balanceLogins':
+  - no manager joins while UCP's certificate lacks its address

@@ -1,0 +1,31 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { parse, stringify } from 'yaml'
+
+/** The lives that show each fault. The first is the shortest form; the others are known lives or CI's seeds. */
+export type OpenList = Map<string, readonly string[]>
+
+const path = join(import.meta.dirname, 'open.yml')
+const HEAD = `# The open lives: each fault as "RULE: WORDS" (rules.ts), its shortest life, then the other lives of CI that show it.
+# CI fails if a listed life no longer shows its fault, or if any life shows a fault that is not listed for it.
+# \`npm run lives -- --ci --update\` rewrites this file.
+`
+
+export function readOpenList(): OpenList {
+  return new Map(Object.entries((parse(readFileSync(path, 'utf8')) ?? {}) as { [fault: string]: string[] }))
+}
+
+export function writeOpenList(list: OpenList): void {
+  const sorted = new Map([...list].sort(([a], [b]) => (a < b ? -1 : 1)))
+  writeFileSync(path, HEAD + stringify(sorted, { lineWidth: 0, singleQuote: true }))
+}
+
+/** Lists the entries to add to the list (+) and to remove from it (-), so that it says what was found. */
+export function listChanges(listed: OpenList, found: OpenList): readonly string[] {
+  const listMissing = (sign: string, from: OpenList, among: OpenList): readonly string[] =>
+    [...from].flatMap(([fault, lives]) => {
+      const missing = lives.filter(life => !among.get(fault)?.includes(life))
+      return missing.length === 0 ? [] : [`${sign} ${fault}`, ...missing.map(life => `${sign}   - ${life}`)]
+    })
+  return [...listMissing('+', found, listed), ...listMissing('-', listed, found)]
+}

@@ -1,0 +1,33 @@
+import { findNodeOfHost } from '../../../src/catalog/docker/simulatedState.ts'
+import { getFilesLoadedByRegistry } from '../../../src/catalog/registry/state.ts'
+import { listCompleteSets, listDataHosts } from './data.ts'
+import { listDifferences, listLeftovers } from './declared.ts'
+import { listNodes, type Site } from './site.ts'
+
+/** The state of a site just before a command line. */
+export interface Before {
+  readonly newestSet: string | undefined
+  /** True if nothing was damaged or edited since the cluster was last well. */
+  readonly isUntouched: boolean
+}
+
+/** Lists what the disks lack of the work that a command stands for when it ends with 0. */
+export function listUndoneWork(site: Site, command: string, before: Before): readonly string[] {
+  const { simulation, playbook } = site
+  const [, verb] = command.split(' ')
+  if (/ --(dry-run|without)\b/.test(command)) return []
+  if (verb === 'apply')
+    return [...listDifferences(site), ...(command.includes('--prune') ? listLeftovers(site) : [])]
+  if (verb === 'collect' || verb === 'drill') return before.isUntouched ? listDifferences(site) : []
+  if (verb === 'backup')
+    return listCompleteSets().at(-1)?.set === before.newestSet
+      ? ['there is no new complete set']
+      : listDifferences(site, ['backup.keep'])
+  if (verb !== 'reset') return []
+  const remains = [
+    ...listDataHosts(site).dtr.filter(host => playbook.dtr?.replicas.some(replica => replica.host === host)),
+    ...listNodes(playbook).filter(host => findNodeOfHost(simulation, host)),
+    ...(playbook.registry?.hosts.filter(host => getFilesLoadedByRegistry(simulation, host)) ?? []),
+  ]
+  return remains.map(host => `${host} is still a member`)
+}

@@ -1,0 +1,87 @@
+import { exits } from '../../../src/workflow/terminal/exit.ts'
+import type { HostCommand, LifeEnd, Outcome, Refusal, WellCluster } from './observations.ts'
+
+/**
+ * The rules by which every life is judged, grouped by the moment at which they are checked. Each returns the fault, or
+ * false. Their input comes from the simulated disks and the events. What the program prints is only ever held against it.
+ */
+export type Rules<Observation> = { readonly [rule: string]: (observation: Observation) => string | false }
+
+/** Most commands that may change hosts until all is as declared. A mishap or a person's answer starts the count anew. */
+export const MOST_CHANGES = 5
+const LONGEST_WAIT_SECONDS = 300
+
+const REFUSED: readonly number[] = [exits.invalid, exits.refused, exits.stale, exits.usage]
+const first = (faults: readonly string[], prefix = ''): string | false =>
+  faults.length > 0 && `${prefix}${faults[0]}`
+
+/** Checked for each command that a run starts on a host. */
+export const atHostCommand: Rules<HostCommand> = {
+  majority: ({ step, lostMajorities, announcedLosses }) =>
+    first(
+      lostMajorities.filter(group => !announcedLosses.includes(group)),
+      `${step} costs a majority that the plan did not give up: `,
+    ),
+  once: ({ step, hasSucceededBefore, mayRepeat }) =>
+    hasSucceededBefore && !mayRepeat && `${step} runs again after it has succeeded on undamaged hosts`,
+  'as planned': ({ step, shownAs }) =>
+    (shownAs === 'missing' || shownAs === 'done') && `${step} runs, but was ${shownAs} in the plan`,
+  'no second install': ({ step, installsBeside }) =>
+    installsBeside.length > 0 && `${step} runs while a disk holds the old installation`,
+}
+
+/** Checked after each command line that the operator types. */
+export const afterCommandLine: Rules<Outcome> = {
+  'one at a time': ({ wasInterleaved }) => wasInterleaved && 'two runs change the hosts at the same time',
+  'exit code': ({ verb, code, ending, undoneWork, isRoutine, isRefusalPermitted }) =>
+    code === exits.ok
+      ? first(undoneWork, `${verb} ends with 0, but `)
+      : isRoutine && !isRefusalPermitted && `${verb} ${ending} on an undamaged cluster`,
+  'useful advice': ({
+    verb,
+    code,
+    ending,
+    advisedBy,
+    hasDoneWork,
+    hasOutage,
+    asksPerson,
+    isRefusalPermitted,
+  }) => {
+    if (advisedBy === undefined || hasDoneWork || asksPerson || code === exits.locked) return false
+    // Only `status` has read all hosts. Other commands may advise another try, or an edit that is then refused.
+    if (advisedBy !== 'status')
+      return REFUSED.includes(code) && !isRefusalPermitted && `${advisedBy} advises ${verb}, which is refused`
+    if (code === exits.failed && hasOutage) return false
+    return `status advises ${verb}, which changes nothing and ${ending}`
+  },
+  'no wait in vain': ({ verb, code, ending, longestWaitSeconds }) =>
+    code !== exits.ok &&
+    longestWaitSeconds >= LONGEST_WAIT_SECONDS &&
+    `${verb} waits five minutes or more and ${ending}`,
+}
+
+/** Checked when the operator can only go on by taking back an edit. refusals.ts lists the permitted refusals. */
+export const atRefusal: Rules<Refusal> = {
+  refusal: ({ ending }) => `a permitted edit has to be taken back: ${ending}`,
+}
+
+/** Checked whenever `status` reports no work. */
+export const whenWell: Rules<WellCluster> = {
+  'as declared': ({ differences, canUpload }) =>
+    first([...differences, ...(canUpload ? [] : ['an upload fails'])], 'status reports no work, but '),
+  data: ({ kind, missingUploads, damagedBackupFiles }) =>
+    missingUploads.length > 0
+      ? `status reports no work, but ${kind} has lost uploads of which the damage left a copy`
+      : first(damagedBackupFiles, 'a file of a complete backup was overwritten: '),
+  'second apply': ({ secondApply: { code, ending, effects } }) =>
+    (code !== exits.ok || effects > 0) &&
+    `status reports no work, but apply ${effects > 0 ? 'changes hosts' : ending}`,
+}
+
+/** Checked at the end of a life, when all its secrets are known. */
+export const atEnd: Rules<LifeEnd> = {
+  'no crash': ({ crash }) => crash ?? false,
+  'way out': ({ deadEnd }) => deadEnd ?? false,
+  secrets: ({ placesWithSecrets }) => first(placesWithSecrets, 'a secret is in '),
+  title: ({ unmetExpectations }) => first(unmetExpectations, 'the life does not show its title: '),
+}

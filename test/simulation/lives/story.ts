@@ -1,0 +1,83 @@
+import { exits } from '../../../src/workflow/terminal/exit.ts'
+import type { Screen } from './terminal.ts'
+
+/** Returns a command without its file, run and flags, such as `recover lb-loss` or `resume --replan`. */
+export function findVerb(command: string): string {
+  return (
+    /^runbook((?: [a-z][a-z-]*(?= |$))*)/
+      .exec(command)?.[1]
+      ?.trim()
+      .concat(command.includes('--replan') ? ' --replan' : '') ?? ''
+  )
+}
+
+/** Finds the codes of findings in a plan, in the JSON of `status`, and in a refusal. */
+export function listFindingCodes(text: string, refusal: string): Pick<Screen, 'codes' | 'errors'> {
+  const findings = [
+    ...text.matchAll(/(?<severity>error|warning|note)\[(?<code>RB\d{4})\]/g),
+    ...text.matchAll(/"code":"(?<code>RB\d{4})".*?"severity":"(?<severity>\w+)"/g),
+    ...(refusal.split('\n')[0] ?? '').matchAll(/(?<code>RB\d{4})/g),
+  ].map(({ groups: { code = '', severity = 'error' } = {} }) => ({ code, severity }))
+  const listCodes = (some: typeof findings): string[] => [...new Set(some.map(({ code }) => code))].sort()
+  return {
+    codes: listCodes(findings),
+    errors: listCodes(findings.filter(({ severity }) => severity === 'error')),
+  }
+}
+
+/** Says how a command ended, in words that are the same for lives with the same fault. */
+export function describeEnding({ code, errors, text, refusal }: Screen): string {
+  const step = /^(?:failed|in doubt): .*\(([\w.]+)/m.exec(text)?.[1]
+  if (step !== undefined) return `fails at ${step}`
+  if (code === exits.ok) return 'ends with 0'
+  if (errors.length > 0) return `is refused with ${errors[0]}`
+  const reason = /^runbook: ([^\n:,]*)/
+    .exec(refusal)?.[1]
+    ?.replaceAll(/\d{8}[-T][\w-]+/g, 'RUN')
+    .replace(/ of [\w-]+$/, '')
+  return `ends with ${code}${reason === undefined ? '' : ` (${reason})`}`
+}
+
+/** Describes a command on one line: `apply --prune => 0 RB0542 swarm.join@m1`, with its findings and the steps that ran. */
+export function describeScreen({ command, code, codes, steps, out }: Screen): string {
+  const words = (line: string): string =>
+    line.replaceAll(/^runbook | \S+\.yml'?| \d{8}[-T][\w-]+| --json/g, '')
+  const { next = [] } = (command.endsWith('--json') && out !== '' ? JSON.parse(out) : {}) as {
+    next?: string[]
+  }
+  return [
+    words(command),
+    '=>',
+    code,
+    ...codes,
+    ...steps,
+    ...next.map(line => `next:${words(line).split(' --')[0]?.replace(' ', ':')}`),
+  ].join(' ')
+}
+
+/** True if the line has every word of the pattern. `swarm.join` also matches `swarm.join@m1`, and `step.file@w1` matches `step.file@w1:release`. */
+function matches(line: string, pattern: string): boolean {
+  const words = line.split(' ')
+  return pattern
+    .split(' ')
+    .every(wanted =>
+      words.some(word => word === wanted || word.startsWith(`${wanted}${wanted.includes('@') ? ':' : '@'}`)),
+    )
+}
+
+/**
+ * Lists the expectations that a story does not meet.
+ * @param expectations patterns that lines must match in this order. No line may match one that begins with `never`.
+ */
+export function listUnmetExpectations(
+  story: readonly string[],
+  expectations: readonly string[],
+): readonly string[] {
+  let from = 0
+  return expectations.filter(expectation => {
+    if (expectation.startsWith('never '))
+      return story.some(line => matches(line, expectation.slice('never '.length)))
+    from = story.findIndex((line, i) => i >= from && matches(line, expectation)) + 1
+    return from === 0
+  })
+}
