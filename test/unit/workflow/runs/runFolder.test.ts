@@ -22,7 +22,7 @@ import {
   listRunIds,
   formatRunArgument,
 } from '../../../../src/workflow/runs/runFolder.ts'
-import { packageVersion } from '../../../../src/workflow/terminal/package.ts'
+import { describeVersion, packageVersion } from '../../../../src/workflow/terminal/package.ts'
 import { openJournal } from '../../../../src/run/journal.ts'
 import { events, plan } from '../../views/sample.ts'
 
@@ -59,7 +59,7 @@ describe('runs', () => {
     const kept = loadRun(runs, undefined)
     expect(kept.at.id).toBe(ids[2])
     expect(kept.plan).toEqual(plan)
-    expect(kept.origin).toEqual({ ...origin, tool: packageVersion() })
+    expect(kept.origin).toEqual({ ...origin, tool: packageVersion(), build: describeVersion() })
     expect(kept.past.events).toEqual(events.slice(0, 3))
     expect(statSync(kept.at.folder).mode & 0o777).toBe(0o700)
     for (const name of ['plan.json', 'run.json', 'journal.jsonl'])
