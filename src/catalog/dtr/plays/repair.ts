@@ -1,6 +1,7 @@
 import type { Op, Step, StepId } from '../../../plan/step.ts'
 import { buildEmergencyRepairCommand, installerOpDefaults } from '../commands.ts'
 import { dtrMajorityQuery, databaseWorksQuery } from '../lossFacts.ts'
+import { getBalancedAddress } from '../logins/route.ts'
 import { dtrReplicaQuery, buildClusterHealthyCheck, buildReplicaUpChecks } from '../queries.ts'
 import { type DtrContext, buildReplicaUpChecksAllowingUpgrade } from './converge.ts'
 import { buildReconfigureIfLoginFailsOp, buildMoveLoginsStep } from './login.ts'
@@ -27,14 +28,15 @@ export function buildRepairAndLoginSteps(context: DtrContext, needs: readonly St
     })),
   }
   const { mayFollow: _, ...loginStep } = buildMoveLoginsStep(context, [repairStep.id])
+  const { goal, withinSeconds } = combinedStep
+  const run = buildRestoreLoginOps(context)
+  if (getBalancedAddress(context.topology) === undefined)
+    return [repairStep, { ...loginStep, run, goal, withinSeconds }]
+  // Logins through the balancer usually work again with the database. The wait for that is short, since clients are waiting too.
+  const mayFollow = { checks: goal, hosts: [survivor.host] }
   return [
     repairStep,
-    {
-      ...loginStep,
-      run: buildRestoreLoginOps(context),
-      goal: combinedStep.goal,
-      withinSeconds: combinedStep.withinSeconds,
-    },
+    { ...loginStep, mayFollow, run: [...run, { await: goal, withinSeconds }], goal, withinSeconds: 20 },
   ]
 }
 
