@@ -6,6 +6,7 @@ import { formatCount, listBrokenTags, type ListedTag } from '../../catalog/inven
 import { IMAGES_LOST } from '../../catalog/inventory/pages.ts'
 import { explainBrokenImages, SAMPLE_ITEM } from '../../catalog/inventory/status.ts'
 import type { Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
 import { quote } from '../../plan/quote.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { StoreError } from '../../run/store.ts'
@@ -35,7 +36,11 @@ export async function adviseOnLostImages(
   const isEmpty = sample?.tags?.length === 0 && sample.isWhole === true && !acceptsLostImages(topology)
   if (!topology.backup || (symptom === undefined && !isEmpty)) return report
   const listing = await listSets(topology.backup.store, folder, connection, io)
-  const sets = 'unreadable' in listing ? [] : listSetsOfRegistry(topology, facts, listing)
+  if ('unreadable' in listing)
+    return isEmpty
+      ? { ...report, findings: [...report.findings, reportUnreadableStore(listing.unreadable, file)] }
+      : report
+  const sets = listSetsOfRegistry(topology, facts, listing)
   const lastCounted = sets.find(({ assessment }) => assessment?.tags !== undefined)
   const earlierTags = lastCounted?.assessment?.tags ?? 0
   if (isEmpty && earlierTags === 0) return report
@@ -63,6 +68,16 @@ export async function adviseOnLostImages(
       help,
     }),
     next: [...(report.recipes ? report.next.slice(0, 1) : []), next],
+  }
+}
+
+function reportUnreadableStore(reason: string, file: string): Finding {
+  return {
+    code: 'RB1124',
+    severity: 'note',
+    path: ['backup', 'to'],
+    message: `the registry has no images, and runbook cannot tell whether it had any, because the backup store cannot be read: ${reason}`,
+    help: `make the backup store readable, and test it with \`runbook backup list ${quote(file)}\``,
   }
 }
 

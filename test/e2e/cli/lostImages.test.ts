@@ -115,6 +115,15 @@ describe('the images of DTR', { timeout: 240_000 }, () => {
     expect(listPullable(site)).toEqual(TAGS)
   })
 
+  it('are said to be unchecked if there are none and the backup store cannot be read', async () => {
+    const site = await installAndBackUp('minimal')
+    for (const tag of TAGS) Reflect.deleteProperty(dtrOf(site).tags, tag)
+    rmSync(join(site.folder, 'backups'), { recursive: true })
+    writeFileSync(join(site.folder, 'backups'), '')
+    const { text } = await site.type('runbook status minimal.yml')
+    expect(text.replaceAll(/\s+/g, ' ')).toMatch(/RB1124.*cannot tell whether it had any.*backups/)
+  })
+
   it('fail a restore that cannot bring them back, which status then does not advise again', async () => {
     const site = await installAndBackUp('minimal')
     push(site, ['team/new:1'])
