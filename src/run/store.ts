@@ -63,12 +63,6 @@ function parseStoredFileMetadata(text: string): StoredRecord | undefined {
   }
 }
 
-export async function readText(bytes: Bytes): Promise<string> {
-  const parts: Uint8Array[] = []
-  for await (const piece of bytes) parts.push(piece)
-  return Buffer.concat(parts).toString('utf8')
-}
-
 // oxlint-disable-next-line typescript/require-await -- a stream of one piece
 export async function* streamText(text: string): Bytes {
   yield Buffer.from(text)

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
+import { text as readText } from 'node:stream/consumers'
 import type { ArchiveCriteria } from '../plan/step.ts'
-import { type Bytes, readText, type Store, type StoredRecord, StoreError } from './store.ts'
+import { type Bytes, type Store, type StoredRecord, StoreError } from './store.ts'
 import type { Meter } from './meter.ts'
 import { CorruptArchiveError, readTar } from './readTar.ts'
 import { verifyRegistryArchive } from './verifyRegistryArchive.ts'

@@ -1,3 +1,4 @@
+import { text as readText } from 'node:stream/consumers'
 import {
   ASSESSMENT_FILE,
   assessInventory,
@@ -7,7 +8,7 @@ import {
 import { type Inventory, parseInventory, type Unlisted } from '../../catalog/inventory/inventory.ts'
 import { IMAGES_LOST } from '../../catalog/inventory/pages.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { readText, type Store, StoreError, streamText } from '../../run/store.ts'
+import { type Store, StoreError, streamText } from '../../run/store.ts'
 import { areOfSameRegistry, listBackupSummaries, type SetSummary } from '../reach/store/sets.ts'
 
 /** Reads the tags of a backup set. Returns undefined for a set that has no inventory. @throws StoreError */
