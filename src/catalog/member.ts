@@ -12,14 +12,14 @@ export interface Foundation {
   readonly packages: readonly string[]
 }
 
-/** What a product runs on one host, and how to tell that it works. Plans guard a playbook's own steps with this. */
+/** A product's service on one host, with the checks that it works. Plans use these to guard a playbook's own steps. */
 export interface Member {
   readonly host: HostName
   /** The members that stand in for each other, such as 'the swarm managers'. Absent if nobody relies on the others. */
   readonly group?: { readonly name: string; readonly needsMajority: boolean }
   readonly livesOn: Foundation
   readonly running: Check
-  /** What the quorums see while the member is down. */
+  /** Checks that the quorum calculation assumes to pass while the member is down. */
   readonly down?: readonly Check[]
   /** Operations that a member needs once it runs again, to return to its group. */
   readonly rejoin?: readonly Op[]

@@ -71,7 +71,7 @@ export type StoreAddress = {
 )
 
 /**
- * What a backup archive must contain to be valid. Each regular expression in `entries` must match a file name in it,
+ * The criteria for a valid backup archive. Each regular expression in `entries` must match a file name in it,
  * a key of its JSON, or a line of its text.
  * An archive of a registry's storage (form 'images') must also have all layers of every tag.
  */
@@ -237,7 +237,7 @@ export interface Step extends Change {
   readonly needs: readonly StepId[]
   readonly requires: readonly Precondition[]
   readonly during: readonly Check[]
-  /** What the quorums see from this step on, although its goal does not say so. A stopped member, for example, answers no query. */
+  /** Checks that the quorum calculation assumes to pass after this step, besides its goal: for example, that a member is down. */
   readonly afterwards?: readonly Check[]
   readonly risk: Risk
   /** True if runbook rated the step irreversible because it deletes data, although the playbook does not say so. */

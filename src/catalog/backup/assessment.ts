@@ -13,7 +13,7 @@ export const INVENTORY_FILE = 'inventory.txt'
 /** The assessment of a backup set. The file names no image, and can be read without the key. */
 export const ASSESSMENT_FILE = 'assessment.json'
 
-/** What the inventory of a backup set says about the registry at that time. */
+/** The verdict on a backup set's inventory: how many tags could be pulled, and whether any were lost. */
 export interface Assessment {
   readonly format: 'runbook.assessment/1'
   /** Number of tags that could be pulled. Absent if the registry did not list them. */

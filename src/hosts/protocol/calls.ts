@@ -5,7 +5,7 @@ import { isSingleExternalProgramCall } from './simpleCommand.ts'
 import { quote } from '../../plan/quote.ts'
 import type { CommandLine, ByteSource } from '../session.ts'
 
-/** What the call `hello` sets up in a new remote shell. */
+/** The settings of a new remote shell, sent with the call `hello`. */
 export interface ShellSetup {
   /** Environment variables for all remote commands. These override the login environment. */
   readonly env?: CommandLine['env']

@@ -31,7 +31,7 @@ $ca" ;; 51|60|77) result=untrusted ;; 28) say unhealthy ;; *) result=unhealthy ;
 done
 say "$result"`
 
-/** What keeps a replica from checking logins at UCP's balanced name, as words that follow the name. */
+/** The reasons why a replica cannot check logins at UCP's balanced name. In messages, each text follows that name. */
 export const OBSTACLES = {
   unresolved: 'does not resolve',
   'hosts-file': "is in /etc/hosts, which DTR's containers do not read, and could not be confirmed in DNS",
