@@ -8,7 +8,7 @@ import { apply } from '../../../src/cli/verbs/apply.ts'
 import { history } from '../../../src/cli/verbs/history.ts'
 import { resume } from '../../../src/cli/verbs/resume.ts'
 import { noSshd, type Sshd, startSshd } from '../../unit/hosts/sshd.ts'
-import { heard } from './heard.ts'
+import { captureIo } from './heard.ts'
 
 /**
  * One run on this machine over a real OpenSSH server, whose command another person has killed. The server sees folders of its own where a host
@@ -21,7 +21,7 @@ const cannot = noSshd ?? (tried.status === 0 ? undefined : 'no mount namespace c
 if (cannot !== undefined) process.stdout.write(`skipped: ${cannot}\n`)
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-abort-'))
-const [first, second] = [heard(folder), heard(folder)]
+const [first, second] = [captureIo(folder), captureIo(folder)]
 let server: Sshd | undefined
 const running = { output: 'plain' as const, parallel: 10, runsDir: 'runs' }
 const aborting = (step?: string): Promise<number> => {

@@ -22,7 +22,7 @@ import { resume, type ResumeArgs } from '../../../src/cli/verbs/resume.ts'
 import { rollback } from '../../../src/cli/verbs/rollback.ts'
 import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/twin/outcomes.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
-import { heard } from './heard.ts'
+import { captureIo } from './heard.ts'
 import { hideEarlierSigintListeners } from '../../support/ownSignals.ts'
 
 hideEarlierSigintListeners()
@@ -34,10 +34,10 @@ let out = ''
 let err = ''
 let cluster: SimulatedCluster
 /** What becomes of an effect instead of its own end: its exit code, 'unseen' for none. */
-let spoilt: (host: string, words: string) => number | 'unseen' | undefined = () => undefined
+let forcedExit: (host: string, words: string) => number | 'unseen' | undefined = () => undefined
 const ran: string[] = []
 
-const spoil =
+const injectFaults =
   (connect: Connect): Connect =>
   async host => {
     const session = await connect(host)
@@ -46,7 +46,7 @@ const spoil =
       exec(line, options) {
         const words = line.argv.join(' ')
         if (options.attachOnly !== true) ran.push(`${host.name} ${words}`)
-        const end = spoilt(host.name, words)
+        const end = forcedExit(host.name, words)
         if (end === undefined) return session.exec(line, options)
         return Promise.resolve({ code: end === 'unseen' ? undefined : end, stdout: '', stderr: 'spoilt\n' })
       },
@@ -63,13 +63,13 @@ beforeAll(async () => {
   cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   writeFileSync(join(folder, 'one.yml'), workers('w1'))
   writeFileSync(join(folder, 'three.yml'), workers('w1, w2, w3'))
-  const io = heard(folder, {
+  const io = captureIo(folder, {
     out: text => void (out += text),
     err: text => void (err += text),
   }).io
   cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook('three.yml', io)).topology, io, {
     speedFactor: 2000,
-    spoil,
+    spoil: injectFaults,
   })
 })
 afterAll(async () => {
@@ -104,9 +104,9 @@ it('builds a cluster with one worker', async () => {
 })
 
 it('holds on failure; rollback undoes joins in reverse, and stops at a step without undo', async () => {
-  spoilt = thirdFails
+  forcedExit = thirdFails
   expect(await applying('three.yml')).toBe(15)
-  spoilt = () => undefined
+  forcedExit = () => undefined
   expect(inSwarm('w2')).toBe(true)
   out = err = ''
   ran.length = 0
@@ -135,7 +135,8 @@ it('--on-failure rollback undoes at once: exit 16, the cluster as it was, nobody
     join(folder, 'own.yml'),
     `${workers('w1, w2, w3')}\nsteps:\n${own('First', 'first-do', 'first-undo')}${own('Second', 'second-do', 'second-undo')}`,
   )
-  spoilt = (_, words) => (words.startsWith('second-do') ? 3 : /^(first|second)-/.test(words) ? 0 : undefined)
+  forcedExit = (_, words) =>
+    words.startsWith('second-do') ? 3 : /^(first|second)-/.test(words) ? 0 : undefined
   const before = serializeSimulationWithoutJobsAndTimestamps({ ...cluster.simulation, hosts: timeless() })
   expect(await applying('own.yml', { onFailure: 'rollback' })).toBe(16)
   expect(ran.filter(words => /^w1 (first|second)-/.test(words))).toEqual([
@@ -168,7 +169,7 @@ it('--on-failure rollback where nothing undoes the last change holds, as without
     join(folder, 'stuck.yml'),
     `${workers('w1, w2, w3')}\nsteps:\n  - name: For good\n    hosts: [w1]\n    command:\n      argv: [for-good]\n`,
   )
-  spoilt = (_, words) => (words.startsWith('for-good') ? 3 : undefined)
+  forcedExit = (_, words) => (words.startsWith('for-good') ? 3 : undefined)
   expect(await applying('stuck.yml', { onFailure: 'rollback' })).toBe(15)
   expect(err).toMatch(/rollback stops at "For good/)
   expect(endings('w1').slice(-2)).toEqual(['left', 'released'])
@@ -178,7 +179,7 @@ it('--on-failure rollback where nothing undoes the last change holds, as without
 })
 
 it('in doubt is exit 17 with the ways out, and what a person says decides', async () => {
-  spoilt = (_, words) => (words.startsWith('for-good') ? 'unseen' : undefined)
+  forcedExit = (_, words) => (words.startsWith('for-good') ? 'unseen' : undefined)
   expect(await applying('stuck.yml', { onFailure: 'rollback' })).toBe(17)
   const [, step = ''] = /--assume (\S+)=done/.exec(err) ?? []
   expect(step).not.toBe('')
@@ -187,22 +188,22 @@ it('in doubt is exit 17 with the ways out, and what a person says decides', asyn
   expect(await resuming()).toBe(17)
   await expect(resuming({ assume: 'perhaps' })).rejects.toMatchObject({ exit: 'usage' })
   await expect(resuming({ assume: 'nothing=done' })).rejects.toMatchObject({ exit: 'usage' })
-  spoilt = (_, words) => (words.startsWith('for-good') ? 0 : undefined)
+  forcedExit = (_, words) => (words.startsWith('for-good') ? 0 : undefined)
   expect(await resuming({ assume: `${step}=done` })).toBe(0)
   expect(ran.filter(words => words.includes('for-good'))).toEqual([])
 })
 
 it('in doubt and not done is done again, once', async () => {
-  spoilt = (_, words) => (words.startsWith('for-good') ? 'unseen' : undefined)
+  forcedExit = (_, words) => (words.startsWith('for-good') ? 'unseen' : undefined)
   expect(await applying('stuck.yml')).toBe(17)
   const [, step = ''] = /--assume (\S+)=done/.exec(err) ?? []
-  spoilt = (_, words) => (words.startsWith('for-good') ? 0 : undefined)
+  forcedExit = (_, words) => (words.startsWith('for-good') ? 0 : undefined)
   expect(await resuming({ assume: `${step}=not-done` })).toBe(0)
   expect(ran.filter(words => words.includes('for-good'))).toEqual(['w1 for-good'])
 })
 
 it('a run is resumed by the same minor version only, or planned anew', async () => {
-  spoilt = (_, words) => (words.startsWith('for-good') ? 3 : undefined)
+  forcedExit = (_, words) => (words.startsWith('for-good') ? 3 : undefined)
   expect(await applying('stuck.yml')).toBe(15)
   const id = readdirSync(join(folder, 'runs')).sort().at(-1) ?? ''
   const path = join(folder, 'runs', id, 'run.json')
@@ -215,7 +216,7 @@ it('a run is resumed by the same minor version only, or planned anew', async () 
     help: expect.stringContaining('--replan') as string,
   })
   await expect(rollback({ ...running, yes: true }, cluster.io)).rejects.toMatchObject({ exit: 'stale' })
-  spoilt = (_, words) => (words.startsWith('for-good') ? 0 : undefined)
+  forcedExit = (_, words) => (words.startsWith('for-good') ? 0 : undefined)
   const before = journals()
   expect(await resuming({ replan: true, yes: true })).toBe(0)
   expect(journals()).toBe(before + 1)
@@ -241,7 +242,7 @@ it('a plan or a journal that was changed afterwards is refused', async () => {
 })
 
 it('a run whose folder will be gone does not ask to be resumed when it is stopped', async () => {
-  spoilt = (_, words) => {
+  forcedExit = (_, words) => {
     if (words.startsWith('first-do')) process.emit('SIGINT', 'SIGINT')
     return /^(first|second)-/.test(words) ? 0 : undefined
   }
@@ -252,12 +253,12 @@ it('a run whose folder will be gone does not ask to be resumed when it is stoppe
 })
 
 it('a new plan in place of a run that was to take out what left the playbook takes it out too', async () => {
-  spoilt = (_, words) => (/^(first|second)-/.test(words) ? 0 : undefined)
+  forcedExit = (_, words) => (/^(first|second)-/.test(words) ? 0 : undefined)
   expect(await applying('three.yml')).toBe(0)
-  spoilt = (_, words) => (/docker node rm/.test(words) ? 1 : undefined)
+  forcedExit = (_, words) => (/docker node rm/.test(words) ? 1 : undefined)
   expect(await applying('one.yml', { prune: true })).toBe(15)
   const [, run = ''] = /next: runbook resume (\S+)/.exec(out) ?? []
-  spoilt = () => undefined
+  forcedExit = () => undefined
   expect(await resuming({ run, replan: true, yes: true })).toBe(0)
   expect([inSwarm('w1'), inSwarm('w2'), inSwarm('w3')]).toEqual([true, false, false])
 })

@@ -12,16 +12,16 @@ import {
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { rollback } from '../../../src/cli/verbs/rollback.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
-import { heard } from './heard.ts'
+import { captureIo } from './heard.ts'
 
 /** The way back from a registry that grew, on one pretend cluster over real SSH. Each test goes on where the one before ended. */
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-back-registry-'))
-const said = heard(folder)
+const said = captureIo(folder)
 let cluster: SimulatedCluster
 const ran: string[] = []
 let fails: RegExp | undefined
-const spoil =
+const injectFaults =
   (connect: Connect): Connect =>
   async host => {
     const session = await connect(host)
@@ -48,7 +48,7 @@ beforeAll(async () => {
     said.io,
     {
       speedFactor: 2000,
-      spoil,
+      spoil: injectFaults,
     },
   )
 })

@@ -239,7 +239,7 @@ it.each([
     'corrupt',
     'dtr.tar',
     (path: string) => {
-      spoil(path)
+      flipOneBit(path)
     },
     /first\/dtr\.tar is corrupt: its sha256 is/,
   ],
@@ -391,7 +391,7 @@ it('builds the cluster from it when all is gone: same tags, login works, a secon
   expect(applied.code).toBe(0)
 })
 
-function spoil(path: string): void {
+function flipOneBit(path: string): void {
   const bytes = readFileSync(path)
   bytes[600] = (bytes[600] ?? 0) ^ 1
   writeFileSync(path, bytes)

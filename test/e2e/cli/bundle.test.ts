@@ -14,7 +14,7 @@ import {
 } from '../../../src/workflow/review/simulated.ts'
 import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
 import { bucket } from '../../unit/workflow/reach/store/bucket.ts'
-import { heard } from './heard.ts'
+import { captureIo } from './heard.ts'
 
 /** One story of a site without internet, over real SSH to pretended hosts. Each test goes on where the one before ended. */
 
@@ -53,7 +53,7 @@ beforeAll(async () => {
   writeFileSync(join(folder, 'far.yml'), site('3.2.6', store))
   archive('ucp.tar.gz', ['docker/ucp:3.2.6', 'docker/ucp-agent:3.2.6'])
   archive('dtr_images_2.7.6.tar.gz', ['docker/dtr:2.7.6'])
-  const { io } = heard(folder, {
+  const { io } = captureIo(folder, {
     out: text => void (out += text),
     err: text => void (err += text),
     env: { UCP_ADMIN_PASSWORD: 'Pa55-phrase', BUCKET_KEY: 'access', BUCKET_SECRET: 'geheim/+=' },

@@ -59,9 +59,9 @@ describe('the pieces of the shipped program', () => {
     ['damaged', () => writeFileSync(kept, readFileSync(kept).fill(0, 300, 310))],
     ['to be written by others, who could put in code', () => chmodSync(kept, 0o620)],
     ['of nothing', () => truncateSync(kept, 0)],
-  ])('do without what was put by when it is %s, and make it anew', (_, spoil) => {
+  ])('do without what was put by when it is %s, and make it anew', (_, damageCache) => {
     const made = start()
-    spoil()
+    damageCache()
     const again = start()
     expect(again).not.toBe(made)
     expect(start()).toBe(again)

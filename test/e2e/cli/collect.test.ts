@@ -4,7 +4,7 @@ import { operate, type Operated } from './operated.ts'
 
 let site: Operated
 let isDryRunTooSlow = false
-const spoil =
+const injectFaults =
   (connect: Connect): Connect =>
   async host => {
     const session = await connect(host)
@@ -20,7 +20,7 @@ const spoil =
   }
 
 beforeAll(async () => {
-  site = await operate('registry-ha', '', spoil)
+  site = await operate('registry-ha', '', injectFaults)
   expect(await site.type('runbook apply registry-ha.yml --yes')).toMatchObject({ code: 0 })
 }, 120_000)
 afterAll(() => site.close())

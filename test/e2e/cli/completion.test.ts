@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { describe, expect, it } from 'vitest'
 import { completeCommandLine } from '../../../src/cli/completion.ts'
 import { completion } from '../../../src/cli/verbs/completion.ts'
-import { heard } from './heard.ts'
+import { captureIo } from './heard.ts'
 
 const ids = ['20260101-000000-a-1', '20260102-000000-b-1']
 const idsIn = (folder: string): readonly string[] => (folder.endsWith('runs') ? ids : [])
@@ -45,7 +45,7 @@ describe('complete', () => {
 
 /** What bash would show, by the script that it is given. `word`: what bash takes for the last word: it also breaks at '='. */
 function inBash(line: string, word: string, answer: string): readonly string[] {
-  const said = heard('/', { env: {} })
+  const said = captureIo('/', { env: {} })
   completion({ shell: 'bash' }, said.io)
   const script = `${said.out}
 runbook() { printf '%s' "$ANSWER"; }
@@ -63,7 +63,7 @@ describe('completion', () => {
   })
 
   it('answers the scripts, and nobody else, with words', () => {
-    const said = heard('/', { env: { RUNBOOK_COMPLETE: 'runbook schema pl' } })
+    const said = captureIo('/', { env: { RUNBOOK_COMPLETE: 'runbook schema pl' } })
     completion({ shell: 'fish' }, said.io)
     expect(said.out).toContain('plan\t\n')
     expect(said.out).not.toContain('complete -c')

@@ -9,7 +9,7 @@ import { decodeText, decodeIfDigestMatches } from '../../../src/plan/encoding.ts
 import { readApprovalRules } from '../../../src/workflow/review/approvalRules.ts'
 import { loadSavedPlan, readFileTextIfSavedPlan } from '../../../src/workflow/review/planFile.ts'
 import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
-import { heard } from './heard.ts'
+import { captureIo } from './heard.ts'
 import { typed } from './readLine.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'runbook-encodings-'))
@@ -25,7 +25,7 @@ describe.each<[string, (text: string) => Buffer]>([
 ])('files in %s with a byte order mark', { timeout: 30_000 }, (name, encode) => {
   const folder = join(root, name)
   cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
-  const said = heard(folder)
+  const said = captureIo(folder)
   const convert = (file: string): void =>
     writeFileSync(join(folder, file), encode(readFileSync(join(folder, file), 'utf8')))
   const plannedSteps = async (playbook: string) => {

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
 import { codePages, factPages, kindPages } from '../../../src/cli/explainPages.ts'
-import { heard } from './heard.ts'
+import { captureIo } from './heard.ts'
 import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
 import { compilePlanOffline } from '../../../src/workflow/reach/survey.ts'
 import { explain } from '../../../src/cli/verbs/explain.ts'
@@ -38,9 +38,9 @@ const written = new Set(
 /** Builders of others' steps, whose kind the caller replaces. */
 const replaced = ['os.file', 'os.service']
 
-function said(what: string): string {
+function readPage(what: string): string {
   let text = ''
-  const { io } = heard('/', { out: more => void (text += more) })
+  const { io } = captureIo('/', { out: more => void (text += more) })
   explain({ what }, io)
   return text
 }
@@ -103,10 +103,10 @@ it('gives no code two pages, neither in `explain` nor in the sources', () => {
 })
 
 it('prints every page whole: codes, kinds and facts', () => {
-  for (const { code, title } of codePages) expect(said(code)).toContain(title.split(' ')[0])
+  for (const { code, title } of codePages) expect(readPage(code)).toContain(title.split(' ')[0])
   for (const { kind } of kindPages)
-    expect(said(kind)).toMatch(new RegExp(`^${kind}: [\\s\\S]*When: [\\s\\S]*Care: `))
-  for (const { name } of factPages) expect(said(name)).toContain(`${name}: a question`)
+    expect(readPage(kind)).toMatch(new RegExp(`^${kind}: [\\s\\S]*When: [\\s\\S]*Care: `))
+  for (const { name } of factPages) expect(readPage(name)).toContain(`${name}: a question`)
 })
 
 it('says of every code whether it can be accepted, as validate then holds it', () => {
@@ -117,13 +117,13 @@ it('says of every code whether it can be accepted, as validate then holds it', (
       one => one.code === 'RB0209',
     )
   for (const { code } of codePages)
-    expect(said(code).includes(`\naccept:\n  - code: ${code}\n    reason: `), code).toBe(!refused(code))
-  expect(said('RB0209')).toContain('\n\nThis finding cannot be waived with `accept`.\n')
+    expect(readPage(code).includes(`\naccept:\n  - code: ${code}\n    reason: `), code).toBe(!refused(code))
+  expect(readPage('RB0209')).toContain('\n\nThis finding cannot be waived with `accept`.\n')
 })
 
 it('shows a step of the shipped example where there is one', () => {
-  expect(said('dtr.join')).toContain('docker run')
-  expect(said('dtr.remove')).not.toContain('As planned')
+  expect(readPage('dtr.join')).toContain('docker run')
+  expect(readPage('dtr.remove')).not.toContain('As planned')
 })
 
 it('names public sources, each address on a line of its own', () => {
@@ -131,8 +131,10 @@ it('names public sources, each address on a line of its own', () => {
   expect(pages.length).toBeGreaterThan(140)
   for (const { sources = [] } of pages)
     for (const source of sources) expect(source).toMatch(/^https:\/\/[\w./-]+$|^(?!.*http).{10,80}$/)
-  expect(said('RB0405')).toContain('\nSources\n  https://docs.mirantis.com/msr/3.0/cli-ref.html\n  https://')
-  expect(said('dtr.restart')).toMatch(/\n\nSources\n {2}Docker's knowledge base: .+\n$/)
+  expect(readPage('RB0405')).toContain(
+    '\nSources\n  https://docs.mirantis.com/msr/3.0/cli-ref.html\n  https://',
+  )
+  expect(readPage('dtr.restart')).toMatch(/\n\nSources\n {2}Docker's knowledge base: .+\n$/)
 })
 
 it('writes every page in whole sentences', () => {

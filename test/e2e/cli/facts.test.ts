@@ -10,7 +10,7 @@ import {
   serveSimulatedClusterOverSsh,
   type SimulatedCluster,
 } from '../../../src/workflow/review/simulated.ts'
-import { heard } from './heard.ts'
+import { captureIo } from './heard.ts'
 
 /** One story on two pretend hosts. Each test goes on where the one before ended. */
 
@@ -34,7 +34,7 @@ let cluster: SimulatedCluster
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-facts-'))
   writeFileSync(join(folder, 'site.yml'), playbook)
-  const { io } = heard(folder, { out: text => void (said += text), err: text => void (said += text) })
+  const { io } = captureIo(folder, { out: text => void (said += text), err: text => void (said += text) })
   cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook('site.yml', io)).topology, io, {
     speedFactor: 2000,
   })

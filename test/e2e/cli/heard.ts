@@ -1,18 +1,18 @@
 import type { Io } from '../../../src/workflow/terminal/io.ts'
 import { noPaint } from '../../../src/views/layout.ts'
 
-/** An `Io` at which nobody sits, and what was said to it. */
-export interface Heard {
+/** A non-interactive `Io`, and the text written to it. */
+export interface CapturedIo {
   readonly io: Io
   out: string
   err: string
-  /** Forgets what was said. */
+  /** Empties `out` and `err`. */
   clear(): void
 }
 
-/** @param more what is to be otherwise: the environment, who answers, the clock */
-export function heard(cwd: string, more: Partial<Io> = {}): Heard {
-  const self: Heard = {
+/** @param more overrides, such as the environment, the answers to questions, or the clock */
+export function captureIo(cwd: string, more: Partial<Io> = {}): CapturedIo {
+  const self: CapturedIo = {
     out: '',
     err: '',
     clear() {

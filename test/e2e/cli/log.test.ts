@@ -9,7 +9,7 @@ import { formatWorkflowCommand } from '../../../src/views/workflowCommand.ts'
 import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
 import { serveSimulatedClusterOverSsh } from '../../../src/workflow/review/simulated.ts'
 import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
-import { heard } from './heard.ts'
+import { captureIo } from './heard.ts'
 
 const FULL_DISK = 'FATA[0007] write /var/lib/docker/tmp/x: no space left on device'
 
@@ -35,7 +35,7 @@ it('logs 47 steps, one of them failing, in 40 lines that end with the reason', a
   cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   let log = ''
   const write = (text: string): void => void (log += text)
-  const { io: base } = heard(folder, {
+  const { io: base } = captureIo(folder, {
     out: write,
     err: write,
     annotate: command => write(formatWorkflowCommand(command)),

@@ -16,8 +16,12 @@ const TAGS = ['team/app:1', 'team/app:2', 'team/web:1']
 const digestOf = (tag: string): string => `sha256:${Buffer.from(tag).toString('hex').padEnd(64, '0')}`
 const IMAGES = Object.fromEntries(TAGS.map(tag => [tag, digestOf(tag)]))
 
-async function install(name: string, more: string, spoil?: (connect: Connect) => Connect): Promise<Operated> {
-  const site = await operate(name, more, spoil)
+async function install(
+  name: string,
+  more: string,
+  injectFaults?: (connect: Connect) => Connect,
+): Promise<Operated> {
+  const site = await operate(name, more, injectFaults)
   onTestFinished(site.close)
   await succeed(site, `runbook apply ${name}.yml --yes`)
   return site

@@ -9,7 +9,7 @@ import {
   serveSimulatedClusterOverSsh,
   type SimulatedCluster,
 } from '../../../src/workflow/review/simulated.ts'
-import { heard } from './heard.ts'
+import { captureIo } from './heard.ts'
 
 /** One story on three pretend hosts. Each test goes on where the one before ended. */
 
@@ -33,7 +33,7 @@ let cluster: SimulatedCluster
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-may-fail-'))
   writeFileSync(join(folder, file), playbook)
-  const { io } = heard(folder, { out: text => void (said += text), err: text => void (said += text) })
+  const { io } = captureIo(folder, { out: text => void (said += text), err: text => void (said += text) })
   cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook(file, io)).topology, io, {
     speedFactor: 2000,
   })
@@ -102,7 +102,7 @@ steps:
       - { name: Release, file: { path: /srv/patched, content: "1" } }
 `
   writeFileSync(join(folder, 'fifty.yml'), many)
-  const { io } = heard(folder, { out: text => void (said += text), err: text => void (said += text) })
+  const { io } = captureIo(folder, { out: text => void (said += text), err: text => void (said += text) })
   const { topology } = await loadValidPlaybook('fifty.yml', io)
   const fifty = await serveSimulatedClusterOverSsh(topology, io, { speedFactor: 2000 })
   try {

@@ -5,7 +5,7 @@ import { afterAll, expect, it } from 'vitest'
 import { Quit } from '../../../src/workflow/terminal/exit.ts'
 import { createSteadyClock } from '../../../src/workflow/terminal/steadyClock.ts'
 import { missing, RealRegistry } from '../../unit/workflow/images/real.ts'
-import { heard } from './heard.ts'
+import { captureIo } from './heard.ts'
 import { typed } from './readLine.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-migrate-'))
@@ -15,7 +15,7 @@ writeFileSync(
   join(folder, 'dtr.yml'),
   readFileSync(join(folder, 'dtr-ha.yml'), 'utf8').replaceAll('198.51.100.', '127.0.1.'),
 )
-const said = heard(folder, { clock: createSteadyClock(), env: {} })
+const said = captureIo(folder, { clock: createSteadyClock(), env: {} })
 afterAll(() => rmSync(folder, { recursive: true }))
 
 const migrate = (line: string): Promise<number> => {

@@ -8,7 +8,7 @@ import { exits, Quit } from '../../../src/workflow/terminal/exit.ts'
 import { createSteadyClock } from '../../../src/workflow/terminal/steadyClock.ts'
 import { IMAGE, missing, RealRegistry } from '../../unit/workflow/images/real.ts'
 import { TokenFront } from '../../unit/workflow/images/tokenFront.ts'
-import { heard } from './heard.ts'
+import { captureIo } from './heard.ts'
 import { typed } from './readLine.ts'
 
 if (missing !== undefined) process.stdout.write(`migrate --from is not tried: ${missing}\n`)
@@ -16,7 +16,7 @@ if (missing !== undefined) process.stdout.write(`migrate --from is not tried: ${
 describe.skipIf(missing !== undefined)('migrate --from', () => {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-last-push-'))
   const [old, own, front] = [new RealRegistry(), new RealRegistry(), new TokenFront()]
-  const said = heard(folder, { clock: createSteadyClock(), env: {} })
+  const said = captureIo(folder, { clock: createSteadyClock(), env: {} })
   beforeAll(async () => {
     await Promise.all([old.start(), own.start(), front.start()])
     front.registryPort = old.port

@@ -14,7 +14,7 @@ import {
   serveSimulatedClusterOverSsh,
   type SimulatedCluster,
 } from '../../../src/workflow/review/simulated.ts'
-import { heard } from './heard.ts'
+import { captureIo } from './heard.ts'
 
 /** One story on four pretend hosts. Each test goes on where the one before ended. */
 
@@ -50,7 +50,7 @@ let cluster: SimulatedCluster
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-only-'))
   writeFileSync(join(folder, file), playbook)
-  const { io } = heard(folder, { out: text => void (out += text), err: text => void (err += text) })
+  const { io } = captureIo(folder, { out: text => void (out += text), err: text => void (err += text) })
   cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook(file, io)).topology, io, {
     speedFactor: 2000,
   })

@@ -11,7 +11,7 @@ import {
   type SimulatedCluster,
 } from '../../../src/workflow/review/simulated.ts'
 import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
-import { heard } from './heard.ts'
+import { captureIo } from './heard.ts'
 
 /** One story on a pretend cluster whose playbook has own steps too. */
 
@@ -34,7 +34,7 @@ steps:
     reboot: {}
 `
   writeFileSync(join(folder, file), readFileSync(join(folder, 'dtr-ha.yml'), 'utf8') + own)
-  const { io } = heard(folder, { out: text => void (out += text), err: text => void (out += text) })
+  const { io } = captureIo(folder, { out: text => void (out += text), err: text => void (out += text) })
   cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook(file, io)).topology, io, {
     speedFactor: 2000,
   })

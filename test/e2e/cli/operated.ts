@@ -11,7 +11,7 @@ import {
 } from '../../../src/workflow/review/simulated.ts'
 import { exits, Quit } from '../../../src/workflow/terminal/exit.ts'
 import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
-import { heard } from './heard.ts'
+import { captureIo } from './heard.ts'
 import { typed } from './readLine.ts'
 
 export interface Screen {
@@ -47,13 +47,13 @@ const env = {
 export async function operate(
   name: string,
   more: string,
-  spoil?: SimulationOptions['spoil'],
+  injectFaults?: SimulationOptions['spoil'],
 ): Promise<Operated> {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-operated-'))
   cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   chmodSync(join(folder, 'files/registry-key.pem'), 0o600)
   appendFileSync(join(folder, `${name}.yml`), more)
-  const said = heard(folder, {
+  const said = captureIo(folder, {
     env,
     interactive: true,
     question: text => Promise.resolve(text.includes('[y/N]') ? 'y' : name),
@@ -61,7 +61,7 @@ export async function operate(
   const { topology } = await loadValidPlaybook(`${name}.yml`, said.io)
   const { io, simulation, close } = await serveSimulatedClusterOverSsh(topology, said.io, {
     speedFactor: 5000,
-    ...(spoil && { spoil }),
+    ...(injectFaults && { spoil: injectFaults }),
   })
   return {
     folder,

@@ -9,14 +9,14 @@ import { apply } from '../../../src/cli/verbs/apply.ts'
 import { plan } from '../../../src/cli/verbs/plan.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
 import { noSshd, type Sshd, startSshd } from '../../unit/hosts/sshd.ts'
-import { heard } from './heard.ts'
+import { captureIo } from './heard.ts'
 
 if (noSshd !== undefined) process.stdout.write(`test/e2e/cli/pins.test.ts is skipped: ${noSshd}\n`)
 
 let folder = ''
 let servers: Sshd[] = []
 const io = (): Io =>
-  heard(folder, {
+  captureIo(folder, {
     out: () => undefined,
     err: () => undefined,
     env: { UCP_ADMIN_PASSWORD: 'long enough' },

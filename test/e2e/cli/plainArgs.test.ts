@@ -26,7 +26,7 @@ const same = async (argv: readonly string[]): Promise<boolean> => {
 }
 
 describe('plainArgs', () => {
-  it('leaves a list that stands there twice to who refuses it', () => {
+  it('leaves a repeated list flag to the full parser', () => {
     expect(parseSimpleArgs(['plan', 'a.yml', '--without', 'd3', '--without', 'w1'])).toBeUndefined()
   })
 

@@ -23,22 +23,22 @@ const args: RecoverArgs = {
 }
 
 /** Commands that fail instead of being run. */
-let spoilt = /^$/
-const spoil =
+let failingCommands = /^$/
+const injectFaults =
   (connect: Connect): Connect =>
   async host => {
     const session = await connect(host)
     return {
       ...session,
       exec: (line, options) =>
-        spoilt.test(line.argv.join(' '))
+        failingCommands.test(line.argv.join(' '))
           ? Promise.resolve({ code: 1, stdout: '', stderr: 'spoilt\n' })
           : session.exec(line, options),
     }
   }
 
 beforeAll(async () => {
-  cluster = await standing('dtr-ha', spoil)
+  cluster = await standing('dtr-ha', injectFaults)
 })
 afterAll(() => cluster.close())
 
@@ -120,7 +120,7 @@ it('asks for the name of the cluster before what nothing undoes, and repairs wha
   ).rejects.toMatchObject({
     exit: 'unanswered',
   })
-  spoilt = /emergency-repair/
+  failingCommands = /emergency-repair/
   const failed = await cluster.run(io => recover(repair, io), ['dtr-ha'])
   expect(failed.err).toContain('Nothing undoes 1 of these steps. Type dtr-ha to go on')
   expect(failed.code).toBe(15)
@@ -128,7 +128,7 @@ it('asks for the name of the cluster before what nothing undoes, and repairs wha
 })
 
 it('makes a new plan of a recovery by its own recipe', async () => {
-  spoilt = /^$/
+  failingCommands = /^$/
   const { output, parallel, runsDir } = args
   const done = await cluster.run(io => resume({ output, parallel, runsDir, replan: true }, io), ['dtr-ha'])
   expect(done.out).toContain('Rebuild the registry from replica')

@@ -41,7 +41,7 @@ function documents(file: string): readonly unknown[] {
 describe('documents of earlier versions', () => {
   const files = readdirSync(archive)
 
-  it('there is one of each kind', () => {
+  it('include one document of each generated kind', () => {
     const kinds = new Set(files.map(file => file.replace(/-\d+\.jsonl?$/, '')))
     // These are written by people; the examples stand for playbooks and drills.
     expect([...kinds].sort()).toEqual(names.filter(name => !byPeople.includes(name)).sort())

@@ -11,25 +11,25 @@ import {
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { example } from '../../simulation/sweep/examples.ts'
-import { heard } from './heard.ts'
+import { captureIo } from './heard.ts'
 
 /** A pretend cluster that stands as its playbook says, behind real SSH servers on loopback, and a folder with the playbooks. */
 export interface Standing {
   readonly folder: string
   readonly simulation: Simulation
   /** Runs a verb. `answers` are given to its questions, in order; without any nobody is there. */
-  run(verb: (io: Io) => Promise<number> | number, answers?: readonly string[]): Promise<Said>
+  run(verb: (io: Io) => Promise<number> | number, answers?: readonly string[]): Promise<VerbResult>
   close(): Promise<void>
 }
 
-export interface Said {
+export interface VerbResult {
   readonly code: number
   readonly out: string
   readonly err: string
 }
 
-/** @param spoil puts itself between the servers and the hosts, to make things go wrong */
-export async function standing(name: string, spoil?: SimulationOptions['spoil']): Promise<Standing> {
+/** @param injectFaults puts itself between the servers and the hosts, to make things go wrong */
+export async function standing(name: string, injectFaults?: SimulationOptions['spoil']): Promise<Standing> {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-standing-'))
   cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   const { plan, stage } = await example(name)
@@ -37,7 +37,7 @@ export async function standing(name: string, spoil?: SimulationOptions['spoil'])
   let out = ''
   let err = ''
   let left: string[] = []
-  const base = heard(folder, {
+  const base = captureIo(folder, {
     out: text => void (out += text),
     err: text => void (err += text),
     env: { UCP_ADMIN_PASSWORD: secret },
@@ -50,7 +50,7 @@ export async function standing(name: string, spoil?: SimulationOptions['spoil'])
   const built = (await simulateRun(plan, stage, {})).simulation
   const cluster = await serveSimulatedClusterOverSsh(topology, base, {
     speedFactor: 2000,
-    ...(spoil && { spoil }),
+    ...(injectFaults && { spoil: injectFaults }),
   })
   Object.assign(cluster.simulation.hosts, built.hosts)
   Object.assign(cluster.simulation.shared, built.shared)

@@ -17,7 +17,7 @@ import { lock } from '../../../src/cli/verbs/lock.ts'
 import { resume } from '../../../src/cli/verbs/resume.ts'
 import { rollback } from '../../../src/cli/verbs/rollback.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
-import { heard } from './heard.ts'
+import { captureIo } from './heard.ts'
 import { custodyText } from '../../simulation/faults/custodyText.ts'
 
 /** One story of several people on one pretend cluster, over real SSH. */
@@ -31,7 +31,7 @@ let cluster: SimulatedCluster
 let fail = false
 const sent: string[] = []
 
-const spoil =
+const injectFaults =
   (connect: Connect): Connect =>
   async host => {
     const session = await connect(host)
@@ -53,7 +53,7 @@ beforeAll(async () => {
     out += text
     all += text
   }
-  const io = heard(folder, {
+  const io = captureIo(folder, {
     out: say,
     err: say,
     interactive: true,
@@ -61,7 +61,7 @@ beforeAll(async () => {
     question: () => Promise.resolve('n'),
   }).io
   const { topology } = await loadValidPlaybook(file, io)
-  cluster = await serveSimulatedClusterOverSsh(topology, io, { speedFactor: 2000, spoil })
+  cluster = await serveSimulatedClusterOverSsh(topology, io, { speedFactor: 2000, spoil: injectFaults })
 })
 afterAll(async () => {
   await cluster.close()

@@ -5,7 +5,7 @@ import { afterAll, expect, it } from 'vitest'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
 import { serveSimulatedClusterOverSsh } from '../../../src/workflow/review/simulated.ts'
-import { heard } from './heard.ts'
+import { captureIo } from './heard.ts'
 import { typed } from './readLine.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-url-passwords-'))
@@ -26,7 +26,7 @@ steps:
 )
 
 it('warns of each step with a password in a URL, and shows the password in no view of the plan', async () => {
-  const said = heard(folder)
+  const said = captureIo(folder)
   expect(await typed(['validate', site], said.io)).toBe(0)
   expect((said.out + said.err).match(/warning\[RB0963\]/g)).toHaveLength(3)
   for (const format of ['text', 'md', 'html'])
@@ -37,7 +37,7 @@ it('warns of each step with a password in a URL, and shows the password in no vi
 })
 
 it('keeps the password out of the log and the journal of a failed download', async () => {
-  const said = heard(folder)
+  const said = captureIo(folder)
   const cluster = await serveSimulatedClusterOverSsh(
     (await loadValidPlaybook(site, said.io)).topology,
     said.io,

@@ -19,7 +19,7 @@ import { show } from '../../../src/cli/verbs/show.ts'
 import { status } from '../../../src/cli/verbs/status.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
 import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/twin/outcomes.ts'
-import { heard } from './heard.ts'
+import { captureIo } from './heard.ts'
 import { hideEarlierSigintListeners } from '../../support/ownSignals.ts'
 
 hideEarlierSigintListeners()
@@ -36,7 +36,7 @@ let cluster: SimulatedCluster
 /** Called for each effect, with its words. Throws or answers an exit code to make it fail. */
 let onExec: (words: string) => number | undefined = () => undefined
 
-const spoil =
+const injectFaults =
   (connect: Connect): Connect =>
   async host => {
     const session = await connect(host)
@@ -54,7 +54,7 @@ const spoil =
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-verbs-'))
   cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
-  const io = heard(folder, {
+  const io = captureIo(folder, {
     out: text => void (out += text),
     err: text => void (err += text),
     interactive: true,
@@ -66,7 +66,7 @@ beforeAll(async () => {
   }).io
   cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook(file, io)).topology, io, {
     speedFactor: 2000,
-    spoil,
+    spoil: injectFaults,
   })
 })
 afterAll(async () => {

@@ -11,7 +11,7 @@ import {
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { history } from '../../../src/cli/verbs/history.ts'
 import { plan } from '../../../src/cli/verbs/plan.ts'
-import { heard } from './heard.ts'
+import { captureIo } from './heard.ts'
 
 /** One story on one pretend cluster with a worker that is dead at first. Each test goes on where the one before ended. */
 
@@ -24,7 +24,7 @@ let cluster: SimulatedCluster
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-without-'))
   cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
-  const io = heard(folder, {
+  const io = captureIo(folder, {
     out: text => void (out += text),
     err: text => void (err += text),
   }).io

@@ -8,7 +8,7 @@ import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
 import { getPlanReport, loadSavedPlan } from '../../../src/workflow/review/planFile.ts'
 import { serveSimulatedClusterOverSsh } from '../../../src/workflow/review/simulated.ts'
 import { readSnapshot } from '../../../src/workflow/review/snapshot.ts'
-import { heard } from '../cli/heard.ts'
+import { captureIo } from '../cli/heard.ts'
 import { typed } from '../cli/readLine.ts'
 import { unpackReleases } from './versions.ts'
 
@@ -23,7 +23,7 @@ const SECRETS = {
 }
 
 function openFolder(cwd: string, env: NodeJS.ProcessEnv = {}) {
-  const said = heard(cwd, { env: { ...SECRETS, ...env } })
+  const said = captureIo(cwd, { env: { ...SECRETS, ...env } })
   const run = async (line: string, io = said.io): Promise<string> => {
     said.clear()
     expect(await typed(line.split(' '), io), said.out + said.err).toBe(0)
@@ -104,7 +104,7 @@ it.each(releasesWith('notes/registry-member.json'))(
     const notes = JSON.parse(readFileSync(join(released, 'notes/registry-member.json'), 'utf8')) as object
     Object.assign(simulation.hosts['r1']?.files ?? {}, notes)
     await run('inspect registry-ha.yml --out snapshot.json')
-    const { seen } = readSnapshot('snapshot.json', heard(join(released, 'backups')).io)
+    const { seen } = readSnapshot('snapshot.json', captureIo(join(released, 'backups')).io)
     expect(seen.volatile?.['backup.sets@r1']).toMatchObject([{ set, complete: true, verified: true }])
   },
 )

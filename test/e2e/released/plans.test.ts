@@ -8,7 +8,7 @@ import { loadSavedPlan } from '../../../src/workflow/review/planFile.ts'
 import { planFormats } from '../../../src/views/planFormats.ts'
 import { requireApprovals } from '../../../src/workflow/review/approvals.ts'
 import { exits } from '../../../src/workflow/terminal/exit.ts'
-import { heard } from '../cli/heard.ts'
+import { captureIo } from '../cli/heard.ts'
 import { typed } from '../cli/readLine.ts'
 import { unpackReleases } from './versions.ts'
 
@@ -60,7 +60,7 @@ const ymlIn = (path: string): readonly string[] => readdirSync(path).filter(name
 describe.each(unpackReleases())('what %s wrote', { timeout: 60_000 }, (version, released) => {
   const here = join(folder, version)
   cpSync(released, here, { recursive: true })
-  const said = heard(here)
+  const said = captureIo(here)
   const run = async (...argv: readonly string[]): Promise<string> => {
     said.clear()
     expect(await typed(argv, said.io), said.out + said.err).toBe(0)
@@ -116,7 +116,7 @@ describe.each(unpackReleases())('what %s wrote', { timeout: 60_000 }, (version, 
     git('init', '-q', '-b', 'main')
     git('add', 'approvals.yml')
     git('commit', '-q', '-m', 'rules')
-    const { io } = heard(at)
+    const { io } = captureIo(at)
     const check = (plan: SavedPlan): void =>
       requireApprovals({ file: 'plan.json', approvalsFrom: 'main' }, 'site.yml', plan, io)
     expect(() => check(loadSavedPlan('plan.json', io))).not.toThrow()

@@ -7,7 +7,7 @@ import { readSavedDrill, readPhasePlan } from '../../../src/drills/folder.ts'
 import { planDigest } from '../../../src/plan/canonical.ts'
 import { replayJournal } from '../../../src/workflow/runs/openCommands.ts'
 import { loadRun } from '../../../src/workflow/runs/runFolder.ts'
-import { heard } from '../cli/heard.ts'
+import { captureIo } from '../cli/heard.ts'
 import { typed } from '../cli/readLine.ts'
 import { unpackReleases } from './versions.ts'
 
@@ -17,7 +17,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }))
 describe.each(unpackReleases())('what %s recorded', { timeout: 60_000 }, (version, released) => {
   const here = join(folder, version)
   cpSync(released, here, { recursive: true })
-  const said = heard(here)
+  const said = captureIo(here)
   const run = async (...argv: readonly string[]): Promise<string> => {
     said.clear()
     expect(await typed(argv, said.io), said.out + said.err).toBe(0)

@@ -14,7 +14,7 @@ import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { createDemoClock } from '../../../src/workflow/review/demoClock.ts'
 import type { RunOrigin } from '../../../src/workflow/runs/runFolder.ts'
-import { heard } from '../cli/heard.ts'
+import { captureIo } from '../cli/heard.ts'
 import { typed } from '../cli/readLine.ts'
 import { noSshd, type Sshd, startSshd } from '../../unit/hosts/sshd.ts'
 import { unpackReleases } from './versions.ts'
@@ -136,7 +136,7 @@ describe.skipIf(why !== undefined).each(releasesWith('in-window'))('a run of %s'
       const long = jobs.find(job => job.includes('long')) ?? ''
       const sshd = await startSshd([], {}, isolated(root, isAtWork ? atWork(long) : ''))
       servers.push(sshd)
-      const said = heard(root, {
+      const said = captureIo(root, {
         // Eight times as fast: the controller waits 10 s for what may still come about by itself.
         clock: createDemoClock(Date.now(), 8),
         detour: {
@@ -184,7 +184,7 @@ it.skipIf(why !== undefined).each(releasesWith('owed'))(
     mount -t overlay -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work overlay /etc || exit`
     const sshd = await startSshd([], {}, isolated(root, ownEtc))
     servers.push(sshd)
-    const said = heard(root, {
+    const said = captureIo(root, {
       clock: createDemoClock(Date.now(), 8),
       detour: {
         at: host => ({
@@ -222,7 +222,7 @@ it
     mount -t overlay -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work overlay /etc && groupadd released || exit`
     const sshd = await startSshd([], {}, isolated(root, ownFiles))
     servers.push(sshd)
-    const said = heard(root, {
+    const said = captureIo(root, {
       clock: createDemoClock(Date.now(), 8),
       detour: {
         at: host => ({

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { openNoticeTargets } from '../../../src/team/noticeTargets.ts'
-import { heard } from '../cli/heard.ts'
+import { captureIo } from '../cli/heard.ts'
 import { startMailServer, startWebhook } from './receivers.ts'
 
 const notice = {
@@ -12,7 +12,7 @@ const notice = {
 } as const
 const mail = { from: 'runbook@example.com', to: ['ops@example.com'], server: 'env:URL' }
 const open = (tell: object, URL: string) =>
-  openNoticeTargets({ tell, link: 'https://ops.example.com/' }, heard('/', { env: { URL } }).io)
+  openNoticeTargets({ tell, link: 'https://ops.example.com/' }, captureIo('/', { env: { URL } }).io)
 
 it('mails a notice with its link, and lets no text add a header', async () => {
   const server = await startMailServer()

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest'
 import { drillHistory } from '../../../src/cli/verbs/drillReports.ts'
 import { readTeamPage } from '../../../src/team/page/content.ts'
 import { renderTeamPage } from '../../../src/team/page/html.ts'
-import { heard } from '../cli/heard.ts'
+import { captureIo } from '../cli/heard.ts'
 import { unpackReleases } from '../released/versions.ts'
 
 const [[, released] = ['', '']] = unpackReleases()
@@ -24,7 +24,7 @@ it("lists a folder's runs and drills with their plans, and judges no drill that 
   const journal = join(folders.drillsDir, readdirSync(folders.drillsDir)[0] ?? '', 'journal.jsonl')
   writeFileSync(journal, `${readFileSync(journal, 'utf8').split('\n').slice(0, 5).join('\n')}\n`)
   expect(await read('Drills')).toMatchObject([{ state: 'not ended', tone: 'plain' }])
-  const said = heard(released)
+  const said = captureIo(released)
   drillHistory({ drillsDir: folders.drillsDir, json: false }, said.io)
   expect(said.out).toMatch(/not ended +open /)
 })

@@ -6,7 +6,7 @@ import { createSavedPlan, serializeSavedPlan } from '../../../src/plan/saved.ts'
 import { findLastDueTime, parseCron } from '../../../src/team/cron.ts'
 import { mergeTimetable, type Timetable } from '../../../src/team/timetable.ts'
 import { countApprovals } from '../../../src/workflow/review/approvals.ts'
-import { heard } from '../cli/heard.ts'
+import { captureIo } from '../cli/heard.ts'
 import { bare, half, plan } from '../../unit/views/sample.ts'
 
 const savedPlan = (facts: Facts) =>
@@ -93,7 +93,7 @@ describe('team approve', () => {
   const replaced = { id: 'c', approvals: [], plans: [first, second].map(serializeSavedPlan) }
 
   it('refuses a script that does not name the current plan of a change that has had two', async () => {
-    const { io } = heard('/')
+    const { io } = captureIo('/')
     for (const named of [undefined, first.digest.slice(0, 12)])
       await expect(requirePlanSeen(replaced, second, 'ann', named, io)).rejects.toMatchObject({
         exit: 'stale',
@@ -104,7 +104,7 @@ describe('team approve', () => {
 
   it('takes the plan that was last shown to this login for the one that a script has read', async () => {
     const approve = (shownDigest: string, named?: string) =>
-      requirePlanSeen({ ...replaced, shownDigest }, second, 'ann', named, heard('/').io)
+      requirePlanSeen({ ...replaced, shownDigest }, second, 'ann', named, captureIo('/').io)
     await approve(second.digest)
     await expect(approve(first.digest)).rejects.toMatchObject({ exit: 'stale' })
     await expect(approve(second.digest, first.digest)).rejects.toMatchObject({ exit: 'stale' })
@@ -112,7 +112,7 @@ describe('team approve', () => {
 
   it('shows a person what has changed, and then asks', async () => {
     const answers = ['', 'y']
-    const said = heard('/', { interactive: true, question: () => Promise.resolve(answers.shift() ?? '') })
+    const said = captureIo('/', { interactive: true, question: () => Promise.resolve(answers.shift() ?? '') })
     await expect(requirePlanSeen(replaced, second, 'ann', undefined, said.io)).rejects.toThrow(
       'nothing was signed',
     )

@@ -45,7 +45,9 @@ schedules:
 `,
   )
   /** What all of them say once none has still to end what it began before. */
-  const said = async (isRight: (one: ScheduleStatus) => boolean): Promise<readonly ScheduleStatus[]> => {
+  const waitForSchedules = async (
+    isRight: (one: ScheduleStatus) => boolean,
+  ): Promise<readonly ScheduleStatus[]> => {
     let found: readonly ScheduleStatus[] = []
     await until('all schedules say so', async () => {
       found = (await here.requests.schedules()).filter(({ name }) => known.includes(name))
@@ -55,15 +57,15 @@ schedules:
   }
   try {
     await here.staff(1)
-    const bare = await said(({ wrong = [] }) => wrong.length > 0)
+    const bare = await waitForSchedules(({ wrong = [] }) => wrong.length > 0)
     const applied = start(here.folder, ['apply', playbook, '--yes', '--lock-timeout=10m'])
     const { code } = await applied.ended
     if (code !== 0) throw new Error(applied.said())
-    const well = await said(({ wrong = [] }) => wrong.length === 0)
-    const told = (): string[] => readFileSync(path('told'), 'utf8').trimEnd().split('\n')
+    const well = await waitForSchedules(({ wrong = [] }) => wrong.length === 0)
+    const readNotices = (): string[] => readFileSync(path('told'), 'utf8').trimEnd().split('\n')
     await until('the team is told', () =>
       known.every(name =>
-        told()
+        readNotices()
           .findLast(line => line.startsWith(name))
           ?.endsWith('again'),
       ),
@@ -71,7 +73,7 @@ schedules:
     return {
       bare,
       applied: well,
-      told: told(),
+      told: readNotices(),
       backups: readdirSync(path('backups')),
     }
   } finally {

@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { openNoticeTargets } from '../../../src/team/noticeTargets.ts'
 import { readTeamSettings } from '../../../src/team/settings.ts'
 import { mergeTimetable } from '../../../src/team/timetable.ts'
-import { heard } from '../cli/heard.ts'
+import { captureIo } from '../cli/heard.ts'
 
 function createCheckout() {
   const cwd = mkdtempSync(join(tmpdir(), 'runbook-settings-'))
@@ -23,7 +23,7 @@ function createCheckout() {
     git('commit', '-m', 'settings')
   }
   git('init', '-b', 'main')
-  const said = heard(cwd, { env: process.env })
+  const said = captureIo(cwd, { env: process.env })
   const listSchedules = (branch: string) => {
     const { schedules, source } = readTeamSettings(branch, said.io) ?? expect.unreachable()
     return mergeTimetable({ schedules: [] }, schedules, source, 0).timetable.schedules.map(

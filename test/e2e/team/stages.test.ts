@@ -4,12 +4,12 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { resolveDatabaseUrl } from '../../../src/team/database.ts'
 import { toRelativePathInsideFolder, runOrResume } from '../../../src/team/stages.ts'
-import { heard } from '../cli/heard.ts'
+import { captureIo } from '../cli/heard.ts'
 
 it.each(['u:x@h/db', 'u@h/db?password=x', 'u@h/db?sslmode=require&sslpassword=x'])(
   'refuses a database password on the command line: %s',
   async rest => {
-    await expect(resolveDatabaseUrl(`postgresql://${rest}`, heard('/').io)).rejects.toThrow(
+    await expect(resolveDatabaseUrl(`postgresql://${rest}`, captureIo('/').io)).rejects.toThrow(
       'a password on the',
     )
   },

@@ -71,9 +71,9 @@ describe.skipIf(noServer !== undefined)('a team', () => {
       await here.ask(0, 'withdraw', id)
       await until('it is over', async () => (await here.requests.find(id)).stage === 'over')
       expect(await here.requests.find(id)).toMatchObject({ code: 19 })
-      const told = (): string => readFileSync(join(here.folder, 'told'), 'utf8')
-      await until('the team is told', () => told().includes('dropped'))
-      expect(told()).toBe('waits\nvoid\ndropped\n')
+      const readNotices = (): string => readFileSync(join(here.folder, 'told'), 'utf8')
+      await until('the team is told', () => readNotices().includes('dropped'))
+      expect(readNotices()).toBe('waits\nvoid\ndropped\n')
       expect(here.hosts.begun).toEqual([])
     } finally {
       await here.close()

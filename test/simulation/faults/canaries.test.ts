@@ -34,7 +34,7 @@ const bare = (text: string): string => text.replaceAll(/(?:\u001B|\\u001b)\[\d+m
 
 const argv: string[] = []
 let fails = true
-const spoil =
+const injectFaults =
   (connect: Connect): Connect =>
   async host => {
     const session = await connect(host)
@@ -67,7 +67,7 @@ const files = (path: string): { readonly place: string; readonly text: string }[
 test.runIf(isWhole)(
   'a random secret is nowhere after apply, failure, rollback, resume elsewhere and a crash, with debug output',
   async () => {
-    const here = (hosts = await serveHosts('env:UCP_ADMIN_PASSWORD', spoil))
+    const here = (hosts = await serveHosts('env:UCP_ADMIN_PASSWORD', injectFaults))
     const said: { readonly place: string; readonly text: string }[] = []
     const run = async (desk: string, words: readonly string[], preload = ''): Promise<number> => {
       const one = start(here.desk(desk), [...words, '--debug'], {

@@ -34,11 +34,11 @@ const FASTER = 60
 /**
  * Serves the hosts of playbooks/minimal.yml on loopback, each on an address of its own.
  * @param password of UCP's administrator: a reference that the controllers can resolve
- * @param spoil puts itself between the servers and the simulation
+ * @param injectFaults puts itself between the servers and the simulation
  */
 export async function serveHosts(
   password = 'env:UCP_ADMIN_PASSWORD',
-  spoil: (connect: Connect) => Connect = connect => connect,
+  injectFaults: (connect: Connect) => Connect = connect => connect,
 ): Promise<Hosts> {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-processes-'))
   const io = { ...createProcessIo(false), cwd: join(findPackageRoot(), 'playbooks') }
@@ -76,7 +76,7 @@ export async function serveHosts(
   }
   const simulation = { ...createBareSimulation(moved), clockMs: clock.now() }
   const begun: string[] = []
-  twin = spoil(
+  twin = injectFaults(
     connectTwin(
       simulation,
       products.map(product => product.model),

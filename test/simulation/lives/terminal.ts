@@ -5,7 +5,7 @@ import { Unreachable } from '../../../src/hosts/session.ts'
 import type { PlanReport } from '../../../src/views/text.ts'
 import { exits, Quit } from '../../../src/workflow/terminal/exit.ts'
 import type { Io } from '../../../src/workflow/terminal/io.ts'
-import { heard } from '../../e2e/cli/heard.ts'
+import { captureIo } from '../../e2e/cli/heard.ts'
 import { loadReleaseOnFormerHosts } from './byHand.ts'
 import { Controller } from './controller.ts'
 import { forgetDiscardedWrites, hasTwoSwarms, listUnreadableWrites } from './copies.ts'
@@ -140,7 +140,7 @@ export class Terminal {
   }
 
   private async run(command: string, controller: Controller): Promise<Screen> {
-    const said = heard(folder, {
+    const said = captureIo(folder, {
       env: this.site.env,
       interactive: true,
       clock: { now: () => time.now(), sleep: ms => controller.whileAlive(() => time.sleep(ms)) },

@@ -38,7 +38,7 @@ const silent = product('silent', { plays: { converge: () => [] } })
 const hasty = product('hasty', { plays: { converge: () => [step('hasty.1')] } })
 
 describe('the order of products', () => {
-  it('is that each waits for the loose ends of all before, over one that has no steps and one that waits for nobody', () => {
+  it('makes each product wait for the last steps of all earlier ones, also past an empty or independent product', () => {
     expect(needs([product('a'), silent, product('b')])).toMatchObject({ 'b.1': ['a.2'] })
     expect(needs([product('a'), hasty, product('c')])).toMatchObject({
       'hasty.1': [],

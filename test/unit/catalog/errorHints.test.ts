@@ -36,7 +36,7 @@ describe('meaningOf', () => {
     expect(findHintForErrorOutput([])).toBeUndefined()
   })
 
-  it('has no pattern that remembers where it stopped', () => {
+  it('has no stateful regular expression', () => {
     for (const { pattern } of errorHints) expect(pattern.flags).not.toMatch(/[gy]/)
   })
 })

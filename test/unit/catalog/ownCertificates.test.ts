@@ -51,7 +51,12 @@ const text = (...names: readonly string[]): string =>
   names.map(name => readFileSync(join(folder, name), 'utf8')).join('')
 
 /** What is said of the registry's certificate. */
-function said(cert: string, key: string | undefined, ca = text('root.pem'), days = 1): readonly string[] {
+function listProblems(
+  cert: string,
+  key: string | undefined,
+  ca = text('root.pem'),
+  days = 1,
+): readonly string[] {
   const { dtr } = platform()
   if (dtr === undefined) throw new Error('the platform has a registry')
   const certificates = {
@@ -74,60 +79,60 @@ describe('certificates that a playbook brings', () => {
     [['weak.pem'], /^RB0215 .*SHA-1/],
     [['below.pem', 'dtr.example.com.pem'], /^RB0215 .*CA:TRUE/],
   ])('are judged as Go does: %s', (files, finding) => {
-    expect(said(text(...files), undefined)).toEqual([expect.stringMatching(finding)])
+    expect(listProblems(text(...files), undefined)).toEqual([expect.stringMatching(finding)])
   })
 
   it('have nothing said of them where all is right, with or without the key at hand', () => {
-    expect(said(text('server.pem', 'between.pem'), text('server.key'))).toEqual([])
-    expect(said(text('server.pem', 'between.pem', 'root.pem'), undefined)).toEqual([])
+    expect(listProblems(text('server.pem', 'between.pem'), text('server.key'))).toEqual([])
+    expect(listProblems(text('server.pem', 'between.pem', 'root.pem'), undefined)).toEqual([])
     // Engines trust whatever is in the file of authorities.
-    expect(said(text('server.pem'), undefined, text('between.pem', 'root.pem'))).toEqual([])
+    expect(listProblems(text('server.pem'), undefined, text('between.pem', 'root.pem'))).toEqual([])
   })
 
   it.each([
     [
       'an intermediate one is missing',
-      () => said(text('server.pem'), text('server.key')),
+      () => listProblems(text('server.pem'), text('server.key')),
       "RB0215 'server' was issued by 'between', which neither follows it in the file nor is in 'ca'",
     ],
     [
       'the own one is not the first',
-      () => said(text('between.pem', 'server.pem'), text('server.key')),
+      () => listProblems(text('between.pem', 'server.pem'), text('server.key')),
       "RB0215 the key's certificate is number 2 in the file",
     ],
     [
       'it is for clients only',
-      () => said(text('client.pem', 'between.pem'), text('client.key')),
+      () => listProblems(text('client.pem', 'between.pem'), text('client.key')),
       "RB0215 'client' is not for servers",
     ],
     [
       'the key is that of another',
-      () => said(text('server.pem', 'between.pem'), text('root.key')),
+      () => listProblems(text('server.pem', 'between.pem'), text('root.key')),
       "RB0218 this is the key of another certificate, not of 'server'",
     ],
     [
       'the key is none',
-      () => said(text('server.pem', 'between.pem'), 'secret'),
+      () => listProblems(text('server.pem', 'between.pem'), 'secret'),
       'RB0218 this is no private key in PEM form',
     ],
     [
       'it is for another name',
-      () => said(text('elsewhere.pem', 'between.pem'), text('elsewhere.key')),
+      () => listProblems(text('elsewhere.pem', 'between.pem'), text('elsewhere.key')),
       'RB0216 the certificate is not for dtr.example.com, but for DNS:other.example.com',
     ],
     [
       'it has ended',
-      () => said(text('server.pem', 'between.pem'), text('server.key'), undefined, 40),
+      () => listProblems(text('server.pem', 'between.pem'), text('server.key'), undefined, 40),
       "RB0217 'server' has been invalid since",
     ],
     [
       'it is not valid yet',
-      () => said(text('server.pem', 'between.pem'), text('server.key'), undefined, -3),
+      () => listProblems(text('server.pem', 'between.pem'), text('server.key'), undefined, -3),
       "RB0217 'server' is not valid before",
     ],
     [
       'it is damaged',
-      () => said(text('server.pem').replace(/\n.{8}/, '\nAAAAAAAA'), undefined),
+      () => listProblems(text('server.pem').replace(/\n.{8}/, '\nAAAAAAAA'), undefined),
       'RB0215 certificate 1 of 1 is damaged',
     ],
   ])('are refused where %s', (_, found, expected) => {
@@ -137,7 +142,7 @@ describe('certificates that a playbook brings', () => {
   it('tell an authority that was made anew under the old name', () => {
     const old = text('server.pem', 'between.pem')
     issue('root', undefined, ['basicConstraints=critical,CA:TRUE'])
-    expect(said(old, undefined)).toEqual([
+    expect(listProblems(old, undefined)).toEqual([
       "RB0215 'between' was signed with another key than that of the 'root' given here",
     ])
   })

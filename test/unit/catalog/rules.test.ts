@@ -74,7 +74,7 @@ describe('how many', () => {
 })
 
 describe('accepting a finding', () => {
-  it('makes it a note that says why', () => {
+  it('turns the finding into a note with the reason', () => {
     const text = cluster(3, 4, 'accept: [{ code: RB0312, reason: until the sites have moved }]')
     expect(codes(text, 'error')).toEqual([])
     expect(found(text).find(({ code }) => code === 'RB0312')).toMatchObject({

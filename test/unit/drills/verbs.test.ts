@@ -35,7 +35,7 @@ const io = {
   out: (text: string): void => void (said += text),
   err: (): void => undefined,
 }
-const heard = (): string => {
+const takeOutput = (): string => {
   const text = said
   said = ''
   return text
@@ -58,7 +58,7 @@ describe('the verbs of drills', () => {
   it('talk one through at a table, and keep what was said', async () => {
     const args = { file, mode: 'tabletop', answers: 'answers.yml', yes: false, drillsDir }
     expect(await drillRun(args, io)).toBe(exits.ok)
-    expect(heard()).toContain('an objective could not be measured (tabletop)')
+    expect(takeOutput()).toContain('an objective could not be measured (tabletop)')
     const [id = ''] = readdirSync(drillsDir)
     expect(readdirSync(join(drillsDir, id)).sort()).toEqual(
       [
@@ -73,20 +73,20 @@ describe('the verbs of drills', () => {
       ].sort(),
     )
     expect(drillStatus({ drillsDir }, io)).toBe(exits.ok)
-    expect(heard()).toMatch(/tabletop\): done\n {2}done {2}fault/)
+    expect(takeOutput()).toMatch(/tabletop\): done\n {2}done {2}fault/)
     expect(await drillResume({ drillsDir }, io)).toBe(exits.ok)
-    expect(heard()).toContain('is done already')
+    expect(takeOutput()).toContain('is done already')
   })
 
   it('count what was carried out for real only, unless told otherwise', async () => {
     expect(await drillCheck({ file, drillsDir }, io)).toBe(exits.unsteady)
-    expect(heard()).toContain('never carried out (isolated or live), every 180 days: OVERDUE')
+    expect(takeOutput()).toContain('never carried out (isolated or live), every 180 days: OVERDUE')
     expect(await drillCheck({ file, drillsDir, count: 'tabletop' }, io)).toBe(exits.ok)
     const later = { ...io, clock: { ...io.clock, now: () => Date.now() + 181 * 86_400_000 } }
     expect(await drillCheck({ file, drillsDir, count: 'tabletop' }, later)).toBe(exits.unsteady)
-    heard()
+    takeOutput()
     expect(drillHistory({ drillsDir, json: true }, io)).toBe(exits.ok)
-    expect((JSON.parse(heard()) as { drills: unknown[] }).drills).toHaveLength(1)
+    expect((JSON.parse(takeOutput()) as { drills: unknown[] }).drills).toHaveLength(1)
   })
 
   it('are not resumed where one of another cluster may be meant', async () => {
@@ -104,7 +104,7 @@ describe('the verbs of drills', () => {
       /cannot tell which drill is meant.*: 20200101-000000-theirs$/,
     )
     expect(await drillResume({ drillsDir: two, drill: id }, io)).toBe(exits.ok)
-    heard()
+    takeOutput()
   })
 
   it('name the lever while a fault is on, also where the drill was ended early and is not resumed', async () => {
@@ -123,7 +123,7 @@ describe('the verbs of drills', () => {
     let told = ''
     const listening = { ...io, err: (text: string): void => void (told += text) }
     expect(drillStatus({ drillsDir: ended }, listening)).toBe(exits.unsteady)
-    heard()
+    takeOutput()
     expect(told).toContain(`next: runbook drill stop ${file}\n`)
     await expect(drillResume({ drillsDir: ended }, io)).rejects.toMatchObject({
       help: expect.stringContaining(`runbook drill stop ${file}`) as string,
@@ -145,10 +145,10 @@ describe('the verbs of drills', () => {
     // In the record of the end of the first phase, which breaks something.
     left(whole.indexOf('"phase-ended"'))
     expect(drillStatus({ drillsDir: cut }, listening)).toBe(exits.unsteady)
-    expect(heard()).toContain('fault on: perhaps')
+    expect(takeOutput()).toContain('fault on: perhaps')
     expect(told).toMatch(/journal\.jsonl: the last record was cut short \(\d+ bytes\) and is left out\n/)
     drillReportVerb({ ...report, drillsDir: cut }, io)
-    expect(heard()).toMatch(
+    expect(takeOutput()).toMatch(
       /- the journal is not whole: the last record was cut short[^]*- phase fault has no end on record: what it breaks may be broken still/,
     )
     left(10)
@@ -167,16 +167,16 @@ describe('the verbs of drills', () => {
     writeFileSync(playbook, readFileSync(playbook, 'utf8').replaceAll('198.51.100.', '203.0.113.'))
     const copied = { file: join(other, 'drills', 'storage-loss.yml'), drillsDir, count: 'tabletop' }
     expect(await drillCheck(copied, io)).toBe(exits.unsteady)
-    expect(heard()).toContain('never carried out (tabletop)')
+    expect(takeOutput()).toContain('never carried out (tabletop)')
   })
 
-  it('do not take a slip for a drill that is overdue, or for none that is', async () => {
+  it('report a mistyped mode, path or name instead of judging what is overdue', async () => {
     await expect(drillCheck({ file, drillsDir, count: 'rehearsal' }, io)).rejects.toThrow(
       /list of drill modes, and 'rehearsal' is not one/,
     )
     await expect(drillCheck({ file: drillsDir, drillsDir }, io)).rejects.toThrow(/no drill file was found in/)
     expect(drillHistory({ drillsDir, json: false, name: 'lb-los' }, io)).toBe(exits.ok)
-    expect(heard()).toBe("no drill 'lb-los' was carried out here yet\n")
+    expect(takeOutput()).toBe("no drill 'lb-los' was carried out here yet\n")
   })
 
   it('are named by `status` while they are overdue, the latest first', () => {
@@ -196,7 +196,7 @@ describe('the verbs of drills', () => {
     expect(() => drillReportVerb({ ...report, verify: 'allowed' }, io)).toThrow('is not signed')
     expect(drillReportVerb({ ...report, sign: true, key: 'key' }, io)).toBe(exits.ok)
     expect(drillReportVerb({ ...report, verify: 'allowed' }, io)).toBe(exits.ok)
-    expect(heard()).toContain('signed by alice, nothing was changed since')
+    expect(takeOutput()).toContain('signed by alice, nothing was changed since')
     appendFileSync(join(drillsDir, readdirSync(drillsDir)[0] ?? '', 'report.md'), 'x')
     expect(() => drillReportVerb({ ...report, verify: 'allowed' }, io)).toThrow(
       /was changed after alice signed it[^]*report\.md/,
@@ -222,7 +222,7 @@ describe('the verbs of drills', () => {
     openssl(['genpkey', ...made, '-out', 'at.pem'])
     openssl(['pkey', '-in', 'at.pem', '-pubout', '-out', 'at.pub'])
     expect(drillReportVerb({ ...report, format: 'in-toto', key: 'at.pem' }, io)).toBe(exits.ok)
-    const envelope = JSON.parse(heard()) as {
+    const envelope = JSON.parse(takeOutput()) as {
       payload: string
       payloadType: string
       signatures: { sig: string }[]
@@ -267,7 +267,7 @@ phases:
         { file: asks, yes: true, drillsDir: own },
         { ...io, interactive: true, question: answer },
       )
-      heard()
+      takeOutput()
       const { at, journal: past } = readSavedDrill(own, undefined)
       rmSync(at.folder, { recursive: true })
       return { code, events: past.events }

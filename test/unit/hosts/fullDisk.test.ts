@@ -53,7 +53,7 @@ describe.skipIf(cannot).each(SHELLS)('under %s', (_, command) => {
     expect(performance.now() - began).toBeLessThan(15_000)
   }, 40_000)
 
-  test('so it does for what was sent ahead, and it hits nothing that comes later', async () => {
+  test('the time limit also ends a command that was sent ahead, and spares later commands', async () => {
     const began = performance.now()
     await ahead(`${noFiles}; exec sleep 20`, 'ahead', 1)
     expect(performance.now() - began).toBeLessThan(15_000)

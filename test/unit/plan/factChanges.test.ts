@@ -16,7 +16,7 @@ describe('moved', () => {
     expect(lines(new Map([['f@b', before]]), new Map([['f@b', after]]))).toEqual([line])
   })
 
-  it('tells what cannot be told from what is not there', () => {
+  it('distinguishes an unknown fact from an absent one', () => {
     expect(lines(new Map([['f@b', null]]), new Map())).toEqual(['f@b was nothing, is could not be told'])
   })
 

@@ -29,7 +29,7 @@ describe('a step that takes a member down', () => {
     expect(found.map(one => `${String(one.up)} of ${String(one.members)}`)).toEqual(expected)
   })
 
-  it('beside another that does is one too many', () => {
+  it('breaks the quorum of three when another member is taken down at the same time', () => {
     const all = seen({ a: true, b: true, c: true })
     expect(
       findBrokenQuorums({ during: [up('a', false)] }, [up('b', false)], [group('a', 'b', 'c')], all),

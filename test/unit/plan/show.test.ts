@@ -41,7 +41,7 @@ describe('showOp', () => {
   ])('%#: %j', (op, shown) => {
     expect(showOp(op)).toBe(shown)
   })
-  it('says what a check is of', () => {
+  it('shows a check’s fact, host and expected value', () => {
     expect(showCheck({ fact: 'web.member', host: 'a', is: null })).toBe('web.member@a is null')
   })
 })

@@ -23,7 +23,7 @@ const read = (name: string) => {
 }
 const load = (rest: string, ...given: readonly string[]) =>
   readPlaybook(head + rest, 'site/toy.yml', read, () => [], given)
-const told = (rest: string, ...given: readonly string[]) =>
+const listDiagnostics = (rest: string, ...given: readonly string[]) =>
   load(rest, ...given)
     .diagnostics.filter(({ severity }) => severity !== 'note')
     .map(
@@ -80,24 +80,24 @@ describe('values', () => {
       "site/toy.yml:8:13 RB0204 file 'no.yml' is not there; paths are relative to the playbook, not to where runbook is started",
     ],
   ])('%s is told with its place', (rest, words) => {
-    expect(told(`${rest}\n`)).toEqual([words])
+    expect(listDiagnostics(`${rest}\n`)).toEqual([words])
   })
 
   it('that are no YAML are told in their own file', () => {
-    const [only = '', ...more] = told('varsFiles: [broken.yml]\n')
+    const [only = '', ...more] = listDiagnostics('varsFiles: [broken.yml]\n')
     expect(more).toEqual([])
     expect(only).toMatch(/^site\/broken\.yml:\d:\d+ RB0106 /)
   })
 
   it('that --set names and nobody has are refused, with the nearest name', () => {
-    expect(told('vars: { release: r1 }\n', 'relase=r2')).toEqual([
+    expect(listDiagnostics('vars: { release: r1 }\n', 'relase=r2')).toEqual([
       "site/toy.yml:8:1 RB0223 --set relase: no value has that name; did you mean 'release'?",
     ])
   })
 
   it('are no tie where the host says itself, or both say the same', () => {
     const same = 'roles: { web: { vars: { port: 80, own: 1 } }, db: { vars: { port: 80 } } }\n'
-    expect(told(same)).toEqual([])
-    expect(told(same.replace('80 } } }', '81 } } }'), 'port=1')).toEqual([])
+    expect(listDiagnostics(same)).toEqual([])
+    expect(listDiagnostics(same.replace('80 } } }', '81 } } }'), 'port=1')).toEqual([])
   })
 })

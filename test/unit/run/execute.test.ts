@@ -230,7 +230,7 @@ describe('what may run at once', () => {
   const hosts = (count: number): { [name: string]: Script } =>
     Object.fromEntries(names.slice(0, count).map(name => [name, obedient(null)]))
 
-  it('everything that nothing forbids', async () => {
+  it('runs all independent steps in parallel', async () => {
     expect(
       peak(
         (
@@ -297,7 +297,7 @@ describe('a barrier', () => {
     barrier: true,
   })
 
-  it('is done when all that it needs is, without asking its host, and what needs it comes then', async () => {
+  it('is done once its dependencies are, without contacting its host, and then releases its dependents', async () => {
     const hosts = { a: obedient(null), b: obedient(null), c: scripted(), d: obedient(null) }
     const plan = planOf(
       join('a', []),

@@ -22,7 +22,7 @@ function knowing(
 const all = { 'web.member@a': null, 'web.member@b': null, 'web.group@a': null }
 
 describe('what is sure', () => {
-  it('is nothing that was not asked, and nothing that could not be told', async () => {
+  it('excludes facts that were not asked for or are unknown', async () => {
     const cache = knowing({ a: scripted({ show: () => undefined }) }, { 'web.member@b': null }, [
       member('b'),
       member('a'),

@@ -165,7 +165,7 @@ describe('writing', () => {
     expect(readJournal(file).events).toHaveLength(50)
     journal.close()
   })
-  it('takes nothing away from one that somebody else is writing on', () => {
+  it('does not truncate a journal that another process is appending to', () => {
     const file = path()
     const live = openJournal(file)
     const [first = {} as Event, ...more] = events

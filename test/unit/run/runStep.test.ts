@@ -246,7 +246,7 @@ describe('an op that ends badly', () => {
     expect(only(await go(planOf(step), setting({ a }))).failure).toMatchObject({ why: 'exit', code: 9 })
   })
 
-  it('is over when it is over: a line that comes later is nobody’s', async () => {
+  it('ignores output that arrives after the command has ended', async () => {
     const a = scripted({ show: () => up })
     a.show = () => null
     a.exec = (_, { onLine }) => {
@@ -682,7 +682,7 @@ describe('a resume on a host that nobody else held meanwhile', () => {
     expect(played.run.outcome).toBe('done')
   })
 
-  it('only looks for it where what it needs is not there any more', async () => {
+  it('only attaches to the job, and stays in doubt, when the step’s requirements no longer hold', async () => {
     const { played, a } = await resumed(false)
     expect(effects(a)).toEqual([`attach R.${step.id}.1.0`])
     expect(played.run.outcome).toBe('in-doubt')

@@ -41,7 +41,7 @@ describe('facts of a playbook', () => {
       writeFileSync(join(folder, name), text)
     return checkPlaybook(join(folder, 'toy.yml'))
   }
-  const told = async (rest: string, files?: { readonly [name: string]: string }) =>
+  const listErrors = async (rest: string, files?: { readonly [name: string]: string }) =>
     (await check(rest, files)).diagnostics
       .filter(({ severity }) => severity === 'error')
       .map(one => `${one.line}:${one.column} ${one.code} ${one.message}; ${one.help ?? ''}`)
@@ -143,7 +143,7 @@ describe('facts of a playbook', () => {
       ['a', 'r3'],
       ['b', 'r5'],
     ])
-    expect(await told(used.replace('${{ facts.release }}', 'x'), inside('facts.release'))).toEqual([
+    expect(await listErrors(used.replace('${{ facts.release }}', 'x'), inside('facts.release'))).toEqual([
       expect.stringContaining("RB0904 'facts.release' is not known here"),
     ])
     const own = `${facts}steps: [{ name: x, template: { path: /x, source: t.liquid, variables: { facts: mine } } }]\n`
@@ -392,7 +392,7 @@ describe('facts of a playbook', () => {
         "RB0903 'made' is known only after 'Install', and is no list",
       ],
     ])('%s is refused', async (rest, words) => {
-      const seen = await told(rest)
+      const seen = await listErrors(rest)
       expect(seen).toHaveLength(1)
       expect(seen[0]).toContain(words)
     })
@@ -443,7 +443,7 @@ describe('facts of a playbook', () => {
       'RB0906 a secret is not allowed here',
     ],
   ])('%s is refused', async (rest, words) => {
-    const seen = await told(rest)
+    const seen = await listErrors(rest)
     expect(seen).toHaveLength(1)
     expect(seen[0]).toContain(words)
   })

@@ -81,9 +81,10 @@ describe('a folder beside the playbook', () => {
   })
 
   it('is refused where it cannot be', () => {
-    const said = (file: string) => load(file).diagnostics.map(({ code, message }) => `${code} ${message}`)
-    expect(said('{ path: /srv, source: none }')).toEqual(["RB0228 folder 'none' is empty"])
-    expect(said('{ path: /srv, source: site, validate: { argv: [test] } }')).toEqual([
+    const listDiagnostics = (file: string) =>
+      load(file).diagnostics.map(({ code, message }) => `${code} ${message}`)
+    expect(listDiagnostics('{ path: /srv, source: none }')).toEqual(["RB0228 folder 'none' is empty"])
+    expect(listDiagnostics('{ path: /srv, source: site, validate: { argv: [test] } }')).toEqual([
       "RB0228 'site' is a folder, which does not go with 'validate'",
     ])
   })

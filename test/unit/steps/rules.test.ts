@@ -31,7 +31,7 @@ describe('own steps that are wrong', () => {
     writeFileSync(path, head + steps)
     return checkPlaybook(path)
   }
-  const told = async (steps: string): Promise<readonly string[]> =>
+  const listDiagnostics = async (steps: string): Promise<readonly string[]> =>
     (await check(steps)).diagnostics
       .filter(({ severity }) => severity !== 'note')
       .map(({ code, line, message }) => `${code}:${line} ${message}`)
@@ -63,10 +63,10 @@ describe('own steps that are wrong', () => {
     expect(await idsOf(['Запуск 1', 'Café', 'Größe 2', `${long} one`])).toEqual(
       ['1', 'cafe', 'gro-e-2', long].map(slug => `step.file@d1:${slug}`),
     )
-    expect(await told(['Запуск!', 'запуск'].map(step).join(''))).toEqual([
+    expect(await listDiagnostics(['Запуск!', 'запуск'].map(step).join(''))).toEqual([
       "RB0902:11 'Запуск!' before it comes to the same id: only letters and digits count",
     ])
-    expect(await told(step('—', 0))).toEqual([
+    expect(await listDiagnostics(step('—', 0))).toEqual([
       "RB0902:10 '—' has no letter and no digit, of which the step's id is made",
     ])
   })
@@ -186,7 +186,7 @@ describe('own steps that are wrong', () => {
     ],
     ['  - { name: a, hosts: [dtr], pause: { message: x } }\n', "RB0914:10 no host is meant by step 'a'"],
   ])('%s', async (steps, expected) => {
-    const seen = await told(steps)
+    const seen = await listDiagnostics(steps)
     expect(seen).toHaveLength(1)
     expect(seen[0]).toContain(expected)
     expect(seen[0]).not.toContain('hunter2')
@@ -201,7 +201,7 @@ describe('own steps that are wrong', () => {
       '${{ "{{ port }}" }}',
     ]
     const steps = texts.map((text, i) => `  - { name: a${i}, file: { path: /x${i}, content: '${text}' } }\n`)
-    expect(await told(steps.join(''))).toEqual([])
+    expect(await listDiagnostics(steps.join(''))).toEqual([])
   })
 
   const gone = 'file: { path: /x/w, state: absent }'
@@ -226,11 +226,13 @@ describe('own steps that are wrong', () => {
   ])('is no rival: %s', async (_, a, b) => {
     const facts = 'facts: { new: { argv: [x], after: First } }\n'
     const first = '  - { name: First, file: { path: /first, content: y } }\n'
-    expect(await told(`${first}  - { name: a, ${a} }\n  - { name: b, ${b} }\n${facts}`)).toEqual([])
+    expect(await listDiagnostics(`${first}  - { name: a, ${a} }\n  - { name: b, ${b} }\n${facts}`)).toEqual(
+      [],
+    )
   })
 
   it('are all told in one go, with everything else that is wrong', async () => {
-    const seen = await told(
+    const seen = await listDiagnostics(
       '  - { name: a, before: dtr, when: nope, command: { argv: ["${{ 1 + }}"] } }\n  - { name: b, hosts: [nobody], pause: { message: x } }\n',
     )
     expect(seen.map(one => one.slice(0, 6)).sort()).toEqual([

@@ -22,7 +22,7 @@ describe('a file whose source has an expression in its name', () => {
     ])
   })
 
-  it('is missed by its name, at the host that has none', async () => {
+  it('is reported by its resolved name for the host whose file is missing', async () => {
     expect(await told(step('${{ host.name }}.pem'), { 'a.pem': 'one\n' })).toEqual([
       expect.stringMatching(/toy\.yml:6:\d+ RB0903 file 'b\.pem' is not there; paths are relative/),
     ])

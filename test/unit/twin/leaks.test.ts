@@ -27,13 +27,13 @@ describe('leaks', () => {
       findSecretLeaks(['-----BEGIN X-----\nMIIEvQIBADANBg\n-----END X-----'], [output('MIIEvQIBADANBg')], []),
     ).toHaveLength(1)
   })
-  it('finds nothing where there is nothing', () => {
+  it('finds no leak where the output holds no secret', () => {
     expect(findSecretLeaks([secret], [output('hush')], ['hush'])).toEqual([])
     expect(findSecretLeaks([], [output('hush')], ['hush'])).toEqual([])
   })
 })
 
-it('what is masked is remembered', () => {
+it('collects every secret that is added to the redactor', () => {
   const { redact, secrets } = wrapRedactorToCollectSecrets(createRedact())
   redact.add(secret)
   expect([...secrets]).toEqual([secret])

@@ -49,7 +49,7 @@ async function compared(
 }
 
 describe('a case that begins and ends where others have been', () => {
-  it('has the end that it has when it is played whole', async () => {
+  it('ends as it does when it is played from start to end', async () => {
     const { unlike, ends } = await compared(toyPlan(two), toyStage(two))
     expect(unlike).toEqual([])
     expect(Object.keys(ends)).toEqual(['recovered'])

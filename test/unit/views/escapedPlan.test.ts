@@ -18,12 +18,12 @@ import { compilePlanOffline } from '../../../src/workflow/reach/survey.ts'
 import { renderPlan, buildSavedPlan } from '../../../src/workflow/review/planFile.ts'
 import { planFormats } from '../../../src/views/planFormats.ts'
 import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
-import { heard } from '../../e2e/cli/heard.ts'
+import { captureIo } from '../../e2e/cli/heard.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-seen-'))
 afterAll(() => rmSync(folder, { recursive: true }))
 cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
-const { io } = heard(folder)
+const { io } = captureIo(folder)
 
 /** What a terminal obeys or does not show, and what a CI system takes for a command. */
 function expectSeen(text: string): void {

@@ -8,7 +8,7 @@ describe('planDocument', () => {
   it('is the same bytes for the same input', () => {
     expect(renderPlanJson(report(half))).toBe(renderPlanJson(report(new Map([...half].reverse()))))
   })
-  it('says what the text says', () => {
+  it('gives the digest and counts of the plan as JSON', () => {
     const document: unknown = JSON.parse(renderPlanJson(report(bare)))
     expect(document).toMatchObject({
       format: 'runbook.preview/1',

@@ -5,7 +5,7 @@ import { afterAll, describe, expect, it } from 'vitest'
 import { plan, type PlanArgs } from '../../../src/cli/verbs/plan.ts'
 import { show } from '../../../src/cli/verbs/show.ts'
 import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
-import { heard } from '../../e2e/cli/heard.ts'
+import { captureIo } from '../../e2e/cli/heard.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-outline-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -16,7 +16,7 @@ async function showPlan(playbook: string, before?: string, flags: Partial<PlanAr
   writeFileSync(join(folder, 'site.yml'), playbook)
   if (before !== undefined) writeFileSync(join(folder, 'old.yml'), before)
   const shown = { text: '', comment: '' }
-  const { io } = heard(folder)
+  const { io } = captureIo(folder)
   const toText = (text: string): void => void (shown.text += text)
   const args = {
     file: 'site.yml',

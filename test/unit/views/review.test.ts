@@ -119,7 +119,7 @@ describe('fileChanges', () => {
     expect(change?.diff).toContain('secret://env:K')
   })
 
-  it('says when it could not see what is there', () => {
+  it('says when the current content could not be read', () => {
     expect(listFileChanges(gate, new Map())[0]?.note).toMatch(/not read/)
     expect(listFileChanges(gate, new Map([['gate:/etc/gate.conf', null]]))[0]?.note).toBeUndefined()
   })

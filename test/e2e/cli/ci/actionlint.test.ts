@@ -8,16 +8,16 @@ let lint: (text: string, path: string) => LintResult[]
 beforeAll(async () => {
   lint = await createLinter()
 })
-const said = (text: string): string[] =>
+const listProblems = (text: string): string[] =>
   lint(text, '.github/workflows/x.yml').map(one => `${one.line}:${one.column} ${one.message}`)
 
 describe('actionlint has nothing to say', () => {
   it('of the workflow in templates/github.yml', () => {
-    expect(said(readFileSync('templates/github.yml', 'utf8'))).toEqual([])
+    expect(listProblems(readFileSync('templates/github.yml', 'utf8'))).toEqual([])
   })
 
   it.each(['ci', 'nightly'])('of our own workflow %s', name => {
-    const messages = said(readFileSync(`.github/workflows/${name}.yml`, 'utf8'))
+    const messages = listProblems(readFileSync(`.github/workflows/${name}.yml`, 'utf8'))
     // The build of actionlint on npm is older than the context `vars`.
     expect(messages.filter(message => !message.includes('undefined variable "vars"'))).toEqual([])
   })
@@ -25,7 +25,7 @@ describe('actionlint has nothing to say', () => {
   it('of the workflows in docs/ci.md', () => {
     const shown = [...readFileSync('docs/ci.md', 'utf8').matchAll(/```yaml\n([^]*?)```/g)].map(one => one[1])
     expect(shown.length).toBeGreaterThan(0)
-    for (const text of shown) expect(said(text ?? '')).toEqual([])
+    for (const text of shown) expect(listProblems(text ?? '')).toEqual([])
   })
 
   it("of the action's steps, as the job of a workflow with the action's inputs", () => {
@@ -45,10 +45,12 @@ describe('actionlint has nothing to say', () => {
         { type: 'string', ...(required === true && { required }) },
       ]),
     )
-    expect(said(stringify({ on: { workflow_call: { inputs } }, jobs: { plan: job } }))).toEqual([])
+    expect(listProblems(stringify({ on: { workflow_call: { inputs } }, jobs: { plan: job } }))).toEqual([])
     // It would have something to say of a name that is wrong.
     const wrong = stringify({ on: { workflow_call: { inputs } }, jobs: { plan: job } })
-    expect(said(wrong.replaceAll('steps.plan.outputs', 'steps.plann.outputs')).length).toBeGreaterThan(0)
-    expect(said(wrong.replaceAll('inputs.playbook', 'inputs.playbok')).length).toBeGreaterThan(0)
+    expect(
+      listProblems(wrong.replaceAll('steps.plan.outputs', 'steps.plann.outputs')).length,
+    ).toBeGreaterThan(0)
+    expect(listProblems(wrong.replaceAll('inputs.playbook', 'inputs.playbok')).length).toBeGreaterThan(0)
   })
 })

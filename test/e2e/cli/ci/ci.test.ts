@@ -13,7 +13,7 @@ import { connectWorld } from '../../../../src/workflow/reach/connect.ts'
 import { refusePullRequestTargetJob } from '../../../../src/workflow/terminal/trusted.ts'
 import { formatWorkflowCommand } from '../../../../src/views/workflowCommand.ts'
 import { bare, built, half, plan } from '../../../unit/views/sample.ts'
-import { heard } from '../heard.ts'
+import { captureIo } from '../heard.ts'
 import { environments, type ForgeName, standIn } from './standIn.ts'
 
 const sha = 'a'.repeat(40)
@@ -56,7 +56,7 @@ async function run(
   more: Partial<CiArgs> = {},
 ): Promise<number> {
   out = err = ''
-  const io = heard(folder, {
+  const io = captureIo(folder, {
     out: text => void (out += text),
     annotate: command => void (out += formatWorkflowCommand(command)),
     err: text => void (err += text),
@@ -362,7 +362,7 @@ describe('strangers', () => {
   })
 
   it.each(['look', 'change'] as const)('reach hosts there only to look: %s', may => {
-    const { io } = heard('/', { env: { GITHUB_EVENT_NAME: 'pull_request_target' } })
+    const { io } = captureIo('/', { env: { GITHUB_EVENT_NAME: 'pull_request_target' } })
     const ssh = { connectTimeoutSeconds: 1 }
     const reach = () =>
       connectWorld({ hosts: {}, ssh, folder: '/', products: [], secret: () => '', may, io }).hosts

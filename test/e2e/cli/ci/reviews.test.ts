@@ -11,7 +11,7 @@ import { createSavedPlan, type SavedPlan, serializeSavedPlan } from '../../../..
 import { parseApprovalRules, type ReviewingForge } from '../../../../src/workflow/review/approvalRules.ts'
 import { approvePlan, findRequiredApprovals } from '../../../../src/workflow/review/approvals.ts'
 import { bare, half, plan } from '../../../unit/views/sample.ts'
-import { heard } from '../heard.ts'
+import { captureIo } from '../heard.ts'
 import { accountName, openPullRequest } from './pullRequest.ts'
 import { BOT, environments, tick } from './standIn.ts'
 
@@ -90,7 +90,7 @@ async function open(forge: ReviewingForge, { folder, base, head: merged } = usua
   pull.history.mergedAs = merged
   const comment = async (saved: SavedPlan, commit = head): Promise<void> => {
     writeFileSync(join(folder, 'plan.json'), serializeSavedPlan(saved))
-    const { io } = heard(folder, { env: environments[forge](pull.url, commit) })
+    const { io } = captureIo(folder, { env: environments[forge](pull.url, commit) })
     await ci({ what: 'comment', plan: 'plan.json', failOn: 'error' }, io)
   }
   await comment(first)
@@ -103,7 +103,7 @@ async function open(forge: ReviewingForge, { folder, base, head: merged } = usua
     async apply(saved = savedPlan()): Promise<string> {
       const variables = Object.entries(environments[forge](pull.url, merged))
       const env = Object.fromEntries(variables.filter(([name]) => !/REQUEST|_PR_|_REF$/.test(name)))
-      const said = heard(folder, { env })
+      const said = captureIo(folder, { env })
       const required = findRequiredApprovals(
         { file: 'plan.json', approvalsFrom: 'main' },
         'site.yml',
@@ -239,14 +239,14 @@ describe('reviews', () => {
     )
     const pull = await open('github', { ...repository, base: OTHER_COMMIT })
     await expect(pull.apply()).rejects.toThrow('0 of 1')
-    approvePlan('plan.json', savedPlan(), 'ann', join(root, 'key'), heard(repository.folder).io)
+    approvePlan('plan.json', savedPlan(), 'ann', join(root, 'key'), captureIo(repository.folder).io)
     expect(await pull.apply()).toBe('')
   })
 
   it('add up with signatures, one for each person, and include the author if the rules say so', async () => {
     const repository = createRepository('mixed', rulesFor(team, { selfApproval: true }), undefined)
     const pull = await open('gitlab', repository)
-    approvePlan('plan.json', savedPlan(), 'ann', join(root, 'key'), heard(repository.folder).io)
+    approvePlan('plan.json', savedPlan(), 'ann', join(root, 'key'), captureIo(repository.folder).io)
     pull.approveBy('ann')
     await expect(pull.apply()).rejects.toThrow('1 of 2')
     pull.approveBy('pat')

@@ -64,14 +64,19 @@ describe('facts of the engine, on recordings', () => {
 
   it("tells a member that is locked or in error from an outsider, with the engine's words and no clock in them", () => {
     const swarm = dockerFacts.find(({ name }) => name === 'docker.swarm')
-    const said = (LocalNodeState: string, Error: string): unknown => {
+    const parseSwarm = (LocalNodeState: string, Error: string): unknown => {
       const seen = { NodeID: '', NodeAddr: '10.0.0.12', LocalNodeState, ControlAvailable: false, Error }
       return swarm?.parse(
         { code: 0, stdout: JSON.stringify({ ...seen, RemoteManagers: null }), stderr: '' },
         {},
       )
     }
-    expect(said('locked', '')).toMatchObject({ state: 'locked', nodeId: null, quorum: false, error: null })
+    expect(parseSwarm('locked', '')).toMatchObject({
+      state: 'locked',
+      nodeId: null,
+      quorum: false,
+      error: null,
+    })
     // As engines of different ages word it: the time of asking would make each plan another one.
     const old = 'not valid after Fri, 25 Jun 2021 01:41:00 UTC, and it is currently'
     for (const [text, kept] of [
@@ -85,8 +90,8 @@ describe('facts of the engine, on recordings', () => {
       ],
       ['failed to load\n raft log', 'failed to load raft log'],
     ] as const)
-      expect(said('error', text)).toMatchObject({ state: 'error', error: kept })
-    expect(said('inactive', '')).not.toHaveProperty('error')
+      expect(parseSwarm('error', text)).toMatchObject({ state: 'error', error: kept })
+    expect(parseSwarm('inactive', '')).not.toHaveProperty('error')
   })
 
   it('lists nodes only where there is a list', () => {

@@ -6,10 +6,10 @@ import type { Json } from '../../../../src/plan/step.ts'
 import { loadValidPlaybook } from '../../../../src/workflow/reach/load.ts'
 import { createSimulatedHosts, planAgainstSimulatedHosts } from '../../../../src/workflow/review/rehearsal.ts'
 import { findPackageRoot } from '../../../../src/workflow/terminal/package.ts'
-import { heard } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/heard.ts'
 
 it('judges a swarm without the nameless nodes that retried joins leave behind', async () => {
-  const playbook = await loadValidPlaybook('playbooks/minimal.yml', heard(findPackageRoot()).io)
+  const playbook = await loadValidPlaybook('playbooks/minimal.yml', captureIo(findPackageRoot()).io)
   const { facts } = await planAgainstSimulatedHosts(
     playbook,
     (await createSimulatedHosts(playbook, playbook)).simulation,

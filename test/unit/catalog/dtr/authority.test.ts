@@ -73,17 +73,17 @@ describe('a UCP certificate of another authority beside a registry', () => {
 
 describe('which manager a registry asks', () => {
   const args = { managers: { m1: '10.0.0.1', m2: '10.0.0.2:8443' } }
-  const told = (stdout: string, code = 0) => loginManagerFact.parse({ code, stdout, stderr: '' }, args)
+  const parseAnswer = (stdout: string, code = 0) => loginManagerFact.parse({ code, stdout, stderr: '' }, args)
 
   it('names the manager, or says that the address is of no manager; other output is unknown', () => {
-    expect(told('{"ucpHost":"10.0.0.1:443"}\n200\n')).toEqual({ manager: 'm1', direct: true })
-    expect(told('{"ucpHost":"10.0.0.2:8443"}\n200\n')).toEqual({ manager: 'm2', direct: true })
-    expect(told('{"ucpHost":"ucp.example.com"}\n200\n')).toEqual({
+    expect(parseAnswer('{"ucpHost":"10.0.0.1:443"}\n200\n')).toEqual({ manager: 'm1', direct: true })
+    expect(parseAnswer('{"ucpHost":"10.0.0.2:8443"}\n200\n')).toEqual({ manager: 'm2', direct: true })
+    expect(parseAnswer('{"ucpHost":"ucp.example.com"}\n200\n')).toEqual({
       ...{ manager: null, direct: false, at: 'ucp.example.com' },
     })
-    expect(told('{"db_version":10}\n200\n')).toBeUndefined()
-    expect(told('{"errors":[]}\n401\n')).toBeUndefined()
-    expect(told('', 7)).toBeNull()
+    expect(parseAnswer('{"db_version":10}\n200\n')).toBeUndefined()
+    expect(parseAnswer('{"errors":[]}\n401\n')).toBeUndefined()
+    expect(parseAnswer('', 7)).toBeNull()
   })
 })
 
@@ -137,7 +137,7 @@ describe('how a registry is led over to another authority', () => {
     })
   })
 
-  it('is refused where there is one manager only, or nobody tells which one is asked', () => {
+  it('is refused with a single manager, or when DTR does not report which manager it uses', () => {
     expect(way({ m1: 'old' }, asking('m1'))).toEqual({
       why: expect.stringContaining('no second UCP manager') as string,
     })

@@ -6,7 +6,7 @@ import { listDtrFindings } from '../../../../src/catalog/dtr/findings.ts'
 import { loadValidPlaybook } from '../../../../src/workflow/reach/load.ts'
 import { createSimulatedHosts, planAgainstSimulatedHosts } from '../../../../src/workflow/review/rehearsal.ts'
 import { findPackageRoot } from '../../../../src/workflow/terminal/package.ts'
-import { heard } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/heard.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-other-nodes-'))
 const text = readFileSync(join(findPackageRoot(), 'playbooks/dtr-ha.yml'), 'utf8')
@@ -23,7 +23,7 @@ async function seenAfter(before: string, after: string, prune = false) {
   const [old, next] = [join(folder, 'old.yml'), join(folder, 'next.yml')]
   writeFileSync(old, before)
   writeFileSync(next, after)
-  const { io } = heard(folder)
+  const { io } = captureIo(folder)
   const playbook = await loadValidPlaybook(next, io, prune)
   const { simulation } = await createSimulatedHosts(playbook, await loadValidPlaybook(old, io))
   return { ...(await planAgainstSimulatedHosts(playbook, simulation)), topology: playbook.topology }

@@ -251,7 +251,7 @@ describe('settings', () => {
 })
 
 describe('any noise', () => {
-  it('is never an answer that throws, nor one that is not JSON', () => {
+  it('never makes a parser throw or return a value that is not JSON', () => {
     fc.assert(
       fc.property(fc.string({ maxLength: 300 }), fc.constantFrom(0, 1, 2, 22, 124, 255), (noise, code) => {
         for (const fact of dtrFacts) {
@@ -281,9 +281,9 @@ describe('the bootstrapper’s log', () => {
   })
 
   it('of the twin says what the captures say', () => {
-    const told = (messages: readonly (readonly [string, string])[]) => messages.map(([, text]) => text)
-    const install = told(installMessages('c8a9ec361fde', 'd1', ['d1', 'd2'], true))
-    const join = told(joinMessages('cc0509711d05', 'node3', ['d2'], ['c8a9ec361fde']))
+    const listTexts = (messages: readonly (readonly [string, string])[]) => messages.map(([, text]) => text)
+    const install = listTexts(installMessages('c8a9ec361fde', 'd1', ['d1', 'd2'], true))
+    const join = listTexts(joinMessages('cc0509711d05', 'node3', ['d2'], ['c8a9ec361fde']))
     const texts = (name: string) => lines(name).map(line => line.replace(/^\w+\[\d+\] /, '').trimEnd())
     // Lines about steps that leave no trace in the twin are left out of its log; what it says must have been seen.
     const final = (all: readonly string[]) =>

@@ -56,7 +56,8 @@ function run(
   return { code: status, err: stderr, out: stdout }
 }
 
-const told = (): string => (existsSync(join(folder, 'log')) ? readFileSync(join(folder, 'log'), 'utf8') : '')
+const readLog = (): string =>
+  existsSync(join(folder, 'log')) ? readFileSync(join(folder, 'log'), 'utf8') : ''
 const state = (id: string): unknown => {
   const { code, out, err } = run(listFaultsScript)
   const seen = drillFaultsFact.parse({ code: code ?? undefined, stdout: out, stderr: err }, undefined)
@@ -68,14 +69,14 @@ describe('faults as shell', () => {
     program('docker', 'case $1 in ps) printf "dtr-nginx-1\\ndtr-api-1\\nucp-proxy\\n" ;; esac')
     expect(run(injectFaultScript, 'f1', '600', 'stop-containers', 'dtr-')).toMatchObject({ code: 0, err: '' })
     expect(state('f1')).toEqual({ state: 'on' })
-    expect(told()).toContain('docker stop -t 2 dtr-nginx-1 dtr-api-1')
+    expect(readLog()).toContain('docker stop -t 2 dtr-nginx-1 dtr-api-1')
     expect(run(undoScript, 'f1', 'stop').code).toBe(0)
     expect(state('f1')).toEqual({ state: 'undone', by: 'stop' })
-    expect(told()).toContain('docker start dtr-api-1')
-    expect(told()).not.toContain('ucp-proxy')
+    expect(readLog()).toContain('docker start dtr-api-1')
+    expect(readLog()).not.toContain('ucp-proxy')
     // Neither comes back, nor is undone twice.
     expect(run(injectFaultScript, 'f1', '600', 'stop-containers', 'dtr-').code).toBe(4)
-    expect(told().match(/docker start dtr-api-1/g)).toHaveLength(1)
+    expect(readLog().match(/docker start dtr-api-1/g)).toHaveLength(1)
   })
 
   it('stops a service that runs, and starts it again', () => {
@@ -83,9 +84,9 @@ describe('faults as shell', () => {
       code: 0,
       err: '',
     })
-    expect(told()).toContain('systemctl stop docker-registry\n')
+    expect(readLog()).toContain('systemctl stop docker-registry\n')
     expect(run(undoScript, 'f1', 'stop').code).toBe(0)
-    expect(told()).toContain('systemctl start docker-registry\n')
+    expect(readLog()).toContain('systemctl start docker-registry\n')
     program('systemctl', '[ "$1" != is-active ]')
     expect(run(injectFaultScript, 'f2', '600', 'stop-service', 'docker-registry').err).toContain(
       'docker-registry does not run here',
@@ -113,10 +114,10 @@ describe('faults as shell', () => {
     it('keeps its images alone, and has all of it again', () => {
       expect(run(injectFaultScript, 'f9', '600', 'lose-data')).toMatchObject({ code: 0, err: '' })
       expect(all().filter(path => !path.startsWith('runbook-fault-f9'))).toEqual(['image'])
-      expect(told()).toMatch(/systemctl stop docker\nsystemctl start docker\n$/)
+      expect(readLog()).toMatch(/systemctl stop docker\nsystemctl start docker\n$/)
       expect(run(undoScript, 'f9', 'stop')).toMatchObject({ code: 0, err: '' })
       expect(all()).toEqual(before)
-      expect(told()).toMatch(/systemctl start docker\n/)
+      expect(readLog()).toMatch(/systemctl start docker\n/)
       expect(state('f9')).toEqual({ state: 'undone', by: 'stop' })
     })
 
@@ -126,7 +127,7 @@ describe('faults as shell', () => {
       writeFileSync(join(folder, 'mounts'), lines.join(''))
       program('umount', `left=$(grep -v " $1 " "${folder}/mounts"); echo "$left" >"${folder}/mounts"`)
       expect(run(injectFaultScript, 'f9', '600', 'lose-data')).toMatchObject({ code: 0, err: '' })
-      expect(told().match(/^umount /gm)).toHaveLength(ids.length)
+      expect(readLog().match(/^umount /gm)).toHaveLength(ids.length)
     })
 
     it('takes no export aside that is still mounted: its images would go with whoever deletes that folder', () => {
@@ -134,7 +135,7 @@ describe('faults as shell', () => {
       writeFileSync(join(folder, 'mounts'), `proc /proc proc rw 0 0\nnas:/dtr ${at} nfs4 rw 0 0\n`)
       program('umount', ':')
       expect(run(injectFaultScript, 'f9', '600', 'lose-data')).toMatchObject({ code: 0, err: '' })
-      expect(told()).toContain(`umount ${at}\n`)
+      expect(readLog()).toContain(`umount ${at}\n`)
       expect(run(undoScript, 'f9', 'stop').code).toBe(0)
       program('umount', 'exit 32')
       expect(run(injectFaultScript, 'f10', '600', 'lose-data').code).not.toBe(0)
@@ -148,7 +149,7 @@ describe('faults as shell', () => {
       writeFileSync(join(folder, 'log'), '')
       expect(run(undoScript, 'f9', 'drill').code).toBe(0)
       expect(all()).toEqual(now)
-      expect(told()).not.toMatch(/systemctl (stop|start) docker\n/)
+      expect(readLog()).not.toMatch(/systemctl (stop|start) docker\n/)
       expect(state('f9')).toEqual({ state: 'undone', by: 'drill' })
     })
 
@@ -211,7 +212,7 @@ describe('faults as shell', () => {
       expect(state('f8')).toEqual({ state: 'on' })
       expect(ring('f8')).toBe(0)
       expect(state('f8')).toEqual(off)
-      expect(told()).not.toContain(back)
+      expect(readLog()).not.toContain(back)
       // A recovery that is gone on with says so again.
       expect(run(giveUpScript, 'f8').code).toBe(0)
     })
@@ -241,10 +242,10 @@ describe('faults as shell', () => {
     it('stops the members behind a partition before that falls: they were at work all the time', () => {
       expect(run(injectFaultScript, 'f8', '600', 'partition', '10.0.0.1', '22').code).toBe(0)
       expect(run(giveUpScript, 'f8').code).toBe(0)
-      expect(told()).not.toContain('systemctl stop docker')
+      expect(readLog()).not.toContain('systemctl stop docker')
       expect(ring('f8')).toBe(0)
       expect(state('f8')).toEqual(off)
-      expect(told().indexOf('systemctl stop docker\n')).toBeLessThan(told().indexOf('iptables -w -D'))
+      expect(readLog().indexOf('systemctl stop docker\n')).toBeLessThan(readLog().indexOf('iptables -w -D'))
     })
 
     it('is refused where the fault was undone before: its members are back', () => {
@@ -272,10 +273,10 @@ describe('faults as shell', () => {
   it('arms the timer before it strikes, and the timer needs nobody', async () => {
     program('systemctl', `grep -q armed "${folder}/faults/f2/state" && echo "was armed" >>"${folder}/log"; :`)
     expect(run(injectFaultScript, 'f2', '1', 'stop-engine').code).toBe(0)
-    expect(told()).toMatch(/systemctl stop docker\nwas armed/)
+    expect(readLog()).toMatch(/systemctl stop docker\nwas armed/)
     const isUndone = (): boolean => existsSync(join(folder, 'faults', 'f2', 'undone'))
     for (let tries = 0; tries < 100 && !isUndone(); tries += 1) await sleep(50)
-    expect(told()).toContain('systemctl start docker')
+    expect(readLog()).toContain('systemctl start docker')
     expect(state('f2')).toEqual({ state: 'undone', by: 'timer' })
   })
 
@@ -303,15 +304,15 @@ describe('faults as shell', () => {
       code: 0,
       err: '',
     })
-    const rules = told()
+    const rules = readLog()
       .split('\n')
       .filter(line => line.includes(' -A '))
     expect(rules[0]).toMatch(/-p tcp --dport 2222 -j RETURN/)
     expect(rules[1]).toMatch(/-p tcp --sport 2222 -j RETURN/)
     expect(rules.slice(2).every(line => / -j DROP$/.test(line))).toBe(true)
     expect(rules).toHaveLength(6)
-    const hooks = told().indexOf(' -I INPUT')
-    expect(hooks).toBeGreaterThan(told().lastIndexOf(' -A '))
+    const hooks = readLog().indexOf(' -I INPUT')
+    expect(hooks).toBeGreaterThan(readLog().lastIndexOf(' -A '))
   })
 
   it('a disk is filled up to what shall stay, and emptied again', () => {
@@ -326,9 +327,9 @@ describe('faults as shell', () => {
   it('a clock comes back to the right second by the time since the host was started', () => {
     program('date', 'case $1 in +%s) echo 1000000 ;; esac')
     expect(run(injectFaultScript, 'f7', '600', 'skew-clock', '600').code).toBe(0)
-    expect(told()).toContain('date -s @1000600')
+    expect(readLog()).toContain('date -s @1000600')
     expect(run(undoScript, 'f7', 'drill').code).toBe(0)
-    expect(told()).toMatch(/date -s @100000[0-9]\n/)
+    expect(readLog()).toMatch(/date -s @100000[0-9]\n/)
   })
 
   it('a certificate that has ended is put in place, and the old one back', () => {
@@ -372,7 +373,7 @@ describe('faults as shell', () => {
     )
     program('docker', 'case $1 in ps) echo dtr-api-1 ;; esac')
     run(injectFaultScript, 'f1', '600', 'stop-containers', 'dtr-')
-    expect(told()).toMatch(/\nsafe\ndocker stop/)
+    expect(readLog()).toMatch(/\nsafe\ndocker stop/)
   })
 
   it('where the loss of power took the word for its state, it is undone and not begun again', () => {
@@ -401,7 +402,7 @@ esac`,
     )
     run(injectFaultScript, 'f1', '600', 'stop-containers', 'dtr-')
     expect(state('f1')).toEqual({ state: 'undone', by: 'stop' })
-    const last = told()
+    const last = readLog()
       .split('\n')
       .filter(line => /docker (stop|start)/.test(line))
       .at(-1)

@@ -411,11 +411,15 @@ describe('before keepalived first starts on a host', () => {
 })
 
 it('takes silence for an answer only where somebody listened', () => {
-  const said = (text: string) => networkSurveyFact.parse(ended(text), { ip: IP })
-  expect(said('ours\n')).toEqual({})
-  expect(said('machine QEMU \nused no\nlistened\n')).toEqual({ machine: 'QEMU', used: false, routers: [] })
-  expect(said('machine QEMU \nused \n')).toEqual({ machine: 'QEMU' })
-  expect(said('used yes\nheard 77 192.0.2.99 192.0.2.98 \nlistened\n')).toEqual({
+  const parseSurvey = (text: string) => networkSurveyFact.parse(ended(text), { ip: IP })
+  expect(parseSurvey('ours\n')).toEqual({})
+  expect(parseSurvey('machine QEMU \nused no\nlistened\n')).toEqual({
+    machine: 'QEMU',
+    used: false,
+    routers: [],
+  })
+  expect(parseSurvey('machine QEMU \nused \n')).toEqual({ machine: 'QEMU' })
+  expect(parseSurvey('used yes\nheard 77 192.0.2.99 192.0.2.98 \nlistened\n')).toEqual({
     used: true,
     routers: [{ id: 77, ips: ['192.0.2.99', '192.0.2.98'] }],
   })

@@ -77,20 +77,20 @@ describe('a balancer of ours', () => {
   })
 
   it('says beforehand which lines of others go with its configuration', async () => {
-    const said = async (simulation: Simulation) => {
+    const listFindings = async (simulation: Simulation) => {
       const seen = await look(topology, stageOf(topology, simulation))
       return collectFindings(topology, products, seen).filter(one => one.code === 'RB0873')
     }
-    expect(await said(whole)).toEqual([])
+    expect(await listFindings(whole)).toEqual([])
     const edited = structuredClone(whole)
     const file = edited.hosts['lb1']?.files[haproxyPaths.config]
     if (file) file.content += 'frontend shop\n    bind *:8080\n'
-    expect(await said(edited)).toMatchObject([
+    expect(await listFindings(edited)).toMatchObject([
       { host: 'lb1', message: expect.stringMatching(/changed by hand/) as string },
     ])
     const foreign = structuredClone(edited)
     delete foreign.hosts['lb1']?.state['loadBalancer']
-    expect(await said(foreign)).toMatchObject([
+    expect(await listFindings(foreign)).toMatchObject([
       {
         host: 'lb1',
         message: expect.stringMatching(/a configuration that runbook has not written/) as string,
@@ -170,21 +170,21 @@ describe('a balancer of ours', () => {
   })
 
   it('is refused beforehand where HAProxy is too old for the configuration, installed or to be installed', async () => {
-    const said = async (lb1: BareHostOptions, one: Topology = topology) => {
+    const listFindings = async (lb1: BareHostOptions, one: Topology = topology) => {
       const seen = await look(one, stageOf(one, createBareSimulation(one, { lb1 })))
       return collectFindings(one, products, seen).filter(({ code }) => code === 'RB0816')
     }
-    expect(await said({ packages: { haproxy: '1.5.18-9.el7_9.1' } })).toMatchObject([
+    expect(await listFindings({ packages: { haproxy: '1.5.18-9.el7_9.1' } })).toMatchObject([
       { severity: 'error', host: 'lb1', message: expect.stringMatching(/HAProxy 1\.5\.18.* 1\.8/) as string },
     ])
     const centos = { distribution: 'centos', release: '7' }
-    expect(await said(centos)).toMatchObject([{ severity: 'error', host: 'lb1' }])
-    expect(await said({ distribution: 'ubuntu', release: '16.04' })).toHaveLength(1)
+    expect(await listFindings(centos)).toMatchObject([{ severity: 'error', host: 'lb1' }])
+    expect(await listFindings({ distribution: 'ubuntu', release: '16.04' })).toHaveLength(1)
     const accepts = [{ code: 'RB0816', reason: 'our mirror has 2.6' }]
-    expect(await said(centos, { ...topology, accepts })).toMatchObject([{ severity: 'note' }])
-    expect(await said({ ...centos, packages: { haproxy: '2.6.12' } })).toEqual([])
-    expect(await said({})).toEqual([])
-    expect(await said({ distribution: 'rhel', release: '8.10' })).toEqual([])
+    expect(await listFindings(centos, { ...topology, accepts })).toMatchObject([{ severity: 'note' }])
+    expect(await listFindings({ ...centos, packages: { haproxy: '2.6.12' } })).toEqual([])
+    expect(await listFindings({})).toEqual([])
+    expect(await listFindings({ distribution: 'rhel', release: '8.10' })).toEqual([])
   })
 
   it('puts a drained member back on the next apply', async () => {

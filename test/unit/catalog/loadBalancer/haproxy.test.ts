@@ -38,7 +38,7 @@ describe('what HAProxy 2.6 says on its socket', () => {
   })
 
   it('knows every word for a state', () => {
-    const said = (status: string) =>
+    const parseWithStatus = (status: string) =>
       parseHaproxyState(recorded.replace(',UP,1,1,0,1,1,6,', `,${status},1,1,0,1,1,6,`))
     for (const [status, state] of [
       ['UP 1/3', 'up'],
@@ -48,7 +48,7 @@ describe('what HAProxy 2.6 says on its socket', () => {
       ['NOLB', 'drain'],
       ['no check', 'none'],
     ] as const)
-      expect(said(status)).toMatchObject({ servers: { dtr_https: { 'dtr-1': state } } })
+      expect(parseWithStatus(status)).toMatchObject({ servers: { dtr_https: { 'dtr-1': state } } })
   })
 
   it('is no answer when it is cut short or noise', () => {
@@ -155,7 +155,7 @@ describe('the configuration', () => {
       expect(Number(inter) * 1000 + Number(fastinter) * (Number(fall) - 1)).toBeLessThan(2000)
   })
 
-  it('has another description when anything in it is another, and the same when nothing is', () => {
+  it('changes its description if and only if its content changes', () => {
     const one = renderHaproxyConfig('dtr-ha', dtrHa)
     expect(renderHaproxyConfig('dtr-ha', listPools(example('dtr-ha')))).toEqual(one)
     expect(renderHaproxyConfig('dtr-ha', dtrHa.slice(1)).description).not.toBe(one.description)

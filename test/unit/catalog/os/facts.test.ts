@@ -6,7 +6,7 @@ import { allRecorded, answer } from './recorded.ts'
 const of = (name: string) => answer(osFacts, 'os', name)
 
 describe('facts of a machine, on recordings', () => {
-  it('tells what the machine is', () => {
+  it('parses the description of the machine', () => {
     expect(of('machine')).toEqual({
       hostname: 'm1',
       distribution: 'debian',

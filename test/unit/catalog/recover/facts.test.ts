@@ -16,13 +16,13 @@ describe('what recoveries ask', () => {
       server_status: [{ name: 'dtr_rethinkdb_0123456789ab', network: { connected_to: {} } }],
       table_status: [{ status: { all_replicas_ready: true, ready_for_writes: writes } }],
     })
-    const told = (document: object): Exit => exit(0, `1700000000\n${JSON.stringify(document)}\n200\n`)
+    const answerWith = (document: object): Exit => exit(0, `1700000000\n${JSON.stringify(document)}\n200\n`)
     const unwell = { '0123456789ab': 'storage is not reachable' }
     const ask = (of: Exit) => databaseWorksFact.parse(of, undefined)
-    expect(ask(told({ replica_health: unwell, rethink_system_tables: tables(true) }))).toEqual({
+    expect(ask(answerWith({ replica_health: unwell, rethink_system_tables: tables(true) }))).toEqual({
       works: true,
     })
-    expect(ask(told({ replica_health: unwell, rethink_system_tables: tables(false) }))).toEqual({
+    expect(ask(answerWith({ replica_health: unwell, rethink_system_tables: tables(false) }))).toEqual({
       works: false,
     })
     expect(ask(exit(0, '1700000000\n{"errors":[]}\n500\n'))).toEqual({ works: false })

@@ -73,7 +73,7 @@ it('has nothing to do for a host that is gone for good, and says so', async () =
   expect(errors(seen).join('\n')).toContain('r1, r2 serve, which is enough')
 })
 
-it('takes a member that the playbook adds for none that is lost', async () => {
+it('does not take a newly declared member for a lost one', async () => {
   const { topology } = open
   const { registry, hosts } = topology
   if (!registry || !hosts['r1']) throw new Error('registry-ha has both')

@@ -78,8 +78,8 @@ export class Members {
     }
     put(registryPaths.certificate, readFileSync(new URL('registry-cert.pem', files), 'utf8'))
     put(registryPaths.key, readFileSync(new URL('registry-key.pem', files), 'utf8'))
-    put(registryPaths.secrets, said(renderSecretsEnvFile(topology, spec), secret))
-    put(registryPaths.config, said(renderRegistryConfig(topology, spec, isReadOnly), secret))
+    put(registryPaths.secrets, resolveValue(renderSecretsEnvFile(topology, spec), secret))
+    put(registryPaths.config, resolveValue(renderRegistryConfig(topology, spec, isReadOnly), secret))
     put(registryPaths.tokenCertificates, ca.toString())
     put(registryPaths.image, 'sha256:0 2.8.2\n')
     put(registryPaths.unit, renderUnit(topology, spec, host))
@@ -238,10 +238,10 @@ export function digestOf(blob: Buffer | string): string {
 }
 
 /** A value with this text for every secret. */
-function said(value: Value, secret: string): string {
+function resolveValue(value: Value, secret: string): string {
   if (typeof value === 'string') return value
-  if ('join' in value) return value.join.map(one => said(one, secret)).join('')
-  return 'json' in value ? JSON.stringify(said(value.json, secret)) : secret
+  if ('join' in value) return value.join.map(one => resolveValue(one, secret)).join('')
+  return 'json' in value ? JSON.stringify(resolveValue(value.json, secret)) : secret
 }
 
 export function freePort(): Promise<number> {

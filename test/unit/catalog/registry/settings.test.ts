@@ -90,7 +90,7 @@ auth:
       tokenServer: { realm: 'https://auth.example.com/token', certificates: true, keys: false },
     }))
 
-  it('tells what is not there from what it cannot read', () => {
+  it('distinguishes absent settings from unreadable ones', () => {
     expect(parse('', 3)).toBeNull()
     expect(parse('', 1)).toBeUndefined()
     expect(parse('version=2.8.2\nuid=0\n\n: : :\n')).toBeUndefined()

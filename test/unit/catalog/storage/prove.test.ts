@@ -79,7 +79,7 @@ describe('which storage is proved from the hosts', () => {
 })
 
 describe('answers', () => {
-  it('tell what is not there from what could not be told and from what refused', () => {
+  it('distinguish absent, unknown and refused', () => {
     expect(markersFact.parse(exit(0, 'mark d1 runbook site d1\nend\n'), {})).toEqual({
       marks: { d1: markerText('site', 'd1') },
     })

@@ -49,7 +49,7 @@ describe('a manager with another address than the swarm knows', () => {
     if (!own) throw new Error('the platform is not what it was')
     return { ...topology, hosts: { ...topology.hosts, [host]: { ...own, address } } }
   }
-  const said = (topology: Topology, facts: Facts) =>
+  const listFindings = (topology: Topology, facts: Facts) =>
     collectFindings(topology, products, facts)
       .filter(({ code }) => code === 'RB0826')
       .map(({ severity, message }) => `${severity}: ${message}`)
@@ -57,7 +57,7 @@ describe('a manager with another address than the swarm knows', () => {
   it('is named, since no step changes it; an error where the others do not reach it', async () => {
     const simulation = await standing(platform())
     const seen = async (topology: Topology) =>
-      said(topology, await look(topology, stageOf(topology, simulation)))
+      listFindings(topology, await look(topology, stageOf(topology, simulation)))
     const message = 'the manager m2 has the address 10.0.0.12 in the swarm, but 10.0.0.99 in the playbook'
     expect(await seen(moved('m2', '10.0.0.99'))).toEqual([`warning: ${message}`])
     expect(await seen(moved('m2', 'm2.example.com'))).toEqual([])
@@ -70,7 +70,7 @@ describe('a manager with another address than the swarm knows', () => {
       key,
       nodes.map(one => (one.hostname === 'm2' ? { ...one, reachability: 'unreachable' } : one)),
     )
-    expect(said(topology, facts)).toEqual([`error: ${message}`])
+    expect(listFindings(topology, facts)).toEqual([`error: ${message}`])
   })
 
   it('gets the new one when it leaves and joins again, as the help says', async () => {
@@ -91,7 +91,7 @@ describe('a manager with another address than the swarm knows', () => {
       for (const host of Object.values(simulation.hosts)) host.jobs = {}
     }
     expect(findNodeOfHost(simulation, 'm2')?.node).toMatchObject({ role: 'manager', addr: '10.0.0.99' })
-    expect(said(topology, await look(topology, stageOf(topology, simulation)))).toEqual([])
+    expect(listFindings(topology, await look(topology, stageOf(topology, simulation)))).toEqual([])
   })
 })
 

@@ -71,11 +71,11 @@ describe('a manager that is down for the others, on a host that answers', () => 
 
   it('is a newcomer where the others do not list it and it is in no swarm, never while it is locked or in error', () => {
     // m4 is down, so that nobody may join.
-    const said = (state: string): readonly string[] =>
+    const listCodes = (state: string): readonly string[] =>
       checkJoinKeepsQuorum(topology, ucp, seen(state, '', 'm4')).map(({ code }) => code)
-    expect(said('inactive')).toEqual(['RB0827'])
-    expect(said('locked')).toEqual([])
-    expect(said('error')).toEqual([])
+    expect(listCodes('inactive')).toEqual(['RB0827'])
+    expect(listCodes('locked')).toEqual([])
+    expect(listCodes('error')).toEqual([])
   })
 
   it('comes back by no step of its own, so nobody joins before it, and nobody is told to give it up', () => {

@@ -19,7 +19,7 @@ import { look, planOf, products, stageOf } from './onTwin.ts'
 import { platform, withEngines } from './topology.ts'
 
 /** Codes, severities and hosts of what is said about a simulation. */
-async function said(topology: Topology, simulation: Simulation): Promise<readonly string[]> {
+async function listFindings(topology: Topology, simulation: Simulation): Promise<readonly string[]> {
   const facts = await look(topology, stageOf(topology, simulation))
   const preflight = collectFindings(topology, products, facts).filter(({ code }) => code.startsWith('RB08'))
   return preflight.map(({ code, host, severity }) => `${code} ${severity} ${host ?? ''}`)
@@ -30,7 +30,7 @@ const bare = (options: { readonly [host: string]: BareHostOptions } = {}): Simul
 
 describe('preflight', () => {
   it('has nothing to say of good bare hosts', async () => {
-    expect(await said(platform(), bare())).toEqual([])
+    expect(await listFindings(platform(), bare())).toEqual([])
   })
 
   it.each([
@@ -56,7 +56,7 @@ describe('preflight', () => {
       ['RB0823 warning w2'],
     ],
   ] as const)('sees %s', async (_, options, expected) => {
-    expect(await said(platform(), bare(options))).toEqual(expected)
+    expect(await listFindings(platform(), bare(options))).toEqual(expected)
   })
 
   it('tells that newer packages bring no engine there while its version is left as it was', async () => {
@@ -65,8 +65,8 @@ describe('preflight', () => {
     const given = { ...topology, docker: { ...topology.docker, version: '19.03', install } }
     const all = (engine: string) =>
       bare(Object.fromEntries(topology.docker.hosts.map(host => [host, { engine }])))
-    expect(await said(given, all('19.03.5'))).toEqual(['RB0823 warning m1'])
-    expect(await said(given, all('19.03.15'))).toEqual([])
+    expect(await listFindings(given, all('19.03.5'))).toEqual(['RB0823 warning m1'])
+    expect(await listFindings(given, all('19.03.15'))).toEqual([])
   })
 
   it('takes --force-minimums for what it says', async () => {
@@ -74,7 +74,7 @@ describe('preflight', () => {
     const { ucp } = topology
     if (!ucp) throw new Error('the platform has UCP')
     const forced = { ...topology, ucp: { ...ucp, extraFlags: ['--force-minimums'] } }
-    expect(await said(forced, bare({ m1: { memoryMb: 4_000 } }))).toEqual(['RB0843 warning m1'])
+    expect(await listFindings(forced, bare({ m1: { memoryMb: 4_000 } }))).toEqual(['RB0843 warning m1'])
   })
 
   it.each([
@@ -86,21 +86,21 @@ describe('preflight', () => {
     const stage = stageOf(topology)
     const { simulation } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     Object.assign(getOsState(simulation, 'm2'), machine)
-    expect(await said(topology, simulation)).toEqual(expected)
+    expect(await listFindings(topology, simulation)).toEqual(expected)
   })
 
   it('says that there is no engine and no way to get one', async () => {
     const topology = withEngines()
     const simulation = createBareSimulation(topology)
     getOsState(simulation, 'w2').packages = {}
-    expect(await said(topology, simulation)).toEqual(['RB0821 error w2'])
+    expect(await listFindings(topology, simulation)).toEqual(['RB0821 error w2'])
   })
 
   it('names a host of another swarm, and the plan stops before it does anything to it', async () => {
     const topology = platform()
     const simulation = bare({ w1: { engine: '19.03.15' } })
     startSwarm(simulation, 'w1', '10.0.0.14')
-    expect(await said(topology, simulation)).toEqual(['RB0840 error w1'])
+    expect(await listFindings(topology, simulation)).toEqual(['RB0840 error w1'])
     const stage = stageOf(topology, simulation)
     const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     expect(done.run.steps.get('ucp.join@w1')).toMatchObject({ state: 'failed', failure: { why: 'diverged' } })
@@ -111,11 +111,11 @@ describe('preflight', () => {
     const topology = platform()
     const stage = stageOf(topology)
     const { simulation } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
-    expect(await said(topology, simulation)).toEqual([])
+    expect(await listFindings(topology, simulation)).toEqual([])
     const own = ensureEngineState(simulation, 'w2').swarm
     startSwarm(simulation, 'w2', '10.0.0.15')
     expect(ensureEngineState(simulation, 'w2').swarm).not.toBe(own)
-    expect(await said(topology, simulation)).toContain('RB0840 error w2')
+    expect(await listFindings(topology, simulation)).toContain('RB0840 error w2')
   })
 
   it('knows a node that was removed from the swarm while it was away, and names the way back', async () => {
@@ -160,7 +160,7 @@ describe('preflight', () => {
     ) as Simulation['hosts'][string]
     const id = startSwarm(simulation, 'm1', '10.0.0.11')
     addNode(simulation, 'other', id, 'worker', '10.0.0.99')
-    expect(await said(topology, simulation)).toEqual(['RB0846 error m1'])
+    expect(await listFindings(topology, simulation)).toEqual(['RB0846 error m1'])
   })
 
   it('names a leftover bootstrapper, and the plan stops before a second one', async () => {
@@ -173,7 +173,7 @@ describe('preflight', () => {
       exitCode: 1,
       labels: {},
     }
-    expect(await said(topology, simulation)).toEqual(['RB0842 error m1'])
+    expect(await listFindings(topology, simulation)).toEqual(['RB0842 error m1'])
     const stage = stageOf(topology, simulation)
     const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     expect(done.run.steps.get('ucp.install@m1')).toMatchObject({ failure: { why: 'diverged' } })
@@ -186,7 +186,10 @@ describe('preflight', () => {
     const { ucp } = topology
     if (!ucp) throw new Error('the platform has UCP')
     expect(
-      await said({ ...topology, ucp: { ...ucp, version: '3.2.5', image: 'docker/ucp:3.2.5' } }, simulation),
+      await listFindings(
+        { ...topology, ucp: { ...ucp, version: '3.2.5', image: 'docker/ucp:3.2.5' } },
+        simulation,
+      ),
     ).toHaveLength(5)
     const facts = await look(topology, { ...stageOf(topology, simulation), secret: () => 'another' })
     expect(collectFindings(topology, products, facts).map(({ code }) => code)).toContain('RB0845')
@@ -197,7 +200,7 @@ describe('preflight', () => {
     const m1 = topology.hosts['m1']
     if (!m1) throw new Error('no m1')
     expect(
-      await said(
+      await listFindings(
         { ...topology, hosts: { ...topology.hosts, m1: { ...m1, address: 'm1.example.com' } } },
         bare(),
       ),

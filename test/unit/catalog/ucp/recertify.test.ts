@@ -115,7 +115,7 @@ describe('a new certificate of the same authority', () => {
     expect(await made(without)).toEqual(['m1', 'm2', 'm3'])
   })
 
-  it('is not told where openssl is missing, and neither is it then called another one', () => {
+  it('is unknown without openssl, and is then not taken for a change of authority', () => {
     const exit = { code: 3, stdout: '', stderr: 'there is no openssl on this host\n' }
     expect(ownCertificateFact.parse(exit, undefined)).toBeUndefined()
     const facts = new Map([[factKey({ fact: 'ucp.node', host: 'm1' }), { version: '3.2.6', image: '' }]])

@@ -15,7 +15,7 @@ const docker = `case "$1 $2" in
 esac`
 
 describe('what UCP leaves on a host', () => {
-  it('is counted, and only what is called so', async () => {
+  it('counts only containers and volumes with UCP’s names', async () => {
     const one = bench({ docker })
     try {
       const { code, stdout, stderr } = await one.run(COUNT_LEFTOVERS_SCRIPT, [])

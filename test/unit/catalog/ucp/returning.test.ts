@@ -32,7 +32,7 @@ const off = { [engine]: { running: false } }
 const active = { state: 'active' }
 
 describe('a host that may be in already', () => {
-  it('is one whose engine is off, as only that engine knows', () => {
+  it('includes a host whose engine is off, since only that engine knows its membership', () => {
     expect(hostsOf(off)).toEqual(['m1', 'm2', 'm3'])
     expect(hostsOf({ ...off, [listed]: { state: 'down' } })).toEqual(['m1', 'm2', 'm3'])
     expect(hostsOf({ 'docker.swarm@m2': active, 'ucp.node@m2': { version: ucp.version } })).toBeDefined()

@@ -50,7 +50,7 @@ describe('the order of upgrades', () => {
     expect(shown(order(from, to))).toBe('ucp 3.8.12, dtr 2.10.4, engine 29.2, ucp 3.9.7')
   })
 
-  it('is that of the manual where nothing speaks against it', () => {
+  it('follows the manual by default', () => {
     const found = order(
       { engine: '18.09.9', ucp: '3.1.7', dtr: '2.6.6' },
       { engine: '19.03.15', ucp: '3.2.6', dtr: '2.7.6' },

@@ -328,41 +328,41 @@ underEach(
 )
 
 underEach('a script is in this shell what it is in one of its own', async ({ path, send }) => {
-  const said = async (script: string, stdin?: string): Promise<readonly string[]> => {
+  const listReplies = async (script: string, stdin?: string): Promise<readonly string[]> => {
     const { told } = await send([stepOf(path('never'), sh(script, newJob(), 10, stdin))])
     return told.filter(one => one !== '0 begun').map(one => one.slice(2))
   }
   // The first word of each is the script's own; what comes before an exit code is what it said.
-  expect(await said('set -e; pwd; false; echo on')).toEqual(['out /', '0 1'])
-  expect(await said('echo $# "$0"; trap "echo bye" EXIT; cd /tmp; exec 1>&2; exit 3')).toEqual([
+  expect(await listReplies('set -e; pwd; false; echo on')).toEqual(['out /', '0 1'])
+  expect(await listReplies('echo $# "$0"; trap "echo bye" EXIT; cd /tmp; exec 1>&2; exit 3')).toEqual([
     expect.stringMatching(/^out 0 \S*sh$/),
     'err bye',
     '0 3',
   ])
-  expect(await said('echo "a')).toEqual([expect.stringMatching(/^err /), '0 2'])
+  expect(await listReplies('echo "a')).toEqual([expect.stringMatching(/^err /), '0 2'])
   // What we know of it, and of the host, is not for the script.
-  const secret = await said('set | grep -c "can[a]ry"', 'canary')
+  const secret = await listReplies('set | grep -c "can[a]ry"', 'canary')
   expect(secret).toEqual(['out 0', '0 1'])
-  expect((await said('kill -9 $$')).at(-1)).toBe('0 137')
+  expect((await listReplies('kill -9 $$')).at(-1)).toBe('0 137')
 })
 
 underEach('one program by itself does what it does among others', async ({ path, send }) => {
   const [from, to] = [path('plain'), path('plain-too')]
-  const said = async (argv: readonly string[]): Promise<readonly string[]> =>
+  const listReplies = async (argv: readonly string[]): Promise<readonly string[]> =>
     (await send([stepOf(path('never'), plain(argv))])).told
       .filter(one => one !== '0 begun')
       .map(one => one.slice(2))
   writeFileSync(from, 'text\n')
-  expect(await said(['cat', from, '$HOME'])).toEqual([
+  expect(await listReplies(['cat', from, '$HOME'])).toEqual([
     'out text',
     expect.stringMatching(/^err cat: .*\$HOME/),
     '0 1',
   ])
-  expect(await said(['sh', '-c', `cat ${from} > ${to}`])).toEqual(['0 0'])
+  expect(await listReplies(['sh', '-c', `cat ${from} > ${to}`])).toEqual(['0 0'])
   expect(readFileSync(to, 'utf8')).toBe('text\n')
-  expect((await said(['sh', '-c', `cat ${from} > /nowhere/at/all`])).at(-1)).toMatch(/^0 [12]$/)
-  expect(await said(['no-such-program'])).toEqual([expect.stringMatching(/^err .*not found/), '0 127'])
-  expect(await said(['rb_over'])).toEqual([expect.stringMatching(/^err .*not found/), '0 127'])
+  expect((await listReplies(['sh', '-c', `cat ${from} > /nowhere/at/all`])).at(-1)).toMatch(/^0 [12]$/)
+  expect(await listReplies(['no-such-program'])).toEqual([expect.stringMatching(/^err .*not found/), '0 127'])
+  expect(await listReplies(['rb_over'])).toEqual([expect.stringMatching(/^err .*not found/), '0 127'])
 })
 
 underEach(

@@ -68,7 +68,7 @@ test('a line with an environment, an input or arguments for its text is not plai
 describe.each(SHELLS)('%s', (name, command) => {
   const [file = '', ...flags] = command
 
-  test('what it does by itself is known', () => {
+  test('the shell’s built-ins and keywords are not taken for simple commands', () => {
     const asked = { dash: '', bash: 'compgen -b; compgen -k', busybox: 'help' }[name] ?? ''
     const said = execFileSync(file, [...flags, '-c', asked], { encoding: 'utf8' })
     const own = said.replace(/^Built-in commands:\n-+$/m, '').split(/\s+/)

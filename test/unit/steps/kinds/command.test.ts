@@ -120,7 +120,7 @@ describe('a command', () => {
     expect(commandFact.parse({ code: 124, stdout: '', stderr: '', timedOut: true }, { argv })).toBeUndefined()
   })
 
-  it('is run by somebody else, with all that asks for it', async () => {
+  it('runs as the given user, and so does its goal', async () => {
     const spec: CommandSpec = {
       kind: 'command',
       argv: ['touch', '/srv/a'],

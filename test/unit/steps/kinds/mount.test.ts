@@ -151,7 +151,7 @@ describe('a mount', () => {
     expect(rate('rw,nfsvers=4', listing.replace(/# fstab[^]*/, '# fstab\n# end\n'))).toBe('none')
   })
 
-  it('over another one is a failure that says so', async () => {
+  it('fails, naming the other source, when the path is mounted already', async () => {
     const stage = stageOf(topologyOf([step(mount({ source: 'old:/x' }))]))
     await stage.apply()
     const { run } = await stageOf(topologyOf([step(mount())]), stage.simulation).apply()

@@ -101,22 +101,22 @@ describe('the word of a host on a path is the word of the parser', () => {
   })
 
   it('and tells them apart by itself where it matters', () => {
-    const told = (fact: Fact, args: Json, is: Json): unknown =>
+    const checkInShell = (fact: Fact, args: Json, is: Json): unknown =>
       compareWithParser(fact, args, is, ask(fact, args))
     const file = { kind: 'file', mode: '0644', sha256: sum('text\n') }
-    expect(told(fileFact, { path: at('file') }, file)).toBe('holds')
-    expect(told(fileFact, { path: at('empty') }, file)).toBe('lacks')
-    expect(told(fileFact, { path: at('nothing') }, file)).toBe('lacks')
-    expect(told(fileFact, { path: at('nothing') }, null)).toBe('holds')
-    expect(told(pathFact, { path: at('folder') }, { kind: 'directory', mode: '0750' })).toBe('holds')
-    expect(told(pathFact, { path: at('folder') }, { kind: 'directory', mode: '0755' })).toBe('lacks')
-    expect(told(pathFact, { path: at('nothing') }, {})).toBe('lacks')
-    expect(told(pathFact, { path: at('nothing') }, null)).toBe('holds')
+    expect(checkInShell(fileFact, { path: at('file') }, file)).toBe('holds')
+    expect(checkInShell(fileFact, { path: at('empty') }, file)).toBe('lacks')
+    expect(checkInShell(fileFact, { path: at('nothing') }, file)).toBe('lacks')
+    expect(checkInShell(fileFact, { path: at('nothing') }, null)).toBe('holds')
+    expect(checkInShell(pathFact, { path: at('folder') }, { kind: 'directory', mode: '0750' })).toBe('holds')
+    expect(checkInShell(pathFact, { path: at('folder') }, { kind: 'directory', mode: '0755' })).toBe('lacks')
+    expect(checkInShell(pathFact, { path: at('nothing') }, {})).toBe('lacks')
+    expect(checkInShell(pathFact, { path: at('nothing') }, null)).toBe('holds')
     const same = { kind: 'file', mode: '0600', same: true }
-    expect(told(sameContentFact, { path: at('secret'), content: 'text\n' }, same)).toBe('holds')
-    expect(told(sameContentFact, { path: at('secret'), content: 'other' }, same)).toBe('lacks')
+    expect(checkInShell(sameContentFact, { path: at('secret'), content: 'text\n' }, same)).toBe('holds')
+    expect(checkInShell(sameContentFact, { path: at('secret'), content: 'other' }, same)).toBe('lacks')
     // A folder where a file shall be is for us to say something about.
-    expect(told(fileFact, { path: at('folder') }, file)).toBe('unknown')
+    expect(checkInShell(fileFact, { path: at('folder') }, file)).toBe('unknown')
   })
 })
 

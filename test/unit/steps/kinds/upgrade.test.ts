@@ -57,7 +57,7 @@ esac`,
     const answer = upgradesFact.parse(run(upgradesFact.probe(undefined)), undefined)
     return new Map([...seen, [factKey({ fact: 'step.upgrades', host: 'm1' }), answer ?? null]])
   }
-  const said = (spec: PackageSpec): readonly string[] => {
+  const recordCommands = (spec: PackageSpec): readonly string[] => {
     writeFileSync(`${root}/said`, '')
     for (const op of made(spec, {}, known()).run) {
       const { code, stderr } = 'exec' in op ? run(op.exec) : { code: 0, stderr: '' }
@@ -77,7 +77,7 @@ esac`,
       'linux-image-6.1.0-40-amd64=6.1.153-1 (new)',
     ])
     expect(goal).toMatchObject([{ fact: 'step.versions', is: { missing: [] } }])
-    expect(said(packages({ upgrade: 'all' }))).toEqual([
+    expect(recordCommands(packages({ upgrade: 'all' }))).toEqual([
       'install bash=5.2.15-2+b13 bsdutils=1:2.38.1-5+deb12u4 linux-image-6.1.0-40-amd64=6.1.153-1',
       'mark -q auto bsdutils',
       'mark -q auto linux-image-6.1.0-40-amd64',
@@ -85,16 +85,20 @@ esac`,
   })
 
   it('may be those with a security fix, or some by name', () => {
-    expect(said(packages({ upgrade: 'security' }))[0]).toMatch(/^install bsdutils=\S+ linux-image\S+$/)
-    expect(said(packages({ names: ['bash'], state: 'latest' }))).toContain('install bash=5.2.15-2+b13')
+    expect(recordCommands(packages({ upgrade: 'security' }))[0]).toMatch(
+      /^install bsdutils=\S+ linux-image\S+$/,
+    )
+    expect(recordCommands(packages({ names: ['bash'], state: 'latest' }))).toContain(
+      'install bash=5.2.15-2+b13',
+    )
   })
 
   it('take the place of others, and of none that is not named', () => {
     const chrony = packages({ names: ['chrony', 'tzdata'], replaces: ['systemd-timesyncd'] })
     expect(made(chrony).goal.at(-1)).toMatchObject({ args: { name: 'systemd-timesyncd' }, is: null })
-    expect(said(chrony)).toEqual(['install chrony tzdata systemd-timesyncd-'])
+    expect(recordCommands(chrony)).toEqual(['install chrony tzdata systemd-timesyncd-'])
     writeFileSync(`${root}/also`, 'Remv docker-ee:amd64 [19.03]\n')
-    expect(said(chrony)).toEqual([expect.stringContaining('docker-ee would have to go too')])
+    expect(recordCommands(chrony)).toEqual([expect.stringContaining('docker-ee would have to go too')])
   })
 
   it('are read from yum, which wraps long rows and exits with 100', () => {

@@ -89,11 +89,11 @@ describe('a user', () => {
     // The program is stood in for: what matters is what it is called with.
     const [op] = made(user({ groups: ['adm'] })).run
     const argv = op !== undefined && 'exec' in op ? op.exec.argv.map(showValue) : []
-    const said = (name: string): string => {
+    const runUseradd = (name: string): string => {
       const script = `useradd() { echo "useradd $*"; }\n${(argv[2] ?? '').replaceAll('exec ', '')}`
       return runReal({ argv: ['sh', '-c', script, 'x', name, ...argv.slice(5)] }).stdout
     }
-    expect(said('no-such-user-here')).toBe('useradd --create-home --groups adm no-such-user-here\n')
-    expect(said('root')).toBe('')
+    expect(runUseradd('no-such-user-here')).toBe('useradd --create-home --groups adm no-such-user-here\n')
+    expect(runUseradd('root')).toBe('')
   })
 })

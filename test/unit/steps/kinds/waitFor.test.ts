@@ -56,7 +56,7 @@ describe('waiting', () => {
     ])
   })
 
-  it('is for one thing', () => {
+  it('needs exactly one valid condition', () => {
     expect(wrong(wait({}))).toMatchObject([expect.stringContaining('RB0903 steps.0.waitFor')])
     expect(wrong(wait({ port: 1, command: { argv: ['x'] } }))).toMatchObject([
       expect.stringContaining('RB0903'),

@@ -26,7 +26,7 @@ describe('values in steps', () => {
       writeFileSync(join(folder, name), text)
     return checkPlaybook(join(folder, 'toy.yml'))
   }
-  const told = async (rest: string, files?: { readonly [name: string]: string }) =>
+  const listDiagnostics = async (rest: string, files?: { readonly [name: string]: string }) =>
     (await check(rest, files)).diagnostics
       .filter(({ severity }) => severity !== 'note')
       .map(one => `${one.file.slice(folder.length + 1)}:${one.line}:${one.column} ${one.code} ${one.message}`)
@@ -100,7 +100,9 @@ describe('values in steps', () => {
       content: { join: ['key=', { secret: 'env:KEY' }] },
     })
     expect(
-      await told(`steps: [{ name: x, file: { path: '\${{ vars.users[0].key }}', content: x } }]\n${vars}\n`),
+      await listDiagnostics(
+        `steps: [{ name: x, file: { path: '\${{ vars.users[0].key }}', content: x } }]\n${vars}\n`,
+      ),
     ).toEqual(['toy.yml:6:34 RB0906 a secret is not allowed here, because others could see it'])
   })
 
@@ -119,12 +121,12 @@ describe('values in steps', () => {
       ["toy.yml:6:15 RB0905 'vars.dta' (dyn) gives nothing on b: No such key: dta"],
     ],
   ])('%s is told where it stands', async (vars, words) => {
-    expect(await told(`${vars}\n${use}`)).toEqual(words)
+    expect(await listDiagnostics(`${vars}\n${use}`)).toEqual(words)
   })
 
   it('are told in the file that they stand in', async () => {
     expect(
-      await told(`varsFiles: [v.yml]\n${use}`, {
+      await listDiagnostics(`varsFiles: [v.yml]\n${use}`, {
         'v.yml': '\nbase: ${{ vars.x + 1 }}\nx: ${{ vars.base }}\n',
       }),
     ).toEqual(["v.yml:3:4 RB0930 'base' needs 'x', which needs 'base'"])

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { exportSettings, importSettings } from '../../../../src/workflow/migrate/settings.ts'
 import { loadSettingsFile } from '../../../../src/workflow/migrate/settingsFile.ts'
-import { heard } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/heard.ts'
 import { json, TokenFront } from '../images/tokenFront.ts'
 import { findViolations } from './harborApi.ts'
 import { HarborMock } from './harborMock.ts'
@@ -69,7 +69,7 @@ const answers: Record<string, object> = {
 
 const [dtr, harbor] = [new TokenFront(), new HarborMock()]
 const folder = mkdtempSync(join(tmpdir(), 'runbook-settings-'))
-const said = heard(folder)
+const said = captureIo(folder)
 const login = { username: 'admin', password: 'pass word' }
 const file = join(folder, 'harbor.yml')
 const exportFile = () =>

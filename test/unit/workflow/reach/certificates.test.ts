@@ -8,7 +8,7 @@ import { addCertificateFindings } from '../../../../src/workflow/reach/certifica
 import { checkPlaybook, loadValidPlaybook } from '../../../../src/workflow/reach/load.ts'
 import { compilePlanOffline } from '../../../../src/workflow/reach/survey.ts'
 import { findPackageRoot } from '../../../../src/workflow/terminal/package.ts'
-import { heard } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/heard.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-own-certificates-'))
 const file = join(folder, 'dtr-5-s3.yml')
@@ -28,7 +28,7 @@ it('refuses the key of another certificate in validate, and in a plan that would
   expect((await checkPlaybook(file)).diagnostics).toContainEqual(
     expect.objectContaining({ code: 'RB0218', severity: 'error', line: 48 }),
   )
-  const playbook = await loadValidPlaybook(file, heard(folder).io)
+  const playbook = await loadValidPlaybook(file, captureIo(folder).io)
   const bare = compilePlanOffline(playbook.topology, playbook.digest, products)
   expect(addCertificateFindings(bare, playbook).findings).toContainEqual(
     expect.objectContaining({ code: 'RB0218', severity: 'error' }),
@@ -42,7 +42,7 @@ it('refuses the key of another certificate in validate, and in a plan that would
 
 it('compares a key that is no file once it has been read', async () => {
   writeFileSync(file, right.replace('file:files/dtr-key.pem', 'env:DTR_KEY'))
-  const playbook = await loadValidPlaybook(file, heard(folder).io)
+  const playbook = await loadValidPlaybook(file, captureIo(folder).io)
   const bare = compilePlanOffline(playbook.topology, playbook.digest, products)
   const codes = (name: string): readonly string[] =>
     addCertificateFindings(bare, playbook, () => readFileSync(join(folder, 'files', name), 'utf8'))
@@ -57,5 +57,5 @@ it('looks at them too where the plan is from one playbook to the next', async ()
   writeFileSync(before, right.replace(/^  certificates:\n( {4}.*\n)+/gm, ''))
   writeFileSync(file, right.replace('file:files/dtr-key.pem', 'file:files/ucp-key.pem'))
   const args = { file, offline: true, after: before, format: 'text', detailedExitcode: false } as const
-  await expect(plan(args, heard(folder).io)).rejects.toThrow('RB0218')
+  await expect(plan(args, captureIo(folder).io)).rejects.toThrow('RB0218')
 })

@@ -46,7 +46,7 @@ describe('cmd:', () => {
   })
 })
 
-it('prompt: is missing where nobody is', () => {
+it('prompt: gives an error in CI, where it cannot ask', () => {
   expect(promptForSecret('Password', { CI: 'true' })).toMatchObject({
     error: expect.stringContaining('cannot prompt for it') as string,
   })

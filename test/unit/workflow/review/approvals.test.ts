@@ -10,14 +10,14 @@ import { approvalsPath, approvePlan, requireApprovals } from '../../../../src/wo
 import { loadSavedPlan } from '../../../../src/workflow/review/planFile.ts'
 import type { Io } from '../../../../src/workflow/terminal/io.ts'
 import { converting } from '../../steps/converting.ts'
-import { heard } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/heard.ts'
 import { bare, plan } from '../../views/sample.ts'
 
 /** Real keys, real signatures, a real repository. The sample's plan has an irreversible step. */
 
 let folder = ''
 const io = (): Io =>
-  heard(folder, {
+  captureIo(folder, {
     out: () => undefined,
     err: () => undefined,
     env: { CI: 'true' },

@@ -5,11 +5,11 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { readTeamSettings } from '../../../../src/team/settings.ts'
 import { readApprovalRules } from '../../../../src/workflow/review/approvalRules.ts'
-import { heard } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/heard.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-git-'))
 afterAll(() => rmSync(folder, { recursive: true }))
-const { io } = heard(folder)
+const { io } = captureIo(folder)
 
 /** Commits two files, then deletes their content from git's store, as in a damaged or partial clone. */
 beforeAll(() => {

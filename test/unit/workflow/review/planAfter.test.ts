@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { loadSavedPlan } from '../../../../src/workflow/review/planFile.ts'
-import { heard } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/heard.ts'
 import { typed } from '../../../e2e/cli/readLine.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-after-'))
@@ -22,7 +22,7 @@ async function planChange(before: readonly string[], after: readonly string[]): 
     ['new.yml', after],
   ] as const)
     writeFileSync(join(folder, file), [...head, ...steps.map(step => `  - ${step}`), ''].join('\n'))
-  const said = heard(folder)
+  const said = captureIo(folder)
   const argv = ['plan', 'new.yml', '--offline', '--after', 'old.yml', '--out', 'plan.json']
   expect(await typed(argv, said.io), said.err).toBe(0)
   expect(() => loadSavedPlan('plan.json', said.io)).not.toThrow()

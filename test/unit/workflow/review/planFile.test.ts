@@ -9,13 +9,13 @@ import { savePlanOrSnapshot } from '../../../../src/workflow/review/planFile.ts'
 import { apply } from '../../../../src/cli/verbs/apply.ts'
 import { inspect } from '../../../../src/cli/verbs/inspect.ts'
 import { plan } from '../../../../src/cli/verbs/plan.ts'
-import { heard } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/heard.ts'
 import { standing } from '../../../e2e/cli/standing.ts'
 
 it('a plan does not show the secret that stands in a file by now, also where a group may read it', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-review-'))
   const env: Record<string, string> = { KEY: 'first-hunter2' }
-  const person = heard(folder, { env })
+  const person = captureIo(folder, { env })
   const content = 'registry ${{ secret("env:KEY") }}\n'
   writeFileSync(
     join(folder, 'site.yml'),
@@ -52,7 +52,7 @@ it('a plan does not show the secret that stands in a file by now, also where a g
 /** Plans the second playbook's step where the first one's was applied, in every form that shows files. */
 async function changed(before: object, after: object): Promise<Record<'text' | 'md' | 'html', string>> {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-review-'))
-  const person = heard(folder)
+  const person = captureIo(folder)
   const hosts = { h1: { address: '198.51.100.11' } }
   for (const [name, file] of Object.entries({ before, after }))
     writeFileSync(
@@ -119,7 +119,7 @@ it('compares a file that only its owner may read, and shows nothing of it that i
 it('a plan that cannot even be looked for where it shall lie is no fault of ours', () => {
   // As in a folder that one may not enter, which keeps no root out.
   expect(() => {
-    savePlanOrSnapshot('x'.repeat(300), '{}', heard(tmpdir()).io)
+    savePlanOrSnapshot('x'.repeat(300), '{}', captureIo(tmpdir()).io)
   }).toThrow(/cannot be written: ENAMETOOLONG/)
 })
 

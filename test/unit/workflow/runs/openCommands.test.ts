@@ -18,7 +18,7 @@ import { lock } from '../../../../src/cli/verbs/lock.ts'
 import { resume, type ResumeArgs } from '../../../../src/cli/verbs/resume.ts'
 import { rollback } from '../../../../src/cli/verbs/rollback.ts'
 import type { Exit } from '../../../../src/plan/fact.ts'
-import { heard } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/heard.ts'
 
 /** Runs that others take up, undo or wait for while a host is still at what they began. */
 
@@ -63,7 +63,7 @@ async function cluster(
   }))
   const hosts = { h1: { address: '198.51.100.11' }, h2: { address: '198.51.100.12' } }
   writeFileSync(join(folder, 'site.yml'), stringify({ runbook: 1, name: 'site', hosts, steps }))
-  const person = heard(folder, { clock: { now: () => Date.now(), sleep } })
+  const person = captureIo(folder, { clock: { now: () => Date.now(), sleep } })
   const ran: string[] = []
   const jobs = new Map<string, Promise<Exit>>()
   const { io, close, simulation } = await serveSimulatedClusterOverSsh(

@@ -152,13 +152,13 @@ describe('runs', () => {
   it('says so where runs can be neither read nor put, as in the folder of another user', () => {
     const file = join(folder, 'no-folder')
     writeFileSync(file, '')
-    const said = (what: string): Error =>
+    const usageError = (what: string): Error =>
       expect.objectContaining({ exit: 'usage', message: expect.stringContaining(what) as string }) as Error
-    expect(() => loadRun(file, undefined)).toThrow(said(`the runs in ${file} cannot be read: ENOTDIR`))
+    expect(() => loadRun(file, undefined)).toThrow(usageError(`the runs in ${file} cannot be read: ENOTDIR`))
     const files = { plan, origin, journal: Buffer.from('') }
     expect(() => {
       storeFetchedRun(join(file, 'runs'), 'x', files)
-    }).toThrow(said('cannot save the run in'))
+    }).toThrow(usageError('cannot save the run in'))
     expect(readRecentDurations(file)).toEqual({})
   })
 

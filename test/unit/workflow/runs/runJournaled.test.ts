@@ -11,18 +11,22 @@ import {
 } from '../../../../src/workflow/review/simulated.ts'
 import { apply } from '../../../../src/cli/verbs/apply.ts'
 import { resume } from '../../../../src/cli/verbs/resume.ts'
-import { heard } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/heard.ts'
 
-async function site(env: NodeJS.ProcessEnv, steps: readonly object[], spoil: SimulationOptions['spoil']) {
+async function site(
+  env: NodeJS.ProcessEnv,
+  steps: readonly object[],
+  injectFaults: SimulationOptions['spoil'],
+) {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-conduct-'))
-  const person = heard(folder, { env })
+  const person = captureIo(folder, { env })
   writeFileSync(join(folder, 'a.conf'), 'as it was\n')
   const hosts = { h1: { address: '198.51.100.11' } }
   writeFileSync(join(folder, 'site.yml'), stringify({ runbook: 1, name: 'site', hosts, steps }))
   const { topology } = await loadValidPlaybook('site.yml', person.io)
   const { io, close } = await serveSimulatedClusterOverSsh(topology, person.io, {
     speedFactor: 2000,
-    ...(spoil && { spoil }),
+    ...(injectFaults && { spoil: injectFaults }),
   })
   ends.push(async () => {
     await close()
@@ -39,7 +43,7 @@ afterEach(async () => {
 const running = { output: 'plain', parallel: 1, runsDir: 'runs' } as const
 const long = { timeoutSeconds: 60 }
 
-it('a file that was changed since is no question that nobody answered, and what to do about it is said', async () => {
+it('reports a source file that changed since the plan, with advice, and not as an unanswered question', async () => {
   let isResumed = false
   const steps = [
     { name: 'Fails', hosts: ['h1'], command: { argv: ['fails'], ...long } },

@@ -11,7 +11,7 @@ import { resume } from '../../../../src/cli/verbs/resume.ts'
 import { Unreachable } from '../../../../src/hosts/session.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { cluster as toyCluster, controller, go } from '../../../simulation/faults/cluster.ts'
-import { heard } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/heard.ts'
 
 /** Steps whose plan depends on what is seen: the second is there only where the first file says so. */
 const playbook = {
@@ -39,7 +39,7 @@ async function applied(
   writeFileSync(join(folder, 'site.yml'), stringify(playbook))
   let asked = 0
   let change: () => void = () => undefined
-  const person = heard(folder, {
+  const person = captureIo(folder, {
     interactive: true,
     clock: { now: () => Date.now(), sleep: ms => new Promise(resolve => setTimeout(resolve, ms)) },
     question: () => {
@@ -167,7 +167,7 @@ it('a run whose host is gone is not resumed, and the host is named', async () =>
   ends.push(() => rmSync(folder, { recursive: true }))
   const steps = [{ name: 'Fail', command: { argv: ['no-such-program'] } }]
   writeFileSync(join(folder, 'site.yml'), stringify({ ...playbook, steps }))
-  const { io } = heard(folder)
+  const { io } = captureIo(folder)
   const { topology } = await loadValidPlaybook('site.yml', io)
   const cluster = await serveSimulatedClusterOverSsh(topology, io, { speedFactor: 100 })
   ends.push(() => cluster.close())
@@ -185,7 +185,7 @@ it('one that was killed before its first record is begun by the resume that appl
   const folder = mkdtempSync(join(tmpdir(), 'runbook-undertake-'))
   ends.push(() => rmSync(folder, { recursive: true }))
   writeFileSync(join(folder, 'site.yml'), stringify(playbook))
-  const person = heard(folder)
+  const person = captureIo(folder)
   const { topology } = await loadValidPlaybook('site.yml', person.io)
   const cluster = await serveSimulatedClusterOverSsh(topology, person.io, { speedFactor: 100 })
   ends.push(() => cluster.close())
@@ -226,7 +226,7 @@ describe('a run that never began', () => {
     let isLost = false
     const connect: typeof by.connect = async host => {
       const session = await by.connect(host)
-      const heard = async <T>(verb: string, act: () => Promise<T>): Promise<T> => {
+      const loseHostAround = async <T>(verb: string, act: () => Promise<T>): Promise<T> => {
         const gone = new Unreachable(host.name, 'lost', `${host.name} is gone`, '')
         if (host.name !== 'h1') return act()
         if (isLost) throw gone
@@ -239,9 +239,12 @@ describe('a run that never began', () => {
       }
       return {
         ...session,
-        probe: (asked, options) => heard('probe', () => session.probe(asked, options)),
+        probe: (asked, options) => loseHostAround('probe', () => session.probe(asked, options)),
         lease: act =>
-          heard(act.verb, () => session.lease?.(act) ?? Promise.reject(new Error('it knows no leases'))),
+          loseHostAround(
+            act.verb,
+            () => session.lease?.(act) ?? Promise.reject(new Error('it knows no leases')),
+          ),
       }
     }
     const { code, at } = await go(where, { ...by, connect })

@@ -7,13 +7,13 @@ import type { Io } from '../../../../src/workflow/terminal/io.ts'
 import { noPaint } from '../../../../src/views/layout.ts'
 import { bare, half, report } from '../../views/sample.ts'
 import { converting } from '../../steps/converting.ts'
-import { heard } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/heard.ts'
 
 /** What is said on stderr when a plan is asked about on a terminal of so many lines. */
 async function asked(answer: string, rows: number, more: Partial<Io> = {}): Promise<string> {
   const terminal = { stream: { rows }, paint: noPaint, unicode: false } as unknown as Io['terminal']
   const question = (): Promise<string> => Promise.resolve(answer)
-  const person = heard('/', { interactive: true, terminal, question, ...more })
+  const person = captureIo('/', { interactive: true, terminal, question, ...more })
   const finding = { code: 'RB0999', severity: 'warning', message: 'look', path: [] } as const
   await confirmPlan(report(half, { findings: [{ finding }] }), person.io)
   return person.err
@@ -40,7 +40,7 @@ it('asks for the name where what cannot be undone runs only because of an earlie
     questions.push(text)
     return Promise.resolve('y')
   }
-  const { io } = heard('/', { interactive: true, question })
+  const { io } = captureIo('/', { interactive: true, question })
   const agreed = confirmPlan({ ...report(bare), plan, facts, outlooks: forecastPlan(plan, facts) }, io)
   await expect(agreed).rejects.toMatchObject({ exit: 'unanswered' })
   expect(questions).toEqual(['\nNothing undoes 1 of these steps. Type toy to go on: '])
@@ -55,14 +55,14 @@ it('says that nothing was changed when Ctrl-C is the answer', async () => {
 })
 
 it('asks nothing about a plan in which nothing is to run', async () => {
-  const person = heard('/')
+  const person = captureIo('/')
   await confirmPlan({ ...report(bare), outlooks: [] }, person.io)
   expect(person.err).toBe('')
 })
 
 it('advises to name the cluster by a flag that the command knows', async () => {
   const help = async (args: Parameters<typeof requireClusterName>[2]): Promise<unknown> =>
-    requireClusterName(report(half), 'All goes', args, heard('/').io).catch(
+    requireClusterName(report(half), 'All goes', args, captureIo('/').io).catch(
       (error: unknown) => (error as Quit).help,
     )
   expect(await help({})).toBe('confirm in advance with --yes-name site')

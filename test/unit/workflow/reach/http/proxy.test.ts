@@ -27,7 +27,7 @@ describe('the way to an address', () => {
     expect(findProxy(new URL(url), env)).toBe(proxy)
   })
 
-  it('is straight where no proxy is for it, or for none', () => {
+  it('is direct when no proxy is set for its scheme, or NO_PROXY is *', () => {
     const url = new URL('https://api.github.com')
     expect(findProxy(url, {})).toBeUndefined()
     expect(findProxy(url, { http_proxy: 'http://proxy' })).toBeUndefined()
