@@ -3,7 +3,7 @@ import { createFindingFactory } from '../plan/finder.ts'
 import type { Finding, RulePage } from '../plan/finding.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { downgradeAcceptedFindings } from './accept.ts'
-import { isIpAddress } from './ucp/address.ts'
+import { isIpAddress } from '../plan/ip.ts'
 
 interface SuppliedCertificate {
   readonly path: readonly string[]

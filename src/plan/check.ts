@@ -25,7 +25,9 @@ export function contradictsExpectedJson(expected: Json, actual: Json | undefined
   )
 }
 
-export function isObject(value: Json | undefined): value is { readonly [key: string]: Json } {
+export function isObject(value: Json | undefined): value is { readonly [key: string]: Json }
+export function isObject(value: unknown): value is { readonly [key: string]: unknown }
+export function isObject(value: unknown): boolean {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 

@@ -18,6 +18,11 @@ export function parseIpBytes(ip: string): readonly number[] | undefined {
   })
 }
 
+/** Tells an address from a host name. An IPv6 address is recognized by its characters alone, and may be invalid. */
+export function isIpAddress(text: string): boolean {
+  return parseIpv4(text) !== undefined || /^[0-9a-f:.%]*:[0-9a-f:.%]*$/i.test(text)
+}
+
 /** Returns an IPv6 address in its short canonical form. Other text is returned unchanged. */
 export function normalizeIp(ip: string): string {
   return parseIpBytes(ip)?.length === 16 ? new URL(`http://[${ip}]`).hostname.slice(1, -1) : ip
@@ -35,6 +40,42 @@ export function isSameNetwork(a: string, b: string, prefixBits: number): boolean
     const hostBits = 8 - Math.min(8, Math.max(0, prefixBits - i * 8))
     return byte >> hostBits === (bytesB[i] ?? 0) >> hostBits
   })
+}
+
+/** An IPv4 range: its first address and its prefix length. */
+export interface Cidr {
+  readonly base: number
+  readonly bits: number
+}
+
+/** Parses an IPv4 address into a 32-bit number. Returns undefined if the text is invalid. */
+export function parseIpv4(text: string): number | undefined {
+  const bytes = parseIpBytes(text)
+  return bytes?.length === 4 ? bytes.reduce((sum, byte) => sum * 256 + byte, 0) : undefined
+}
+
+/** Parses 'a.b.c.d/n' and clears any host bits. Returns undefined if the text is invalid. */
+export function parseCidr(text: string): Cidr | undefined {
+  const [address, prefixLength, ...rest] = text.split('/')
+  const ip = parseIpv4(address ?? '')
+  const bits = Number(prefixLength)
+  if (ip === undefined || !/^\d{1,2}$/.test(prefixLength ?? '') || bits > 32 || rest.length > 0)
+    return undefined
+  const addressCount = 2 ** (32 - bits)
+  return { base: Math.floor(ip / addressCount) * addressCount, bits }
+}
+
+export function formatCidr({ base, bits }: Cidr): string {
+  return `${[24, 16, 8, 0].map(shift => Math.floor(base / 2 ** shift) % 256).join('.')}/${bits}`
+}
+
+export function rangesOverlap(a: Cidr, b: Cidr): boolean {
+  const size = 2 ** (32 - Math.min(a.bits, b.bits))
+  return Math.floor(a.base / size) === Math.floor(b.base / size)
+}
+
+export function rangeContains(range: Cidr, ip: number): boolean {
+  return rangesOverlap(range, { base: ip, bits: 32 })
 }
 
 /** VRRP router ids range from 1 to 255 [RFC 9568, section 5.2.3]. */

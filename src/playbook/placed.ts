@@ -46,7 +46,3 @@ function getFirstKeyRange(node: LocatedNode): Range {
   const first = node.members?.values().next().value
   return first?.key ?? node.range
 }
-
-export function isRecord(value: unknown): value is { readonly [key: string]: unknown } {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-}

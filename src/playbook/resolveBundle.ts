@@ -1,7 +1,7 @@
 import { decodeText } from '../plan/encoding.ts'
 import type { StoreAddress } from '../plan/step.ts'
 import type { ReadLocal } from './localFile.ts'
-import { isRecord } from './placed.ts'
+import { isObject } from '../plan/check.ts'
 import type { BundledArchive, BundledFile, BundledPackage, BundleSpec } from './topology.ts'
 
 /** File name of the manifest inside an offline bundle folder. */
@@ -45,7 +45,7 @@ export function parseBundleManifest(text: string): BundleList | undefined {
   } catch {
     return undefined
   }
-  if (!isRecord(list) || list['format'] !== 'runbook.bundle/1') return undefined
+  if (!isObject(list) || list['format'] !== 'runbook.bundle/1') return undefined
   const { archives, packages } = list
   const isValid =
     Array.isArray(archives) &&
@@ -57,7 +57,7 @@ export function parseBundleManifest(text: string): BundleList | undefined {
 
 /** True for a valid manifest entry whose path stays inside the bundle folder. */
 function isValidBundleFileEntry(entry: unknown): entry is BundledFile & { readonly [key: string]: unknown } {
-  if (!isRecord(entry)) return false
+  if (!isObject(entry)) return false
   const { file, sha256, bytes } = entry
   return (
     typeof file === 'string' &&

@@ -3,6 +3,7 @@ import { helpForAnsibleBlock, helpForAnsibleKey, suggestStateForAnsibleWord } fr
 import { PLAINTEXT_SECRET_CODE } from './diagnostic.ts'
 import { findKeyNamingRule } from './keyNames.ts'
 import { findClosestMatch, suggestName } from '../plan/nearest.ts'
+import { isObject } from '../plan/check.ts'
 import {
   findKeyRange,
   getNodeAt,
@@ -10,7 +11,6 @@ import {
   type LocatedNode,
   findHighlightRangeForKeyPath,
   type Range,
-  isRecord,
 } from './placed.ts'
 import type { Problem } from './problem.ts'
 import { listAllowedKindValues, playbookSchema, type Schema, findSchemaAt } from './schemaAt.ts'
@@ -119,7 +119,7 @@ const MISSING_DOCKER_ERROR: SchemaProblem = {
 }
 
 function declaresNothingToInstall(playbook: unknown): boolean {
-  return isRecord(playbook) && !['docker', 'steps', 'ucp', 'dtr', 'registry'].some(key => key in playbook)
+  return isObject(playbook) && !['docker', 'steps', 'ucp', 'dtr', 'registry'].some(key => key in playbook)
 }
 
 /** Keeps one schema error per mistake. For example, a misspelt key is not also reported as a missing key. */

@@ -1,4 +1,5 @@
 import { stripVTControlCharacters } from 'node:util'
+import { isObject } from '../plan/check.ts'
 import type { Event } from './event.ts'
 import { getOrCompute } from '../plan/cached.ts'
 
@@ -124,10 +125,6 @@ const UNMASKED_EVENT_KEYS: ReadonlySet<string> = new Set(
 )
 /** Event fields that contain nested objects. The ids inside those objects are exempt from masking too. */
 const NESTED_EVENT_KEYS: ReadonlySet<string> = new Set(['failure', 'check', 'for'])
-
-function isObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-}
 
 function listEncodedForms(secret: string): readonly string[] {
   const hex = Buffer.from(secret).toString('hex')

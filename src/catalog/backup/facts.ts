@@ -1,6 +1,7 @@
 import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
-import { parseKeyValueLines, isObject, getProperty, parseJson, requireStringArg } from '../os/text.ts'
+import { isObject } from '../../plan/check.ts'
+import { parseKeyValueLines, getProperty, parseJson, requireStringArg } from '../os/text.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getStorageFolder } from '../registry/config.ts'
 import { PRINT_STORAGE_STATE } from './openScripts.ts'

@@ -5,15 +5,15 @@
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { normalizeIpAddress } from '../ucp/address.ts'
+import { normalizeIp } from '../../plan/ip.ts'
 import { type Swarm, swarmNodesQuery, swarmQuery } from './swarmFacts.ts'
 
 type Member = Swarm & { readonly host: HostName }
 
-const withoutPort = (peer: string): string => normalizeIpAddress(peer.replace(/^\[?(.*?)\]?:\d+$/, '$1'))
+const withoutPort = (peer: string): string => normalizeIp(peer.replace(/^\[?(.*?)\]?:\d+$/, '$1'))
 
 function listsAsManager({ managers }: Swarm, address: string | null | undefined): boolean {
-  return managers.some(peer => withoutPort(peer) === normalizeIpAddress(address ?? ''))
+  return managers.some(peer => withoutPort(peer) === normalizeIp(address ?? ''))
 }
 
 function listMembers(facts: Facts): readonly Member[] {
@@ -79,7 +79,7 @@ export function isWorkerOf(facts: Facts, host: HostName, manager: HostName): boo
 /** Returns the playbook's name for a manager's ADDRESS:PORT, or the text itself if no host has that address. */
 export function namePeer({ hosts }: Topology, peer: string): HostName {
   const address = withoutPort(peer)
-  return Object.values(hosts).find(host => normalizeIpAddress(host.address) === address)?.name ?? peer
+  return Object.values(hosts).find(host => normalizeIp(host.address) === address)?.name ?? peer
 }
 
 /** Returns the swarm's managers as a running member knows them, whatever their role in the playbook. Empty if no member runs. */

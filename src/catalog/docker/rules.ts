@@ -2,7 +2,7 @@ import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { downgradeAcceptedFindings } from '../accept.ts'
-import { parseIpv4 } from '../cidr.ts'
+import { parseIpv4 } from '../../plan/ip.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 
 export const dockerRulePages: readonly RulePage[] = [

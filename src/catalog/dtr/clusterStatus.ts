@@ -1,5 +1,6 @@
 import type { Json } from '../../plan/step.ts'
-import { isObject, getProperty, objectOrEmpty, type OrRefused, parseJson, stringOrEmpty } from '../os/text.ts'
+import { isObject } from '../../plan/check.ts'
+import { getProperty, objectOrEmpty, type OrRefused, parseJson, stringOrEmpty } from '../os/text.ts'
 
 /** Age at which a DTR replica's health report counts as stale. Replicas report a few times a minute. */
 export const MAX_REPORT_AGE_SECONDS = 180

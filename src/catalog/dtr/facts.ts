@@ -2,11 +2,11 @@ import type { Exit, Fact } from '../../plan/fact.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Json, Value } from '../../plan/step.ts'
 import { wakeOnContainerEvent } from '../docker/engineApi.ts'
+import { isObject } from '../../plan/check.ts'
 import {
   noMasking,
   parseCaResponse,
   isProgramMissing,
-  isObject,
   getProperty,
   type OrRefused,
   parseJson,

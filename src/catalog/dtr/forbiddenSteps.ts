@@ -1,10 +1,9 @@
 import type { Facts } from '../../plan/fact.ts'
-import { checkHolds } from '../../plan/check.ts'
+import { checkHolds, isObject } from '../../plan/check.ts'
 import { factsAfterChecksPass } from '../../plan/assumeChecks.ts'
 import type { Step } from '../../plan/step.ts'
 import { ALLOWED_OPERATIONS, type Operation, type Verdict, classifyHealthByCounts } from './verdict.ts'
 import type { DtrChanges } from './changes.ts'
-import { isObject } from '../os/text.ts'
 import type { MemberState } from './members.ts'
 
 export interface ForbiddenStep {

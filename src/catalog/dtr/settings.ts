@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { Json } from '../../plan/step.ts'
-import { isObject, getProperty, objectOrEmpty, type OrRefused, parseJson, stringOrEmpty } from '../os/text.ts'
+import { isObject } from '../../plan/check.ts'
+import { getProperty, objectOrEmpty, type OrRefused, parseJson, stringOrEmpty } from '../os/text.ts'
 
 export type DtrSettings = {
   /** External host name, in lower case and without ':443'. */

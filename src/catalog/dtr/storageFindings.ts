@@ -24,7 +24,7 @@ import { dtrSettingsQuery, chooseContactReplica, type DtrTopology } from './quer
 import type { SettingsAnswer, StorageSettings } from './settings.ts'
 import { mountQuery } from './mount.ts'
 import { parseNfsUrl } from '../storage/target.ts'
-import { isIpAddress } from '../ucp/address.ts'
+import { isIpAddress } from '../../plan/ip.ts'
 
 const path = ['storage']
 

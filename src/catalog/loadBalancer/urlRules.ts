@@ -1,7 +1,7 @@
 import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { parseIpv4 } from '../cidr.ts'
+import { parseIpv4 } from '../../plan/ip.ts'
 
 export const externalUrlPages: readonly RulePage[] = [
   {

@@ -1,3 +1,4 @@
+import { isObject } from '../../plan/check.ts'
 import type { Exit } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
 
@@ -42,10 +43,6 @@ export function parseCaResponse(exit: Exit): { readonly pem: string } | null | u
 export type OrRefused<Answer> =
   | (Answer & { readonly code?: never })
   | ({ readonly code: number } & { readonly [name in keyof Answer]?: never })
-
-export function isObject(value: Json | undefined): value is { readonly [key: string]: Json } {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-}
 
 export function getProperty(value: Json | undefined, name: string): Json | undefined {
   return isObject(value) && Object.hasOwn(value, name) ? value[name] : undefined

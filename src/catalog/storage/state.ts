@@ -1,3 +1,4 @@
+import { isObject } from '../../plan/check.ts'
 import type { Simulation, MutableJson } from '../../twin/simulation.ts'
 
 /** A simulated NFS export, shared folder or S3 bucket. `down` makes it unreachable. `key` and `secret` are a bucket's required credentials. */
@@ -40,7 +41,7 @@ export function updateStorageHost(simulation: Simulation, host: string, change: 
 }
 
 function asObject(value: MutableJson | undefined): { [key: string]: MutableJson } {
-  return typeof value === 'object' && value !== null && !Array.isArray(value) ? value : {}
+  return isObject(value) ? value : {}
 }
 
 /** Lists the users' images in a simulated store of the open registry. Each is a file named `REPOSITORY:TAG` with its digest. */

@@ -5,7 +5,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { classifyNodeState } from '../docker/nodeState.ts'
 import { getSwarmField } from '../docker/preflight.ts'
 import { machineQuery } from '../os/facts.ts'
-import { isIpAddress, normalizeIpAddress } from '../ucp/address.ts'
+import { isIpAddress, normalizeIp } from '../../plan/ip.ts'
 import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { type ClusterSpec, getClusterSectionName } from './clusterSpec.ts'
 
@@ -68,7 +68,7 @@ export function checkManagerAddresses(
     const isAddressKnown =
       getSwarmField(facts, host, 'manager') === true && isIpAddress(advertised) && advertised !== '0.0.0.0'
     if (!isAddressKnown || !isIpAddress(address)) return []
-    if (normalizeIpAddress(advertised) === normalizeIpAddress(address)) return []
+    if (normalizeIp(advertised) === normalizeIp(address)) return []
     const node = nodes.find(candidate => candidate.id === getSwarmField(facts, host, 'nodeId'))
     const severity = node?.reachability === 'reachable' ? 'warning' : 'error'
     const message = `the manager ${host} has the address ${advertised} in the swarm, but ${address} in the playbook`

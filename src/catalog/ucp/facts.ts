@@ -2,7 +2,7 @@ import { lookUpAnswer, factQuery, type Exit, type Fact, type Facts } from '../..
 import type { HostName, Json, Value } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { UcpSpec } from '../../playbook/topology.ts'
-import { parseCidr, formatCidr } from '../cidr.ts'
+import { parseCidr, formatCidr } from '../../plan/ip.ts'
 import { wakeOnContainerEvent } from '../docker/engineApi.ts'
 import {
   parseCaResponse,

@@ -1,4 +1,5 @@
-import { isObject, getProperty, parseJson } from '../os/text.ts'
+import { isObject } from '../../plan/check.ts'
+import { getProperty, parseJson } from '../os/text.ts'
 
 /**
  * Returns a licence's expiry in epoch milliseconds, or undefined for an unknown format.

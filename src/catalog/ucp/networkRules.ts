@@ -1,10 +1,9 @@
 import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
-import { rangeContains, rangesOverlap, parseCidr, parseIpv4, formatCidr } from '../cidr.ts'
+import { rangeContains, rangesOverlap, parseCidr, parseIpv4, formatCidr, isIpAddress } from '../../plan/ip.ts'
 import { findFlagValue } from '../extraFlags.ts'
 import { listUcpPorts } from '../ports.ts'
-import { isIpAddress } from './address.ts'
 
 const DEFAULT_SWARM_POOL = '10.0.0.0/8'
 /** Ranges that overlay networks most likely use: the start of Docker's default address pool, and DTR's network. */

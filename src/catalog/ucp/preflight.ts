@@ -17,7 +17,7 @@ import {
   checkQuorumCanReturn,
 } from '../swarm/nodeFindings.ts'
 import { findHostsToRemove } from './nodesToRemove.ts'
-import { isIpAddress } from './address.ts'
+import { isIpAddress } from '../../plan/ip.ts'
 import { storedLicenseQuery, pickPrimaryManager } from './cluster.ts'
 import { bootstrapperQuery } from './commands.ts'
 import { ucpConfigQuery, licenseQuery, ucpNodeQuery, ucpWebCertificateQuery, getUcpVersion } from './facts.ts'

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { isObject } from '../../plan/check.ts'
 
 /** An image manifest with the exact bytes that the registry returned. */
 export interface Manifest {
@@ -95,7 +96,7 @@ export function listManifestParts({ bytes }: Pick<Manifest, 'bytes'>): Parts | u
 function parseJsonObject(bytes: Buffer): { readonly [member: string]: unknown } | undefined {
   try {
     const value: unknown = JSON.parse(bytes.toString('utf8'))
-    return typeof value === 'object' && value !== null && !Array.isArray(value) ? { ...value } : undefined
+    return isObject(value) ? { ...value } : undefined
   } catch {
     return undefined
   }

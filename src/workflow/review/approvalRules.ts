@@ -1,4 +1,5 @@
 import { dirname, resolve } from 'node:path'
+import { isObject } from '../../plan/check.ts'
 import { parseNonPlaybookYaml } from '../../playbook/yaml.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
@@ -139,8 +140,4 @@ function findApprovalRuleProblem(name: string, rule: unknown, people: object): s
   if (!Number.isInteger(count) || (count as number) < 1 || (count as number) > new Set(approvers).size)
     return `in rule '${name}', 'count' must be from 1 to ${approvers.length}`
   return undefined
-}
-
-export function isObject(value: unknown): value is { readonly [key: string]: unknown } {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

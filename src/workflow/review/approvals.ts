@@ -7,9 +7,9 @@ import type { Digest } from '../../plan/step.ts'
 import { listPendingSteps } from '../../views/overview.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
+import { isObject } from '../../plan/check.ts'
 import {
   type ApprovalRules,
-  isObject,
   isSamePerson,
   listPublicKeys,
   readApprovalRules,

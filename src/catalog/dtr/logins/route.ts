@@ -3,7 +3,7 @@ import type { Check } from '../../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../../playbook/topology.ts'
 import { formatEndpoint, stripIpv6Brackets } from '../../loadBalancer/pools.ts'
 import { requireStringArg } from '../../os/text.ts'
-import { isIpAddress } from '../../ucp/address.ts'
+import { isIpAddress } from '../../../plan/ip.ts'
 
 /**
  * Tries UCP's balanced name the way DTR's containers would, and prints the result. Arguments: ADDRESS DNS_NAME, the latter empty

@@ -1,5 +1,5 @@
 import type { Fact } from '../../../plan/fact.ts'
-import { parseIpv4 } from '../../cidr.ts'
+import { parseIpv4 } from '../../../plan/ip.ts'
 import { buildDropPredicateFromIptables } from './iptables.ts'
 import { parseNftTable } from './nftables.ts'
 import type { Packet } from './rules.ts'

@@ -1,4 +1,4 @@
-import { parseCidr, parseIpv4, rangeContains } from '../../cidr.ts'
+import { parseCidr, parseIpv4, rangeContains } from '../../../plan/ip.ts'
 
 /** The first packet of an incoming connection, to be tested against firewall rules. An undefined field may have any value. */
 export interface Packet {

@@ -7,7 +7,7 @@ import { getSwarmNodeOutageState, findManagersWithQuorum } from '../../docker/pr
 import { buildRemoveDeadNodesOp } from '../../docker/forceNewCluster.ts'
 import { buildNodeIdRef, buildJoinTokenRef, buildHasQuorumCheck } from '../../docker/swarmFacts.ts'
 import { stepDefaults, execOp } from '../../os/steps.ts'
-import { isIpAddress } from '../../ucp/address.ts'
+import { isIpAddress } from '../../../plan/ip.ts'
 import { buildNodeByNameCheck } from '../../ucp/cluster.ts'
 import { getDataPathInterface } from '../../ucp/networkRules.ts'
 import { type ClusterSpec, getClusterSectionName } from '../clusterSpec.ts'

@@ -7,7 +7,9 @@ import {
   parseCidr,
   parseIpv4,
   formatCidr,
-} from '../../../src/catalog/cidr.ts'
+  isIpAddress,
+  normalizeIp,
+} from '../../../src/plan/ip.ts'
 
 const range = (text: string): Cidr => {
   const made = parseCidr(text)
@@ -47,4 +49,21 @@ describe('address ranges', () => {
       }),
     )
   })
+})
+
+it.each([
+  ['10.0.0.1', true],
+  ['fd00::1', true],
+  ['m1', false],
+  ['m1.example.com', false],
+  ['10.0.0', false],
+  ['', false],
+])('%s is an address: %s', (text, is) => {
+  expect(isIpAddress(text)).toBe(is)
+})
+
+it('knows an address again however it is written', () => {
+  expect(normalizeIp('FD00:0:0::0:1')).toBe(normalizeIp('fd00::1'))
+  expect(normalizeIp('fd00::2')).not.toBe(normalizeIp('fd00::1'))
+  expect(normalizeIp('10.0.0.1')).toBe('10.0.0.1')
 })
