@@ -112,6 +112,17 @@ it('a second controller learns at once who holds the lease', async () => {
   expect(clock.now() - startedMs).toBeLessThan(100)
 })
 
+it('a resume takes over the fresh lock of its run only if the process that holds it has exited', async () => {
+  const clock = createVirtualClock(1_000_000)
+  const sessions = hosts(clock).from([1])
+  await reach('old', ['h1'], sessions, clock)
+  const options = { nonce: 'again', continues: ['old'], waitSeconds: 0, onWait: () => undefined, clock }
+  const resume = (hasExited: boolean) =>
+    takeLease(['h1'], sessions, holder('old'), { ...options, hasProcessExited: () => hasExited })
+  expect(await resume(false)).toMatchObject({ blocked: { host: 'h1', state: 'held' } })
+  expect(await resume(true)).toHaveProperty('lease')
+})
+
 it('a run that is not over keeps others off also when it could not be resumed, since a host was lost just then', async () => {
   const clock = createVirtualClock(1_000_000)
   const { custody, from } = hosts(clock)

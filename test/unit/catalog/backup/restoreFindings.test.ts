@@ -44,3 +44,9 @@ it.each<[string, Answer[], string[]]>([
   const facts = new Map(answers.map(([query, answer]) => [factKey(query), answer]))
   expect(checkSwarmRestore(topology, set, facts).map(({ code, host }) => `${code} ${host}`)).toEqual(expected)
 })
+
+it('refuses the backup set of another cluster, although its hosts and addresses fit', () => {
+  expect(checkSwarmRestore(topology, { ...set, cluster: 'staging' }, new Map())).toMatchObject([
+    { code: 'RB0531', severity: 'error', message: expect.stringContaining('the cluster staging') as string },
+  ])
+})
