@@ -61,7 +61,7 @@ export const suites: readonly Suite[] = [
   { id: 'sim/matrix', command: `${bundled} test/simulation/matrix/matrix.ts` },
   { id: 'sim/lives', command: lives },
   { id: 'sim/lives-ci', command: `${lives} --ci` },
-  { id: 'sim/lives-guards', command: 'tsx test/simulation/lives/guards.ts' },
+  { id: 'sim/planted', command: 'tsx test/simulation/planted/planted.ts' },
   {
     id: 'sim/faults',
     command: 'vitest run test/simulation/faults',
