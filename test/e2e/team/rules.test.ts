@@ -30,6 +30,10 @@ describe('times of a schedule', () => {
     ['30 4 */2 * 5', [9, 23]],
     ['30 4 15 * *', [15]],
     ['@weekly', [4, 11, 18, 25]],
+    // DBOS accepts these, and other parsers such as croner do not. Existing schedules may use them.
+    ['30 4 30-2 * *', [1, 2, 30, 31]],
+    ['30 4 * january monday', [5, 12, 19, 26]],
+    ['30 4 L-3 * *', [28]],
   ])("'%s' is due as in a crontab", (expression, days) => {
     expect(daysOfJanuary(expression)).toEqual(days)
   })
