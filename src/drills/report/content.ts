@@ -1,6 +1,4 @@
-import type { Shortcoming } from '../../plan/drill.ts'
-import type { Json } from '../../plan/step.ts'
-import type { DrillReport, ReportPhase } from './report.ts'
+import type { DrillReport } from './report.ts'
 import { formatDuration } from '../../views/layout.ts'
 
 export function formatSeconds(seconds: number | null | undefined): string {
@@ -75,69 +73,4 @@ export function buildMetricRows({ figures }: DrillReport): readonly (readonly [s
     ['without spare', formatSeconds(figures.withoutSpareSeconds), 'T6 - T5 (or T0, when nothing was out)'],
     ['redundancy', formatSeconds(figures.redundancySeconds), 'T6 - T0'],
   ]
-}
-
-export function buildDrillMetadataRows({
-  excluded,
-  owner,
-  analysis,
-  suppliers = [],
-  file,
-}: DrillReport): Rows {
-  return [
-    ...(excluded.length === 0 ? [] : [['excluded from helping', excluded.join(', ')]]),
-    ...(owner === undefined ? [] : [['owner', owner]]),
-    ...(analysis === undefined ? [] : [['analysis', analysis]]),
-    ...(suppliers.length === 0 ? [] : [['suppliers', suppliers.join(', ')]]),
-    ['drill file', `sha256 ${file}`],
-  ]
-}
-
-type Rows = readonly (readonly string[])[]
-type Table = readonly [head: readonly string[], rows: Rows]
-
-export const CONTROLS_DISCLAIMER =
-  'A report supports evidence; whether a control is met is for its auditor to say.'
-
-export function buildControlTable({ controls }: DrillReport): Table {
-  return [['control', ''], controls.map(control => [control, 'supports evidence for'])]
-}
-
-export function buildShortcomingTable(shortcomings: readonly Shortcoming[]): Table {
-  return [['what', 'owner', 'due'], shortcomings.map(({ what, owner, due }) => [what, owner, due])]
-}
-
-const formatElapsed = (seconds: number | undefined): string =>
-  seconds === undefined ? '' : formatSeconds(seconds)
-
-export function formatAnswer(answer: Json | undefined): string | undefined {
-  return answer === undefined || typeof answer === 'string' ? answer : JSON.stringify(answer)
-}
-
-export function buildPhaseCells({ id, title, plannedSeconds, seconds }: ReportPhase): readonly string[] {
-  const planned = plannedSeconds === undefined ? '' : formatDuration(plannedSeconds)
-  return [id, title, planned, formatElapsed(seconds)]
-}
-
-export function buildStepTable({ phases }: DrillReport): Table {
-  const rows = phases.flatMap(phase =>
-    phase.steps.map(step => [phase.id, step.title, step.host, step.state, formatElapsed(step.seconds)]),
-  )
-  return [['phase', 'step', 'host', 'state', 'took'], rows]
-}
-
-export function buildFaultTable({ faults }: DrillReport, unknownLabel: string): Table {
-  const rows = faults.map(row => [row.fault, row.host, row.on, row.undone ?? unknownLabel, row.by ?? ''])
-  return [['fault', 'host', 'on', 'undone', 'by'], rows]
-}
-
-export function buildQuorumTable({ groups: { before, after } }: DrillReport): Table {
-  const rows = Object.entries(before).map(([name, counts]) => [name, counts, after[name] ?? 'not known'])
-  return [['group', 'before', 'after'], rows]
-}
-
-export function buildPreconditionTable({ guards }: DrillReport, failedLabel: string): Table {
-  const formatResult = (ok: boolean | null): string => (ok === null ? 'unknown' : ok ? 'ok' : failedLabel)
-  const rows = guards.map(({ guard, ok, detail }) => [guard, formatResult(ok), detail])
-  return [['guard', '', ''], rows]
 }

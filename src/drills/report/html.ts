@@ -1,54 +1,24 @@
 import type { Event } from '../../run/event.ts'
 import { renderCanaryChart, renderQuorumChart, renderTimelineChart, renderTopologyChart } from './charts.ts'
 import type { DrillReport } from './report.ts'
-import {
-  buildFaultTable,
-  buildQuorumTable,
-  buildPreconditionTable,
-  buildPhaseCells,
-  buildStepTable,
-  modeDescriptions,
-  buildMetricRows,
-  formatAnswer,
-  formatObjectiveStatus,
-  listMilestones,
-  describeDrillResult,
-  buildShortcomingTable,
-  formatSeconds,
-  buildControlTable,
-  buildDrillMetadataRows,
-  CONTROLS_DISCLAIMER,
-} from './content.ts'
+import { describeDrillResult, modeDescriptions } from './content.ts'
+import { type Block, buildDrillOutline, buildProvenanceTable, type Cell, type Section } from './outline.ts'
 import { escapeMarkup, renderHtmlTable } from '../../views/markup.ts'
 import { formatDuration } from '../../views/layout.ts'
 
 /** Renders a self-contained HTML page without scripts or external resources, styled for light, dark and print. */
 export function renderDrillHtml(report: DrillReport, events: readonly Event[]): string {
-  const parts = [
-    renderSection('Objectives, set beforehand', renderObjectives(report)),
-    renderSection('What happened when', `${renderTimelineChart(report)}${renderMilestoneTable(report)}`),
-    renderSection('What clients saw', renderCanaryChart(report, events)),
-    renderSection('What was left of each group', renderQuorumChart(report, events)),
-    renderSection('Figures', renderTextTable(['', '', ''], buildMetricRows(report))),
-    renderSection('Where', renderTopologyChart(report)),
-    renderSection('Phases', renderPhaseTable(report)),
-    renderSection(
-      'Steps',
-      report.phases.some(phase => phase.steps.length > 0) ? renderTextTable(...buildStepTable(report)) : '',
-    ),
-    renderSection(
-      'Faults',
-      report.faults.length === 0 ? '' : renderTextTable(...buildFaultTable(report, 'not known')),
-    ),
-    renderSection('Before and after', renderQuorumAndGuardTables(report)),
-    renderSection('Findings', renderList(report.findings)),
-    renderSection(
-      'Shortcomings of earlier drills',
-      report.shortcomings === undefined ? '' : renderTextTable(...buildShortcomingTable(report.shortcomings)),
-    ),
-    renderSection('Controls', renderComplianceControls(report)),
-    renderSection('Where this comes from', renderDrillProvenanceTable(report)),
-  ]
+  const charts = {
+    timeline: renderTimelineChart(report),
+    canary: renderCanaryChart(report, events),
+    quorum: renderQuorumChart(report, events),
+    topology: renderTopologyChart(report),
+  }
+  const provenance: Section = { title: 'Where this comes from', blocks: [buildProvenanceTable(report)] }
+  const parts = [...buildDrillOutline(report), provenance].map(({ title, chart, blocks }) => {
+    const body = `${chart === undefined ? '' : charts[chart]}${blocks.map(renderBlock).join('')}`
+    return body === '' ? '' : `<section><h2>${escapeMarkup(title)}</h2>${body}</section>`
+  })
   return `<!doctype html>
 <html lang="en">
 <head>
@@ -74,7 +44,7 @@ const STYLE = `
 :root{color-scheme:light dark;--ink:#1c2024;--dim:#5b636b;--page:#fff;--panel:#f4f6f8;--line:#cfd6dd;--bad:#b42318;--warn:#8f5000;--good:#176b3a;--move:#2f6fb0;--badbox:#fde4e1}
 @media (prefers-color-scheme:dark){:root{--ink:#e8eaed;--dim:#a3abb3;--page:#14171a;--panel:#1f2428;--line:#3a4249;--bad:#ff8d80;--warn:#f0b35a;--good:#74d69b;--move:#7db5ec;--badbox:#4a211d}}
 body{font:15px/1.5 system-ui,sans-serif;color:var(--ink);background:var(--page);max-width:62rem;margin:0 auto;padding:1.5rem}
-h1{font-size:1.5rem;margin:0}h2{font-size:1.1rem;margin:1.8rem 0 .5rem}.dim{color:var(--dim)}code{font:13px/1.45 ui-monospace,monospace;overflow-wrap:anywhere}
+h1{font-size:1.5rem;margin:0}h2{font-size:1.1rem;margin:1.8rem 0 .5rem}code{font:13px/1.45 ui-monospace,monospace;overflow-wrap:anywhere}
 .result{font-size:1.15rem;font-weight:600;margin:.4rem 0}.good{color:var(--good)}.bad{color:var(--bad)}.warn{color:var(--warn)}
 .scroll{overflow-x:auto}table{border-collapse:collapse;margin:.3rem 0}th,td{border:1px solid var(--line);padding:.25rem .6rem;text-align:left;vertical-align:top}th{background:var(--panel)}
 svg{max-width:100%;height:auto}svg text{fill:var(--ink);font:13px system-ui,sans-serif}svg .small{fill:var(--dim);font-size:11px}
@@ -87,80 +57,18 @@ body{max-width:none;padding:0;font-size:10.5pt;-webkit-print-color-adjust:exact;
 
 const toCssClass = (passed: boolean | null): string => (passed === null ? 'warn' : passed ? 'good' : 'bad')
 
-function renderObjectives(report: DrillReport): string {
-  if (report.objectives.length === 0) return '<p>The drill has no objectives.</p>'
-  const rows = report.objectives.map(({ objective, targetSeconds, seconds, met }) => [
-    escapeMarkup(objective),
-    formatDuration(targetSeconds),
-    escapeMarkup(formatSeconds(seconds)),
-    `<strong class="${toCssClass(met)}">${formatObjectiveStatus(met)}</strong>`,
-  ])
-  return renderTable(['objective', 'allowed', 'measured', ''], rows)
+function renderBlock(block: Block): string {
+  if (typeof block === 'string') return `<p>${escapeMarkup(block)}</p>`
+  if ('items' in block)
+    return `<ul>${block.items.map(item => `<li>${escapeMarkup(item)}</li>`).join('')}</ul>`
+  const rows = block.rows.map(row => row.map(renderCell))
+  return rows.length === 0 ? '' : renderHtmlTable(block.head, rows)
 }
 
-function renderMilestoneTable(report: DrillReport): string {
-  const formatTime = (isoTime: string): string => isoTime.replace('T', ' ').replace('Z', '')
-  const rows = listMilestones(report).map(({ name, what, at }) => [name, what, formatTime(at)])
-  return renderTextTable(['', 'what', 'when (UTC)'], rows)
-}
-
-function renderPhaseTable(report: DrillReport): string {
-  return renderTextTable(
-    ['phase', 'what', 'planned', 'took', 'outcome', 'who and what', 'checkpoint'],
-    report.phases.map(phase => [
-      ...buildPhaseCells(phase),
-      `${phase.outcome}${phase.detail === undefined ? '' : `: ${phase.detail}`}`,
-      [phase.by, formatAnswer(phase.answer)].filter(part => part !== undefined && part !== '').join(': '),
-      phase.checkpoint ?? '',
-    ]),
-  )
-}
-
-function renderQuorumAndGuardTables(report: DrillReport): string {
-  if (Object.keys(report.groups.before).length === 0) return ''
-  const guards = report.guards.length === 0 ? '' : renderTextTable(...buildPreconditionTable(report, 'no'))
-  return `${renderTextTable(...buildQuorumTable(report))}${guards}`
-}
-
-function renderComplianceControls(report: DrillReport): string {
-  if (report.controls.length === 0) return ''
-  return `${renderTextTable(...buildControlTable(report))}<p class="dim">${CONTROLS_DISCLAIMER}</p>`
-}
-
-function renderDrillProvenanceTable(report: DrillReport): string {
-  return renderTextTable(
-    ['', ''],
-    [
-      ['drill', `${report.name}, ${report.id}`],
-      ...Object.entries(report.roles),
-      ...buildDrillMetadataRows(report),
-      ['playbook', `sha256 ${report.playbook}`],
-      ['journal', `sha256 ${report.journal}`],
-      ...(report.commit === undefined ? [] : [['commit', report.commit]]),
-      ...(report.previous === undefined ? [] : [['previous', report.previous]]),
-      ['tool', `runbook ${report.tool}`],
-    ],
-  )
-}
-
-function renderList(items: readonly string[]): string {
-  return items.length === 0
-    ? '<p>None.</p>'
-    : `<ul>${items.map(item => `<li>${escapeMarkup(item)}</li>`).join('')}</ul>`
-}
-
-function renderSection(title: string, body: string): string {
-  return body === '' ? '' : `<section><h2>${escapeMarkup(title)}</h2>${body}</section>`
-}
-
-function renderTextTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const escapedRows = rows.map(row => row.map(escapeMarkup))
-  return renderTable(head, escapedRows)
-}
-
-function renderTable(head: readonly string[], escapedRows: readonly (readonly string[])[]): string {
-  const rows = escapedRows.map(row => row.map(keepDurationOnOneLine))
-  return renderHtmlTable(head.map(escapeMarkup), rows)
+function renderCell(cell: Cell): string {
+  if (typeof cell === 'string') return keepDurationOnOneLine(escapeMarkup(cell))
+  const text = escapeMarkup(cell.detail === undefined ? cell.text : `${cell.text}: ${cell.detail}`)
+  return cell.passed === undefined ? text : `<strong class="${toCssClass(cell.passed)}">${text}</strong>`
 }
 
 function keepDurationOnOneLine(cell: string): string {

@@ -67,3 +67,20 @@ it('asks for owner and date of a shortcoming', () => {
   expect(codes('{ what: x, due: 2026-06-30 }')).toHaveLength(1)
   expect(codes('{ what: x, owner: y, due: soon }')).toHaveLength(1)
 })
+
+it('gives the HTML report the headings of the Markdown report, without its empty tables', () => {
+  const report = reportFrom(plain + keys)
+  const listHeadings = (text: string, pattern: RegExp) =>
+    [...text.matchAll(pattern)].map(([, title]) => title)
+  const inMarkdown = listHeadings(renderDrillMarkdown(report), /^## (.*)$/gm)
+  const inHtml = listHeadings(renderDrillHtml(report, []), /<h2>(.*?)<\/h2>/g)
+  expect(inHtml.filter(title => inMarkdown.includes(title))).toEqual([
+    'Objectives, set beforehand, and what was measured',
+    'Figures',
+    'Moments',
+    'Phases',
+    'Faults',
+    'Findings',
+    'Shortcomings of earlier drills',
+  ])
+})
