@@ -15,21 +15,25 @@ export async function generate(): Promise<{ readonly [path: string]: string }> {
   const text = (name: string): string => readFileSync(new URL(`schemas/${name}.schema.json`, root), 'utf8')
   const [playbook, drill, team] = [text('playbook'), text('drill'), text('team')]
   return {
-    'src/playbook/schema.gen.ts': await types('playbook', 'Playbook', JSON.parse(playbook) as JSONSchema),
-    'src/playbook/validate.gen.js': await validator('playbook', JSON.parse(playbook) as object),
-    'src/playbook/validate.gen.d.ts': `${headerOf('playbook')}${declarations}`,
-    'src/playbook/drill.gen.ts': await types('drill', 'DrillFile', JSON.parse(drill) as JSONSchema),
-    'src/playbook/validateDrill.gen.js': await validator('drill', JSON.parse(drill) as object),
-    'src/playbook/validateDrill.gen.d.ts': `${headerOf('drill')}${declarationsOf('DrillFile', 'drill')}`,
-    'src/playbook/team.gen.ts': await types('team', 'TeamFile', JSON.parse(team) as JSONSchema),
-    'src/playbook/validateTeam.gen.js': await validator('team', JSON.parse(team) as object),
-    'src/playbook/validateTeam.gen.d.ts': `${headerOf('team')}${declarationsOf('TeamFile', 'team')}`,
+    'src/playbook/generated/schema.gen.ts': await types(
+      'playbook',
+      'Playbook',
+      JSON.parse(playbook) as JSONSchema,
+    ),
+    'src/playbook/generated/validate.gen.js': await validator('playbook', JSON.parse(playbook) as object),
+    'src/playbook/generated/validate.gen.d.ts': `${headerOf('playbook')}${declarations}`,
+    'src/playbook/generated/drill.gen.ts': await types('drill', 'DrillFile', JSON.parse(drill) as JSONSchema),
+    'src/playbook/generated/validateDrill.gen.js': await validator('drill', JSON.parse(drill) as object),
+    'src/playbook/generated/validateDrill.gen.d.ts': `${headerOf('drill')}${declarationsOf('DrillFile', 'drill')}`,
+    'src/playbook/generated/team.gen.ts': await types('team', 'TeamFile', JSON.parse(team) as JSONSchema),
+    'src/playbook/generated/validateTeam.gen.js': await validator('team', JSON.parse(team) as object),
+    'src/playbook/generated/validateTeam.gen.d.ts': `${headerOf('team')}${declarationsOf('TeamFile', 'team')}`,
   }
 }
 
 function declarationsOf(type: string, file: string): string {
   return `import type { ${type} } from './${file}.gen.ts'
-import type { SchemaProblem } from './validate.gen.js'
+import type { SchemaProblem } from './generated/validate.gen.js'
 
 declare const validate: {
   (data: unknown): data is ${type}

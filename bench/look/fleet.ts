@@ -2,7 +2,7 @@ import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { stringify } from 'yaml'
-import { readRecording } from '../../test/unit/catalog/docker/engineRecordings.ts'
+import { readRecording } from '../../test/unit/products/docker/engineRecordings.ts'
 import type { BenchHost, BenchHosts } from '../hosts.ts'
 
 const VERSION = '20.10.24'

@@ -1,5 +1,5 @@
 import yargs, { type Argv } from 'yargs'
-import { exits } from '../workflow/terminal/exit.ts'
+import { exits } from '../adapters/terminal/exit.ts'
 import { flags } from './flags.ts'
 import { toUsageError, rejectAmbiguousFlags } from './usageErrors.ts'
 import { createProcessIo } from './processIo.ts'

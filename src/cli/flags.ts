@@ -1,5 +1,5 @@
+import { outputs, RUNS_DIR } from '../adapters/terminal/options.ts'
 import { planFormats } from '../views/planFormats.ts'
-import { outputs, RUNS_DIR } from '../workflow/terminal/options.ts'
 
 const stringFlag = (describe: string) => ({ describe, type: 'string', requiresArg: true }) as const
 const numberFlag = (describe: string) => ({ describe, type: 'number', requiresArg: true }) as const

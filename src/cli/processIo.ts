@@ -1,14 +1,14 @@
 import { createInterface } from 'node:readline/promises'
 import { createColors } from 'picocolors'
-import { noPaint, type Paint } from '../views/layout.ts'
+import { Quit } from '../adapters/terminal/exit.ts'
+import { isInputDisabled, canPrompt } from '../adapters/terminal/interactive.ts'
+import type { Io } from '../adapters/terminal/io.ts'
+import { choosePager, showInPager } from '../adapters/terminal/pager.ts'
+import { appendSetFlagsToSuggestedCommands } from '../adapters/terminal/setValues.ts'
+import { createSteadyClock } from '../adapters/terminal/steadyClock.ts'
 import { escapeControlsExceptColours } from '../views/escapeControls.ts'
+import { noPaint, type Paint } from '../views/layout.ts'
 import { formatWorkflowCommand } from '../views/workflowCommand.ts'
-import { Quit } from '../workflow/terminal/exit.ts'
-import { appendSetFlagsToSuggestedCommands } from '../workflow/terminal/setValues.ts'
-import type { Io } from '../workflow/terminal/io.ts'
-import { isInputDisabled, canPrompt } from '../workflow/terminal/interactive.ts'
-import { choosePager, showInPager } from '../workflow/terminal/pager.ts'
-import { createSteadyClock } from '../workflow/terminal/steadyClock.ts'
 
 /** Connects runbook to the process's standard streams. If `colour` is undefined, only terminals get colour. */
 export function createProcessIo(colour: boolean | undefined, noInput = false): Io {

@@ -1,5 +1,5 @@
-import { COMMANDS_WITH_SET } from '../workflow/terminal/setValues.ts'
-import { Quit } from '../workflow/terminal/exit.ts'
+import { Quit } from '../adapters/terminal/exit.ts'
+import { COMMANDS_WITH_SET } from '../adapters/terminal/setValues.ts'
 
 /** Commands in which `--set NAME` selects a backup by name, unlike `--set NAME=VALUE`, which sets an input. */
 const BACKUP_SET_COMMANDS = ['backup', 'restore']

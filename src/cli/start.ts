@@ -1,9 +1,9 @@
+import { exits, Quit } from '../adapters/terminal/exit.ts'
+import { describeVersion, readPrebuiltHelp } from '../adapters/terminal/package.ts'
+import { appendSetFlagsToSuggestedCommands } from '../adapters/terminal/setValues.ts'
 import { handleSignalsAsPid1 } from '../hosts/signals.ts'
-import { exits, Quit } from '../workflow/terminal/exit.ts'
-import { appendSetFlagsToSuggestedCommands } from '../workflow/terminal/setValues.ts'
-import { describeVersion, readPrebuiltHelp } from '../workflow/terminal/package.ts'
-import { extractSetOptions } from './setOptions.ts'
 import { parseSimpleArgs } from './plainArgs.ts'
+import { extractSetOptions } from './setOptions.ts'
 
 /** Runs one command line and returns the exit code. Never throws. */
 export async function start(argv: readonly string[]): Promise<number> {

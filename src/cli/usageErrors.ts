@@ -1,5 +1,5 @@
+import { Quit } from '../adapters/terminal/exit.ts'
 import { findClosestMatch } from '../plan/nearest.ts'
-import { Quit } from '../workflow/terminal/exit.ts'
 import { type FlagName, flags, findRepeatedListFlag } from './flags.ts'
 import type { VerbEntry } from './verbEntry.ts'
 import { getCommandName, verbTable } from './verbTable.ts'

@@ -1,5 +1,5 @@
+import type { Io } from '../adapters/terminal/io.ts'
 import type { FlagName } from './flags.ts'
-import type { Io } from '../workflow/terminal/io.ts'
 
 /** A command handler. Each handler declares its own argument type and receives the parsed arguments. */
 type Verb = (args: never, io: Io) => Promise<number> | number

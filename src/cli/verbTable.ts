@@ -397,7 +397,7 @@ export const verbTable: readonly VerbEntry[] = [
     positionals: { ...playbook, more: { describe: 'More playbooks' } },
     flags: ['set'],
     requiredArguments: 'a playbook',
-    load: async () => (await import('./verbs/mcp.ts')).mcp,
+    load: async () => (await import('./mcpCommand.ts')).mcp,
   },
   {
     usage: 'completion <shell>',
@@ -405,7 +405,7 @@ export const verbTable: readonly VerbEntry[] = [
     positionals: { shell: { describe: 'Which shell', choices: ['bash', 'zsh', 'fish'] } },
     flags: [],
     requiredArguments: 'bash, zsh or fish',
-    load: async () => (await import('./verbs/completion.ts')).completion,
+    load: async () => (await import('./completionCommand.ts')).completion,
   },
   {
     usage: 'demo',

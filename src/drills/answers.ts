@@ -1,5 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { Quit } from '../adapters/terminal/exit.ts'
+import type { Io } from '../adapters/terminal/io.ts'
 import { localUserName } from '../hosts/login/localUser.ts'
 import { isObject } from '../plan/check.ts'
 import type { AnswerType, Drill, Phase } from '../plan/drill.ts'
@@ -9,8 +11,6 @@ import { escapeForDisplay, escapeToOneLine } from '../plan/visible.ts'
 import { parseNonPlaybookYaml } from '../playbook/yaml.ts'
 import { type Answer, Unanswered } from './engine/context.ts'
 import { parseDurationSeconds } from './file/resolve.ts'
-import { Quit } from '../workflow/terminal/exit.ts'
-import type { Io } from '../workflow/terminal/io.ts'
 
 /** Answers to a drill's prompts, read from a file instead of being typed. The key is the id of the phase that asks. */
 export type Answers = ReadonlyMap<string, Answer>

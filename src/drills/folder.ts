@@ -1,11 +1,11 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { Quit } from '../adapters/terminal/exit.ts'
+import { packageVersion } from '../adapters/terminal/package.ts'
 import type { Drill, DrillIdentity } from '../plan/drill.ts'
 import type { Plan } from '../plan/step.ts'
 import { type JournalContents, readJournal } from '../run/journal.ts'
 import { createIdFolder } from '../workflow/runs/runFolder.ts'
-import { Quit } from '../workflow/terminal/exit.ts'
-import { packageVersion } from '../workflow/terminal/package.ts'
 
 /** Contents of drill.json, which stores the settings needed to resume or report on a drill. Contains no secrets. */
 export interface DrillRecord {

@@ -1,15 +1,15 @@
 import { dirname, resolve } from 'node:path'
-import { findRecipeByName, recipes } from '../catalog/recover/index.ts'
+import { Quit } from '../adapters/terminal/exit.ts'
+import type { Io } from '../adapters/terminal/io.ts'
+import { rememberSetValues } from '../adapters/terminal/setValues.ts'
 import { type Drill, type DrillIdentity, type DrillMode, drillModes } from '../plan/drill.ts'
 import { hasErrors } from '../playbook/diagnostic.ts'
-import { loadDrill } from './file/read.ts'
 import { formatDiagnosticCounts, renderDiagnostics } from '../playbook/renderDiagnostics.ts'
+import { findRecipeByName, recipes } from '../procedures/recover/recipes.ts'
+import { requireBackupSpec } from '../workflow/backups/backups.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../workflow/survey/load.ts'
+import { loadDrill } from './file/read.ts'
 import { resolveDrill } from './file/resolve.ts'
-import { Quit } from '../workflow/terminal/exit.ts'
-import { rememberSetValues } from '../workflow/terminal/setValues.ts'
-import type { Io } from '../workflow/terminal/io.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../workflow/reach/load.ts'
-import { requireBackupSpec } from '../workflow/backups.ts'
 
 export interface ValidDrill {
   /** The path as given on the command line. */

@@ -1,11 +1,11 @@
 import { existsSync, readdirSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
-import { loadDrill } from './file/read.ts'
+import type { Io } from '../adapters/terminal/io.ts'
 import type { Plan } from '../plan/step.ts'
-import type { DrillReport } from './report/report.ts'
 import type { OverdueDrill } from '../views/status.ts'
-import type { Io } from '../workflow/terminal/io.ts'
+import { loadDrill } from './file/read.ts'
 import { readAllDrills, type SavedDrill } from './folder.ts'
+import type { DrillReport } from './report/report.ts'
 import { buildSavedDrillReport } from './reports.ts'
 
 export function countDaysSinceLastCompletedDrill(

@@ -1,25 +1,25 @@
-import { products } from '../catalog/index.ts'
-import { buildFaultSteps, buildUndoFaultStep } from '../catalog/faults/faults.ts'
-import { keepAbandonedHostsOff, listAbandonedHosts } from '../catalog/faults/abandonedHosts.ts'
-import { productsForRestore } from '../catalog/backup/restoring.ts'
-import type { Product } from '../catalog/product.ts'
-import { findRecipeByName } from '../catalog/recover/index.ts'
+import type { Product } from '../compile/product.ts'
 import type { Drill, Phase } from '../plan/drill.ts'
 import { listPlanQueries } from '../plan/refs.ts'
 import type { Plan, Step } from '../plan/step.ts'
-import type { PhasePlan } from './engine/context.ts'
-import { listActiveFaults, readHostFaults } from './engine/watch.ts'
+import { products } from '../procedures/catalog/products.ts'
+import { keepAbandonedHostsOff, listAbandonedHosts } from '../procedures/faults/abandonedHosts.ts'
+import { buildFaultSteps, buildUndoFaultStep } from '../procedures/faults/faults.ts'
+import { findRecipeByName } from '../procedures/recover/recipes.ts'
+import { productsForRestore } from '../procedures/restore/products.ts'
 import { monotonicMs, type Sessions, type World } from '../run/world.ts'
-import { excludeHosts } from '../workflow/reach/excludeHosts.ts'
-import type { ValidPlaybook } from '../workflow/reach/load.ts'
 import {
   quitOnStoreError,
   createBackupProducts,
   requireBackupSpec,
   verifyBackupForRestore,
-} from '../workflow/backups.ts'
-import { type Survey, surveyHosts } from '../workflow/reach/survey.ts'
+} from '../workflow/backups/backups.ts'
+import { excludeHosts } from '../workflow/survey/excludeHosts.ts'
+import type { ValidPlaybook } from '../workflow/survey/load.ts'
+import { type Survey, surveyHosts } from '../workflow/survey/survey.ts'
+import type { PhasePlan } from './engine/context.ts'
 import type { ActiveFault } from './engine/state.ts'
+import { listActiveFaults, readHostFaults } from './engine/watch.ts'
 
 function wrapStepsInPlan({ topology, digest }: ValidPlaybook, name: string, steps: readonly Step[]): Plan {
   return {

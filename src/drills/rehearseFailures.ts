@@ -1,22 +1,22 @@
+import type { Io } from '../adapters/terminal/io.ts'
 import type { RehearsalResult } from '../plan/rehearsed.ts'
 import type { Plan } from '../plan/step.ts'
 import type { DrillOutcome } from '../run/drillEvent.ts'
-import { computeDrillState } from './engine/state.ts'
 import type { Event } from '../run/event.ts'
 import { openSessions, type World } from '../run/world.ts'
-import type { Simulation } from '../twin/simulation.ts'
 import { type CallCounter, type Fault, faultKinds, ControllerKilled, injectFault } from '../twin/faults.ts'
-import type { Io } from '../workflow/terminal/io.ts'
+import type { Simulation } from '../twin/simulation.ts'
 import {
   type FaultSampling,
   sampleIntegers,
   createSeededRandom,
   createSimulatedHosts,
-} from '../workflow/review/rehearsal.ts'
+} from '../workflow/plans/rehearsal.ts'
 import { buildSimulatedOperatorAnswers } from './answers.ts'
-import { createSimulatedWorld, runDrillSegment } from './runSegment.ts'
-import type { ValidDrill } from './load.ts'
+import { computeDrillState } from './engine/state.ts'
 import { getObservedFaults, listActiveFaults, readHostFaults } from './engine/watch.ts'
+import type { ValidDrill } from './load.ts'
+import { createSimulatedWorld, runDrillSegment } from './runSegment.ts'
 
 interface SimulationResult {
   readonly events: readonly Event[]

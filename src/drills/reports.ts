@@ -1,15 +1,15 @@
 import { createHash } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import type { Io } from '../adapters/terminal/io.ts'
+import { escapeStringsDeep, escapeInvisibleInJson } from '../plan/visible.ts'
+import type { Event } from '../run/event.ts'
+import { type DrillFolder, listDrillIds, readSavedDrill, type SavedDrill } from './folder.ts'
 import { renderChaosToolkitJournal } from './report/chaosToolkit.ts'
 import { renderDrillCsv, renderDrillJunit, renderDrillSummary } from './report/formats.ts'
 import { renderDrillHtml } from './report/html.ts'
 import { renderDrillMarkdown } from './report/markdown.ts'
 import { buildDrillReport, type DrillReport } from './report/report.ts'
-import { escapeStringsDeep, escapeInvisibleInJson } from '../plan/visible.ts'
-import type { Event } from '../run/event.ts'
-import type { Io } from '../workflow/terminal/io.ts'
-import { type DrillFolder, listDrillIds, readSavedDrill, type SavedDrill } from './folder.ts'
 
 const reportFormats = {
   json: [

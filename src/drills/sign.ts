@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { signText } from '../workflow/review/approvals.ts'
-import { runSshKeygen } from '../workflow/review/sshKeygen.ts'
-import { exits, Quit } from '../workflow/terminal/exit.ts'
-import type { Io } from '../workflow/terminal/io.ts'
+import { exits, Quit } from '../adapters/terminal/exit.ts'
+import type { Io } from '../adapters/terminal/io.ts'
+import { signText } from '../workflow/approvals/approvals.ts'
+import { runSshKeygen } from '../workflow/approvals/sshKeygen.ts'
 import type { DrillFolder } from './folder.ts'
 
 /** SSH signature namespace. It prevents a drill signature from being reused for any other purpose. */

@@ -1,8 +1,8 @@
 import { createHash, createPrivateKey, createPublicKey, type KeyObject, sign } from 'node:crypto'
 import { readFileSync } from 'node:fs'
+import { Quit } from '../adapters/terminal/exit.ts'
 import { pickDrillComplianceFields } from '../plan/drill.ts'
 import { toUtf8 } from '../plan/encoding.ts'
-import { Quit } from '../workflow/terminal/exit.ts'
 import type { DrillReport } from './report/report.ts'
 
 /** Type identifiers that the in-toto attestation and DSSE (signing envelope) specifications prescribe. */

@@ -1,8 +1,8 @@
 import type { Exit } from '../plan/fact.ts'
 import type { Shortcut } from '../plan/shortcut.ts'
 import type { Host } from '../plan/step.ts'
-import type { Batch, BatchStop } from './protocol/batch.ts'
 import type { Fence, RunStoreAction, LeaseAction, LeaseStatus } from './agent/lease.ts'
+import type { Batch, BatchStop } from './batch.ts'
 
 /** A command that is ready to run, with all placeholders and secrets resolved. */
 export interface CommandLine {
@@ -105,3 +105,6 @@ export class Unreachable extends Error {
     this.help = help
   }
 }
+
+/** The SSH server hung up before its greeting, as sshd does when too many clients log in at once. Safe to retry. */
+export class DroppedBeforeBanner extends Unreachable {}

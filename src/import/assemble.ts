@@ -1,5 +1,5 @@
 import type { Remark } from '../playbook/draft.ts'
-import type { HostSpec, Playbook, StorageSection } from '../playbook/schema.gen.ts'
+import type { HostSpec, Playbook, StorageSection } from '../playbook/generated/schema.gen.ts'
 
 export interface LaunchpadImportOptions {
   readonly env: (name: string) => string | undefined

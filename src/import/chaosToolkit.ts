@@ -1,5 +1,5 @@
 import { getOrCompute } from '../plan/cached.ts'
-import type { DrillFile } from '../playbook/drill.gen.ts'
+import type { DrillFile } from '../playbook/generated/drill.gen.ts'
 import { type Leaf, flattenYaml, type ParseError } from './leaves.ts'
 import {
   reportCopied,

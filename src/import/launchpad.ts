@@ -1,8 +1,8 @@
 import type { Draft } from '../playbook/draft.ts'
-import type { Playbook } from '../playbook/schema.gen.ts'
-import { type Leaf, flattenYaml, type ParseError } from './leaves.ts'
+import type { Playbook } from '../playbook/generated/schema.gen.ts'
 import { assemblePlaybook, type LaunchpadState, type LaunchpadImportOptions } from './assemble.ts'
 import { convertHostSetting } from './hostSettings.ts'
+import { type Leaf, flattenYaml, type ParseError } from './leaves.ts'
 import {
   reportCopied,
   reportChanged,

@@ -1,5 +1,5 @@
 import { Document, isMap, isPair, isScalar, isSeq, type Node, type Pair, visit, YAMLMap } from 'yaml'
-import type { Playbook } from './schema.gen.ts'
+import type { Playbook } from './generated/schema.gen.ts'
 
 /** A comment to insert into a generated playbook. */
 export interface Remark {

@@ -1,7 +1,7 @@
 import { ACTION_KINDS, type ActionKind } from '../plan/actionKinds.ts'
+import type { OwnStep } from './generated/schema.gen.ts'
 import type { TreeEntry } from './localFile.ts'
 import type { Path } from './placed.ts'
-import type { OwnStep } from './schema.gen.ts'
 import type { ActionSpec, Template } from './steps.ts'
 import type { LocalFile } from './topology.ts'
 

@@ -1,5 +1,5 @@
 import type { StoreAddress } from '../plan/step.ts'
-import type { BackupSection, BackupTarget, Bucket } from './schema.gen.ts'
+import type { BackupSection, BackupTarget, Bucket } from './generated/schema.gen.ts'
 import type { BackupSpec } from './topology.ts'
 
 export function buildBackupSpec(section: BackupSection): BackupSpec {

@@ -1,5 +1,10 @@
+import type {
+  DtrFrontendSpec,
+  LoadBalancerSection,
+  Playbook,
+  StorageSection,
+} from './generated/schema.gen.ts'
 import type { ReportFinding } from './problem.ts'
-import type { DtrFrontendSpec, LoadBalancerSection, Playbook, StorageSection } from './schema.gen.ts'
 import type { Frontend, LoadBalancerSpec, StorageSpec } from './topology.ts'
 import { buildVirtualIpSpec } from './virtualAddress.ts'
 

@@ -1,11 +1,11 @@
 import type { HostName } from '../plan/step.ts'
 import { compareVersions } from '../plan/version.ts'
+import type { Certificates, Playbook } from './generated/schema.gen.ts'
 import { isVendorImageRepository, getVendorImageRepository } from './images.ts'
 import type { LocalFileKind } from './localFile.ts'
 import type { Path } from './placed.ts'
 import type { ReportFinding } from './problem.ts'
 import { assignReplicaIds } from './replicaIds.ts'
-import type { Certificates, Playbook } from './schema.gen.ts'
 import type {
   CertificateSpec,
   DockerSpec,

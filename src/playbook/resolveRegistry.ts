@@ -1,5 +1,5 @@
+import type { MirroredRegistry, Playbook, TokenServer } from './generated/schema.gen.ts'
 import { type HashLocalFile, buildCertificateSpec, unique } from './resolveProducts.ts'
-import type { MirroredRegistry, Playbook, TokenServer } from './schema.gen.ts'
 import type { LoadBalancerSpec, RegistrySpec, TokenServerSpec } from './topology.ts'
 import { formatBaseUrl } from './urls.ts'
 

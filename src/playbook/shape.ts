@@ -14,10 +14,10 @@ import {
 } from './placed.ts'
 import type { Problem } from './problem.ts'
 import { listAllowedKindValues, playbookSchema, type Schema, findSchemaAt } from './schemaAt.ts'
-import type { Playbook } from './schema.gen.ts'
+import type { Playbook } from './generated/schema.gen.ts'
 import { describeValueType, suggestFixForWrongType, describeSchemaType } from './typeWords.ts'
 import { findInvalidUrls } from './urls.ts'
-import validate, { type SchemaProblem } from './validate.gen.js'
+import validate, { type SchemaProblem } from './generated/validate.gen.js'
 
 export interface Shape {
   /** The parsed playbook. Present only if it is valid enough for further checks to run. */

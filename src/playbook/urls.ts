@@ -1,5 +1,5 @@
 import { getNodeAt, type LocatedNode } from './placed.ts'
-import type { SchemaProblem } from './validate.gen.js'
+import type { SchemaProblem } from './generated/validate.gen.js'
 
 const URL_KEYS = [
   'dtr/externalUrl',

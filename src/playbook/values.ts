@@ -1,13 +1,13 @@
 import { getOwn } from '../plan/collections.ts'
-import type { HostName, Json } from '../plan/step.ts'
 import { suggestName } from '../plan/nearest.ts'
-import type { Path } from './placed.ts'
-import type { Playbook } from './schema.gen.ts'
+import type { HostName, Json } from '../plan/step.ts'
 import {
   type NamedValues,
   overlayValues,
   addFallbacksToHostDependentVariables,
 } from '../plan/valuesByFile.ts'
+import type { Playbook } from './generated/schema.gen.ts'
+import type { Path } from './placed.ts'
 import {
   type Layer,
   loadSectionLayers,

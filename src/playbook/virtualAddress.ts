@@ -1,5 +1,5 @@
 import { normalizeIp, deriveRouterId } from '../plan/ip.ts'
-import type { VirtualAddress } from './schema.gen.ts'
+import type { VirtualAddress } from './generated/schema.gen.ts'
 import type { AddressSpec } from './topology.ts'
 
 export function buildVirtualIpSpec(

@@ -3,7 +3,7 @@ import type { Path, LocatedNode } from './placed.ts'
 import { resolveStepActions, type LocalFileAccess } from './resolveActions.ts'
 import { describeSchemaErrors, MINIMAL_PLAYBOOK } from './shape.ts'
 import type { ActionSpec, WholeAction } from './steps.ts'
-import validate from './validate.gen.js'
+import validate from './generated/validate.gen.js'
 
 /** A validation error in an action that was computed from an expression. */
 export interface ActionError {

@@ -1,5 +1,5 @@
-import type { BatchCheck, BatchEffect, BatchStep, BatchStop } from '../hosts/protocol/batch.ts'
 import { Fenced } from '../hosts/agent/lease.ts'
+import type { BatchCheck, BatchEffect, BatchStep, BatchStop } from '../hosts/batch.ts'
 import { type Session, Unreachable } from '../hosts/session.ts'
 import type { Check, Step, StepId } from '../plan/step.ts'
 import { BatchTracker } from './batchTracker.ts'

@@ -1,4 +1,4 @@
-import type { BatchListener } from '../hosts/protocol/batch.ts'
+import type { BatchListener } from '../hosts/batch.ts'
 import { checkHolds } from '../plan/check.ts'
 import { type Exit, factKey } from '../plan/fact.ts'
 import { showOp } from '../plan/show.ts'

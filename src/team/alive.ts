@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Quit } from '../workflow/terminal/exit.ts'
+import { Quit } from '../adapters/terminal/exit.ts'
 import { createDatabaseConnection, type Database, databaseUnreachableError, type Dbos } from './dbos.ts'
 import { isPermanentFailure } from './tables.ts'
 

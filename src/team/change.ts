@@ -1,4 +1,4 @@
-import { exits } from '../workflow/terminal/exit.ts'
+import { exits } from '../adapters/terminal/exit.ts'
 import type { Dbos } from './dbos.ts'
 import { workflowNames } from './names.ts'
 

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
-import { fetchSecrets } from '../workflow/reach/secrets.ts'
-import { Quit } from '../workflow/terminal/exit.ts'
-import type { Io } from '../workflow/terminal/io.ts'
+import { fetchSecrets } from '../adapters/secrets/secrets.ts'
+import { Quit } from '../adapters/terminal/exit.ts'
+import type { Io } from '../adapters/terminal/io.ts'
 import { readLocalPostgresUrl, startLocalPostgres } from './postgres.ts'
 import { TEAM_DIR } from './stages.ts'
 

@@ -2,8 +2,8 @@ import { createRequire } from 'node:module'
 import { isSea } from 'node:sea'
 import { compileFunction } from 'node:vm'
 import type * as Sdk from '@dbos-inc/dbos-sdk'
-import { findPackageRoot, readShippedFile } from '../workflow/terminal/package.ts'
-import { Quit } from '../workflow/terminal/exit.ts'
+import { findPackageRoot, readShippedFile } from '../adapters/terminal/package.ts'
+import { Quit } from '../adapters/terminal/exit.ts'
 
 /** The DBOS workflow engine, an optional dependency that only team mode needs. */
 export type Dbos = typeof Sdk

@@ -1,6 +1,6 @@
 import { renameSync, writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Io } from '../workflow/terminal/io.ts'
+import type { Io } from '../adapters/terminal/io.ts'
 import { type TeamChange, TeamClient, type ScheduleStatus, type ChangeStage } from './requests.ts'
 
 const REFRESH_INTERVAL_MS = 15_000

@@ -15,7 +15,7 @@ import {
 import { createRequire } from 'node:module'
 import { createServer, type AddressInfo } from 'node:net'
 import { dirname, join } from 'node:path'
-import { Quit } from '../workflow/terminal/exit.ts'
+import { Quit } from '../adapters/terminal/exit.ts'
 
 /** A local PostgreSQL server for teams without a database. The server keeps running after the worker exits. */
 export interface LocalPostgres {

@@ -1,4 +1,4 @@
-import type { Io } from '../workflow/terminal/io.ts'
+import type { Io } from '../adapters/terminal/io.ts'
 import { findLastDueTime, parseCron } from './cron.ts'
 import type { Database, Dbos } from './dbos.ts'
 import { getScheduleQueue, workflowNames, lastFinishedRunQuery } from './names.ts'

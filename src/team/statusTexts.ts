@@ -1,4 +1,4 @@
-import { exits } from '../workflow/terminal/exit.ts'
+import { exits } from '../adapters/terminal/exit.ts'
 import type { TeamChange } from './requests.ts'
 
 export function describeChangeStage({ stage, missing: missingApprovals, code, digest }: TeamChange): string {

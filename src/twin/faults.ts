@@ -1,4 +1,5 @@
-import { type Batch, type BatchStop, runBatchSequentially } from '../hosts/protocol/batch.ts'
+import type { Batch, BatchStop } from '../hosts/batch.ts'
+import { runBatchSequentially } from '../hosts/protocol/batch.ts'
 import { type Connect, type Session, Unreachable } from '../hosts/session.ts'
 
 export const faultKinds = ['refused', 'reply-lost', 'exit-1', 'killed-before', 'killed-after'] as const

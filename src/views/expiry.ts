@@ -1,4 +1,4 @@
-import type { StatusRow } from '../catalog/product.ts'
+import type { StatusRow } from '../compile/product.ts'
 
 export const DAY_MS = 86_400_000
 /** Warn this many days ahead, which leaves enough time to get a new certificate signed or to buy a licence. */

@@ -1,11 +1,11 @@
-import type { ProductHealth, StatusRow } from '../catalog/product.ts'
+import type { ProductHealth, StatusRow } from '../compile/product.ts'
 import { canonicalJson } from '../plan/canonical.ts'
 import type { Finding } from '../plan/finding.ts'
 import type { Margin } from '../plan/quorum.ts'
 import { escapeStringsDeep, escapeInvisibleInJson } from '../plan/visible.ts'
 import { pluralize, truncate, noPaint, prefixWithHost, type Paint, alignColumns, wrapText } from './layout.ts'
-import { formatMembersUp, formatQuorumRow } from './quorumText.ts'
 import { limitLines } from './lists.ts'
+import { formatMembersUp, formatQuorumRow } from './quorumText.ts'
 
 export interface StatusReport {
   readonly name: string

@@ -3,8 +3,8 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, it } from 'vitest'
-import { findPackageRoot, packageVersion } from '../../src/workflow/terminal/package.ts'
-import { requireSupportedPlatform } from '../../src/workflow/terminal/platform.ts'
+import { findPackageRoot, packageVersion } from '../../src/adapters/terminal/package.ts'
+import { requireSupportedPlatform } from '../../src/adapters/terminal/platform.ts'
 import { shipped } from '../support/shipped.ts'
 
 const root = findPackageRoot()

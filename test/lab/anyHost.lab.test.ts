@@ -1,7 +1,7 @@
 import { connect } from 'node:net'
 import { loadavg } from 'node:os'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { haproxyPaths } from '../../src/catalog/loadBalancer/haproxyConfig.ts'
+import { haproxyPaths } from '../../src/products/balancer/haproxyConfig.ts'
 import { sleep, until } from './command.ts'
 import { labDown } from './harness.ts'
 import { whyNoLab } from './machine.ts'

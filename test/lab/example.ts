@@ -1,7 +1,7 @@
 import { cpSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Document, parseDocument } from 'yaml'
-import type { Playbook } from '../../src/playbook/schema.gen.ts'
+import type { Playbook } from '../../src/playbook/generated/schema.gen.ts'
 
 export const examplesFolder = join(import.meta.dirname, '../../playbooks')
 

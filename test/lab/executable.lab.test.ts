@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSyn
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { packageVersion } from '../../src/workflow/terminal/package.ts'
+import { packageVersion } from '../../src/adapters/terminal/package.ts'
 import { noServer, testServer } from '../e2e/team/server.ts'
 import { admPassword } from './access.ts'
 import { command, must } from './command.ts'

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { firewallFact } from '../../src/catalog/os/firewall/fact.ts'
+import { firewallFact } from '../../src/products/firewall/fact.ts'
 import type { Finding } from '../../src/plan/finding.ts'
 import { showValue } from '../../src/plan/show.ts'
 import { type Lab, labDown, labUp } from './harness.ts'

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { markersFact } from '../../src/catalog/storage/facts.ts'
+import { markersFact } from '../../src/products/storage/facts.ts'
 import {
   listMarkerFilesCommand,
   type DirectStorage,
   writeMarkerFileCommand,
-} from '../../src/catalog/storage/target.ts'
+} from '../../src/products/storage/target.ts'
 import { quote } from '../../src/plan/quote.ts'
 import type { Command } from '../../src/plan/step.ts'
 import type { Lab } from './harness.ts'

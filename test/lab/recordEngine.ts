@@ -1,17 +1,17 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import { products } from '../../src/catalog/index.ts'
+import { products } from '../../src/procedures/catalog/products.ts'
 import { combineHttpQueries } from '../../src/hosts/protocol/httpAnswers.ts'
 import { quote } from '../../src/plan/quote.ts'
 import type { Json } from '../../src/plan/step.ts'
-import { indexFactDefinitions } from '../../src/workflow/reach/connect.ts'
+import { indexFactDefinitions } from '../../src/workflow/survey/connect.ts'
 import {
   type EngineRecording,
   recordingsFolder,
   type Refusals,
   type Scene,
-} from '../unit/catalog/docker/engineRecordings.ts'
+} from '../unit/products/docker/engineRecordings.ts'
 import { sleep } from './command.ts'
 import { type LabHost, labOf } from './harness.ts'
 import { currentLayout } from './up.ts'

@@ -1,7 +1,7 @@
 import { copyFileSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { startTokenServer, type TokenServer } from '../unit/catalog/registry/tokenServer.ts'
+import { startTokenServer, type TokenServer } from '../unit/products/registry/tokenServer.ts'
 import { introduceRegistry, withDockerClient } from './dockerClient.ts'
 import { examplesFolder } from './example.ts'
 import type { Lab } from './harness.ts'

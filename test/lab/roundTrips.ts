@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { createProcessIo } from '../../src/cli/processIo.ts'
-import type { Io } from '../../src/workflow/terminal/io.ts'
+import type { Io } from '../../src/adapters/terminal/io.ts'
 import { slowLine } from '../unit/hosts/flights.ts'
 import { admPassword } from './access.ts'
 import type { Lab } from './harness.ts'

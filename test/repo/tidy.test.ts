@@ -39,40 +39,30 @@ const modules = paths.filter(path => !path.includes('.gen.')).map(read)
 
 const folder = (path: string): string => (path === 'src/main.ts' ? 'cli' : (path.split('/')[1] ?? ''))
 
-/** Who may import whom; `type` entries only by `import type`. A folder may always import itself. */
-const may: {
+/** The floors of ARCHITECTURE.md, from the bottom. A folder may import itself and the folders before it. */
+const floors =
+  'plan playbook hosts run twin os compile steps products models diagnosis procedures import views adapters workflow drills team cli'.split(
+    ' ',
+  )
+/** Folders that may import less than all below them; `type` entries only by `import type`. */
+const onlyMay: {
   readonly [folder: string]: { readonly any: readonly string[]; readonly type?: readonly string[] }
 } = {
-  plan: { any: [] },
-  playbook: { any: ['plan'] },
   hosts: { any: ['plan'] },
-  twin: { any: ['plan', 'hosts'] },
   run: { any: ['plan', 'hosts'] },
-  catalog: { any: ['plan', 'steps'], type: ['playbook', 'twin', 'hosts'] },
-  steps: { any: ['plan', 'catalog'], type: ['playbook', 'twin', 'hosts'] },
-  import: { any: ['plan', 'catalog', 'steps'], type: ['playbook'] },
-  views: { any: ['plan', 'run/fold.ts'], type: ['run', 'catalog'] },
-  workflow: { any: ['plan', 'playbook', 'hosts', 'twin', 'run', 'catalog', 'steps', 'views'] },
-  drills: { any: ['plan', 'playbook', 'hosts', 'twin', 'run', 'catalog', 'steps', 'views', 'workflow'] },
-  team: {
-    any: ['plan', 'playbook', 'hosts', 'twin', 'run', 'catalog', 'steps', 'views', 'workflow', 'drills'],
+  twin: { any: ['plan', 'hosts'] },
+  os: { any: ['plan'], type: ['playbook', 'hosts', 'twin'] },
+  compile: { any: ['plan'], type: ['playbook', 'twin'] },
+  steps: { any: ['plan', 'os'], type: ['playbook', 'twin'] },
+  products: { any: ['plan', 'os', 'compile', 'steps'], type: ['playbook', 'twin'] },
+  models: { any: ['plan', 'os', 'steps', 'products'], type: ['hosts', 'twin'] },
+  diagnosis: { any: ['plan', 'os', 'compile', 'products'], type: ['playbook'] },
+  procedures: {
+    any: ['plan', 'os', 'compile', 'steps', 'products', 'models', 'diagnosis'],
+    type: ['playbook', 'twin'],
   },
-  cli: {
-    any: [
-      'plan',
-      'playbook',
-      'hosts',
-      'twin',
-      'run',
-      'catalog',
-      'steps',
-      'import',
-      'views',
-      'workflow',
-      'drills',
-      'team',
-    ],
-  },
+  import: { any: ['plan', 'os', 'steps'], type: ['playbook'] },
+  views: { any: ['plan', 'run/fold.ts'], type: ['run', 'compile'] },
 }
 /** Single files that may do a little more than their folder. */
 const alsoMay: { readonly [path: string]: readonly string[] } = {
@@ -93,8 +83,8 @@ function wrongDirections(seen: readonly Module[]): string[] {
       if (!target.startsWith('src/') && !target.startsWith('..')) return []
       const from = folder(module.path)
       const to = folder(target)
-      const rule = may[from]
-      if (rule === undefined) return [`${module.path}: folder ${from} has no rule`]
+      if (!floors.includes(from)) return [`${module.path}: folder ${from} is on no floor`]
+      const rule = onlyMay[from] ?? { any: floors.slice(0, floors.indexOf(from)) }
       const allowed = [...rule.any, ...(alsoMay[module.path] ?? []), ...(typeOnly ? (rule.type ?? []) : [])]
       const fine = to === from || allowed.some(name => to === name || target === `src/${name}`)
       return fine ? [] : [`${module.path} imports ${target}${typeOnly ? ' (type)' : ''}`]
@@ -102,9 +92,38 @@ function wrongDirections(seen: readonly Module[]): string[] {
   )
 }
 
+/**
+ * Returns the imports that lie on a circle of folders. Each import counts twice: between the folders of its two files, and
+ * between the two subtrees at which their paths part. So a folder and its own subfolder may not import each other either.
+ */
+function listCircles(seen: readonly Module[]): string[] {
+  const edges = new Map<string, Map<string, string>>()
+  const add = (from: string, to: string, example: string) =>
+    edges.set(from, (edges.get(from) ?? new Map<string, string>()).set(to, example))
+  for (const { path, imports } of seen)
+    for (const { target } of imports) {
+      if (!target.startsWith('src/') || dirname(target) === dirname(path)) continue
+      const [from, to] = [dirname(path).split('/'), dirname(target).split('/')]
+      const depth =
+        from.findLastIndex((_, at) => from.slice(0, at + 1).every((name, i) => name === to[i])) + 2
+      const subtree = (names: string[]) => `${names.slice(0, depth).join('/')}/**`
+      add(dirname(path), dirname(target), `${path} imports ${target}`)
+      add(subtree(from), subtree(to), `${path} imports ${target}`)
+    }
+  const reaches = (start: string, end: string): boolean => {
+    const reached = new Set([start])
+    for (const name of reached) for (const next of edges.get(name)?.keys() ?? []) reached.add(next)
+    return reached.has(end)
+  }
+  const examples = [...edges].flatMap(([from, targets]) =>
+    [...targets].filter(([to]) => reaches(to, from)).map(([, example]) => example),
+  )
+  return [...new Set(examples)]
+}
+
 const outside = /^node:(fs|fs\/promises|child_process|net|dgram|tls|http|https)$|^ssh2$/
 const mayTouchTheWorld = (path: string): boolean =>
-  /^src\/(hosts|workflow|drills|team|cli)\//.test(path) ||
+  /^src\/(hosts|adapters|workflow|drills|team|cli)\//.test(path) ||
   ['src/main.ts', 'src/run/journal.ts', 'src/playbook/read.ts', 'src/twin/server.ts'].includes(path)
 
 function without(text: string, pattern: RegExp): string {
@@ -115,14 +134,14 @@ const comments = /\/\*[\s\S]*?\*\/|(?<=^|\s)\/\/.*$/gm
 describe('the shape of src', () => {
   it('sees the modules and their imports', () => {
     const folders = new Set(modules.map(module => folder(module.path)))
-    expect([...folders].filter(name => name in may).length).toBe(folders.size)
+    expect([...folders].filter(name => floors.includes(name)).length).toBe(folders.size)
     // A rule over nothing is always kept: the numbers may grow, they must not vanish.
     expect(modules.length).toBeGreaterThan(40)
     expect(modules.flatMap(module => module.imports).length).toBeGreaterThan(100)
-    for (const name of Object.keys(may)) expect(folders).toContain(name)
+    for (const name of floors) expect(folders).toContain(name)
   })
 
-  it('is found out when it leans the wrong way', () => {
+  it('reports an import of a higher floor, and a circle of folders', () => {
     const made = (path: string, target: string, typeOnly = false): Module => ({
       path,
       text: '',
@@ -131,14 +150,29 @@ describe('the shape of src', () => {
     expect(wrongDirections([made('src/plan/a.ts', 'src/run/event.ts', true)])).toHaveLength(1)
     expect(wrongDirections([made('src/views/a.ts', 'src/run/execute.ts')])).toHaveLength(1)
     expect(wrongDirections([made('src/views/a.ts', 'src/run/event.ts', true)])).toHaveLength(0)
-    expect(wrongDirections([made('src/views/a.ts', 'src/workflow/terminal/exit.ts', true)])).toHaveLength(1)
+    expect(wrongDirections([made('src/views/a.ts', 'src/adapters/terminal/exit.ts', true)])).toHaveLength(1)
+    const circle = (...pairs: [string, string][]) => listCircles(pairs.map(([a, b]) => made(a, b, true)))
+    expect(circle(['src/a/x.ts', 'src/a/b/y.ts'], ['src/a/b/y.ts', 'src/a/z.ts'])).toHaveLength(2)
+    expect(circle(['src/a/b/x.ts', 'src/c/d/y.ts'], ['src/c/e/y.ts', 'src/a/f/z.ts'])).toHaveLength(2)
+    expect(circle(['src/a/b/x.ts', 'src/a/y.ts'], ['src/a/c/y.ts', 'src/a/b/z.ts'])).toHaveLength(0)
     expect(
       [..."import {\n  a,\n  type B,\n} from './x.ts'\n".matchAll(importLine)].map(found => found[3]),
     ).toEqual(['./x.ts'])
   })
 
-  it('leans one way only', () => {
+  it('imports only from lower floors', () => {
     expect(wrongDirections(modules)).toEqual([])
+  })
+
+  it('has no circle between folders at any depth, types included', () => {
+    expect(listCircles(modules)).toEqual([])
+  })
+
+  it('keeps UCP and DTR out of the engine’s and the plain swarm’s folders', () => {
+    const plain = modules.filter(({ path }) => /^src\/products\/(docker|swarm)\//.test(path))
+    expect(plain.length).toBeGreaterThan(15)
+    const targets = plain.flatMap(({ imports }) => imports.map(({ target }) => target))
+    expect(targets.filter(target => /\/(ucp|dtr)\//.test(target))).toEqual([])
   })
 
   it('touches files, network and processes in few places', () => {
@@ -157,7 +191,7 @@ describe('the shape of src', () => {
     const wrong = modules
       .filter(
         module =>
-          !/^src\/(hosts|workflow|drills|team|cli|twin)\//.test(module.path) &&
+          !/^src\/(hosts|adapters|workflow|drills|team|cli|twin)\//.test(module.path) &&
           module.path !== 'src/run/journal.ts',
       )
       .filter(module => clock.test(without(module.text, comments)))
@@ -166,7 +200,7 @@ describe('the shape of src', () => {
   })
 
   it('keeps flags, parser and process out of the workflow: it runs under any command, and in tests', () => {
-    const inner = modules.filter(module => /^src\/workflow\/(?!terminal\/)/.test(module.path))
+    const inner = modules.filter(module => /^src\/(workflow|adapters)\/(?!terminal\/)/.test(module.path))
     expect(inner.length).toBeGreaterThan(20)
     const wrong = inner.filter(
       module =>
@@ -185,7 +219,9 @@ describe('the shape of src', () => {
       for (const [, to = ''] of (byPath.get(path)?.text ?? '').matchAll(atOnce))
         loaded.add(join(dirname(path), to))
     expect(loaded.size).toBeGreaterThan(10)
-    const wrong = [...loaded].filter(path => /^src\/(catalog|hosts\/login|run|twin|drills)\//.test(path))
+    const wrong = [...loaded].filter(path =>
+      /^src\/(products|procedures|hosts\/login|run|twin|drills)\//.test(path),
+    )
     expect(wrong).toEqual([])
   })
 

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { isStale } from '../../scripts/stale.mjs'
-import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../src/adapters/terminal/package.ts'
 
 const root = findPackageRoot()
 

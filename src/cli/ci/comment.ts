@@ -1,7 +1,7 @@
 import { readSavedPlan, type SavedPlan, serializeSavedPlan } from '../../plan/saved.ts'
 import { renderMarkdownWithinBudget } from '../../views/markdown.ts'
 import { escapeMarkdown } from '../../views/markdownText.ts'
-import { getPlanReport } from '../../workflow/review/planFile.ts'
+import { getPlanReport } from '../../workflow/plans/planFile.ts'
 import { type Forge, toUniqueIdentifier } from './forge.ts'
 
 /** Characters of a pull request comment that are reserved for text other than the plan, such as warnings. */

@@ -1,9 +1,9 @@
+import { createProxyFetch } from '../../adapters/http/proxy.ts'
+import { sendWithRetries } from '../../adapters/http/retry.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
 import { digest } from '../../plan/canonical.ts'
 import type { Clock } from '../../run/world.ts'
-import { createProxyFetch } from '../../workflow/reach/http/proxy.ts'
-import { sendWithRetries } from '../../workflow/reach/http/retry.ts'
-import type { AccountName } from '../../workflow/review/approvalRules.ts'
-import { Quit } from '../../workflow/terminal/exit.ts'
+import type { AccountName } from '../../workflow/approvals/approvalRules.ts'
 
 export interface ExistingComment {
   readonly id: string

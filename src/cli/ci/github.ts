@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { Quit } from '../../workflow/terminal/exit.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
 import {
   createIsTokenOwnerCheck,
   type CallApi,

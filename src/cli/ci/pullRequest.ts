@@ -1,4 +1,4 @@
-import { Quit } from '../../workflow/terminal/exit.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
 import { createAzureForge } from './azure.ts'
 import { createBitbucketForge } from './bitbucket.ts'
 import type { Forge, CiJob } from './forge.ts'

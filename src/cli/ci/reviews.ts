@@ -1,4 +1,6 @@
 import { dirname, resolve } from 'node:path'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import { listPendingSteps } from '../../views/overview.ts'
 import {
@@ -8,17 +10,15 @@ import {
   readApprovalRules,
   type ReviewingForge,
   RULES_FILE,
-} from '../../workflow/review/approvalRules.ts'
+} from '../../workflow/approvals/approvalRules.ts'
 import {
   countApprovals,
   describeUnapprovedPlan,
   type RequiredApprovals,
   requireSignatures,
-} from '../../workflow/review/approvals.ts'
-import { isAncestor, tryGitCommand, requireGitOutput, resolveCommit } from '../../workflow/review/git.ts'
-import { getPlanReport } from '../../workflow/review/planFile.ts'
-import { Quit } from '../../workflow/terminal/exit.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
+} from '../../workflow/approvals/approvals.ts'
+import { isAncestor, tryGitCommand, requireGitOutput, resolveCommit } from '../../workflow/approvals/git.ts'
+import { getPlanReport } from '../../workflow/plans/planFile.ts'
 import {
   beginsWithText,
   formatHiddenCommentMarker,

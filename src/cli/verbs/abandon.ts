@@ -1,13 +1,13 @@
 import { resolve } from 'node:path'
+import { exits } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import { quote } from '../../plan/quote.ts'
-import { getWithoutAndOnlyFlagValues } from '../../workflow/reach/onlyFlag.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
 import { discardRun, markAbandoned, loadRun } from '../../workflow/runs/runFolder.ts'
-import { exits } from '../../workflow/terminal/exit.ts'
-import { rememberSetValues } from '../../workflow/terminal/setValues.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
-import { requireConfirmation } from '../confirm.ts'
-import { formatScopeFlags } from '../nextFlags.ts'
+import { getWithoutAndOnlyFlagValues } from '../../workflow/survey/onlyFlag.ts'
+import { requireConfirmation } from './confirm.ts'
+import { formatScopeFlags } from './nextFlags.ts'
 
 interface AbandonArgs {
   readonly run?: string

@@ -1,14 +1,14 @@
 import { resolve } from 'node:path'
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
 import { abortJob } from '../../hosts/protocol/abort.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { listOpenCommands, listPossiblyStartedCommands } from '../../workflow/runs/openCommands.ts'
-import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import { newNonce, identifyLocalUserAndProcess } from '../../workflow/runs/lock.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
-import { loadRun, formatRunArgument } from '../../workflow/runs/runFolder.ts'
+import { listOpenCommands, listPossiblyStartedCommands } from '../../workflow/runs/openCommands.ts'
 import { connectToRunHosts } from '../../workflow/runs/reconnect.ts'
-import { requireConfirmation } from '../confirm.ts'
+import { loadRun, formatRunArgument } from '../../workflow/runs/runFolder.ts'
+import { requireConfirmation } from './confirm.ts'
 
 export interface AbortArgs {
   readonly run?: string

@@ -1,25 +1,25 @@
 import { resolve } from 'node:path'
-import { products } from '../../catalog/index.ts'
+import { confirmPlan, requireTypedPlanConfirmation } from '../../adapters/terminal/consent.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import { quote } from '../../plan/quote.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
+import { products } from '../../procedures/catalog/products.ts'
 import type { PlanReport } from '../../views/text.ts'
 import {
   planAndRun,
   type PlanRequest,
   requireValidParallelFlagAndSafeCiJob,
   type RunArgs,
-} from '../../workflow/planAndRun.ts'
-import { getWithoutAndOnlyFlagValues } from '../../workflow/reach/onlyFlag.ts'
-import { loadValidPlaybook } from '../../workflow/reach/load.ts'
-import { applyMayFailFlag } from '../../workflow/reach/mayFail.ts'
-import { findRequiredApprovals } from '../../workflow/review/approvals.ts'
-import { resolveApplyInput, requireSamePlan, describePlanChanges } from '../../workflow/review/stale.ts'
-import { confirmPlan, requireTypedPlanConfirmation } from '../../workflow/terminal/consent.ts'
-import { Quit } from '../../workflow/terminal/exit.ts'
-import { rememberSetValues } from '../../workflow/terminal/setValues.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
-import { startClusterThenRun } from '../../workflow/startClusterThenRun.ts'
-import { formatScopeFlags, type PlanScopeFlags } from '../nextFlags.ts'
+} from '../../workflow/apply/planAndRun.ts'
+import { startClusterThenRun } from '../../workflow/apply/startClusterThenRun.ts'
+import { findRequiredApprovals } from '../../workflow/approvals/approvals.ts'
+import { resolveApplyInput, requireSamePlan, describePlanChanges } from '../../workflow/runs/stale.ts'
+import { loadValidPlaybook } from '../../workflow/survey/load.ts'
+import { applyMayFailFlag } from '../../workflow/survey/mayFail.ts'
+import { getWithoutAndOnlyFlagValues } from '../../workflow/survey/onlyFlag.ts'
+import { formatScopeFlags, type PlanScopeFlags } from './nextFlags.ts'
 
 export interface ApplyArgs extends RunArgs, PlanScopeFlags {
   readonly file: string

@@ -1,11 +1,11 @@
+import { exits } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
 import { sshHome } from '../../hosts/login/home.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import { quote } from '../../plan/quote.ts'
 import { renderPlanText } from '../../views/text.ts'
-import { approvalsPath, approvePlan } from '../../workflow/review/approvals.ts'
-import { exits } from '../../workflow/terminal/exit.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
-import { loadSavedPlan, getPlanReport } from '../../workflow/review/planFile.ts'
+import { approvalsPath, approvePlan } from '../../workflow/approvals/approvals.ts'
+import { loadSavedPlan, getPlanReport } from '../../workflow/plans/planFile.ts'
 
 /** Signs the hash of a saved plan with the user's SSH key, so that the approval is valid for this plan only. */
 export function approve(

@@ -1,9 +1,20 @@
 import { randomBytes } from 'node:crypto'
-import { formatCount } from '../../catalog/inventory/inventory.ts'
-import { chooseTestAccount } from '../../catalog/registry/facts.ts'
+import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
+import { type SetSummary, listBackupSummaries, readBackupSummary } from '../../adapters/stores/sets.ts'
+import { confirmPlan } from '../../adapters/terminal/consent.ts'
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
 import { formatBackupLocation } from '../../plan/show.ts'
 import { formatBytes } from '../../plan/size.ts'
+import { formatCount } from '../../products/inventory/inventory.ts'
+import { chooseTestAccount } from '../../products/registry/facts.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
+import {
+  planAndRun,
+  requireValidParallelFlagAndSafeCiJob,
+  type RunArgs,
+  type PlanRequest,
+} from '../../workflow/apply/planAndRun.ts'
 import {
   findNamedOrNewestBackupSet,
   openBackups,
@@ -11,19 +22,8 @@ import {
   createBackupProducts,
   requireBackupSpec,
   findBackupProblems,
-} from '../../workflow/backups.ts'
-import {
-  planAndRun,
-  requireValidParallelFlagAndSafeCiJob,
-  type RunArgs,
-  type PlanRequest,
-} from '../../workflow/planAndRun.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/reach/load.ts'
-import { fetchSecrets, listSecretReferences } from '../../workflow/reach/secrets.ts'
-import { type SetSummary, listBackupSummaries, readBackupSummary } from '../../workflow/reach/store/sets.ts'
-import { confirmPlan } from '../../workflow/terminal/consent.ts'
-import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
+} from '../../workflow/backups/backups.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/survey/load.ts'
 
 export interface BackupArgs extends RunArgs {
   readonly what: 'create' | 'verify' | 'list'

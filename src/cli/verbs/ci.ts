@@ -1,5 +1,7 @@
 import { appendFileSync, existsSync, readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
 import { digest } from '../../plan/canonical.ts'
 import { decodeText } from '../../plan/encoding.ts'
 import { isRehearsalClean } from '../../plan/rehearsed.ts'
@@ -12,6 +14,13 @@ import { renderMarkdownWithinBudget, type MarkdownOptions } from '../../views/ma
 import { listPendingSteps } from '../../views/overview.ts'
 import { countStepsByForecast } from '../../views/text.ts'
 import {
+  hasAnyGitHostingAccount,
+  parseApprovalRules,
+  RULES_FILE,
+} from '../../workflow/approvals/approvalRules.ts'
+import { loadSavedPlan, getPlanReport } from '../../workflow/plans/planFile.ts'
+import { formatAge } from '../../workflow/plans/snapshot.ts'
+import {
   adaptMarkdownToForge,
   beginsWithText,
   formatHiddenCommentMarker,
@@ -21,15 +30,6 @@ import {
 } from '../ci/comment.ts'
 import { type Forge, isSameCommit, NotAllowed, Unanswered, type CheckResult } from '../ci/forge.ts'
 import { getPushedCommit, detectForge, isPullRequestFromFork } from '../ci/pullRequest.ts'
-import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
-import {
-  hasAnyGitHostingAccount,
-  parseApprovalRules,
-  RULES_FILE,
-} from '../../workflow/review/approvalRules.ts'
-import { loadSavedPlan, getPlanReport } from '../../workflow/review/planFile.ts'
-import { formatAge } from '../../workflow/review/snapshot.ts'
 
 export interface CiArgs {
   readonly what: 'comment' | 'summary' | 'check'

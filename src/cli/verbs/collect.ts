@@ -1,14 +1,14 @@
-import { collectProducts } from '../../catalog/registry/collecting.ts'
+import { confirmPlan } from '../../adapters/terminal/consent.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { collectProducts } from '../../procedures/catalog/forCollect.ts'
 import {
   planAndRun,
   requireValidParallelFlagAndSafeCiJob,
   type RunArgs,
   type PlanRequest,
-} from '../../workflow/planAndRun.ts'
-import { loadValidPlaybook } from '../../workflow/reach/load.ts'
-import { confirmPlan } from '../../workflow/terminal/consent.ts'
-import { Quit } from '../../workflow/terminal/exit.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
+} from '../../workflow/apply/planAndRun.ts'
+import { loadValidPlaybook } from '../../workflow/survey/load.ts'
 
 export interface CollectArgs extends RunArgs {
   readonly file: string

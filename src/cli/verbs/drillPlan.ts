@@ -1,13 +1,13 @@
+import { exits } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { needsHumanAnswer, buildSimulatedOperatorAnswers } from '../../drills/answers.ts'
+import { loadValidDrill } from '../../drills/load.ts'
+import { buildDrillPlanReport, renderDrillPlan } from '../../drills/report/planText.ts'
+import { rehearseDrill } from '../../drills/runSegment.ts'
+import type { Drill } from '../../plan/drill.ts'
 import { quote } from '../../plan/quote.ts'
 import type { Plan } from '../../plan/step.ts'
-import type { Drill } from '../../plan/drill.ts'
 import type { Event } from '../../run/event.ts'
-import { buildDrillPlanReport, renderDrillPlan } from '../../drills/report/planText.ts'
-import { needsHumanAnswer, buildSimulatedOperatorAnswers } from '../../drills/answers.ts'
-import { rehearseDrill } from '../../drills/runSegment.ts'
-import { loadValidDrill } from '../../drills/load.ts'
-import { exits } from '../../workflow/terminal/exit.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
 
 /** Previews a drill by running it on simulated hosts. A simulated operator answers "yes" to every prompt. */
 export async function drillPlan(

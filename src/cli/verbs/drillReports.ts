@@ -1,14 +1,15 @@
 import { readdirSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { drillModes } from '../../plan/drill.ts'
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { countLostWrites, type DrillMetrics, getRtoSeconds } from '../../drills/engine/metrics.ts'
 import { computeDrillState } from '../../drills/engine/state.ts'
-import { renderDrillSummary } from '../../drills/report/formats.ts'
-import { formatSeconds } from '../../drills/report/content.ts'
-import type { DrillReport } from '../../drills/report/report.ts'
-import { alignColumns } from '../../views/layout.ts'
 import { readAllDrills, readSavedDrill } from '../../drills/folder.ts'
 import { loadValidDrill } from '../../drills/load.ts'
 import { countDaysSinceLastCompletedDrill, buildDrillReportsForCluster } from '../../drills/overdue.ts'
+import { formatSeconds } from '../../drills/report/content.ts'
+import { renderDrillSummary } from '../../drills/report/formats.ts'
+import type { DrillReport } from '../../drills/report/report.ts'
 import {
   renderSavedDrill,
   type ReportFormat,
@@ -17,9 +18,8 @@ import {
 } from '../../drills/reports.ts'
 import { signDrillFiles, verifyReport } from '../../drills/sign.ts'
 import { signDsseEnvelope, buildInTotoStatement } from '../../drills/statement.ts'
-import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
-import { countLostWrites, type DrillMetrics, getRtoSeconds } from '../../drills/engine/metrics.ts'
+import { drillModes } from '../../plan/drill.ts'
+import { alignColumns } from '../../views/layout.ts'
 
 interface DrillsDirArgs {
   readonly drillsDir: string

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { copyShippedFiles, listShippedFiles } from '../../adapters/terminal/package.ts'
 import { quote } from '../../plan/quote.ts'
-import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
-import { copyShippedFiles, listShippedFiles } from '../../workflow/terminal/package.ts'
 
 /** Writes the example playbooks and the JSON schemas that they refer to. Never overwrites a file. */
 export function examples({ folder = '.' }: { readonly folder?: string }, io: Io): number {

@@ -1,14 +1,14 @@
-import { usedHosts } from '../../catalog/usedHosts.ts'
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { exits } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { usedHosts } from '../../compile/usedHosts.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { Event } from '../../run/event.ts'
 import { readJournal } from '../../run/journal.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { alignColumns } from '../../views/layout.ts'
-import { exits } from '../../workflow/terminal/exit.ts'
 import { connectToPlaybookHosts } from '../../workflow/runs/fetchRun.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
 import { listRunIds } from '../../workflow/runs/runFolder.ts'
 
 interface HistoryArgs {

@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { basename, dirname, extname, join, relative } from 'node:path'
-import type { VarsFiles, VarsFolder } from '../../import/ansible/precedence.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import { importInventory } from '../../import/ansible/importInventory.ts'
 import { parseIniInventory } from '../../import/ansible/ini.ts'
 import {
   emptyInventory,
@@ -8,16 +9,15 @@ import {
   type InventoryValues,
   mergeInventory,
 } from '../../import/ansible/inventory.ts'
-import { importInventory } from '../../import/ansible/importInventory.ts'
-import { readYamlInventory } from '../../import/ansible/yamlInventory.ts'
+import type { VarsFiles, VarsFolder } from '../../import/ansible/precedence.ts'
 import type { VariableMap } from '../../import/ansible/samples.ts'
 import { createVaultNote, isEncrypted, parseVaultNames, VAULT_KEY } from '../../import/ansible/vaultFiles.ts'
+import { readYamlInventory } from '../../import/ansible/yamlInventory.ts'
 import { parseVarsFile } from '../../import/ansible/yamlValues.ts'
 import type { ImportResult } from '../../import/launchpad.ts'
 import type { ParseError } from '../../import/leaves.ts'
 import { readText } from '../../playbook/read.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { Quit } from '../../workflow/terminal/exit.ts'
 
 const YAML_START = /^(?:---|["']?[\w.-]+["']?[ \t]*:(?:[ \t]|\r?$)|\{)/m
 const INI_GROUP_OR_HOST_LINE = /^[ \t]*(?:\[[^\]\s]+\]|[\w.[\]:-]+[ \t]+\w+=\S)/m

@@ -1,15 +1,19 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import {
+  importPlays,
+  type ImportedPlays,
+  type PlayImportOptions,
+} from '../../import/ansible/convert/plays.ts'
 import { importInventory } from '../../import/ansible/importInventory.ts'
-import { importPlays, type ImportedPlays, type PlayImportOptions } from '../../import/ansible/plays.ts'
 import type { PlaybookFiles, FoundFile } from '../../import/ansible/task.ts'
 import { parseVaultNames, type VaultNames } from '../../import/ansible/vaultFiles.ts'
 import type { ParseError } from '../../import/leaves.ts'
 import { decodeText } from '../../plan/encoding.ts'
 import { readText } from '../../playbook/read.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { Quit } from '../../workflow/terminal/exit.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
 import {
   findUnplacedVault,
   listInventoryFiles,

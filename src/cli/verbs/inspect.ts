@@ -1,11 +1,11 @@
-import { products } from '../../catalog/index.ts'
+import { exits } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
 import { quote } from '../../plan/quote.ts'
-import { exits } from '../../workflow/terminal/exit.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
-import { loadValidPlaybook } from '../../workflow/reach/load.ts'
-import { readHosts, requireReachable } from '../../workflow/reach/readHosts.ts'
-import { savePlanOrSnapshot } from '../../workflow/review/planFile.ts'
-import { serializeSnapshot } from '../../workflow/review/snapshot.ts'
+import { products } from '../../procedures/catalog/products.ts'
+import { savePlanOrSnapshot } from '../../workflow/plans/planFile.ts'
+import { serializeSnapshot } from '../../workflow/plans/snapshot.ts'
+import { loadValidPlaybook } from '../../workflow/survey/load.ts'
+import { readHosts, requireReachable } from '../../workflow/survey/readHosts.ts'
 
 /** Saves the hosts' current state as a snapshot for `plan --offline --from`. The snapshot contains no secrets. */
 export async function inspect(

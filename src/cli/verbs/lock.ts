@@ -1,10 +1,12 @@
-import { lockableHosts } from '../../catalog/usedHosts.ts'
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
+import { lockableHosts } from '../../compile/usedHosts.ts'
 import { digest } from '../../plan/canonical.ts'
 import { endLease, takeLease } from '../../run/lease.ts'
 import { type LeaseEnding, type Holder, type HostLease, readLeases } from '../../run/leaseState.ts'
 import type { Sessions } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import { connectToPlaybookHosts } from '../../workflow/runs/fetchRun.ts'
 import {
   hasHolderExited,
@@ -12,8 +14,6 @@ import {
   newNonce,
   identifyLocalUserAndProcess,
 } from '../../workflow/runs/lock.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
-import { parseDurationFlag } from '../../workflow/terminal/seconds.ts'
 
 interface LockArgs {
   readonly what: 'status' | 'freeze' | 'release' | 'break'

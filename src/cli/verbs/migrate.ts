@@ -1,6 +1,9 @@
-import { buildProductsThatOnlyQueryDtr } from '../../catalog/migrate/products.ts'
-import { buildRegistryEndpoint, TEST_IMAGE_REPOSITORY } from '../../catalog/migrate/registries.ts'
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
 import { quote } from '../../plan/quote.ts'
+import { buildProductsThatOnlyQueryDtr } from '../../procedures/catalog/forMigration.ts'
+import { buildRegistryEndpoint, TEST_IMAGE_REPOSITORY } from '../../procedures/migrate/registries.ts'
+import { requireValidParallelFlagAndSafeCiJob, type RunArgs } from '../../workflow/apply/planAndRun.ts'
 import {
   loadDtrAccess,
   loadRegistryCredentials,
@@ -14,7 +17,6 @@ import { describeUnmigratedData, listUnmigratedData } from '../../workflow/migra
 import {
   formatFlagName,
   formatMigrationFlags,
-  type MigrationOptions,
   parseRemoteRegistry,
   parseSelection,
   requireNewFile,
@@ -23,10 +25,8 @@ import { requireNonMirrorRegistrySection } from '../../workflow/migrate/playbook
 import { exportSettings, importSettings } from '../../workflow/migrate/settings.ts'
 import { loadSettingsFile } from '../../workflow/migrate/settingsFile.ts'
 import { switchClients } from '../../workflow/migrate/switchClients.ts'
-import { requireValidParallelFlagAndSafeCiJob, type RunArgs } from '../../workflow/planAndRun.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/reach/load.ts'
-import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
+import type { MigrationOptions } from '../../workflow/runs/migrationOptions.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/survey/load.ts'
 
 export interface MigrateArgs extends RunArgs, MigrationOptions, ClientsArgs {
   /** Playbook of the DTR to migrate from. With `--from`, it is the playbook of the destination registry instead. */

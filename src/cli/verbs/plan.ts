@@ -1,36 +1,36 @@
 import { resolve } from 'node:path'
-import { products } from '../../catalog/index.ts'
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
 import { quote } from '../../plan/quote.ts'
 import { isRehearsalClean, summarizeRehearsal } from '../../plan/rehearsed.ts'
 import { serializeSavedPlan, type SavedPlan } from '../../plan/saved.ts'
+import { products } from '../../procedures/catalog/products.ts'
 import type { PlanFormat } from '../../views/planFormats.ts'
 import { countStepsByForecast } from '../../views/text.ts'
-import { addValidationAndCertificateFindings } from '../../workflow/reach/playbookFindings.ts'
-import { excludeHosts } from '../../workflow/reach/excludeHosts.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/reach/load.ts'
-import { applyMayFailFlag } from '../../workflow/reach/mayFail.ts'
-import { addSafetyFindings } from '../../workflow/reach/quorumGuard.ts'
-import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/reach/readHosts.ts'
-import { compilePlanOffline, type Survey } from '../../workflow/reach/survey.ts'
-import { readRecentDurations } from '../../workflow/review/durations.ts'
-import { planAfter } from '../../workflow/review/planAfter.ts'
+import { readCurrentFiles } from '../../workflow/plans/currentFiles.ts'
+import { planAfter } from '../../workflow/plans/planAfter.ts'
 import {
   type PlanDetailFlags,
   renderPlan,
   getPlanReport,
   savePlanOrSnapshot,
   buildSavedPlan,
-} from '../../workflow/review/planFile.ts'
-import { readCurrentFiles } from '../../workflow/review/currentFiles.ts'
+} from '../../workflow/plans/planFile.ts'
 import {
   rehearsePlan,
   createSimulatedHosts,
   createRehearsalProgressPrinter,
-} from '../../workflow/review/rehearsal.ts'
-import { formatAge, readSnapshot, compilePlanFromSnapshot } from '../../workflow/review/snapshot.ts'
-import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
-import { formatScopeFlags, type PlanScopeFlags } from '../nextFlags.ts'
+} from '../../workflow/plans/rehearsal.ts'
+import { formatAge, readSnapshot, compilePlanFromSnapshot } from '../../workflow/plans/snapshot.ts'
+import { readRecentDurations } from '../../workflow/runs/durations.ts'
+import { excludeHosts } from '../../workflow/survey/excludeHosts.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/survey/load.ts'
+import { applyMayFailFlag } from '../../workflow/survey/mayFail.ts'
+import { addValidationAndCertificateFindings } from '../../workflow/survey/playbookFindings.ts'
+import { addSafetyFindings } from '../../workflow/survey/quorumGuard.ts'
+import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/survey/readHosts.ts'
+import { compilePlanOffline, type Survey } from '../../workflow/survey/survey.ts'
+import { formatScopeFlags, type PlanScopeFlags } from './nextFlags.ts'
 
 export interface PlanArgs extends PlanDetailFlags, PlanScopeFlags {
   readonly file: string

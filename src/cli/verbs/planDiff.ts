@@ -1,8 +1,8 @@
+import { exits } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
 import { comparePlans, arePlansEqual } from '../../plan/difference.ts'
 import { renderPlanDiffJson, renderPlanDiffMarkdown, renderPlanDiffText } from '../../views/difference.ts'
-import { exits } from '../../workflow/terminal/exit.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
-import { loadSavedPlan } from '../../workflow/review/planFile.ts'
+import { loadSavedPlan } from '../../workflow/plans/planFile.ts'
 
 interface DiffArgs {
   readonly before: string

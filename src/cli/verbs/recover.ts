@@ -1,32 +1,32 @@
 import { resolve } from 'node:path'
-import { products } from '../../catalog/index.ts'
+import { confirmPlan, countIrreversible, requireClusterName } from '../../adapters/terminal/consent.ts'
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
+import { findClosestMatch } from '../../plan/nearest.ts'
+import { quote } from '../../plan/quote.ts'
+import { products } from '../../procedures/catalog/products.ts'
+import type { Recipe } from '../../procedures/recover/recipe.ts'
 import {
   findApplicableRecoveryRecipes,
   findRecipeByName,
   lacksManager,
   recipes,
   listRecoveryRecipesForTopology,
-} from '../../catalog/recover/index.ts'
-import type { Recipe } from '../../catalog/recover/recipe.ts'
-import { quote } from '../../plan/quote.ts'
-import { findClosestMatch } from '../../plan/nearest.ts'
+} from '../../procedures/recover/recipes.ts'
 import { renderRecipeList } from '../../views/recipes.ts'
 import {
   planAndRun,
   requireValidParallelFlagAndSafeCiJob,
   type RunArgs,
   type PlanRequest,
-} from '../../workflow/planAndRun.ts'
-import { loadValidPlaybook } from '../../workflow/reach/load.ts'
-import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/reach/readHosts.ts'
-import { requireApprovals } from '../../workflow/review/approvals.ts'
-import { loadSavedPlan } from '../../workflow/review/planFile.ts'
-import { requireSamePlan } from '../../workflow/review/stale.ts'
-import { confirmPlan, countIrreversible, requireClusterName } from '../../workflow/terminal/consent.ts'
-import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import { rememberSetValues } from '../../workflow/terminal/setValues.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
-import { formatScopeFlags } from '../nextFlags.ts'
+} from '../../workflow/apply/planAndRun.ts'
+import { requireApprovals } from '../../workflow/approvals/approvals.ts'
+import { loadSavedPlan } from '../../workflow/plans/planFile.ts'
+import { requireSamePlan } from '../../workflow/runs/stale.ts'
+import { loadValidPlaybook } from '../../workflow/survey/load.ts'
+import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/survey/readHosts.ts'
+import { formatScopeFlags } from './nextFlags.ts'
 import { restore } from './restore.ts'
 
 export interface RecoverArgs extends RunArgs {

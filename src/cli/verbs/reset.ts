@@ -1,14 +1,14 @@
-import { canReset, resetProducts } from '../../catalog/reset/index.ts'
-import { requireClusterName } from '../../workflow/terminal/consent.ts'
-import { Quit } from '../../workflow/terminal/exit.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
-import { loadValidPlaybook } from '../../workflow/reach/load.ts'
+import { requireClusterName } from '../../adapters/terminal/consent.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { canReset, resetProducts } from '../../procedures/reset/index.ts'
 import {
   planAndRun,
   requireValidParallelFlagAndSafeCiJob,
   type RunArgs,
   type PlanRequest,
-} from '../../workflow/planAndRun.ts'
+} from '../../workflow/apply/planAndRun.ts'
+import { loadValidPlaybook } from '../../workflow/survey/load.ts'
 
 export interface ResetArgs extends RunArgs {
   readonly file: string

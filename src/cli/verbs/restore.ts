@@ -1,16 +1,16 @@
-import { productsForRestore } from '../../catalog/backup/restoring.ts'
-import type { RestoreSource } from '../../catalog/backup/plays/restore.ts'
-import { requireClusterName } from '../../workflow/terminal/consent.ts'
-import { exits } from '../../workflow/terminal/exit.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
-import type { ValidPlaybook } from '../../workflow/reach/load.ts'
+import { requireClusterName } from '../../adapters/terminal/consent.ts'
+import { exits } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { productsForRestore } from '../../procedures/restore/products.ts'
+import type { RestoreSource } from '../../procedures/restore/steps.ts'
 import {
   planAndRun,
   requireValidParallelFlagAndSafeCiJob,
   type RunArgs,
   type PlanRequest,
-} from '../../workflow/planAndRun.ts'
-import { openBackups, verifyBackupForRestore } from '../../workflow/backups.ts'
+} from '../../workflow/apply/planAndRun.ts'
+import { openBackups, verifyBackupForRestore } from '../../workflow/backups/backups.ts'
+import type { ValidPlaybook } from '../../workflow/survey/load.ts'
 
 export interface RestoreArgs extends RunArgs {
   readonly file: string

@@ -1,12 +1,16 @@
 import { existsSync } from 'node:fs'
 import { resolve as resolvePath } from 'node:path'
+import { exits, Quit, withPlaybookPath } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import type { OnFailure } from '../../adapters/terminal/options.ts'
+import { describeVersion, packageVersion } from '../../adapters/terminal/package.ts'
+import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import { readLeases } from '../../run/leaseState.ts'
 import { loadToolsToRun } from '../../steps/language/interpreters.ts'
-import { getWithoutAndOnlyFlagValues } from '../../workflow/reach/onlyFlag.ts'
-import { listEditedUnfinishedSteps } from '../../workflow/runs/editedSteps.ts'
 import { concludeRun, suggestCommandInSummary } from '../../workflow/runs/conclude.ts'
+import type { DisplayFlags } from '../../workflow/runs/display.ts'
+import { listEditedUnfinishedSteps } from '../../workflow/runs/editedSteps.ts'
 import { fetchRun } from '../../workflow/runs/fetchRun.ts'
-import { mayHaveStepsStillRunning } from '../../workflow/runs/openCommands.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
 import { requireImagesNotLost } from '../../workflow/runs/lostImages.ts'
 import {
@@ -17,6 +21,7 @@ import {
   requireSameMinorRunbookVersion,
   requireWritableJournal,
 } from '../../workflow/runs/mayResume.ts'
+import { mayHaveStepsStillRunning } from '../../workflow/runs/openCommands.ts'
 import {
   formatApplyCommand,
   findMovedBranches,
@@ -28,12 +33,7 @@ import { connectToContinueRun } from '../../workflow/runs/reconnect.ts'
 import { rollBackIfRequested } from '../../workflow/runs/rollback.ts'
 import { type StoredRun, loadRun, formatRunArgument } from '../../workflow/runs/runFolder.ts'
 import { runLocked, listHostsToLock } from '../../workflow/runs/runLocked.ts'
-import type { DisplayFlags } from '../../workflow/runs/display.ts'
-import { exits, Quit, withPlaybookPath } from '../../workflow/terminal/exit.ts'
-import { rememberSetValues } from '../../workflow/terminal/setValues.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
-import type { OnFailure } from '../../workflow/terminal/options.ts'
-import { describeVersion, packageVersion } from '../../workflow/terminal/package.ts'
+import { getWithoutAndOnlyFlagValues } from '../../workflow/survey/onlyFlag.ts'
 
 export interface ResumeArgs extends DisplayFlags {
   /** Id of the run to resume. With `--from-host`, a playbook path instead. With `--assume`, it may be a step id. */

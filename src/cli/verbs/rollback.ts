@@ -1,8 +1,8 @@
 import { resolve } from 'node:path'
+import type { Io } from '../../adapters/terminal/io.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
 import { type RollbackArgs, undoRun } from '../../workflow/runs/rollback.ts'
 import { loadRun } from '../../workflow/runs/runFolder.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
 
 /** Undoes a run's changes in reverse order, back to its last irreversible step. */
 export async function rollback(args: RollbackArgs, io: Io): Promise<number> {

@@ -1,8 +1,8 @@
+import { exits } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
 import type { PlanFormat } from '../../views/planFormats.ts'
-import { type PlanDetailFlags, loadSavedPlan, renderPlan } from '../../workflow/review/planFile.ts'
-import { formatAge } from '../../workflow/review/snapshot.ts'
-import { exits } from '../../workflow/terminal/exit.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
+import { type PlanDetailFlags, loadSavedPlan, renderPlan } from '../../workflow/plans/planFile.ts'
+import { formatAge } from '../../workflow/plans/snapshot.ts'
 
 /** Prints a saved plan in the requested format without contacting any host. Throws if the plan was tampered with. */
 export async function show(

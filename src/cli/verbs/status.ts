@@ -1,25 +1,25 @@
 import { resolve } from 'node:path'
-import { products } from '../../catalog/index.ts'
-import { renderStatusJson, type StatusReport, renderStatusText } from '../../views/status.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { RUNS_DIR } from '../../adapters/terminal/options.ts'
+import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
+import { handleInterrupts } from '../../adapters/terminal/signals.ts'
 import { findOverdueDrills } from '../../drills/overdue.ts'
-import { adviseOnLostImages } from '../../workflow/inventory/advice.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
-import { loadValidPlaybook } from '../../workflow/reach/load.ts'
-import { readHosts } from '../../workflow/reach/readHosts.ts'
-import { addFindingIfLostDataIsInBackup } from '../../workflow/reach/restorable.ts'
-import { adviseRestore } from '../../workflow/review/restoreAdvice.ts'
-import { addUnfinishedRun } from '../../workflow/review/unfinishedRun.ts'
-import { RUNS_DIR } from '../../workflow/terminal/options.ts'
-import { parseDurationFlag } from '../../workflow/terminal/seconds.ts'
-import { handleInterrupts } from '../../workflow/terminal/signals.ts'
+import { products } from '../../procedures/catalog/products.ts'
+import { renderStatusJson, type StatusReport, renderStatusText } from '../../views/status.ts'
+import { adviseOnLostImages } from '../../workflow/backups/advice.ts'
+import { adviseRestore } from '../../workflow/status/restoreAdvice.ts'
 import {
   statusExitCode,
   buildStatusReport,
   listExpectedStatusQueries,
   readStatusFacts,
-} from '../../workflow/review/statusReport.ts'
-import { type Survey, surveyHosts } from '../../workflow/reach/survey.ts'
-import { watchStatus } from '../../workflow/review/watch.ts'
+} from '../../workflow/status/statusReport.ts'
+import { addUnfinishedRun } from '../../workflow/status/unfinishedRun.ts'
+import { watchStatus } from '../../workflow/status/watch.ts'
+import { loadValidPlaybook } from '../../workflow/survey/load.ts'
+import { readHosts } from '../../workflow/survey/readHosts.ts'
+import { addFindingIfLostDataIsInBackup } from '../../workflow/survey/restorable.ts'
+import { type Survey, surveyHosts } from '../../workflow/survey/survey.ts'
 
 export interface StatusArgs {
   readonly file: string

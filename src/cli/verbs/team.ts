@@ -1,4 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import { readSavedPlan } from '../../plan/saved.ts'
 import { resolveDatabaseUrl } from '../../team/database.ts'
@@ -6,11 +8,9 @@ import { type ChangeDetails, TeamClient, type ScheduleStatus } from '../../team/
 import { toRelativePathInsideFolder } from '../../team/stages.ts'
 import { describeChangeStage, listSigners } from '../../team/statusTexts.ts'
 import { alignColumns } from '../../views/layout.ts'
-import { loadValidPlaybook } from '../../workflow/reach/load.ts'
-import { type PlanDetailFlags, renderPlan, savePlanOrSnapshot } from '../../workflow/review/planFile.ts'
-import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
-import type { PlanScopeFlags } from '../nextFlags.ts'
+import { type PlanDetailFlags, renderPlan, savePlanOrSnapshot } from '../../workflow/plans/planFile.ts'
+import { loadValidPlaybook } from '../../workflow/survey/load.ts'
+import type { PlanScopeFlags } from './nextFlags.ts'
 
 interface DatabaseArgs {
   readonly database?: string

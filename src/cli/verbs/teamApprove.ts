@@ -1,4 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
 import { sshHome } from '../../hosts/login/home.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import { readSavedPlan, type SavedPlan } from '../../plan/saved.ts'
@@ -6,11 +8,9 @@ import { resolveDatabaseUrl } from '../../team/database.ts'
 import { type ChangeDetails, TeamClient } from '../../team/requests.ts'
 import { describeChangeStage } from '../../team/statusTexts.ts'
 import { renderPlanText } from '../../views/text.ts'
-import { signPlan } from '../../workflow/review/approvals.ts'
-import { getPlanReport } from '../../workflow/review/planFile.ts'
-import { describePlanChanges } from '../../workflow/review/stale.ts'
-import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
+import { signPlan } from '../../workflow/approvals/approvals.ts'
+import { getPlanReport } from '../../workflow/plans/planFile.ts'
+import { describePlanChanges } from '../../workflow/runs/stale.ts'
 
 interface ApproveArgs {
   readonly change: string

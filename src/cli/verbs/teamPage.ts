@@ -1,15 +1,15 @@
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { resolve } from 'node:path'
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
 import { resolveDatabaseUrl } from '../../team/database.ts'
 import { type PageFolders, readTeamPage } from '../../team/page/content.ts'
 import { renderTeamPage } from '../../team/page/html.ts'
 import { servePage } from '../../team/page/server.ts'
 import { TeamClient } from '../../team/requests.ts'
 import { readTeamSettings } from '../../team/settings.ts'
-import { writeOutputFile } from '../../workflow/review/planFile.ts'
-import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
+import { writeOutputFile } from '../../workflow/plans/planFile.ts'
 
 interface PageArgs extends PageFolders {
   readonly database?: string

@@ -1,6 +1,6 @@
+import type { Io } from '../../adapters/terminal/io.ts'
 import { resolveOrStartDatabase } from '../../team/database.ts'
 import { runWorker } from '../../team/worker.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
 
 /** Runs a team worker for the current folder until it is interrupted. */
 export async function start(

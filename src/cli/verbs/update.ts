@@ -1,10 +1,11 @@
 import { readdirSync, statSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
 import { quote } from '../../plan/quote.ts'
 import { readText } from '../../playbook/read.ts'
 import { renderDiagnostics } from '../../playbook/renderDiagnostics.ts'
 import { type GitSource, isSameSource, LOCK_FILE, type Pin } from '../../playbook/stepLock.ts'
-import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import {
   loadPlaybookWithPinnedCommits,
   planOnSimulatedHosts,
@@ -22,8 +23,7 @@ import {
   restorePinnedCheckouts,
   savePinnedCommitsToLockFile,
 } from '../../workflow/sharedSteps/pins.ts'
-import { exits, Quit } from '../../workflow/terminal/exit.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
+import { loadValidPlaybook } from '../../workflow/survey/load.ts'
 
 export interface UpdateArgs {
   /** A playbook, or a folder of playbooks. */

@@ -1,12 +1,12 @@
 import { resolve } from 'node:path'
+import { exits } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import { quote } from '../../plan/quote.ts'
 import { diagnosticsToJson, hasErrors } from '../../playbook/diagnostic.ts'
 import { formatDiagnosticCounts, renderDiagnostics } from '../../playbook/renderDiagnostics.ts'
 import { pluralize } from '../../views/layout.ts'
-import { checkPlaybook } from '../../workflow/reach/load.ts'
-import { exits } from '../../workflow/terminal/exit.ts'
-import { rememberSetValues } from '../../workflow/terminal/setValues.ts'
-import type { Io } from '../../workflow/terminal/io.ts'
+import { checkPlaybook } from '../../workflow/survey/load.ts'
 
 /** Reports all problems in the given playbooks. Contacts no host, and reads no secret except certificate keys. */
 export async function validate(

@@ -8,14 +8,14 @@ import {
   createFileDiagnostic,
   sortDiagnostics,
 } from '../../playbook/diagnostic.ts'
-import type { DrillFile } from '../../playbook/drill.gen.ts'
+import type { DrillFile } from '../../playbook/generated/drill.gen.ts'
 import { findLineStarts } from '../../playbook/lines.ts'
 import { getSeverityOfErrorCode } from '../../playbook/pages.ts'
 import { type LocatedNode, findHighlightRangeForKeyPath } from '../../playbook/placed.ts'
 import { readText } from '../../playbook/read.ts'
 import type { Schema } from '../../playbook/schemaAt.ts'
 import { describeSchemaErrors } from '../../playbook/shape.ts'
-import validate from '../../playbook/validateDrill.gen.js'
+import validate from '../../playbook/generated/validateDrill.gen.js'
 import { parseYaml } from '../../playbook/yaml.ts'
 
 /** Result of parsing a drill file. The parsed content is absent if any value has the wrong type. */

@@ -7,9 +7,9 @@ import {
   pickDrillComplianceFields,
 } from '../../plan/drill.ts'
 import type { Finding } from '../../plan/finding.ts'
-import type { HostName } from '../../plan/step.ts'
-import type { DrillFile, Fault, Hosts } from '../../playbook/drill.gen.ts'
 import { suggestName } from '../../plan/nearest.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { DrillFile, Fault, Hosts } from '../../playbook/generated/drill.gen.ts'
 import type { Topology } from '../../playbook/topology.ts'
 
 type Path = readonly (string | number)[]

@@ -1,14 +1,17 @@
 import net from 'node:net'
-import type { Duplex } from 'node:stream'
 import { randomBytes } from 'node:crypto'
-import type ssh2 from 'ssh2'
+import type { Duplex } from 'node:stream'
 import type { Host } from '../../plan/step.ts'
+import { errorMessage, toError } from '../errors.ts'
+import type { SshConnection } from '../protocol/link.ts'
+import { ChannelRefused } from '../protocol/pool.ts'
+import { openShell, type Shell, ShellLost } from '../protocol/shell.ts'
+import { Unreachable } from '../session.ts'
 import { selectSshAlgorithms } from './algorithms.ts'
 import { type AuthAttempt, type AuthAttempts, listAuthAttempts, createAuthSequence } from './auth.ts'
-import type { SshOptions } from './options.ts'
 import { fingerprint, parseSshKeyType } from './knownHosts.ts'
+import type { SshOptions } from './options.ts'
 import { checkPinnedHostKey } from './pins.ts'
-import { ChannelRefused } from '../protocol/pool.ts'
 import type { ProxyProcess } from './proxy.ts'
 import {
   type ConnectAttempt,
@@ -16,25 +19,10 @@ import {
   type ConnectPhase,
   connectTimeoutError,
 } from './refusal.ts'
-import { Unreachable } from '../session.ts'
-import { openShell, type Shell, ShellLost } from '../protocol/shell.ts'
+import type { SshRoute } from './route.ts'
 import { answerSudoPrompt, buildShellCommand } from './sudo.ts'
 import type { HostKeyRejection, HostKeyStore } from './trust.ts'
-import type { SshRoute } from './route.ts'
-import { errorMessage, toError } from '../errors.ts'
-
-export interface SshConnection {
-  /** Opens a remote shell. @throws ChannelRefused, ShellLost or Unreachable ('sudo') */
-  shell(): Promise<Shell>
-  forward(address: string, port: number): Promise<Duplex>
-  readonly closed: () => boolean
-  /** Drops the SSH connection immediately, because an orderly shutdown would cost a round trip. */
-  close(): void | Promise<void>
-  /** The key that the host presented, in the form 'ssh-ed25519 SHA256:…'. */
-  readonly hostKey?: string
-  /** An OpenSSH ProxyCommand for using this host as a jump host. Set only when the system's `ssh` is the client. */
-  readonly proxyCommand?: string
-}
+import type ssh2 from 'ssh2'
 
 export interface ConnectContext {
   readonly trust: HostKeyStore

@@ -1,8 +1,5 @@
-import { Unreachable } from '../session.ts'
+import { Unreachable, DroppedBeforeBanner } from '../session.ts'
 import type { HostKeyRejection } from './trust.ts'
-
-/** The SSH server hung up before its greeting, as sshd does when too many clients log in at once. Safe to retry. */
-export class DroppedBeforeBanner extends Unreachable {}
 
 export type ConnectPhase = 'connect' | 'banner' | 'auth' | 'ready'
 

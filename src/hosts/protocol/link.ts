@@ -1,7 +1,6 @@
-import type { SshConnection } from '../login/connection.ts'
-import { DroppedBeforeBanner } from '../login/refusal.ts'
+import type { Duplex } from 'node:stream'
+import { DroppedBeforeBanner, Unreachable } from '../session.ts'
 import { type ShellPool, createShellPool } from './pool.ts'
-import { Unreachable } from '../session.ts'
 import { type Shell, ShellLost } from './shell.ts'
 
 /** A connection to a host that reconnects automatically. */
@@ -131,4 +130,17 @@ export function createHostLink(
 /** Sleeps for 50 to 100 % of `ms`, so that many clients do not retry at the same moment. */
 function sleepWithJitter(ms: number): Promise<void> {
   return new Promise(resolve => setTimeout(resolve, ms * (0.5 + Math.random() / 2)))
+}
+
+export interface SshConnection {
+  /** Opens a remote shell. @throws ChannelRefused, ShellLost or Unreachable ('sudo') */
+  shell(): Promise<Shell>
+  forward(address: string, port: number): Promise<Duplex>
+  readonly closed: () => boolean
+  /** Drops the SSH connection immediately, because an orderly shutdown would cost a round trip. */
+  close(): void | Promise<void>
+  /** The key that the host presented, in the form 'ssh-ed25519 SHA256:…'. */
+  readonly hostKey?: string
+  /** An OpenSSH ProxyCommand for using this host as a jump host. Set only when the system's `ssh` is the client. */
+  readonly proxyCommand?: string
 }

@@ -1,15 +1,15 @@
 import type { Exit } from '../../plan/fact.ts'
-import type { Batch, BatchEffect, BatchListener, BatchStep, BatchStop } from './batch.ts'
-import { type BatchCall, buildBatchCalls, type BatchEventWord } from './batchCalls.ts'
-import { createOutputBuffer } from './collect.ts'
 import { Fenced } from '../agent/lease.ts'
+import type { Batch, BatchEffect, BatchListener, BatchStep, BatchStop } from '../batch.ts'
+import { NOT_STARTED_CODE, TIMED_OUT } from '../session.ts'
+import { type BatchCall, buildBatchCalls, type BatchEventWord } from './batchCalls.ts'
+import { fenceCalls } from './calls.ts'
+import { createOutputBuffer } from './collect.ts'
 import type { HostLink } from './link.ts'
 import { type Timestamp, hostMayHaveRebootedSince, currentTimestamp } from './rebootCheck.ts'
-import { NOT_STARTED_CODE, TIMED_OUT } from '../session.ts'
-import type { BatchReceiver } from './shell.ts'
 import { RESPONSE_GRACE_MS, responseTimeoutError } from './request.ts'
-import { fenceCalls } from './calls.ts'
 import { createJobOutput } from './runJob.ts'
+import type { BatchReceiver } from './shell.ts'
 
 /**
  * Sends a batch in one message. After a lost connection, resends the unfinished steps unless the host has rebooted.

@@ -1,5 +1,5 @@
 import type { Remark } from '../../playbook/draft.ts'
-import type { OwnStep, Playbook } from '../../playbook/schema.gen.ts'
+import type { OwnStep, Playbook } from '../../playbook/generated/schema.gen.ts'
 import type { ImportReport } from './report.ts'
 import type { PlaybookVariables } from './variables.ts'
 

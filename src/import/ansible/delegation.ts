@@ -1,4 +1,4 @@
-import type { OwnStep } from '../../playbook/schema.gen.ts'
+import type { OwnStep } from '../../playbook/generated/schema.gen.ts'
 import { anyOf, fromPlaybookValue, stringifyValue } from './celValue.ts'
 import type { InheritedContext } from './keywords.ts'
 import type { Scope } from './scope.ts'

@@ -1,4 +1,4 @@
-import type { OwnStep, Playbook } from '../../playbook/schema.gen.ts'
+import type { OwnStep, Playbook } from '../../playbook/generated/schema.gen.ts'
 
 type Facts = NonNullable<Playbook['facts']>
 

@@ -1,5 +1,5 @@
 import type { Json } from '../../plan/step.ts'
-import type { HostSpec, Playbook } from '../../playbook/schema.gen.ts'
+import type { HostSpec, Playbook } from '../../playbook/generated/schema.gen.ts'
 import { anyOf, stringifyValue } from './celValue.ts'
 import { toRoleName } from './importInventory.ts'
 import { UnsupportedError } from './unsupported.ts'

@@ -2,7 +2,7 @@ import { getOrCompute } from '../../plan/cached.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
 import type { Json } from '../../plan/step.ts'
 import type { Remark } from '../../playbook/draft.ts'
-import type { HostSpec, Playbook } from '../../playbook/schema.gen.ts'
+import type { HostSpec, Playbook } from '../../playbook/generated/schema.gen.ts'
 import type { ImportResult } from '../launchpad.ts'
 import {
   reportCopied,
@@ -11,6 +11,8 @@ import {
   type Outcome,
   type ImportReportEntry,
 } from '../outcome.ts'
+import type { Inventory, InventoryValue, InventoryValues } from './inventory.ts'
+import { convertInventoryValue } from './inventoryValues.ts'
 import {
   type VarsFiles,
   listHostLayers,
@@ -18,8 +20,6 @@ import {
   mergeLayers,
   computeGroupOrder,
 } from './precedence.ts'
-import type { Inventory, InventoryValue, InventoryValues } from './inventory.ts'
-import { convertInventoryValue } from './inventoryValues.ts'
 import { findOverridingVault, VAULT_KEY, type VaultNames } from './vaultFiles.ts'
 import { VAULTED } from './yamlValues.ts'
 

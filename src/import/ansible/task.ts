@@ -1,4 +1,4 @@
-import type { OwnStep } from '../../playbook/schema.gen.ts'
+import type { OwnStep } from '../../playbook/generated/schema.gen.ts'
 import type { ModuleArgs } from './args.ts'
 import { allOf, fromPlaybookValue } from './celValue.ts'
 import type { Scope } from './scope.ts'

@@ -1,7 +1,7 @@
 import { canonicalJson } from '../../plan/canonical.ts'
 import { isObject } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
-import type { Playbook } from '../../playbook/schema.gen.ts'
+import type { Playbook } from '../../playbook/generated/schema.gen.ts'
 import { type CelValue, rejectOverlongExpressions } from './celValue.ts'
 import { PlaybookFacts } from './facts.ts'
 import { type SampleHost, Sampler, type VariableMap } from './samples.ts'

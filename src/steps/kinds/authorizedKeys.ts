@@ -1,16 +1,16 @@
-import type { Fact } from '../../plan/fact.ts'
-import type { Check, Op } from '../../plan/step.ts'
-import { exit } from '../../catalog/os/model.ts'
-import { requireStringArg } from '../../catalog/os/text.ts'
-import { invalidValue, type KeyPath } from '../errors.ts'
-import { readSimulatedHostState } from './simulatedState.ts'
+import { exit } from '../../os/exit.ts'
 import {
   scriptCommand,
   scriptOp,
   parseComparisonScriptOutput,
   parseScriptCall,
   type CommandSimulator,
-} from './scripts.ts'
+} from '../../os/scriptCall.ts'
+import { requireStringArg } from '../../os/text.ts'
+import type { Fact } from '../../plan/fact.ts'
+import type { Check, Op } from '../../plan/step.ts'
+import { invalidValue, type KeyPath } from '../errors.ts'
+import { readSimulatedHostState } from './simulatedState.ts'
 
 const KEYS_SCRIPT_NAME = 'runbook-step-keys'
 

@@ -1,4 +1,7 @@
+import { noMasking, getProperty } from '../../os/text.ts'
+import { isObject } from '../../plan/check.ts'
 import { mapValues } from '../../plan/collections.ts'
+import { findAccessedPaths, runsUnrecognizedProgram } from '../../plan/commandPaths.ts'
 import { listStepCommands, commandText } from '../../plan/effects.ts'
 import type { Exit, Fact } from '../../plan/fact.ts'
 import {
@@ -6,18 +9,16 @@ import {
   markerAbsentCheck,
   clearPendingMarkOnSuccess,
 } from '../../plan/markers.ts'
-import { findAccessedPaths, runsUnrecognizedProgram } from '../../plan/commandPaths.ts'
 import type { Check, Command, Json, Op, Touches, Value } from '../../plan/step.ts'
-import type { CommandLine, CommandSpec, LookSpec } from '../../playbook/steps.ts'
-import { runAsUser, acceptExitCodes } from '../../plan/wrapped.ts'
-import { isObject } from '../../plan/check.ts'
-import { noMasking, getProperty } from '../../catalog/os/text.ts'
-import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
-import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
+import { acceptExitCodes } from '../../plan/wrapped.ts'
+import type { CommandSpec, LookSpec } from '../../playbook/steps.ts'
+import { invalidValue, type KeyPath } from '../errors.ts'
+import { buildCommand } from '../language/commandLine.ts'
 import { findDisruptionsInCommand } from './disruptions.ts'
 import { readAccountName, readPath, existsFact } from './paths.ts'
 import { rebootNeededFact } from './reboot.ts'
 import { buildExitAndOutputGlobs } from './shellChecks.ts'
+import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 import { upgradesFact, versionsFact } from './upgrade.ts'
 
 /** Longer output is truncated, because it is shown in plans and reports. */
@@ -149,31 +150,6 @@ export function buildCommandCheck(
       ...(output !== undefined && { output }),
     },
     is: { exit: 0, ...(output !== undefined && { output }) },
-  }
-}
-
-export function buildCommand(
-  line: CommandLine,
-  env: { readonly [name: string]: Value },
-  { read }: Pick<HostContext, 'read'>,
-  keyPath: KeyPath,
-  user?: string,
-): Command {
-  if ((line.argv === undefined) === (line.shell === undefined))
-    throw invalidKeys(
-      keyPath,
-      "a command is either 'argv' or 'shell'",
-      'argv: one word an item, nothing is interpreted; shell: a text for sh',
-    )
-  const argv =
-    line.argv === undefined
-      ? ['sh', '-c', read.text(line.shell ?? '', [...keyPath, 'shell'])]
-      : read.values(line.argv, [...keyPath, 'argv'])
-  if (argv.length === 0 || argv[0] === '')
-    throw invalidKeys([...keyPath, 'argv'], "'argv' needs at least the name of a program")
-  return {
-    argv: user === undefined ? argv : runAsUser(argv, user),
-    ...(Object.keys(env).length > 0 && { env }),
   }
 }
 

@@ -1,7 +1,7 @@
 import type { CronSpec } from '../../playbook/steps.ts'
-import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { buildFileContentCheck, pathFact, readAccountName } from './paths.ts'
+import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 
 const SHORTHAND = /^@(reboot|yearly|annually|monthly|weekly|daily|midnight|hourly)$/
 

@@ -1,8 +1,8 @@
+import { exit } from '../../os/exit.ts'
+import { scriptOp, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
 import type { Op } from '../../plan/step.ts'
 import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
 import type { DownloadSpec } from '../../playbook/steps.ts'
-import { exit } from '../../catalog/os/model.ts'
-import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import {
   validateAbsolutePath,
@@ -13,8 +13,8 @@ import {
   readFileTarget,
   expectedAttributes,
 } from './paths.ts'
+import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 import { simulateExtraction, validateArchiveMember, draftExtraction, unpackedFact } from './unpack.ts'
-import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const FETCH_SCRIPT_NAME = 'runbook-step-download'
 

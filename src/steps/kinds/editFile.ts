@@ -1,19 +1,24 @@
 /** For `line`, `block` and `replace` steps, the host edits a copy of the file, validates it and moves it into place. */
+import { exit } from '../../os/exit.ts'
+import {
+  scriptOp,
+  parseComparisonScriptOutput,
+  parseScriptCall,
+  type CommandSimulator,
+} from '../../os/scriptCall.ts'
+import { getProperty, requireStringArg } from '../../os/text.ts'
 import type { Exit, Fact } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
 import type { EditSpec } from '../../playbook/steps.ts'
-import { exit } from '../../catalog/os/model.ts'
-import { getProperty, requireStringArg } from '../../catalog/os/text.ts'
-import type { StepDraft, HostContext } from '../stepKind.ts'
+import type { KeyPath } from '../errors.ts'
+import { compileLinePattern } from '../language/pattern.ts'
+import { replaceText } from '../language/replaceText.ts'
 import { editLines } from './editLines.ts'
 import { EDIT_LINES_SCRIPT, EDIT_OPTIONS, REPLACE_TEXT_SCRIPT, RESTORE_FILE_SCRIPT } from './editScript.ts'
-import { compileLinePattern } from './pattern.ts'
 import { permissionsFact, readPermissions, setSimulatedPermissions } from './permissions.ts'
-import { replaceText } from './replaceText.ts'
+import type { StepDraft, HostContext } from './stepKind.ts'
 import { buildRollbackFromUndoRecord, nameUndoRecord } from './undoRecord.ts'
 import { tempPathFor, VALIDATE_SECONDS, buildValidateArgv, VALIDATE_SCRIPT_NAME } from './validatedWrite.ts'
-import type { KeyPath } from '../errors.ts'
-import { scriptOp, parseComparisonScriptOutput, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 /**
  * The arguments of a file edit. If they include the key `with`, the edit is a search and replace.

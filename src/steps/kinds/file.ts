@@ -1,15 +1,9 @@
 import { posix } from 'node:path'
 import type { Value } from '../../plan/step.ts'
 import type { FileSpec } from '../../playbook/steps.ts'
-import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
+import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { isKnownOnlyAtRunTime } from '../language/data.ts'
 import { simulateLinks, draftLinkStep, linkFact } from './link.ts'
-import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
-import { isSystemFolder } from './systemFolders.ts'
-import { draftUploadStep } from './upload.ts'
-import { simulateExtraFiles, extraFilesFact, draftPruneStep, listPathsDeletedByCleanup } from './prune.ts'
-import { validateArchiveMember, draftExtraction } from './unpack.ts'
-import { buildValidatedWrite } from './validatedWrite.ts'
 import {
   validateFilePath,
   buildFileContentCheck,
@@ -19,6 +13,12 @@ import {
   expectedAttributes,
   type FileTargetSpec,
 } from './paths.ts'
+import { simulateExtraFiles, extraFilesFact, draftPruneStep, listPathsDeletedByCleanup } from './prune.ts'
+import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
+import { isSystemFolder } from './systemFolders.ts'
+import { validateArchiveMember, draftExtraction } from './unpack.ts'
+import { draftUploadStep } from './upload.ts'
+import { buildValidatedWrite } from './validatedWrite.ts'
 
 function draftFileStep(rawSpec: FileSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const { host, read } = context

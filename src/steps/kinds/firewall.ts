@@ -1,21 +1,18 @@
-import { type Fact, type Facts, lookUpAnswer } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
+import { exit } from '../../os/exit.ts'
+import { scriptOp, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
+import { getProperty, formatJsonValue } from '../../os/text.ts'
+import type { Fact } from '../../plan/fact.ts'
 import type { FirewallSpec } from '../../playbook/steps.ts'
-import { exit } from '../../catalog/os/model.ts'
-import { getProperty, formatJsonValue } from '../../catalog/os/text.ts'
-import type { HostContext, StepDraft, StepKind } from '../stepKind.ts'
 import { invalidKeys, invalidValue, StepError, type KeyPath } from '../errors.ts'
-import type { ExpandedEntry } from '../expand.ts'
-import { stepFinding } from '../pages.ts'
 import { buildRestoreScript, buildSetScript, CHECK_SCRIPT } from './firewallScript.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
+import type { HostContext, StepDraft, StepKind } from './stepKind.ts'
 import { buildRollbackFromUndoRecord, nameUndoRecord } from './undoRecord.ts'
-import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const CHECK_SCRIPT_NAME = 'runbook-step-firewall'
 const SET_SCRIPT_NAME = 'runbook-step-firewall-set'
 
-type FirewallState = {
+export type FirewallState = {
   readonly backend: string
   readonly active: boolean
   /** True if the step's rule exists, even if only live or only saved. */
@@ -147,26 +144,6 @@ function parseNetwork(text: string, keyPath: KeyPath): string {
       'write the network, as in 192.0.2.0/24',
     )
   return length === bits ? canonical : `${canonical}/${length}`
-}
-
-/** Reports `firewall` steps on hosts whose firewall is off, unless a step enables it. */
-export function findInactiveFirewalls(expanded: readonly ExpandedEntry[], facts: Facts): readonly Finding[] {
-  const checks = expanded.flatMap(({ path, steps }) =>
-    steps.flatMap(({ goal }) =>
-      goal.filter(({ fact }) => fact === firewallFact.name).map(check => ({ path, check })),
-    ),
-  )
-  const handledHosts = new Set(
-    checks.filter(({ check }) => getProperty(check.is, 'active')).map(({ check }) => check.host),
-  )
-  return checks.flatMap(({ path, check }) => {
-    const { host } = check
-    if (handledHosts.has(host) || lookUpAnswer<FirewallState>(check, facts)?.active !== false) return []
-    handledHosts.add(host)
-    const message = `no firewall is active on ${host}, so all its ports are reachable`
-    const help = "install ufw or firewalld, and write 'enable: true'"
-    return [{ ...stepFinding('RB0923', path, message, help), host }]
-  })
 }
 
 /** Every simulated host has a firewall, which is inactive until a step enables it. */

@@ -1,14 +1,5 @@
 import { createHash } from 'node:crypto'
-import { lookUpAnswer, type Fact, type Facts, factQuery } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
-import type { Check, FactRef } from '../../plan/step.ts'
-import type { GitSpec } from '../../playbook/steps.ts'
-import { exit } from '../../catalog/os/model.ts'
-import { requireStringArg } from '../../catalog/os/text.ts'
-import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
-import { invalidKeys, invalidValue, UndecidedError, type KeyPath } from '../errors.ts'
-import { stepFinding } from '../pages.ts'
-import { readAccountName, readPath } from './paths.ts'
+import { exit } from '../../os/exit.ts'
 import {
   scriptOp,
   createScriptProbe,
@@ -16,7 +7,16 @@ import {
   parseScriptCall,
   simulateComparison,
   type CommandSimulator,
-} from './scripts.ts'
+} from '../../os/scriptCall.ts'
+import { requireStringArg } from '../../os/text.ts'
+import { lookUpAnswer, type Fact, type Facts, factQuery } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { Check, FactRef } from '../../plan/step.ts'
+import type { GitSpec } from '../../playbook/steps.ts'
+import { invalidKeys, invalidValue, UndecidedError, type KeyPath } from '../errors.ts'
+import { stepFinding } from '../pages.ts'
+import { readAccountName, readPath } from './paths.ts'
+import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 
 const CHECK_SCRIPT_NAME = 'runbook-step-git'
 const REMOTE_BRANCH = 'refs/remotes/origin/'

@@ -1,12 +1,12 @@
+import { exit } from '../../os/exit.ts'
+import { scriptOp, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
+import { requireStringArg } from '../../os/text.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { GroupSpec } from '../../playbook/steps.ts'
-import { exit } from '../../catalog/os/model.ts'
-import { requireStringArg } from '../../catalog/os/text.ts'
-import { listCheckedValues, type StepKind, type StepDraft, type HostContext } from '../stepKind.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
 import { readAccountName } from './paths.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
-import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
+import { listCheckedValues, type StepKind, type StepDraft, type HostContext } from './stepKind.ts'
 import { buildRollbackFromUndoRecord, nameUndoRecord, UNDO_RECORD_FUNCTIONS } from './undoRecord.ts'
 
 /** Shell script that creates a Unix group or changes its gid. A newly created group is recorded, so a rollback can delete it. */

@@ -1,8 +1,8 @@
 import type { BlockSpec, LineSpec } from '../../playbook/steps.ts'
-import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
+import { compileLinePattern } from '../language/pattern.ts'
 import { draftEditStep, type Edit, editedFact, lineFact, simulateEdit } from './editFile.ts'
-import { compileLinePattern } from './pattern.ts'
+import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 
 function draftLineStep(spec: LineSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const { read, slug } = context

@@ -1,16 +1,16 @@
 import { createHash } from 'node:crypto'
-import type { Fact } from '../../plan/fact.ts'
-import type { Check, Json, Op, Value } from '../../plan/step.ts'
-import { exit } from '../../catalog/os/model.ts'
-import { getProperty, requireStringArg } from '../../catalog/os/text.ts'
-import { StepError, type KeyPath } from '../errors.ts'
-import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
+import { exit } from '../../os/exit.ts'
 import {
   parseComparisonScriptOutput,
   parseScriptCall,
   simulateComparison,
   type CommandSimulator,
-} from './scripts.ts'
+} from '../../os/scriptCall.ts'
+import { getProperty, requireStringArg } from '../../os/text.ts'
+import type { Fact } from '../../plan/fact.ts'
+import type { Check, Json, Op, Value } from '../../plan/step.ts'
+import { StepError, type KeyPath } from '../errors.ts'
+import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
 
 const CHECK_SCRIPT_NAME = 'runbook-step-password'
 const SET_SCRIPT_NAME = 'runbook-step-password-set'

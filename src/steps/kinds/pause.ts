@@ -1,7 +1,7 @@
 import type { PauseSpec } from '../../playbook/steps.ts'
-import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
-import { buildFileContentCheck } from './paths.ts'
 import type { KeyPath } from '../errors.ts'
+import { buildFileContentCheck } from './paths.ts'
+import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 
 /** Confirmations are stored on the host, so that a second run does not ask again. */
 const ANSWERS_FOLDER = '/var/lib/runbook/answers'

@@ -1,16 +1,16 @@
+import { exit } from '../../os/exit.ts'
+import { scriptCommand, scriptOp, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
+import { getProperty, requireStringArg } from '../../os/text.ts'
 import type { Fact } from '../../plan/fact.ts'
 import { isPathMissing } from '../../plan/pathProbe.ts'
 import type { PermissionsSpec } from '../../playbook/steps.ts'
-import { exit } from '../../catalog/os/model.ts'
-import { getProperty, requireStringArg } from '../../catalog/os/text.ts'
 import type { Simulation } from '../../twin/simulation.ts'
-import { type HostContext, listCheckedValues, type StepDraft, type StepKind } from '../stepKind.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { type FileTargetSpec, readFileTarget, readMode } from './paths.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
+import { type HostContext, listCheckedValues, type StepDraft, type StepKind } from './stepKind.ts'
 import { isSystemCriticalFolder } from './systemFolders.ts'
 import { buildRollbackFromUndoRecord, nameUndoRecord, UNDO_RECORD_FUNCTIONS } from './undoRecord.ts'
-import { scriptCommand, scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 /** The mode, owner and group that a step sets. A missing member stays as it is on the host. */
 export type Permissions = { readonly [name in 'mode' | 'owner' | 'group']?: string }

@@ -1,10 +1,15 @@
 /** Host queries that only add details to a displayed plan, such as the extra packages a step installs. They never change the plan. */
+import { exit } from '../../os/exit.ts'
+import {
+  scriptCommand,
+  createScriptProbe,
+  parseScriptCall,
+  type CommandSimulator,
+} from '../../os/scriptCall.ts'
+import { formatJsonValue, getProperty, requireStringArg } from '../../os/text.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { FactRef, Json, Step } from '../../plan/step.ts'
-import { exit } from '../../catalog/os/model.ts'
-import { formatJsonValue, getProperty, requireStringArg } from '../../catalog/os/text.ts'
 import { gitFact, RUN_AS_OWNER } from './git.ts'
-import { scriptCommand, createScriptProbe, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const PACKAGES_SCRIPT_NAME = 'runbook-step-dependencies'
 const COMMIT_SCRIPT_NAME = 'runbook-step-commit'

@@ -1,17 +1,17 @@
+import { getOsState } from '../../os/bareHost.ts'
+import { exit } from '../../os/exit.ts'
+import { scriptOp, parseScriptCall } from '../../os/scriptCall.ts'
 import type { Fact } from '../../plan/fact.ts'
 import { REBOOT_MARKER_FOLDER, markerAbsentCheck } from '../../plan/markers.ts'
 import type { Op } from '../../plan/step.ts'
 import type { RebootSpec } from '../../playbook/steps.ts'
 import type { CommandModel } from '../../twin/simulation.ts'
-import { getOsState } from '../../catalog/os/bareHost.ts'
-import { exit } from '../../catalog/os/model.ts'
-import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
+import { markSimulatedHandlerPending } from './markerFacts.ts'
 import { mountFact } from './mount.ts'
-import { markSimulatedHandlerPending } from '../placing/markerFacts.ts'
 import { getMutableSimulatedHostState } from './simulatedState.ts'
+import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 import { sysctlFact } from './sysctl.ts'
 import { systemFact } from './system.ts'
-import { scriptOp, parseScriptCall } from './scripts.ts'
 
 /**
  * Shell script that prints `yes` if the host needs a reboot. The signs are:

@@ -1,9 +1,9 @@
 import type { ReplaceSpec } from '../../playbook/steps.ts'
-import { type HostContext, listCheckedValues, type StepDraft, type StepKind } from '../stepKind.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
+import { compilePattern } from '../language/pattern.ts'
+import { REPLACEMENT_ESCAPE } from '../language/replaceText.ts'
 import { draftEditStep } from './editFile.ts'
-import { compilePattern } from './pattern.ts'
-import { REPLACEMENT_ESCAPE } from './replaceText.ts'
+import { type HostContext, listCheckedValues, type StepDraft, type StepKind } from './stepKind.ts'
 
 function draftReplaceStep(spec: ReplaceSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const { read } = context

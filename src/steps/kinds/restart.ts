@@ -1,10 +1,9 @@
+import { scriptOp, parseScriptCall } from '../../os/scriptCall.ts'
 import { buildOpToClearPendingHandler, markerAbsentCheck, SET_MARKER_FOLDER } from '../../plan/markers.ts'
 import type { Change, Op } from '../../plan/step.ts'
 import type { CommandModel } from '../../twin/simulation.ts'
-import type { StepDraft, HostContext } from '../stepKind.ts'
-import type { ChangeTrigger } from '../placing/onChange.ts'
-import { whenSimulatedCommandSucceeds, clearSimulatedPendingHandler } from '../placing/markerFacts.ts'
-import { scriptOp, parseScriptCall } from './scripts.ts'
+import { whenSimulatedCommandSucceeds, clearSimulatedPendingHandler } from './markerFacts.ts'
+import type { StepDraft, HostContext, ChangeTrigger } from './stepKind.ts'
 
 /**
  * Shell script that restarts or reloads a systemd unit. It acts only if the unit is stopped or an `onChange` trigger is pending.

@@ -1,11 +1,11 @@
-import type { Finding } from '../../plan/finding.ts'
 import { isInFolder, normalizePath } from '../../plan/commandPaths.ts'
+import type { Finding } from '../../plan/finding.ts'
 import type { Step } from '../../plan/step.ts'
 import type { ActionSpec, CommandSpec, StepSpec } from '../../playbook/steps.ts'
-import type { StepDraft } from '../stepKind.ts'
-import { deletesData } from '../kindTable.ts'
 import type { StepEntry } from '../entries.ts'
 import { stepFinding } from '../pages.ts'
+import { deletesData } from './kindTable.ts'
+import type { StepDraft } from './stepKind.ts'
 
 /**
  * Returns the risk level of a user-defined step.

@@ -1,12 +1,12 @@
+import { exit } from '../../os/exit.ts'
+import { scriptCommand, parseScriptCall } from '../../os/scriptCall.ts'
 import type { Op } from '../../plan/step.ts'
 import type { ServiceSpec } from '../../playbook/steps.ts'
 import type { CommandModel } from '../../twin/simulation.ts'
-import { exit } from '../../catalog/os/model.ts'
-import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { disruptUnit } from './disruptions.ts'
 import { draftRestartStep } from './restart.ts'
-import { scriptCommand, parseScriptCall } from './scripts.ts'
+import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 
 /** Matches the warning that `systemctl enable` prints, with exit code 0, for a unit without an [Install] section. */
 const NOT_TO_BE_ENABLED = String.raw`have no (installation config|\[Install\])`

@@ -1,13 +1,13 @@
+import { exit } from '../../os/exit.ts'
+import { scriptOp, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
 import type { Change } from '../../plan/step.ts'
 import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
 import type { PackageSourceSpec } from '../../playbook/steps.ts'
-import { exit } from '../../catalog/os/model.ts'
-import type { HostContext } from '../stepKind.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { buildFetchOp, readSha256 } from './download.ts'
 import { buildFileContentCheck, pathFact, readPath } from './paths.ts'
+import type { HostContext } from './stepKind.ts'
 import { draftUploadStep } from './upload.ts'
-import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 /** The part of a `packageSource` step that puts the signing key on the host. */
 interface SigningKey extends Pick<Change, 'goal' | 'run'> {

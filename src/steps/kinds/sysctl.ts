@@ -1,13 +1,13 @@
+import { exit } from '../../os/exit.ts'
+import type { CommandSimulator } from '../../os/scriptCall.ts'
+import { requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import { isPathMissing } from '../../plan/pathProbe.ts'
 import type { SysctlSpec } from '../../playbook/steps.ts'
-import { exit } from '../../catalog/os/model.ts'
-import { requireStringArg } from '../../catalog/os/text.ts'
-import { type StepKind, type StepDraft, listCheckedValues, type HostContext } from '../stepKind.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
 import { buildFileContentCheck } from './paths.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
-import type { CommandSimulator } from './scripts.ts'
+import { type StepKind, type StepDraft, listCheckedValues, type HostContext } from './stepKind.ts'
 
 /** The current value of a kernel parameter, with whitespace collapsed. */
 export const sysctlFact: Fact<{ readonly value: string }> = {

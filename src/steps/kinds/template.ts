@@ -2,10 +2,10 @@ import { posix } from 'node:path'
 import { mapValues } from '../../plan/collections.ts'
 import { suggestName } from '../../plan/nearest.ts'
 import type { Template, TemplateSpec } from '../../playbook/steps.ts'
-import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
-import { draftWriteStep } from './file.ts'
 import { invalidKeys, type KeyPath } from '../errors.ts'
 import { renderTemplate } from '../language/render.ts'
+import { draftWriteStep } from './file.ts'
+import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 
 function draftTemplateStep(spec: TemplateSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const { read } = context

@@ -1,9 +1,9 @@
+import { exit } from '../../os/exit.ts'
+import { scriptOp, createScriptProbe, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
 import { digest } from '../../plan/canonical.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { Change, HostName, Json } from '../../plan/step.ts'
-import { exit } from '../../catalog/os/model.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
-import { scriptOp, createScriptProbe, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 /**
  * Shell functions for undo records. A record is a folder on the host where a step saves the old state for `runbook rollback`.

@@ -1,9 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { Fact } from '../../plan/fact.ts'
-import type { Check, Op } from '../../plan/step.ts'
-import { exit } from '../../catalog/os/model.ts'
-import { invalidValue, type KeyPath } from '../errors.ts'
-import type { FileTarget } from './paths.ts'
+import { exit } from '../../os/exit.ts'
 import {
   scriptOp,
   createScriptProbe,
@@ -11,7 +7,11 @@ import {
   parseScriptCall,
   simulateComparison,
   type CommandSimulator,
-} from './scripts.ts'
+} from '../../os/scriptCall.ts'
+import type { Fact } from '../../plan/fact.ts'
+import type { Check, Op } from '../../plan/step.ts'
+import { invalidValue, type KeyPath } from '../errors.ts'
+import type { FileTarget } from './paths.ts'
 
 const CHECK_SCRIPT_NAME = 'runbook-step-unpacked'
 const EXTRACT_SCRIPT_NAME = 'runbook-step-unpack'

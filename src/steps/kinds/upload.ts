@@ -1,5 +1,6 @@
+import { scriptOp } from '../../os/scriptCall.ts'
 import type { LocalFile } from '../../playbook/topology.ts'
-import type { StepDraft, HostContext } from '../stepKind.ts'
+import type { KeyPath } from '../errors.ts'
 import {
   validateFilePath,
   buildFileContentCheck,
@@ -8,8 +9,7 @@ import {
   readFileTarget,
   type FileTargetSpec,
 } from './paths.ts'
-import type { KeyPath } from '../errors.ts'
-import { scriptOp } from './scripts.ts'
+import type { StepDraft, HostContext } from './stepKind.ts'
 
 const MOVE_UPLOAD_SCRIPT = [
   'if [ -d "$3" ]; then echo "$3 is a folder" >&2; exit 1; fi',

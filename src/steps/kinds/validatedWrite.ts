@@ -1,11 +1,11 @@
+import { exit } from '../../os/exit.ts'
+import { scriptOp, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
 import { quote } from '../../plan/quote.ts'
 import type { Op, Value } from '../../plan/step.ts'
 import type { CommandLine } from '../../playbook/steps.ts'
-import { exit } from '../../catalog/os/model.ts'
-import type { HostContext } from '../stepKind.ts'
-import { buildCommand } from './command.ts'
 import { invalidKeys, type KeyPath } from '../errors.ts'
-import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
+import { buildCommand } from '../language/commandLine.ts'
+import type { HostContext } from './stepKind.ts'
 
 export const VALIDATE_SECONDS = 30
 const FILE_PLACEHOLDER = /\$\{\{\s*file\s*\}\}/g

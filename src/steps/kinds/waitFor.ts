@@ -1,10 +1,10 @@
+import { getProperty, formatJsonValue, requireStringArg } from '../../os/text.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { WaitForSpec } from '../../playbook/steps.ts'
-import { getProperty, formatJsonValue, requireStringArg } from '../../catalog/os/text.ts'
-import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
-import { buildCommandCheck } from './command.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
+import { buildCommandCheck } from './command.ts'
+import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 
 const PROBE_SECONDS = 5
 

@@ -17,7 +17,7 @@ import {
   roundNumber,
 } from './functionValues.ts'
 import { getLoadedInterpreter } from './interpreters.ts'
-import { replaceAllMatches } from '../kinds/replaceText.ts'
+import { replaceAllMatches } from './replaceText.ts'
 
 const MAX_RANGE = 10_000
 const MAX_LABEL_CHARS = 40

@@ -1,8 +1,8 @@
+import { getProperty, requireStringArg } from '../../os/text.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
-import { getProperty, requireStringArg } from '../../catalog/os/text.ts'
-import { playbookFact } from './playbookFacts.ts'
 import { LATER_FACT } from './data.ts'
+import { playbookFact } from './playbookFacts.ts'
 
 /** Runs a command from the playbook's `facts:` that must wait for a certain step. It runs during apply, just before its value is used. */
 export const laterFact: Fact = {

@@ -1,14 +1,14 @@
 import { mapValues } from '../../plan/collections.ts'
 import type { HostName, Json } from '../../plan/step.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
-import { type Data, isKnownOnlyAtRunTime, isList, isMap, isDeferred, describeType } from './data.ts'
 import { type StepEntry, groupsInSameFile } from '../entries.ts'
-import { type ExpressionLanguage, getUntypedLanguage } from './expression.ts'
 import { StepError, UndecidedError, type KeyPath } from '../errors.ts'
-import type { Scope } from './scope.ts'
-import { buildSlugs } from '../placing/slug.ts'
-import { evaluateIncludedFileVariables, type RawVars } from './variables.ts'
+import { type Data, isKnownOnlyAtRunTime, isList, isMap, isDeferred, describeType } from './data.ts'
+import { type ExpressionLanguage, getUntypedLanguage } from './expression.ts'
 import { type ValueReader, createValueReader } from './reader.ts'
+import type { Scope } from './scope.ts'
+import { buildSlugs } from './slug.ts'
+import { evaluateIncludedFileVariables, type RawVars } from './variables.ts'
 
 /** A playbook step for one combination of items of its enclosing loops. */
 export interface StepInstance {

@@ -1,15 +1,15 @@
+import { noMasking, getProperty } from '../../os/text.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import { lookUpAnswer, type Exit, type Fact, type Facts } from '../../plan/fact.ts'
 import { showCommand } from '../../plan/show.ts'
 import type { FactRef, HostName, Json } from '../../plan/step.ts'
 import type { FactSpec } from '../../playbook/steps.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { noMasking, getProperty } from '../../catalog/os/text.ts'
-import { buildCommand } from '../kinds/command.ts'
+import { FailedFactError, invalidKeys, invalidValue, StepError, UndecidedError } from '../errors.ts'
+import { buildCommand } from './commandLine.ts'
 import { type Data, describeType, LATER_FACT, DeferredValue } from './data.ts'
 import { createLanguageWithFacts } from './expression.ts'
 import { type FactValues, HostScopes } from './hostScopes.ts'
-import { FailedFactError, invalidKeys, invalidValue, StepError, UndecidedError } from '../errors.ts'
 import { createValueReader, type ValueReader } from './reader.ts'
 
 /** The output of a command under `facts:` is limited, because it is stored in the plan and read by reviewers. */

@@ -1,9 +1,9 @@
+import { machineQuery } from '../../os/facts.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Host, HostName, Json } from '../../plan/step.ts'
-import { machineQuery } from '../../catalog/os/facts.ts'
+import type { KeyPath } from '../errors.ts'
 import type { Data, DataMap } from './data.ts'
 import type { DeferredCondition } from './deferredExpressions.ts'
-import type { KeyPath } from '../errors.ts'
 
 export interface Scope {
   readonly host: HostView

@@ -1,13 +1,13 @@
-import { mapValues } from '../../plan/collections.ts'
+import { formatJsonValue } from '../../os/text.ts'
 import { getOrCompute } from '../../plan/cached.ts'
+import { mapValues } from '../../plan/collections.ts'
 import type { Json } from '../../plan/step.ts'
-import { formatJsonValue } from '../../catalog/os/text.ts'
 import { getFileChoice } from '../../plan/valuesByFile.ts'
+import { StepError, UndecidedError, type KeyPath } from '../errors.ts'
 import type { Data, DataMap } from './data.ts'
 import { getUntypedLanguage } from './expression.ts'
-import { StepError, UndecidedError, type KeyPath } from '../errors.ts'
-import type { Scope } from './scope.ts'
 import { splitExpressions, createValueReader } from './reader.ts'
+import type { Scope } from './scope.ts'
 
 export type HostValues = Pick<Scope, 'vars' | 'failed'>
 

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
-import { Quit } from '../../workflow/terminal/exit.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
 import { CONTENT_POLICY } from './html.ts'
 
 /** How long the rendered status page is cached, to limit database queries. */

@@ -1,12 +1,12 @@
 import { resolve } from 'node:path'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
 import { quote } from '../../plan/quote.ts'
 import { formatBytes } from '../../plan/size.ts'
-import type { PlanReport } from '../../views/text.ts'
-import type { ValidPlaybook } from '../reach/load.ts'
-import { Quit } from '../terminal/exit.ts'
-import type { Io } from '../terminal/io.ts'
-import { hashFile } from './archive.ts'
 import { listPendingSteps } from '../../views/overview.ts'
+import type { PlanReport } from '../../views/text.ts'
+import type { ValidPlaybook } from '../survey/load.ts'
+import { hashFile } from './archive.ts'
 
 /** Verifies the checksum of every bundle file that the plan will upload, before any host is changed. */
 export async function verifyBundleFiles(

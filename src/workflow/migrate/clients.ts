@@ -1,24 +1,24 @@
 import { dirname, resolve } from 'node:path'
 import { Document } from 'yaml'
-import type { DtrTopology } from '../../catalog/dtr/queries.ts'
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
+import { quote } from '../../plan/quote.ts'
+import { readText } from '../../playbook/read.ts'
+import { parseYaml } from '../../playbook/yaml.ts'
+import { buildProductsThatOnlyQueryDtr } from '../../procedures/catalog/forMigration.ts'
 import {
   buildClientReport,
   buildClientSteps,
   type ClientReport,
   type ClientSearch,
   describeWorkload,
-} from '../../catalog/migrate/clients.ts'
-import { buildProductsThatOnlyQueryDtr } from '../../catalog/migrate/products.ts'
-import { quote } from '../../plan/quote.ts'
-import { readText } from '../../playbook/read.ts'
-import { parseYaml } from '../../playbook/yaml.ts'
+} from '../../procedures/migrate/clients.ts'
+import type { DtrTopology } from '../../products/dtr/queries.ts'
 import { alignColumns, pluralize } from '../../views/layout.ts'
-import type { ValidPlaybook } from '../reach/load.ts'
-import { readHosts, requireReachable } from '../reach/readHosts.ts'
-import { writeOutputFile } from '../review/planFile.ts'
-import { exits, Quit } from '../terminal/exit.ts'
-import type { Io } from '../terminal/io.ts'
-import { parseDurationFlag } from '../terminal/seconds.ts'
+import { writeOutputFile } from '../plans/planFile.ts'
+import type { ValidPlaybook } from '../survey/load.ts'
+import { readHosts, requireReachable } from '../survey/readHosts.ts'
 import { requireDtr } from './access.ts'
 import { formatLines } from './copyText.ts'
 import type { Destination } from './destination.ts'

@@ -1,4 +1,8 @@
 import { resolve } from 'node:path'
+import { createImageCopier } from '../../adapters/imageCopy/copyImages.ts'
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { exitNow, handleInterrupts } from '../../adapters/terminal/signals.ts'
 import { formatCopyProgress } from '../../run/copyOp.ts'
 import {
   type CopyOptions,
@@ -9,10 +13,6 @@ import {
 } from '../../run/images.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { pluralize } from '../../views/layout.ts'
-import { createImageCopier } from '../images/copyImages.ts'
-import { exits, Quit } from '../terminal/exit.ts'
-import type { Io } from '../terminal/io.ts'
-import { exitNow, handleInterrupts } from '../terminal/signals.ts'
 import { quitOnRegistryError } from './access.ts'
 import { formatRegistryComparison, formatCopyResult } from './copyText.ts'
 import type { UnmigratedData } from './leftBehind.ts'

@@ -1,21 +1,15 @@
-import type { Handover } from '../../catalog/migrate/handover.ts'
-import type { Selection } from '../../catalog/migrate/names.ts'
-import { productsForHandover, productsForOpenRegistryCutover } from '../../catalog/migrate/products.ts'
-import { buildRegistryEndpoint, mapRegistryHostsToEndpoints } from '../../catalog/migrate/registries.ts'
-import type { Product } from '../../catalog/product.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
+import type { Product } from '../../compile/product.ts'
 import type { ImageRegistry } from '../../plan/step.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../reach/load.ts'
-import { Quit } from '../terminal/exit.ts'
-import type { Io } from '../terminal/io.ts'
-import { parseDurationFlag } from '../terminal/seconds.ts'
-import {
-  formatFlagName,
-  isUrl,
-  LOGIN_OPTIONS,
-  type MigrationOptions,
-  parseRemoteRegistry,
-  parseSelection,
-} from './options.ts'
+import { productsForHandover, productsForOpenRegistryCutover } from '../../procedures/catalog/forMigration.ts'
+import type { Handover } from '../../procedures/migrate/handover.ts'
+import { buildRegistryEndpoint, mapRegistryHostsToEndpoints } from '../../procedures/migrate/registries.ts'
+import type { Selection } from '../../products/repositoryNames.ts'
+import type { MigrationOptions } from '../runs/migrationOptions.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../survey/load.ts'
+import { formatFlagName, isUrl, LOGIN_OPTIONS, parseRemoteRegistry, parseSelection } from './options.ts'
 import { type MigrationPlaybooks, mergeMigrationPlaybooks } from './playbooks.ts'
 
 /** The registry to migrate to. The `--to` flag gives either its URL or its playbook. */

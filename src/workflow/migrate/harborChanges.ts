@@ -1,22 +1,22 @@
 import { createHash } from 'node:crypto'
+import { VENDOR_API } from '../../adapters/imageCopy/login.ts'
+import { HARBOR_API, HARBOR_PAGE } from '../../adapters/imageCopy/repositoryApis.ts'
+import { type CheckedRequest, discardBody, listEntries } from '../../adapters/imageCopy/requests.ts'
+import { getProperty, parseJson, stringOrEmpty } from '../../os/text.ts'
+import { matchesSubset } from '../../plan/check.ts'
+import type { Json } from '../../plan/step.ts'
+import { formatWebhookHost } from '../../procedures/migrate/dtrOnlyFeatures.ts'
 import {
   buildImmutabilityRule,
   buildHarborRetentionRules,
   listRepositoriesLackingHarborRule,
-} from '../../catalog/migrate/harborRules.ts'
+} from '../../procedures/migrate/harborRules.ts'
 import {
   HARBOR_ROLES,
   type HarborProjects,
   type Mirror,
   type ProjectSettings,
-} from '../../catalog/migrate/harborSettings.ts'
-import { formatWebhookHost } from '../../catalog/migrate/dtrOnlyFeatures.ts'
-import { getProperty, parseJson, stringOrEmpty } from '../../catalog/os/text.ts'
-import { matchesSubset } from '../../plan/check.ts'
-import type { Json } from '../../plan/step.ts'
-import { VENDOR_API } from '../images/login.ts'
-import { HARBOR_API, HARBOR_PAGE } from '../images/repositoryApis.ts'
-import { type CheckedRequest, discardBody, listEntries } from '../images/requests.ts'
+} from '../../procedures/migrate/harborSettings.ts'
 
 /** A difference between the settings file and Harbor. If it has no `apply` function, a person must resolve it. */
 export interface HarborChange {

@@ -1,15 +1,15 @@
+import { forEachConcurrently } from '../../adapters/imageCopy/concurrency.ts'
+import { VENDOR_API } from '../../adapters/imageCopy/login.ts'
+import { type Registry, withRegistry } from '../../adapters/imageCopy/registry.ts'
+import { fetchAllPages } from '../../adapters/imageCopy/requests.ts'
+import type { RegistrySpec } from '../../playbook/topology.ts'
 import {
   type DtrOnlyFeature,
   dtrOnlyFeatures,
   parseNamesFromDtrFeatureResponse,
-} from '../../catalog/migrate/dtrOnlyFeatures.ts'
-import type { RegistrySpec } from '../../playbook/topology.ts'
+} from '../../procedures/migrate/dtrOnlyFeatures.ts'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import type { Clock } from '../../run/world.ts'
-import { forEachConcurrently } from '../images/concurrency.ts'
-import { VENDOR_API } from '../images/login.ts'
-import { type Registry, withRegistry } from '../images/registry.ts'
-import { fetchAllPages } from '../images/requests.ts'
 import { formatLines, formatTitledList } from './copyText.ts'
 
 const PARALLEL = 8

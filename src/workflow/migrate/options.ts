@@ -1,28 +1,16 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { isValidRepositoryRenameRule, isRepositoryName, type Selection } from '../../catalog/migrate/names.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
 import { quote } from '../../plan/quote.ts'
 import type { ImageRegistry } from '../../plan/step.ts'
 import { readText } from '../../playbook/read.ts'
-import { Quit } from '../terminal/exit.ts'
-import type { Io } from '../terminal/io.ts'
-
-/** The image filters and login flags of `runbook migrate`. They are saved with the run, so that it can be planned again. */
-export interface MigrationOptions {
-  readonly map?: string
-  readonly only?: string
-  readonly except?: string
-  readonly username?: string
-  /** `password` and `token` are secret references such as 'env:NAME', never the secret itself. */
-  readonly password?: string
-  readonly token?: string
-  readonly credentialHelper?: string
-  readonly ca?: string
-  readonly keepName?: boolean
-  readonly quietTime?: string
-  readonly preferOld?: string
-  readonly preferNew?: string
-}
+import {
+  isValidRepositoryRenameRule,
+  isRepositoryName,
+  type Selection,
+} from '../../products/repositoryNames.ts'
+import type { MigrationOptions } from '../runs/migrationOptions.ts'
 
 export const LOGIN_OPTIONS = ['username', 'password', 'token', 'credentialHelper', 'ca'] as const
 const OPTIONS = [

@@ -1,8 +1,8 @@
 import { isAbsolute, join, relative } from 'node:path'
+import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Host } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import type { ValidPlaybook } from '../reach/load.ts'
-import { Quit } from '../terminal/exit.ts'
+import type { ValidPlaybook } from '../survey/load.ts'
 
 /** The DTR playbook and the registry playbook of a migration, merged for one run. */
 export interface MigrationPlaybooks {

@@ -1,16 +1,16 @@
+import { forEachConcurrently } from '../../adapters/imageCopy/concurrency.ts'
+import { VENDOR_API } from '../../adapters/imageCopy/login.ts'
+import { type CheckedRequest, hasStatus, listEntries } from '../../adapters/imageCopy/requests.ts'
+import { getProperty, stringOrEmpty } from '../../os/text.ts'
+import type { Json } from '../../plan/step.ts'
 import {
   ACCESS_LEVELS,
   type DtrMirror,
   type DtrRepository,
   type DtrSettings,
   type Grant,
-} from '../../catalog/migrate/harborSettings.ts'
-import { getProperty, stringOrEmpty } from '../../catalog/os/text.ts'
-import type { Json } from '../../plan/step.ts'
+} from '../../procedures/migrate/harborSettings.ts'
 import { RegistryError } from '../../run/images.ts'
-import { forEachConcurrently } from '../images/concurrency.ts'
-import { VENDOR_API } from '../images/login.ts'
-import { type CheckedRequest, hasStatus, listEntries } from '../images/requests.ts'
 
 const PARALLEL = 8
 

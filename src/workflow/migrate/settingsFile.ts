@@ -1,13 +1,17 @@
 import { resolve } from 'node:path'
 import { Document, isScalar, visit } from 'yaml'
-import { type Conversion, HARBOR_ROLES, type HarborProjects } from '../../catalog/migrate/harborSettings.ts'
-import { isRepositoryName } from '../../catalog/migrate/names.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
 import { escapeToOneLine } from '../../plan/visible.ts'
 import { findLineStarts, offsetToPosition } from '../../playbook/lines.ts'
 import type { LocatedNode, Range } from '../../playbook/placed.ts'
 import { readText } from '../../playbook/read.ts'
 import { parseNonPlaybookYaml } from '../../playbook/yaml.ts'
-import { Quit } from '../terminal/exit.ts'
+import {
+  type Conversion,
+  HARBOR_ROLES,
+  type HarborProjects,
+} from '../../procedures/migrate/harborSettings.ts'
+import { isRepositoryName } from '../../products/repositoryNames.ts'
 
 const FORMAT = 'runbook.harbor-settings/1'
 

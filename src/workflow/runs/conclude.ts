@@ -1,11 +1,11 @@
 import { resolve } from 'node:path'
-import { listRegistryAccesses } from '../../catalog/inventory/facts.ts'
-import { findRecipeByName } from '../../catalog/recover/index.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
 import type { Plan } from '../../plan/step.ts'
-import { loadValidPlaybook } from '../reach/load.ts'
-import { getWithoutAndOnlyFlagValues } from '../reach/onlyFlag.ts'
-import { Quit } from '../terminal/exit.ts'
-import type { Io } from '../terminal/io.ts'
+import { findRecipeByName } from '../../procedures/recover/recipes.ts'
+import { listRegistryAccesses } from '../../products/inventory/facts.ts'
+import { loadValidPlaybook } from '../survey/load.ts'
+import { getWithoutAndOnlyFlagValues } from '../survey/onlyFlag.ts'
 import { type RunOrigin, suggestCommandAfterRun } from './runFolder.ts'
 
 function mayLoseImages({ by }: RunOrigin): boolean {
@@ -28,7 +28,7 @@ export async function concludeRun(origin: RunOrigin, plan: Plan, io: Io): Promis
   const isCurrentFolder = resolve(io.cwd, origin.named) === origin.playbook
   const file = isCurrentFolder ? origin.named : origin.playbook
   if (by?.verb === 'backup' || plan.steps.some(({ kind }) => kind === 'backup.inventory')) {
-    const { concludeBackup } = await import('../inventory/afterBackup.ts')
+    const { concludeBackup } = await import('../backups/afterBackup.ts')
     await concludeBackup(file, by?.verb === 'backup' ? by.set : undefined, io)
   }
   if (!mayLoseImages(origin)) return
@@ -41,7 +41,7 @@ export async function concludeRun(origin: RunOrigin, plan: Plan, io: Io): Promis
     },
   )
   if (playbook && listRegistryAccesses(playbook.topology, new Map()).length > 0) {
-    const { compareRegistryWithBackup } = await import('../inventory/compare.ts')
+    const { compareRegistryWithBackup } = await import('../backups/compare.ts')
     io.err(`${await compareRegistryWithBackup(playbook, by?.verb === 'restore' ? by.set : undefined, io)}\n`)
   }
   io.err(`next: ${suggestCommandAfterRun(origin)}\n`)

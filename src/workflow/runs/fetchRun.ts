@@ -1,16 +1,16 @@
-import { lockableHosts } from '../../catalog/usedHosts.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { lockableHosts } from '../../compile/usedHosts.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { Plan } from '../../plan/step.ts'
-import { downloadRunFile, listRunsStoredOnHost } from '../../run/replicate.ts'
 import { readLeases } from '../../run/leaseState.ts'
+import { downloadRunFile, listRunsStoredOnHost } from '../../run/replicate.ts'
 import type { Sessions } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { Quit } from '../terminal/exit.ts'
-import type { Io } from '../terminal/io.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../reach/load.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../survey/load.ts'
 import { isExecId } from './lock.ts'
-import { storeFetchedRun, type RunOrigin } from './runFolder.ts'
 import { openWritableHostSessions } from './reconnect.ts'
+import { storeFetchedRun, type RunOrigin } from './runFolder.ts'
 
 /** Loads a playbook and opens sessions to its hosts, without reading any facts. */
 export async function connectToPlaybookHosts(

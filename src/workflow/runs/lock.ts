@@ -1,5 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { createSteadyClock } from '../../adapters/terminal/steadyClock.ts'
+import { hasProcessExited, currentProcessId } from '../../adapters/terminal/thisProcess.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import type { Unreachable } from '../../hosts/session.ts'
 import { planDigest } from '../../plan/canonical.ts'
@@ -21,13 +25,9 @@ import {
   readLeases,
   STALE_SECONDS,
 } from '../../run/leaseState.ts'
-import { type Sessions } from '../../run/world.ts'
+import type { Sessions } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { formatDuration } from '../../views/layout.ts'
-import { Quit } from '../terminal/exit.ts'
-import type { Io } from '../terminal/io.ts'
-import { createSteadyClock } from '../terminal/steadyClock.ts'
-import { hasProcessExited, currentProcessId } from '../terminal/thisProcess.ts'
 import { connectToRunHosts } from './reconnect.ts'
 import type { StoredRun } from './runFolder.ts'
 

@@ -1,9 +1,9 @@
+import { Quit } from '../../adapters/terminal/exit.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
 import type { HostLease } from '../../run/leaseState.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import type { Sessions, World } from '../../run/world.ts'
-import { Quit } from '../terminal/exit.ts'
 import { replayJournal } from './openCommands.ts'
 import { formatRunArgument, type StoredRun } from './runFolder.ts'
 

@@ -1,11 +1,11 @@
 import { dirname } from 'node:path'
-import { products } from '../../catalog/index.ts'
+import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
 import { listPlanQueries } from '../../plan/refs.ts'
 import type { FactRef, Plan } from '../../plan/step.ts'
+import { products } from '../../procedures/catalog/products.ts'
 import { openSessions, type Sessions, type World } from '../../run/world.ts'
-import { connectWorld, indexFactDefinitions, type WorldOptions } from '../reach/connect.ts'
-import { fetchSecrets, listSecretReferences } from '../reach/secrets.ts'
-import type { Io } from '../terminal/io.ts'
+import { connectWorld, indexFactDefinitions, type WorldOptions } from '../survey/connect.ts'
 import type { RunOrigin } from './runFolder.ts'
 
 interface RunConnection {

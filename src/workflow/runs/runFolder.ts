@@ -1,17 +1,17 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import { RUNS_DIR } from '../../adapters/terminal/options.ts'
+import { describeVersion, packageVersion } from '../../adapters/terminal/package.ts'
+import { requireSupportedPlatform } from '../../adapters/terminal/platform.ts'
 import { digest } from '../../plan/canonical.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { quote } from '../../plan/quote.ts'
 import type { Digest, FactRef, Json, Plan } from '../../plan/step.ts'
 import type { SshSpec } from '../../playbook/topology.ts'
 import { type JournalContents, readJournal } from '../../run/journal.ts'
-import type { MigrationOptions } from '../migrate/options.ts'
-import { Quit } from '../terminal/exit.ts'
-import { requireSupportedPlatform } from '../terminal/platform.ts'
-import { RUNS_DIR } from '../terminal/options.ts'
-import { describeVersion, packageVersion } from '../terminal/package.ts'
+import type { MigrationOptions } from './migrationOptions.ts'
 
 /** Contents of run.json, which records how a run was started and how to reach its hosts, so that the run can be resumed. */
 export interface RunOrigin {

@@ -10,6 +10,8 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { dirname, join, sep } from 'node:path'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
 import { quote } from '../../plan/quote.ts'
 import { createLocalFileReader } from '../../playbook/read.ts'
 import {
@@ -20,8 +22,6 @@ import {
   MAX_CHECKOUT_ENTRIES,
   type Pin,
 } from '../../playbook/stepLock.ts'
-import { Quit } from '../terminal/exit.ts'
-import type { Io } from '../terminal/io.ts'
 
 const GIT_TIMEOUT_MS = 300_000
 const MAX_FILE_BYTES = 256 * 1024 * 1024

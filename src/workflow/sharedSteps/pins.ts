@@ -1,5 +1,7 @@
 import { cpSync, existsSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
 import type { ReadLocal } from '../../playbook/localFile.ts'
 import { createLocalFileReader, readPlaybook, readText } from '../../playbook/read.ts'
 import {
@@ -12,8 +14,6 @@ import {
   type Pin,
   readLockFileEntries,
 } from '../../playbook/stepLock.ts'
-import { Quit } from '../terminal/exit.ts'
-import type { Io } from '../terminal/io.ts'
 import { refetchGitCheckoutIfModified } from './fetch.ts'
 
 export function loadPinnedCommitsFromLockFile(folder: string): readonly Pin[] {

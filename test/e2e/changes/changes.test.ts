@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { renderPlan } from '../../../src/workflow/review/planFile.ts'
+import { renderPlan } from '../../../src/workflow/plans/planFile.ts'
 import { canonicalJson } from '../../../src/plan/canonical.ts'
 import { contradictsExpectedJson, matchesSubset } from '../../../src/plan/check.ts'
 import { factKey } from '../../../src/plan/fact.ts'

@@ -2,24 +2,24 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Document, parseDocument } from 'yaml'
-import type { Io } from '../../../src/workflow/terminal/io.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../../../src/workflow/reach/load.ts'
-import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import type { Io } from '../../../src/adapters/terminal/io.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../../../src/workflow/survey/load.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import {
   rehearsePlan,
   type SimulatedHosts,
   createSimulatedHosts,
   createSimulatedPlanningEnvironment,
   planAgainstSimulatedHosts,
-} from '../../../src/workflow/review/rehearsal.ts'
-import { buildSavedPlan } from '../../../src/workflow/review/planFile.ts'
-import { readCurrentFiles } from '../../../src/workflow/review/currentFiles.ts'
+} from '../../../src/workflow/plans/rehearsal.ts'
+import { buildSavedPlan } from '../../../src/workflow/plans/planFile.ts'
+import { readCurrentFiles } from '../../../src/workflow/plans/currentFiles.ts'
 import { openSessions } from '../../../src/run/world.ts'
 import type { RehearsalResult } from '../../../src/plan/rehearsed.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
-import { simulateSetReadOnlyAndCopyImages } from '../../../src/catalog/dtr/simulatedState.ts'
-import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
+import { simulateSetReadOnlyAndCopyImages } from '../../../src/models/state/dtr.ts'
+import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import { canonicalJson } from '../../../src/plan/canonical.ts'
 
 export type Edit = (playbook: Document) => void

@@ -76,7 +76,7 @@ export const registryKeys: {
     'registry.redirect': [
       'registry.redirect',
       true,
-      { silent: 'a file system has no redirects; test/unit/catalog/registry/config.test.ts tries S3' },
+      { silent: 'a file system has no redirects; test/unit/products/registry/config.test.ts tries S3' },
     ],
     'registry.mirrorOf.username': mirror,
     'registry.mirrorOf.password': mirror,

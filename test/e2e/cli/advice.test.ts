@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { runCommand } from '../../../src/cli/commands.ts'
 import { flags } from '../../../src/cli/flags.ts'
 import { verbTable } from '../../../src/cli/verbTable.ts'
-import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 
 /** Stands for what is only known when the text is said. */
 const FILLED = 'X1'

@@ -7,13 +7,13 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { bundle } from '../../../src/cli/verbs/bundle.ts'
-import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
+import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import {
   serveSimulatedClusterOverSsh,
   type SimulatedCluster,
-} from '../../../src/workflow/review/simulated.ts'
-import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
-import { bucket } from '../../unit/workflow/reach/store/bucket.ts'
+} from '../../../src/workflow/demo/simulatedCluster.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
+import { bucket } from '../../unit/adapters/stores/bucket.ts'
 import { captureIo } from './heard.ts'
 
 /** One story of a site without internet, over real SSH to pretended hosts. Each test goes on where the one before ended. */

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { getOsState } from '../../../src/catalog/os/bareHost.ts'
-import { exits } from '../../../src/workflow/terminal/exit.ts'
+import { getOsState } from '../../../src/os/bareHost.ts'
+import { exits } from '../../../src/adapters/terminal/exit.ts'
 import { drillStop } from '../../../src/cli/verbs/drillStop.ts'
 import { type Standing, standing } from './standing.ts'
 

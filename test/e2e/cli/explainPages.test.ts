@@ -2,13 +2,13 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
-import { codePages, factPages, kindPages } from '../../../src/cli/explainPages.ts'
+import { codePages, factPages, kindPages } from '../../../src/cli/verbs/explainPages.ts'
 import { captureIo } from './heard.ts'
-import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
-import { compilePlanOffline } from '../../../src/workflow/reach/survey.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
+import { compilePlanOffline } from '../../../src/workflow/survey/survey.ts'
 import { explain } from '../../../src/cli/verbs/explain.ts'
-import { products } from '../../../src/catalog/index.ts'
-import { checkPlaybookRules } from '../../../src/catalog/rules.ts'
+import { products } from '../../../src/procedures/catalog/products.ts'
+import { checkPlaybookRules } from '../../../src/procedures/catalog/rules.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
 import { playbookSchema } from '../../../src/playbook/schemaAt.ts'
 
@@ -22,7 +22,8 @@ function sources(folder: string): readonly string[] {
 
 /** Kinds as the plays write them into steps; a page writes its kind first on a line of its own too, so pages are left out. */
 const written = new Set(
-  [...sources('catalog'), ...sources('steps')]
+  ['os', 'steps', 'products', 'procedures']
+    .flatMap(sources)
     .filter(text => !text.includes('KindPage'))
     .flatMap(text => [
       ...[...text.matchAll(/\bkind: (?:\w+ \? '([\w.]+)' : )?'([a-zA-Z]+\.[a-zA-Z]+)'/g)].flatMap(

@@ -2,14 +2,14 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { checkStepsAgainstFacts } from '../../../src/steps/rules.ts'
+import { checkStepsAgainstFacts } from '../../../src/procedures/ownSteps/rules.ts'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { plan } from '../../../src/cli/verbs/plan.ts'
-import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
+import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import {
   serveSimulatedClusterOverSsh,
   type SimulatedCluster,
-} from '../../../src/workflow/review/simulated.ts'
+} from '../../../src/workflow/demo/simulatedCluster.ts'
 import { captureIo } from './heard.ts'
 
 /** One story on two pretend hosts. Each test goes on where the one before ended. */

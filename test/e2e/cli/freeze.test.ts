@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { backup } from '../../../src/cli/verbs/backup.ts'
 import { lock } from '../../../src/cli/verbs/lock.ts'
-import type { Io } from '../../../src/workflow/terminal/io.ts'
+import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { type Standing, standing } from './standing.ts'
 
 /** Hosts that are frozen for two weeks, over real SSH. */

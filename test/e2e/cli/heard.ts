@@ -1,4 +1,4 @@
-import type { Io } from '../../../src/workflow/terminal/io.ts'
+import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { noPaint } from '../../../src/views/layout.ts'
 
 /** A non-interactive `Io`, and the text written to it. */

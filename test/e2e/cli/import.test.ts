@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { loadValidDrill } from '../../../src/drills/load.ts'
-import type { Io } from '../../../src/workflow/terminal/io.ts'
-import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import type { Io } from '../../../src/adapters/terminal/io.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { type ImportArgs, importFile } from '../../../src/cli/verbs/import.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-import-'))

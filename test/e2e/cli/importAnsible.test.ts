@@ -13,14 +13,14 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { expandSteps } from '../../../src/steps/expand.ts'
+import { expandSteps } from '../../../src/procedures/ownSteps/expand.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import { type ImportArgs, importFile } from '../../../src/cli/verbs/import.ts'
 import { showValue } from '../../../src/plan/show.ts'
 import type { Op } from '../../../src/plan/step.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
-import type { Io } from '../../../src/workflow/terminal/io.ts'
-import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import type { Io } from '../../../src/adapters/terminal/io.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { runReal } from '../../unit/steps/real.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-ansible-'))

@@ -1,7 +1,7 @@
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { afterEach, expect, it } from 'vitest'
-import { exits } from '../../../src/workflow/terminal/exit.ts'
+import { exits } from '../../../src/adapters/terminal/exit.ts'
 import { cluster, controller, go, wrong } from '../../simulation/faults/cluster.ts'
 
 const { writeSync } = fs

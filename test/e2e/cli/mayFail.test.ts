@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { resume } from '../../../src/cli/verbs/resume.ts'
-import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
+import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import {
   serveSimulatedClusterOverSsh,
   type SimulatedCluster,
-} from '../../../src/workflow/review/simulated.ts'
+} from '../../../src/workflow/demo/simulatedCluster.ts'
 import { captureIo } from './heard.ts'
 
 /** One story on three pretend hosts. Each test goes on where the one before ended. */

@@ -2,9 +2,9 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { Quit } from '../../../src/workflow/terminal/exit.ts'
-import { createSteadyClock } from '../../../src/workflow/terminal/steadyClock.ts'
-import { missing, RealRegistry } from '../../unit/workflow/images/real.ts'
+import { Quit } from '../../../src/adapters/terminal/exit.ts'
+import { createSteadyClock } from '../../../src/adapters/terminal/steadyClock.ts'
+import { missing, RealRegistry } from '../../unit/adapters/imageCopy/real.ts'
 import { captureIo } from './heard.ts'
 import { typed } from './readLine.ts'
 

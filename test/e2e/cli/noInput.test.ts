@@ -3,8 +3,8 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
-import { readSecretCommand } from '../../../src/workflow/reach/secretCommand.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
+import { readSecretCommand } from '../../../src/adapters/secrets/command.ts'
 import { shipped } from '../../support/shipped.ts'
 import { whyMissing } from '../../support/programs.ts'
 

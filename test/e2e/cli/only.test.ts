@@ -6,14 +6,14 @@ import { abandon } from '../../../src/cli/verbs/abandon.ts'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { plan } from '../../../src/cli/verbs/plan.ts'
 import { resume } from '../../../src/cli/verbs/resume.ts'
-import { getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { getOsState } from '../../../src/os/bareHost.ts'
 import { readSimulatedHostState } from '../../../src/steps/kinds/simulatedState.ts'
-import { parseOnlyFlag } from '../../../src/workflow/reach/onlyFlag.ts'
-import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
+import { parseOnlyFlag } from '../../../src/workflow/survey/onlyFlag.ts'
+import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import {
   serveSimulatedClusterOverSsh,
   type SimulatedCluster,
-} from '../../../src/workflow/review/simulated.ts'
+} from '../../../src/workflow/demo/simulatedCluster.ts'
 import { captureIo } from './heard.ts'
 
 /** One story on four pretend hosts. Each test goes on where the one before ended. */

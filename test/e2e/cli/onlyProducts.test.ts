@@ -5,12 +5,12 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { plan } from '../../../src/cli/verbs/plan.ts'
 import { readSimulatedHostState } from '../../../src/steps/kinds/simulatedState.ts'
-import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
+import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import {
   serveSimulatedClusterOverSsh,
   type SimulatedCluster,
-} from '../../../src/workflow/review/simulated.ts'
-import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+} from '../../../src/workflow/demo/simulatedCluster.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { captureIo } from './heard.ts'
 
 /** One story on a pretend cluster whose playbook has own steps too. */

@@ -1,16 +1,16 @@
 import { appendFileSync, chmodSync, cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
+import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
-import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
+import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import {
   serveSimulatedClusterOverSsh,
   type SimulationOptions,
-} from '../../../src/workflow/review/simulated.ts'
-import { exits, Quit } from '../../../src/workflow/terminal/exit.ts'
-import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+} from '../../../src/workflow/demo/simulatedCluster.ts'
+import { exits, Quit } from '../../../src/adapters/terminal/exit.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { captureIo } from './heard.ts'
 import { typed } from './readLine.ts'
 

@@ -3,7 +3,7 @@ import { runCommand } from '../../../src/cli/commands.ts'
 import { parseSimpleArgs } from '../../../src/cli/plainArgs.ts'
 import type { VerbEntry } from '../../../src/cli/verbEntry.ts'
 import { verbTable } from '../../../src/cli/verbTable.ts'
-import type { Io } from '../../../src/workflow/terminal/io.ts'
+import type { Io } from '../../../src/adapters/terminal/io.ts'
 
 export type Args = { readonly [name: string]: unknown }
 

@@ -8,7 +8,7 @@ import { rehearseDrillFaults } from '../../../src/drills/rehearseFailures.ts'
 import { loadValidDrill } from '../../../src/drills/load.ts'
 import type { Phase } from '../../../src/plan/drill.ts'
 import { readSavedPlan } from '../../../src/plan/saved.ts'
-import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-rehearse-'))
 afterAll(() => rmSync(folder, { recursive: true }))

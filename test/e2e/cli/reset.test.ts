@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import type { SimulatedSwarm } from '../../../src/catalog/docker/simulatedState.ts'
+import type { SimulatedSwarm } from '../../../src/models/state/docker.ts'
 import { loadRun } from '../../../src/workflow/runs/runFolder.ts'
 import { reset, type ResetArgs } from '../../../src/cli/verbs/reset.ts'
 import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/twin/outcomes.ts'

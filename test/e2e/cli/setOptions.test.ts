@@ -11,7 +11,7 @@ import {
   COMMANDS_WITH_SET,
   rememberSetValues,
   appendSetFlagsToSuggestedCommands,
-} from '../../../src/workflow/terminal/setValues.ts'
+} from '../../../src/adapters/terminal/setValues.ts'
 import { shipped } from '../../support/shipped.ts'
 
 describe('--set', () => {

@@ -1,13 +1,13 @@
 import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { Io } from '../../../src/workflow/terminal/io.ts'
-import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
-import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import type { Io } from '../../../src/adapters/terminal/io.ts'
+import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import {
   serveSimulatedClusterOverSsh,
   type SimulationOptions,
-} from '../../../src/workflow/review/simulated.ts'
+} from '../../../src/workflow/demo/simulatedCluster.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { example } from '../../simulation/sweep/examples.ts'

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { describe, expect, it } from 'vitest'
-import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { shipped } from '../../support/shipped.ts'
 
 const root = findPackageRoot()

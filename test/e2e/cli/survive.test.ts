@@ -3,13 +3,13 @@ import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, sta
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import type { Io } from '../../../src/workflow/terminal/io.ts'
-import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
-import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import type { Io } from '../../../src/adapters/terminal/io.ts'
+import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import {
   serveSimulatedClusterOverSsh,
   type SimulatedCluster,
-} from '../../../src/workflow/review/simulated.ts'
+} from '../../../src/workflow/demo/simulatedCluster.ts'
 import { abandon } from '../../../src/cli/verbs/abandon.ts'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { history } from '../../../src/cli/verbs/history.ts'

@@ -4,9 +4,9 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
-import { setSimulatedStore, getSimulatedStore } from '../../../src/catalog/storage/state.ts'
-import { bucket } from '../../unit/workflow/reach/store/bucket.ts'
+import { createBareSimulation } from '../../../src/os/bareHost.ts'
+import { setSimulatedStore, getSimulatedStore } from '../../../src/models/state/storage.ts'
+import { bucket } from '../../unit/adapters/stores/bucket.ts'
 import { operate, type Operated } from './operated.ts'
 
 function loseEverything({ simulation, topology }: Operated): void {

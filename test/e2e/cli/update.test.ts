@@ -17,8 +17,8 @@ import { afterAll, expect, it } from 'vitest'
 import { bundle } from '../../../src/cli/verbs/bundle.ts'
 import { update, type UpdateArgs } from '../../../src/cli/verbs/update.ts'
 import { noPaint } from '../../../src/views/layout.ts'
-import { checkPlaybook } from '../../../src/workflow/reach/load.ts'
-import type { Io } from '../../../src/workflow/terminal/io.ts'
+import { checkPlaybook } from '../../../src/workflow/survey/load.ts'
+import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { ioIn } from '../changes/changes.ts'
 
 /** One story of a site that uses steps from a local git repository. Each test goes on where the one before ended. */

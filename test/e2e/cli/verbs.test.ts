@@ -2,13 +2,13 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { Io } from '../../../src/workflow/terminal/io.ts'
-import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
-import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import type { Io } from '../../../src/adapters/terminal/io.ts'
+import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import {
   serveSimulatedClusterOverSsh,
   type SimulatedCluster,
-} from '../../../src/workflow/review/simulated.ts'
+} from '../../../src/workflow/demo/simulatedCluster.ts'
 import { apply, type ApplyArgs } from '../../../src/cli/verbs/apply.ts'
 import { explain } from '../../../src/cli/verbs/explain.ts'
 import { inspect } from '../../../src/cli/verbs/inspect.ts'

@@ -2,12 +2,12 @@ import { copyFileSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
-import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import {
   serveSimulatedClusterOverSsh,
   type SimulatedCluster,
-} from '../../../src/workflow/review/simulated.ts'
+} from '../../../src/workflow/demo/simulatedCluster.ts'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { history } from '../../../src/cli/verbs/history.ts'
 import { plan } from '../../../src/cli/verbs/plan.ts'

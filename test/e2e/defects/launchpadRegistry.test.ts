@@ -1,14 +1,14 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { readDtrMembership } from '../../../src/catalog/dtr/members.ts'
-import { replicaFact } from '../../../src/catalog/dtr/facts.ts'
+import { readDtrMembership } from '../../../src/diagnosis/dtrMembers.ts'
+import { replicaFact } from '../../../src/products/dtr/facts.ts'
 import {
   dtrClusterQuery,
   dtrPingQuery,
   dtrReplicaQuery,
   asDtrTopology,
-} from '../../../src/catalog/dtr/queries.ts'
-import { simulateReplicaCrash } from '../../../src/catalog/dtr/simulatedState.ts'
-import { readEngineState } from '../../../src/catalog/docker/simulatedState.ts'
+} from '../../../src/products/dtr/queries.ts'
+import { simulateReplicaCrash } from '../../../src/models/state/dtr.ts'
+import { readEngineState } from '../../../src/models/state/docker.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Json } from '../../../src/plan/step.ts'

@@ -14,7 +14,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { extract } from 'tar'
-import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { type Program, runScript } from './runScript.ts'
 import { readScripts, RECORDED_CODES, SCRIPTS_PATH } from './scriptFile.ts'
 

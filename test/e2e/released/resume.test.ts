@@ -12,7 +12,7 @@ import {
 import { tmpdir, uptime, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { createDemoClock } from '../../../src/workflow/review/demoClock.ts'
+import { createDemoClock } from '../../../src/workflow/demo/clock.ts'
 import type { RunOrigin } from '../../../src/workflow/runs/runFolder.ts'
 import { captureIo } from '../cli/heard.ts'
 import { typed } from '../cli/readLine.ts'

@@ -3,12 +3,12 @@ import { chmodSync, cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Connect } from '../../../src/hosts/session.ts'
-import type { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
+import type { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import type {
   serveSimulatedClusterOverSsh,
   SimulatedCluster,
-} from '../../../src/workflow/review/simulated.ts'
-import type { Io } from '../../../src/workflow/terminal/io.ts'
+} from '../../../src/workflow/demo/simulatedCluster.ts'
+import type { Io } from '../../../src/adapters/terminal/io.ts'
 import type { Script, ScriptLine } from './scriptFile.ts'
 
 /** The parts of one version of runbook that run a script. */

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { narrowed } from './narrowed.ts'
 import { unpackReleases } from './versions.ts'
 

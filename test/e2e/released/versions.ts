@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { extract } from 'tar'
 import { afterAll } from 'vitest'
-import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 
 const archives = join(findPackageRoot(), 'test/support/fixtures/released')
 

@@ -5,7 +5,7 @@ import type { Facts } from '../../../src/plan/fact.ts'
 import { createSavedPlan, serializeSavedPlan } from '../../../src/plan/saved.ts'
 import { findLastDueTime, parseCron } from '../../../src/team/cron.ts'
 import { mergeTimetable, type Timetable } from '../../../src/team/timetable.ts'
-import { countApprovals } from '../../../src/workflow/review/approvals.ts'
+import { countApprovals } from '../../../src/workflow/approvals/approvals.ts'
 import { captureIo } from '../cli/heard.ts'
 import { bare, half, plan } from '../../unit/views/sample.ts'
 

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { TeamClient } from '../../../src/team/requests.ts'
-import { signPlan } from '../../../src/workflow/review/approvals.ts'
+import { signPlan } from '../../../src/workflow/approvals/approvals.ts'
 import { type Hosts, playbook, serveHosts, start, type Started } from '../../simulation/faults/processes.ts'
 
 /** A team in a folder with a pretend cluster, its rules committed, and keys of two people. */

@@ -3,31 +3,28 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
-import { LOG_IN_TO_LOCAL_REPLICA } from '../../../src/catalog/acceptance/scripts.ts'
-import {
-  renderKeepalivedConfig,
-  keepalivedPaths,
-} from '../../../src/catalog/loadBalancer/address/keepalivedConfig.ts'
-import { renderKeepalivedCheckScript } from '../../../src/catalog/loadBalancer/address/checks.ts'
-import { mapBalancersToNetworkAddresses } from '../../../src/catalog/loadBalancer/address/plan.ts'
-import { testKeepalivedScript } from '../../../src/catalog/loadBalancer/address/scripts.ts'
+import { LOG_IN_TO_LOCAL_REPLICA } from '../../../src/products/dtr/scripts.ts'
+import { renderKeepalivedCheckScript } from '../../../src/products/balancer/keepalivedChecks.ts'
+import { renderKeepalivedConfig, keepalivedPaths } from '../../../src/products/balancer/keepalivedConfig.ts'
+import { mapBalancersToNetworkAddresses } from '../../../src/products/balancer/addressSteps.ts'
+import { testKeepalivedScript } from '../../../src/products/balancer/addressScripts.ts'
 import {
   renderHaproxyConfig,
   haproxyPaths,
   renderHaproxyStatusFrontend,
-} from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
-import { renderNginxConfig } from '../../../src/catalog/loadBalancer/nginxConfig.ts'
-import { listPools } from '../../../src/catalog/loadBalancer/pools.ts'
-import { fileFact, machineFact } from '../../../src/catalog/os/facts.ts'
-import { storageToolsFact } from '../../../src/catalog/storage/facts.ts'
-import { etcdHealthFact } from '../../../src/catalog/ucp/repair.ts'
+} from '../../../src/products/balancer/haproxyConfig.ts'
+import { renderNginxConfig } from '../../../src/products/balancer/nginxConfig.ts'
+import { listPools } from '../../../src/products/balancer/pools.ts'
+import { fileFact, machineFact } from '../../../src/os/facts.ts'
+import { storageToolsFact } from '../../../src/products/storage/facts.ts'
+import { etcdHealthFact } from '../../../src/products/ucp/repair.ts'
 import { parseSshConfig } from '../../../src/hosts/login/sshConfig.ts'
 import type { Fact } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { buildVirtualIpSpec } from '../../../src/playbook/virtualAddress.ts'
-import { example } from '../../unit/catalog/dtr/onTwin.ts'
 import { command } from '../../lab/command.ts'
 import { cannotExitCode, whyNoLab } from '../../lab/machine.ts'
+import { example } from '../../unit/products/dtr/onTwin.ts'
 import { type Ended, inRoot, type Release, releases, rootOf } from './release.ts'
 
 /** `npm run test:external versions [RELEASE…]`: what we write and send, given to the programs of several Debian releases. Ends with 1 when one refuses it. */

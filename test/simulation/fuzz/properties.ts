@@ -2,11 +2,11 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import fc from 'fast-check'
-import { products } from '../../../src/catalog/index.ts'
-import { listRequiredFacts } from '../../../src/catalog/compile.ts'
-import { checkPlaybookRules } from '../../../src/catalog/rules.ts'
+import { products } from '../../../src/procedures/catalog/products.ts'
+import { listRequiredFacts } from '../../../src/compile/compile.ts'
+import { checkPlaybookRules } from '../../../src/procedures/catalog/rules.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
-import { compilePlanOffline } from '../../../src/workflow/reach/survey.ts'
+import { compilePlanOffline } from '../../../src/workflow/survey/survey.ts'
 import { parseLease } from '../../../src/hosts/agent/lease.ts'
 import {
   listKnownHostKeyAlgorithms,

@@ -1,5 +1,5 @@
-import { sha256 } from '../../../src/catalog/ucp/modelBootstrapper.ts'
-import { getSimulatedUcp } from '../../../src/catalog/ucp/simulatedState.ts'
+import { sha256 } from '../../../src/models/ucp/bootstrapper.ts'
+import { getSimulatedUcp } from '../../../src/models/state/ucp.ts'
 import { forceLeave, hasTwoSwarms } from './copies.ts'
 import { activateNode, renewCertificates, restoreSnapshot } from './damage.ts'
 import { fitPlaybookToBackup, isOutsideWorkingSwarm } from './data.ts'

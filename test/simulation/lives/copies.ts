@@ -1,7 +1,7 @@
-import { dockerModel } from '../../../src/catalog/docker/model.ts'
-import { findSwarmOfHost, hasQuorum } from '../../../src/catalog/docker/simulatedState.ts'
-import { getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
-import { getSimulatedStore } from '../../../src/catalog/storage/state.ts'
+import { dockerModel } from '../../../src/models/docker/model.ts'
+import { findSwarmOfHost, hasQuorum } from '../../../src/models/state/docker.ts'
+import { getSimulatedDtr } from '../../../src/models/state/dtr.ts'
+import { getSimulatedStore } from '../../../src/models/state/storage.ts'
 import { listDataHosts, listDataInNewestBackup, listStoreUrls, REPOSITORY } from './data.ts'
 import type { Site } from './site.ts'
 

@@ -3,22 +3,18 @@ import {
   isEngineUp,
   readEngineState,
   simulateEngineStop,
-} from '../../../src/catalog/docker/simulatedState.ts'
-import {
-  simulateReplicaCrash,
-  getBlobStoreId,
-  getSimulatedDtr,
-} from '../../../src/catalog/dtr/simulatedState.ts'
+} from '../../../src/models/state/docker.ts'
+import { simulateReplicaCrash, getBlobStoreId, getSimulatedDtr } from '../../../src/models/state/dtr.ts'
 import {
   recordWhenHostStoppedResponding,
   simulateContainerRestart,
-} from '../../../src/catalog/faults/model.ts'
-import { updateSharedIpHeldSinceTimes } from '../../../src/catalog/loadBalancer/address/state.ts'
-import { getSimulatedBalancer } from '../../../src/catalog/loadBalancer/state.ts'
-import { createBareHost, getOsState } from '../../../src/catalog/os/bareHost.ts'
-import { FILLER, simulateRegistryLoadingFiles } from '../../../src/catalog/registry/state.ts'
-import { getSimulatedStore, setSimulatedStore } from '../../../src/catalog/storage/state.ts'
-import { getSimulatedUcp } from '../../../src/catalog/ucp/simulatedState.ts'
+} from '../../../src/models/faults/model.ts'
+import { updateSharedIpHeldSinceTimes } from '../../../src/models/state/sharedAddress.ts'
+import { getSimulatedBalancer } from '../../../src/models/state/balancer.ts'
+import { createBareHost, getOsState } from '../../../src/os/bareHost.ts'
+import { FILLER, simulateRegistryLoadingFiles } from '../../../src/models/state/registry.ts'
+import { getSimulatedStore, setSimulatedStore } from '../../../src/models/state/storage.ts'
+import { getSimulatedUcp } from '../../../src/models/state/ucp.ts'
 import { listDataInNewestBackup, REPOSITORY } from './data.ts'
 import type { Site } from './site.ts'
 

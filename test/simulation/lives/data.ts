@@ -2,18 +2,18 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createHash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import type { BackupSet } from '../../../src/catalog/backup/set.ts'
+import type { BackupSet } from '../../../src/products/backupSets/set.ts'
 import {
   findNodeOfHost,
   findSwarmOfHost,
   hasQuorum,
   readEngineState,
-} from '../../../src/catalog/docker/simulatedState.ts'
-import { normalizeHostName } from '../../../src/catalog/dtr/settings.ts'
-import { getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
-import { simulateDtrCanary } from '../../../src/catalog/faults/canaryModel.ts'
-import { simulateRegistryCanary } from '../../../src/catalog/faults/openCanaryModel.ts'
-import { getSimulatedUcp } from '../../../src/catalog/ucp/simulatedState.ts'
+} from '../../../src/models/state/docker.ts'
+import { normalizeHostName } from '../../../src/products/dtr/settings.ts'
+import { getSimulatedDtr } from '../../../src/models/state/dtr.ts'
+import { simulateDtrCanary } from '../../../src/models/faults/dtrCanary.ts'
+import { simulateRegistryCanary } from '../../../src/models/faults/registryCanary.ts'
+import { getSimulatedUcp } from '../../../src/models/state/ucp.ts'
 import { isStoreOut } from './damage.ts'
 import { backupsFolder, listManagers, savePlaybook, type Site } from './site.ts'
 

@@ -6,19 +6,19 @@ import {
   getEngineVersion,
   isNodeUp,
   readEngineState,
-} from '../../../src/catalog/docker/simulatedState.ts'
-import { getSimulatedDtr, isReplicaRunning } from '../../../src/catalog/dtr/simulatedState.ts'
-import { listAddressHolders } from '../../../src/catalog/loadBalancer/address/state.ts'
-import { findRunningBalancer } from '../../../src/catalog/loadBalancer/state.ts'
-import { getOsState } from '../../../src/catalog/os/bareHost.ts'
-import { registryPaths } from '../../../src/catalog/registry/paths.ts'
+} from '../../../src/models/state/docker.ts'
+import { getSimulatedDtr, isReplicaRunning } from '../../../src/models/state/dtr.ts'
+import { listAddressHolders } from '../../../src/models/state/sharedAddress.ts'
+import { findRunningBalancer } from '../../../src/models/state/balancer.ts'
+import { getOsState } from '../../../src/os/bareHost.ts'
+import { registryPaths } from '../../../src/products/registry/paths.ts'
 import {
   getFilesLoadedByRegistry,
   resolveStorageName,
   simulateRegistryHttpStatus,
-} from '../../../src/catalog/registry/state.ts'
-import { sha256 } from '../../../src/catalog/ucp/modelBootstrapper.ts'
-import { getSimulatedUcp, readTomlSetting } from '../../../src/catalog/ucp/simulatedState.ts'
+} from '../../../src/models/state/registry.ts'
+import { sha256 } from '../../../src/models/ucp/bootstrapper.ts'
+import { getSimulatedUcp, readTomlSetting } from '../../../src/models/state/ucp.ts'
 import { readSimulatedHostState } from '../../../src/steps/kinds/simulatedState.ts'
 import { findWorkingSwarm, isBackupFresh, listCompleteSets } from './data.ts'
 import { folder, listManagers, listNodes, listStepHosts, type Site } from './site.ts'

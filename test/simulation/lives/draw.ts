@@ -1,4 +1,4 @@
-import { getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { getOsState } from '../../../src/os/bareHost.ts'
 import { listOutages } from './damage.ts'
 import { listRuns, listUsedHosts, type Site } from './site.ts'
 import { mishapKinds } from './terminal.ts'

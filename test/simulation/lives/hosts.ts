@@ -1,4 +1,4 @@
-import { products } from '../../../src/catalog/index.ts'
+import { products } from '../../../src/procedures/catalog/products.ts'
 import { runBatchSequentially } from '../../../src/hosts/protocol/batch.ts'
 import { type CommandLine, type Connect, type Session, Unreachable } from '../../../src/hosts/session.ts'
 import type { Exit } from '../../../src/plan/fact.ts'

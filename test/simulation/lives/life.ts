@@ -1,6 +1,6 @@
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { exits } from '../../../src/workflow/terminal/exit.ts'
+import { exits } from '../../../src/adapters/terminal/exit.ts'
 import { setAdminPassword } from './byHand.ts'
 import { forgetUploadsLostTo } from './copies.ts'
 import { endOutages, hostDamage, listOutages, siteDamage } from './damage.ts'

@@ -1,5 +1,5 @@
-import { findNodeOfHost } from '../../../src/catalog/docker/simulatedState.ts'
-import { getFilesLoadedByRegistry } from '../../../src/catalog/registry/state.ts'
+import { findNodeOfHost } from '../../../src/models/state/docker.ts'
+import { getFilesLoadedByRegistry } from '../../../src/models/state/registry.ts'
 import { listCompleteSets, listDataHosts } from './data.ts'
 import { listDifferences, listLeftovers } from './declared.ts'
 import { listNodes, type Site } from './site.ts'

@@ -3,38 +3,38 @@ import { join, relative } from 'node:path'
 
 /** The cached functions by file, each with a function of cache.ts and its further arguments. */
 const cachedFunctions = {
-  'src/catalog/compile.ts': {
+  'src/compile/compile.ts': {
     compilePlan: ['byArguments', 'value', 'value', 'identity', 'facts'],
     listRequiredFacts: ['byArguments', 'value', 'identity', 'identity'],
   },
-  'src/catalog/docker/peers.ts': { findSuccessorPeers: ['whileFactsLast', 0] },
-  'src/catalog/dtr/members.ts': { readDtrMembership: ['whileFactsLast', 1] },
-  'src/catalog/ownCertificates.ts': {
+  'src/products/docker/peers.ts': { findSuccessorPeers: ['whileFactsLast', 0] },
+  'src/diagnosis/dtrMembers.ts': { readDtrMembership: ['whileFactsLast', 1] },
+  'src/products/ownCertificates.ts': {
     parseCertificatesOrError: ['byText'],
     checkPrivateKey: ['byArguments', 'value', 'identity', 'identity'],
   },
-  'src/catalog/ports.ts': { listUcpPorts: ['byArguments', 'value', 'value'] },
-  'src/catalog/registry/desiredState.ts': {
+  'src/products/ports.ts': { listUcpPorts: ['byArguments', 'value', 'value'] },
+  'src/products/registry/desiredState.ts': {
     buildRegistryHostChecks: ['byArguments', 'value', 'value', 'value'],
   },
-  'src/catalog/rules.ts': { checkPlaybookRules: ['byArguments', 'value', 'value'] },
-  'src/catalog/ucp/cluster.ts': { pickPrimaryManager: ['whileFactsLast', 1] },
-  'src/catalog/upgrades/interleaved.ts': { findUpgradeOrder: ['whileFactsLast', 1] },
+  'src/procedures/catalog/rules.ts': { checkPlaybookRules: ['byArguments', 'value', 'value'] },
+  'src/diagnosis/primaryManager.ts': { pickPrimaryManager: ['whileFactsLast', 1] },
+  'src/procedures/upgrade/interleaved.ts': { findUpgradeOrder: ['whileFactsLast', 1] },
   'src/plan/fact.ts': { factKey: ['byQuery'] },
   'src/plan/preview.ts': { forecastPlan: ['byArguments', 'identity', 'identity'] },
   'src/plan/version.ts': { parseVersionNumbers: ['byText'] },
   'src/playbook/shape.ts': { validatePlaybookAgainstSchema: ['byArguments', 'identity', 'value'] },
   'src/playbook/yaml.ts': { parseYaml: ['byArguments', 'value'] },
   'src/run/observe.ts': { tryParseQueryOutput: ['byOutput'] },
-  'src/steps/expand.ts': { expandSteps: ['byArguments', 'value', 'facts'] },
-  'src/steps/rules.ts': { validatePlaybookSteps: ['byArguments', 'value'] },
+  'src/procedures/ownSteps/expand.ts': { expandSteps: ['byArguments', 'value', 'facts'] },
+  'src/procedures/ownSteps/rules.ts': { validatePlaybookSteps: ['byArguments', 'value'] },
   'src/views/fileChange.ts': { buildPatchWithSecretsMasked: ['byArguments', 'value', 'value', 'value'] },
-  'src/workflow/reach/connect.ts': { indexFactDefinitions: ['byArguments', 'identity'] },
-  'src/workflow/reach/survey.ts': {
+  'src/workflow/survey/connect.ts': { indexFactDefinitions: ['byArguments', 'identity'] },
+  'src/workflow/survey/survey.ts': {
     compilePlanOffline: ['byArguments', 'value', 'value', 'identity', 'facts'],
   },
-  'src/workflow/review/durations.ts': { measureRun: ['byArguments', 'value', 'value', 'value'] },
-  'src/workflow/terminal/package.ts': { readManifest: ['byArguments'] },
+  'src/workflow/runs/durations.ts': { measureRun: ['byArguments', 'value', 'value', 'value'] },
+  'src/adapters/terminal/package.ts': { readManifest: ['byArguments'] },
 }
 
 export function rewrite(path, source) {

@@ -11,7 +11,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parse, stringify } from 'yaml'
-import { createBareHost } from '../../../src/catalog/os/bareHost.ts'
+import { createBareHost } from '../../../src/os/bareHost.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import type { Kind } from './kinds.ts'
 

@@ -1,4 +1,4 @@
-import { exits } from '../../../src/workflow/terminal/exit.ts'
+import { exits } from '../../../src/adapters/terminal/exit.ts'
 import type { Screen } from './terminal.ts'
 
 /** Returns a command without its file, run and flags, such as `recover lb-loss` or `resume --replan`. */

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { beforeAll, expect, it } from 'vitest'
-import { ensureEngineState } from '../../../src/catalog/docker/simulatedState.ts'
-import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
+import { ensureEngineState } from '../../../src/models/state/docker.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/models/state/dtr.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { built, pair, playbook } from './pairs.ts'
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
-import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
+import { getSimulatedDtr } from '../../../src/models/state/dtr.ts'
+import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { look, playbook, printedMargin, watched } from './pairs.ts'

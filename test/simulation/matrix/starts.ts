@@ -1,8 +1,8 @@
-import { ensureEngineState, findSwarmOfHost } from '../../../src/catalog/docker/simulatedState.ts'
-import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
-import { setSimulatedBalancer, getSimulatedBalancer } from '../../../src/catalog/loadBalancer/state.ts'
-import { getOsState } from '../../../src/catalog/os/bareHost.ts'
-import { getSimulatedUcp, withTomlSetting } from '../../../src/catalog/ucp/simulatedState.ts'
+import { ensureEngineState, findSwarmOfHost } from '../../../src/models/state/docker.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/models/state/dtr.ts'
+import { setSimulatedBalancer, getSimulatedBalancer } from '../../../src/models/state/balancer.ts'
+import { getOsState } from '../../../src/os/bareHost.ts'
+import { getSimulatedUcp, withTomlSetting } from '../../../src/models/state/ucp.ts'
 import type { Simulation, MutableJson } from '../../../src/twin/simulation.ts'
 
 /** One way a cluster may be found: made from a whole one of so many replicas, or by an installation that was cut. */

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { openStore } from '../../../src/workflow/reach/store/open.ts'
+import { openStore } from '../../../src/adapters/stores/open.ts'
 import { BLOCK_BYTES } from '../../../src/hosts/protocol/calls.ts'
 import type { Session } from '../../../src/hosts/session.ts'
 import type { Step, StoreAddress } from '../../../src/plan/step.ts'

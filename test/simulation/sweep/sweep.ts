@@ -5,7 +5,7 @@ import { parseArgs } from 'node:util'
 import { showCheck } from '../../../src/plan/show.ts'
 import type { Fault } from '../../../src/twin/faults.ts'
 import { type Rehearsal, rehearse } from '../../../src/twin/rehearse.ts'
-import { createFaultSampler } from '../../../src/workflow/review/rehearsal.ts'
+import { createFaultSampler } from '../../../src/workflow/plans/rehearsal.ts'
 import {
   backupNames,
   changeNames,

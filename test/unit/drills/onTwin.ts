@@ -11,8 +11,8 @@ import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { createSimulatedStore } from '../../../src/twin/store.ts'
-import { createSimulatedHosts, createSimulationSetup } from '../../../src/workflow/review/rehearsal.ts'
-import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import { createSimulatedHosts, createSimulationSetup } from '../../../src/workflow/plans/rehearsal.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 
 export const drills = join(findPackageRoot(), 'playbooks', 'drills')
 export const io = { ...createProcessIo(false, true), cwd: drills, err: (): void => undefined }

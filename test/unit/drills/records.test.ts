@@ -9,7 +9,7 @@ import { renderDrillMarkdown } from '../../../src/drills/report/markdown.ts'
 import { buildDrillReport } from '../../../src/drills/report/report.ts'
 import { buildInTotoStatement } from '../../../src/drills/statement.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
-import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 
 const keys = `analysis: Impact analysis 2026, scenario 4
 suppliers: [Example Hosting Ltd, Example Storage Ltd]

@@ -8,7 +8,7 @@ import { listFaultsRemainingAfterAutoUndo } from '../../../src/drills/rehearseFa
 import { buildDrillReport } from '../../../src/drills/report/report.ts'
 import { buildSavedDrillReport } from '../../../src/drills/reports.ts'
 import { createSimulatedWorld } from '../../../src/drills/runSegment.ts'
-import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
+import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import type { Event } from '../../../src/run/event.ts'
 import { io } from './onTwin.ts'
 

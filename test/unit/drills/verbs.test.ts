@@ -22,8 +22,8 @@ import {
 import { readSavedDrill } from '../../../src/drills/folder.ts'
 import { findOverdueDrills } from '../../../src/drills/overdue.ts'
 import { openJournal } from '../../../src/run/journal.ts'
-import { exits, Quit } from '../../../src/workflow/terminal/exit.ts'
-import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import { exits, Quit } from '../../../src/adapters/terminal/exit.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-drill-verbs-'))
 const file = join(findPackageRoot(), 'playbooks', 'drills', 'storage-loss.yml')

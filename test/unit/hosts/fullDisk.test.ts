@@ -1,6 +1,6 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { listFaultsScript, injectFaultScript, undoScript } from '../../../src/catalog/faults/scripts.ts'
+import { listFaultsScript, injectFaultScript, undoScript } from '../../../src/procedures/faults/scripts.ts'
 import { abortJob } from '../../../src/hosts/protocol/abort.ts'
 import { createRemoteSession } from '../../../src/hosts/protocol/remote.ts'
 import { localLink, SHELLS } from './localShell.ts'

@@ -3,7 +3,7 @@ import { lstatSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { importPlays } from '../../../src/import/ansible/plays.ts'
+import { importPlays } from '../../../src/import/ansible/convert/plays.ts'
 import type { PlaybookFiles } from '../../../src/import/ansible/task.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 

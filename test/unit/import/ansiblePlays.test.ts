@@ -1,9 +1,9 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { type ImportedPlays, importPlays } from '../../../src/import/ansible/plays.ts'
+import { type ImportedPlays, importPlays } from '../../../src/import/ansible/convert/plays.ts'
 import type { PlaybookFiles } from '../../../src/import/ansible/task.ts'
 import { SECRET_NOT_COPIED } from '../../../src/import/ansible/secretValues.ts'
 import { renderDraft } from '../../../src/playbook/draft.ts'
-import type { OwnStep } from '../../../src/playbook/schema.gen.ts'
+import type { OwnStep } from '../../../src/playbook/generated/schema.gen.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 
 beforeAll(loadStepTools)

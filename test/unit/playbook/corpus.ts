@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { checkPlaybookRules } from '../../../src/catalog/rules.ts'
+import { checkPlaybookRules } from '../../../src/procedures/catalog/rules.ts'
 import {
   type LoadedPlaybook,
   loadPlaybook,

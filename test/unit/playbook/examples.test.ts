@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
-import { checkPlaybookRules } from '../../../src/catalog/rules.ts'
+import { checkPlaybookRules } from '../../../src/procedures/catalog/rules.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
 
 const folder = fileURLToPath(new URL('../../../playbooks/', import.meta.url))

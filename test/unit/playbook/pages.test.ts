@@ -1,11 +1,12 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
-import { certificateRulePages } from '../../../src/catalog/ownCertificates.ts'
-import { rulePages } from '../../../src/catalog/rules.ts'
 import { playbookPages } from '../../../src/playbook/pages.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
-import { loadBalancer } from '../../../src/catalog/loadBalancer/index.ts'
+import { loadBalancer } from '../../../src/procedures/catalog/balancer.ts'
+import { recoverPages } from '../../../src/procedures/catalog/recoverPages.ts'
+import { rulePages } from '../../../src/procedures/catalog/rules.ts'
+import { certificateRulePages } from '../../../src/products/ownCertificates.ts'
 import { corpus } from './corpus.ts'
 
 const all = [...playbookPages, ...rulePages]
@@ -40,13 +41,12 @@ it('every page is of a code that a broken playbook earns, with the severity it s
 it('every code written in the sources of reader and rules has a page', () => {
   const sources = [
     'src/playbook/',
-    'src/catalog/',
-    'src/catalog/docker/',
-    'src/catalog/ucp/',
-    'src/catalog/dtr/',
-    'src/catalog/storage/',
-    'src/catalog/loadBalancer/',
-    'src/catalog/registry/',
+    'src/products/',
+    'src/procedures/catalog/',
+    ...['docker', 'swarm', 'ucp', 'dtr', 'storage', 'balancer', 'registry'].flatMap(name => [
+      `src/products/${name}/`,
+      `src/procedures/apply/${name}/`,
+    ]),
   ]
   const written = new Set(
     sources.flatMap(folder => {
@@ -61,6 +61,9 @@ it('every code written in the sources of reader and rules has a page', () => {
   )
   expect(written.size).toBeGreaterThan(70)
   // Files of certificates and the balancers' hosts are needed for these.
-  const known = [...codes, ...[...certificateRulePages, ...loadBalancer.pages].map(({ code }) => code)]
+  const known = [
+    ...codes,
+    ...[...certificateRulePages, ...loadBalancer.pages, ...recoverPages].map(({ code }) => code),
+  ]
   expect([...written].filter(code => !known.includes(code))).toEqual([])
 })

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { checkPlaybookRules } from '../../../src/catalog/rules.ts'
+import { checkPlaybookRules } from '../../../src/procedures/catalog/rules.ts'
 import { createLocalFileReader, readPlaybook } from '../../../src/playbook/read.ts'
 
 const folder = new URL('../../../playbooks/', import.meta.url).pathname

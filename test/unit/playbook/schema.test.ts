@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { generate } from '../../../scripts/schemas.ts'
 import { resolveSchemaRef, playbookSchema, type SchemaNode } from '../../../src/playbook/schemaAt.ts'
-import validate from '../../../src/playbook/validate.gen.js'
+import validate from '../../../src/playbook/generated/validate.gen.js'
 
 /** Every schema below a node with the way to it, variants and items included. */
 function* within(node: SchemaNode, way = ''): Generator<readonly [string, SchemaNode]> {
@@ -27,7 +27,10 @@ describe('the schema of playbooks', () => {
   })
 
   it('adds to the list of errors and never copies it, which takes time by the square of what is wrong', () => {
-    const made = readFileSync(new URL('../../../src/playbook/validate.gen.js', import.meta.url), 'utf8')
+    const made = readFileSync(
+      new URL('../../../src/playbook/generated/validate.gen.js', import.meta.url),
+      'utf8',
+    )
     expect(made).not.toContain('.concat(')
     const steps = Array.from({ length: 3000 }, () => ({ naem: 1 }))
     expect(validate({ runbook: 1, name: 'x', hosts: { a: { address: '198.51.100.1' } }, steps })).toBe(false)
@@ -107,7 +110,7 @@ describe('the schema of playbooks', () => {
 
 describe('the validator', () => {
   it('imports nothing, so that `validate` starts fast', async () => {
-    const entry = fileURLToPath(new URL('../../../src/playbook/validate.gen.js', import.meta.url))
+    const entry = fileURLToPath(new URL('../../../src/playbook/generated/validate.gen.js', import.meta.url))
     const { metafile } = await build({ entryPoints: [entry], bundle: true, write: false, metafile: true })
     expect(Object.keys(metafile.inputs)).toHaveLength(1)
     expect(readFileSync(entry, 'utf8')).not.toMatch(/^\s*import\b/m)

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { products } from '../../../src/catalog/index.ts'
-import { checkPlaybookRules } from '../../../src/catalog/rules.ts'
+import { products } from '../../../src/procedures/catalog/products.ts'
+import { checkPlaybookRules } from '../../../src/procedures/catalog/rules.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
-import { compilePlanOffline } from '../../../src/workflow/reach/survey.ts'
+import { compilePlanOffline } from '../../../src/workflow/survey/survey.ts'
 import { readPlaybook } from '../../../src/playbook/read.ts'
 
 const hosts = `runbook: 1

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { checkPlaybookRules } from '../../../src/catalog/rules.ts'
+import { checkPlaybookRules } from '../../../src/procedures/catalog/rules.ts'
 import { renderDiagnostics } from '../../../src/playbook/renderDiagnostics.ts'
 import { readPlaybook } from '../../../src/playbook/read.ts'
 import { parseNonPlaybookYaml, parseYaml } from '../../../src/playbook/yaml.ts'

@@ -1,4 +1,4 @@
-import { compilePlan } from '../../../src/catalog/compile.ts'
+import { compilePlan } from '../../../src/compile/compile.ts'
 import { factKey, type Facts } from '../../../src/plan/fact.ts'
 import type { Json, Plan } from '../../../src/plan/step.ts'
 import { machine, products, step, topologyOf } from './toy.ts'

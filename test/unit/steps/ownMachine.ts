@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync, existsSync } from 'node:fs'
 import { homedir, tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
-import { compilePlan, listRequiredFacts } from '../../../src/catalog/compile.ts'
+import { compilePlan, listRequiredFacts } from '../../../src/compile/compile.ts'
 import { createRemoteSession } from '../../../src/hosts/protocol/remote.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'

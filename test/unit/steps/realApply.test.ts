@@ -13,7 +13,7 @@ import {
 import { homedir, tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { compilePlan, listRequiredFacts } from '../../../src/catalog/compile.ts'
+import { compilePlan, listRequiredFacts } from '../../../src/compile/compile.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import { createRemoteSession } from '../../../src/hosts/protocol/remote.ts'
 import { factKey } from '../../../src/plan/fact.ts'

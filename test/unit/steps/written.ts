@@ -2,12 +2,12 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll } from 'vitest'
-import { compilePlan } from '../../../src/catalog/compile.ts'
-import { products } from '../../../src/catalog/index.ts'
+import { compilePlan } from '../../../src/compile/compile.ts'
+import { products } from '../../../src/procedures/catalog/products.ts'
 import type { Facts } from '../../../src/plan/fact.ts'
 import type { Step } from '../../../src/plan/step.ts'
 import type { LoadedPlaybook } from '../../../src/playbook/read.ts'
-import { checkPlaybook } from '../../../src/workflow/reach/load.ts'
+import { checkPlaybook } from '../../../src/workflow/survey/load.ts'
 
 interface Written {
   readonly check: (rest: string, files?: Files) => Promise<LoadedPlaybook>

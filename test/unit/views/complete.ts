@@ -4,7 +4,7 @@ import { showValue } from '../../../src/plan/show.ts'
 import type { Op } from '../../../src/plan/step.ts'
 import { noPaint } from '../../../src/views/layout.ts'
 import { listPendingSteps } from '../../../src/views/overview.ts'
-import { getPlanReport, renderPlan } from '../../../src/workflow/review/planFile.ts'
+import { getPlanReport, renderPlan } from '../../../src/workflow/plans/planFile.ts'
 
 const ENTITIES: { readonly [name: string]: string } = { amp: '&', lt: '<', gt: '>', quot: '"', '#39': "'" }
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { StatusRow } from '../../../src/catalog/product.ts'
+import type { StatusRow } from '../../../src/compile/product.ts'
 import { degradeStatusRowIfExpiringSoon } from '../../../src/views/expiry.ts'
 
 const row: StatusRow = {

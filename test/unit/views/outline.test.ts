@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { plan, type PlanArgs } from '../../../src/cli/verbs/plan.ts'
 import { show } from '../../../src/cli/verbs/show.ts'
-import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { captureIo } from '../../e2e/cli/heard.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-outline-'))

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { ProductHealth } from '../../../src/catalog/product.ts'
+import type { ProductHealth } from '../../../src/compile/product.ts'
 import {
   getOverallState,
   renderStatusJson,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { products } from '../../../src/catalog/index.ts'
-import { indexFactDefinitions } from '../../../src/workflow/reach/connect.ts'
+import { products } from '../../../src/procedures/catalog/products.ts'
+import { indexFactDefinitions } from '../../../src/workflow/survey/connect.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { describeWhatStepWaitsFor } from '../../../src/views/waiting.ts'
 

@@ -1,4 +1,4 @@
-import { HAS_APT, RPM_TOOL } from '../../../catalog/os/rpm.ts'
+import { HAS_APT, RPM_TOOL } from '../../../os/rpm.ts'
 import { splitShellWords } from '../../shellWords.ts'
 import type { ModuleArgs } from '../args.ts'
 import { fromPlaybookValue, stringifyValue } from '../celValue.ts'

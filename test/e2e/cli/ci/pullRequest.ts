@@ -1,4 +1,4 @@
-import type { ReviewingForge } from '../../../../src/workflow/review/approvalRules.ts'
+import type { ReviewingForge } from '../../../../src/workflow/approvals/approvalRules.ts'
 import { type Comment, page, type Shape, standIn, tick } from './standIn.ts'
 
 /**

@@ -14,7 +14,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
-import { findPackageRoot } from '../../../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
 import { shipped } from '../../../support/shipped.ts'
 import { standIn } from './standIn.ts'
 

@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { findPackageRoot } from '../../../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
 import { loadDrill, readDrill } from '../../../../src/drills/file/read.ts'
 import { loadPlaybook } from '../../../../src/playbook/read.ts'
 import { resolveDrill } from '../../../../src/drills/file/resolve.ts'

@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest'
-import type { SshConnection } from '../../../../src/hosts/login/connection.ts'
-import { createHostLink } from '../../../../src/hosts/protocol/link.ts'
-import { Unreachable } from '../../../../src/hosts/session.ts'
+import { type SshConnection, createHostLink } from '../../../../src/hosts/protocol/link.ts'
 import { type Shell, ShellLost } from '../../../../src/hosts/protocol/shell.ts'
+import { Unreachable } from '../../../../src/hosts/session.ts'
 import { failure } from '../twinServers.ts'
 
 test('a host that lets us in and then hangs until the line is given up is not said to have a bad network', async () => {

@@ -12,23 +12,23 @@ import {
 import { homedir, tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { fileFact, pathFact, existsFact } from '../../../../src/steps/kinds/paths.ts'
-import { abortJob } from '../../../../src/hosts/protocol/abort.ts'
+import { Fenced } from '../../../../src/hosts/agent/lease.ts'
 import type {
   BatchCheck,
   BatchEffect,
   BatchListener,
   BatchStep,
   BatchStop,
-} from '../../../../src/hosts/protocol/batch.ts'
-import { Fenced } from '../../../../src/hosts/agent/lease.ts'
+} from '../../../../src/hosts/batch.ts'
+import { abortJob } from '../../../../src/hosts/protocol/abort.ts'
 import type { HostLink } from '../../../../src/hosts/protocol/link.ts'
 import type { ShellPool } from '../../../../src/hosts/protocol/pool.ts'
 import { createRemoteSession } from '../../../../src/hosts/protocol/remote.ts'
 import { type Shell, ShellLost } from '../../../../src/hosts/protocol/shell.ts'
+import type { Session } from '../../../../src/hosts/session.ts'
 import type { Exit } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
-import type { Session } from '../../../../src/hosts/session.ts'
+import { fileFact, pathFact, existsFact } from '../../../../src/steps/kinds/paths.ts'
 import { localLink, SHELLS } from '../localShell.ts'
 
 const run = `test-${randomBytes(6).toString('hex')}`

@@ -4,9 +4,9 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { playbookStepFacts } from '../../../../src/steps/kindTable.ts'
+import { playbookStepFacts } from '../../../../src/steps/kinds/kindTable.ts'
 import { findAccessedPaths } from '../../../../src/plan/commandPaths.ts'
-import { fileFact as osFileFact } from '../../../../src/catalog/os/facts.ts'
+import { fileFact as osFileFact } from '../../../../src/os/facts.ts'
 import {
   validateAbsolutePath,
   fileFact,

@@ -1,6 +1,6 @@
 import { beforeAll, expect, it } from 'vitest'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
-import { listSecretReferences } from '../../../../src/workflow/reach/secrets.ts'
+import { listSecretReferences } from '../../../../src/adapters/secrets/secrets.ts'
 import { made } from '../toy.ts'
 
 beforeAll(loadStepTools)

@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { expandSteps } from '../../../../src/steps/expand.ts'
+import { expandSteps } from '../../../../src/procedures/ownSteps/expand.ts'
 import { factKey, type Facts } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
-import { checkPlaybook } from '../../../../src/workflow/reach/load.ts'
+import { checkPlaybook } from '../../../../src/workflow/survey/load.ts'
 import { machine } from '../toy.ts'
 
 const head = `runbook: 1

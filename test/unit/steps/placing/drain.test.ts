@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { getOsState } from '../../../../src/catalog/os/bareHost.ts'
+import { getOsState } from '../../../../src/os/bareHost.ts'
 import {
   getMutableSimulatedHostState,
   readSimulatedHostState,

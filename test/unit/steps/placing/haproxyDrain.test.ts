@@ -8,7 +8,7 @@ import {
   balancerFact,
   serverStateCheck,
   buildSetServerStateOp,
-} from '../../../../src/steps/placing/haproxyDrain.ts'
+} from '../../../../src/steps/kinds/haproxyDrain.ts'
 import { showValue } from '../../../../src/plan/show.ts'
 import type { Value } from '../../../../src/plan/step.ts'
 import { freePort } from '../../hosts/sshd.ts'

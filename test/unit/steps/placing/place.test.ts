@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import type { ExpandedEntry } from '../../../../src/steps/expand.ts'
-import { insertPlaybookSteps } from '../../../../src/steps/placing/place.ts'
-import type { ProductSteps } from '../../../../src/catalog/product.ts'
+import type { ExpandedEntry } from '../../../../src/procedures/ownSteps/expand.ts'
+import { insertPlaybookSteps } from '../../../../src/procedures/ownSteps/place.ts'
+import type { ProductSteps } from '../../../../src/compile/product.ts'
 import { sortByDependencies } from '../../../../src/plan/order.ts'
 import type { Step } from '../../../../src/plan/step.ts'
 

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { text } from 'node:stream/consumers'
-import { HARBOR_ROLES } from '../../../../src/catalog/migrate/harborSettings.ts'
-import { isKnown, json, TokenFront } from '../images/tokenFront.ts'
+import { HARBOR_ROLES } from '../../../../src/procedures/migrate/harborSettings.ts'
+import { isKnown, json, TokenFront } from '../../adapters/imageCopy/tokenFront.ts'
 import { findViolations } from './harborApi.ts'
 
 type Entry = Record<string, unknown>

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { exportSettings, importSettings } from '../../../../src/workflow/migrate/settings.ts'
 import { loadSettingsFile } from '../../../../src/workflow/migrate/settingsFile.ts'
 import { captureIo } from '../../../e2e/cli/heard.ts'
-import { json, TokenFront } from '../images/tokenFront.ts'
+import { json, TokenFront } from '../../adapters/imageCopy/tokenFront.ts'
 import { findViolations } from './harborApi.ts'
 import { HarborMock } from './harborMock.ts'
 

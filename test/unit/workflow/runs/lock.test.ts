@@ -5,19 +5,19 @@ import { createProcessIo } from '../../../../src/cli/processIo.ts'
 import { openSessions } from '../../../../src/run/world.ts'
 import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
-import { loadValidPlaybook } from '../../../../src/workflow/reach/load.ts'
+import { loadValidPlaybook } from '../../../../src/workflow/survey/load.ts'
 import {
   createSimulatedHosts,
   createSimulationSetup,
   planAgainstSimulatedHosts,
-} from '../../../../src/workflow/review/rehearsal.ts'
+} from '../../../../src/workflow/plans/rehearsal.ts'
 import {
   lockHosts,
   requireUnlocked,
   identifyLocalUserAndProcess,
   unlockHosts,
 } from '../../../../src/workflow/runs/lock.ts'
-import { findPackageRoot } from '../../../../src/workflow/terminal/package.ts'
+import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
 
 it('names what goes on with a run, and what goes on with a drill', async () => {
   const io = { ...createProcessIo(false, true), err: () => undefined }

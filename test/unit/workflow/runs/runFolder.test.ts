@@ -12,7 +12,7 @@ import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { readRecentDurations } from '../../../../src/workflow/review/durations.ts'
+import { readRecentDurations } from '../../../../src/workflow/runs/durations.ts'
 import {
   storeFetchedRun,
   markAbandoned,
@@ -22,7 +22,7 @@ import {
   listRunIds,
   formatRunArgument,
 } from '../../../../src/workflow/runs/runFolder.ts'
-import { describeVersion, packageVersion } from '../../../../src/workflow/terminal/package.ts'
+import { describeVersion, packageVersion } from '../../../../src/adapters/terminal/package.ts'
 import { openJournal } from '../../../../src/run/journal.ts'
 import { events, plan } from '../../views/sample.ts'
 

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
 import { stringify } from 'yaml'
-import { Quit } from '../../../../src/workflow/terminal/exit.ts'
-import { loadValidPlaybook } from '../../../../src/workflow/reach/load.ts'
+import { Quit } from '../../../../src/adapters/terminal/exit.ts'
+import { loadValidPlaybook } from '../../../../src/workflow/survey/load.ts'
 import {
   serveSimulatedClusterOverSsh,
   type SimulationOptions,
-} from '../../../../src/workflow/review/simulated.ts'
+} from '../../../../src/workflow/demo/simulatedCluster.ts'
 import { apply } from '../../../../src/cli/verbs/apply.ts'
 import { resume } from '../../../../src/cli/verbs/resume.ts'
 import { captureIo } from '../../../e2e/cli/heard.ts'

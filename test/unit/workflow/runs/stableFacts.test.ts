@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
-import { products } from '../../../../src/catalog/index.ts'
+import { products } from '../../../../src/procedures/catalog/products.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
-import { listRequiredFacts } from '../../../../src/catalog/compile.ts'
+import { listRequiredFacts } from '../../../../src/compile/compile.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import { areAllFactsHostLocalOrEmpty } from '../../../../src/workflow/runs/stableFacts.ts'
-import { example, look, planOf, stageOf } from '../../catalog/dtr/onTwin.ts'
+import { example, look, planOf, stageOf } from '../../products/dtr/onTwin.ts'
 
 const topology = example('minimal')
 const known = new Map(products.flatMap(({ facts }) => facts.map(fact => [fact.name, fact])))

@@ -1,0 +1,217 @@
+import { isIP } from 'node:net'
+import type { Readable } from 'node:stream'
+import { checkServerIdentity, createSecureContext, rootCertificates } from 'node:tls'
+import type { buildConnector, Dispatcher } from 'undici'
+import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
+import { type Clock, monotonicMs } from '../../run/world.ts'
+import { getRetryDelayMsFromHeaders, sendWithRetries } from '../http/retry.ts'
+
+export interface RegistryRequest {
+  readonly method: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
+  /** Absolute URL, or a path on the registry. */
+  readonly at: string
+  readonly headers?: { readonly [name: string]: string }
+  /** Request body. Strings and buffers can be retried, but streams cannot. */
+  readonly body?: string | Buffer | Readable
+  readonly json?: object
+  /** True if the request must not be repeated after it may have taken effect. */
+  readonly isUnsafeToRetry?: true
+  /** Timeout for receiving the response headers. */
+  readonly timeoutMs?: number
+  /** Limit on the total wait between this request's retries. Ignored if the connection's own limit is lower. */
+  readonly waitMs?: number
+}
+
+/** An HTTP response. The body must be read or discarded to free the connection. */
+export interface RegistryResponse {
+  readonly status: number
+  readonly headers: Headers
+  readonly body: Dispatcher.ResponseData['body']
+}
+
+export interface RegistryConnection {
+  /** Sends a request with retries. Throws `RegistryError` if no replica answers. */
+  readonly call: (request: RegistryRequest) => Promise<RegistryResponse>
+  readonly close: () => Promise<void>
+}
+
+export interface RegistryConnectionOptions {
+  readonly clock: Clock
+  readonly maxConnections: number
+  readonly signal?: AbortSignal
+  /** Total time spent waiting between the retries of one request. */
+  readonly waitMs?: number
+}
+
+const HEADERS_TIMEOUT_MS = 60_000
+/** Timeout for an open connection on which no body data arrives. */
+const BODY_TIMEOUT_MS = 120_000
+const DEFAULT_RETRY_WAIT_MS = 60_000
+/** If the registry answers 429 (rate limit), keep retrying this many times longer than usual: 15 minutes by default. */
+const RATE_LIMIT_PATIENCE = 15
+
+/**
+ * Opens a connection pool to a registry. If its replicas are known, connects to them directly and skips those that are down.
+ * Any other server is reached through DNS and the HTTP proxy.
+ */
+export async function connectToRegistry(
+  registry: OpenImageRegistry,
+  { clock, maxConnections, signal, waitMs = DEFAULT_RETRY_WAIT_MS }: RegistryConnectionOptions,
+): Promise<RegistryConnection> {
+  const { send, close } = await createSender(registry, maxConnections, signal)
+  const stoppableClock = {
+    now: () => clock.now(),
+    sleep: (ms: number) => sleepUnlessAborted(clock, ms, signal),
+  }
+  /** A `Retry-After` header pauses all requests to the registry, not only the request that received it. */
+  let pausedUntilMs = 0
+  return {
+    async call(request) {
+      let lastResponse: RegistryResponse | undefined
+      const ownWaitMs = hasStreamBody(request) ? 0 : Math.min(waitMs, request.waitMs ?? waitMs)
+      const isRepeatable = !hasStreamBody(request) && request.isUnsafeToRetry !== true
+      const policy = { isRepeatable, waitMs: ownWaitMs, rateLimitWaitMs: ownWaitMs * RATE_LIMIT_PATIENCE }
+      try {
+        return await sendWithRetries(stoppableClock, policy, async () => {
+          await lastResponse?.body.dump()
+          await stoppableClock.sleep(pausedUntilMs - monotonicMs(clock))
+          lastResponse = await send(request)
+          const delayMs =
+            lastResponse.status === 429 ? getRetryDelayMsFromHeaders(lastResponse, clock.now()) : 0
+          if (delayMs <= waitMs * RATE_LIMIT_PATIENCE)
+            pausedUntilMs = Math.max(pausedUntilMs, monotonicMs(clock) + delayMs)
+          return lastResponse
+        })
+      } catch (error) {
+        if (signal?.aborted === true) throw error
+        throw noResponseError(registry, error, isRepeatable)
+      }
+    },
+    close,
+  }
+}
+
+async function createSender(
+  { url, members, ca }: OpenImageRegistry,
+  connections: number,
+  signal: AbortSignal | undefined,
+): Promise<{ readonly send: RegistryConnection['call']; readonly close: () => Promise<void> }> {
+  const { default: undici } = await import('undici')
+  const registryUrl = new URL(url)
+  const common = { headersTimeout: HEADERS_TIMEOUT_MS, bodyTimeout: BODY_TIMEOUT_MS }
+  const connect = createRoundRobinConnector(
+    members,
+    registryUrl,
+    undici.buildConnector(buildTlsOptions(registryUrl, ca)),
+  )
+  // Share one TLS context between all connections, because parsing the public CA certificates takes far longer
+  // than a handshake.
+  const trust =
+    ca === undefined ? undefined : { secureContext: createSecureContext({ ca: [...rootCertificates, ca] }) }
+  const direct = new undici.Agent({ ...common, connections, connect })
+  const byName = new undici.EnvHttpProxyAgent({
+    ...common,
+    ...(trust && { connect: trust, requestTls: trust }),
+  })
+  return {
+    async send({ method, at, headers = {}, json, body = json && JSON.stringify(json), timeoutMs }) {
+      const target = new URL(at, registryUrl)
+      const answer = await undici.request(target, {
+        method,
+        headers: { ...headers, ...(json && { 'content-type': 'application/json' }) },
+        // Keep the connection open. By default undici closes it after a HEAD request, and half of our requests are HEAD.
+        ...(method === 'HEAD' && { reset: false }),
+        dispatcher: members.length > 0 && target.host === registryUrl.host ? direct : byName,
+        ...(body !== undefined && { body }),
+        ...(timeoutMs !== undefined && { headersTimeout: timeoutMs }),
+        ...(signal !== undefined && { signal }),
+      })
+      return { status: answer.statusCode, headers: toHeaders(answer.headers), body: answer.body }
+    },
+    async close() {
+      await Promise.all([direct.destroy(), byName.destroy()])
+    },
+  }
+}
+
+/** Sleeps a second at a time, so that Ctrl-C ends a long wait. */
+export async function sleepUnlessAborted(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
+  for (let leftMs = ms; leftMs > 0; leftMs -= 1000) {
+    signal?.throwIfAborted()
+    await clock.sleep(Math.min(leftMs, 1000))
+  }
+}
+
+export function hasStreamBody({ body }: RegistryRequest): boolean {
+  return body !== undefined && typeof body !== 'string' && !Buffer.isBuffer(body)
+}
+
+function buildTlsOptions(registryUrl: URL, ca: string | undefined): buildConnector.BuildOptions {
+  const name = registryUrl.hostname.replace(/^\[|\]$/g, '')
+  return {
+    timeout: 10_000,
+    ...(ca !== undefined && { ca }),
+    // Replicas are reached by address, but their certificate is issued for the registry's public name.
+    ...(isIP(name) === 0 && { servername: name }),
+    checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),
+  }
+}
+
+/** Creates a connector that picks replicas round-robin and tries the next one if a connection fails. */
+function createRoundRobinConnector(
+  members: readonly string[],
+  registryUrl: URL,
+  connect: buildConnector.connector,
+): buildConnector.connector {
+  let turn = 0
+  return (options, done) => {
+    const first = turn++
+    const attempt = (tried: number): void => {
+      const member = members[(first + tried) % members.length]
+      const { hostname, port } =
+        member === undefined ? registryUrl : new URL(`${registryUrl.protocol}//${member}`)
+      const at = { hostname: hostname.replace(/^\[|\]$/g, ''), port }
+      connect({ ...options, ...at }, (error, socket) => {
+        if (error === null) done(null, socket)
+        else if (tried + 1 < members.length) attempt(tried + 1)
+        else done(error, null)
+      })
+    }
+    attempt(0)
+  }
+}
+
+function toHeaders(raw: Dispatcher.ResponseData['headers']): Headers {
+  const headers = new Headers()
+  for (const [name, value] of Object.entries(raw))
+    for (const item of Array.isArray(value) ? value : [value ?? '']) headers.append(name, item)
+  return headers
+}
+
+/**
+ * Creates the error for a request that got no response.
+ * @param isGeneral false if the failure may be specific to this request, such as an upload too large for a proxy
+ */
+function noResponseError(
+  { url, members }: OpenImageRegistry,
+  error: unknown,
+  isGeneral: boolean,
+): RegistryError {
+  const { host, hostname } = new URL(url)
+  const { message, code = '' } = error as NodeJS.ErrnoException
+  const isByName = members.length === 0
+  const certificateHelp = `the registry's certificate has to be for ${hostname}, and signed by ${isByName ? 'a public authority or by the one in --ca FILE' : "the 'ca' of its playbook"}`
+  const networkHelp = isByName
+    ? 'check the URL, DNS, firewalls and the variables https_proxy and no_proxy'
+    : "check that the registry's hosts are running, and that no firewall blocks these addresses from this machine"
+  return new RegistryError(
+    `${host} does not answer${isByName ? '' : ` (${members.join(', ')})`}: ${message === '' ? code : message}`,
+    /CERT|SELF_SIGNED|ALTNAME|UNABLE_TO/.test(code) ? certificateHelp : networkHelp,
+    { isGeneral, isDown: isConnectionFailure(error) },
+  )
+}
+
+function isConnectionFailure(error: unknown): boolean {
+  const { code = '' } = error as NodeJS.ErrnoException
+  return /^(ECONNREFUSED|EHOSTUNREACH|ENETUNREACH|ETIMEDOUT|UND_ERR_CONNECT_TIMEOUT)$/.test(code)
+}

@@ -1,0 +1,83 @@
+import { formatOldTagName, matchesAny, type RepositoryPair } from '../../products/repositoryNames.ts'
+import type { OpenImageCopy, OpenImageRegistry, SkippedImage } from '../../run/images.ts'
+import type { Ledger } from './ledger.ts'
+import type { Registry } from './registry.ts'
+import type { ImageTransfer } from './transferImage.ts'
+
+/** A tag that names different images in the two registries. */
+export interface DifferingTag {
+  readonly names: RepositoryPair
+  readonly tag: string
+  readonly sourceDigest: string
+  readonly targetDigest: string
+}
+
+/** The state shared by all images in one pass over the source registry. */
+export interface Pass {
+  readonly request: OpenImageCopy
+  readonly source: Registry
+  readonly target: Registry
+  readonly transfer: ImageTransfer
+  readonly ledger: Ledger
+  readonly look: boolean
+}
+
+type Side = 'source' | 'target'
+
+/**
+ * Decides which registry has the tag's last push. It asks, in this order:
+ * 1. the ledger: the registry that still has the recorded digest is behind;
+ * 2. the registries, if the ledger lacks the tag;
+ * 3. the user's `--prefer-old` and `--prefer-new`.
+ * @returns the registry whose image counts, or the description of the conflict if nothing decides it
+ */
+export async function findLastPush(differing: DifferingTag, pass: Pass): Promise<Side | SkippedImage> {
+  const { names, tag, sourceDigest, targetDigest } = differing
+  const { request, source, target } = pass
+  const recorded = pass.ledger.get(names, tag)
+  if (recorded === targetDigest) return 'source'
+  if (recorded === sourceDigest) return 'target'
+  const proven = recorded === undefined ? await askRegistriesForLastPush(differing, pass) : undefined
+  // The proof is recorded, because it is gone once the source's image has arrived under another tag.
+  if (proven === 'source') pass.ledger.set(names, tag, targetDigest)
+  if (proven !== undefined) return proven
+
+  const image = formatOldTagName(names, tag, request)
+  const prefersOld = matchesAny(request.preferOld ?? [], image)
+  if (prefersOld !== matchesAny(request.preferNew ?? [], image))
+    return prefersOld === (request.reverse === true) ? 'target' : 'source'
+
+  const sides = [
+    `${sourceDigest.slice(0, 19)} in ${source.host}`,
+    `${targetDigest.slice(0, 19)} in ${target.host}`,
+  ]
+  const [oldSide = '', newSide = ''] = request.reverse ? sides.reverse() : sides
+  const reason =
+    recorded === undefined
+      ? 'no copy of this tag is on record here'
+      : 'both have changed since the last copy on record'
+  return { image, why: `old ${oldSide}, new ${newSide}; ${reason}` }
+}
+
+/**
+ * Looks for a registry that has both images, while the other has only ever had its own: the former has moved on from the
+ * image that they shared. A missing image alone proves nothing, because registries such as Gitea delete a replaced image.
+ */
+async function askRegistriesForLastPush(
+  { names, sourceDigest, targetDigest }: DifferingTag,
+  { request, source, target, transfer }: Pass,
+): Promise<Side | undefined> {
+  const sourceHasBoth = (await source.getDigest(names.source, targetDigest)) !== null
+  // The same pass may just have brought the source's image under another tag.
+  const targetHasBoth =
+    (await target.getDigest(names.target, sourceDigest)) !== null && !transfer.hasAdded(names, sourceDigest)
+  if (sourceHasBoth === targetHasBoth) return undefined
+  // Of the sources, only the open registry is known never to delete an image that has lost its tag.
+  if (targetHasBoth)
+    return isManaged(request.copy) && request.copy.repositories === undefined ? 'target' : undefined
+  // A push to DTR or the open registry deletes nothing. Without `keepNewer`, no client pushes to the target at all.
+  return isManaged(request.into) || request.keepNewer !== true ? 'source' : undefined
+}
+
+/** True for a registry of a playbook: DTR or the open registry. */
+const isManaged = ({ members }: OpenImageRegistry): boolean => members.length > 0

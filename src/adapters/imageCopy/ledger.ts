@@ -1,0 +1,91 @@
+/**
+ * The ledger of two registries: for each tag, the digest that both had when they were last seen to agree. A later copy
+ * compares each registry with that digest, and so knows which of them has moved the tag.
+ *
+ * The file has one JSON line for each change, and the last line of a tag counts. Copies in both directions share the file.
+ */
+import { createHash } from 'node:crypto'
+import { appendFileSync, closeSync, fsyncSync, mkdirSync, openSync, readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { getProperty } from '../../os/text.ts'
+import type { Json } from '../../plan/step.ts'
+import type { RepositoryPair } from '../../products/repositoryNames.ts'
+import type { CopyOptions, OpenImageCopy } from '../../run/images.ts'
+
+export interface Ledger {
+  readonly get: (names: RepositoryPair, tag: string) => string | undefined
+  readonly set: (names: RepositoryPair, tag: string, digest: string) => void
+  /** Says why the file could not be read or written, if so. The copy goes on with what the ledger has in memory. */
+  readonly problem: () => string | undefined
+  readonly close: () => void
+}
+
+const FORMAT = 'runbook.ledger/1'
+
+/** Opens the ledger of a copy's two registries. Without a place, the ledger lasts only as long as the copy. */
+export function openLedger({ copy, into }: OpenImageCopy, place: CopyOptions['ledger']): Ledger {
+  const [sourceHost, targetHost] = [new URL(copy.url).host, new URL(into.url).host]
+  const id = createHash('sha256').update([sourceHost, targetHost].sort().join(' ')).digest('hex').slice(0, 16)
+  const path = place && join(place.runsDir, 'ledgers', `${id}.jsonl`)
+  const formatKey = ({ source, target }: RepositoryPair, tag: string): string =>
+    [`${sourceHost}/${source}:${tag}`, `${targetHost}/${target}:${tag}`].sort().join(' ')
+  let digests = new Map<string, string>()
+  let file: number | undefined
+  let problem: string | undefined
+  const useFile = (action: (path: string) => void): void => {
+    if (path === undefined || problem !== undefined) return
+    try {
+      action(path)
+    } catch (error) {
+      problem = `the ledger ${path} cannot be used, so a later copy may not know which registry has moved a tag: ${(error as Error).message}`
+    }
+  }
+  useFile(path => (digests = readLedger(path)))
+  return {
+    get: (names, tag) => digests.get(formatKey(names, tag)),
+    set(names, tag, digest) {
+      const tags = formatKey(names, tag)
+      if (digests.get(tags) === digest) return
+      digests.set(tags, digest)
+      if (place?.isReadOnly !== true)
+        useFile(path =>
+          appendFileSync((file ??= openToAppend(path)), `${JSON.stringify({ tags, digest })}\n`),
+        )
+    },
+    problem: () => problem,
+    close() {
+      const open = file
+      if (open === undefined) return
+      useFile(() => fsyncSync(open))
+      closeSync(open)
+    },
+  }
+}
+
+function openToAppend(path: string): number {
+  mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
+  const file = openSync(path, 'a', 0o600)
+  // The first line break ends a line that a killed copy may have left unfinished.
+  appendFileSync(file, `\n${JSON.stringify({ format: FORMAT })}\n`)
+  return file
+}
+
+function readLedger(path: string): Map<string, string> {
+  try {
+    return new Map(readFileSync(path, 'utf8').split('\n').flatMap(parseEntry))
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return new Map()
+    throw error
+  }
+}
+
+/** Parses one line of the ledger. Returns nothing for a heading or an unfinished line. */
+function parseEntry(line: string): readonly (readonly [string, string])[] {
+  try {
+    const entry = JSON.parse(line) as Json
+    const [tags, digest] = [getProperty(entry, 'tags'), getProperty(entry, 'digest')]
+    return typeof tags === 'string' && typeof digest === 'string' ? [[tags, digest]] : []
+  } catch {
+    return []
+  }
+}

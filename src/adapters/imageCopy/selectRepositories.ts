@@ -1,0 +1,119 @@
+import {
+  isTagExcludedFromCopy,
+  listExactNames,
+  matchesAny,
+  pairRepositories,
+  type RepositoryPair,
+} from '../../products/repositoryNames.ts'
+import { EmptySelectionError, type OpenImageCopy, RegistryError } from '../../run/images.ts'
+import type { Registry } from './registry.ts'
+
+const MAX_LISTED_PROBLEMS = 5
+const MAX_EXAMPLES = 3
+
+/**
+ * Lists the repositories to copy, each with its name in the source registry and in the target registry.
+ * @throws EmptySelectionError if the login, the path or one `--only` pattern finds no image
+ */
+export async function selectRepositories(
+  source: Registry,
+  target: Registry,
+  request: OpenImageCopy,
+): Promise<readonly RepositoryPair[]> {
+  const exactNames = listExactNames(request)
+  const names = new Set(exactNames)
+  if (exactNames === undefined) for await (const name of source.repositories.list()) names.add(name)
+  const { pairs, problems } = pairRepositories([...names], request)
+  if (problems.length > 0) {
+    const help = 'nothing was copied; change --map, or leave repositories out with --except'
+    throw new RegistryError(problems.slice(0, MAX_LISTED_PROBLEMS).join('; '), help, { isGeneral: true })
+  }
+  // `--except '*'` asks for no image at all, for example to return from a registry that has lost its images.
+  if (request.except.includes('*')) return pairs
+  if (exactNames === undefined) requireListedRepositories([...names], source, request)
+  await requireImagesForEachPattern([...names], source, request)
+  if (!(await hasAnyImage(pairs, source, request)))
+    throw new EmptySelectionError(
+      `none of the selected repositories in ${source.host} has an image that is to be copied`,
+      `check --except, and what ${describeLogin(request)} may pull`,
+    )
+  if (request.reverse) await requirePathInOldRegistry(pairs, target, request)
+  return pairs
+}
+
+/** Returns the path of the URL after `--from`, or of that after `--to` on the way back. The last renaming rule holds it. */
+function getPath({ map }: OpenImageCopy, registry: 'old' | 'new'): string | undefined {
+  return /^(.+)\/\*$/.exec(map?.at(-1)?.split('=')[registry === 'old' ? 0 : 1] ?? '')?.[1]
+}
+
+function describeLogin({ copy: { login, token, helper } }: OpenImageCopy): string {
+  if (login) return `the login '${login.username}'`
+  if (helper !== undefined) return `the login of the credential helper '${helper}'`
+  return token === undefined ? 'a client without a login' : 'this token'
+}
+
+function requireListedRepositories(names: readonly string[], source: Registry, request: OpenImageCopy): void {
+  if (names.length === 0)
+    throw new EmptySelectionError(
+      `${source.host} lists no repository for ${describeLogin(request)}`,
+      `use a login that may list them, or name them: --only team/app,team/web${request.reverse ? "; to go back without any image: --except '*'" : ''}`,
+    )
+  const path = getPath(request, request.reverse ? 'new' : 'old')
+  if (path !== undefined) requireRepositoryBelow(path, names, source)
+}
+
+function requireRepositoryBelow(path: string, names: readonly string[], { host }: Registry): void {
+  if (names.some(name => name.startsWith(`${path}/`))) return
+  throw new EmptySelectionError(
+    `${host} lists no repository below '${path}/'${names.length === 0 ? '' : `; it has, for example, ${names.slice(0, MAX_EXAMPLES).join(', ')}`}`,
+    "check the URL's path, and what the login may list; to copy a single repository, use --only",
+  )
+}
+
+async function requireImagesForEachPattern(
+  names: readonly string[],
+  source: Registry,
+  request: OpenImageCopy,
+): Promise<void> {
+  const unmatched: string[] = []
+  for (const pattern of request.only ?? []) {
+    const alone = { ...request, only: [pattern], except: [] }
+    if (!(await hasAnyImage(pairRepositories(names, alone).pairs, source, alone))) unmatched.push(pattern)
+  }
+  if (unmatched.length === 0) return
+  const path = getPath(request, 'old')
+  throw new EmptySelectionError(
+    `--only ${unmatched.map(pattern => `'${pattern}'`).join(', ')} ${unmatched.length === 1 ? 'matches' : 'match'} no image in ${source.host}`,
+    `give the repositories' full names in the old registry${path === undefined ? '' : `, which begin with '${path}/'`}, and check what ${describeLogin(request)} may pull`,
+  )
+}
+
+async function hasAnyImage(
+  pairs: readonly RepositoryPair[],
+  source: Registry,
+  request: OpenImageCopy,
+): Promise<boolean> {
+  for (const names of pairs) {
+    if (request.also.some(image => image.startsWith(`${names.source}@`))) return true
+    for await (const tag of source.tags(names.source))
+      if (!isTagExcludedFromCopy(names, tag, request)) return true
+  }
+  return false
+}
+
+/** On the way back, a mistyped path of `--from` would put all images where no client looks for them. */
+async function requirePathInOldRegistry(
+  pairs: readonly RepositoryPair[],
+  old: Registry,
+  request: OpenImageCopy,
+): Promise<void> {
+  const path = getPath(request, 'old')
+  if (path === undefined) return
+  const below = pairs.filter(({ target }) => matchesAny([`${path}/*`], target))
+  for (const { target } of below) for await (const _ of old.tags(target)) return
+  // With exact names the user has spelled the path a second time, and the registry may not list its repositories.
+  if (listExactNames(request) !== undefined) return
+  const names: string[] = []
+  for await (const name of old.repositories.list()) names.push(name)
+  requireRepositoryBelow(path, names, old)
+}

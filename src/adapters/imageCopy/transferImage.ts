@@ -1,0 +1,193 @@
+import { createHash } from 'node:crypto'
+import { PassThrough, type Readable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import type { RepositoryPair } from '../../products/repositoryNames.ts'
+import { RegistryError } from '../../run/images.ts'
+import { forEachConcurrently } from './concurrency.ts'
+import {
+  getManifestRejectionAdvice,
+  computeManifestDigest,
+  type Part,
+  listManifestParts,
+} from './manifest.ts'
+import type { Registry } from './registry.ts'
+
+const PARALLEL_LAYERS = 3
+const MAX_UPLOAD_ATTEMPTS = 4
+/** Maximum number of uploaded layers to remember. A remembered layer is linked into other repositories, not sent again. */
+const MAX_CACHED_LAYERS = 50_000
+const MAX_MANIFEST_DEPTH = 4
+
+/** Thrown if an image is incomplete or corrupt in the source registry. */
+export class IncompleteImageError extends Error {
+  override readonly name = 'NotWhole'
+}
+
+export interface ImageTransfer {
+  /**
+   * Uploads the layers that the target registry lacks, then the image's manifest.
+   * @param mayPut called between the two; if it returns false, the manifest is not uploaded
+   */
+  readonly image: (
+    names: RepositoryPair,
+    reference: string,
+    digest: string,
+    mayPut?: () => Promise<boolean>,
+  ) => Promise<boolean>
+  /** True if the target's repository lacked this manifest until this transfer. */
+  readonly hasAdded: (names: RepositoryPair, digest: string) => boolean
+  readonly sentBytes: () => number
+}
+
+export function createImageTransfer(source: Registry, target: Registry): ImageTransfer {
+  let sentBytes = 0
+  const preparedRepositories = new Map<string, Promise<void>>()
+  /** Maps a layer digest to a target repository that already has the layer. */
+  const layerLocations = new Map<string, Promise<string | undefined>>()
+  const addedManifests = new Set<string>()
+
+  const prepare = (repository: string): Promise<void> => {
+    const preparation = preparedRepositories.get(repository) ?? target.repositories.prepare(repository)
+    preparedRepositories.set(repository, preparation)
+    return preparation
+  }
+  const copyBlob = async (names: RepositoryPair, part: Part): Promise<void> => {
+    const repository = names.target
+    const { digest } = part
+    const earlierTransfer = layerLocations.get(digest)
+    const transfer = (async () => {
+      // Another image may be uploading the same layer. Wait for that upload; `holder` is the repository that received it.
+      const holder = await earlierTransfer
+      if (holder === repository || (await target.hasBlob(repository, digest))) return repository
+      if (holder !== undefined && (await target.mount(repository, digest, holder))) return repository
+      await uploadBlob(names, part)
+      return repository
+    })()
+    layerLocations.delete(digest)
+    layerLocations.set(
+      digest,
+      transfer.catch(() => undefined),
+    )
+    const [oldest] = layerLocations.keys()
+    if (layerLocations.size > MAX_CACHED_LAYERS && oldest !== undefined) layerLocations.delete(oldest)
+    await transfer
+  }
+  const uploadBlob = async (names: RepositoryPair, { digest, isForeign }: Part): Promise<void> => {
+    for (let attemptsLeft = MAX_UPLOAD_ATTEMPTS - 1; ; attemptsLeft--) {
+      const download = await source.blob(names.source, digest)
+      if (download === null) {
+        if (isForeign) return
+        throw new IncompleteImageError(`${source.host} does not have its layer ${digest}`)
+      }
+      const measured = measureStream(download.body)
+      try {
+        await target.upload(names.target, digest, measured.body, download.bytes)
+        sentBytes += measured.bytes()
+        return
+      } catch (error) {
+        download.body.destroy()
+        const broken = measured.broken()
+        // If the downloaded bytes do not match the digest, the source registry is at fault.
+        if (measured.isWhole(download.bytes) && digest.startsWith('sha256:') && measured.digest() !== digest)
+          throw new IncompleteImageError(
+            `${source.host} returns corrupt data for layer ${digest}: its checksum differs`,
+          )
+        if (attemptsLeft > 0 && (broken !== undefined || isRetryableUploadError(error))) continue
+        if (broken === undefined) throw error
+        throw new RegistryError(
+          `${source.host} closed the connection during the download of layer ${digest}: ${broken.message}`,
+          "check the registry's log, then run the same command again",
+        )
+      }
+    }
+  }
+  const copyImage = async (
+    names: RepositoryPair,
+    reference: string,
+    digest: string,
+    mayPut?: () => Promise<boolean>,
+    depth = 0,
+  ): Promise<boolean> => {
+    const manifest = await source.manifest(names.source, digest)
+    if (manifest === null)
+      throw new IncompleteImageError(`${source.host} does not have its manifest ${digest}`)
+    if (digest.startsWith('sha256:') && computeManifestDigest(manifest.bytes) !== digest)
+      throw new IncompleteImageError(
+        `${source.host} returns a corrupt manifest for ${digest}: its checksum differs`,
+      )
+    const parts = listManifestParts(manifest)
+    if (parts === undefined || depth > MAX_MANIFEST_DEPTH)
+      throw new RegistryError(
+        `its manifest ${digest} (${manifest.type}) cannot be read`,
+        'push the image again',
+      )
+    await prepare(names.target)
+    // If the target already has the manifest, it also has all the layers.
+    if ((await target.getDigest(names.target, digest)) === null) {
+      addedManifests.add(`${names.target}@${digest}`)
+      for (const child of parts.manifests)
+        await copyImage(names, child.digest, child.digest, undefined, depth + 1)
+      await forEachConcurrently(parts.blobs, PARALLEL_LAYERS, part => copyBlob(names, part))
+    }
+    if ((await mayPut?.()) === false) return false
+    await target.put(names.target, reference, { ...manifest, digest }).catch((error: unknown) => {
+      const advice = getManifestRejectionAdvice(manifest)
+      if (advice === undefined || !(error instanceof RegistryError)) throw error
+      const { message, status = 0 } = error
+      throw [400, 415, 500].includes(status)
+        ? new RegistryError(`${message}; ${advice}`, 'then run the same command again', { status })
+        : error
+    })
+    return true
+  }
+  return {
+    image: copyImage,
+    hasAdded: (names, digest) => addedManifests.has(`${names.target}@${digest}`),
+    sentBytes: () => sentBytes,
+  }
+}
+
+/** True for errors that a retry may fix, such as a broken connection, an expired upload or a server error. */
+function isRetryableUploadError(error: unknown): boolean {
+  if (!(error instanceof RegistryError)) return false
+  const { status = 0 } = error
+  return status === 0 || status >= 500 || [401, 404, 408, 416, 429].includes(status)
+}
+
+/** Passes a stream through while counting and hashing its bytes. */
+function measureStream(source: Readable): {
+  readonly body: Readable
+  readonly bytes: () => number
+  readonly digest: () => string
+  readonly isWhole: (expected: number | undefined) => boolean
+  /** Returns the error of the source stream, if it failed. */
+  readonly broken: () => Error | undefined
+} {
+  const hash = createHash('sha256')
+  let bytes = 0
+  let isEnded = false
+  let broken: Error | undefined
+  source.once('error', (error: Error) => {
+    broken = error
+  })
+  const body = new PassThrough()
+  pipeline(
+    source,
+    async function* (chunks: AsyncIterable<Buffer>) {
+      for await (const chunk of chunks) {
+        hash.update(chunk)
+        bytes += chunk.length
+        yield chunk
+      }
+      isEnded = true
+    },
+    body,
+  ).catch(() => undefined)
+  return {
+    body,
+    bytes: () => bytes,
+    digest: () => `sha256:${hash.copy().digest('hex')}`,
+    isWhole: expected => isEnded && (expected === undefined || expected === bytes),
+    broken: () => broken,
+  }
+}

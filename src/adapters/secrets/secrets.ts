@@ -1,0 +1,106 @@
+import { isUtf8 } from 'node:buffer'
+import { readFileSync, statSync } from 'node:fs'
+import { isAbsolute, join } from 'node:path'
+import { toUtf8 } from '../../plan/encoding.ts'
+import { Quit } from '../terminal/exit.ts'
+import { readSecretAge } from './age.ts'
+import { readSecretCommand, promptForSecret } from './command.ts'
+import { findSecretFilePermissionProblem, describeReadError } from './fileMode.ts'
+
+/** Returns all `{secret: …}` references nested in a value, sorted and without duplicates. */
+export function listSecretReferences(value: unknown): readonly string[] {
+  const references = new Set<string>()
+  const visit = (node: unknown): void => {
+    if (Array.isArray(node)) node.forEach(visit)
+    else if (typeof node === 'object' && node !== null) {
+      if ('secret' in node && typeof node.secret === 'string') references.add(node.secret)
+      Object.values(node).forEach(visit)
+    }
+  }
+  visit(value)
+  return [...references].sort()
+}
+
+export interface SecretSources {
+  readonly env: NodeJS.ProcessEnv
+  /** The playbook's folder. `file:` paths are relative to it, and `cmd:` commands run in it. */
+  readonly folder: string
+}
+
+/** Reads all secrets before the run starts and returns a lookup function. Throws with a list of the unreadable secrets. */
+export async function fetchSecrets(
+  references: readonly string[],
+  sources: SecretSources,
+): Promise<(reference: string) => string> {
+  const decrypted = new Map<string, SecretResult>()
+  for (const reference of references) {
+    const [, path] = /^age:(.+)$/s.exec(reference) ?? []
+    if (path !== undefined) decrypted.set(reference, await readSecretAge(path, sources))
+  }
+  return readSecrets(references, sources, decrypted)
+}
+
+export type SecretResult = { readonly value: string } | { readonly error: string }
+
+/** Reads the secrets synchronously and returns a lookup function. The caller must decrypt `age:` secrets beforehand. */
+export function readSecrets(
+  references: readonly string[],
+  sources: SecretSources,
+  decrypted: ReadonlyMap<string, SecretResult> = new Map(),
+): (reference: string) => string {
+  const values = new Map<string, string>()
+  const problems: string[] = []
+  for (const reference of references) {
+    const result = decrypted.get(reference) ?? readSecret(reference, sources)
+    if ('value' in result) values.set(reference, result.value)
+    else problems.push(`${reference}: ${result.error}`)
+  }
+  if (problems.length > 0) {
+    const headline = problems.length === 1 ? 'a secret is missing' : `${problems.length} secrets are missing`
+    throw new Quit(
+      'unanswered',
+      `${headline}\n${problems.map(problem => `  ${problem}`).join('\n')}`,
+      'set them, then run the same command again; nothing was changed',
+    )
+  }
+  return reference => {
+    const value = values.get(reference)
+    if (value !== undefined) return value
+    const result = readSecret(reference, sources)
+    if ('error' in result) throw new Quit('unanswered', `a secret is missing: ${reference}: ${result.error}`)
+    values.set(reference, result.value)
+    return result.value
+  }
+}
+
+function readSecret(reference: string, { env, folder }: SecretSources): SecretResult {
+  const [, kind, target = ''] = /^(env|file|cmd|prompt):(.+)$/s.exec(reference) ?? []
+  if (kind === 'env') {
+    const value = env[target]
+    if (value === undefined) return { error: `the environment variable ${target} is not set` }
+    return value === '' ? { error: `the environment variable ${target} is empty` } : { value }
+  }
+  if (kind === 'file') return readSecretFile(isAbsolute(target) ? target : join(folder, target))
+  if (kind === 'cmd') return readSecretCommand(target, { env, folder })
+  if (kind === 'prompt') return promptForSecret(target, env)
+  if (reference.startsWith('age:'))
+    return { error: 'an age: secret cannot be decrypted at this point; use another kind of reference' }
+  return { error: 'a secret reference must be env:NAME, file:PATH, age:PATH, cmd:COMMAND or prompt:QUESTION' }
+}
+
+function readSecretFile(path: string): SecretResult {
+  try {
+    const stat = statSync(path)
+    if (!stat.isFile()) return { error: `${path} is not a regular file` }
+    const modeError = findSecretFilePermissionProblem(path)
+    if (modeError !== undefined) return { error: modeError }
+    const bytes = toUtf8(readFileSync(path))
+    const value = bytes.toString('utf8').replace(/\r?\n$/, '')
+    // Reject a file in another encoding, because misreading it would silently install a different password.
+    if (!isUtf8(bytes) || /[\0\uFEFF]/.test(value))
+      return { error: `${path} is neither UTF-8 nor UTF-16 with a byte order mark; save it as UTF-8` }
+    return value === '' ? { error: `${path} is empty` } : { value }
+  } catch (error) {
+    return { error: describeReadError(path, error) }
+  }
+}

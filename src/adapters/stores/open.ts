@@ -1,0 +1,65 @@
+import { createHash } from 'node:crypto'
+import { isAbsolute, join } from 'node:path'
+import type { StoreAddress } from '../../plan/step.ts'
+import type { Bytes, Store } from '../../run/store.ts'
+import type { Sessions } from '../../run/world.ts'
+import { createAgeCipher } from './age.ts'
+import { openDirectoryStore } from './directory.ts'
+import { openHostFolderStore } from './hostFolder.ts'
+import { decryptOpenPgp } from './openpgp.ts'
+import type { RawStore } from './raw.ts'
+import { openS3Store } from './s3.ts'
+
+export interface OpenStoreOptions {
+  readonly folder: string
+  readonly secret: (reference: string) => string
+  readonly sessions: Sessions
+  /** Environment with the proxy settings for S3. */
+  readonly env?: NodeJS.ProcessEnv
+}
+
+/** Opens the backup store that a playbook declares. Makes no request yet. */
+export function openStore(store: StoreAddress, options: OpenStoreOptions): Store {
+  const { secret } = options
+  const raw = openRawStore(store, options)
+  const seal = store.age && createAgeCipher(store.age.recipients, store.age.identity, secret)
+  const get = (name: string): Bytes => (seal ? seal.opened(raw.get(name)) : raw.get(name))
+  return {
+    async put(name, bytes, expected) {
+      const hash = createHash('sha256')
+      let size = 0
+      const counted = (async function* (): Bytes {
+        for await (const piece of bytes) {
+          hash.update(piece)
+          size += piece.length
+          yield piece
+        }
+      })()
+      // Do not encrypt a backup's metadata and checksums: they hold no secrets, and listing must work without the key.
+      await raw.put(name, seal && !isStoredUnencrypted(name) ? seal.sealed(counted) : counted, expected)
+      return { bytes: size, sha256: hash.digest('hex') }
+    },
+    get: name => (isStoredUnencrypted(name) ? raw.get(name) : get(name)),
+    opened: decryptOpenPgp,
+    text: name => raw.text(name),
+    folders: async () => [...(await raw.folders())].sort(),
+    remove: folder => raw.remove(folder),
+  }
+}
+
+function isStoredUnencrypted(name: string): boolean {
+  return name.endsWith('.json') || name.endsWith('SHA256SUMS')
+}
+
+function openRawStore(store: StoreAddress, { folder, secret, sessions, env }: OpenStoreOptions): RawStore {
+  if ('directory' in store)
+    return openDirectoryStore(isAbsolute(store.directory) ? store.directory : join(folder, store.directory))
+  if ('host' in store) return openHostFolderStore(store.host, store.path, () => sessions.to(store.host))
+  const { accessKey, secretKey, ...rest } = store.s3
+  return openS3Store({
+    ...rest,
+    accessKeyId: secret(accessKey.secret),
+    secretAccessKey: secret(secretKey.secret),
+    ...(env && { env }),
+  })
+}

@@ -1,0 +1,142 @@
+import { createHash } from 'node:crypto'
+import { AwsV4Signer } from 'aws4fetch'
+import { StoreError } from '../../run/store.ts'
+import type { Clock } from '../../run/world.ts'
+import { createProxyFetch } from '../http/proxy.ts'
+import { sendWithRetries } from '../http/retry.ts'
+import { createSteadyClock } from '../terminal/steadyClock.ts'
+
+export interface S3Access {
+  readonly region: string
+  readonly accessKeyId: string
+  readonly secretAccessKey: string
+  readonly env?: NodeJS.ProcessEnv
+  readonly clock?: Clock
+}
+
+export interface S3Request {
+  readonly method: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'DELETE'
+  readonly url: string
+  readonly headers?: { readonly [name: string]: string }
+  readonly body?: Uint8Array | string
+  readonly limitMs?: number
+}
+
+export interface S3Answer {
+  readonly status: number
+  readonly headers: Headers
+  readonly text: string
+  /** True if a modifying request may have taken effect although no response confirmed it. */
+  readonly mayBeDone: boolean
+}
+
+const TIMEOUT_MS = 120_000
+/** Slowest upload rate that the timeout allows for. */
+const SLOWEST_BYTES_PER_MS = 50
+/** Short retry limit that applies until the first S3 request succeeds, so that a wrong endpoint address fails quickly. */
+const FIRST_WAIT_MS = 6_000
+const WAIT_MS = 300_000
+/** Connection and TLS errors, which mean that the request was never sent. */
+const NEVER_SENT =
+  /^(ECONNREFUSED|ENOTFOUND|EAI_|EHOSTUNREACH|ENETUNREACH|CERT_|ERR_TLS|DEPTH_ZERO|SELF_SIGNED|UNABLE_TO)/
+/** Statuses after which a request may or may not have taken effect. */
+const AMBIGUOUS_STATUSES = new Set([500, 502, 504])
+/** Transient S3 error codes. Some of them arrive with status 200. */
+const TRANSIENT_ERROR =
+  /<Code>(BadDigest|RequestTimeout|OperationAborted|InternalError|ServiceUnavailable|SlowDown)<\/Code>/
+
+/** Creates a client that signs S3 requests and retries them. All requests are idempotent. Methods throw StoreError. */
+export function createS3Client({ env = {}, clock = createSteadyClock(), ...access }: S3Access) {
+  const fetch = createProxyFetch(env)
+  let hasAnswered = false
+
+  /** Signs and sends one attempt. Each attempt is signed again, because signatures expire after a few minutes. */
+  const send = async (
+    { method, url, headers, body }: S3Request,
+    signal: AbortSignal | null,
+  ): Promise<Response> => {
+    const digest =
+      body === undefined ? {} : { 'Content-MD5': createHash('md5').update(body).digest('base64') }
+    const signer = new AwsV4Signer({
+      ...access,
+      method,
+      url,
+      service: 's3',
+      // Buckets with Object Lock require a checksum: https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutObject.html
+      headers: { ...headers, ...digest },
+    })
+    const signed = await signer.sign()
+    return fetch(signed.url.toString(), {
+      method,
+      headers: Object.fromEntries(signed.headers),
+      signal,
+      ...(body !== undefined && { body: body as Uint8Array<ArrayBuffer> | string }),
+    })
+  }
+  const sendRetrying = async <Answer extends Pick<Response, 'status' | 'headers'>>(
+    request: S3Request,
+    attempt: () => Promise<Answer>,
+  ): Promise<Answer & { readonly mayBeDone: boolean }> => {
+    // Set once any attempt may have taken effect on the server. A later rejected attempt does not reset it.
+    let mayBeDone = false
+    const trackedAttempt = async (): Promise<Answer> => {
+      try {
+        const response = await attempt()
+        if (isModifying(request) && AMBIGUOUS_STATUSES.has(response.status)) mayBeDone = true
+        return response
+      } catch (error) {
+        if (isModifying(request) && !NEVER_SENT.test(causeCodeOf(error))) mayBeDone = true
+        throw error
+      }
+    }
+    const waitMs = hasAnswered ? WAIT_MS : FIRST_WAIT_MS
+    try {
+      const answer = await sendWithRetries(
+        clock,
+        { isRepeatable: true, waitMs, isPassing: isTransientError },
+        trackedAttempt,
+      )
+      hasAnswered ||= answer.status < 400
+      return Object.assign(answer, { mayBeDone })
+    } catch (error) {
+      const failure = `${request.method} ${request.url} was not answered`
+      throw createS3Error(failure, rootCauseMessage(error), mayBeDone)
+    }
+  }
+  return {
+    clock,
+    ask: (request: S3Request): Promise<S3Answer> => {
+      const { length = 0 } = request.body ?? {}
+      const limitMs = (request.limitMs ?? TIMEOUT_MS) + Math.ceil(length / SLOWEST_BYTES_PER_MS)
+      return sendRetrying(request, async () => {
+        const response = await send(request, AbortSignal.timeout(limitMs))
+        return { status: response.status, headers: response.headers, text: await response.text() }
+      })
+    },
+    /** Sends a request and returns the response with its body unread. */
+    open: (request: S3Request): Promise<Response> => sendRetrying(request, () => send(request, null)),
+  }
+}
+
+function isTransientError(answer: object): boolean {
+  return 'text' in answer && typeof answer.text === 'string' && TRANSIENT_ERROR.test(answer.text)
+}
+
+function isModifying({ method }: S3Request): boolean {
+  return method !== 'GET' && method !== 'HEAD'
+}
+
+export function createS3Error(failure: string, reason: string, mayBeDone = false): StoreError {
+  const help = 'check endpoint, bucket and keys in the playbook, then resume or run the command again'
+  return new StoreError(`${failure}: ${reason}`, help, mayBeDone)
+}
+
+function causeCodeOf(error: unknown): string {
+  const { cause } = error as { cause?: { code?: unknown } }
+  return typeof cause?.code === 'string' ? cause.code : ''
+}
+
+export function rootCauseMessage(error: unknown): string {
+  if (!(error instanceof Error)) return String(error)
+  return error.cause instanceof Error ? rootCauseMessage(error.cause) : error.message
+}

@@ -1,0 +1,24 @@
+import { Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
+import type { StoreAddress } from '../../plan/step.ts'
+import { Quit } from '../terminal/exit.ts'
+import { createAgeCipher } from './age.ts'
+
+/** Encrypts and decrypts one byte, so that a wrong backup key is detected before a long backup starts. */
+export async function requireWorkingDecryptionKey(
+  { recipients, identity }: NonNullable<StoreAddress['age']>,
+  secret: (reference: string) => string,
+): Promise<void> {
+  const cipher = createAgeCipher(recipients, identity, secret)
+  try {
+    const ciphertext = await buffer(cipher.sealed(Readable.from([Uint8Array.of(0)])))
+    await buffer(cipher.opened(Readable.from([ciphertext])))
+  } catch (error) {
+    if (error instanceof Quit || !(error instanceof Error)) throw error
+    throw new Quit(
+      'refused',
+      `the identity ${identity.secret} cannot read a backup for ${recipients.join(', ')}: a test of encrypting and decrypting one byte failed: ${error.message}`,
+      'add the public key of the identity (`age-keygen -y KEYFILE` prints it) to backup.encrypt.recipients; nothing was changed',
+    )
+  }
+}

@@ -1,0 +1,121 @@
+import { getClusterSpec } from '../compile/clusterSpec.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../plan/fact.ts'
+import type { Topology } from '../playbook/topology.ts'
+import { type BackupRecord, backupSetsFact } from '../products/backupSets/facts.ts'
+import { engineQuery, getSwarmField } from '../products/docker/engineState.ts'
+import { asDtrTopology } from '../products/dtr/queries.ts'
+import { getUcpVersion } from '../products/ucp/facts.ts'
+import { readDtrMembership } from './dtrMembers.ts'
+import { listSwarmNodes } from './swarmNodes.ts'
+
+export type BackupFreshness =
+  /** The backup is complete, verified, and younger than `backup.maxAgeHours`. */
+  | { readonly is: 'fresh'; readonly set: string; readonly ageSeconds: number }
+  /** The newest verified backup is older than `backup.maxAgeHours`. */
+  | { readonly is: 'stale'; readonly set: string; readonly ageSeconds: number }
+  /** The backup was made with a version, manager or replica that no longer runs, so this playbook cannot restore it. */
+  | { readonly is: 'outdated'; readonly set: string; readonly madeWith: string }
+  /** Backups exist, but none is complete and verified. */
+  | { readonly is: 'unverified'; readonly set: string }
+  | { readonly is: 'none' }
+  /** No manager answered. */
+  | { readonly is: 'unknown' }
+
+/** Maximum backup age if the playbook has no `backup` section. */
+const DEFAULT_MAX_AGE_SECONDS = 24 * 3600
+
+/** Queries every manager or registry member for its backup records, since any host may have missed a backup. */
+export function listBackupRecordQueries(topology: Topology) {
+  return (getClusterSpec(topology)?.managers ?? topology.registry?.hosts ?? []).map(host =>
+    factQuery(backupSetsFact, host),
+  )
+}
+
+/** Returns the backup records of all managers, newest first; undefined if no manager answered. */
+function listBackupRecords(topology: Topology, facts: Facts): readonly BackupRecord[] | undefined {
+  const recordsPerHost = listBackupRecordQueries(topology).map(query => lookUpAnswer(query, facts))
+  if (!recordsPerHost.some(Boolean)) return undefined
+  return recordsPerHost.flatMap(records => records ?? []).sort((a, b) => a.ageSeconds - b.ageSeconds)
+}
+
+function includesDtr({ parts }: BackupRecord): boolean {
+  return parts?.includes('dtr') === true
+}
+
+export function listSwarmIds(topology: Topology, facts: Facts): readonly string[] {
+  const managers = getClusterSpec(topology)?.managers ?? []
+  return managers.flatMap(host => getSwarmField(facts, host, 'clusterId') ?? [])
+}
+
+/** Returns the name of the newest complete backup that includes DTR and was made of the swarm that runs now. */
+export function findNewestDtrBackupOfThisSwarm(topology: Topology, facts: Facts): string | undefined {
+  const swarmIds = listSwarmIds(topology, facts)
+  return listBackupRecords(topology, facts)?.find(
+    record =>
+      record.complete && includesDtr(record) && record.swarm !== undefined && swarmIds.includes(record.swarm),
+  )?.set
+}
+
+/** Returns the backup's version, such as 'UCP 3.2.6', if another version runs now. Such a backup cannot be restored. */
+function findOutdatedVersion(
+  topology: Topology,
+  facts: Facts,
+  { versions }: BackupRecord,
+): string | undefined {
+  const managers = getClusterSpec(topology)?.managers ?? []
+  const dtrTopology = asDtrTopology(topology)
+  const replicas = dtrTopology ? readDtrMembership(dtrTopology, facts).installed : []
+  const versionsByProduct = {
+    engine: managers.map(host => lookUpAnswer(engineQuery(topology, host), facts)?.version),
+    UCP: managers.map(host => getUcpVersion(host, facts)),
+    DTR: replicas.map(replica => replica.version),
+  }
+  for (const [product, reportedVersions] of Object.entries(versionsByProduct)) {
+    const backedUp = versions?.[product.toLowerCase()]
+    const running = reportedVersions.filter(Boolean)
+    if (backedUp && running.length > 0 && !running.includes(backedUp)) return `${product} ${backedUp}`
+  }
+  return undefined
+}
+
+/**
+ * A backup is made on one swarm manager and one DTR replica, and a restore needs both.
+ * Returns the one that is now gone from the playbook and the cluster, such as 'manager m1'.
+ */
+function findDepartedMember(
+  topology: Topology,
+  facts: Facts,
+  { manager, replica }: BackupRecord,
+): string | undefined {
+  const spec = getClusterSpec(topology)
+  const nodes = spec ? listSwarmNodes(spec, facts) : []
+  const managers = [
+    ...(spec?.managers ?? []),
+    ...nodes.flatMap(node => (node.role === 'manager' ? node.hostname : [])),
+  ]
+  if (manager !== undefined && nodes.length > 0 && !managers.includes(manager)) return `manager ${manager}`
+  const dtrTopology = asDtrTopology(topology)
+  if (replica === undefined || !dtrTopology) return undefined
+  const { members } = readDtrMembership(dtrTopology, facts)
+  const hasLeft =
+    members.length > 0 && ![...members, ...dtrTopology.dtr.replicas].some(({ id }) => id === replica)
+  return hasLeft ? `replica ${replica}` : undefined
+}
+
+/** Tells whether a recent, verified backup exists. If the playbook has DTR, only backups that include DTR count. */
+export function rateNewestBackup(topology: Topology, facts: Facts): BackupFreshness {
+  const records = listBackupRecords(topology, facts)
+  if (records === undefined) return { is: 'unknown' }
+  const createdBackups = records.filter(record => !record.restored && !record.reset)
+  const [newest] = createdBackups
+  if (newest === undefined) return { is: 'none' }
+  const usable = createdBackups.find(
+    record => record.complete && record.verified && (topology.dtr === undefined || includesDtr(record)),
+  )
+  if (usable === undefined) return { is: 'unverified', set: newest.set }
+  const outdated = findOutdatedVersion(topology, facts, usable) ?? findDepartedMember(topology, facts, usable)
+  if (outdated !== undefined) return { is: 'outdated', set: usable.set, madeWith: outdated }
+  const { ageSeconds, set } = usable
+  const maxAgeSeconds = topology.backup?.maxAgeSeconds ?? DEFAULT_MAX_AGE_SECONDS
+  return { is: ageSeconds <= maxAgeSeconds ? 'fresh' : 'stale', set, ageSeconds }
+}

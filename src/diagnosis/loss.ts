@@ -1,0 +1,242 @@
+import { getClusterSectionName, getClusterSpec } from '../compile/clusterSpec.ts'
+import { objectOrEmpty } from '../os/text.ts'
+import { checkHolds } from '../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../plan/fact.ts'
+import { forecastPlan } from '../plan/preview.ts'
+import type { FactRef, HostName, Plan } from '../plan/step.ts'
+import type { RegistrySpec, Topology } from '../playbook/topology.ts'
+import { anyStoredImagesQuery, storedImagesQuery } from '../products/backupSets/facts.ts'
+import type { BackupSet } from '../products/backupSets/set.ts'
+import { getSwarmField } from '../products/docker/engineState.ts'
+import { isStoppedAndEmpty } from '../products/docker/stoppedEngine.ts'
+import { asDtrTopology } from '../products/dtr/queries.ts'
+import { registryMemberQuery, buildSeesTestImageCheck } from '../products/registry/facts.ts'
+import { listEarlierMembers } from '../products/registry/newMembers.ts'
+import { storageMarkersQuery } from '../products/storage/facts.ts'
+import { toDirectlyAccessibleStorage } from '../products/storage/target.ts'
+import { ucpNodeQuery } from '../products/ucp/facts.ts'
+import { listSwarmIds } from './backupFreshness.ts'
+import { isDtrGone, readDtrMembership } from './dtrMembers.ts'
+import { holdsNoSwarmState, isOrphanedNode } from './orphans.ts'
+import {
+  findReplicasOlderThanBackup,
+  listRemainsOfBrokenDtr,
+  listReplicaAgeQueries,
+} from './outdatedReplicas.ts'
+import type { RecipeName } from './recipeName.ts'
+
+/** A component (swarm, UCP, DTR or images) that is missing on the hosts and may have to be restored from a backup. */
+export interface Loss {
+  readonly recipe: RecipeName
+  /** The code under which the loss is reported. RB1122 is only a warning: the storage was wiped, but has new images since. */
+  readonly code: 'RB0550' | 'RB0806' | 'RB1120' | 'RB1122'
+  /** What is missing, such as 'no manager has UCP'. The error message starts with this text. */
+  readonly symptom: string
+  readonly part: 'cluster' | 'registry'
+  readonly isRestorableFrom: (backupSet: BackupSet) => boolean
+}
+
+interface PlanWithFacts {
+  readonly plan: Plan
+  readonly facts: Facts
+}
+
+/**
+ * Finds the components that are gone from the hosts, and that the plan would reinstall empty.
+ * They are returned in the order in which they must be restored.
+ */
+export function findComponentsNeedingRestore(
+  topology: Topology,
+  planWithFacts: PlanWithFacts,
+  excludedHosts: readonly HostName[],
+): readonly Loss[] {
+  return [
+    findLostSwarmToRestore(topology, planWithFacts, excludedHosts),
+    findLostUcpToRestore(topology, planWithFacts),
+    findDtrLoss(topology, planWithFacts),
+    findOutdatedDtr(topology, planWithFacts),
+    findImageLoss(topology, planWithFacts),
+  ].filter(loss => loss !== undefined)
+}
+
+/** Returns the extra host queries needed to detect that the registry's data was lost. Empty if the registry is healthy. */
+export function listLossQueries(topology: Topology, planWithFacts: PlanWithFacts): readonly FactRef[] {
+  const registry = findPossiblyWipedRegistry(topology, planWithFacts)
+  return [
+    ...(registry?.hosts.flatMap(host =>
+      [storedImagesQuery(topology, '', host) ?? [], anyStoredImagesQuery(topology, host) ?? []].flat(),
+    ) ?? []),
+    ...listReplicaAgeQueries(listRemainsOfBrokenDtr(topology, planWithFacts.facts)),
+  ]
+}
+
+function wouldRunStepOfKind({ plan, facts }: PlanWithFacts, kindPattern: RegExp): boolean {
+  const forecasts = forecastPlan(plan, facts)
+  const stepsToRun = plan.steps.filter((_, index) => forecasts[index]?.will !== 'hold')
+  return stepsToRun.some(step => kindPattern.test(step.kind))
+}
+
+function findLostSwarmToRestore(
+  topology: Topology,
+  planWithFacts: PlanWithFacts,
+  excludedHosts: readonly HostName[],
+): Loss | undefined {
+  const managers = (getClusterSpec(topology)?.managers ?? []).filter(host => !excludedHosts.includes(host))
+  const { facts } = planWithFacts
+  // A node that is no manager may belong to a swarm that still runs elsewhere.
+  const isGone = managers.every(host =>
+    getSwarmField(facts, host, 'nodeId')
+      ? isOrphanedNode(topology, facts, host)
+      : holdsNoSwarmState(topology, facts, host),
+  )
+  if (managers.length === 0 || !isGone || !wouldRunStepOfKind(planWithFacts, /^(ucp\.install|swarm\.init)$/))
+    return undefined
+  return {
+    recipe: `${getClusterSectionName(topology)}-total-loss`,
+    code: 'RB1120',
+    symptom: 'no manager belongs to a swarm',
+    part: 'cluster',
+    isRestorableFrom: backupSet => backupSet.parts.includes('swarm'),
+  }
+}
+
+/** Detects a half-finished restore: the swarm has been restored, but UCP has not. */
+function findLostUcpToRestore(topology: Topology, planWithFacts: PlanWithFacts): Loss | undefined {
+  const { facts } = planWithFacts
+  const swarmIds = listSwarmIds(topology, facts)
+  const lacksUcp = (host: HostName): boolean =>
+    lookUpAnswer(ucpNodeQuery(host), facts) === null || isStoppedAndEmpty(topology, facts, host)
+  const isGone = topology.ucp?.managers.every(lacksUcp) === true
+  if (swarmIds.length === 0 || !isGone || !wouldRunStepOfKind(planWithFacts, /^ucp\.install$/))
+    return undefined
+  return {
+    recipe: 'ucp-total-loss',
+    code: 'RB1120',
+    symptom: 'no manager has UCP',
+    part: 'cluster',
+    isRestorableFrom: backupSet =>
+      backupSet.parts.includes('ucp') && swarmIds.includes(backupSet.swarm.clusterId),
+  }
+}
+
+function findDtrLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | undefined {
+  const { facts } = planWithFacts
+  const dtrTopology = asDtrTopology(topology)
+  const swarmIds = listSwarmIds(topology, facts)
+  if (!dtrTopology || swarmIds.length === 0) return undefined
+  if (!isDtrGone(dtrTopology, readDtrMembership(dtrTopology, facts), facts)) return undefined
+  if (!wouldRunStepOfKind(planWithFacts, /^dtr\.install$/)) return undefined
+  return {
+    recipe: 'dtr-total-loss',
+    code: 'RB0806',
+    symptom: 'no host has a replica of DTR',
+    part: 'registry',
+    // Only a backup of this same swarm can restore DTR into it.
+    isRestorableFrom: backupSet =>
+      backupSet.parts.includes('dtr') && swarmIds.includes(backupSet.swarm.clusterId),
+  }
+}
+
+/** Detects that a backup may have newer data than all replicas that are left of DTR. */
+function findOutdatedDtr(topology: Topology, planWithFacts: PlanWithFacts): Loss | undefined {
+  const { facts } = planWithFacts
+  const hosts = listRemainsOfBrokenDtr(topology, facts).map(({ host }) => host)
+  if (hosts.length === 0 || !wouldRunStepOfKind(planWithFacts, /^dtr\.(install|join|repair)$/))
+    return undefined
+  return {
+    recipe: 'dtr-total-loss',
+    code: 'RB0550',
+    symptom: `DTR has a replica only on ${hosts.join(', ')}`,
+    part: 'registry',
+    isRestorableFrom: backupSet =>
+      listSwarmIds(topology, facts).includes(backupSet.swarm.clusterId) &&
+      findReplicasOlderThanBackup(topology, facts, backupSet).length > 0,
+  }
+}
+
+/**
+ * Returns the registry's settings if its storage may have been wiped: no host finds the test image that runbook pushed.
+ * Returns undefined if the plan would neither change the registry nor back it up.
+ */
+function findPossiblyWipedRegistry(
+  topology: Topology,
+  planWithFacts: PlanWithFacts,
+): RegistrySpec | undefined {
+  const { registry } = topology
+  if (!registry || registry.mirrorOf) return undefined
+  const findsTestImage = (host: HostName): boolean =>
+    checkHolds(buildSeesTestImageCheck(topology, registry, host, host), planWithFacts.facts)
+  if (registry.hosts.some(findsTestImage)) return undefined
+  // The steps that a plan leaves out for an excluded host count too: an older plan that is resumed may have them.
+  const leavesOutSteps = planWithFacts.plan.without?.left.some(({ step }) => step.startsWith('registry.'))
+  return leavesOutSteps === true || wouldRunStepOfKind(planWithFacts, /^(registry|backup)\./)
+    ? registry
+    : undefined
+}
+
+function findImageLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | undefined {
+  const registry = findPossiblyWipedRegistry(topology, planWithFacts)
+  const storage = registry && classifyStorage(topology, registry, planWithFacts)
+  if (storage === undefined) return undefined
+  return {
+    recipe: 'registry-total-loss',
+    code: storage === 'refilled' ? 'RB1122' : 'RB1120',
+    symptom: {
+      empty: "the registry's storage has no images",
+      partial: "the restore of the registry's images broke off",
+      refilled: "the registry's storage has images, but has lost the test images of all members",
+      unseen: 'no host has the registry or sees its storage yet',
+    }[storage],
+    part: 'registry',
+    // Restoring a snapshot would overwrite surviving images, so a snapshot is usable only if the storage is empty.
+    isRestorableFrom: ({ registry: backedUp, images }) =>
+      backedUp !== undefined &&
+      (images?.kind === 'copy' || (images?.kind === 'snapshot' && storage === 'empty')),
+  }
+}
+
+/** Classifies how the registry's storage has lost its images. Returns undefined if the storage is intact or unreachable. */
+function classifyStorage(
+  topology: Topology,
+  registry: RegistrySpec,
+  { plan, facts }: PlanWithFacts,
+): 'empty' | 'partial' | 'refilled' | 'unseen' | undefined {
+  const isMounted = (host: HostName): boolean =>
+    plan.steps
+      .filter(step => step.kind === 'registry.mount' && step.host === host)
+      .every(({ goal }) => goal.every(check => checkHolds(check, facts)))
+  const folders = registry.hosts.map(host => {
+    const query = storedImagesQuery(topology, '', host)
+    return { isMounted: isMounted(host), images: query && lookUpAnswer(query, facts) }
+  })
+  if (folders.some(({ images }) => images === 'begun')) return 'partial'
+  if (folders.some(({ images }) => images)) {
+    const lacksTestImage = (host: HostName): boolean =>
+      checkHolds({ ...buildSeesTestImageCheck(topology, registry, host, host), is: 'absent' }, facts)
+    return registry.hosts.every(lacksTestImage) ? 'refilled' : undefined
+  }
+
+  // A storage that has the test images was not wiped: nobody has pushed to it yet.
+  const hasTestImages = (host: HostName): boolean => {
+    const query = anyStoredImagesQuery(topology, host)
+    return query !== undefined && lookUpAnswer(query, facts) === 'some'
+  }
+  if (registry.hosts.some(hasTestImages)) return undefined
+  const target = toDirectlyAccessibleStorage(topology.storage)
+  const views = target
+    ? registry.hosts.map(host => lookUpAnswer(storageMarkersQuery(topology, target, host), facts))
+    : []
+  const markerCounts = views.flatMap(view =>
+    view === null ? [0] : view && 'marks' in view ? [Object.keys(objectOrEmpty(view.marks)).length] : [],
+  )
+  const isUninstalled = registry.hosts.every(
+    host => lookUpAnswer(registryMemberQuery(registry, host), facts) === null,
+  )
+  // If the registry hosts cannot reach the storage, report no loss: the images may be intact.
+  if (!isUninstalled && markerCounts.length === 0 && views.some(view => view !== undefined)) return undefined
+  if (folders.some(folder => folder.isMounted && folder.images === null)) return 'empty'
+  // Every apply leaves marker files in the registry's storage, so a storage without any has been wiped.
+  if (markerCounts.length > 0) return markerCounts.every(count => count === 0) ? 'empty' : undefined
+  if (!isUninstalled || listEarlierMembers(topology, registry, facts).length > 0) return undefined
+  return folders.some(({ images }) => images === null) ? 'unseen' : undefined
+}

@@ -1,0 +1,80 @@
+import type { OwnStep } from '../../../playbook/generated/schema.gen.ts'
+import { allOf, rejectOverlongExpressions } from '../celValue.ts'
+import type { ModuleCall } from '../keywords.ts'
+import { appendLoopLabel, type Loop } from '../loops.ts'
+import type { ImportReport } from '../report.ts'
+import { type ConvertedStep, omitUndefined, type TaskContext } from '../task.ts'
+import { UnsupportedError } from '../unsupported.ts'
+import type { Variant } from '../variants.ts'
+import { isCommandModule } from './outcomes.ts'
+
+function canFollowChange({ command, reboot }: ConvertedStep): boolean {
+  return (command ?? reboot) !== undefined
+}
+
+/**
+ * True if the step neither deletes nor overwrites content.
+ * An Ansible handler that becomes such a step can safely run every time, even if no task has notified it.
+ */
+function isNonDestructiveStep(step: ConvertedStep): boolean {
+  const { waitFor, download, permissions, package: packages, file } = step
+  if (typeof packages === 'object') return packages.names !== undefined && packages.state !== 'absent'
+  if (typeof file === 'object') return file.state === 'directory' || file.state === 'link'
+  return (waitFor ?? download ?? permissions) !== undefined
+}
+
+/** Throws if runbook would reject the converted step, for example because it would expose a secret. */
+export function checkStep(
+  step: ConvertedStep,
+  { isHandler, env, scope }: TaskContext,
+  call: ModuleCall,
+): ConvertedStep {
+  if (isHandler && !canFollowChange(step)) {
+    if (!isNonDestructiveStep(step))
+      throw new UnsupportedError('only commands, restarts and reboots can follow a change')
+    scope.warn('the step is checked in every run, and not only after a change')
+  }
+  const hideAllowed = (key: string, value: unknown): unknown =>
+    ['env', 'stdin', 'password'].includes(key) || (key === 'content' && step.file !== undefined)
+      ? undefined
+      : value
+  if (JSON.stringify(step, hideAllowed).includes('secret(\\"env:'))
+    throw new UnsupportedError(
+      "a secret would be visible here: only a file's content, a password, and a command's env and stdin can hold one",
+    )
+  if (env !== undefined && !isCommandModule(call)) scope.warn("'environment' applies only to commands here")
+  return step
+}
+
+interface CommonParts {
+  readonly title: string
+  readonly when: string
+  readonly loop: Loop | undefined
+  readonly causes: readonly string[] | undefined
+  readonly retries: number | undefined
+}
+
+export function assembleSteps(
+  variants: readonly Variant[],
+  { title, when, loop, causes, retries }: CommonParts,
+  report: ImportReport,
+): readonly OwnStep[] {
+  return variants.flatMap(variant => {
+    let previous = ''
+    return variant.steps.map(
+      ({ purpose, followsChange, when: actionCondition = 'true', ...action }): OwnStep => {
+        const labels = [...variant.labels, ...(purpose === undefined ? [] : [purpose])]
+        const base = report.takeName(labels.length === 0 ? title : `${title} (${labels.join(', ')})`)
+        const name = loop === undefined ? base : appendLoopLabel(base, loop)
+        const condition = allOf([when, variant.when, actionCondition])
+        const triggers = canFollowChange(action) ? causes && [...causes] : undefined
+        const onChange = followsChange ? [previous] : triggers
+        previous = name
+        const stepWhen = condition === 'true' ? undefined : condition
+        const control = omitUndefined({ retries, when: stepWhen, forEach: loop?.forEach, onChange })
+        rejectOverlongExpressions([`\${{ ${condition} }}`, control, action])
+        return { name, ...control, ...action } as OwnStep
+      },
+    )
+  })
+}

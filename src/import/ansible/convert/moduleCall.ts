@@ -1,0 +1,244 @@
+import type { Json } from '../../../plan/step.ts'
+import type { OwnStep } from '../../../playbook/generated/schema.gen.ts'
+import { translateCondition } from '../cel.ts'
+import { allOf, anyOf, type CelValue, createLiteral, stringifyValue } from '../celValue.ts'
+import { EACH_HOST_FOR_ITSELF, applyDelegateToAndRunOnce, type Placement, placeTask } from '../delegation.ts'
+import { type Handlers, resolveHandlerNames } from '../handlers.ts'
+import {
+  convertUntilToRetryCount,
+  getNonRootTaskUser,
+  type InheritedContext,
+  inheritKeywords,
+  type ModuleCall,
+  withTaskVariables,
+} from '../keywords.ts'
+import { convertLoop, enterLoop, findLoopKey, type Loop } from '../loops.ts'
+import { MODULES } from '../modules/moduleTable.ts'
+import { readModuleResult } from '../readings.ts'
+import type { ImportReport } from '../report.ts'
+import { createTaskResult, definePathExistsFact, type ResultContext, SKIPPED_RESULT } from '../results.ts'
+import type { VariableMap } from '../samples.ts'
+import type { Scope } from '../scope.ts'
+import type { SourceLocation } from '../source.ts'
+import { omitUndefined, type TaskContext } from '../task.ts'
+import { UnsupportedError, fallBackIfUnsupported } from '../unsupported.ts'
+import { asList } from '../variables.ts'
+import { convertVariants } from '../variants.ts'
+import { assembleSteps, checkStep } from './assembleSteps.ts'
+import { applyFailureRules, isCommandModule, readCommandOutput } from './outcomes.ts'
+
+/** State shared by the conversion of all tasks of a playbook. */
+export interface Conversion extends Pick<TaskContext, 'folders' | 'write'> {
+  readonly report: ImportReport
+  handlers: Handlers
+  /** For each Ansible `register` variable: the steps that its task became, and the condition under which they run. */
+  readonly registered: Map<string, { readonly steps: readonly string[]; readonly when: string }>
+  lastStep?: string
+}
+
+export interface LocatedTask {
+  readonly location: SourceLocation
+  readonly task: VariableMap
+  readonly title: string
+  /** The conditions of enclosing blocks and includes, as CEL. */
+  readonly outerWhen: string
+}
+
+const CHANGED =
+  /^\s*(\w+)(?:\.changed|\['changed'\]|\s+is\s+changed|\s*\|\s*changed)(?:\s*\|\s*bool|\s*==\s*[Tt]rue)?\s*$/
+
+/** Separates tests such as `result is changed` from the rest of an Ansible task's `when`. They become the step's `onChange`. */
+export function splitChangeTrigger(
+  when: Json | undefined,
+  { registered }: Conversion,
+): { readonly causes?: readonly string[]; readonly possible: string; readonly rest: readonly Json[] } {
+  const terms = asList(when).flatMap(term =>
+    typeof term === 'string' && !/ or |[()'"]| if /.test(term) ? term.split(/\s+and\s+/) : [term],
+  )
+  const findCauses = (term: Json) =>
+    stringifyValue(term)
+      .split(/\s+or\s+/)
+      .map(part => registered.get(CHANGED.exec(part)?.[1] ?? ''))
+  const [trigger, second] = terms.filter(term => findCauses(term).every(cause => cause !== undefined))
+  if (trigger === undefined || second !== undefined) return { possible: 'true', rest: terms }
+  const causes = findCauses(trigger).filter(cause => cause !== undefined)
+  return {
+    causes: causes.flatMap(({ steps }) => steps),
+    possible: anyOf(causes.map(cause => cause.when)),
+    rest: terms.filter(term => term !== trigger),
+  }
+}
+
+/** Translates the `when` terms that can be evaluated at planning time. All other terms are assumed to be true. */
+export function translatePlanTimeConditions(terms: readonly Json[], scope: Scope): string {
+  const translateOrAssumeTrue = (term: Json): string => {
+    const condition = fallBackIfUnsupported('true', () =>
+      translateCondition(term, scope.with({ isCertain: false })),
+    )
+    const needsTaskResultOrItem = /\bfacts\.(?!ansible_)|\bitem\b/.test(condition)
+    return needsTaskResultOrItem ? 'true' : condition
+  }
+  return allOf(terms.map(translateOrAssumeTrue))
+}
+
+export function convertModuleCall(
+  locatedTask: LocatedTask,
+  call: ModuleCall,
+  outer: InheritedContext,
+  conversion: Conversion,
+): readonly OwnStep[] {
+  const { location, task, title, outerWhen } = locatedTask
+  const { report } = conversion
+  const trigger = splitChangeTrigger(task['when'], conversion)
+  const taskScope = withTaskVariables(task, outer.scope).where(outerWhen)
+  const { store } = taskScope.fields
+  const register = typeof task['register'] === 'string' ? task['register'] : undefined
+  const skip = (why?: string): readonly OwnStep[] => {
+    report.addUnneeded(location, title, why)
+    if (register === undefined) return []
+    conversion.registered.set(register, { steps: [], when: 'false' })
+    store.assigned.set(
+      register,
+      why === undefined ? SKIPPED_RESULT : `is set by '${title}', which needs no step`,
+    )
+    return []
+  }
+  if (call.module === 'debug') return skip('runbook plan shows values')
+  const { loop, when } = convertLoopAndCondition(locatedTask, trigger.rest, taskScope)
+  if (when === 'false' || trigger.causes?.length === 0) return skip()
+  if (trigger.causes !== undefined && outer.causes !== undefined)
+    throw new UnsupportedError('a handler that also asks whether a task has changed something')
+  const scope = (loop?.scope ?? taskScope).where(when)
+  const inherited = inheritKeywords(task, { ...(loop ? enterLoop(outer, loop, outerWhen) : outer), scope })
+  const placement = placeTask(call.module, inherited)
+  if (isCommandModule(call) && !/\bchdir["=]/.test(JSON.stringify(call.args)))
+    scope.warn(
+      'the command runs in the folder /, and in Ansible in a home folder, which matters for relative paths',
+    )
+  const causes = trigger.causes ?? outer.causes
+  const result: ResultContext = {
+    name: register ?? 'path',
+    scope,
+    when,
+    after: conversion.lastStep,
+    remark: text => report.addDifference(location, title, text),
+  }
+  const context = createTaskContext(inherited, result, causes !== undefined, conversion)
+  const reading = readInsteadOfRunning(
+    task,
+    call,
+    context,
+    { ...result, scope: taskScope.where(loop ? 'true' : when) },
+    inherited,
+    placement,
+  )
+  if (reading !== undefined) {
+    if (register !== undefined) store.assigned.set(register, reading)
+    report.addTranslated(location, title, 'facts')
+    return []
+  }
+  const convert = Object.hasOwn(MODULES, call.module) ? MODULES[call.module] : undefined
+  if (convert === undefined) throw new UnsupportedError(`the module '${call.module}'`)
+  const variants = convertVariants(convert, call.args, context)
+  if (variants.every(({ steps }) => steps.length === 0)) return skip(variants[0]?.unneeded ?? '')
+  const neverChanges = /^(false|no)$/i.test(stringifyValue(task['changed_when']))
+  const topics = neverChanges ? [] : resolveHandlerNames(inherited.notify, scope)
+  const checked = variants.map(variant => ({
+    ...variant,
+    steps: variant.steps.map(step =>
+      checkStep(applyFailureRules(step, task, call, inherited, topics.length > 0), context, call),
+    ),
+  }))
+  const common = {
+    title,
+    when: allOf([when, placement.guard]),
+    loop,
+    causes,
+    retries: convertUntilToRetryCount(task),
+  }
+  const steps = applyDelegateToAndRunOnce(assembleSteps(checked, common, report), placement, inherited)
+  const names = steps.map(({ name = '' }) => name)
+  for (const step of names)
+    conversion.handlers.pending.push(...topics.map(topic => ({ topic, step, location })))
+  if (register !== undefined) {
+    conversion.registered.set(register, {
+      steps: neverChanges ? [] : names,
+      when: /\bitem\b/.test(when) ? outerWhen : when,
+    })
+    const hasSucceeded =
+      inherited.ignoresErrors === undefined && task['failed_when'] === undefined && loop === undefined
+    const successFields = { failed: () => createLiteral(false), rc: () => createLiteral(0) }
+    store.assigned.set(register, createTaskResult(result, hasSucceeded ? successFields : {}))
+  }
+  report.addTranslated(location, title, `steps.${title}`)
+  conversion.lastStep = names.at(-1) ?? title
+  return steps
+}
+
+function createTaskContext(
+  inherited: InheritedContext,
+  result: ResultContext,
+  isHandler: boolean,
+  { folders, write }: Conversion,
+): TaskContext {
+  return {
+    ...omitUndefined({
+      user: getNonRootTaskUser(inherited),
+      env: inherited.env,
+      ignoresErrors: inherited.ignoresErrors,
+    }),
+    scope: inherited.scope,
+    isHandler,
+    folders,
+    write,
+    exists(path) {
+      if (/\bitem\b/.test(path)) throw new UnsupportedError('a loop that depends on whether each path exists')
+      return definePathExistsFact(result, path, true)
+    },
+  }
+}
+
+/** Converts a read-only Ansible task to playbook facts and returns its `register` value. Returns undefined for other tasks. */
+function readInsteadOfRunning(
+  task: VariableMap,
+  call: ModuleCall,
+  context: TaskContext,
+  result: ResultContext,
+  inherited: InheritedContext,
+  { isLocal, delegate, guard }: Placement,
+): CelValue | undefined {
+  const value =
+    readModuleResult(task, call, result, { isHandler: context.isHandler, isLocal }) ??
+    readCommandOutput(task, call, context, result, inherited)
+  if (value === undefined) return undefined
+  if (delegate !== undefined)
+    throw new UnsupportedError("a result from another host: ask for it with 'facts' and 'host'")
+  if (guard !== 'true')
+    context.scope.warn("the host itself is asked, whichever host 'delegate_to' names later")
+  if (inherited.runsOnce) context.scope.warn(EACH_HOST_FOR_ITSELF)
+  if (context.user !== undefined && !isLocal && !isCommandModule(call))
+    context.scope.warn('the task runs as another user: here root reads, and may see more')
+  return value
+}
+
+function convertLoopAndCondition(
+  { task, outerWhen }: LocatedTask,
+  terms: readonly Json[],
+  scope: Scope,
+): { readonly loop: Loop | undefined; readonly when: string } {
+  const hasLoop = findLoopKey(task) !== undefined
+  const termsWithoutItem = hasLoop ? terms.filter(term => !mentionsLoopVariable(term, task)) : []
+  const itemIndependentCondition = translatePlanTimeConditions(termsWithoutItem, scope)
+  if (itemIndependentCondition === 'false') return { loop: undefined, when: 'false' }
+  const outerPlanTimeCondition = /\bfacts\./.test(outerWhen) ? 'true' : outerWhen
+  const loop = convertLoop(task, scope.where(itemIndependentCondition), () =>
+    allOf([outerPlanTimeCondition, itemIndependentCondition]),
+  )
+  const enclosing = loop?.rebind(outerWhen) ?? outerWhen
+  return { loop, when: allOf([enclosing, translateCondition(terms, loop?.scope ?? scope)]) }
+}
+
+function mentionsLoopVariable(term: Json, { loop_control: control }: VariableMap): boolean {
+  const [, name = 'item'] = /"loop_var":"(\w+)"/.exec(JSON.stringify(control ?? null)) ?? []
+  return new RegExp(`\\b${name}\\b`).test(stringifyValue(term))
+}

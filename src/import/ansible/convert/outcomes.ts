@@ -1,0 +1,111 @@
+import { createFieldOnlyValue, requireName } from '../builtins.ts'
+import { translateCondition } from '../cel.ts'
+import { type CelValue, createLiteral, stringifyValue } from '../celValue.ts'
+import type { InheritedContext, ModuleCall } from '../keywords.ts'
+import { findLoopKey } from '../loops.ts'
+import { MODULES } from '../modules/moduleTable.ts'
+import { isReadOnlyCommand } from '../readOnly.ts'
+import { defineCommandFacts, type ResultContext } from '../results.ts'
+import type { VariableMap } from '../samples.ts'
+import { type ConvertedStep, shellScript, type TaskContext } from '../task.ts'
+import { UnsupportedError } from '../unsupported.ts'
+import { convertVariants } from '../variants.ts'
+
+/** The highest exit code that a step can treat as success. Higher codes mean a timeout, a missing program or a signal. */
+const MAX_EXIT_CODE = 123
+
+const FALSE = /^(false|no)$/i
+
+export function isCommandModule({ module }: ModuleCall): boolean {
+  return /^(command|shell|raw|script)$/.test(module)
+}
+
+/** Converts a read-only Ansible command with `register` to playbook facts. Returns undefined for any other task. */
+export function readCommandOutput(
+  task: VariableMap,
+  call: ModuleCall,
+  context: TaskContext,
+  result: ResultContext,
+  { ignoresErrors, notify }: InheritedContext,
+): CelValue | undefined {
+  const isRepeated =
+    findLoopKey(task) !== undefined || context.scope.fields.loopVars.size > 0 || task['until'] !== undefined
+  if (task['register'] === undefined || !isCommandModule(call) || isRepeated || context.isHandler)
+    return undefined
+  const convert = MODULES[call.module]
+  const [variant, ...others] = convert === undefined ? [] : convertVariants(convert, call.args, context)
+  const command = variant?.steps[0]?.command
+  if (typeof command !== 'object' || others.length > 0 || notify.length > 0) return undefined
+  const { shell = '', argv = ['sh', '-c', shell], user, ...rest } = command
+  const lines = context.scope.listValuesOf(argv).map(words => [words].flat(2).map(stringifyValue))
+  if (Object.keys(rest).length > 0 || lines.length === 0 || !lines.every(isReadOnlyCommand)) return undefined
+  const neverFails = FALSE.test(stringifyValue(task['failed_when']))
+  const mayFail = ignoresErrors === true || task['failed_when'] !== undefined
+  if (ignoresErrors !== true && !neverFails)
+    context.scope.warn(
+      'the command only reads and became a fact, so its failure does not stop the run by itself',
+    )
+  const asUser = user === undefined ? [] : ['runuser', '-u', user, '--']
+  const value = defineCommandFacts(result, [...asUser, ...argv], mayFail)
+  if (task['failed_when'] === undefined) return value
+  return createFieldOnlyValue(key => {
+    if (key.constant !== 'failed') return value.member?.(key) ?? value
+    if (neverFails) return createLiteral(false)
+    throw new UnsupportedError("whether a task with 'failed_when' has failed")
+  })
+}
+
+/** Applies `ignore_errors`, `failed_when` and `changed_when` to a step. */
+export function applyFailureRules(
+  step: ConvertedStep,
+  task: VariableMap,
+  call: ModuleCall,
+  { ignoresErrors, scope }: InheritedContext,
+  notifies: boolean,
+): ConvertedStep {
+  const { failed_when: failedWhen, changed_when: changedWhen } = task
+  const neverFails = ignoresErrors === true || FALSE.test(stringifyValue(failedWhen))
+  const { command } = step
+  if (changedWhen !== undefined && !FALSE.test(stringifyValue(changedWhen))) {
+    const isAlways = stringifyValue(changedWhen) === 'true' && isCommandModule(call)
+    if (!isAlways && notifies)
+      throw new UnsupportedError(
+        "'changed_when' decides whether handlers run: a 'goal' says what is so afterwards",
+      )
+    if (!isAlways)
+      scope.warn("'changed_when' is left out: a command without a goal counts as a change in every run")
+  } else if (changedWhen !== undefined && isCommandModule(call))
+    scope.warn("'changed_when' is left out: a command without a goal counts as a change in every run")
+  if (!neverFails && failedWhen === undefined) return step
+  if (!isCommandModule(call) || typeof command !== 'object') {
+    if (!neverFails) throw new UnsupportedError("'failed_when' on a module that is no command")
+    scope.warn('Ansible ignores a failure of this task, and here it stops the run')
+    return step
+  }
+  if (!neverFails) return { ...step, command: { ...command, exits: listSuccessExitCodes(task, scope) } }
+  const { argv, shell = '', ...rest } = command
+  return { ...step, command: { argv: shellScript('"$@" || :', ...(argv ?? ['sh', '-c', shell])), ...rest } }
+}
+
+/** Returns the exit codes that Ansible's `failed_when` accepts. Throws if the condition tests more than the exit code. */
+function listSuccessExitCodes(
+  { failed_when: condition, register }: VariableMap,
+  scope: InheritedContext['scope'],
+): number[] {
+  const unsupported = new UnsupportedError(
+    "'failed_when' asks for more than the exit code: a 'goal' says what is so afterwards",
+  )
+  const result = createFieldOnlyValue(key => {
+    if (requireName(key) !== 'rc') throw unsupported
+    return { cel: 'rc', kind: 'number' }
+  })
+  const cel = translateCondition(condition, scope.withLocal(stringifyValue(register), result))
+  if (/\b(vars|item|facts|machine|host)\b/.test(cel)) throw unsupported
+  const codes = Array.from({ length: MAX_EXIT_CODE + 1 }, (_, code) => code)
+  const singleHostScope = scope.with({ situations: scope.fields.situations.slice(0, 1) })
+  const exits = codes.filter(
+    code => singleHostScope.bind('rc', String(code), false).sample(cel)[0]?.value === false,
+  )
+  if (exits.length === 0) throw unsupported
+  return exits
+}

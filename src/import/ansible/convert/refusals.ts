@@ -1,0 +1,91 @@
+import type { OwnStep } from '../../../playbook/generated/schema.gen.ts'
+import { parseKeyValuePairs } from '../args.ts'
+import { allOf, stringifyValue } from '../celValue.ts'
+import { type InheritedContext, isKeyword, withTaskVariables } from '../keywords.ts'
+import type { VariableMap } from '../samples.ts'
+import type { Scope } from '../scope.ts'
+import { isSecretVariable, redactLiteralSecrets } from '../secretValues.ts'
+import { translateIfSingleExpression } from '../strings.ts'
+import { fallBackIfUnsupported } from '../unsupported.ts'
+import { asList, asMap } from '../variables.ts'
+import {
+  type Conversion,
+  splitChangeTrigger,
+  type LocatedTask,
+  translatePlanTimeConditions,
+} from './moduleCall.ts'
+
+/** Creates a stub step for an Ansible task that cannot be converted, and marks the variables that the task sets as unknown. */
+export function refuseTask(
+  { location, task, title, outerWhen }: LocatedTask,
+  why: string,
+  inherited: InheritedContext,
+  conversion: Conversion,
+): readonly OwnStep[] {
+  const scope = withTaskVariables(task, inherited.scope)
+  const trigger = splitChangeTrigger(task['when'], conversion)
+  const early = (condition: string): string => (/\bfacts\.(?!ansible_)/.test(condition) ? 'true' : condition)
+  const when = allOf([
+    early(outerWhen),
+    early(trigger.possible),
+    translatePlanTimeConditions(trigger.rest, scope),
+    buildNonEmptyLoopCondition(task, scope),
+  ])
+  if (when === 'false') {
+    conversion.report.addUnneeded(location, title)
+    return []
+  }
+  const causes = trigger.causes ?? inherited.causes ?? []
+  const reason =
+    causes.length === 0 ? why : `${why}; it follows ${causes.map(cause => `'${cause}'`).join(', ')}`
+  const step = conversion.report.refuse(title, reason, location, scope.mayBeFalse(when) ? when : undefined)
+  const name = step.name ?? ''
+  const topics = task['notify'] === undefined ? inherited.notify : asList(task['notify'])
+  conversion.handlers.pending.push(
+    ...topics.map(topic => ({ topic: stringifyValue(topic), step: name, location })),
+  )
+  const { register } = task
+  if (typeof register === 'string') conversion.registered.set(register, { steps: [name], when })
+  const facts = Object.entries(task).flatMap(([key, value]) =>
+    key.endsWith('set_fact')
+      ? Object.keys(typeof value === 'string' ? parseKeyValuePairs(value).pairs : asMap(value))
+      : [],
+  )
+  // The task was not converted, so mark the variables that it sets as unusable for later tasks.
+  // Exception: the variables of a `set_fact` with a condition stay usable, because hosts that skip it keep their old values.
+  for (const variable of [...asList(register).map(stringifyValue), ...(step.when === undefined ? facts : [])])
+    scope.fields.store.assigned.set(variable, `is set by '${name}', which is not translated`)
+  return [step]
+}
+
+function buildNonEmptyLoopCondition(task: VariableMap, scope: Scope): string {
+  const listText = stringifyValue(task['loop'] ?? task['with_items'] ?? task['with_dict'])
+  const list = fallBackIfUnsupported(undefined, () =>
+    translateIfSingleExpression(listText, scope.with({ isCertain: false })),
+  )
+  const isPlainVariable = list !== undefined && /^vars\.\w+$/.test(list.cel)
+  return isPlainVariable ? allOf([list.definedIf ?? 'true', `truthy(${list.cel})`]) : 'true'
+}
+
+/** Returns the task's name, or else a title made of its module and first string argument. */
+export function getTaskTitle(task: VariableMap): string {
+  const name = task['name']
+  if (typeof name === 'string' && name.trim() !== '')
+    return name
+      .replaceAll(/\{\{\s*|\s*\}\}/g, '')
+      .replaceAll(/\s+/g, ' ')
+      .trim()
+  const module = Object.keys(task).find(key => !isKeyword(key) && !key.startsWith('with_')) ?? 'Step'
+  const args = task[module]
+  const [, subject] =
+    typeof args === 'string'
+      ? ['', args]
+      : (Object.entries(asMap(args)).find(
+          ([key, value]) => typeof value === 'string' && key !== 'content' && !isSecretVariable(key, value),
+        ) ?? [])
+  return redactLiteralSecrets(`${module.replace(/^.*\./, '')} ${stringifyValue(subject)}`)
+    .replaceAll(/\{\{|\}\}/g, ' ')
+    .replaceAll(/\s+/g, ' ')
+    .trim()
+    .slice(0, 60)
+}

@@ -1,0 +1,60 @@
+import { getOsState } from '../../os/bareHost.ts'
+import { exit } from '../../os/exit.ts'
+import type { Exit } from '../../plan/fact.ts'
+import { registryPaths } from '../../products/registry/paths.ts'
+import type { Simulation } from '../../twin/simulation.ts'
+import { listUpServers } from '../balancer/model.ts'
+import { findRunningBalancer, getSimulatedBalancer } from '../state/balancer.ts'
+import { isStoreFull, NO_SPACE, getFilesLoadedByRegistry, resolveStorageName } from '../state/registry.ts'
+import { listBalancersReachableByClients } from '../state/sharedAddress.ts'
+import { getSimulatedStore } from '../state/storage.ts'
+
+/** Simulates the test push and pull of `runbook status`, against the registry hosts that the load balancer would pick. */
+export function simulateClient(
+  simulation: Simulation,
+  from: string,
+  [url = '', , manifest = '', , push]: readonly string[],
+): Exit {
+  const members = (
+    url.includes('//127.0.0.1:') ? [from] : listRegistryHostsReachableByClients(simulation)
+  ).flatMap(host => {
+    const { [registryPaths.config]: config, [registryPaths.secrets]: secrets = '' } =
+      getFilesLoadedByRegistry(simulation, host) ?? {}
+    if (config === undefined) return []
+    const secret = /^( {2}secret: |REGISTRY_HTTP_SECRET=).*/m.exec(config + secrets)?.[0]
+    return [{ config, secret, store: resolveStorageName(simulation, host, config) }]
+  })
+  const [first] = members
+  if (first === undefined) return exit(0, 'pull=000 curl: (52) Empty reply from server\n')
+  if (manifest === '') return exit(0, 'pull=ok\n')
+  const store = getSimulatedStore(simulation, first.store)
+  if (store.down === true) return exit(0, 'pull=503 UNAVAILABLE\n')
+  if (store.files[manifest] === undefined) return exit(0, 'pull=404 MANIFEST_UNKNOWN\n')
+  if (push === 'no') return exit(0, 'pull=ok\n')
+  const refusals: readonly (readonly [boolean, string])[] = [
+    [members.some(({ config }) => config.includes('readonly: { enabled: true }')), '405 Method not allowed'],
+    [isStoreFull(simulation, first.store), `500 ${NO_SPACE}`],
+    [members.some(({ secret }) => secret !== first.secret), '404 BLOB_UPLOAD_INVALID'],
+  ]
+  return exit(0, `pull=ok\npush=${refusals.find(([applies]) => applies)?.[1] ?? 'ok'}\n`)
+}
+
+function listRegistryHostsReachableByClients(simulation: Simulation): readonly string[] {
+  const hosts = Object.keys(simulation.hosts)
+  const balancersWithHealthChecks = hosts.filter(
+    host => listUpServers(simulation, host, 'registry') !== undefined,
+  )
+  const balancers = hosts.filter(host => getSimulatedBalancer(simulation, host))
+  // NGINX has no health checks, so a client that reaches NGINX may be sent to any server in its configuration.
+  // Count only the load balancers that clients reach, since a former one may still be running HAProxy.
+  const nginxConfigs = listBalancersReachableByClients(simulation, balancers).flatMap(host => {
+    const balancer = findRunningBalancer(simulation, host)
+    return balancer?.kind === 'nginx' ? balancer.config : []
+  })
+  const words = new Set(nginxConfigs.join(' ').split(/:\d+\s|[\s[\]]/))
+  if (nginxConfigs.length > 0) return hosts.filter(host => words.has(getOsState(simulation, host).address))
+  if (balancersWithHealthChecks.length === 0) return hosts
+  return balancersWithHealthChecks
+    .filter(balancer => simulation.hosts[balancer]?.up === true)
+    .flatMap(balancer => listUpServers(simulation, balancer, 'registry') ?? [])
+}

@@ -1,0 +1,211 @@
+import { factQuery, type Fact } from '../plan/fact.ts'
+import { isPathMissing } from '../plan/pathProbe.ts'
+import type { HostName } from '../plan/step.ts'
+import { parseKeyValueLines, getProperty, formatJsonValue, requireStringArg } from './text.ts'
+
+/** Script that prints the machine's properties. Uses only shell built-ins, since it runs on every host in every run. */
+const MACHINE = `read -r name </proc/sys/kernel/hostname; echo "hostname=$name"
+cpus=0
+while read -r name kb; do case $name in cpu[0-9]*) cpus=$((cpus + 1)) ;; cpu) ;; *) break ;; esac; done </proc/stat
+echo "cpus=$cpus"
+read -r name kb unit </proc/meminfo; echo "memoryKb=$kb"
+while read -r name kb uid unit; do if [ "$name" = Uid: ]; then echo "uid=$uid"; break; fi; done </proc/self/status
+if command -v curl >/dev/null; then echo curl=yes; else echo curl=no; fi
+( . /etc/os-release; echo "distribution=$ID"; echo "release=$VERSION_ID" ) 2>/dev/null
+echo end=1`
+
+/** Reads a machine's stable properties, such as hostname and memory. Its time and free disk space have separate queries. */
+export const machineFact: Fact<{
+  readonly hostname: string
+  readonly distribution: string
+  readonly release: string
+  readonly cpus: number
+  readonly memoryMb: number
+  readonly curl: boolean
+  /** True if runbook's commands run as root on the host. */
+  readonly root: boolean
+}> = {
+  name: 'os.machine',
+  about: 'The machine: {hostname, distribution, release, cpus, memoryMb, curl, root}.',
+  scope: 'host',
+  quick: true,
+  picks: { hostname: "sed -n 's/^hostname=//p'" },
+  probe: () => ({ argv: ['sh', '-c', MACHINE, 'runbook-os-machine'] }),
+  parse(exit) {
+    const fields = parseKeyValueLines(exit.stdout)
+    const cpus = Number(fields.get('cpus'))
+    const memoryKb = Number(fields.get('memoryKb'))
+    const hostname = fields.get('hostname')
+    if (fields.get('end') !== '1' || !hostname || !(cpus > 0) || !(memoryKb > 0)) return undefined
+    return {
+      hostname,
+      distribution: fields.get('distribution') ?? '',
+      release: fields.get('release') ?? '',
+      cpus,
+      memoryMb: Math.floor(memoryKb / 1024),
+      curl: fields.get('curl') !== 'no',
+      root: fields.get('uid') === '0',
+    }
+  },
+}
+
+/** Reads a host's clock. Also records when the query was sent and answered, to allow for network delay. */
+export const clockFact: Fact<{
+  readonly epochSeconds: number
+  readonly askedMs?: number
+  readonly answeredMs?: number
+}> = {
+  name: 'os.clock',
+  about:
+    "The host's clock: {epochSeconds}, and when it was asked and answered by the controller's: {askedMs, answeredMs}. Changes by itself, so it is used only for findings.",
+  scope: 'host',
+  volatile: true,
+  quick: true,
+  probe: () => ({ argv: ['date', '+%s'] }),
+  parse(exit) {
+    const match = /^(\d{9,})\s*$/.exec(exit.stdout)
+    return exit.code === 0 && match ? { epochSeconds: Number(match[1]), ...exit.asking } : undefined
+  },
+}
+
+export const diskFact: Fact<{ readonly freeMb: number }> = {
+  name: 'os.disk',
+  about:
+    'Free space for root on the file system of args {path}: {freeMb}. Changes by itself, so it is used only for findings.',
+  scope: 'host',
+  volatile: true,
+  probe: args => ({ argv: ['df', '-Pk', requireStringArg(args, 'path')] }),
+  parse(exit) {
+    const last = exit.stdout.trimEnd().split('\n').at(-1) ?? ''
+    const match = /\s\d+\s+\d+\s+(\d+)\s+\d+%\s+\//.exec(last)
+    return exit.code === 0 && match ? { freeMb: Math.floor(Number(match[1]) / 1024) } : undefined
+  },
+}
+
+const FILE = 'LC_ALL=C stat -c "%F|%a" "$1" && if [ -f "$1" ]; then sha256sum < "$1"; fi'
+
+export const fileFact: Fact<{
+  readonly kind: 'file' | 'directory' | 'other'
+  readonly mode: string
+  /** The file's checksum; empty if the path is not a regular file. */
+  readonly sha256: string
+}> = {
+  name: 'os.file',
+  subject: (args, host) => `${formatJsonValue(getProperty(args, 'path'))} on ${host}`,
+  about: "What is at args {path}: null, or {kind: 'file'|'directory'|'other', mode: '0644', sha256}.",
+  scope: 'host',
+  probe: args => ({ argv: ['sh', '-c', FILE, 'runbook-os-file', requireStringArg(args, 'path')] }),
+  parse(exit) {
+    if (exit.code !== 0) return isPathMissing(exit) ? null : undefined
+    const [, type, mode, sha256 = ''] =
+      /^([^|\n]+)\|([0-7]{1,4})\n(?:([0-9a-f]{64})\b)?/.exec(exit.stdout) ?? []
+    if (!type || !mode) return undefined
+    const kind = type.includes('regular') ? 'file' : type === 'directory' ? 'directory' : 'other'
+    return kind === 'file' && !sha256 ? undefined : { kind, mode: mode.padStart(4, '0'), sha256 }
+  },
+}
+
+const TEXT = `if [ -f "$1" ]; then wc -c < "$1" && head -c 65536 < "$1"
+elif [ -e "$1" ] || [ -L "$1" ]; then exit 4
+else echo 'No such file or directory' >&2; exit 3; fi`
+
+/** Reads a file's text to show a diff in the plan. Whether the file needs changing is decided by its checksum instead. */
+export const fileTextFact: Fact<{ readonly text: string }> = {
+  name: 'os.filetext',
+  about:
+    'The text of the file at args {path}, up to 64 KiB: null, or {text}. Used only to show what will change.',
+  scope: 'host',
+  volatile: true,
+  probe: args => ({ argv: ['sh', '-c', TEXT, 'runbook-os-filetext', requireStringArg(args, 'path')] }),
+  parse(exit) {
+    if (exit.code === 3 && exit.stderr.includes('No such file or directory')) return null
+    const [, size, text] = /^\s*(\d+)\n([^]*)$/.exec(exit.stdout) ?? []
+    if (exit.code !== 0 || text === undefined || text.includes('\0')) return undefined
+    return Buffer.byteLength(text) === Number(size) ? { text } : undefined
+  },
+}
+
+/** Unit file states that `systemctl enable` cannot change [man systemctl]. */
+const FIXED = ['static', 'indirect', 'generated', 'transient']
+
+/** The state of a systemd unit. A unit that is still 'activating' does not count as active. */
+export const serviceFact: Fact<{
+  readonly active: boolean
+  readonly enabled: boolean
+  readonly fixed?: string
+}> = {
+  name: 'os.service',
+  subject: (args, host) => `${formatJsonValue(getProperty(args, 'name'))} on ${host}`,
+  about:
+    'A systemd unit, args {name}: null if there is none, or {active, enabled, fixed}. fixed: the state of a unit that is never enabled, such as static.',
+  scope: 'host',
+  probe: args => ({
+    argv: [
+      'systemctl',
+      'show',
+      '--property=LoadState,ActiveState,UnitFileState',
+      requireStringArg(args, 'name'),
+    ],
+  }),
+  parse(exit) {
+    const fields = parseKeyValueLines(exit.stdout)
+    const load = fields.get('LoadState')
+    const isComplete = fields.has('ActiveState') && fields.has('UnitFileState') && exit.stdout.endsWith('\n')
+    if (exit.code !== 0 || load === undefined || !isComplete) return undefined
+    if (load === 'not-found') return null
+    const state = fields.get('UnitFileState') ?? ''
+    return {
+      active: fields.get('ActiveState') === 'active',
+      enabled: state === 'enabled',
+      ...(FIXED.includes(state) && { fixed: state }),
+    }
+  },
+}
+
+const PACKAGE = `if command -v dpkg-query >/dev/null; then dpkg-query -W -f='\${db:Status-Abbrev}|\${Version}\\n' "$1"
+else LC_ALL=C rpm -q --qf 'ii |%{VERSION}-%{RELEASE}\\n' "$1"; fi`
+
+export const packageFact: Fact<{ readonly version: string }> = {
+  name: 'os.package',
+  about: 'An installed package (dpkg or rpm), args {name}: null if it is not installed, or {version}.',
+  scope: 'host',
+  probe: args => ({ argv: ['sh', '-c', PACKAGE, 'runbook-os-package', requireStringArg(args, 'name')] }),
+  parse(exit) {
+    if (/no packages found matching|is not installed/.test(exit.stderr + exit.stdout)) return null
+    // The package is installed if the second letter of dpkg's status code is 'i' (see man dpkg-query).
+    const [, status, version] = /^([uihrp][ncHUFWti])[ R]?\|(.*)$/m.exec(exit.stdout) ?? []
+    if (exit.code !== 0 || !status) return undefined
+    return status.endsWith('i') && version ? { version } : null
+  },
+}
+
+/** Tells whether a TCP port is in use. Reads the kernel's socket table, so that the host needs neither ss nor netstat. */
+export const listeningFact: Fact<{ readonly listening: boolean }> = {
+  name: 'os.listening',
+  about: 'Whether something listens on the TCP port args {port}: {listening}.',
+  scope: 'cluster',
+  probe: () => ({
+    argv: ['sh', '-c', 'cat /proc/net/tcp && cat /proc/net/tcp6 2>/dev/null; true', 'runbook-os-listening'],
+  }),
+  parse(exit, args) {
+    if (exit.code !== 0 || !exit.stdout.includes('local_address')) return undefined
+    const port = Number(requireStringArg(args, 'port'))
+    const ports = [...exit.stdout.matchAll(/^\s*\d+: [0-9A-F]+:([0-9A-F]{4}) [0-9A-F]+:[0-9A-F]{4} 0A /gm)]
+    return { listening: ports.some(([, hexPort = '']) => parseInt(hexPort, 16) === port) }
+  },
+}
+
+export const osFacts: readonly Fact[] = [
+  machineFact,
+  clockFact,
+  diskFact,
+  fileFact,
+  fileTextFact,
+  serviceFact,
+  packageFact,
+  listeningFact,
+]
+
+export function machineQuery(host: HostName) {
+  return factQuery(machineFact, host)
+}

@@ -1,0 +1,117 @@
+import { createHash } from 'node:crypto'
+import type { Check, Command, HostName, Step, StepId, Op } from '../plan/step.ts'
+import type { PackageManager } from '../playbook/topology.ts'
+import { aptScript } from './apt.ts'
+import { RPM_INSTALL } from './rpm.ts'
+
+export interface StepPlacement {
+  readonly host: HostName
+  readonly section: string
+  readonly needs: readonly StepId[]
+}
+
+export const stepDefaults = {
+  requires: [],
+  during: [],
+  risk: 'none',
+  inDoubt: 'repeat',
+} as const satisfies Partial<Step>
+
+export function execOp(argv: Command['argv'], timeoutSeconds: number, on?: HostName): Op {
+  return { exec: { argv }, ...(on !== undefined && { on }), timeoutSeconds }
+}
+
+export function fileDigestCheck(host: HostName, path: string, sha256: string, mode: string): Check {
+  return { fact: 'os.file', host, args: { path }, is: { kind: 'file', mode, sha256 } }
+}
+
+/** Builds a step that writes a file. Not for secrets, because the file's checksum must be known at planning time. */
+export function writeFileStep(
+  place: StepPlacement,
+  options: {
+    readonly path: string
+    readonly mode: string
+    readonly content: string | { readonly file: string; readonly sha256: string }
+    readonly title: string
+  },
+): Step {
+  const { content, mode, path } = options
+  const sha256 =
+    typeof content === 'string' ? createHash('sha256').update(content).digest('hex') : content.sha256
+  return {
+    ...stepDefaults,
+    ...place,
+    id: `os.file@${place.host}:${path}`,
+    kind: 'os.file',
+    title: options.title,
+    goal: [fileDigestCheck(place.host, path, sha256, mode)],
+    run: [{ write: path, content, mode }],
+    withinSeconds: 5,
+    takes: { p50Seconds: 1, p90Seconds: 3 },
+  }
+}
+
+export function serviceRunningCheck(host: HostName, name: string): Check {
+  return { fact: 'os.service', host, args: { name }, is: { active: true, enabled: true } }
+}
+
+/** Builds a step that starts and enables a systemd unit. `options.also` lists extra checks that must pass for the step to succeed. */
+export function startServiceStep(
+  place: StepPlacement,
+  options: {
+    readonly name: string
+    readonly title: string
+    readonly requires?: readonly Check[]
+    readonly also?: readonly Check[]
+  },
+): Step {
+  const { host } = place
+  return {
+    ...stepDefaults,
+    ...place,
+    id: `os.service@${host}:${options.name}`,
+    kind: 'os.service',
+    title: options.title,
+    requires: options.requires ?? [],
+    goal: [serviceRunningCheck(host, options.name), ...(options.also ?? [])],
+    run: enableAndStartOps(options.name, 120),
+    withinSeconds: 60,
+    takes: { p50Seconds: 2, p90Seconds: 15 },
+  }
+}
+
+/** Avoids `systemctl enable --now`, which before systemd 233 does not start a unit that is already enabled [systemd/systemd#302]. */
+export function enableAndStartOps(unit: string, startTimeoutSeconds: number): readonly Op[] {
+  return [
+    execOp(['systemctl', 'enable', unit], 120),
+    execOp(['systemctl', 'start', unit], startTimeoutSeconds),
+  ]
+}
+
+/**
+ * Installs packages non-interactively from the configured repositories.
+ * @param mayRemoveConflicts off by default, because installing Docker could remove the containerd that Kubernetes uses
+ */
+export function installPackagesOps(
+  manager: PackageManager,
+  packages: readonly string[],
+  mayRemoveConflicts = false,
+): readonly Op[] {
+  if (manager !== 'apt') {
+    const install =
+      manager === 'zypper'
+        ? ['sh', '-c', `${RPM_INSTALL}\nrpm_install "$@"`, 'runbook-zypper-install']
+        : [manager, '--assumeyes', '--quiet', 'install']
+    return [execOp([...install, ...packages], 1200)]
+  }
+  const apt = (...args: readonly string[]): Command => ({
+    argv: ['sh', '-c', aptScript, 'runbook-apt', '--quiet', ...args],
+    env: { DEBIAN_FRONTEND: 'noninteractive' },
+  })
+  const flags = ['--yes', '-o', 'Dpkg::Options::=--force-confold', '--no-install-recommends']
+  if (!mayRemoveConflicts) flags.push('--no-remove')
+  return [
+    { exec: apt('update'), timeoutSeconds: 600 },
+    { exec: apt(...flags, 'install', ...packages), timeoutSeconds: 1200 },
+  ]
+}

@@ -1,0 +1,55 @@
+import { stringOrEmpty } from '../../os/text.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
+import type { FactRef, HostName } from '../../plan/step.ts'
+import type { SwarmNode, SwarmSection } from '../../playbook/generated/schema.gen.ts'
+import { swarmNodesQuery, swarmQuery, nodeLabelsFact } from '../../products/docker/swarmFacts.ts'
+import { swarmSettingsQuery, SWARM_DEFAULTS } from '../../products/swarm/facts.ts'
+import { ucpNodeQuery } from '../../products/ucp/facts.ts'
+
+function findManagerWithQuorum(hosts: readonly HostName[], facts: Facts): HostName | undefined {
+  return hosts.find(host => lookUpAnswer(swarmQuery(host), facts)?.quorum === true)
+}
+
+/** Returns the queries for the settings and node labels of a swarm without UCP. Empty if any node runs UCP. */
+export function listQueriesForSwarmWithoutUcp(hosts: readonly HostName[], facts: Facts): readonly FactRef[] {
+  const manager = findManagerWithQuorum(hosts, facts)
+  if (manager === undefined || hosts.some(host => lookUpAnswer(ucpNodeQuery(host), facts))) return []
+  return [
+    swarmSettingsQuery(manager),
+    swarmNodesQuery(manager),
+    ...hosts.map(name => factQuery(nodeLabelsFact, manager, { name })),
+  ]
+}
+
+export function draftSwarmSection(
+  managers: readonly HostName[],
+  workers: readonly HostName[],
+  facts: Facts,
+): SwarmSection {
+  const manager = findManagerWithQuorum(managers, facts) ?? ''
+  const settings = lookUpAnswer(swarmSettingsQuery(manager), facts)
+  const nodes = [...managers, ...workers].flatMap((host): readonly (readonly [HostName, SwarmNode])[] => {
+    const labels = Object.entries(
+      lookUpAnswer(factQuery(nodeLabelsFact, manager, { name: host }), facts)?.labels ?? {},
+    )
+    const { availability } =
+      (lookUpAnswer(swarmNodesQuery(manager), facts) ?? []).find(node => node.hostname === host) ?? {}
+    const nodeSettings: SwarmNode = {
+      ...(labels.length > 0 && {
+        labels: Object.fromEntries(labels.map(([name, value]) => [name, stringOrEmpty(value)])),
+      }),
+      ...((availability === 'drain' || availability === 'pause') && { availability }),
+    }
+    return Object.keys(nodeSettings).length > 0 ? [[host, nodeSettings]] : []
+  })
+  const { dataPathPort, pools, subnetSize } = settings ?? SWARM_DEFAULTS
+  return {
+    managers: [...managers],
+    ...(workers.length > 0 && { workers: [...workers] }),
+    ...(dataPathPort !== SWARM_DEFAULTS.dataPathPort && { dataPathPort }),
+    ...(pools.join() !== SWARM_DEFAULTS.pools.join() && { defaultAddrPool: [...pools] }),
+    ...(subnetSize !== SWARM_DEFAULTS.subnetSize && { defaultAddrPoolMaskLength: subnetSize }),
+    ...(settings?.autolock === true && { autolock: true }),
+    ...(nodes.length > 0 && { nodes: Object.fromEntries(nodes) }),
+  }
+}

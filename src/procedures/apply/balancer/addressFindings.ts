@@ -1,0 +1,184 @@
+import { serviceRunningCheck } from '../../../os/steps.ts'
+import { checkHolds } from '../../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
+import { createFindingFactory } from '../../../plan/finder.ts'
+import type { Finding, RulePage } from '../../../plan/finding.ts'
+import { parseIpBytes, isSameIp } from '../../../plan/ip.ts'
+import type { HostName } from '../../../plan/step.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import { findUndeliveredAddress, undeliveredPage } from '../../../products/balancer/addressDelivery.ts'
+import {
+  keepalivedQuery,
+  holdsAddressQuery,
+  resolvedNameQuery,
+  networkQuery,
+  networkSurveyQuery,
+} from '../../../products/balancer/addressFacts.ts'
+import {
+  listFrontends,
+  mapBalancersToNetworkAddresses,
+  type SharedAddressSpec,
+  hasSharedAddress,
+} from '../../../products/balancer/addressSteps.ts'
+import { listFormerBalancers } from '../../../products/balancer/formerBalancers.ts'
+import type { ManagedSpec } from '../../../products/balancer/pools.ts'
+
+export const addressFindingPages: readonly RulePage[] = [
+  {
+    code: 'RB0634',
+    severity: 'error',
+    title: "The shared IP address is outside the load balancers' subnet",
+    why: 'The shared IP address must be in the same subnet as the load balancers. Otherwise the network never delivers its traffic to them.',
+    fix: 'Take a free address of the network that all balancers are in. If the network is right and only routed there, name the `interface`.',
+  },
+  {
+    code: 'RB0635',
+    severity: 'error',
+    title: "The load balancers' shared IP address is already in use",
+    why: "The load balancers' shared IP address is already assigned to a machine. Client connections would go at random to that machine or to the active load balancer.",
+    fix: 'Choose a free address, or remove this one from the machine that has it. `runbook apply FILE --prune` removes it from a former balancer that is still listed under `hosts`.',
+  },
+  {
+    code: 'RB0636',
+    severity: 'error',
+    title: 'The VRRP router ID is already used by other machines on the network',
+    why: 'keepalived identifies each shared IP address by a VRRP router ID from 1 to 255, which must be unique in the network. Other machines already use the ID that runbook would assign.',
+    fix: 'Set `loadBalancer.address.routerId` to a free number.',
+  },
+  {
+    code: 'RB0637',
+    severity: 'warning',
+    title: 'keepalived has a configuration that runbook did not write',
+    why: 'The host already has a keepalived.conf that runbook did not write. `runbook apply` replaces the whole file, so any other virtual addresses in it are lost.',
+    fix: 'Look at the difference in the plan. The old file is kept beside the new one as `keepalived.conf.before-runbook`.',
+    acceptable: true,
+  },
+  undeliveredPage,
+  {
+    code: 'RB0639',
+    severity: 'error',
+    title: 'A host that is no longer a load balancer could still claim the shared IP address',
+    why: 'A host that was removed from the load balancers still runs keepalived. When it stops getting heartbeats, it assumes that the other load balancers have failed, and claims the shared IP address too. If the playbook has no `address` any more, this is a warning.',
+    fix: '`runbook apply FILE --prune` takes keepalived away there first. If the host is gone for good, accept the finding.',
+    acceptable: true,
+  },
+  {
+    code: 'RB0640',
+    severity: 'warning',
+    title: "A DNS name does not resolve to the load balancers' shared IP address",
+    why: "The DNS name does not point to the load balancers' shared IP address, so clients that use it get no failover. runbook looked the name up on a load balancer; clients may use a different DNS server.",
+    fix: 'Let the name lead to the shared address in DNS.',
+    acceptable: true,
+  },
+]
+
+const createFinding = createFindingFactory(addressFindingPages)
+const path = ['loadBalancer', 'address']
+
+export function checkSharedAddress(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
+  if (!hasSharedAddress(spec)) return reportFormerBalancers(topology, spec, facts)
+  if (parseIpBytes(spec.address.ip) === undefined) return []
+  return [
+    ...spec.hosts.flatMap(host => reportAddressConflictsOnHost(topology, spec, facts, host)),
+    ...findUndeliveredAddress(spec, facts),
+    ...reportBalancersWithUnknownIp(spec, facts),
+    ...reportNamesNotResolvingToAddress(spec, facts),
+    ...reportFormerBalancers(topology, spec, facts),
+  ]
+}
+
+function reportAddressConflictsOnHost(
+  topology: Topology,
+  spec: SharedAddressSpec,
+  facts: Facts,
+  host: HostName,
+) {
+  const { address } = spec
+  const mayBeHeldByFormer = listFormerBalancers(topology, spec, facts).some(({ ip }) =>
+    isSameIp(ip, address.ip),
+  )
+  // A load balancer that did not answer may be the one that holds the shared IP address.
+  const mayBeHeldByBalancer = address.members.some(
+    member => lookUpAnswer(holdsAddressQuery(address, member.host), facts)?.holds !== false,
+  )
+  const ownBytes = (parseIpBytes(address.ip) ?? []).join('.')
+  const survey = lookUpAnswer(networkSurveyQuery(address, host), facts)
+  const rival = survey?.routers?.find(({ id, ips }) => id === address.routerId && !ips.includes(ownBytes))
+  const config = lookUpAnswer(keepalivedQuery(host), facts)
+  const findings: Finding[] = []
+  if (lookUpAnswer(networkQuery(address, host), facts) === null) {
+    const message = `${host} has no address in a network with ${address.ip}${address.interface === undefined ? '' : ` on ${address.interface}`}`
+    const help = "choose a free address in the balancers' network, or set 'interface'"
+    findings.push(createFinding('RB0634', path, message, help))
+  }
+  if (survey?.used && !mayBeHeldByBalancer && !mayBeHeldByFormer) {
+    const message = `another machine in the network of ${host} already has ${address.ip}`
+    const help =
+      'if a former balancer has it, run `runbook apply FILE --prune`. Otherwise take a free address, or wait a minute if it was given up just now'
+    findings.push(createFinding('RB0635', path, message, help))
+  }
+  // If the host has the shared IP address without keepalived, someone has set it as a static address.
+  // A missing keepalived.conf does not prove that: keepalived may still be running after the file was deleted.
+  const isRunning = checkHolds({ ...serviceRunningCheck(host, 'keepalived'), is: { active: true } }, facts)
+  if (config === null && !isRunning && lookUpAnswer(holdsAddressQuery(address, host), facts)?.holds) {
+    const message = `${host} has ${address.ip} as a static address, so keepalived could not move it`
+    const help = `remove the address from the network configuration of ${host}, or choose a free address`
+    findings.push(createFinding('RB0635', path, message, help))
+  }
+  if (rival) {
+    const message = `${host} hears another virtual router with the number ${rival.id}, for ${rival.ips.join(', ')}`
+    findings.push(createFinding('RB0636', path, message, "write another 'routerId'"))
+  }
+  if (config?.ours === false) {
+    const message = `keepalived on ${host} has a configuration that runbook has not written: all of it is replaced`
+    findings.push(createFinding('RB0637', path, message))
+  }
+  return findings.map(finding => ({ ...finding, host }))
+}
+
+/**
+ * Reports hosts that are no longer load balancers but still run keepalived, unless this plan stops it (`--prune`).
+ * The finding is only a warning if the playbook has no shared address, since no client should rely on one then.
+ */
+function reportFormerBalancers(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
+  return listFormerBalancers(topology, spec, facts)
+    .filter(({ host }) => !topology.prune || !topology.hosts[host])
+    .map(({ host, ip }): Finding => {
+      const state = `${host} is no longer a balancer, but is still set up for ${ip}`
+      const help = topology.hosts[host]
+        ? 'run `runbook apply FILE --prune`, which stops keepalived there first'
+        : 'stop keepalived there: systemctl disable --now keepalived. If the host is gone for good, accept RB0639'
+      if (hasSharedAddress(spec))
+        return createFinding('RB0639', path, `${state}: it would claim the address too`, help)
+      const message = `${state}: clients of that address may reach its outdated configuration`
+      return { ...createFinding('RB0639', path, message, help), severity: 'warning' }
+    })
+}
+
+function reportNamesNotResolvingToAddress(spec: SharedAddressSpec, facts: Facts): readonly Finding[] {
+  const { address, hosts } = spec
+  return listFrontends(spec).flatMap(({ product, name }) => {
+    const ips = lookUpAnswer(resolvedNameQuery(address, hosts[0] ?? '', name), facts)
+    if (ips === undefined || ips?.some(ip => isSameIp(ip, address.ip))) return []
+    const message = `${name} resolves to ${ips?.join(', ') ?? 'nothing'}, not to the shared address ${address.ip}`
+    const help = `point the name to ${address.ip} in DNS`
+    return [createFinding('RB0640', ['loadBalancer', product, 'name'], message, help)]
+  })
+}
+
+/** Reports balancers whose IP address is unknown, since their peers need it for unicast VRRP. */
+function reportBalancersWithUnknownIp({ address }: SharedAddressSpec, facts: Facts): readonly Finding[] {
+  const balancerAddresses = mapBalancersToNetworkAddresses(address, facts)
+  return address.members
+    .filter(
+      ({ host }) => !balancerAddresses.has(host) && lookUpAnswer(networkQuery(address, host), facts) !== null,
+    )
+    .map(({ host }) =>
+      createFinding(
+        'RB0634',
+        path,
+        `could not determine the IP address of ${host}, which the other balancers need for their heartbeats`,
+        'make sure that the host is reachable, or give its IP address under `hosts`',
+      ),
+    )
+}

@@ -1,0 +1,17 @@
+import type { StepPlanner } from '../../../compile/product.ts'
+import { planManagedBalancer } from '../../../products/balancer/managed.ts'
+import { listRouteOpenChecks } from '../../../products/balancer/ucpRoute.ts'
+import { planExternalBalancer } from './external.ts'
+
+/** Plans the load balancer's steps. They run after UCP and DTR are set up, so that no client reaches an unready replica. */
+export const convergeBalancer: StepPlanner = context => {
+  const { loadBalancer } = context.topology
+  if (!loadBalancer) return []
+  const steps =
+    loadBalancer.kind === 'external'
+      ? planExternalBalancer(context, loadBalancer)
+      : planManagedBalancer(context, loadBalancer)
+  // The forecast expects that DTR reaches UCP through the balancer once that is set up.
+  const leaves = listRouteOpenChecks(context.topology)
+  return leaves.length === 0 ? steps : steps.map(step => ({ ...step, leaves }))
+}

@@ -1,0 +1,215 @@
+import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
+import { machineQuery, fileFact, packageFact, serviceFact } from '../../../os/facts.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
+import type { Finding, RulePage } from '../../../plan/finding.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import { balancerQuery, haproxyQuery } from '../../../products/balancer/facts.ts'
+import {
+  findLineRejectedByHaproxy,
+  findOutdatedPackagedHaproxy,
+} from '../../../products/balancer/haproxyReleases.ts'
+import { nginxFact } from '../../../products/balancer/nginx.ts'
+import { type ManagedSpec, MIGRATED_POOL, listPools } from '../../../products/balancer/pools.ts'
+import { findTakenPorts, takenPortPage } from '../../../products/balancer/ports.ts'
+import type { ServerStates } from '../../../products/balancer/program.ts'
+import type { ProgramName } from '../../../products/balancer/programs.ts'
+import { renderBalancerConfig, sha256Hex } from '../../../products/balancer/renderConfig.ts'
+import { checkSharedAddress, addressFindingPages } from './addressFindings.ts'
+
+type StateCheck = (topology: Topology, spec: ManagedSpec, facts: Facts) => readonly Finding[]
+
+const CHECKS_BY_PROGRAM: Readonly<Record<ProgramName, readonly StateCheck[]>> = {
+  haproxy: [
+    findOutdatedHaproxy,
+    (_, spec, facts) => reportHaproxyCrashLoops(spec, facts),
+    findDrainedServers,
+  ],
+  nginx: [],
+}
+
+export function checkBalancerState(topology: Topology, facts: Facts): readonly Finding[] {
+  const spec = topology.loadBalancer
+  if (spec === undefined || spec.kind === 'external') return []
+  return downgradeAcceptedFindings(topology, balancerFindingPages, [
+    ...findOverwrittenConfigs(topology, spec, facts),
+    ...findTakenPorts(topology, spec, facts),
+    ...checkSharedAddress(topology, spec, facts),
+    ...CHECKS_BY_PROGRAM[spec.kind].flatMap(check => check(topology, spec, facts)),
+    ...findCutOffClients(topology, spec, facts),
+  ])
+}
+
+/** Warns if a load balancer's configuration was written or edited by hand, since `apply` replaces the whole file. */
+function findOverwrittenConfigs(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
+  const { service: unit, config, description, text } = renderBalancerConfig(topology, spec)
+  return spec.hosts.flatMap((host): readonly Finding[] => {
+    const fileState = lookUpAnswer(factQuery(fileFact, host, { path: config }), facts)
+    const loaded = lookUpAnswer(balancerQuery(spec.kind, host), facts)
+    const isForeign =
+      loaded === null && lookUpAnswer(factQuery(serviceFact, host, { name: unit }), facts)?.active === true
+    const isEdited = loaded?.description === description && fileState?.sha256 !== sha256Hex(text)
+    if (!fileState || !(isForeign || isEdited)) return []
+    const backupHint = isForeign ? `, and keeps the old file as ${config}.before-runbook` : ''
+    return [
+      {
+        code: 'RB0873',
+        severity: 'warning',
+        path: ['loadBalancer'],
+        host,
+        message: isForeign
+          ? `${unit} runs on ${host} with a configuration that runbook has not written: all of ${config} is replaced`
+          : `${config} on ${host} was changed by hand, and apply will overwrite the change`,
+        help: `\`runbook apply\` removes the configuration lines that the plan shows${backupHint}. If you still need those lines, move them to another load balancer, or set 'loadBalancer.kind: external' to manage this one yourself`,
+      },
+    ]
+  })
+}
+
+/** Reports an outdated HAProxy while planning. Otherwise it would only fail the configuration test, late in the run. */
+function findOutdatedHaproxy(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
+  const { text } = renderBalancerConfig(topology, spec)
+  return spec.hosts.flatMap((host): readonly Finding[] => {
+    const installed = lookUpAnswer(factQuery(packageFact, host, { name: 'haproxy' }), facts)
+    const machine = lookUpAnswer(machineQuery(host), facts)
+    const release =
+      installed === null
+        ? machine && findOutdatedPackagedHaproxy(machine.distribution, machine.release)
+        : installed?.version
+    if (!release || findLineRejectedByHaproxy(text, release) === undefined) return []
+    return [
+      {
+        code: 'RB0816',
+        severity: 'error',
+        path: ['loadBalancer'],
+        host,
+        message: `${installed === null ? `the distribution of ${host} brings` : `${host} has`} HAProxy ${release}; the configuration needs 1.8 or later`,
+        help: "install a newer HAProxy on the load balancer host, or use NGINX by setting 'loadBalancer.kind: nginx' in the playbook",
+      },
+    ]
+  })
+}
+
+function reportHaproxyCrashLoops(spec: ManagedSpec, facts: Facts): readonly Finding[] {
+  return spec.hosts.flatMap((host): readonly Finding[] => {
+    const restarts = lookUpAnswer(haproxyQuery(host), facts)?.restarts
+    if (restarts === undefined) return []
+    const message = `HAProxy on ${host} keeps crashing: systemd has restarted it ${restarts} times`
+    const help = `see why with 'journalctl -u haproxy' on ${host}`
+    return [{ code: 'RB0642', severity: 'warning', path: ['loadBalancer'], host, message, help }]
+  })
+}
+
+/** Reports an error if the new configuration would disconnect clients from the registry that the load balancer serves now. */
+function findCutOffClients(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
+  return spec.hosts.flatMap((host): readonly Finding[] => {
+    const servers = lookUpAnswer(haproxyQuery(host), facts)?.servers ?? {}
+    const upstreams = lookUpAnswer(factQuery(nginxFact, host), facts)?.upstreams ?? {}
+    const migratedHosts = upstreams[MIGRATED_POOL] ?? Object.keys(servers[MIGRATED_POOL] ?? {}).sort()
+    if (migratedHosts.length > 0 && !spec.dtr?.servedBy)
+      return [
+        {
+          code: 'RB1061',
+          severity: 'error',
+          path: ['loadBalancer', 'dtr'],
+          host,
+          message: `clients were migrated from DTR to the open registry on ${migratedHosts.join(', ')}. This playbook would make load balancer ${host} send them back to DTR, which lacks the images pushed since then`,
+          help: 'to stay on the open registry, add the `loadBalancer.dtr.servedBy` setting that `runbook migrate` printed. To return to DTR, run `runbook migrate FILE --to NEW --back`',
+        },
+      ]
+    const replicas = upstreams['dtr_https'] ?? listDtrHostsUpInBalancer(servers)
+    if (topology.dtr || replicas.length === 0) return []
+    return [
+      {
+        code: 'RB0876',
+        severity: 'error',
+        path: ['loadBalancer'],
+        host,
+        message: `load balancer ${host} routes clients to a registry on ${replicas.join(', ')} that is not in the playbook: apply would cut these clients off`,
+        help: 'to keep DTR reachable, restore the `dtr:` section; otherwise accept RB0876 (`runbook explain accept` shows how)',
+      },
+    ]
+  })
+}
+
+function findDrainedServers(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
+  return spec.hosts.flatMap(host => {
+    const servers = lookUpAnswer(haproxyQuery(host), facts)?.servers
+    if (!servers) return []
+    const drained = listPools(topology).flatMap(pool =>
+      pool.servers
+        .map(server => [`${pool.name}/${server.host}`, servers[pool.name]?.[server.host]] as const)
+        .filter(([, state]) => state === 'drain' || state === 'maint'),
+    )
+    if (drained.length === 0) return []
+    const drainedList = drained.map(([name, state]) => `${name} (${String(state)})`).join(', ')
+    return [
+      {
+        code: 'RB0875',
+        severity: 'warning' as const,
+        path: ['loadBalancer'],
+        host,
+        message: `these servers are drained in the load balancer on ${host}: ${drainedList}`,
+        help: '`runbook apply` re-enables every drained server, so do not run it while these hosts are under maintenance',
+      },
+    ]
+  })
+}
+
+function listDtrHostsUpInBalancer(servers: ServerStates): readonly string[] {
+  const dtrPools = Object.entries(servers).filter(([poolName]) => poolName.startsWith('dtr_'))
+  const hostStates = dtrPools.flatMap(([, stateByHost]) => Object.entries(stateByHost))
+  const upHosts = hostStates.filter(([, state]) => state === 'up').map(([host]) => host)
+  return [...new Set(upHosts)].sort()
+}
+
+export const balancerFindingPages: readonly RulePage[] = [
+  ...addressFindingPages,
+  takenPortPage,
+  {
+    code: 'RB0642',
+    title: 'HAProxy keeps crashing',
+    severity: 'warning',
+    why: 'HAProxy keeps crashing. systemd restarts it each time, so the service looks active while clients lose their connections. runbook considers HAProxy healthy once it has stayed up for ten seconds.',
+    fix: 'Read `journalctl -u haproxy` on the host. apply writes the configuration again, and fails if HAProxy still crashes.',
+  },
+  {
+    code: 'RB0816',
+    title: 'HAProxy is too old for the configuration that runbook generates',
+    severity: 'error',
+    acceptable: true,
+    why: 'HAProxy before 1.8 cannot reload without closing its listening sockets, and rejects the generated configuration. CentOS and RHEL 7 ship HAProxy 1.5, and Ubuntu 16.04 ships 1.6.',
+    fix: 'Install HAProxy 1.8 or later, use a host with a newer distribution, or write `kind: nginx`. If HAProxy is not installed yet and your own package source has a newer one, accept the finding.',
+  },
+  {
+    code: 'RB0876',
+    title: 'The load balancer serves a registry that is not in the playbook',
+    severity: 'error',
+    acceptable: true,
+    why: "The playbook has no `dtr:` section, so `runbook apply` would remove the registry from the load balancer's configuration. The registry would keep running, but no client could reach it.",
+    fix: 'Keep the `dtr:` section. If clients should no longer reach the registry, accept the finding with the reason.',
+  },
+  {
+    code: 'RB1061',
+    title:
+      'Clients were migrated from DTR to the open-source registry, but the playbook still routes them to DTR',
+    severity: 'error',
+    acceptable: true,
+    why: 'A migration has switched the clients of DTR to the open-source registry. Without `loadBalancer.dtr.servedBy` in the playbook, `runbook apply` would send them back to DTR, which lacks every image pushed since then.',
+    fix: 'Write `servedBy` under `loadBalancer.dtr` with the members of the open registry, or go back with `runbook migrate FILE --to NEW --back`, which copies those images first.',
+  },
+  {
+    code: 'RB0873',
+    title: "The load balancer's configuration has lines that runbook did not write",
+    severity: 'warning',
+    acceptable: true,
+    why: "runbook replaces the load balancer's whole configuration file. The next `runbook apply` removes manual changes, including any other services that were configured there.",
+    fix: 'Look at the difference in the plan. Move what has to stay to another balancer, or keep this one and write `kind: external`.',
+  },
+  {
+    code: 'RB0875',
+    title: 'A server is drained in the load balancer',
+    severity: 'warning',
+    why: 'The server was drained by hand or by an interrupted upgrade, so the load balancer sends it no new connections. `runbook apply` re-enables it.',
+    fix: 'Finish the work on that host first, then run apply.',
+  },
+]

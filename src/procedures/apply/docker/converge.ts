@@ -1,0 +1,139 @@
+import type { StepPlanner } from '../../../compile/product.ts'
+import { stepDefaults, startServiceStep, serviceRunningCheck, enableAndStartOps } from '../../../os/steps.ts'
+import { lookUpAnswer } from '../../../plan/fact.ts'
+import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
+import type { DockerSpec, Topology } from '../../../playbook/topology.ts'
+import { engineRunningCheck } from '../../../products/docker/engine.ts'
+import { engineQuery, getSwarmNodeOutageState } from '../../../products/docker/engineState.ts'
+import { buildEnginePackageOps } from '../../../products/docker/packages.ts'
+import { stoppedEngineQuery } from '../../../products/docker/stoppedEngine.ts'
+import { createSwarmUnlockWrapperForOps } from '../../../products/docker/unlock.ts'
+import { findOutdatedEngineHosts, buildUpgradeEngineStep } from '../../upgrade/engine.ts'
+import { planInterleavedUpgrade } from '../../upgrade/interleaved.ts'
+import { buildInterleavedUpgradeSteps } from './interleavedUpgrade.ts'
+
+const SECTION = 'Docker Engine'
+const UNIT = 'docker'
+
+/** Installs, starts or upgrades Docker Engine on every host. Upgrades run one host at a time. */
+export const convergeEngines: StepPlanner = initial => {
+  // To stay compatible, Docker, UCP and DTR may have to be upgraded alternately. Those upgrades run before all other steps.
+  const interleavedUpgrade = planInterleavedUpgrade(initial.topology, initial.facts)
+  const combinedUpgradeSteps = interleavedUpgrade
+    ? buildInterleavedUpgradeSteps(initial.topology, interleavedUpgrade, initial.facts, initial.after)
+    : []
+  const context = interleavedUpgrade
+    ? {
+        ...initial,
+        facts: interleavedUpgrade.facts,
+        after: combinedUpgradeSteps.slice(-1).map(step => step.id),
+      }
+    : initial
+  const { topology, facts, after } = context
+  const upgrades = new Map<HostName, Step>()
+  const outdatedHosts = findOutdatedEngineHosts(topology, facts)
+  // If an earlier run upgraded an engine and left it stopped, start that engine before upgrading the next one.
+  const stoppedHosts = topology.docker.hosts.filter(host => {
+    const engine = lookUpAnswer(engineQuery(topology, host), facts)
+    return engine?.running === false && engine.asWanted
+  })
+  let upgradeNeeds = [...after, ...stoppedHosts.map(host => `docker.engine@${host}`)]
+  // Do not upgrade a host whose swarm node is locked, failed or pending.
+  // The upgrade restarts Docker, which would hide the original error from the operator.
+  const haltedHosts = outdatedHosts.filter(host => getSwarmNodeOutageState(facts, host))
+  for (const host of outdatedHosts.filter(candidate => !haltedHosts.includes(candidate))) {
+    const step = buildUpgradeEngineStep(topology, facts, host, upgradeNeeds)
+    if (!step) continue
+    const isStopped = lookUpAnswer(engineQuery(topology, host), facts)?.running === false
+    upgrades.set(
+      host,
+      isStopped ? { ...step, requires: [...step.requires, buildDataFolderProbe(host)] } : step,
+    )
+    upgradeNeeds = [step.id]
+  }
+  const engines = ensureEnginesRunning(context)
+    .filter(({ host }) => !haltedHosts.includes(host))
+    .map(step => upgrades.get(step.host) ?? step)
+  return [...combinedUpgradeSteps, ...engines]
+}
+
+/** Installs Docker Engine where it is missing and starts it elsewhere. Never upgrades. */
+export const ensureEnginesRunning: StepPlanner = ({ topology, facts, after }) => {
+  const { docker } = topology
+  return docker.hosts.map(host => {
+    const engineState = lookUpAnswer(engineQuery(topology, host), facts)
+    // A plan made offline knows nothing about the hosts, and assumes that no engine is installed.
+    const isMissing = engineState === null || facts.size === 0
+    if (docker.install && isMissing) return buildInstallEngineStep(host, topology, docker.install, after)
+    const withUnlock = createSwarmUnlockWrapperForOps(topology, facts, host)
+    return buildStartEngineStep(host, docker, after, withUnlock, engineState?.running === false)
+  })
+}
+
+/**
+ * Docker can take minutes to start on a node that was removed from its swarm, because it waits 20 s for each container
+ * on an overlay network. We measured 180 s with a DTR replica [moby/moby#32607].
+ */
+const START_TIMEOUT_SECONDS = 600
+
+/**
+ * Returns a dummy check that always passes.
+ * The planner runs the query of every check, so adding this one makes it read the data folder of a stopped Docker Engine.
+ */
+function buildDataFolderProbe(host: HostName): Check {
+  return { ...stoppedEngineQuery(host), is: {} }
+}
+
+function buildStartEngineStep(
+  host: HostName,
+  docker: DockerSpec,
+  needs: readonly StepId[],
+  withUnlock: ReturnType<typeof createSwarmUnlockWrapperForOps>,
+  isEngineStopped: boolean,
+): Step {
+  const isInstalled: Check = { ...engineQuery({ docker }, host), is: { asWanted: true } }
+  const title = `Start Docker Engine on ${host}, also at boot`
+  const step = startServiceStep(
+    { host, section: SECTION, needs },
+    {
+      name: UNIT,
+      title,
+      requires: [isInstalled, ...(isEngineStopped ? [buildDataFolderProbe(host)] : [])],
+      also: [engineRunningCheck(docker, host)],
+    },
+  )
+  const [enable, ...start] = enableAndStartOps(UNIT, START_TIMEOUT_SECONDS)
+  const run = [...(enable ? [enable] : []), ...withUnlock(start)]
+  return { ...step, id: `docker.engine@${host}`, kind: 'docker.start', run }
+}
+
+function buildInstallEngineStep(
+  host: HostName,
+  topology: Topology,
+  install: NonNullable<DockerSpec['install']>,
+  needs: readonly StepId[],
+): Step {
+  const { docker } = topology
+  const packages = buildEnginePackageOps(topology, install, docker.version)
+  return {
+    ...stepDefaults,
+    id: `docker.engine@${host}`,
+    kind: 'docker.install',
+    title: `Install Docker Engine ${docker.version} on ${host}`,
+    section: SECTION,
+    host,
+    needs,
+    // Installing must never replace an engine of another version; only an upgrade step does that.
+    requires: [{ fact: 'docker.otherengine', host, args: { wanted: docker.version }, is: null }],
+    goal: [engineRunningCheck(docker, host), serviceRunningCheck(host, UNIT)],
+    run: [
+      ...packages.send,
+      ...packages.source,
+      ...packages.install,
+      // Debian packages start the service on installation; RPM packages do not.
+      ...enableAndStartOps(UNIT, 120),
+    ],
+    withinSeconds: 60,
+    takes: { p50Seconds: 40, p90Seconds: 300 },
+  }
+}

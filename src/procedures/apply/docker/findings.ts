@@ -1,0 +1,135 @@
+import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
+import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
+import type { Finding, RulePage } from '../../../plan/finding.ts'
+import type { HostName } from '../../../plan/step.ts'
+import { isVersionAtLeast } from '../../../plan/version.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import { engineQuery, getSwarmField } from '../../../products/docker/engineState.ts'
+import { classifyVersionChange } from '../../../products/docker/versions.ts'
+
+const VERSION_PATH = ['docker', 'version']
+
+/** Reports hosts with a missing or wrong Docker Engine, and warns if an upgrade could use up an overlay network's addresses. */
+export function checkEngines(topology: Topology, facts: Facts): readonly Finding[] {
+  const findings: Finding[] = []
+  const firstHostByVersion = new Map<string, HostName>()
+  for (const host of topology.docker.hosts) {
+    const engine = lookUpAnswer(engineQuery(topology, host), facts)
+    if (engine === null && !topology.docker.install) findings.push(reportMissingEngine(host))
+    if (!engine) continue
+    const { version } = engine
+    if (!engine.asWanted) {
+      findings.push(...reportImpossibleEngineVersionChange(topology, host, version))
+      continue
+    }
+    const [otherVersion, otherHost] = [...firstHostByVersion].find(([earlier]) => earlier !== version) ?? []
+    if (otherVersion !== undefined) {
+      const message = `the Docker Engine versions differ: ${host} has Docker Engine ${version}, ${otherHost} has ${otherVersion}`
+      const help = 'install the same Docker Engine version on all hosts before installing UCP'
+      findings.push({ code: 'RB0823', severity: 'warning', message, path: VERSION_PATH, host, help })
+    }
+    if (!firstHostByVersion.has(version)) firstHostByVersion.set(version, host)
+  }
+  return downgradeAcceptedFindings(topology, dockerPreflightPages, [
+    ...findings,
+    ...checkPackagesMatchRunningEngine(topology, firstHostByVersion),
+    ...checkOverlayAddressSpace(topology, facts),
+  ])
+}
+
+function checkPackagesMatchRunningEngine(
+  { docker }: Topology,
+  hostByVersion: ReadonlyMap<string, HostName>,
+): readonly Finding[] {
+  const enginePattern = /^docker(?:-ee|-ce|\.io|-engine)?[=-](?:\d+:)?(\d+\.\d+\.\d+)/
+  const packageVersion = docker.install?.packages.flatMap(name => enginePattern.exec(name)?.[1] ?? [])[0]
+  if (packageVersion === undefined || hostByVersion.size !== 1) return []
+  const [version = '', host = ''] = [...hostByVersion][0] ?? []
+  if (/^\d+\.\d+\.\d+/.exec(version)?.[0] === packageVersion) return []
+  const message = `${host} runs Docker Engine ${version}, but docker.install.packages would install version ${packageVersion} on new hosts`
+  const help = `set docker.version: '${packageVersion}' to upgrade all hosts to that version, or list the packages of version ${version} in docker.install.packages`
+  return [{ code: 'RB0823', severity: 'warning', message, path: VERSION_PATH, host, help }]
+}
+
+/** Warns that overlay networks may fill up: from Docker Engine 18.09 on, each node takes one IP address in every network. */
+function checkOverlayAddressSpace(topology: Topology, facts: Facts): readonly Finding[] {
+  const { docker } = topology
+  const oldEngineHosts = docker.hosts.filter(host => {
+    const version = lookUpAnswer(engineQuery(topology, host), facts)?.version
+    const isMember = getSwarmField(facts, host, 'state') === 'active'
+    return isMember && version !== undefined && !isVersionAtLeast(version, '18.09')
+  })
+  if (oldEngineHosts.length === 0 || !docker.install || !isVersionAtLeast(docker.version, '18.09')) return []
+  return [
+    {
+      code: 'RB0825',
+      severity: 'warning',
+      message: `Docker Engine on ${oldEngineHosts.join(', ')} will be upgraded to 18.09 or later, which uses one more IP address per node in every overlay network. A nearly full network may run out of addresses and start no more tasks`,
+      path: VERSION_PATH,
+      help: 'before upgrading, check for free addresses on a manager: docker run --rm -v /var/run/docker.sock:/var/run/docker.sock docker/ip-util-check',
+    },
+  ]
+}
+
+function reportMissingEngine(host: HostName): Finding {
+  return {
+    code: 'RB0821',
+    severity: 'error',
+    message: `Docker Engine is not installed on ${host}, and the playbook names no package source to install it from`,
+    path: ['docker'],
+    host,
+    help: 'add docker.install with a package source, or install the engine yourself',
+  }
+}
+
+function reportImpossibleEngineVersionChange(
+  { docker }: Topology,
+  host: HostName,
+  version: string,
+): readonly Finding[] {
+  const change = classifyVersionChange(version, docker.version)
+  if (change === 'upgrade' && docker.install) return []
+  const help =
+    change === 'upgrade'
+      ? 'add a package source for the newer version under docker.install, or set docker.version to the installed version'
+      : `set docker.version to the installed version, ${version}, and name its packages in docker.install: Docker Engine cannot be downgraded`
+  const message = `${host} has Docker Engine ${version}, the playbook wants ${docker.version}`
+  return [{ code: 'RB0822', severity: 'error', message, path: VERSION_PATH, host, help }]
+}
+
+export const dockerPreflightPages: readonly RulePage[] = [
+  {
+    code: 'RB0821',
+    title: 'Docker Engine is missing and cannot be installed',
+    severity: 'error',
+    why: 'UCP and DTR run in containers, so each of their hosts needs Docker Engine.',
+    fix: 'Give docker.install a package source and the packages with their versions.',
+    sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/index.md'],
+  },
+  {
+    code: 'RB0822',
+    title: 'The installed Docker Engine version differs from the playbook',
+    severity: 'error',
+    why: 'runbook upgrades an older Docker Engine one host at a time, if the playbook names a package source in `docker.install`. A newer Docker Engine is kept, because it cannot be downgraded.',
+    fix: 'Set docker.version to the installed version, or add a package source for the newer version to docker.install.',
+    sources: ['https://github.com/docker/docs/commits/main/ee/upgrade.md'],
+  },
+  {
+    code: 'RB0823',
+    title: 'Hosts run different Docker Engine versions',
+    severity: 'warning',
+    acceptable: true,
+    why: 'All nodes of a cluster should run the same Docker Engine version.',
+    fix: 'Upgrade the older engines, or set docker.version to a full version number.',
+    sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/index.md'],
+  },
+  {
+    code: 'RB0825',
+    title: 'Overlay networks may run out of addresses',
+    severity: 'warning',
+    acceptable: true,
+    why: 'From Docker Engine 18.09 on, each node uses one IP address in every overlay network. The upgrade can therefore fill a nearly full network. No new task can start on a full network, so services that were moved off a drained node stay down.',
+    fix: 'Run docker/ip-util-check on a manager, as the message says, and give the networks that it names a larger subnet. If it names none, accept the finding.',
+    sources: ['https://github.com/docker/docs/commits/main/ee/upgrade.md'],
+  },
+]

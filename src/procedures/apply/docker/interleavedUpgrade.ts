@@ -1,0 +1,154 @@
+import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
+import { digest } from '../../../plan/canonical.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
+import type { Step, StepId } from '../../../plan/step.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import { backupNamesFact } from '../../../products/backupSets/facts.ts'
+import { getSwarmNodeOutageState, getSwarmField } from '../../../products/docker/engineState.ts'
+import { asDtrTopology } from '../../../products/dtr/queries.ts'
+import { withDtrVersion } from '../../../products/dtr/upgradePath.ts'
+import type { SurroundingHops } from '../../../products/hops.ts'
+import { ucpSpecAtVersion } from '../../../products/ucp/upgradePath.ts'
+import { buildBackupSteps } from '../../backup/create.ts'
+import { type BackupContext, createBackupContext } from '../../backup/plan.ts'
+import { findOutdatedEngineHosts, buildUpgradeEngineStep } from '../../upgrade/engine.ts'
+import { predictFactsAfter, type InterleavedUpgrade } from '../../upgrade/interleaved.ts'
+import type { ComponentUpgrade } from '../../upgrade/order.ts'
+import { createDtrContext } from '../dtr/converge.ts'
+import { planDtrUpgrade } from '../dtr/upgrade.ts'
+import { buildDisableContentTrustSteps } from '../ucp/settings.ts'
+import { buildUpgradeUcpSteps } from '../ucp/upgrade.ts'
+
+export function buildInterleavedUpgradeSteps(
+  topology: Topology,
+  { upgrades }: InterleavedUpgrade,
+  initialFacts: Facts,
+  after: readonly StepId[],
+): readonly Step[] {
+  const steps: Step[] = []
+  const needs = (): readonly StepId[] => {
+    const last = steps.at(-1)
+    return last ? [last.id] : after
+  }
+  const { ucp } = topology
+  if (ucp)
+    steps.push(
+      ...buildDisableContentTrustSteps(ucp, pickPrimaryManager(ucp, initialFacts), initialFacts, after),
+    )
+  let facts = initialFacts
+  upgrades.forEach((upgrade, i) => {
+    const otherHops = {
+      before: upgrades.slice(0, i).filter(other => other.component === upgrade.component).length,
+      after: upgrades.slice(i + 1).filter(other => other.component === upgrade.component).length,
+    }
+    if (upgrade.component === 'engine') {
+      steps.push(...buildUpgradeEngineSteps(topology, facts, upgrade, needs()))
+    } else {
+      steps.push(...buildBackupBeforeUpgradeSteps(topology, facts, upgrades.slice(0, i), upgrade, needs()))
+      steps.push(
+        ...(upgrade.component === 'ucp' ? upgradeUcpStage : upgradeDtrStage)(
+          topology,
+          facts,
+          upgrade,
+          needs(),
+          otherHops,
+        ),
+      )
+    }
+    facts = predictFactsAfter(topology, facts, upgrade)
+  })
+  // Put all steps under one heading, so that the printed plan shows them in execution order.
+  return steps.map(step => ({ ...step, section: 'Upgrade in turns' }))
+}
+
+/** Upgrades Docker Engine one host at a time, skipping hosts whose swarm is locked, pending or in error. */
+function buildUpgradeEngineSteps(
+  topology: Topology,
+  facts: Facts,
+  { to }: ComponentUpgrade,
+  after: readonly StepId[],
+): readonly Step[] {
+  const { version: finalVersion, through } = topology.docker
+  const intermediate = to === finalVersion ? undefined : through?.find(({ version }) => version === to)
+  let needs = after
+  return findOutdatedEngineHosts(topology, facts)
+    .filter(host => getSwarmNodeOutageState(facts, host) === undefined)
+    .flatMap(host => {
+      const step = buildUpgradeEngineStep(topology, facts, host, needs, intermediate)
+      if (step) needs = [step.id]
+      return step ?? []
+    })
+}
+
+type UpgradeStage = (
+  topology: Topology,
+  facts: Facts,
+  upgrade: ComponentUpgrade,
+  needs: readonly StepId[],
+  otherHops: SurroundingHops,
+) => readonly Step[]
+
+const upgradeUcpStage: UpgradeStage = (topology, facts, { to }, needs, otherHops) => {
+  if (!topology.ucp) return []
+  const ucp = ucpSpecAtVersion(topology.ucp, to)
+  return buildUpgradeUcpSteps(
+    { ...topology, ucp },
+    ucp,
+    facts,
+    pickPrimaryManager(ucp, facts),
+    needs,
+    otherHops,
+  )
+}
+
+const upgradeDtrStage: UpgradeStage = (topology, facts, { to }, needs, otherHops) => {
+  const dtrTopology = topology.dtr && asDtrTopology({ ...topology, dtr: withDtrVersion(topology.dtr, to) })
+  if (!dtrTopology) return []
+  const context = createDtrContext(dtrTopology, facts)
+  const memberIds = new Set(context.changes.membership.members.map(member => member.id))
+  return planDtrUpgrade(context, needs, memberIds, otherHops)
+}
+
+/**
+ * Backs up the cluster (without images) before each UCP or DTR upgrade.
+ * One backup at the start is not enough, because a backup can only be restored to the version that made it.
+ */
+function buildBackupBeforeUpgradeSteps(
+  topology: Topology,
+  facts: Facts,
+  earlierUpgrades: readonly ComponentUpgrade[],
+  { component, to }: ComponentUpgrade,
+  needs: readonly StepId[],
+): readonly Step[] {
+  const { playbook, ucp, backup: spec } = topology
+  if (!playbook || !ucp || !spec) return []
+  const images =
+    spec.images?.kind === 'copy'
+      ? ({
+          kind: 'elsewhere',
+          where: 'in the storage of the registry, which an upgrade leaves as it is',
+        } as const)
+      : spec.images
+  const existingBackupNames = ucp.managers.flatMap(
+    host => lookUpAnswer(factQuery(backupNamesFact, host), facts) ?? [],
+  )
+  const cluster = getSwarmField(facts, pickPrimaryManager(ucp, facts), 'clusterId') ?? ''
+  const tag = digest([cluster, ...new Set(existingBackupNames)].sort()).slice(-8)
+  const name = `before-${component}-${to}-${tag}`
+  const context = createBackupContext(
+    { ...topology, backup: { ...spec, ...(images && { images }) } },
+    facts,
+    name,
+  )
+  if (!context) return []
+  const engineWasUpgraded = earlierUpgrades.some(upgrade => upgrade.component === 'engine')
+  const versions = { ...context.set.versions, ...(engineWasUpgraded && { engine: '' }) }
+  const set: BackupContext['set'] = { ...context.set, versions }
+  const steps = buildBackupSteps({ ...context, set }, { playbook }, needs)
+  const uniqueIds = new Map(steps.map(step => [step.id, `${step.id}:${to}`]))
+  return steps.map(step => ({
+    ...step,
+    id: uniqueIds.get(step.id) ?? step.id,
+    needs: step.needs.map(id => uniqueIds.get(id) ?? id),
+  }))
+}

@@ -1,0 +1,87 @@
+import { getClusterSpec } from '../../../compile/clusterSpec.ts'
+import type { Foundation, Member } from '../../../compile/member.ts'
+import { execOp } from '../../../os/steps.ts'
+import type { Facts } from '../../../plan/fact.ts'
+import type { HostName } from '../../../plan/step.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import { buildInServiceChecks } from '../../../products/balancer/drain.ts'
+import { engineQuery, getSwarmField } from '../../../products/docker/engineState.ts'
+import { swarmQuery } from '../../../products/docker/swarmFacts.ts'
+import { createSwarmUnlockWrapperForOps } from '../../../products/docker/unlock.ts'
+import { dtrPingQuery } from '../../../products/dtr/queries.ts'
+import { buildDatabasesRunningCheck } from '../../../products/ucp/cluster.ts'
+import { listExpectedOutagesDuringRestart } from '../../upgrade/engine.ts'
+import { buildStartReplicaAgainIfHealthyOps, listPassingHealthChecks } from '../../upgrade/voters.ts'
+
+/** docker.service has `Requires=docker.socket`, and in many releases `BindsTo=` or `Requires=containerd.service`. */
+export const ENGINE: Foundation = {
+  unit: 'docker',
+  boundTo: ['docker.socket', 'containerd'],
+  reloads: true,
+  packages: [
+    ...['docker', 'docker.io', 'docker-ce', 'docker-ee', 'docker-engine', 'moby-engine'],
+    ...['containerd', 'containerd.io', 'moby-containerd'],
+  ],
+}
+
+/** Lists what lives on each engine: a swarm manager with UCP's databases, a DTR replica, or just containers. */
+export function listEngineMembers(topology: Topology, facts: Facts): readonly Member[] {
+  const managers = getClusterSpec(topology)?.managers ?? []
+  return topology.docker.hosts.flatMap((host): readonly Member[] => {
+    const engine = {
+      host,
+      livesOn: ENGINE,
+      running: { ...engineQuery(topology, host), is: { running: true } },
+    }
+    const roles = [
+      ...(managers.includes(host) ? [describeManager(topology, facts, host, managers)] : []),
+      ...describeReplica(topology, facts, host),
+    ]
+    return roles.length === 0 ? [engine] : roles.map(role => ({ ...engine, ...role }))
+  })
+}
+
+type Role = Omit<Member, 'host' | 'livesOn' | 'running'>
+
+function describeManager(
+  topology: Topology,
+  facts: Facts,
+  host: HostName,
+  managers: readonly HostName[],
+): Role {
+  const role = {
+    group: { name: 'the swarm managers', needsMajority: true },
+    down: listExpectedOutagesDuringRestart(topology, host, true),
+  }
+  const hasAutolock = (manager: HostName): boolean => getSwarmField(facts, manager, 'autolock') === true
+  const canBeUnlocked = managers.some(other => other !== host && hasAutolock(other))
+  // The only manager of a swarm with autolock stays locked, since nobody is left to ask for the key.
+  if (hasAutolock(host) && !canBeUnlocked) return role
+  return {
+    ...role,
+    rejoin: canBeUnlocked
+      ? createSwarmUnlockWrapperForOps(topology, facts, host)([execOp(['true'], 60)])
+      : [],
+    up: [
+      { ...swarmQuery(host), is: { state: 'active', quorum: true } },
+      ...(topology.ucp ? [buildDatabasesRunningCheck(host)] : []),
+      ...listPassingHealthChecks(topology, facts, host),
+    ],
+    inService: topology.ucp ? buildInServiceChecks(topology, facts, host, ['ucp']) : [],
+  }
+}
+
+function describeReplica(topology: Topology, facts: Facts, host: HostName): readonly Role[] {
+  return (topology.dtr?.replicas ?? [])
+    .filter(replica => replica.host === host)
+    .map(replica => ({
+      group: { name: 'the DTR replicas', needsMajority: true },
+      down: listExpectedOutagesDuringRestart(topology, host, false),
+      rejoin: buildStartReplicaAgainIfHealthyOps(topology, facts, host),
+      up: [
+        { ...dtrPingQuery(replica), is: { database: true } },
+        ...listPassingHealthChecks(topology, facts, host),
+      ],
+      inService: buildInServiceChecks(topology, facts, host, ['dtr']),
+    }))
+}

@@ -1,0 +1,82 @@
+import type { StepPlanner } from '../../../compile/product.ts'
+import { usedHosts } from '../../../compile/usedHosts.ts'
+import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
+import type { Check, Step } from '../../../plan/step.ts'
+import {
+  findBlockedReplicas,
+  getBalancedAddress,
+  isDnsObstacle,
+  listRouteOpenChecks,
+} from '../../../products/balancer/ucpRoute.ts'
+import { buildReconfigureCommand } from '../../../products/dtr/commands.ts'
+import { loginAddressQuery, readLoginAddress } from '../../../products/dtr/loginAddress.ts'
+import {
+  asDtrTopology,
+  type DtrTopology,
+  queryUcpManagerUsedForDtrLogins,
+} from '../../../products/dtr/queries.ts'
+import { createDtrContext, withTargetVersion } from './converge.ts'
+import { buildPullInstallerImageOp } from './preconditions.ts'
+import { buildSteeredReconfigureOps, reconfigureStepDefaults } from './reconfigure.ts'
+import { leadsToOtherUcp, willChangeCertificate } from './weakPoint.ts'
+
+/** Time for the replicas to reach UCP through a balancer that has just been set up. */
+const ROUTE_WAIT_SECONDS = 60
+
+/** Plans the last `reconfigure`, after which DTR's logins outlast any one manager. All other runs of the installer use a manager directly. */
+export const planBalancedLogins: StepPlanner = ({ topology, facts, after }) => {
+  const dtrTopology = asDtrTopology(topology)
+  const address = getBalancedAddress(topology)
+  if (!dtrTopology || address === undefined) return []
+  const current = readLoginAddress(dtrTopology, facts)
+  const usesOtherBalancer = !!current && current.manager === undefined && current.at !== address
+  if (dtrTopology.ucp.managers.length < 2 && !usesOtherBalancer) return []
+  if (findBlockedReplicas(topology, facts).some(({ obstacle }) => isDnsObstacle(obstacle))) return []
+  if (current === null || leadsToOtherUcp(dtrTopology, address, facts)) return []
+  const context = withTargetVersion(createDtrContext(dtrTopology, facts))
+  const { contactReplica, installer, changes } = context
+  const { leaves: _, ...defaults } = reconfigureStepDefaults(context, after)
+  const query = loginAddressQuery(dtrTopology, contactReplica)
+  const goal = [{ ...query, is: { elsewhere: false } }]
+  // The step does not wait for a login first, since the balancer may just have closed the address that DTR uses.
+  const buildOps = (target: typeof installer) => [
+    buildPullInstallerImageOp(context),
+    ...buildSteeredReconfigureOps(context, buildReconfigureCommand(target, contactReplica, [])),
+  ]
+  const { caRotation } = changes
+  const nextManager = caRotation && 'loginManager' in caRotation ? caRotation.nextLoginManager : undefined
+  const step: Step = {
+    ...defaults,
+    id: `dtr.balanceLogins@${contactReplica.host}`,
+    kind: 'dtr.balanceLogins',
+    title: `Make the registry check logins with UCP at ${address}, so that any manager may fail`,
+    section: 'Logins to the registry',
+    onlyFor: listSkipChecks(dtrTopology, facts),
+    requires: [
+      ...defaults.requires,
+      ...listRouteOpenChecks(topology).map(check => ({ ...check, withinSeconds: ROUTE_WAIT_SECONDS })),
+    ],
+    run: buildOps({ ...installer, ucpAddress: address }),
+    goal,
+    undo: {
+      goal: [{ ...queryUcpManagerUsedForDtrLogins(context, contactReplica), is: { direct: true } }],
+      run: buildOps({ ...installer, manager: nextManager ?? installer.manager }),
+      withinSeconds: defaults.withinSeconds,
+    },
+    ...(changes.membership.installed.length === 0 && { risk: 'none' }),
+    ...(lookUpAnswer(query, facts)?.works === false && {
+      mayFollow: { checks: goal, hosts: usedHosts(topology).sort() },
+    }),
+  }
+  return [step]
+}
+
+/** Returns the checks under which the step is skipped: the replicas cannot use the balanced name when its turn comes. */
+function listSkipChecks(dtrTopology: DtrTopology, facts: Facts): readonly Check[] {
+  const blocked = findBlockedReplicas(dtrTopology.topology, facts)
+  const routes = listRouteOpenChecks(dtrTopology.topology)
+  const suspects = routes.filter(({ host }) => blocked.some(replica => replica.host === host))
+  // The forecast does not know that UCP's steps open the route, so it must not take a certificate that they replace for a reason to skip.
+  const is = willChangeCertificate(dtrTopology, facts) ? { result: 'unreachable' } : { open: false }
+  return (suspects.length > 0 ? suspects : routes).map(check => ({ ...check, is }))
+}

@@ -1,0 +1,226 @@
+import {
+  type DtrMembership,
+  readDtrMembership,
+  type ObservedMember,
+  type LeftoverReplica,
+} from '../../../diagnosis/dtrMembers.ts'
+import { diagnoseRegistry, type Diagnosis } from '../../../diagnosis/dtrVerdict.ts'
+import { formatJsonValue } from '../../../os/text.ts'
+import { contradictsExpectedJson, matchesSubset } from '../../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
+import type { Json } from '../../../plan/step.ts'
+import { isVersionAtLeast } from '../../../plan/version.ts'
+import type { StorageSpec, ReplicaSpec, Topology } from '../../../playbook/topology.ts'
+import { buildMountOptionsCheck } from '../../../products/dtr/mount.ts'
+import { dtrSettingsQuery, chooseContactReplica, type DtrTopology } from '../../../products/dtr/queries.ts'
+import { normalizeHostName, type DtrSettings, type StorageSettings } from '../../../products/dtr/settings.ts'
+import { buildStorageLocationSettings } from '../../../products/dtr/storageLocation.ts'
+import { findDtrUpgradePath } from '../../../products/dtr/upgradePath.ts'
+import { findReplicasWithStorageErrors } from '../../../products/dtr/withoutStorage.ts'
+import type { UpgradePath } from '../../../products/hops.ts'
+import {
+  willRemoveUcpManagerUsedForDtrLogins,
+  type CaRotationRefusal,
+  type CaRotationOrder,
+  planCaRotation,
+} from './caRotation.ts'
+
+/** What must change in an installed DTR to match the playbook, apart from starting and adding replicas. */
+export interface DtrChanges {
+  readonly membership: DtrMembership
+  readonly diagnosis: Diagnosis
+  /** True if DTR is installed but its settings cannot be read, for example after a loss of quorum. */
+  readonly areSettingsUnreadable: boolean
+  /** Unhealthy DTR replicas to remove before any new replica joins, in order of removal. */
+  readonly unhealthyToRemove: readonly ObservedMember[]
+  /** Healthy DTR replicas that must be removed early, because a new replica needs their host. */
+  readonly blockingMembers: readonly ObservedMember[]
+  /** Healthy DTR replicas to remove after all new replicas have joined. */
+  readonly healthyToRemove: readonly ObservedMember[]
+  /** Replicas that remain on a host although DTR's database does not list them. The playbook allows destroying these. */
+  readonly leftoversToDestroy: readonly LeftoverReplica[]
+  /** Existing DTR replicas that the playbook neither lists nor marks for removal. */
+  readonly unlistedReplicas: readonly (ObservedMember | LeftoverReplica)[]
+  /** Upgrade path to the playbook's version; undefined if no replica is installed. */
+  readonly upgradePath: UpgradePath | undefined
+  /** True if DTR's external host name differs from the playbook or cannot be read. */
+  readonly changesHostName: boolean
+  /** True if DTR's web certificate differs from the playbook or cannot be read. */
+  readonly changesCertificate: boolean
+  /** DTR replicas whose ports differ from the playbook, with their current ports. */
+  readonly portChanges: readonly Pick<ReplicaSpec, 'id' | 'httpPort' | 'httpsPort'>[]
+  /**
+   * When DTR switches to the new storage: before new replicas join ('first') or afterwards ('last').
+   * It is 'first' if the images are on a local disk, because new replicas could not read them there.
+   */
+  readonly migrationOrder: 'first' | 'last' | undefined
+  /**
+   * Ids of the DTR replicas that cannot reach the object store. runbook fixes them by setting DTR's storage again.
+   * That could erase image tags, so this list is filled only while DTR holds no images.
+   */
+  readonly idsWithoutStorage: readonly string[]
+  readonly changesMountOptions: boolean
+  readonly caRotation: CaRotationOrder | CaRotationRefusal | undefined
+  readonly isLoginManagerLeaving: boolean
+}
+
+/**
+ * Code of the error "DTR's storage differs from the playbook".
+ * The user accepts this code in the playbook to confirm that the images have been copied to the new storage.
+ */
+export const STORAGE_DIFFERS = 'RB0858'
+
+export function isImageCopyConfirmed({ accepts }: Topology): boolean {
+  return accepts?.some(({ code }) => code === STORAGE_DIFFERS) === true
+}
+
+export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrChanges {
+  const { topology, dtr } = dtrTopology
+  const membership = readDtrMembership(dtrTopology, facts)
+  const isPlanned = (id: string): boolean => dtr.replicas.some(replica => replica.id === id)
+  const isListedAbsent = (id: string): boolean => topology.absent?.replicas.includes(id) === true
+  const isToBeRemoved = (id: string): boolean =>
+    isListedAbsent(id) || (topology.prune === true && !isPlanned(id))
+  const { members, leftovers } = membership
+  const unhealthyToRemove = members.filter(
+    member =>
+      member.state !== 'healthy' &&
+      (isToBeRemoved(member.id) || (['ghost', 'half'].includes(member.state) && isPlanned(member.id))),
+  )
+  const leaving = members.filter(
+    member => member.state === 'healthy' && isToBeRemoved(member.id) && !isPlanned(member.id),
+  )
+  const needsHost = (candidate: ObservedMember): boolean =>
+    dtr.replicas.some(replica => replica.host === candidate.host && replica.id !== candidate.id)
+  const settings =
+    membership.reportingReplica &&
+    lookUpAnswer(dtrSettingsQuery(dtrTopology, membership.reportingReplica), facts)
+  const areSettingsUnreadable =
+    settings === undefined && membership.installed.some(({ containers }) => containers > 0)
+  const viaReplica = membership.reportingReplica ?? chooseContactReplica(dtrTopology, facts)
+  const switchesStorage = needsStorageMigration(topology.storage, settings)
+  const migratesStorage =
+    switchesStorage &&
+    isImageCopyConfirmed(topology) &&
+    canMigrateStorage(membership.version ?? dtr.version, topology.storage)
+  const migrationOrder = settings?.storage?.kind === 'local' ? 'first' : 'last'
+  return {
+    membership,
+    areSettingsUnreadable,
+    diagnosis: diagnoseRegistry(membership),
+    unhealthyToRemove,
+    blockingMembers: leaving.filter(needsHost),
+    healthyToRemove: leaving.filter(member => !needsHost(member)),
+    leftoversToDestroy: leftovers.filter(leftover => isListedAbsent(leftover.id) || topology.prune === true),
+    unlistedReplicas: [
+      ...members.filter(member => !isPlanned(member.id) && !isToBeRemoved(member.id)),
+      ...leftovers.filter(leftover => !isPlanned(leftover.id) && !isToBeRemoved(leftover.id)),
+    ],
+    upgradePath:
+      membership.version === undefined
+        ? undefined
+        : findDtrUpgradePath(membership.version, dtr.version, membership.newest),
+    changesHostName:
+      areSettingsUnreadable || isKnownAndDifferent(settings?.host, externalHostName(dtr.externalUrl)),
+    changesCertificate:
+      dtr.certificates !== undefined &&
+      (areSettingsUnreadable || isKnownAndDifferent(settings?.certificate, dtr.certificates.cert.sha256)),
+    portChanges: dtr.replicas.flatMap(replica => {
+      const current = members.find(observed => observed.id === replica.id)
+      // A replica that joins anew gets the playbook's ports then.
+      if (
+        current?.httpsPort === undefined ||
+        current.httpPort === undefined ||
+        unhealthyToRemove.includes(current)
+      )
+        return []
+      return current.httpsPort === replica.httpsPort && current.httpPort === replica.httpPort
+        ? []
+        : [{ id: replica.id, httpPort: current.httpPort, httpsPort: current.httpsPort }]
+    }),
+    migrationOrder: migratesStorage ? migrationOrder : undefined,
+    idsWithoutStorage:
+      isObjectStore(topology.storage) && settings?.empty
+        ? findReplicasWithStorageErrors(topology, facts).map(({ id }) => id)
+        : [],
+    changesMountOptions:
+      settings?.storage !== undefined &&
+      !switchesStorage &&
+      dtr.replicas.some(replica => {
+        const mountCheck = buildMountOptionsCheck(topology.storage, replica)
+        const observed = mountCheck && lookUpAnswer(mountCheck, facts)
+        return (
+          mountCheck !== undefined && observed !== null && contradictsExpectedJson(mountCheck.is, observed)
+        )
+      }),
+    caRotation: planCaRotation(dtrTopology, viaReplica, facts),
+    isLoginManagerLeaving: willRemoveUcpManagerUsedForDtrLogins(dtrTopology, viaReplica, facts),
+  }
+}
+
+function isKnownAndDifferent(current: string | undefined, wanted: string): boolean {
+  return current !== undefined && current !== '' && current !== wanted
+}
+
+/** True if DTR must be migrated to the `target` storage. An empty registry needs no migration to use another object store. */
+export function needsStorageMigration(
+  target: StorageSpec,
+  settings: Partial<Pick<DtrSettings, 'storage' | 'empty'>> | null | undefined,
+): boolean {
+  const current = settings?.storage
+  if (!current || isSameStorageLocation(target, current)) return false
+  const canSetStorageDirectly =
+    settings.empty && isObjectStore(target) && !['nfs', 'path'].includes(current.kind)
+  return !canSetStorageDirectly
+}
+
+export function isSameStorageLocation(target: StorageSpec, current: StorageSettings): boolean {
+  return matchesSubset(normalizeStorage(buildStorageLocationSettings(target)), normalizeStorage(current))
+}
+
+/** Normalizes storage settings for comparison: removes outer slashes, URL schemes and default ports. */
+function normalizeStorage(storage: { readonly [name: string]: Json }): { readonly [name: string]: Json } {
+  const trimSlashes = (value: Json): string => formatJsonValue(value).replace(/^\/+|\/+$/g, '')
+  const normalizers: { readonly [name: string]: (value: Json) => string } = {
+    rootdirectory: trimSlashes,
+    path: trimSlashes,
+    // In an NFS URL the server name is case-insensitive, but the path is not.
+    url: value =>
+      trimSlashes(value).replace(/^nfs:\/\/[^/]+/i, server => server.toLowerCase().replace(/[[\]]/g, '')),
+    regionendpoint: value => {
+      const endpoint = formatJsonValue(value).toLowerCase()
+      const port = endpoint.startsWith('http:') ? /:80$/ : /:443$/
+      const server = trimSlashes(endpoint.replace(/^https?:\/\//, '')).replace(port, '')
+      return AWS_ENDPOINT.test(server) ? '' : server
+    },
+  }
+  return {
+    ...(storage['kind'] === 's3' && { regionendpoint: '' }),
+    ...('bucket' in storage && { rootdirectory: '' }),
+    ...Object.fromEntries(
+      Object.entries(storage).map(([name, value]) => [name, normalizers[name]?.(value) ?? value]),
+    ),
+  }
+}
+
+/** Matches Amazon's own S3 endpoints. Naming one of them is the same as setting no endpoint. */
+const AWS_ENDPOINT = /(^|\.)amazonaws\.com(\.cn)?$/
+
+function isObjectStore({ kind }: StorageSpec): boolean {
+  return !['local', 'path', 'nfs'].includes(kind)
+}
+
+/** Returns the first DTR version that can switch to this storage without erasing all tags. */
+export function minVersionKeepingTags(target: StorageSpec): string {
+  return isObjectStore(target) ? '2.6.6' : '2.6.4'
+}
+
+/** True if DTR can switch to this storage without losing image tags, which is never possible for local disks. */
+export function canMigrateStorage(version: string, target: StorageSpec): boolean {
+  return target.kind !== 'local' && isVersionAtLeast(version, minVersionKeepingTags(target))
+}
+
+/** Converts `https://dtr.example.com:4443` to `dtr.example.com:4443`, the form that DTR stores. */
+export function externalHostName(url: string): string {
+  return normalizeHostName(url.replace(/^https:\/\//, ''))
+}

@@ -1,0 +1,249 @@
+import type { Context, StepPlanner } from '../../../compile/product.ts'
+import { usedHosts } from '../../../compile/usedHosts.ts'
+import { mayHaveReplicaAtRest, type ObservedMember } from '../../../diagnosis/dtrMembers.ts'
+import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
+import type { Check, Step } from '../../../plan/step.ts'
+import type { ReplicaSpec } from '../../../playbook/topology.ts'
+import type { BootstrapperContext } from '../../../products/dtr/commands.ts'
+import {
+  dtrHelperContainerQuery,
+  interruptedRunQuery,
+  chooseContactReplica,
+  chooseHealthyManager,
+  buildReplicaUpChecks,
+  buildReplicaMinVersionChecks,
+  getReplicaRunState,
+  type DtrTopology,
+  asDtrTopology,
+} from '../../../products/dtr/queries.ts'
+import { withDtrVersion } from '../../../products/dtr/upgradePath.ts'
+import { planInterleavedUpgrade } from '../../upgrade/interleaved.ts'
+import { type DtrChanges, computeDtrChanges } from './changes.ts'
+import { buildRemoveHelperStep } from './clear.ts'
+import { buildInstallFirstReplicaStep } from './install.ts'
+import { buildJoinReplicaStep } from './join.ts'
+import { planLoginRepair } from './login.ts'
+import { buildMigrateStorageStep } from './migrate.ts'
+import { planObjectStorage } from './objectStorage.ts'
+import { planPortChanges, planDtrReconfiguration } from './reconfigure.ts'
+import { buildDestroyLeftoverReplicaStep, buildRemoveReplicaStep } from './remove.ts'
+import { markStepOptionalIfReplicaMayRecover } from './selfRecovery.ts'
+import { buildStartContainersStep, buildStartReplicaStep } from './start.ts'
+import { planLeavingBalancer, planUcpTrustChange } from './ucpTrustChange.ts'
+import { planDtrUpgrade } from './upgrade.ts'
+import { buildVerifyClusterStep } from './verify.ts'
+
+export const convergeDtr: StepPlanner = context => planDtrSteps(context, false)
+
+/**
+ * Plans the steps that bring the registry to the playbook's state, one installer run at a time:
+ * 1. Start stopped replicas.
+ * 2. Remove broken members. Joining first could cause a split brain.
+ * 3. Install the first replica, set its object storage, and join the others.
+ * 4. Remove members that left the playbook. Doing so after the joins preserves redundancy.
+ * 5. Upgrade, reconfigure and verify.
+ * @param wipesStrays true to delete the old data of a replica that is no member before it joins
+ */
+export function planDtrSteps(
+  { topology, facts: observedFacts, after }: Context,
+  wipesStrays: boolean,
+): readonly Step[] {
+  const facts = planInterleavedUpgrade(topology, observedFacts)?.facts ?? observedFacts
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return []
+  const { replicas } = dtrTopology.dtr
+  const context = createDtrContext(dtrTopology, facts)
+  const { changes, contactReplica } = context
+  const { members, database, hasMixedVersions } = changes.membership
+  const steps: Step[] = []
+  const needs = () => {
+    const last = steps.at(-1)
+    return last ? [last.id] : after
+  }
+  for (const host of usedHosts(topology).sort())
+    if (lookUpAnswer(dtrHelperContainerQuery({ host }), facts)?.left)
+      steps.push(buildRemoveHelperStep(context, { host }, needs()))
+  // A stopped replica cannot be asked on a port that it does not have yet. Its port change waits for its health.
+  for (const replica of replicas.filter(
+    ({ id }) => hasId(changes.portChanges, id) && changes.diagnosis.stoppedIds.includes(id),
+  ))
+    steps.push(buildStartContainersStep(replica, needs()))
+  const toStart = replicas.filter(replica => mustStartOrWaitForReplica(context, replica))
+  const loginsFail = database === 'no-login'
+  for (const replica of toStart) {
+    // Only the step that starts the last DTR replica waits for all started replicas to become healthy.
+    // If DTR's logins are failing, no step waits: checking a replica's health needs a login.
+    const awaitedReplicas = replica === toStart.at(-1) && !loginsFail ? toStart : []
+    steps.push(buildStartReplicaStep(context, replica, needs(), awaitedReplicas))
+  }
+  if (loginsFail) steps.push(...planLoginRepair({ topology, facts, after: needs() }, context))
+  const changePorts = (): void => {
+    for (const buildStep of planPortChanges(context)) steps.push(buildStep(needs()))
+  }
+  // A port change takes a replica out of service, so lost replicas are replaced first.
+  const isShortOfReplicas = changes.unhealthyToRemove.length > 0 || members.length === 2
+  const memberIds = new Set(members.map(member => member.id))
+  const removeMember = (stepContext: DtrContext, member: ObservedMember): void => {
+    memberIds.delete(member.id)
+    const willRejoin = hasId(replicas, member.id)
+    steps.push(buildRemoveReplicaStep(stepContext, member, [...memberIds].sort(), needs(), willRejoin))
+  }
+  for (const member of changes.unhealthyToRemove) removeMember(context, member)
+  for (const buildStep of planLeavingBalancer(context)) steps.push(buildStep(needs()))
+  if (!isShortOfReplicas) changePorts()
+  // Mixed DTR versions mean an interrupted upgrade, which must finish before replicas join or leave.
+  const upgradesFirst = hasMixedVersions && database === 'listed'
+  if (upgradesFirst) steps.push(...planDtrUpgrade(context, needs(), memberIds))
+  const joinContext = upgradesFirst ? withTargetVersion(context) : context
+  if (changes.migrationOrder === 'first')
+    steps.push(buildMigrateStorageStep(withCurrentMembersOnly(joinContext))(needs()))
+  for (const leftover of changes.leftoversToDestroy)
+    steps.push(buildDestroyLeftoverReplicaStep(joinContext, leftover, needs()))
+  // New DTR replicas join through a running one, the "contact replica". Add a step that starts or installs that replica.
+  if (contactReplica !== replicas[0] && !toStart.includes(contactReplica))
+    steps.push(buildStartReplicaStep(context, contactReplica, needs()))
+  else if (!toStart.includes(contactReplica) && !changes.idsWithoutStorage.includes(contactReplica.id))
+    steps.push(buildInstallFirstReplicaStep(context, needs()))
+  if (changes.migrationOrder === undefined) steps.push(...planObjectStorage(context, needs()))
+  const isHostOccupied = ({ host }: ReplicaSpec) =>
+    changes.blockingMembers.some(member => member.host === host)
+  // First join the new DTR replicas whose host is free. Each remaining new replica needs a host that an old replica occupies.
+  // Those old replicas are replaced one at a time, so that DTR stays redundant.
+  for (const replica of [
+    ...replicas.filter(replica => !isHostOccupied(replica)),
+    ...replicas.filter(isHostOccupied),
+  ]) {
+    for (const member of changes.blockingMembers)
+      if (member.host === replica.host) removeMember(joinContext, member)
+    if (replica !== contactReplica && !toStart.includes(replica) && !hasId(changes.portChanges, replica.id))
+      steps.push(
+        buildJoinReplicaStep(
+          joinContext,
+          replica,
+          needs(),
+          reusesRemovedIdOrAddress(changes, replica),
+          wipesStrays,
+        ),
+      )
+    memberIds.add(replica.id)
+  }
+  if (isShortOfReplicas) changePorts()
+  for (const member of changes.healthyToRemove) removeMember(joinContext, member)
+  if (!upgradesFirst) steps.push(...planDtrUpgrade(context, needs(), memberIds))
+  for (const buildStep of [...planDtrReconfiguration(context), ...planUcpTrustChange(context)])
+    steps.push(buildStep(needs()))
+  return [
+    ...steps.map(step => markStepOptionalIfReplicaMayRecover(step, dtrTopology, facts)),
+    buildVerifyClusterStep(context, needs()),
+  ]
+}
+
+function hasId(replicas: readonly { readonly id: string }[], id: string): boolean {
+  return replicas.some(replica => replica.id === id)
+}
+
+/** True if the plan must start a DTR replica, or wait for it to become healthy, before other replicas can join. */
+function mustStartOrWaitForReplica({ topology, changes, facts }: DtrContext, replica: ReplicaSpec): boolean {
+  const { database, members, leftovers, installed } = changes.membership
+  if (hasId([...changes.unhealthyToRemove, ...leftovers, ...changes.portChanges], replica.id)) return false
+  // Starting a DTR replica does not help if it cannot reach the object store.
+  if (changes.idsWithoutStorage.includes(replica.id)) return false
+  const member = members.find(({ id }) => id === replica.id)
+  // Do not start a DTR replica whose install or join was interrupted: it is recreated instead.
+  if (!member && lookUpAnswer(interruptedRunQuery(replica), facts)?.ours) return false
+  // If DTR cannot list its replicas, any host whose Docker Engine is stopped may hold one.
+  const areMembersUnknown = database !== 'listed' && installed.some(({ containers }) => containers > 0)
+  if (areMembersUnknown && mayHaveReplicaAtRest(topology, facts, replica.host)) return true
+  const runState = getReplicaRunState(replica, facts)
+  if (runState === 'stopped' || member?.state === 'stopped') return true
+  return runState === 'running' && (member?.state === 'failed' || !['listed', 'silent'].includes(database))
+}
+
+function reusesRemovedIdOrAddress(changes: DtrChanges, { id, host, httpsPort }: ReplicaSpec): boolean {
+  const removedReplicas = [...changes.unhealthyToRemove, ...changes.blockingMembers]
+  const reusesAddress = removedReplicas.some(
+    removed => removed.host === host && removed.httpsPort === httpsPort,
+  )
+  // A replica that returns on another port gets clients only after the load balancer is configured.
+  const reusesId = changes.unhealthyToRemove.some(
+    removed => removed.id === id && (removed.httpsPort ?? httpsPort) === httpsPort,
+  )
+  return reusesAddress || reusesId
+}
+
+export interface DtrContext extends DtrTopology {
+  /**
+   * The settings as the playbook requests them, including the DTR version to upgrade to.
+   * In contrast, this context's `dtr` field has the version that is running now.
+   */
+  readonly requested: DtrTopology
+  readonly changes: DtrChanges
+  readonly facts: Facts
+  readonly installer: BootstrapperContext
+  readonly contactReplica: ReplicaSpec
+  /** All DTR replicas in the playbook except the contact replica, through which new replicas join. */
+  readonly otherReplicas: readonly ReplicaSpec[]
+}
+
+export function createDtrContext(
+  requested: DtrTopology,
+  facts: Facts,
+  preferredReplica?: ReplicaSpec,
+): DtrContext {
+  const changes = computeDtrChanges(requested, facts)
+  const brokenIds = new Set(changes.unhealthyToRemove.map(member => member.id))
+  const contactReplica = preferredReplica ?? chooseContactReplica(requested, facts, brokenIds)
+  const otherReplicas = requested.dtr.replicas.filter(replica => replica !== contactReplica)
+  // DTR's installer must have the same version as the replica that it connects to.
+  const runningVersion = getInstalledReplicaVersion(changes, contactReplica) ?? changes.membership.version
+  const dtr = withDtrVersion(requested.dtr, runningVersion ?? requested.dtr.version)
+  // While UCP changes its CA, DTR's installer keeps using the manager whose certificate DTR trusts.
+  const { caRotation } = changes
+  const manager =
+    caRotation && 'loginManager' in caRotation
+      ? caRotation.loginManager
+      : chooseHealthyManager(requested, facts)
+  const installer = { ...requested, dtr, manager }
+  return { ...requested, dtr, requested, changes, facts, contactReplica, otherReplicas, installer }
+}
+
+/** Switches the planning context to the playbook's DTR version, for steps that run after the upgrade. */
+export function withTargetVersion(context: DtrContext): DtrContext {
+  const { dtr } = context.requested
+  return { ...context, dtr, installer: { ...context.installer, dtr } }
+}
+
+function withCurrentMembersOnly(context: DtrContext): DtrContext {
+  const { contactReplica, changes, otherReplicas } = context
+  const isCurrentMember = ({ id }: ReplicaSpec): boolean =>
+    hasId(changes.membership.members, id) && !hasId(changes.unhealthyToRemove, id)
+  const currentMembers = otherReplicas.filter(isCurrentMember)
+  return {
+    ...context,
+    otherReplicas: currentMembers,
+    dtr: { ...context.dtr, replicas: [contactReplica, ...currentMembers] },
+  }
+}
+
+export function buildReplicaUpChecksAllowingUpgrade(
+  context: DtrContext,
+  replica: ReplicaSpec,
+): readonly Check[] {
+  const { upgradePath } = context.changes
+  const willUpgrade = upgradePath?.kind === 'hops' && upgradePath.versions.length > 0
+  if (!willUpgrade) return buildReplicaUpChecks(context, replica)
+  const minVersion = getInstalledReplicaVersion(context.changes, replica) ?? context.dtr.version
+  return buildReplicaMinVersionChecks(context, replica, minVersion)
+}
+
+/**
+ * Returns a DTR replica's installed version.
+ * If the version of a stopped replica cannot be read, the oldest version in the cluster is assumed.
+ */
+function getInstalledReplicaVersion({ membership }: DtrChanges, { id }: ReplicaSpec): string | undefined {
+  const { installed, members, leftovers, version: clusterVersion } = membership
+  if (hasId(leftovers, id)) return undefined
+  const containerVersion = installed.find(replica => replica.id === id && replica.version !== '')?.version
+  const isStopped = members.some(member => member.id === id && member.state === 'stopped')
+  return containerVersion ?? (isStopped ? clusterVersion : undefined)
+}

@@ -1,0 +1,289 @@
+import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
+import { usedHosts } from '../../../compile/usedHosts.ts'
+import { findNewestDtrBackupOfThisSwarm } from '../../../diagnosis/backupFreshness.ts'
+import { isDtrGone, readDtrMembership } from '../../../diagnosis/dtrMembers.ts'
+import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
+import { clockFact } from '../../../os/facts.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
+import type { Finding } from '../../../plan/finding.ts'
+import type { FactRef } from '../../../plan/step.ts'
+import type { ReplicaSpec, Topology } from '../../../playbook/topology.ts'
+import { listStoppedBalancerQueries } from '../../../products/balancer/managed.ts'
+import { listRouteOpenChecks } from '../../../products/balancer/ucpRoute.ts'
+import { engineQuery } from '../../../products/docker/engineState.ts'
+import {
+  stoppedEngineQuery,
+  listUnassignedHostsToSearchForDtr,
+} from '../../../products/docker/stoppedEngine.ts'
+import { queryStorageCopyComparison } from '../../../products/dtr/copyComparison.ts'
+import { createDtrFinding } from '../../../products/dtr/createFinding.ts'
+import { adviseOnDtrInstallerContainer } from '../../../products/dtr/facts.ts'
+import { loginAddressQuery } from '../../../products/dtr/loginAddress.ts'
+import { mountQuery } from '../../../products/dtr/mount.ts'
+import { dtrFindingPages } from '../../../products/dtr/pages.ts'
+import {
+  queryUcpManagerUsedForDtrLogins,
+  dtrClusterQuery,
+  dtrHelperContainerQuery,
+  interruptedRunQuery,
+  dtrPingQuery,
+  dtrReplicaQuery,
+  dtrSettingsQuery,
+  chooseContactReplica,
+  type DtrTopology,
+  asDtrTopology,
+} from '../../../products/dtr/queries.ts'
+import { s3AccessKeyQuery } from '../../../products/dtr/storeKey.ts'
+import { getPlaybookLicenseExpiryIfLater } from '../../../products/ucp/cluster.ts'
+import { ucpPingQuery } from '../../../products/ucp/facts.ts'
+import { type DtrChanges, computeDtrChanges, isImageCopyConfirmed } from './changes.ts'
+import { checkClockSkew } from './clockFindings.ts'
+import { allowsRemovingMembers, checkMembership, checkForbiddenSteps } from './membershipFindings.ts'
+import { checkMovedReplicas, checkRegistryOnUnlistedNodes, checkReplicaPorts } from './placementFindings.ts'
+import { checkLocalImageLoss, checkStorageSettings } from './storageFindings.ts'
+import { checkDtrUpgrade } from './upgradeFindings.ts'
+
+export function listDtrQueries(topology: Topology): readonly FactRef[] {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return []
+  const { replicas } = dtrTopology.dtr
+  // Query every host, because leftovers of old DTR replicas can be anywhere.
+  const containers = usedHosts(topology)
+    .sort()
+    .flatMap(host => [dtrReplicaQuery({ host }), dtrHelperContainerQuery({ host })])
+  // A host with a stopped Docker Engine may still hold a replica.
+  const engines = topology.docker.hosts.map(host => engineQuery(topology, host))
+  const stoppedEngines = listUnassignedHostsToSearchForDtr(topology).flatMap(host => [
+    engineQuery(topology, host),
+    stoppedEngineQuery(host),
+  ])
+  const replicaQueries = replicas.flatMap(replica => [
+    dtrReplicaQuery(replica),
+    interruptedRunQuery(replica),
+    dtrPingQuery(replica),
+    dtrClusterQuery(dtrTopology, replica),
+    dtrSettingsQuery(dtrTopology, replica),
+    loginAddressQuery(dtrTopology, replica),
+  ])
+  const loginManagers =
+    dtrTopology.ucp.certificates || allowsRemovingMembers(topology)
+      ? replicas.map(replica => queryUcpManagerUsedForDtrLogins(dtrTopology, replica))
+      : []
+  const copies = replicas.flatMap(replica =>
+    isImageCopyConfirmed(topology) ? (queryStorageCopyComparison(topology.storage, replica) ?? []) : [],
+  )
+  const mounts = topology.storage.kind === 'nfs' ? replicas.map(mountQuery) : []
+  const keys = replicas.flatMap(replica => s3AccessKeyQuery(dtrTopology, replica) ?? [])
+  const clocks = replicas.length > 1 ? replicas.map(({ host }) => factQuery(clockFact, host)) : []
+  return [
+    ...containers,
+    ...engines,
+    ...stoppedEngines,
+    ...clocks,
+    ...replicaQueries,
+    ...dtrTopology.ucp.managers.map(host => ucpPingQuery(dtrTopology.ucp, host)),
+    ...loginManagers,
+    ...listRouteOpenChecks(topology),
+    ...(topology.loadBalancer?.ucp ? listStoppedBalancerQueries(topology) : []),
+    ...copies,
+    ...mounts,
+    ...keys,
+  ]
+}
+
+export function listDtrFindings(topology: Topology, facts: Facts): readonly Finding[] {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return []
+  const changes = computeDtrChanges(dtrTopology, facts)
+  const clockFindings = checkClockSkew(dtrTopology, changes.membership, facts)
+  if (clockFindings.length > 0) return clockFindings
+  // If no DTR replica listens on the port that the playbook gives, DTR's state is unknown. Report the ports and stop here.
+  const portFindings = checkReplicaPorts(dtrTopology, changes, facts)
+  if (portFindings.length > 0) return portFindings
+  return downgradeAcceptedFindings(topology, dtrFindingPages, [
+    ...dtrTopology.dtr.replicas.flatMap((replica, i) => checkReplicaHost(changes, replica, i, facts)),
+    ...usedHosts(topology)
+      .sort()
+      .flatMap(host => checkHelperContainer(host, facts)),
+    ...checkAdminLogin(dtrTopology, facts),
+    ...checkMembership(dtrTopology, changes, facts),
+    ...checkDtrUpgrade(dtrTopology, changes, facts),
+    ...checkStorageSettings(dtrTopology, changes, facts),
+    ...checkLocalImageLoss(dtrTopology, changes, facts),
+    ...checkForbiddenSteps(dtrTopology, changes, facts),
+    ...checkUcpCaChange(dtrTopology, changes),
+    ...warnIfDtrKeepsOldLicense(dtrTopology, changes, facts),
+    ...checkWebCertificateCa(dtrTopology, changes, facts),
+    ...checkReplicasBothWantedAndAbsent(dtrTopology, changes),
+    ...checkMovedReplicas(dtrTopology, changes, facts),
+    ...checkLostRegistryBackup(dtrTopology, changes, facts),
+    ...checkRegistryOnUnlistedNodes(dtrTopology, changes, facts),
+  ])
+}
+
+/**
+ * Reports an error if DTR is gone from all hosts but a backup of it exists.
+ * Applying the playbook would install an empty DTR, and the backup cannot be restored over an installed DTR.
+ */
+function checkLostRegistryBackup(
+  dtrTopology: DtrTopology,
+  { membership }: DtrChanges,
+  facts: Facts,
+): readonly Finding[] {
+  const { topology } = dtrTopology
+  if (!isDtrGone(dtrTopology, membership, facts)) return []
+  const backupSet = topology.backup && findNewestDtrBackupOfThisSwarm(topology, facts)
+  if (backupSet === undefined) return []
+  return [
+    createDtrFinding(
+      'RB0806',
+      ['dtr'],
+      `no host has the registry that backup set ${backupSet} contains, so apply would install an empty registry`,
+      'run `runbook restore FILE` to restore the registry; to start with an empty one instead, accept RB0806',
+    ),
+  ]
+}
+
+/** Warns if DTR's web certificate matches the playbook but its CA does not. DTR cannot change the CA without the certificate. */
+function checkWebCertificateCa(
+  dtrTopology: DtrTopology,
+  { membership, changesCertificate }: DtrChanges,
+  facts: Facts,
+): readonly Finding[] {
+  const { certificates } = dtrTopology.dtr
+  const currentCaSha256 =
+    membership.reportingReplica &&
+    lookUpAnswer(dtrSettingsQuery(dtrTopology, membership.reportingReplica), facts)?.authority
+  if (!certificates || changesCertificate || !currentCaSha256 || currentCaSha256 === certificates.ca.sha256)
+    return []
+  return [
+    createDtrFinding(
+      'RB0879',
+      ['dtr', 'certificates', 'ca'],
+      `the CA certificate that the registry gives to clients differs from ${certificates.ca.file}`,
+      'run the DTR command `reconfigure` by hand with --dtr-ca, --dtr-cert and --dtr-key; see runbook explain RB0879',
+    ),
+  ]
+}
+
+function checkReplicasBothWantedAndAbsent(
+  { topology, dtr }: DtrTopology,
+  { membership }: DtrChanges,
+): readonly Finding[] {
+  return (topology.absent?.replicas ?? []).flatMap((id, i) => {
+    const replica = dtr.replicas.find(planned => planned.id === id)
+    const isHealthy = membership.members.some(member => member.id === id && member.state === 'healthy')
+    if (!replica || !isHealthy) return []
+    const message = `replica ${id} is listed as absent, but is kept: it is healthy, and 'dtr.replicas' lists it on ${replica.host}`
+    return [
+      createDtrFinding(
+        'RB0878',
+        ['absent', 'replicas', i],
+        message,
+        'remove the replica from either `absent.replicas` or `dtr.replicas`',
+      ),
+    ]
+  })
+}
+
+/** Warns that DTR keeps its old licence. DTR copies UCP's licence at installation and has no API to update it. */
+function warnIfDtrKeepsOldLicense(
+  { ucp }: DtrTopology,
+  { membership }: DtrChanges,
+  facts: Facts,
+): readonly Finding[] {
+  const newExpiry = getPlaybookLicenseExpiryIfLater(ucp, facts, pickPrimaryManager(ucp, facts))
+  if (newExpiry === undefined || membership.version === undefined) return []
+  return [
+    createDtrFinding(
+      'RB0898',
+      ['ucp', 'license'],
+      `UCP gets a new licence that expires on ${newExpiry.slice(0, 10)}, but the registry keeps the licence that it was installed with`,
+      'upload the same licence file on the settings page of the DTR web interface',
+    ),
+  ]
+}
+
+function checkUcpCaChange({ ucp }: DtrTopology, { caRotation }: DtrChanges): readonly Finding[] {
+  if (!caRotation || !('why' in caRotation)) return []
+  return [
+    createDtrFinding(
+      'RB0833',
+      ['ucp', 'certificates'],
+      `DTR trusts UCP's current CA, and cannot be switched safely to the CA in ${ucp.certificates?.ca.file ?? 'the playbook'}: ${caRotation.why}`,
+      "replace UCP's certificate and reconfigure DTR with the new CA by hand; see runbook explain RB0833",
+    ),
+  ]
+}
+
+function checkReplicaHost(
+  changes: DtrChanges,
+  replica: ReplicaSpec,
+  index: number,
+  facts: Facts,
+): readonly Finding[] {
+  const { host, id } = replica
+  const path = ['dtr', 'replicas', index]
+  const replicasOnHost = lookUpAnswer(dtrReplicaQuery(replica), facts)
+  if (replicasOnHost === null && lookUpAnswer(dtrPingQuery(replica), facts)) {
+    const message = `a program other than DTR is listening on port ${replica.httpsPort} of ${host}`
+    const help = 'stop that program, or set another httpPort and httpsPort for the replica'
+    return [createDtrFinding('RB0853', path, message, help, host)]
+  }
+  const toBeRemoved = [
+    ...changes.unhealthyToRemove,
+    ...changes.blockingMembers,
+    ...changes.leftoversToDestroy,
+  ]
+  return Object.keys(replicasOnHost ?? {})
+    .filter(otherId => otherId !== id && !toBeRemoved.some(removed => removed.id === otherId))
+    .map(otherId => {
+      const message = `${host} carries parts of replica ${otherId}, but the playbook expects replica ${id} on that host`
+      const help = `to keep replica ${otherId}, write 'id: "${otherId}"'; to remove it, list it under 'absent: {replicas: […]}' or use --prune`
+      return createDtrFinding('RB0850', path, message, help, host)
+    })
+}
+
+function checkHelperContainer(host: string, facts: Facts): readonly Finding[] {
+  const helper = lookUpAnswer(dtrHelperContainerQuery({ host }), facts)
+  if (helper?.running)
+    return [
+      createDtrFinding(
+        'RB0892',
+        ['dtr'],
+        `the DTR installer is already running on ${host}`,
+        `wait until the installer has finished. ${adviseOnDtrInstallerContainer(helper, host) ?? ''}`,
+        host,
+      ),
+    ]
+  if (!helper?.left) return []
+  return [
+    createDtrFinding(
+      'RB0852',
+      ['dtr'],
+      `an interrupted DTR installer left its container dtr-phase2 on ${host}`,
+      '`runbook apply` prints the end of the log and removes the container',
+      host,
+    ),
+  ]
+}
+
+function checkAdminLogin(dtrTopology: DtrTopology, facts: Facts): readonly Finding[] {
+  if (readDtrMembership(dtrTopology, facts).database !== 'refused') return []
+  const contactReplica = chooseContactReplica(dtrTopology, facts)
+  const responses = [contactReplica, ...dtrTopology.dtr.replicas].map(replica => ({
+    host: replica.host,
+    code: lookUpAnswer(dtrClusterQuery(dtrTopology, replica), facts)?.code,
+  }))
+  const refused = responses.find(({ code }) => code === 401 || code === 403)
+  if (!refused) return []
+  return [
+    createDtrFinding(
+      'RB0854',
+      ['ucp', 'adminPassword'],
+      `the registry on ${refused.host} answers ${String(refused.code)} to its administrator`,
+      'check adminUsername and adminPassword',
+      refused.host,
+    ),
+  ]
+}

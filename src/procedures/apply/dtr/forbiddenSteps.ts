@@ -1,0 +1,90 @@
+import type { MemberState } from '../../../diagnosis/dtrMembers.ts'
+import {
+  ALLOWED_OPERATIONS,
+  type Operation,
+  type Verdict,
+  classifyHealthByCounts,
+} from '../../../diagnosis/dtrVerdict.ts'
+import { factsAfterChecksPass } from '../../../plan/assumeChecks.ts'
+import { checkHolds, isObject } from '../../../plan/check.ts'
+import type { Facts } from '../../../plan/fact.ts'
+import type { Step } from '../../../plan/step.ts'
+import type { DtrChanges } from './changes.ts'
+
+export interface ForbiddenStep {
+  readonly step: Step
+  readonly operation: Operation
+  readonly verdict: Verdict
+}
+
+/**
+ * Returns the planned steps that are unsafe for DTR, such as joining a replica while DTR has no quorum.
+ * Each step is judged by the health that DTR is expected to have after the steps before it.
+ */
+export function findForbiddenSteps(
+  steps: readonly Step[],
+  changes: DtrChanges,
+  facts: Facts,
+): readonly ForbiddenStep[] {
+  const { membership, diagnosis } = changes
+  const stateById = new Map(membership.members.map(member => [member.id, member.state]))
+  const currentVerdict = (): Verdict =>
+    classifyHealthByCounts(
+      stateById.size,
+      [...stateById.values()].filter(entry => entry === 'healthy').length,
+      [...stateById.values()].filter(entry => entry === 'ghost').length,
+      membership.acceptsWrites,
+    )
+  const forbiddenSteps: ForbiddenStep[] = []
+  let expectedFacts = facts
+  let verdict = diagnosis.verdict
+  for (const step of steps) {
+    const isAlreadyDone = step.goal.length > 0 && step.goal.every(check => checkHolds(check, expectedFacts))
+    if (step.kind === 'dtr.storage' && !isAlreadyDone) {
+      for (const id of changes.idsWithoutStorage) stateById.set(id, 'healthy')
+      verdict = stateById.size === 0 ? verdict : currentVerdict()
+    }
+    const id = getReplicaIdOfStep(step)
+    const operation = getOperationOfStep(step, stateById.get(id ?? ''))
+    if (operation === undefined || isAlreadyDone) continue
+    // A recovery plan may include the install or join of a DTR replica that is already healthy. Ignore such a step.
+    if ((operation === 'install' || operation === 'join') && stateById.get(id ?? '') === 'healthy') continue
+    if (!ALLOWED_OPERATIONS[verdict].includes(operation)) forbiddenSteps.push({ step, operation, verdict })
+    expectedFacts = factsAfterChecksPass(expectedFacts, step.goal)
+    if (id !== undefined) {
+      // An emergency repair drops all other replicas from DTR's database.
+      if (operation === 'emergency-repair') stateById.clear()
+      if (['emergency-repair', 'install', 'join', 'start'].includes(operation)) stateById.set(id, 'healthy')
+      if (operation === 'remove-failed' || operation === 'remove-healthy') stateById.delete(id)
+    }
+    // If the states of DTR's replicas are unknown, assume that starting a replica makes DTR healthy. The run verifies this
+    // later.
+    verdict = stateById.size === 0 && operation === 'start' ? 'healthy' : currentVerdict()
+    if (verdict === 'none') verdict = diagnosis.verdict
+  }
+  return forbiddenSteps
+}
+
+const OPERATION_BY_STEP_KIND: { readonly [kind: string]: Operation } = {
+  'dtr.install': 'install',
+  'dtr.start': 'start',
+  'dtr.login': 'start',
+  'dtr.repair': 'emergency-repair',
+  'dtr.join': 'join',
+  'dtr.destroy': 'destroy',
+  'dtr.upgrade': 'upgrade',
+  'dtr.reconfigure': 'reconfigure',
+  'dtr.migrate': 'reconfigure',
+}
+
+function getOperationOfStep({ kind }: Step, replicaState: MemberState | undefined): Operation | undefined {
+  if (kind === 'dtr.remove') return replicaState === 'healthy' ? 'remove-healthy' : 'remove-failed'
+  return OPERATION_BY_STEP_KIND[kind]
+}
+
+function getReplicaIdOfStep({ kind, id, goal }: Step): string | undefined {
+  if (kind === 'dtr.remove') return id.split(':').at(-1)
+  if (kind === 'dtr.login') return undefined
+  const expectedReplicasById = goal.find(check => check.fact === 'dtr.replica')?.is
+  return isObject(expectedReplicasById) ? Object.keys(expectedReplicasById)[0] : undefined
+}

@@ -1,0 +1,55 @@
+import type { Step, StepId } from '../../../plan/step.ts'
+import { buildInstallCommand, installerOpDefaults } from '../../../products/dtr/commands.ts'
+import {
+  dtrReplicaQuery,
+  buildClusterHealthyCheck,
+  buildReplicaUpChecks,
+} from '../../../products/dtr/queries.ts'
+import { type DtrContext, buildReplicaUpChecksAllowingUpgrade } from './converge.ts'
+import {
+  buildPullInstallerImageOp,
+  buildNodeReadyCheck,
+  BOOTSTRAPPER_LANE,
+  listInstallerPreconditions,
+  DTR_SECTION,
+} from './preconditions.ts'
+
+/**
+ * Installs the first DTR replica.
+ * The step first checks that the other replicas' hosts have no DTR, because installing would then create a second registry.
+ */
+export function buildInstallFirstReplicaStep(context: DtrContext, needs: readonly StepId[]): Step {
+  const { contactReplica, otherReplicas, installer, dtr } = context
+  return {
+    id: `dtr.install@${contactReplica.host}`,
+    kind: 'dtr.install',
+    title: `Install DTR ${dtr.version} on ${contactReplica.host}, replica ${contactReplica.id}`,
+    section: DTR_SECTION,
+    host: contactReplica.host,
+    needs,
+    requires: [
+      ...listInstallerPreconditions(context),
+      buildNodeReadyCheck(context, contactReplica),
+      ...otherReplicas.map(replica => ({ ...dtrReplicaQuery(replica), is: null })),
+    ],
+    during: [],
+    run: [
+      buildPullInstallerImageOp(context),
+      { exec: buildInstallCommand(installer, contactReplica), ...installerOpDefaults },
+      {
+        await: [
+          ...buildReplicaUpChecks(context, contactReplica),
+          buildClusterHealthyCheck(context, contactReplica),
+        ],
+        withinSeconds: 600,
+      },
+    ],
+    goal: buildReplicaUpChecksAllowingUpgrade(context, contactReplica),
+    withinSeconds: 300,
+    risk: 'none',
+    // Repeating a DTR install is safe: it deletes only what an interrupted install of the same replica left behind.
+    inDoubt: 'repeat',
+    lane: BOOTSTRAPPER_LANE,
+    takes: { p50Seconds: 140, p90Seconds: 300 },
+  }
+}

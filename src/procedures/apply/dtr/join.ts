@@ -1,0 +1,130 @@
+import type { Change, Check, Step, StepId, Op } from '../../../plan/step.ts'
+import type { ReplicaSpec } from '../../../playbook/topology.ts'
+import { putBackIntoBalancers, takeOutOfBalancers } from '../../../products/balancer/drain.ts'
+import { buildJoinCommand, buildRemoveCommand, installerOpDefaults } from '../../../products/dtr/commands.ts'
+import {
+  interruptedRunQuery,
+  dtrMemberQuery,
+  dtrReplicaQuery,
+  buildClusterHealthyCheck,
+  buildReplicaHealthyOrAbsentCheck,
+  buildReplicaUpChecks,
+  buildMemberHealthyCheck,
+  HEALTHY_MEMBER,
+} from '../../../products/dtr/queries.ts'
+import { removeFailedJoinScript, removeIfMemberScript, wipeScript } from '../../../products/dtr/scripts.ts'
+import { buildBackInLoadBalancerChecks } from '../../upgrade/inService.ts'
+import { type DtrContext, buildReplicaUpChecksAllowingUpgrade } from './converge.ts'
+import {
+  buildPullInstallerImageOp,
+  buildNodeReadyCheck,
+  BOOTSTRAPPER_LANE,
+  listInstallerPreconditions,
+  DTR_SECTION,
+  wrapCommandInScriptWithAdminLogin,
+} from './preconditions.ts'
+
+/** Adds a DTR replica through an existing one, and waits until both report a healthy cluster. */
+export function buildJoinReplicaStep(
+  context: DtrContext,
+  replica: ReplicaSpec,
+  needs: readonly StepId[],
+  /** True if the DTR replica replaces one that was just removed, so its host must return to the load balancer. */
+  isReplacement = false,
+  /** True to delete the replica's old containers and volumes, once DTR's database no longer lists it. */
+  wipeLeftovers = false,
+): Step {
+  const { contactReplica, installer } = context
+  const rejoinChecks: readonly Check[] = isReplacement
+    ? [
+        { ...dtrMemberQuery(context, contactReplica, replica.id), is: { ...HEALTHY_MEMBER, copies: true } },
+        ...buildBackInLoadBalancerChecks(context.topology, context.facts, replica.host, ['dtr']),
+      ]
+    : []
+  const marker = { fact: interruptedRunQuery(replica), pick: 'left' } as const
+  const guard = [
+    removeFailedJoinScript,
+    'runbook-dtr-anew',
+    marker,
+    String(contactReplica.httpsPort),
+    replica.id,
+  ]
+  const removeFailedJoin = wrapCommandInScriptWithAdminLogin(
+    context,
+    guard,
+    buildRemoveCommand(installer, contactReplica, replica.id),
+  )
+  return {
+    id: `dtr.join@${replica.host}`,
+    kind: 'dtr.join',
+    title: `Join replica ${replica.id} on ${replica.host}`,
+    section: DTR_SECTION,
+    host: replica.host,
+    needs,
+    // DTR refuses a join while any replica is unhealthy. That includes replicas that the plan removes later, so require each of
+    // those to be healthy or already removed.
+    requires: [
+      ...listInstallerPreconditions(context),
+      buildNodeReadyCheck(context, replica),
+      ...context.changes.healthyToRemove.map(member =>
+        buildReplicaHealthyOrAbsentCheck(context, contactReplica, member.id),
+      ),
+    ],
+    during: [],
+    run: [
+      { await: [buildMemberHealthyCheck(context, contactReplica, contactReplica.id)], withinSeconds: 600 },
+      buildPullInstallerImageOp(context),
+      // Remove the database entry of an interrupted join, because DTR refuses joins while any replica is unhealthy.
+      { exec: removeFailedJoin, on: contactReplica.host, ...installerOpDefaults },
+      { await: [buildClusterHealthyCheck(context, contactReplica)], withinSeconds: 600 },
+      ...(wipeLeftovers ? [buildWipeReplicaOp(replica)] : []),
+      { exec: buildJoinCommand(installer, replica, contactReplica), ...installerOpDefaults },
+      {
+        await: [
+          ...buildReplicaUpChecks(context, replica),
+          buildClusterHealthyCheck(context, replica),
+          buildClusterHealthyCheck(context, contactReplica),
+        ],
+        withinSeconds: 600,
+      },
+      // Removing the old replica took this host out of the load balancer, so put it back.
+      ...(isReplacement ? putBackIntoBalancers(context.topology, context.facts, replica.host) : []),
+    ],
+    goal: [...buildReplicaUpChecksAllowingUpgrade(context, replica), ...rejoinChecks],
+    withinSeconds: 300,
+    risk: 'none',
+    // Repeating a DTR join is safe, because the step first cleans up after an interrupted attempt.
+    inDoubt: 'repeat',
+    lane: BOOTSTRAPPER_LANE,
+    takes: { p50Seconds: 150, p90Seconds: 300 },
+    undo: undoJoin(context, replica),
+  }
+}
+
+/** Builds the rollback of a join: removes the replica from DTR's database if it is listed, then cleans its host. */
+function undoJoin(context: DtrContext, replica: ReplicaSpec): Change {
+  const { contactReplica, installer, topology, facts } = context
+  const notMemberCheck: Check = { ...dtrMemberQuery(context, contactReplica, replica.id), is: null }
+  const guard = [removeIfMemberScript, 'runbook-dtr-leave', String(contactReplica.httpsPort), replica.id]
+  const removeIfMember = wrapCommandInScriptWithAdminLogin(
+    context,
+    guard,
+    buildRemoveCommand(installer, contactReplica, replica.id),
+  )
+  return {
+    goal: [notMemberCheck, { ...dtrReplicaQuery(replica), is: null }],
+    run: [
+      { await: [buildMemberHealthyCheck(context, contactReplica, contactReplica.id)], withinSeconds: 120 },
+      ...takeOutOfBalancers(topology, facts, replica.host),
+      { ...buildPullInstallerImageOp(context), on: contactReplica.host },
+      { exec: removeIfMember, on: contactReplica.host, ...installerOpDefaults },
+      { await: [notMemberCheck], withinSeconds: 300 },
+      buildWipeReplicaOp(replica),
+    ],
+    withinSeconds: 120,
+  }
+}
+
+export function buildWipeReplicaOp({ id }: ReplicaSpec): Op {
+  return { exec: { argv: ['sh', '-c', wipeScript, 'runbook-dtr-wipe', id] }, timeoutSeconds: 300 }
+}

@@ -1,0 +1,150 @@
+import type { Context } from '../../../compile/product.ts'
+import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
+import type { Check, HostName, Op, Step, StepId, Value } from '../../../plan/step.ts'
+import type { ReplicaSpec, Topology } from '../../../playbook/topology.ts'
+import { findStoppedBalancers, planBalancerStart } from '../../../products/balancer/managed.ts'
+import {
+  findBlockedReplicas,
+  getBalancedAddress,
+  isBalancedNameDown,
+  isDnsObstacle,
+  routeQuery,
+} from '../../../products/balancer/ucpRoute.ts'
+import {
+  buildReconfigureCommand,
+  buildRemoveCommand,
+  BOOTSTRAPPER_TIMEOUT_SECONDS,
+} from '../../../products/dtr/commands.ts'
+import { dtrClusterQuery, dtrPingQuery, getReplicaRunState } from '../../../products/dtr/queries.ts'
+import {
+  ignoreFailureScript,
+  preferBalancedUrlScript,
+  unlessLoginWorksScript,
+} from '../../../products/dtr/scripts.ts'
+import type { DtrContext } from './converge.ts'
+import {
+  buildPullInstallerImageOp,
+  listInstallerPreconditions,
+  wrapCommandInScriptWithAdminLogin,
+} from './preconditions.ts'
+import { reconfigureStepDefaults, buildReconfigureOp } from './reconfigure.ts'
+import { willChangeCertificate } from './weakPoint.ts'
+
+/** Returns the stopped balancers that keep DTR's replicas from reaching UCP. */
+export function findBalancersToStart(topology: Topology, facts: Facts): readonly HostName[] {
+  return isBalancedNameDown(topology, facts) ? findStoppedBalancers(topology, facts) : []
+}
+
+/** Plans making failing logins work. A stopped balancer is started first, which usually spares DTR a restart. */
+export function planLoginRepair({ topology, facts, after }: Context, context: DtrContext): readonly Step[] {
+  const starts = planBalancerStart({ topology, facts, after }, findBalancersToStart(topology, facts))
+  const last = starts.at(-1)
+  return [...starts, buildMoveLoginsStep(context, last ? [last.id] : after)]
+}
+
+/** Builds the step that makes failing logins work: it points DTR at UCP's balanced name if that works, else at a healthy manager. */
+export function buildMoveLoginsStep(context: DtrContext, needs: readonly StepId[]): Step {
+  const { contactReplica, installer, ucp, topology, facts } = context
+  const runningReplicas = installer.dtr.replicas.filter(
+    replica => getReplicaRunState(replica, context.facts) === 'running',
+  )
+  const goal: readonly Check[] = [
+    { ...dtrClusterQuery(context, contactReplica), is: { writable: true } },
+    ...runningReplicas.map(replica => ({
+      ...dtrPingQuery(withCurrentPort(context, replica)),
+      is: { database: true },
+    })),
+  ]
+  const hostsThatMayReturn = [
+    ...(context.changes.membership.failingManagers.length > 0 ||
+    willChangeCertificate(context.requested, facts)
+      ? ucp.managers
+      : []),
+    ...findBalancersToStart(topology, facts),
+  ]
+  const address = chooseBalancedAddress(context)
+  const target = `${address === undefined ? '' : `at ${address}, or else `}on ${installer.manager}`
+  const { leaves: _, ...defaults } = reconfigureStepDefaults(context, needs)
+  const deadIds = listAbsentReplicaIdsNotRunning(context)
+  const removal = deadIds.length === 0 ? '' : `Remove replica ${deadIds.join(', ')} for good, then make`
+  return {
+    ...defaults,
+    id: `dtr.login@${contactReplica.host}`,
+    kind: 'dtr.login',
+    title: `${removal || 'Make'} the registry check logins with UCP ${target}`,
+    requires: [
+      ...listInstallerPreconditions(context),
+      { ...dtrPingQuery(contactReplica), is: { database: true } },
+    ],
+    run: [
+      buildPullInstallerImageOp(context),
+      ...deadIds.map(id => buildBestEffortRemoveOp(context, id)),
+      buildReconfigureIfLoginFailsOp(context, contactReplica),
+    ],
+    goal,
+    // Wait up to two minutes for DTR's logins to work, because the UCP manager may have just been started.
+    withinSeconds: 120,
+    ...(deadIds.length > 0 && { risk: 'irreversible' }),
+    ...(deadIds.length === 0 &&
+      hostsThatMayReturn.length > 0 && { mayFollow: { checks: goal, hosts: hostsThatMayReturn } }),
+  }
+}
+
+function withCurrentPort({ changes }: DtrContext, replica: ReplicaSpec): ReplicaSpec {
+  const { httpsPort = replica.httpsPort } =
+    changes.membership.installed.find(({ id }) => id === replica.id) ?? {}
+  return { ...replica, httpsPort }
+}
+
+/** Returns UCP's balanced address, unless a login there could fail on some managers only, which one request would not show. */
+function chooseBalancedAddress({ requested, facts }: DtrContext): string | undefined {
+  const address = getBalancedAddress(requested.topology)
+  if (address === undefined || willChangeCertificate(requested, facts)) return undefined
+  return findBlockedReplicas(requested.topology, facts).some(({ obstacle }) => isDnsObstacle(obstacle))
+    ? undefined
+    : address
+}
+
+/** Returns the words before `reconfigure` that choose the balanced URL when the step runs, as earlier steps may bring UCP back. */
+function buildPreferBalancedPrefix(context: DtrContext): readonly Value[] {
+  const address = chooseBalancedAddress(context)
+  if (address === undefined) return []
+  const results = context.dtr.replicas
+    .map(replica => routeQuery(address, replica))
+    .filter(query => lookUpAnswer(query, context.facts) !== undefined)
+    .flatMap(fact => [{ fact, pick: 'result' }, ' '])
+  if (results.length === 0) return []
+  return ['sh', '-c', preferBalancedUrlScript, 'runbook-dtr-prefer', `https://${address}`, { join: results }]
+}
+
+/** Gives DTR a working address of UCP, unless the replica already accepts the administrator's login. */
+export function buildReconfigureIfLoginFailsOp(context: DtrContext, replica: ReplicaSpec): Op {
+  const guard = [
+    ...[unlessLoginWorksScript, 'runbook-dtr-login', String(replica.httpsPort)],
+    ...buildPreferBalancedPrefix(context),
+  ]
+  const command = buildReconfigureCommand(context.installer, replica, [])
+  return buildReconfigureOp(context.installer, wrapCommandInScriptWithAdminLogin(context, guard, command))
+}
+
+/**
+ * Returns the ids of the DTR replicas that are down and that the playbook wants removed.
+ * DTR's `reconfigure` command fails while such a replica is still in the cluster.
+ */
+function listAbsentReplicaIdsNotRunning({ topology, changes }: DtrContext): readonly string[] {
+  const isRunning = (id: string): boolean =>
+    changes.membership.installed.some(replica => replica.id === id && replica.running)
+  return (topology.absent?.replicas ?? []).filter(id => !isRunning(id))
+}
+
+/**
+ * Removes a DTR replica and ignores errors, because the replica may have been removed already.
+ * runbook cannot check that first: listing the replicas needs a login, and DTR's logins are failing at this point.
+ */
+function buildBestEffortRemoveOp({ installer, contactReplica }: DtrContext, id: string): Op {
+  const command = buildRemoveCommand(installer, contactReplica, id)
+  return {
+    exec: { ...command, argv: ['sh', '-c', ignoreFailureScript, 'runbook-dtr-try', ...command.argv] },
+    timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS,
+  }
+}

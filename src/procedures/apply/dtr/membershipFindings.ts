@@ -1,0 +1,201 @@
+import { findUnlistedInstalledReplicas, mayHaveReplicaAtRest } from '../../../diagnosis/dtrMembers.ts'
+import { describeDtrHealthVerdict, ADVICE_BY_VERDICT, type Verdict } from '../../../diagnosis/dtrVerdict.ts'
+import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
+import type { Finding } from '../../../plan/finding.ts'
+import type { FactRef } from '../../../plan/step.ts'
+import { compareVersions } from '../../../plan/version.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import { engineQuery } from '../../../products/docker/engineState.ts'
+import { createDtrFinding } from '../../../products/dtr/createFinding.ts'
+import {
+  interruptedRunQuery,
+  dtrReplicaQuery,
+  getReplicaRunState,
+  type DtrTopology,
+} from '../../../products/dtr/queries.ts'
+import type { DtrChanges } from './changes.ts'
+import { convergeDtr } from './converge.ts'
+import { findForbiddenSteps } from './forbiddenSteps.ts'
+import { hostsWithStoppedEngine } from './selfRecovery.ts'
+
+const path = ['dtr', 'replicas']
+
+export function checkMembership(
+  dtrTopology: DtrTopology,
+  changes: DtrChanges,
+  facts: Facts,
+): readonly Finding[] {
+  return [
+    ...checkLostMajority(dtrTopology, changes, facts),
+    ...checkUnknownMembers(dtrTopology, changes, facts),
+    ...checkPortChangeDuringUpgrade(changes),
+    ...checkUnlistedReplicas(dtrTopology, changes),
+    ...checkDatabaseMatchesHosts(dtrTopology, changes, facts),
+    ...checkShrinkToOneReplica(dtrTopology, changes),
+  ]
+}
+
+function checkLostMajority(
+  { topology, dtr }: DtrTopology,
+  changes: DtrChanges,
+  facts: Facts,
+): readonly Finding[] {
+  if (changes.diagnosis.verdict !== 'lost') return []
+  const stoppedHosts = dtr.replicas
+    .filter(
+      replica =>
+        getReplicaRunState(replica, facts) === 'stopped' ||
+        mayHaveReplicaAtRest(topology, facts, replica.host),
+    )
+    .map(({ host }) => host)
+  const volumeHosts = changes.membership.withVolumesOnly.map(({ host }) => host)
+  const help =
+    volumeHosts.length > 0
+      ? '`runbook recover dtr-majority-loss` rebuilds the registry from these volumes; remove the volumes dtr-* only if the data is not needed or you will restore a backup'
+      : ADVICE_BY_VERDICT.lost
+  if (stoppedHosts.length > 0) {
+    const message = `the registry has lost its majority; ${stoppedHosts.join(', ')} can be started, which apply tries first`
+    return [createDtrFinding('RB0884', path, message, help)]
+  }
+  const message =
+    volumeHosts.length > 0
+      ? `the containers of the registry are gone, and its data is still in volumes on ${volumeHosts.join(', ')}`
+      : 'the registry has lost its majority, and no reachable host has a stopped replica to start'
+  return [createDtrFinding('RB0891', path, message, help)]
+}
+
+function checkUnknownMembers(
+  dtrTopology: DtrTopology,
+  changes: DtrChanges,
+  facts: Facts,
+): readonly Finding[] {
+  const { members, installed, database } = changes.membership
+  const isInPlaybook = ({ id }: { readonly id: string }) =>
+    dtrTopology.dtr.replicas.some(replica => replica.id === id)
+  const hasListedReplica = members.some(isInPlaybook) || installed.some(isInPlaybook)
+  const unlistedReplicas = findUnlistedInstalledReplicas(dtrTopology, changes.membership)
+  const unlisted = unlistedReplicas.map(({ id, host }) => `${id} on ${host}`)
+  const listAgain = `list ${unlistedReplicas.map(({ host }) => host).join(', ')} under dtr.replicas in the playbook`
+  const findings: Finding[] = []
+  if (!hasListedReplica && unlisted.length > 0) {
+    const message = `a registry is there already (${unlisted.join(', ')}) and none of the playbook's replicas belongs to it`
+    const help = `if that registry is this playbook's, ${listAgain}, with these ids, until the new replicas have joined. If you changed \`name:\`, restore it: replica ids are derived from the name`
+    findings.push(createDtrFinding('RB0888', path, message, help))
+  }
+  if (database === 'listed') return findings
+  if (hasListedReplica && unlisted.length > 0) {
+    const message = `the registry does not say who its members are, and ${unlisted.join(', ')} may be among them`
+    const help = installed.some(({ containers, running, half }) => containers > 0 && !running && !half)
+      ? '`runbook apply FILE` first starts every replica that is stopped, then plans again'
+      : `${listAgain} until the registry works again, or leave out a host whose replica is obsolete with --without`
+    findings.push(createDtrFinding('RB0893', path, message, help))
+  }
+  const stoppedEngineHosts = hostsWithStoppedEngine(dtrTopology, facts)
+  if (allowsRemovingMembers(dtrTopology.topology) && stoppedEngineHosts.length > 0) {
+    const message = `the registry does not say who its members are, and any of them may be on ${stoppedEngineHosts.join(', ')}, where the engine is off`
+    const help = '`runbook apply FILE` first starts the engines, then plans again'
+    findings.push(createDtrFinding('RB0893', path, message, help))
+  }
+  return findings
+}
+
+/** Reports an error if DTR's ports would change during an unfinished upgrade. A port change needs all replicas on one version. */
+function checkPortChangeDuringUpgrade({ membership, portChanges }: DtrChanges): readonly Finding[] {
+  if (!membership.hasMixedVersions || portChanges.length === 0) return []
+  const message = 'the playbook changes the ports of DTR replicas, but a DTR upgrade is still unfinished'
+  const help = 'set the current ports in the playbook and apply to finish the upgrade, then change the ports'
+  return [createDtrFinding('RB0894', path, message, help)]
+}
+
+function checkUnlistedReplicas({ dtr }: DtrTopology, changes: DtrChanges): readonly Finding[] {
+  return changes.unlistedReplicas.flatMap(({ id, host }) => {
+    const onHost = host === undefined ? '' : ` on ${host}`
+    if (changes.membership.members.some(member => member.id === id)) {
+      const message = `the registry has a member ${id}${onHost} that is not in the playbook`
+      const help = `to keep the replica, add its id and host to the playbook; to remove it, list it under 'absent: {replicas: ["${id}"]}' or use --prune`
+      return [createDtrFinding('RB0855', path, message, help)]
+    }
+    if (dtr.replicas.some(replica => replica.host === host)) return []
+    const message = `found leftovers of replica ${id}${onHost}, which is not a member of the registry`
+    const help = `name it under 'absent: {replicas: ["${id}"]}' or use --prune to delete its containers and volumes`
+    return [createDtrFinding('RB0883', path, message, help)]
+  })
+}
+
+function checkDatabaseMatchesHosts(
+  { dtr }: DtrTopology,
+  { diagnosis, membership, leftoversToDestroy }: DtrChanges,
+  facts: Facts,
+): readonly Finding[] {
+  return dtr.replicas.flatMap((replica, index) => {
+    const { id, host } = replica
+    if (diagnosis.vanishedIds.includes(id)) {
+      const message = `the registry lists replica ${id} as a member, but ${host} has no part of it (a ghost)`
+      const help = 'apply removes the id through a healthy replica, then joins it again'
+      return [createDtrFinding('RB0856', [...path, index], message, help, host)]
+    }
+    if (!membership.leftovers.some(leftover => leftover.id === id && leftover.host === host)) return []
+    const willBeDestroyed = leftoversToDestroy.some(leftover => leftover.id === id)
+    if (willBeDestroyed || lookUpAnswer(interruptedRunQuery(replica), facts)?.ours) return []
+    const message = `replica ${id} exists on ${host}, but the registry does not list it as a member (a stray)`
+    const help =
+      'its data is no longer in use: `runbook recover site-rejoin FILE`, or apply with --prune, deletes it and joins a new replica'
+    return [createDtrFinding('RB0857', [...path, index], message, help, host)]
+  })
+}
+
+function checkShrinkToOneReplica({ dtr }: DtrTopology, changes: DtrChanges): readonly Finding[] {
+  const { version } = changes.membership
+  const removesReplicas = changes.blockingMembers.length > 0 || changes.healthyToRemove.length > 0
+  const shrinksToOne = removesReplicas && dtr.replicas.length === 1
+  if (!shrinksToOne || version === undefined || compareVersions(version, '2.6.1') >= 0) return []
+  const message = `DTR ${version} cannot shrink from two replicas to one`
+  return [
+    createDtrFinding('RB0890', path, message, 'upgrade to 2.6.1 or later first, or keep three replicas'),
+  ]
+}
+
+/** Reports the first planned step that is unsafe, given the health that DTR is expected to have when that step starts. */
+export function checkForbiddenSteps(
+  dtrTopology: DtrTopology,
+  changes: DtrChanges,
+  facts: Facts,
+): readonly Finding[] {
+  // Skip steps on unreachable hosts, because those steps never run.
+  const isAnswered = (query: FactRef): boolean => lookUpAnswer(query, facts) !== undefined
+  const steps = convergeDtr({ topology: dtrTopology.topology, facts, after: [] }).filter(
+    ({ host }) =>
+      isAnswered(engineQuery(dtrTopology.topology, host)) || isAnswered(dtrReplicaQuery({ host })),
+  )
+  return findForbiddenSteps(steps, changes, facts)
+    .slice(0, 1)
+    .map(({ step, operation, verdict: predicted }) => {
+      // If DTR is out of service right now, report that state, not the state predicted for later in the plan.
+      const { verdict: current } = changes.diagnosis
+      const verdict = ['lost', 'unknown', 'unwell', 'no-login'].includes(current) ? current : predicted
+      return createDtrFinding(
+        'RB0885',
+        ['dtr'],
+        `${step.id} (${operation}) is not allowed while the registry is ${describeDtrHealthVerdict(verdict)}`,
+        suggestFixForRegistryState(verdict, changes),
+      )
+    })
+}
+
+function suggestFixForRegistryState(verdict: Verdict, { membership, unlistedReplicas }: DtrChanges): string {
+  const stopped = membership.installed.filter(
+    replica => replica.containers > 0 && !replica.running && !replica.half,
+  )
+  if (stopped.length > 0 && ['lost', 'unknown', 'unwell'].includes(verdict))
+    return `containers are stopped on ${stopped.map(({ host }) => host).join(', ')}: \`runbook apply FILE\` first starts them, then plans again`
+  const unhealthyMember = membership.members.find(
+    member => member.state !== 'healthy' && unlistedReplicas.some(({ id }) => id === member.id),
+  )
+  return unhealthyMember
+    ? `member ${unhealthyMember.id} is unhealthy and no longer in the playbook: list it under 'absent: {replicas: ["${unhealthyMember.id}"]}' or use --prune`
+    : ADVICE_BY_VERDICT[verdict]
+}
+
+export function allowsRemovingMembers({ prune, absent }: Topology): boolean {
+  return prune === true || absent !== undefined
+}

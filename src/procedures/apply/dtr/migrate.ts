@@ -1,0 +1,152 @@
+import { formatJsonValue } from '../../../os/text.ts'
+import { lookUpAnswer } from '../../../plan/fact.ts'
+import type { Check, Command, StepId } from '../../../plan/step.ts'
+import type { StorageSpec } from '../../../playbook/topology.ts'
+import { curlLoginConfig } from '../../../products/curlLogin.ts'
+import { buildNfsMigrationFlags, buildReconfigureCommand } from '../../../products/dtr/commands.ts'
+import {
+  compareAllFilesCommand,
+  queryStorageCopyComparison,
+  canCompareOldAndNewStorage,
+} from '../../../products/dtr/copyComparison.ts'
+import { imageIntegrityQuery } from '../../../products/dtr/images.ts'
+import { buildMountOptionsCheck } from '../../../products/dtr/mount.ts'
+import { dtrSettingsQuery } from '../../../products/dtr/queries.ts'
+import { switchStorageScript } from '../../../products/dtr/scripts.ts'
+import type { StorageSettings } from '../../../products/dtr/settings.ts'
+import { buildStorageLocationSettings } from '../../../products/dtr/storageLocation.ts'
+import { parseNfsUrl } from '../../../products/storage/target.ts'
+import type { DtrContext } from './converge.ts'
+import { storageSectionJson } from './objectStorage.ts'
+import { buildSetReadOnlyCommand } from './readOnly.ts'
+import {
+  buildWaitForHealthyReplicasOp,
+  buildOpsBeforeReconfigure,
+  reconfigureStepDefaults,
+  buildRollingReconfigureOps,
+  type StepFactory,
+} from './reconfigure.ts'
+
+/** Timeout for comparing every file of DTR's old and new storage. A large registry has a million files. */
+const COMPARE_TIMEOUT_SECONDS = 4 * 3600
+
+/** Switches DTR to the new storage without losing tags, verifies sample images, and allows pushes again. */
+export function buildMigrateStorageStep(context: DtrContext): StepFactory {
+  const { contactReplica, topology, facts, ucp } = context
+  const { storage: target } = topology
+  const settings = lookUpAnswer(dtrSettingsQuery(context, contactReplica), facts)
+  const query = queryStorageCopyComparison(target, contactReplica)
+  const copyQuery =
+    query && canCompareOldAndNewStorage(settings?.storage, lookUpAnswer(query, facts)) ? query : undefined
+  const compareAll = copyQuery && compareAllFilesCommand(target, contactReplica)
+  const isReadOnly = settings?.readOnly === true
+  const imagesIntact = buildImagesStillIntactCheck(context)
+  const adminLogin = curlLoginConfig(ucp.adminUsername, ucp.adminPassword)
+  const objectStoreJson = storageSectionJson(target)
+  const switchOps = objectStoreJson
+    ? [
+        ...buildOpsBeforeReconfigure(context),
+        {
+          exec: {
+            argv: ['sh', '-c', switchStorageScript, 'runbook-dtr-keep', String(contactReplica.httpsPort)],
+            stdin: { join: [adminLogin, ...objectStoreJson, '\n'] },
+          },
+          timeoutSeconds: 180,
+        },
+        buildWaitForHealthyReplicasOp(context),
+      ]
+    : storageSwitchCommands(context, target, settings?.storage).flatMap(command =>
+        buildRollingReconfigureOps(context, command),
+      )
+  const { leaves, ...defaults } = reconfigureStepDefaults(context, [])
+  return needs => ({
+    ...defaults,
+    // An object store is switched through DTR's API, which leaves the address for logins as it is.
+    ...(leaves && !objectStoreJson && { leaves }),
+    needs,
+    id: `dtr.migrate@${contactReplica.host}`,
+    kind: 'dtr.migrate',
+    title: `Move the registry to ${target.kind} storage and keep its tags (${copyQuery ? 'first checks that every file is there' : 'the playbook says that the files were copied'})`,
+    requires: [...defaults.requires, ...(copyQuery ? [{ ...copyQuery, is: { missing: 0 } }] : [])],
+    run: [
+      ...(compareAll
+        ? [{ exec: compareAll, timeoutSeconds: COMPARE_TIMEOUT_SECONDS, failsOn: '^missing=[1-9]' }]
+        : []),
+      ...switchOps,
+      { await: [imagesIntact], withinSeconds: 300 },
+      ...(isReadOnly
+        ? [{ exec: buildSetReadOnlyCommand(ucp, contactReplica, false), timeoutSeconds: 180 }]
+        : []),
+    ],
+    goal: [
+      {
+        ...dtrSettingsQuery(context, contactReplica),
+        is: { storage: buildStorageLocationSettings(target), ...(isReadOnly ? { readOnly: false } : {}) },
+      },
+      imagesIntact,
+    ],
+    risk: 'irreversible',
+  })
+}
+
+/** Returns a check that the sample images which had all their layers at planning time still have them. */
+function buildImagesStillIntactCheck(context: DtrContext): Check {
+  const query = imageIntegrityQuery(context, context.contactReplica)
+  const sampledImages = lookUpAnswer(query, context.facts)?.images ?? {}
+  const completeImages = Object.entries(sampledImages).filter(([, isComplete]) => isComplete === true)
+  return { ...query, is: { images: Object.fromEntries(completeImages) } }
+}
+
+/** Builds one step per DTR replica to change the NFS mount options, because DTR cannot change them for all replicas at once. */
+export function planRemounts(context: DtrContext): readonly StepFactory[] {
+  const { storage } = context.topology
+  if (storage.kind !== 'nfs') return []
+  return context.dtr.replicas.flatMap(replica => {
+    const mountCheck = buildMountOptionsCheck(storage, replica)
+    if (mountCheck === undefined) return []
+    const imagesIntact = buildImagesStillIntactCheck(context)
+    return (needs: readonly StepId[]) => ({
+      ...reconfigureStepDefaults(context, needs),
+      id: `dtr.reconfigure@${replica.host}:mount`,
+      title: `Make replica ${replica.id} on ${replica.host} mount the export with ${storage.options ?? ''}`,
+      run: [
+        ...buildRollingReconfigureOps(
+          context,
+          buildReconfigureCommand(context.installer, replica, buildNfsMigrationFlags(storage)),
+        ),
+        { await: [imagesIntact], withinSeconds: 300 },
+      ],
+      goal: [mountCheck, imagesIntact],
+    })
+  })
+}
+
+/**
+ * Builds the commands that move DTR's storage to a path or an NFS export.
+ * When DTR moves from one NFS server to another, the first command detaches it from the old server.
+ */
+function storageSwitchCommands(
+  { contactReplica, otherReplicas, installer }: DtrContext,
+  target: StorageSpec,
+  currentStorage?: StorageSettings,
+): readonly Command[] {
+  if (target.kind === 'path')
+    return [
+      buildReconfigureCommand(installer, contactReplica, [
+        '--dtr-storage-volume',
+        target.path,
+        '--storage-migrated',
+      ]),
+    ]
+  if (target.kind !== 'nfs') return []
+  const replicas = target.options === undefined ? [contactReplica] : [contactReplica, ...otherReplicas]
+  const changesServer =
+    currentStorage?.kind === 'nfs' &&
+    parseNfsUrl(formatJsonValue(currentStorage['url']))?.server !== parseNfsUrl(target.url)?.server
+  return [
+    ...(changesServer
+      ? [buildReconfigureCommand(installer, contactReplica, ['--nfs-storage-url', '', '--storage-migrated'])]
+      : []),
+    ...replicas.map(replica => buildReconfigureCommand(installer, replica, buildNfsMigrationFlags(target))),
+  ]
+}

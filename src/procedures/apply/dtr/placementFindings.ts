@@ -1,0 +1,95 @@
+import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
+import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
+import type { Finding } from '../../../plan/finding.ts'
+import { isMemberHealthy } from '../../../products/dtr/clusterStatus.ts'
+import { createDtrFinding } from '../../../products/dtr/createFinding.ts'
+import {
+  dtrClusterQuery,
+  dtrReplicaQuery,
+  dtrSettingsQuery,
+  type DtrTopology,
+} from '../../../products/dtr/queries.ts'
+import { findInstalledReplicas } from '../stoppedEngines.ts'
+import { mayHaveDtrNetwork } from '../ucp/drift.ts'
+import type { DtrChanges } from './changes.ts'
+
+/** Refuses to install a second DTR when one may already run on swarm nodes that the playbook does not name. */
+export function checkRegistryOnUnlistedNodes(
+  { topology, ucp }: DtrTopology,
+  { membership }: DtrChanges,
+  facts: Facts,
+): readonly Finding[] {
+  if (membership.database !== 'silent' || membership.installed.length > 0) return []
+  // If a DTR replica exists on a host whose Docker Engine is stopped, RB1101 already reports it. Do not report it twice.
+  if (findInstalledReplicas(topology, facts).length > 0) return []
+  const unlistedNodes = listSwarmNodes(ucp, facts).filter(
+    ({ hostname }) => topology.hosts[hostname] === undefined,
+  )
+  if (unlistedNodes.length === 0 || !mayHaveDtrNetwork(ucp, facts)) return []
+  return [
+    createDtrFinding(
+      'RB0888',
+      ['dtr', 'replicas'],
+      `a registry may run on ${unlistedNodes.map(({ hostname }) => hostname).join(', ')}, which the playbook does not name: an empty one would be installed`,
+      'list one existing replica and its host in the playbook in place of a new replica, so that the others can join through it; a second apply can then replace it. If no registry is left, run docker network rm dtr-ol on a manager',
+    ),
+  ]
+}
+
+/**
+ * Reports an error if the playbook changes the ports of all DTR replicas at once.
+ * runbook contacts replicas on the playbook's ports, so at least one replica must keep its port to stay reachable.
+ */
+export function checkReplicaPorts(
+  { dtr }: DtrTopology,
+  { membership }: Pick<DtrChanges, 'membership'>,
+  facts: Facts,
+): readonly Finding[] {
+  if (membership.database !== 'silent') return []
+  const running = dtr.replicas.flatMap(replica => {
+    const containers = lookUpAnswer(dtrReplicaQuery(replica), facts)?.[replica.id]
+    return containers?.running ? [{ ...replica, currentPort: containers.httpsPort ?? replica.httpsPort }] : []
+  })
+  // Report nothing unless every running DTR replica listens on another port than the playbook says.
+  if (running.length === 0 || running.some(replica => replica.currentPort === replica.httpsPort)) return []
+  const help =
+    dtr.replicas.length === 1
+      ? 'set the current port in the playbook; to change the port of a single replica, use the DTR command `reconfigure --replica-https-port`'
+      : 'keep one replica on its current port and apply, then change its port too and apply again'
+  return [
+    createDtrFinding(
+      'RB0817',
+      ['dtr', 'replicas'],
+      `replicas run (${running.map(({ host, currentPort }) => `${host} at ${currentPort}`).join(', ')}), but none of them listens on its port in the playbook`,
+      help,
+    ),
+  ]
+}
+
+export function checkMovedReplicas(
+  dtrTopology: DtrTopology,
+  { membership }: DtrChanges,
+  facts: Facts,
+): readonly Finding[] {
+  const { reportingReplica, installed } = membership
+  if (!reportingReplica) return []
+  const replicaSettings = lookUpAnswer(dtrSettingsQuery(dtrTopology, reportingReplica), facts)?.replicas
+  const members = lookUpAnswer(dtrClusterQuery(dtrTopology, reportingReplica), facts)?.members
+  return dtrTopology.dtr.replicas.flatMap(({ host, id }, i) => {
+    const instances = installed.filter(replica => replica.id === id && replica.containers > 0)
+    const currentHost =
+      instances.length > 0
+        ? instances[0]?.host
+        : isMemberHealthy(members?.[id]) && replicaSettings?.[id]?.node
+    if (!currentHost || instances.some(replica => replica.host === host) || currentHost === host) return []
+    return [
+      createDtrFinding(
+        'RB0874',
+        ['dtr', 'replicas', i],
+        `replica ${id} is on ${currentHost}, the playbook wants it on ${host}`,
+        `delete the id from that entry and list ${id} under 'absent: {replicas: […]}': a new replica joins on ${host}, then the old replica is removed`,
+        host,
+      ),
+    ]
+  })
+}

@@ -1,0 +1,99 @@
+import type { Op, Step, StepId } from '../../../plan/step.ts'
+import { getBalancedAddress } from '../../../products/balancer/ucpRoute.ts'
+import { buildEmergencyRepairCommand, installerOpDefaults } from '../../../products/dtr/commands.ts'
+import { dtrMajorityQuery, databaseWorksQuery } from '../../../products/dtr/lossFacts.ts'
+import {
+  dtrReplicaQuery,
+  buildClusterHealthyCheck,
+  buildReplicaUpChecks,
+} from '../../../products/dtr/queries.ts'
+import { type DtrContext, buildReplicaUpChecksAllowingUpgrade } from './converge.ts'
+import { buildReconfigureIfLoginFailsOp, buildMoveLoginsStep } from './login.ts'
+import {
+  buildPullInstallerImageOp,
+  BOOTSTRAPPER_LANE,
+  listInstallerPreconditions,
+  DTR_SECTION,
+} from './preconditions.ts'
+
+/**
+ * Builds two steps: one runs DTR's emergency repair, the other makes DTR's logins work again.
+ * A single step could not be retried if only the logins failed, because the repair refuses to run once DTR has a quorum again.
+ */
+export function buildRepairAndLoginSteps(context: DtrContext, needs: readonly StepId[]): readonly Step[] {
+  const { contactReplica: survivor, installer } = context
+  const combinedStep = buildEmergencyRepairStep(context, needs)
+  const repairStep: Step = {
+    ...combinedStep,
+    run: buildEmergencyRepairOps(context),
+    goal: installer.dtr.replicas.map(replica => ({
+      ...dtrMajorityQuery(replica),
+      is: { seen: replica.id === survivor.id },
+    })),
+  }
+  const { mayFollow: _, ...loginStep } = buildMoveLoginsStep(context, [repairStep.id])
+  const { goal, withinSeconds } = combinedStep
+  const run = buildRestoreLoginOps(context)
+  if (getBalancedAddress(context.topology) === undefined)
+    return [repairStep, { ...loginStep, run, goal, withinSeconds }]
+  // Logins through the balancer usually work again with the database. The wait for that is short, since clients are waiting too.
+  const mayFollow = { checks: goal, hosts: [survivor.host] }
+  return [
+    repairStep,
+    { ...loginStep, mayFollow, run: [...run, { await: goal, withinSeconds }], goal, withinSeconds: 20 },
+  ]
+}
+
+/** Rebuilds DTR from one surviving replica. The step refuses to run if DTR works again. */
+export function buildEmergencyRepairStep(context: DtrContext, needs: readonly StepId[]): Step {
+  const { contactReplica: survivor, installer } = context
+  return {
+    id: `dtr.repair@${survivor.host}`,
+    kind: 'dtr.repair',
+    title: `Rebuild the registry from replica ${survivor.id} on ${survivor.host}, and drop all other members`,
+    section: DTR_SECTION,
+    host: survivor.host,
+    needs,
+    requires: [
+      ...listInstallerPreconditions(context),
+      { ...dtrReplicaQuery(survivor), is: { [survivor.id]: {} } },
+      { ...databaseWorksQuery(context, survivor), is: { works: false } },
+      // Confirm the loss of quorum: every DTR replica must report that it cannot reach a majority of the database servers.
+      // An HTTP server error would not be proof enough, because failing logins cause such errors too.
+      ...installer.dtr.replicas.map(replica => ({ ...dtrMajorityQuery(replica), is: { seen: false } })),
+    ],
+    during: [],
+    run: [...buildEmergencyRepairOps(context), ...buildRestoreLoginOps(context)],
+    goal: [
+      ...buildReplicaUpChecksAllowingUpgrade(context, survivor),
+      { ...databaseWorksQuery(context, survivor), is: { works: true } },
+    ],
+    withinSeconds: 300,
+    risk: 'irreversible',
+    // Repeating the emergency repair is safe: its preconditions are checked again, and it drops no more data.
+    inDoubt: 'repeat',
+    lane: BOOTSTRAPPER_LANE,
+    takes: { p50Seconds: 90, p90Seconds: 600 },
+  }
+}
+
+function buildEmergencyRepairOps(context: DtrContext): readonly Op[] {
+  const { contactReplica: survivor, installer } = context
+  return [
+    buildPullInstallerImageOp(context),
+    { exec: buildEmergencyRepairCommand(installer, survivor), ...installerOpDefaults },
+    { await: [{ ...dtrMajorityQuery(survivor), is: { seen: true } }], withinSeconds: 600 },
+  ]
+}
+
+/** Restores DTR's logins after a repair, because the UCP manager that verifies them may have been lost too. */
+function buildRestoreLoginOps(context: DtrContext): readonly Op[] {
+  const { contactReplica: survivor } = context
+  return [
+    buildReconfigureIfLoginFailsOp(context, survivor),
+    {
+      await: [...buildReplicaUpChecks(context, survivor), buildClusterHealthyCheck(context, survivor)],
+      withinSeconds: 600,
+    },
+  ]
+}

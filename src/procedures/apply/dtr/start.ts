@@ -1,0 +1,49 @@
+import type { Step, StepId } from '../../../plan/step.ts'
+import type { ReplicaSpec } from '../../../playbook/topology.ts'
+import { dtrReplicaQuery } from '../../../products/dtr/queries.ts'
+import { startScript } from '../../../products/dtr/scripts.ts'
+import { type DtrContext, buildReplicaUpChecksAllowingUpgrade } from './converge.ts'
+import { BOOTSTRAPPER_LANE, DTR_SECTION } from './preconditions.ts'
+
+export function buildStartReplicaStep(
+  context: DtrContext,
+  replica: ReplicaSpec,
+  needs: readonly StepId[],
+  /**
+   * The DTR replicas that this step waits for until they are healthy. No replica becomes healthy before a majority is running.
+   */
+  awaitedReplicas: readonly ReplicaSpec[] = [replica],
+): Step {
+  const step = buildStartContainersStep(replica, needs)
+  return awaitedReplicas.length === 0
+    ? step
+    : {
+        ...step,
+        goal: awaitedReplicas.flatMap(replica => buildReplicaUpChecksAllowingUpgrade(context, replica)),
+      }
+}
+
+export function buildStartContainersStep(
+  replica: Pick<ReplicaSpec, 'id' | 'host'>,
+  needs: readonly StepId[],
+): Step {
+  return {
+    id: `dtr.start@${replica.host}`,
+    kind: 'dtr.start',
+    title: `Start replica ${replica.id} on ${replica.host}`,
+    section: DTR_SECTION,
+    host: replica.host,
+    needs,
+    requires: [],
+    during: [],
+    run: [
+      { exec: { argv: ['sh', '-c', startScript, 'runbook-dtr-start', replica.id] }, timeoutSeconds: 300 },
+    ],
+    goal: [{ ...dtrReplicaQuery(replica), is: { [replica.id]: { running: true } } }],
+    withinSeconds: 600,
+    risk: 'none',
+    inDoubt: 'repeat',
+    lane: BOOTSTRAPPER_LANE,
+    takes: { p50Seconds: 60, p90Seconds: 300 },
+  }
+}

@@ -1,0 +1,237 @@
+import { formatJsonValue } from '../../../os/text.ts'
+import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
+import type { Finding } from '../../../plan/finding.ts'
+import { isIpAddress } from '../../../plan/ip.ts'
+import type { Json } from '../../../plan/step.ts'
+import type { StorageSpec } from '../../../playbook/topology.ts'
+import {
+  queryStorageCopyComparison,
+  canCompareOldAndNewStorage,
+  type CopyComparison,
+} from '../../../products/dtr/copyComparison.ts'
+import { createDtrFinding } from '../../../products/dtr/createFinding.ts'
+import { mountQuery } from '../../../products/dtr/mount.ts'
+import { dtrSettingsQuery, chooseContactReplica, type DtrTopology } from '../../../products/dtr/queries.ts'
+import type { SettingsAnswer, StorageSettings } from '../../../products/dtr/settings.ts'
+import { buildStorageLocationSettings } from '../../../products/dtr/storageLocation.ts'
+import { s3AccessKeyQuery } from '../../../products/dtr/storeKey.ts'
+import { parseNfsUrl } from '../../../products/storage/target.ts'
+import {
+  type DtrChanges,
+  needsStorageMigration,
+  minVersionKeepingTags,
+  canMigrateStorage,
+  STORAGE_DIFFERS,
+  isImageCopyConfirmed,
+  isSameStorageLocation,
+} from './changes.ts'
+
+const path = ['storage']
+
+/** Reports differences between DTR's storage and the playbook. Switching storage needs the operator's confirmation. */
+export function checkStorageSettings(
+  dtrTopology: DtrTopology,
+  changes: DtrChanges,
+  facts: Facts,
+): readonly Finding[] {
+  const contactReplica = changes.membership.reportingReplica ?? chooseContactReplica(dtrTopology, facts)
+  const target = dtrTopology.topology.storage
+  const settings = lookUpAnswer(dtrSettingsQuery(dtrTopology, contactReplica), facts)
+  if (!settings?.storage && !isImageCopyConfirmed(dtrTopology.topology))
+    return checkMountedExports(dtrTopology, facts)
+  if (!settings?.storage || !needsStorageMigration(target, settings))
+    return [
+      ...checkStorageConnection(target, settings, contactReplica.host),
+      ...checkStorageAccessKey(dtrTopology, facts),
+      ...checkMountOptions(dtrTopology, changes, contactReplica.host),
+      ...checkReadOnlyMode(settings, contactReplica.host),
+    ]
+  const mismatch = reportOtherStorage(settings.storage, target, contactReplica.host)
+  if (!isImageCopyConfirmed(dtrTopology.topology)) return [mismatch]
+  if (changes.migrationOrder !== undefined)
+    return [mismatch, ...checkMigrationReadiness(dtrTopology, settings, facts)]
+  const version = changes.membership.version ?? dtrTopology.dtr.version
+  const isLocal = target.kind === 'local'
+  const message = isLocal
+    ? 'DTR cannot switch back to local disk storage'
+    : `DTR ${version} erases every tag when its storage is switched to ${target.kind}`
+  const help = isLocal
+    ? 'set the storage that the registry currently uses in the playbook'
+    : `upgrade to ${minVersionKeepingTags(target)} or later first`
+  return [mismatch, createDtrFinding('RB0887', path, message, help, contactReplica.host)]
+}
+
+function reportOtherStorage(current: StorageSettings, target: StorageSpec, host: string): Finding {
+  return createDtrFinding(
+    STORAGE_DIFFERS,
+    path,
+    `the registry keeps its images in ${describeStorage(current)}, the playbook says ${describeStorage(buildStorageLocationSettings(target))}`,
+    'set the current storage in the playbook; or make the registry read-only, copy the image files, and accept this finding with the place and time of the copy: the switch then keeps the tags',
+    host,
+  )
+}
+
+/** Compares the playbook with the replicas' NFS volumes, for a DTR that cannot report its settings. */
+function checkMountedExports({ topology, dtr }: DtrTopology, facts: Facts): readonly Finding[] {
+  const target = topology.storage
+  if (target.kind !== 'nfs') return []
+  const { server = '' } = parseNfsUrl(target.url) ?? {}
+  const mounts = dtr.replicas.flatMap(replica => {
+    const url = lookUpAnswer(mountQuery(replica), facts)?.url
+    if (url === undefined) return []
+    // A volume has the server's address, which cannot be compared with a name.
+    const isComparable = isIpAddress(server) && isIpAddress(parseNfsUrl(url)?.server ?? '')
+    const storage = { kind: 'nfs', url: isComparable ? url : url.replace(/\/\/[^/]+/, `//${server}`) }
+    return [{ host: replica.host, storage }]
+  })
+  // A replica that was removed before a move of the storage still has the old export, so one match is enough.
+  const [first] = mounts
+  if (!first || mounts.some(({ storage }) => isSameStorageLocation(target, storage))) return []
+  return [reportOtherStorage(first.storage, target, first.host)]
+}
+
+/** Reports DTR replicas whose removal would delete images that exist only on their local disk. */
+export function checkLocalImageLoss(
+  dtrTopology: DtrTopology,
+  changes: DtrChanges,
+  facts: Facts,
+): readonly Finding[] {
+  const { reportingReplica, installed } = changes.membership
+  const settings = reportingReplica && lookUpAnswer(dtrSettingsQuery(dtrTopology, reportingReplica), facts)
+  // Ignore replicas whose host is lost, because the images on that host are gone already.
+  const members = [
+    ...changes.unhealthyToRemove,
+    ...changes.blockingMembers,
+    ...changes.healthyToRemove,
+  ].filter(member => member.state === 'healthy' || installed.some(({ id }) => id === member.id))
+  const toBeRemoved = [...members, ...changes.leftoversToDestroy]
+  if (toBeRemoved.length === 0 || settings?.empty || settings?.storage?.kind !== 'local') return []
+  const names = toBeRemoved.map(({ id, host }) => (host === undefined ? id : `${id} on ${host}`)).join(', ')
+  return [
+    createDtrFinding(
+      'RB0807',
+      ['dtr', 'replicas'],
+      `${names} would be removed, along with images that exist only on its local disk`,
+      'move the registry to shared storage first; or copy the images, and accept RB0807 with the location of the copy as the reason',
+    ),
+  ]
+}
+
+function checkStorageConnection(
+  target: StorageSpec,
+  settings: SettingsAnswer,
+  host: string,
+): readonly Finding[] {
+  const current = settings?.storage
+  const wanted = {
+    ...(target.kind === 's3' && {
+      secure: target.secure,
+      skipVerify: target.skipVerify,
+      v4auth: target.v4auth,
+    }),
+    ...(target.kind === 'azure' && { realm: target.realm }),
+  }
+  return Object.entries(wanted).flatMap(([key, value]) => {
+    const observed = formatJsonValue(current?.[key.toLowerCase()])
+    if (current?.kind !== target.kind || observed === '' || observed === formatJsonValue(value)) return []
+    const message = `the registry reaches its ${target.kind} storage with ${key} ${observed}, the playbook says ${formatJsonValue(value)}`
+    return [
+      createDtrFinding(
+        'RB0899',
+        [...path, key],
+        message,
+        `write ${observed}, or change it in the registry's own settings`,
+        host,
+      ),
+    ]
+  })
+}
+
+/**
+ * Reports that DTR's S3 access key differs from the playbook's. If the key that DTR uses is revoked, all replicas lose storage.
+ */
+function checkStorageAccessKey(dtrTopology: DtrTopology, facts: Facts): readonly Finding[] {
+  const contactReplica = chooseContactReplica(dtrTopology, facts)
+  const query = s3AccessKeyQuery(dtrTopology, contactReplica)
+  if (!query || lookUpAnswer(query, facts)?.key !== 'other') return []
+  return [
+    createDtrFinding(
+      'RB0899',
+      [...path, 'accessKey'],
+      "the access key that the registry uses for its s3 storage differs from the playbook's",
+      'enter the new key and secret in the DTR storage settings, keeping the metadata, before the old key is revoked',
+      contactReplica.host,
+    ),
+  ]
+}
+
+/** Reports changed NFS mount options if this DTR version cannot apply them without erasing all image tags. */
+function checkMountOptions(
+  { topology, dtr }: DtrTopology,
+  { changesMountOptions }: DtrChanges,
+  host: string,
+): readonly Finding[] {
+  const { storage } = topology
+  if (!changesMountOptions || canMigrateStorage(dtr.version, storage)) return []
+  return [
+    createDtrFinding(
+      'RB0899',
+      [...path, 'options'],
+      `the registry's NFS mount options differ from the playbook, and in DTR ${dtr.version} changing them erases every tag`,
+      `upgrade to ${minVersionKeepingTags(storage)} or later first`,
+      host,
+    ),
+  ]
+}
+
+/** Reports what blocks a switch of DTR's storage: image files are missing from the new storage, or DTR still accepts pushes. */
+function checkMigrationReadiness(
+  dtrTopology: DtrTopology,
+  settings: SettingsAnswer,
+  facts: Facts,
+): readonly Finding[] {
+  const contactReplica = chooseContactReplica(dtrTopology, facts)
+  const query = queryStorageCopyComparison(dtrTopology.topology.storage, contactReplica)
+  const comparison = query && lookUpAnswer(query, facts)
+  const observed = canCompareOldAndNewStorage(settings?.storage, comparison) ? comparison : undefined
+  const missing = observed === null ? 'the target folder does not exist' : describeMissingFiles(observed)
+  const findings: Finding[] = []
+  if (missing !== undefined) {
+    const message = `the copy of the images is incomplete: ${missing}`
+    const help = 'copy what the registry has mounted at /storage, with the folders in it, then try again'
+    findings.push(createDtrFinding('RB0859', path, message, help, contactReplica.host))
+  }
+  if (settings?.readOnly === false) {
+    const message =
+      'the registry still accepts pushes, so images pushed after the copy would be lost in the storage switch'
+    const help =
+      'make it read-only (POST /api/v0/meta/settings {"readOnlyRegistry": true}), copy the images again, then retry; apply allows pushes again after the switch'
+    findings.push(createDtrFinding('RB0895', path, message, help, contactReplica.host))
+  }
+  return findings
+}
+
+function describeMissingFiles(observed: CopyComparison | undefined): string | undefined {
+  if (!observed?.missing) return undefined
+  return `${observed.missing} of ${observed.looked} checked files are missing or differ in size, for example ${observed.first}`
+}
+
+function checkReadOnlyMode(settings: SettingsAnswer, host: string): readonly Finding[] {
+  if (!settings?.readOnly) return []
+  return [
+    createDtrFinding(
+      'RB0896',
+      ['dtr'],
+      'the registry is read-only: every push is refused',
+      'after the cutover of a migration, leave the registry read-only; otherwise allow pushes with POST /api/v0/meta/settings {"readOnlyRegistry": false}',
+      host,
+    ),
+  ]
+}
+
+export function describeStorage({ kind, ...settings }: { readonly [name: string]: Json }): string {
+  const details = Object.values(settings).filter(value => typeof value === 'string' && value !== '')
+  return details.length === 0
+    ? formatJsonValue(kind)
+    : `${formatJsonValue(kind)} (${details.map(formatJsonValue).join(', ')})`
+}

@@ -1,0 +1,119 @@
+import { checkHolds } from '../../../plan/check.ts'
+import { factQuery, type Facts, lookUpAnswer } from '../../../plan/fact.ts'
+import type { Finding } from '../../../plan/finding.ts'
+import type { FactRef } from '../../../plan/step.ts'
+import { buildBalancerHealthChecks } from '../../../products/balancer/health.ts'
+import {
+  findBlockedReplicas,
+  getBalancedAddress,
+  isDnsObstacle,
+  type Obstacle,
+  OBSTACLES,
+  routeCaFact,
+} from '../../../products/balancer/ucpRoute.ts'
+import { createDtrFinding } from '../../../products/dtr/createFinding.ts'
+import { findDangerToLoginAddress, readLoginAddress } from '../../../products/dtr/loginAddress.ts'
+import type { DtrTopology } from '../../../products/dtr/queries.ts'
+import { ucpCaFact, ucpWebCertificateQuery } from '../../../products/ucp/facts.ts'
+import { buildCertificateServedCheck } from '../../../products/ucp/ownCertificate.ts'
+
+function listCaQueries({ ucp, dtr }: DtrTopology, address: string) {
+  return {
+    own: ucp.managers.map(host => factQuery(ucpCaFact, host, { port: ucp.controllerPort })),
+    balanced: dtr.replicas.map(({ host }) => factQuery(routeCaFact, host, { address })),
+  }
+}
+
+export function listWeakPointQueries(dtrTopology: DtrTopology): readonly FactRef[] {
+  const address = getBalancedAddress(dtrTopology.topology)
+  return address === undefined ? [] : Object.values(listCaQueries(dtrTopology, address)).flat()
+}
+
+/** True if the UCP at the balanced name has a CA that none of the playbook's managers has. */
+export function leadsToOtherUcp(dtrTopology: DtrTopology, address: string, facts: Facts): boolean {
+  const { own, balanced } = listCaQueries(dtrTopology, address)
+  const answers = own.map(query => lookUpAnswer(query, facts))
+  // With the playbook's own certificates, a manager that is about to leave may still have the former CA.
+  if (answers.includes(undefined) || willChangeCertificate(dtrTopology, facts)) return false
+  return balanced
+    .flatMap(query => lookUpAnswer(query, facts)?.pem ?? [])
+    .some(pem => !answers.some(answer => answer?.pem.trim() === pem))
+}
+
+/** True if `apply` gives a running manager another certificate. */
+export function willChangeCertificate({ ucp }: DtrTopology, facts: Facts): boolean {
+  return ucp.managers.some(host => {
+    const served = lookUpAnswer(ucpWebCertificateQuery(ucp, host), facts)
+    if (!served) return false
+    return ucp.certificates
+      ? !checkHolds(buildCertificateServedCheck(ucp, ucp.certificates, host), facts)
+      : served.missing.length > 0
+  })
+}
+
+const HELP_BY_OBSTACLE: { readonly [obstacle in Obstacle]: string } = {
+  unresolved: 'put the name into DNS',
+  'hosts-file': 'put the name into DNS and take it out of /etc/hosts',
+  unreachable: 'let the name lead to the balancer, and open its port to the replicas',
+  unhealthy: "let the name lead to the balancer's port for UCP",
+  untrusted: 'give UCP a certificate with this name, and let the balancer pass TLS through',
+}
+
+/** Warns if DTR's logins will depend on one manager, or on an address that the playbook does not know, after `apply`. */
+export function checkLoginWeakPoint(dtrTopology: DtrTopology, facts: Facts): readonly Finding[] {
+  const { topology, ucp } = dtrTopology
+  const address = getBalancedAddress(topology)
+  const current = readLoginAddress(dtrTopology, facts)
+  const staysBalanced =
+    !!current && current.manager === undefined && findDangerToLoginAddress(dtrTopology, facts) !== 'closes'
+  if (staysBalanced && current.at === address) return []
+  const path = topology.loadBalancer?.ucp ? ['loadBalancer', 'ucp', 'name'] : ['dtr']
+  const cause = findCause(dtrTopology, address, facts)
+  if (!cause) return []
+  if (staysBalanced) {
+    const message = `the registry checks logins at ${current.at}, which the playbook does not name: without that address, pushes and private pulls fail`
+    const help = address === undefined ? "name it as 'loadBalancer.ucp'" : `${cause.why}: ${cause.help}`
+    return [createDtrFinding('RB1126', path, message, help)]
+  }
+  if (ucp.managers.length < 2) return []
+  const manager = current?.manager === undefined ? 'one manager' : `${current.manager} alone`
+  const message =
+    current === null && address !== undefined
+      ? `the registry may check logins with one manager, without which pushes and private pulls fail: ${cause.why}`
+      : `the registry checks logins with ${manager}, and pushes and private pulls fail while that manager is down: ${cause.why}`
+  return [createDtrFinding('RB1125', path, message, cause.help)]
+}
+
+/** Returns why `apply` cannot point DTR at UCP's balanced name; undefined if nothing is known to prevent it. */
+function findCause(
+  dtrTopology: DtrTopology,
+  address: string | undefined,
+  facts: Facts,
+): { readonly why: string; readonly help: string } | undefined {
+  const { topology } = dtrTopology
+  const thenApply = ', then run `runbook apply FILE`'
+  if (address === undefined)
+    return {
+      why: 'the playbook has no load balancer for UCP',
+      help: `set 'loadBalancer.ucp' to a name that is in DNS${thenApply}`,
+    }
+  if (readLoginAddress(dtrTopology, facts) === null)
+    return {
+      why: 'it does not say which address it uses',
+      help: `run the DTR command \`reconfigure --ucp-url https://${address}\` by hand; see runbook explain RB1125`,
+    }
+  if (leadsToOtherUcp(dtrTopology, address, facts))
+    return { why: `${address} leads to another UCP`, help: `let the name lead to the balancer${thenApply}` }
+  const isBalancerReady = buildBalancerHealthChecks(topology).every(check => checkHolds(check, facts))
+  const outlastsPlan = (obstacle: Obstacle): boolean =>
+    isDnsObstacle(obstacle) ||
+    (isBalancerReady && !(obstacle === 'untrusted' && willChangeCertificate(dtrTopology, facts)))
+  const blocked = findBlockedReplicas(topology, facts).filter(({ obstacle }) => outlastsPlan(obstacle))
+  const obstacle = blocked[0]?.obstacle
+  if (obstacle === undefined) return undefined
+  const hosts = blocked.filter(replica => replica.obstacle === obstacle).map(({ host }) => host)
+  return {
+    why: `on ${hosts.join(', ')}, ${address} ${OBSTACLES[obstacle]}`,
+    help: HELP_BY_OBSTACLE[obstacle] + thenApply,
+  }
+}

@@ -1,0 +1,208 @@
+import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
+import { getClusterSpec } from '../../../compile/clusterSpec.ts'
+import { usedHosts } from '../../../compile/usedHosts.ts'
+import { machineQuery, clockFact, diskFact } from '../../../os/facts.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
+import type { Finding, RulePage } from '../../../plan/finding.ts'
+import type { FactRef, HostName } from '../../../plan/step.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import { listCgroupQueries, checkCgroupSupport, cgroupPage } from './cgroups.ts'
+import { listFirewallQueries, closedPortPage, findClosedPorts } from './closedPorts.ts'
+import { listPackagingQueries, findPackagingProblems, packagingPages } from './packaging.ts'
+
+const MAX_CLOCK_SKEW_SECONDS = 1
+const ENGINE_DATA_PATH = '/var'
+
+export function listOsPreflightQueries(topology: Topology): readonly FactRef[] {
+  const hosts = usedHosts(topology)
+  const comparesClocks = hosts.length > 1 && getClusterSpec(topology) !== undefined
+  const engineHosts = new Set(topology.docker.hosts)
+  const perHost = hosts.flatMap(host => [
+    machineQuery(host),
+    ...(comparesClocks ? [factQuery(clockFact, host)] : []),
+    ...(engineHosts.has(host) ? [factQuery(diskFact, host, { path: ENGINE_DATA_PATH })] : []),
+  ])
+  return [
+    ...perHost,
+    ...listCgroupQueries(topology),
+    ...listPackagingQueries(topology),
+    ...listFirewallQueries(topology),
+  ]
+}
+
+export function freeDataMb(facts: Facts, host: HostName): number | undefined {
+  return lookUpAnswer(factQuery(diskFact, host, { path: ENGINE_DATA_PATH }), facts)?.freeMb
+}
+
+export function checkOperatingSystems(topology: Topology, facts: Facts): readonly Finding[] {
+  const hosts = usedHosts(topology)
+  const hasSwarm = getClusterSpec(topology) !== undefined
+  return downgradeAcceptedFindings(topology, osFindingPages, [
+    ...findMissingCurl(topology, facts),
+    ...findNonRootLogins(topology, facts),
+    ...checkCgroupSupport(topology, facts),
+    ...findPackagingProblems(topology, facts),
+    ...findClosedPorts(topology, facts),
+    ...(hasSwarm ? [...findHostnameProblems(hosts, topology, facts), ...checkClockSkew(hosts, facts)] : []),
+  ])
+}
+
+function findMissingCurl(topology: Topology, facts: Facts): readonly Finding[] {
+  return topology.docker.hosts
+    .filter(host => lookUpAnswer(machineQuery(host), facts)?.curl === false)
+    .map(host => ({
+      code: 'RB0801',
+      severity: 'error',
+      message: `curl is not installed on ${host}; runbook needs it to query Docker Engine and UCP`,
+      path: ['hosts', host],
+      host,
+      help: `install curl on ${host}: apt-get install curl, or yum install curl`,
+    }))
+}
+
+function findNonRootLogins(topology: Topology, facts: Facts): readonly Finding[] {
+  return topology.docker.hosts
+    .filter(host => lookUpAnswer(machineQuery(host), facts)?.root === false)
+    .map(host => ({
+      code: 'RB0805',
+      severity: 'warning',
+      message: `commands on ${host} do not run as root: steps that install packages, start services or write to /etc will fail`,
+      path: ['hosts', host],
+      host,
+      help: 'log in as root, or allow sudo on that host; steps that only use Docker also work for a user in the group docker',
+    }))
+}
+
+function findHostnameProblems(
+  hosts: readonly HostName[],
+  topology: Topology,
+  facts: Facts,
+): readonly Finding[] {
+  const problems: Finding[] = []
+  const hostByHostname = new Map<string, HostName>()
+  for (const host of hosts) {
+    const hostname = lookUpAnswer(machineQuery(host), facts)?.hostname
+    if (hostname === undefined) continue
+    const report = (code: string, message: string, help: string) =>
+      problems.push({ code, severity: 'error', message, path: ['hosts', host], host, help })
+    const other = hostByHostname.get(hostname)
+    if (other !== undefined)
+      report(
+        'RB0802',
+        `${host} and ${other} have the same hostname, '${hostname}'`,
+        'give each machine a unique hostname with hostnamectl set-hostname, and check that the playbook does not list one machine twice',
+      )
+    hostByHostname.set(hostname, host)
+    if (hostname !== host && topology.docker.hosts.includes(host))
+      report(
+        'RB0803',
+        `host '${host}' of the playbook has the hostname '${hostname}', so 'docker node ls' will list it under that name`,
+        `rename the host to '${hostname}' in the playbook. If the host has not joined a swarm yet, you can instead run on it: hostnamectl set-hostname ${host}`,
+      )
+  }
+  return problems
+}
+
+/** How far a host's clock is ahead of runbook's own. This is a range, because the query's round trip takes time. */
+interface ClockOffset {
+  readonly host: HostName
+  readonly minSeconds: number
+  readonly maxSeconds: number
+}
+
+function readClockOffset(host: HostName, facts: Facts): readonly ClockOffset[] {
+  const reading = lookUpAnswer(factQuery(clockFact, host), facts)
+  if (!reading) return []
+  // Facts saved by older versions of runbook do not record when the query was sent and answered.
+  const { epochSeconds, askedMs = 0, answeredMs = 0 } = reading
+  return [{ host, minSeconds: epochSeconds - answeredMs / 1000, maxSeconds: epochSeconds - askedMs / 1000 }]
+}
+
+/** Returns the hosts whose clock is too far from the median of all hosts. Negative `seconds` mean that the clock is behind. */
+export function findSkewedClocks(
+  hosts: readonly HostName[],
+  facts: Facts,
+  toleranceSeconds: number,
+): readonly { readonly host: HostName; readonly seconds: number }[] {
+  const midpoint = ({ minSeconds, maxSeconds }: ClockOffset): number => (minSeconds + maxSeconds) / 2
+  const offsets = hosts
+    .flatMap(host => readClockOffset(host, facts))
+    .sort((a, b) => midpoint(a) - midpoint(b))
+  const median = offsets[Math.floor(offsets.length / 2)]
+  if (!median) return []
+  const gapToMedian = ({ minSeconds, maxSeconds }: ClockOffset): number =>
+    Math.max(minSeconds - median.maxSeconds, median.minSeconds - maxSeconds)
+  return offsets
+    .filter(offset => gapToMedian(offset) > toleranceSeconds)
+    .map(offset => ({ host: offset.host, seconds: Math.round(midpoint(offset) - midpoint(median)) }))
+}
+
+export function formatClockSkew(seconds: number): string {
+  return `${Math.abs(seconds)} s ${seconds > 0 ? 'ahead of' : 'behind'} the others`
+}
+
+function checkClockSkew(hosts: readonly HostName[], facts: Facts): readonly Finding[] {
+  return findSkewedClocks(hosts, facts, MAX_CLOCK_SKEW_SECONDS).map(({ host, seconds }) => ({
+    code: 'RB0804',
+    severity: 'warning',
+    message: `the clock of host ${host} is out of sync: it is about ${formatClockSkew(seconds)}`,
+    path: ['hosts', host],
+    host,
+    help: `check that NTP is running on ${host} (timedatectl status, chronyc tracking)`,
+  }))
+}
+
+export const osFindingPages: readonly RulePage[] = [
+  {
+    code: 'RB0801',
+    title: 'curl is missing on a host',
+    severity: 'error',
+    why: 'runbook needs curl on each host for health checks and for calls to the Docker and UCP APIs. curl reads join tokens and passwords from standard input, which keeps them off the command line.',
+    fix: 'Install curl from the distribution.',
+  },
+  {
+    code: 'RB0802',
+    title: 'Two hosts have the same hostname',
+    severity: 'error',
+    why: 'Hostnames must be unique in a cluster. A duplicate often means that one machine is listed twice, or that two machines were cloned from one image. Clones also share the Docker Engine key, so they stay in the Pending state.',
+    fix: 'Give each machine its own hostname. On clones, also delete /etc/docker/key.json before the engine first starts.',
+    sources: [
+      'https://github.com/Mirantis/launchpad/blob/1ae2ea4057b1280fa00754a228cb539bc165687e/pkg/product/mke/phase/validate_hosts.go',
+      'https://github.com/docker/docs/commits/main/ee/ucp/admin/install/plan-installation.md',
+    ],
+  },
+  {
+    code: 'RB0803',
+    title: "A host's name in the playbook differs from its actual hostname",
+    severity: 'error',
+    why: "Docker names each swarm node after the machine's hostname. runbook passes the host's name from the playbook to the DTR installer (--ucp-node), so the two names must be equal.",
+    fix: 'Use the hostname in the playbook. If the host is in no swarm yet, you can change its hostname instead.',
+    sources: [
+      'https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/install.md',
+      'https://github.com/moby/moby/issues/23414',
+    ],
+  },
+  {
+    code: 'RB0804',
+    title: "The hosts' clocks differ by more than a second",
+    severity: 'warning',
+    acceptable: true,
+    why: 'Clock skew triggers leader elections, makes health reports look stale and breaks TLS. runbook allows one second of skew, after accounting for network delay.',
+    fix: 'Run NTP on all hosts and check again.',
+    sources: [
+      'https://github.com/docker/docs/commits/main/ee/ucp/admin/install/plan-installation.md',
+      "Docker's knowledge base: Docker EE best practices",
+    ],
+  },
+  {
+    code: 'RB0805',
+    title: "runbook's commands do not run as root on a host",
+    severity: 'warning',
+    acceptable: true,
+    why: 'runbook needs root to install and start Docker Engine, and to install the licence and certificates. For everything else, membership in the group docker is enough.',
+    fix: "Log in as root, or set sudo for the host: 'nopasswd', or a password by reference.",
+  },
+  cgroupPage,
+  closedPortPage,
+  ...packagingPages,
+]

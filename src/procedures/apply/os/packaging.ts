@@ -1,0 +1,121 @@
+import { HAS_APT } from '../../../os/rpm.ts'
+import { factQuery, lookUpAnswer, type Fact, type Facts } from '../../../plan/fact.ts'
+import { createFindingFactory } from '../../../plan/finder.ts'
+import type { Finding, RulePage } from '../../../plan/finding.ts'
+import type { FactRef, HostName } from '../../../plan/step.ts'
+import type { PackageManager, Topology } from '../../../playbook/topology.ts'
+import { balancerQuery } from '../../../products/balancer/facts.ts'
+import { engineQuery } from '../../../products/docker/engineState.ts'
+
+/** Prints the host's package managers, and whether its system is read-only (ostree or SUSE's transactional-update). */
+const PROBE = `if ${HAS_APT}; then echo apt; fi
+for tool in dnf yum zypper; do if command -v $tool >/dev/null; then echo $tool; fi; done
+if [ -e /run/ostree-booted ]; then echo readOnly=rpm-ostree; fi
+if [ -e /usr/sbin/transactional-update ] && grep -q '^[^ ]* / [^ ]* ro[, ]' /proc/mounts; then echo readOnly=transactional-update; fi
+echo end`
+
+const MANAGERS: readonly PackageManager[] = ['apt', 'dnf', 'yum', 'zypper']
+
+type Packaging = { readonly managers: readonly PackageManager[]; readonly readOnly: string | null }
+
+export const packagingFact: Fact<Packaging> = {
+  name: 'os.packaging',
+  about:
+    "The host's package managers, and the tool that changes its system if that is read-only: {managers, readOnly}. Used only for findings.",
+  scope: 'host',
+  volatile: true,
+  quick: true,
+  probe: () => ({ argv: ['sh', '-c', PROBE, 'runbook-os-packaging'] }),
+  parse({ code, stdout }) {
+    const lines = stdout.split('\n')
+    if (code !== 0 || lines.at(-2) !== 'end') return undefined
+    const readOnly = /^readOnly=(.+)$/m.exec(stdout)?.[1] ?? null
+    return { managers: MANAGERS.filter(name => lines.includes(name)), readOnly }
+  },
+}
+
+export const packagingPages: readonly RulePage[] = [
+  {
+    code: 'RB1231',
+    title: 'A host lacks the package manager that the playbook names',
+    severity: 'error',
+    acceptable: true,
+    why: '`docker.install` in the playbook names one package manager for all hosts that need Docker Engine, and this host does not have it.',
+    fix: "Set `docker.install.manager` and `packages` for the hosts' family. With hosts of several families, install Docker Engine on the others yourself.",
+  },
+  {
+    code: 'RB1232',
+    title: 'Packages cannot be installed on a read-only system',
+    severity: 'error',
+    acceptable: true,
+    why: 'The host runs a read-only system such as SLE Micro, openSUSE MicroOS, Fedora CoreOS or RHEL in image mode. New packages take effect there only after a reboot, which runbook does not support.',
+    fix: 'Install the packages with `transactional-update pkg install` or `rpm-ostree install`, or in the image, and reboot. Then accept the finding if it remains.',
+    sources: ['https://github.com/openSUSE/transactional-update', 'https://coreos.github.io/rpm-ostree/'],
+  },
+  {
+    code: 'RB1233',
+    title: 'runbook cannot install the open-source registry or NGINX on this Linux distribution',
+    severity: 'error',
+    acceptable: true,
+    why: 'runbook can install the open-source registry as a package only on Debian and Ubuntu. It can set up NGINX as a load balancer only on Debian-based and Red Hat-based systems.',
+    fix: 'Run the registry in a container (`registry.image`). On SUSE use `loadBalancer.kind: haproxy`.',
+  },
+]
+
+const createFinding = createFindingFactory(packagingPages)
+
+function listBalancerHosts({ loadBalancer }: Topology): readonly HostName[] {
+  return loadBalancer === undefined || loadBalancer.kind === 'external' ? [] : loadBalancer.hosts
+}
+
+function listPackagedRegistryHosts({ registry }: Topology): readonly HostName[] {
+  return registry !== undefined && registry.image === undefined ? registry.hosts : []
+}
+
+export function listPackagingQueries(topology: Topology): readonly FactRef[] {
+  const { install, hosts } = topology.docker
+  const engineHosts = install ? hosts : []
+  const installHosts = new Set([
+    ...engineHosts,
+    ...listPackagedRegistryHosts(topology),
+    ...listBalancerHosts(topology),
+  ])
+  return [...installHosts].map(host => factQuery(packagingFact, host))
+}
+
+export function findPackagingProblems(topology: Topology, facts: Facts): readonly Finding[] {
+  const { docker, loadBalancer } = topology
+  const [members, balancers] = [
+    new Set(listPackagedRegistryHosts(topology)),
+    new Set(listBalancerHosts(topology)),
+  ]
+  return listPackagingQueries(topology).flatMap(({ host }) => {
+    const { managers = [], readOnly } = lookUpAnswer(factQuery(packagingFact, host), facts) ?? {}
+    const lacks = (manager: PackageManager): boolean => managers.length > 0 && !managers.includes(manager)
+    const install = lookUpAnswer(engineQuery(topology, host), facts) === null ? docker.install : undefined
+    const balancer = balancers.has(host) && loadBalancer?.kind !== 'external' ? loadBalancer?.kind : undefined
+    const newBalancer =
+      balancer && lookUpAnswer(balancerQuery(balancer, host), facts) === null ? balancer : undefined
+    const findings: Finding[] = []
+    if (readOnly && (install ?? newBalancer)) {
+      const message = `${host} has a read-only system, where runbook cannot install ${install ? 'Docker Engine' : newBalancer}`
+      findings.push(
+        createFinding('RB1232', ['hosts', host], message, `install it with ${readOnly}, and reboot ${host}`),
+      )
+    } else if (install && lacks(install.manager)) {
+      const message = `${host} has ${managers.join(' and ')}, but Docker Engine is to be installed with ${install.manager}`
+      const help = `write 'manager: ${managers[0] ?? ''}', and name the packages as that system does`
+      findings.push(createFinding('RB1231', ['docker', 'install', 'manager'], message, help))
+    }
+    if (members.has(host) && lacks('apt')) {
+      const message = `${host} has no apt, and only Debian and Ubuntu have the package docker-registry`
+      const help = "set 'registry.image' to run the registry in a container"
+      findings.push(createFinding('RB1233', ['registry'], message, help))
+    }
+    if (newBalancer === 'nginx' && managers.includes('zypper')) {
+      const message = `${host} is of SUSE's family, where runbook cannot set up NGINX as a balancer`
+      findings.push(createFinding('RB1233', ['loadBalancer', 'kind'], message, "write 'kind: haproxy'"))
+    }
+    return findings.map(finding => ({ ...finding, host }))
+  })
+}

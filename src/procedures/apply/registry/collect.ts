@@ -1,0 +1,135 @@
+import type { Context, StepPlanner } from '../../../compile/product.ts'
+import { stepDefaults } from '../../../os/steps.ts'
+import { chainSteps } from '../../../plan/dependencies.ts'
+import type { Change, Check, HostName, Step, StepId } from '../../../plan/step.ts'
+import type { RegistrySpec } from '../../../playbook/topology.ts'
+import { buildRegistryConfigFile } from '../../../products/registry/config.ts'
+import { buildRestartFinishedCheck } from '../../../products/registry/desiredState.ts'
+import { registryMemberQuery } from '../../../products/registry/facts.ts'
+import { collectInContainerScript, collectScript } from '../../../products/registry/garbage.ts'
+import { loadedCopyPath, registryPaths } from '../../../products/registry/paths.ts'
+import {
+  balancerOpsFor,
+  buildOtherMemberServingChecks,
+  listRegistryHostsInRestartOrder,
+} from '../../../products/registry/rollout.ts'
+import { registryScriptOp } from '../../../products/registry/scripts.ts'
+import { buildDockerRunArgs } from '../../../products/registry/unit.ts'
+import { buildFileContentCheck } from '../../../steps/kinds/paths.ts'
+import {
+  BACK_IN_SERVICE_SECONDS,
+  buildMemberStep,
+  withHostDrained,
+  buildRestartAndWaitOps,
+} from './member.ts'
+
+const section = 'Garbage collection'
+/** Timeout for garbage collection, which takes hours in a large object store. */
+const LIMIT_SECONDS = 12 * 3600
+/** An undo action that does nothing. It is for the steps that a rollback skips: deleting garbage and re-enabling pushes. */
+const NO_UNDO: Change = { run: [], goal: [], withinSeconds: 0 }
+
+/**
+ * Plans the registry's garbage collection. All registry hosts are read-only while it runs, because the collector would delete the
+ * layers of an image that is still being pushed.
+ */
+export const planGarbageCollection: StepPlanner = context => {
+  const { registry } = context.topology
+  const [first] = registry?.hosts ?? []
+  if (!registry || first === undefined) return []
+  const members = listRegistryHostsInRestartOrder(context.topology, registry, context.facts)
+  return chainSteps(context.after, [
+    ...members.map(({ host }) => refusePushesStep(context, registry, host, [])),
+    collectGarbageStep(context, registry, first),
+    ...buildReenablePushesSteps(context, registry, []),
+  ])
+}
+
+export function buildReenablePushesSteps(
+  context: Context,
+  spec: RegistrySpec,
+  after: readonly StepId[],
+): readonly Step[] {
+  const steps = spec.hosts.map((host, i) => ({
+    ...buildMemberStep(context, spec, { host, previous: spec.hosts[i - 1], order: [] }),
+    title: `Have ${host} take pushes again`,
+    section,
+    undo: NO_UNDO,
+  }))
+  return chainSteps(after, steps)
+}
+
+function buildModeCheck(spec: RegistrySpec, host: HostName, readOnly: boolean): Check {
+  return { ...registryMemberQuery(spec, host), is: { loaded: true, readOnly, serves: true } }
+}
+
+export function refusePushesStep(
+  context: Context,
+  spec: RegistrySpec,
+  host: HostName,
+  needs: readonly StepId[],
+): Step {
+  const { topology, facts } = context
+  const order = listRegistryHostsInRestartOrder(topology, spec, facts)
+  const restart = (isReadOnly: boolean): Change => {
+    const { path, mode, content } = buildRegistryConfigFile(topology, spec, isReadOnly)
+    const balancers = balancerOpsFor(topology, spec, facts, order, host)
+    const readyCheck = buildModeCheck(spec, host, isReadOnly)
+    return {
+      run: withHostDrained(balancers, [
+        { write: path, content, mode },
+        ...buildRestartAndWaitOps(readyCheck),
+      ]),
+      goal: [
+        buildFileContentCheck({ path, mode }, content, host),
+        readyCheck,
+        buildRestartFinishedCheck(host),
+      ],
+      withinSeconds: 30,
+    }
+  }
+  const isOut = order.some(member => member.host === host && member.state === 'out')
+  const otherMemberChecks = isOut ? [] : buildOtherMemberServingChecks(topology, spec, facts, order, host)
+  return {
+    ...stepDefaults,
+    ...restart(true),
+    id: `registry.close@${host}`,
+    kind: 'registry.close',
+    title: `Have ${host} refuse pushes`,
+    section,
+    host,
+    needs,
+    requires: otherMemberChecks.map(check => ({ ...check, withinSeconds: BACK_IN_SERVICE_SECONDS })),
+    risk: 'interrupts',
+    takes: { p50Seconds: 5, p90Seconds: 70 },
+    undo: restart(false),
+  }
+}
+
+function collectGarbageStep({ topology }: Context, spec: RegistrySpec, host: HostName): Step {
+  const dockerCommand = [
+    'docker',
+    ...buildDockerRunArgs(topology, spec),
+    'garbage-collect',
+    loadedCopyPath(registryPaths.config),
+  ]
+  const [script, args] =
+    spec.image === undefined ? [collectScript, [String(spec.uid)]] : [collectInContainerScript, dockerCommand]
+  return {
+    ...stepDefaults,
+    id: `registry.collect@${host}`,
+    kind: 'registry.collect',
+    title: `Delete the layers that no image of ${topology.name} names`,
+    section,
+    host,
+    needs: [],
+    // All registry hosts must be read-only, or the garbage collector could delete the layers of a running push.
+    requires: spec.hosts.map(member => buildModeCheck(spec, member, true)),
+    run: [registryScriptOp(script, 'collect', args, { timeoutSeconds: LIMIT_SECONDS })],
+    goal: [],
+    opaque: true,
+    withinSeconds: 0,
+    takes: { p50Seconds: 60, p90Seconds: 3600 },
+    undo: NO_UNDO,
+  }
+}

@@ -1,0 +1,213 @@
+import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
+import { listenerQuery, describeListener } from '../../../os/listener.ts'
+import { checkHolds } from '../../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
+import type { Finding, RulePage } from '../../../plan/finding.ts'
+import type { HostName } from '../../../plan/step.ts'
+import type { RegistrySpec, Topology } from '../../../playbook/topology.ts'
+import { accountQuery } from '../../../products/registry/account.ts'
+import { registryMemberQuery, getUrlScheme, buildUsersMatchCheck } from '../../../products/registry/facts.ts'
+import { findOutdatedNfsExport, planNfsMount } from '../../../products/registry/mount.ts'
+import { findImagesOnEarlierMembers } from '../../../products/registry/newMembers.ts'
+import { registryPaths, REGISTRY_UNIT } from '../../../products/registry/paths.ts'
+import {
+  hasIncompatibleSettings,
+  type MemberState,
+  listRegistryHostsInRestartOrder,
+  getDesiredStorageLocation,
+} from '../../../products/registry/rollout.ts'
+import { runningQuery } from '../../../products/registry/running.ts'
+import { buildHostSeesMarkerFilesCheck } from '../../../products/storage/facts.ts'
+import { toDirectlyAccessibleStorage } from '../../../products/storage/target.ts'
+import { RESTART_SECONDS } from './member.ts'
+
+export const registryFindingPages: readonly RulePage[] = [
+  {
+    code: 'RB1051',
+    severity: 'warning',
+    title: 'A registry is read-only',
+    why: 'The registry is read-only: pulls work, but every push fails with HTTP 405. Garbage collection turns this mode on, and leaves it on if it is interrupted.',
+    fix: 'If a collection is running, let it end. Otherwise `runbook resume` finishes it, or apply has the members take pushes again.',
+  },
+  {
+    code: 'RB1055',
+    severity: 'error',
+    title: "Another program already listens on the registry's port",
+    why: 'The registry cannot start while another program uses its port, and clients would reach that program instead. If that program is an older registry, it serves different images and users.',
+    fix: 'Stop the other program for good, or give the registry another `port`.',
+  },
+  {
+    code: 'RB1056',
+    severity: 'warning',
+    title: "The registry's user id (uid) belongs to a person's login account",
+    why: "The registry runs under the user id in `registry.uid`, which belongs to a login account on the host. That user could read the registry's private key and secrets, and change its images.",
+    fix: 'Choose a `uid` that no member uses. Images that are stored already have to be given to the new number.',
+    acceptable: true,
+  },
+  {
+    code: 'RB1057',
+    severity: 'error',
+    title: 'The registry would switch to new storage that does not contain its images',
+    why: 'The playbook names a different storage than the registry uses now, and `apply` does not copy images. After the switch, clients would find an empty registry. If all members are new machines, runbook looks in the storage for the markers of the members that the balancers remember.',
+    fix: 'Stop pushes and copy all of the old storage, with owners and with the files `.runbook-*`, then apply. Where there are no such files, or the registry shall begin empty, accept this finding.',
+    acceptable: true,
+  },
+  {
+    code: 'RB1058',
+    severity: 'warning',
+    title: 'Applying this plan can make requests to the registry fail for a short time',
+    why: 'Requests to the registry can fail briefly while the plan is applied. runbook normally avoids that by restarting one host at a time behind the load balancer. This is impossible with a single host, without a load balancer, or when the secret, URL scheme, storage or its mount options change.',
+    fix: 'Choose a quiet time. A push that failed can be repeated; no image that was acknowledged is lost.',
+    acceptable: true,
+  },
+]
+
+export function listRegistryFindings(topology: Topology, facts: Facts): readonly Finding[] {
+  const { registry: spec } = topology
+  if (!spec) return []
+  const order = listRegistryHostsInRestartOrder(topology, spec, facts)
+  return downgradeAcceptedFindings(topology, registryFindingPages, [
+    ...spec.hosts.flatMap(host => [
+      ...reportReadOnlyRegistry(spec, facts, host),
+      ...reportTakenRegistryPort(spec, facts, host),
+      ...reportUidSharedWithUser(spec, facts, host),
+    ]),
+    ...findImagesLeftBehind(topology, spec, facts, order),
+    ...findImagesOnEarlierMembers(topology, spec, facts),
+    ...describeInterruptions(topology, spec, facts, order).map((message): Finding => ({
+      code: 'RB1058',
+      severity: 'warning',
+      path: ['registry'],
+      message,
+    })),
+  ])
+}
+
+function reportReadOnlyRegistry(spec: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
+  if (!lookUpAnswer(registryMemberQuery(spec, host), facts)?.readOnly) return []
+  return [
+    {
+      code: 'RB1051',
+      severity: 'warning',
+      path: ['registry'],
+      host,
+      message: `the registry on ${host} is read-only and refuses every push`,
+      help: "run 'runbook apply' to make the registry accept pushes again. If a garbage collection is still running, wait for it to finish instead",
+    },
+  ]
+}
+
+function reportTakenRegistryPort(spec: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
+  const listener = lookUpAnswer(listenerQuery(host, spec.port), facts)
+  if (!listener || listener.unit === REGISTRY_UNIT) return []
+  // A containerized registry runs outside its systemd unit's control group, so recognize it by port and program name.
+  const isOwnRegistry =
+    lookUpAnswer(runningQuery(spec, host), facts)?.port === spec.port && listener.program.includes('registry')
+  if (isOwnRegistry) return []
+  return [
+    {
+      code: 'RB1055',
+      severity: 'error',
+      path: ['registry', 'port'],
+      host,
+      message: `port ${spec.port} on ${host} is taken by ${describeListener(listener)}`,
+      help: `change 'registry.port' in the playbook, or stop and disable the program that uses the port. To find that program, run 'ss -ltnp' or 'docker ps' on host ${host}`,
+    },
+  ]
+}
+
+function reportUidSharedWithUser({ uid }: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
+  const account = lookUpAnswer(accountQuery(host, uid), facts)
+  if (uid === 0 || !account?.hasShell) return []
+  return [
+    {
+      code: 'RB1056',
+      severity: 'warning',
+      path: ['registry', 'uid'],
+      host,
+      message: `the registry's uid ${uid} belongs to the user '${account.name}' on ${host}, who could read the registry's key and change its images`,
+      help: "set 'registry.uid' in the playbook to a user id that is unused on all registry hosts",
+    },
+  ]
+}
+
+function findImagesLeftBehind(
+  topology: Topology,
+  spec: RegistrySpec,
+  facts: Facts,
+  order: readonly MemberState[],
+): readonly Finding[] {
+  const runs = ({ host }: MemberState): boolean => Boolean(lookUpAnswer(runningQuery(spec, host), facts))
+  // A new member may have mounted another export and never started. The running members know where the images are.
+  const witnesses = order.some(runs) ? order.filter(runs) : order
+  const moving = witnesses.find(({ oldStorage }) => oldStorage !== undefined)
+  if (moving?.oldStorage === undefined) return []
+  const { host, oldStorage } = moving
+  const target = toDirectlyAccessibleStorage(topology.storage)
+  const isCopied =
+    target !== undefined && checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, [host]), facts)
+  if (isCopied) return []
+  const newStorage = planNfsMount(topology, host)?.source ?? getDesiredStorageLocation(topology, spec)
+  return [
+    {
+      code: 'RB1057',
+      severity: 'error',
+      path: ['storage'],
+      host,
+      message: `${host} serves images from ${oldStorage}, and there is no sign that they were copied to the new storage ${newStorage}`,
+      help: "copy the images to the new storage, then accept RB1057 in the playbook ('runbook explain accept' shows how). Or put the previous 'storage' setting back",
+    },
+  ]
+}
+
+/** Describes which client requests will fail while the registry hosts restart one by one, and for how long. */
+function describeInterruptions(
+  topology: Topology,
+  spec: RegistrySpec,
+  facts: Facts,
+  order: readonly MemberState[],
+): readonly string[] {
+  const serving = order.filter(({ state }) => state === 'serving')
+  const last = serving.at(-1)
+  if (last === undefined) return []
+  const duration = `about ${serving.length * RESTART_SECONDS} s`
+  if (order.length === 1)
+    return [`${last.host} is the only member: pushes and pulls fail while it restarts, ${duration}`]
+  if (topology.loadBalancer?.registry === undefined)
+    return [
+      `no balancer of the playbook takes members out: requests to a member fail while it restarts, ${duration} in all`,
+    ]
+  const first = order.find(({ state }) => state !== 'done')?.host ?? last.host
+  const incompatible = serving.filter(member => hasIncompatibleSettings(spec, member))
+  const oldScheme = incompatible
+    .map(member => member.oldEndpoint?.scheme)
+    .find(scheme => scheme && scheme !== getUrlScheme(spec))
+  const when = `when ${first} is back, after about ${RESTART_SECONDS} s`
+  const { users } = spec
+  const messages: string[] = []
+  if (oldScheme)
+    messages.push(
+      `clients must change from ${oldScheme} to ${getUrlScheme(spec)} ${when}: from then on every push and pull by ${oldScheme} fails`,
+    )
+  if (incompatible.some(member => member.hasOldSecret))
+    messages.push(
+      `the secret changes: all clients are switched ${when}; pushes under way are refused once, for up to ${duration}, and pulls go on`,
+    )
+  if (incompatible.some(member => member.oldStorage !== undefined))
+    messages.push(
+      `the storage changes: all clients are switched ${when}; images pushed until then stay in the old storage`,
+    )
+  const remounted = serving.filter(
+    ({ host, oldStorage }) =>
+      oldStorage === undefined && findOutdatedNfsExport(topology, facts, host) !== undefined,
+  )
+  if (remounted.length > 0)
+    messages.push(
+      `the mount options change: ${registryPaths.shared} is unmounted and mounted again on ${remounted.map(({ host }) => host).join(', ')}, one after another; other programs lose it meanwhile, and for ${duration} a push may fail between members with different options`,
+    )
+  if (users && serving.some(({ host }) => lookUpAnswer(buildUsersMatchCheck(host, users), facts) === 'other'))
+    messages.push(
+      `users change: for ${duration} a new, changed or removed login works on some members only; other logins notice nothing`,
+    )
+  return messages
+}

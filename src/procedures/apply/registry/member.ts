@@ -1,0 +1,182 @@
+import type { Context } from '../../../compile/product.ts'
+import { stepDefaults } from '../../../os/steps.ts'
+import { lookUpAnswer } from '../../../plan/fact.ts'
+import type { Check, HostName, Op, Step } from '../../../plan/step.ts'
+import type { RegistrySpec, Topology } from '../../../playbook/topology.ts'
+import { buildInServiceChecks } from '../../../products/balancer/drain.ts'
+import type { BalancerOps } from '../../../products/balancer/rolling.ts'
+import { accountScript } from '../../../products/registry/account.ts'
+import { getStorageFolder } from '../../../products/registry/config.ts'
+import {
+  buildRegistryReadyCheck,
+  buildRegistryHostChecks,
+  memberFiles,
+} from '../../../products/registry/desiredState.ts'
+import {
+  registryMemberQuery,
+  passwordLines,
+  getUrlScheme,
+  buildSeesTestImageCheck,
+  buildTestLoginCurlConfig,
+} from '../../../products/registry/facts.ts'
+import { testImage } from '../../../products/registry/image.ts'
+import { buildMirrorTestPullOps, buildMirrorUpstreamCheckOps } from '../../../products/registry/mirror.ts'
+import { planNfsMount, findOutdatedNfsExport } from '../../../products/registry/mount.ts'
+import { buildSameStorageChecks } from '../../../products/registry/newMembers.ts'
+import { registryPaths } from '../../../products/registry/paths.ts'
+import {
+  balancerOpsFor,
+  buildOtherMemberServingChecks,
+  hasIncompatibleSettings,
+  type MemberState,
+} from '../../../products/registry/rollout.ts'
+import {
+  beginRestartScript,
+  canStoreScript,
+  finishRestartScript,
+  folderScript,
+  installScript,
+  pushByTokenScript,
+  pushScript,
+  registryScriptOp,
+  setUsersScript,
+  startScript,
+  unmountScript,
+} from '../../../products/registry/scripts.ts'
+
+/** The position of a registry host in the order of a rolling restart. */
+export interface MemberTurn {
+  readonly host: HostName
+  /**
+   * The registry host that was restarted before this one.
+   * This host must be able to pull the test image pushed there, which proves that both use the same storage.
+   */
+  readonly previous: HostName | undefined
+  /** All registry hosts in restart order; empty if they all have the same settings. */
+  readonly order: readonly MemberState[]
+}
+
+/** Time allowed for the load balancer's health checks to mark a re-enabled registry host as up. */
+export const BACK_IN_SERVICE_SECONDS = 30
+
+/** Builds the step that updates and restarts one registry host. The host gets clients again only after a test push and pull. */
+export function buildMemberStep(context: Context, spec: RegistrySpec, turn: MemberTurn): Step {
+  const { topology, facts } = context
+  const { host, previous, order } = turn
+  const current = order.find(member => member.host === host)
+  const balancers = balancerOpsFor(topology, spec, facts, order, host)
+  const isMirror = spec.mirrorOf !== undefined
+  const seesPrevious =
+    previous === undefined || isMirror ? [] : [buildSeesTestImageCheck(topology, spec, host, previous)]
+  const remount = findOutdatedNfsExport(topology, facts, host) && planNfsMount(topology, host)?.change
+  const otherMemberChecks =
+    current?.state === 'serving' ? buildOtherMemberServingChecks(topology, spec, facts, order, host) : []
+  const interruptsClients =
+    current?.state === 'serving' &&
+    (otherMemberChecks.length === 0 || hasIncompatibleSettings(spec, current) || Boolean(remount))
+  return {
+    ...stepDefaults,
+    id: `registry.member@${host}`,
+    kind: 'registry.member',
+    title: `Have ${host} serve the registry`,
+    section: 'Registry',
+    host,
+    needs: [],
+    requires: [
+      ...otherMemberChecks.map(check => ({ ...check, withinSeconds: BACK_IN_SERVICE_SECONDS })),
+      ...buildSameStorageChecks(topology, spec, facts, host),
+    ],
+    run: [
+      ...buildMirrorUpstreamCheckOps(spec),
+      ...(spec.image === undefined ? [registryScriptOp(accountScript, 'account', [String(spec.uid)])] : []),
+      ...(remount ? [] : buildPrepareStorageOps(topology, spec)),
+      ...withHostDrained(balancers, [
+        ...(remount
+          ? [
+              registryScriptOp(unmountScript, 'unmount', [], { timeoutSeconds: 150 }),
+              ...remount.run,
+              ...buildPrepareStorageOps(topology, spec),
+            ]
+          : []),
+        ...buildInstallFilesOps(context, spec, host),
+        ...buildRestartAndWaitOps(buildRegistryReadyCheck(spec, host)),
+        ...(isMirror ? buildMirrorTestPullOps(spec) : [buildPushTestImageOp(topology, spec, host)]),
+        // An NFS client may cache a directory listing for up to a minute.
+        ...(seesPrevious.length === 0 ? [] : [{ await: seesPrevious, withinSeconds: 90 }]),
+      ]),
+    ],
+    goal: [
+      ...(remount ? remount.goal : []),
+      ...buildRegistryHostChecks(topology, spec, host),
+      ...seesPrevious,
+      ...(current?.state === 'done'
+        ? buildInServiceChecks(topology, facts, host, ['registry'])
+        : balancers.inService),
+    ],
+    ...(current?.state !== 'done' && balancers.leaves.length > 0 && { leaves: balancers.leaves }),
+    ...(interruptsClients && { risk: 'interrupts' }),
+    withinSeconds: 30,
+    takes: { p50Seconds: RESTART_SECONDS, p90Seconds: 90 },
+  }
+}
+
+export const RESTART_SECONDS = 8
+
+/** Runs `work` while the registry host is out of the load balancer. A marker file lets a later run detect an interruption. */
+export function withHostDrained({ takeOut, putBack }: BalancerOps, work: readonly Op[]): readonly Op[] {
+  return [
+    registryScriptOp(beginRestartScript, 'begin'),
+    ...takeOut,
+    ...work,
+    ...putBack,
+    registryScriptOp(finishRestartScript, 'finish'),
+  ]
+}
+
+export function buildRestartAndWaitOps(readyCheck: Check): readonly Op[] {
+  return [
+    registryScriptOp(startScript, 'start', [], { timeoutSeconds: 150 }),
+    { await: [readyCheck], withinSeconds: 60 },
+  ]
+}
+
+export function buildInstallOp(version: string): Op {
+  return registryScriptOp(installScript, 'install', [version], { timeoutSeconds: 1200 })
+}
+
+function buildPrepareStorageOps({ storage }: Topology, { uid }: RegistrySpec): readonly Op[] {
+  const folder = getStorageFolder(storage)
+  if (folder === undefined) return []
+  const args = [folder, String(uid)]
+  return [registryScriptOp(folderScript, 'folder', args), registryScriptOp(canStoreScript, 'can-store', args)]
+}
+
+function buildInstallFilesOps(
+  { topology, facts }: Context,
+  spec: RegistrySpec,
+  host: HostName,
+): readonly Op[] {
+  const { users, version, image } = spec
+  const isOtherVersion = lookUpAnswer(registryMemberQuery(spec, host), facts)?.asWanted === false
+  return [
+    ...(isOtherVersion && image === undefined ? [buildInstallOp(version)] : []),
+    ...memberFiles(topology, spec, host).map(({ path, mode, content }) => ({ write: path, content, mode })),
+    ...(users === undefined
+      ? []
+      : [
+          registryScriptOp(setUsersScript, 'set-users', [registryPaths.users, ...Object.keys(users)], {
+            stdin: passwordLines(users),
+          }),
+        ]),
+  ]
+}
+
+function buildPushTestImageOp(topology: Topology, spec: RegistrySpec, host: HostName): Op {
+  const { tag, config, configDigest, manifest } = testImage(topology.name, host)
+  const { tokenServer } = spec
+  const args = [String(spec.port), getUrlScheme(spec), tag, config, configDigest, manifest]
+  const options = { stdin: buildTestLoginCurlConfig(spec), timeoutSeconds: 120 }
+  return tokenServer
+    ? registryScriptOp(pushByTokenScript, 'push', [...args, tokenServer.realm, tokenServer.service], options)
+    : registryScriptOp(pushScript, 'push', args, options)
+}

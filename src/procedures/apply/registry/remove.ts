@@ -1,0 +1,67 @@
+import type { Context, StepPlanner } from '../../../compile/product.ts'
+import { stepDefaults } from '../../../os/steps.ts'
+import { lookUpAnswer } from '../../../plan/fact.ts'
+import type { HostName, Step } from '../../../plan/step.ts'
+import { takeOutOfBalancers } from '../../../products/balancer/drain.ts'
+import { getStorageFolder } from '../../../products/registry/config.ts'
+import {
+  belongsQuery,
+  listHostsToRemoveRegistryFrom,
+  findFormerRegistryHosts,
+} from '../../../products/registry/formerMembers.ts'
+import { loadedCopyPath, registryPaths } from '../../../products/registry/paths.ts'
+import { removeScript, registryScriptOp } from '../../../products/registry/scripts.ts'
+
+/** Plans stopping and disabling the registry on all its hosts in parallel. Packages, mounts and images are kept. */
+export const removeMembers: StepPlanner = context =>
+  (context.topology.registry?.hosts ?? []).map(host => buildRemoveStep(context, host))
+
+/** With `--prune`, stops the registry on hosts that left `registry.hosts`, and deletes their marker files from the storage. */
+export const pruneMembers: StepPlanner = context => {
+  const { topology, facts } = context
+  const folder = getStorageFolder(topology.storage)
+  const marked = findFormerRegistryHosts(topology, facts)
+  const member = topology.registry?.hosts[0]
+  return listHostsToRemoveRegistryFrom(topology).flatMap(host => {
+    const belongs = lookUpAnswer(belongsQuery(topology, host), facts)
+    const hasMarker = folder !== undefined && member !== undefined && marked.includes(host)
+    // Leave the storage marker file of an unreachable host in place, since its registry may still be running.
+    if (belongs === undefined || (belongs !== true && !hasMarker)) return []
+    const step = buildRemoveStep(context, host)
+    const marker = `${folder ?? ''}/.runbook-${topology.name}.${host}`
+    const stop = belongs
+      ? { run: [...takeOutOfBalancers(topology, facts, host, ['registry']), ...step.run], goal: step.goal }
+      : { run: [], goal: [] }
+    if (!hasMarker) return [{ ...step, ...stop }]
+    return [
+      {
+        ...step,
+        run: [...stop.run, { ...registryScriptOp('rm -f "$1"', 'unmark', [marker]), on: member }],
+        goal: [...stop.goal, { fact: 'os.file', host: member, args: { path: marker }, is: null }],
+      },
+    ]
+  })
+}
+
+function buildRemoveStep({ topology, after }: Context, host: HostName): Step {
+  return {
+    ...stepDefaults,
+    id: `registry.remove@${host}`,
+    kind: 'registry.remove',
+    title: `Stop the registry on ${host} for good and delete its configuration`,
+    section: 'Registry goes',
+    host,
+    needs: after,
+    run: [registryScriptOp(removeScript, 'remove', [topology.name], { timeoutSeconds: 150 })],
+    // The registry has stopped once its runtime copy of the configuration is gone, because systemd deletes that copy on stop.
+    goal: [registryPaths.unit, loadedCopyPath(registryPaths.config)].map(path => ({
+      fact: 'os.file',
+      host,
+      args: { path },
+      is: null,
+    })),
+    risk: 'irreversible',
+    withinSeconds: 10,
+    takes: { p50Seconds: 3, p90Seconds: 90 },
+  }
+}

@@ -1,0 +1,115 @@
+import type { Context, StepPlanner } from '../../../compile/product.ts'
+import { installByFamilyOp } from '../../../os/packages.ts'
+import { stepDefaults } from '../../../os/steps.ts'
+import { lookUpAnswer } from '../../../plan/fact.ts'
+import type { HostName, Step } from '../../../plan/step.ts'
+import {
+  storageMarkersQuery,
+  buildHostSeesMarkerFilesCheck,
+  storageToolsQuery,
+} from '../../../products/storage/facts.ts'
+import { markerText } from '../../../products/storage/markers.ts'
+import {
+  toDirectlyAccessibleStorage,
+  replicaHosts,
+  type DirectStorage,
+  writeMarkerFileCommand,
+} from '../../../products/storage/target.ts'
+
+const section = 'Shared storage'
+
+/**
+ * Plans the test that all registry hosts share one storage: each host writes a marker file, then must see the files of all others.
+ * Storage that only the registry can access gets no steps here; a test push checks it later.
+ */
+export const convergeStorage: StepPlanner = context => {
+  const { topology } = context
+  const target = toDirectlyAccessibleStorage(topology.storage)
+  const hosts = replicaHosts(topology)
+  if (!target || hosts.length === 0 || !canTestStorage(context, target)) return []
+  const clients = target.kind === 'nfs' ? hosts.map(host => installNfsClientStep(context, host)) : []
+  const needs = clients.length > 0 ? clients.map(step => step.id) : context.after
+  const marks = hosts.map(host => writeMarkerStep(context, target, host, needs))
+  const markIds = marks.map(step => step.id)
+  return [...clients, ...marks, ...hosts.map(host => verifyMarkersStep(context, target, host, markIds))]
+}
+
+/** False if the storage is S3 and a host's curl is known to be too old to sign requests. */
+export function canTestStorage(
+  { topology, facts }: Pick<Context, 'topology' | 'facts'>,
+  target: DirectStorage,
+): boolean {
+  if (target.kind !== 's3') return true
+  return !replicaHosts(topology).some(host => {
+    const tools = lookUpAnswer(storageToolsQuery(host), facts)
+    const isCurlTooOldForS3 = tools?.curl && !tools.sigv4
+    return isCurlTooOldForS3
+  })
+}
+
+function installNfsClientStep(context: Context, host: HostName): Step {
+  return {
+    ...stepDefaults,
+    id: `storage.client@${host}`,
+    kind: 'storage.client',
+    title: `Install an NFS client on ${host}`,
+    section,
+    host,
+    needs: context.after,
+    run: [installByFamilyOp({ debian: ['nfs-common'], redHat: ['nfs-utils'], suse: ['nfs-client'] }, 600)],
+    goal: [{ ...storageToolsQuery(host), is: { nfs: true } }],
+    withinSeconds: 10,
+    takes: { p50Seconds: 15, p90Seconds: 90 },
+  }
+}
+
+function writeMarkerStep(
+  context: Context,
+  target: DirectStorage,
+  host: HostName,
+  needs: readonly string[],
+): Step {
+  const { name, accepts } = context.topology
+  const isShared = accepts?.some(({ code }) => code === 'RB0872') === true
+  return {
+    ...stepDefaults,
+    id: `storage.mark@${host}`,
+    kind: 'storage.mark',
+    title: `Write a marker for ${host} to the shared storage`,
+    section,
+    host,
+    needs,
+    run: [{ exec: writeMarkerFileCommand(target, name, host, isShared), timeoutSeconds: 60 }],
+    goal: [
+      {
+        ...storageMarkersQuery(context.topology, target, host),
+        is: { marks: { [host]: markerText(name, host) } },
+      },
+    ],
+    withinSeconds: 30,
+    takes: { p50Seconds: 2, p90Seconds: 10 },
+  }
+}
+
+function verifyMarkersStep(
+  context: Context,
+  target: DirectStorage,
+  host: HostName,
+  needs: readonly string[],
+): Step {
+  const goal = [buildHostSeesMarkerFilesCheck(context.topology, target, host, replicaHosts(context.topology))]
+  return {
+    ...stepDefaults,
+    id: `storage.prove@${host}`,
+    kind: 'storage.prove',
+    title: `Check that ${host} sees every replica's marker`,
+    section,
+    host,
+    needs,
+    // An NFS client may cache a directory listing for up to a minute.
+    run: [{ await: goal, withinSeconds: 90 }],
+    goal,
+    withinSeconds: 10,
+    takes: { p50Seconds: 2, p90Seconds: 60 },
+  }
+}

@@ -1,0 +1,85 @@
+import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
+import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
+import type { Finding, RulePage } from '../../../plan/finding.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import { storageMarkersQuery, storageToolsQuery } from '../../../products/storage/facts.ts'
+import { toDirectlyAccessibleStorage, replicaHosts } from '../../../products/storage/target.ts'
+import { canTestStorage } from './converge.ts'
+
+export function checkSharedStorage(topology: Topology, facts: Facts): readonly Finding[] {
+  return downgradeAcceptedFindings(topology, storageFindingPages, [
+    ...reportOtherClustersInStorage(topology, facts),
+    ...findUnreadableStorage(topology, facts),
+  ])
+}
+
+/** Reports another cluster that uses the same storage, since each registry's garbage collection would delete the other's images. */
+function reportOtherClustersInStorage(topology: Topology, facts: Facts): readonly Finding[] {
+  const target = toDirectlyAccessibleStorage(topology.storage)
+  if (!target) return []
+  const otherClusters = replicaHosts(topology).flatMap(
+    host => lookUpAnswer(storageMarkersQuery(topology, target, host), facts)?.others ?? [],
+  )
+  if (otherClusters.length === 0) return []
+  const names = [...new Set(otherClusters)].join(', ')
+  const message = `the registry of another cluster (${names}) already keeps its images in this storage`
+  const help = `give this registry its own folder, export or bucket. If cluster ${names} no longer exists, or is this cluster's former name, delete its marker files .runbook-${otherClusters[0]}.* from the storage`
+  return [{ code: 'RB0872', severity: 'error', path: ['storage'], message, help }]
+}
+
+function findUnreadableStorage(topology: Topology, facts: Facts): readonly Finding[] {
+  const hosts = replicaHosts(topology)
+  if (hosts.length < 2 || topology.storage.kind === 'local') return []
+  const target = toDirectlyAccessibleStorage(topology.storage)
+  if (!target || !canTestStorage({ topology, facts }, target)) {
+    const message = `runbook cannot test ${topology.storage.kind} storage directly from the replica hosts`
+    const help =
+      'runbook will test the storage once the registry is running, by pushing a test image and pulling it from every replica'
+    return [{ code: 'RB0870', severity: 'note', path: ['storage'], message, help }]
+  }
+  return hosts.flatMap(host => {
+    const listing = lookUpAnswer(storageMarkersQuery(topology, target, host), facts)
+    // A host without an NFS client cannot read the storage yet; the plan installs the client first.
+    if (target.kind === 'nfs' && lookUpAnswer(storageToolsQuery(host), facts)?.nfs === false) return []
+    const warning = { code: 'RB0871', severity: 'warning', path: ['storage'], host } as const
+    if (listing?.unlisted) {
+      const message = `${host} could not list the bucket, so runbook cannot tell whether another cluster uses it`
+      return [{ ...warning, message, help: 'allow the S3 access keys to list the bucket (s3:ListBucket)' }]
+    }
+    if (listing?.unreadable === undefined) return []
+    const message = `${host} could not read the shared storage: ${listing.unreadable}`
+    const help =
+      target.kind === 'nfs'
+        ? 'try showmount -e SERVER and a trial mount on this host'
+        : 'check the address, the keys and the network path from this host to the storage'
+    return [{ ...warning, message, help }]
+  })
+}
+
+export const storageFindingPages: readonly RulePage[] = [
+  {
+    code: 'RB0872',
+    title: 'Another registry uses the same storage',
+    severity: 'error',
+    acceptable: true,
+    why: "Two registries that share a storage delete each other's images, because garbage collection removes every image that its own registry does not know. This usually happens when a playbook is copied without changing its `storage:`.",
+    fix: 'Give each cluster its own storage. If the other cluster no longer exists, delete its markers.',
+  },
+  {
+    code: 'RB0870',
+    title: 'The shared storage cannot be tested until the registry is running',
+    severity: 'note',
+    why: 'runbook normally checks in advance that all DTR hosts see the same storage. Azure, GCS and Swift storage can only be checked once DTR is running. The same applies to S3 with an instance role, with version 2 signatures, or with curl older than 7.87.',
+    fix: 'Nothing. The last steps of apply push one image and pull it by digest through every replica.',
+    sources: [
+      'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/set-up-high-availability.md',
+    ],
+  },
+  {
+    code: 'RB0871',
+    title: 'A host cannot read the shared storage',
+    severity: 'warning',
+    why: 'If a host cannot reach the storage, its DTR replica fails the health check (503 on /_ping) and cannot serve pulls.',
+    fix: 'Test it on the host: showmount -e SERVER and a trial mount for NFS; curl to the endpoint for S3; ls for a path. Then run apply again.',
+  },
+]

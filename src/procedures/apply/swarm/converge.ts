@@ -1,0 +1,220 @@
+import type { StepPlanner } from '../../../compile/product.ts'
+import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
+import { stepDefaults, execOp } from '../../../os/steps.ts'
+import type { Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
+import type { NodeSpec, SwarmSpec, Topology } from '../../../playbook/topology.ts'
+import { postToEngineApi } from '../../../products/docker/api.ts'
+import { engineRunningCheck } from '../../../products/docker/engine.ts'
+import { hasUnfinishedSwarmJoin } from '../../../products/docker/engineState.ts'
+import { buildNodeIdRef, buildHasQuorumCheck } from '../../../products/docker/swarmFacts.ts'
+import { SET_AUTOLOCK_SCRIPT } from '../../../products/docker/unlock.ts'
+import {
+  buildSwarmManagerChecks,
+  buildSwarmWorkerChecks,
+  buildNodeByNameCheck,
+} from '../../../products/swarm/checks.ts'
+import { swarmSettingsQuery, SWARM_DEFAULTS } from '../../../products/swarm/facts.ts'
+import { buildRemoveDeadNodeSteps } from './depart.ts'
+import {
+  prependCancelOfStuckJoin,
+  buildJoinSwarmStep,
+  SWARM_LISTEN_ADDRESS,
+  dropUnavailableNodesIfSafe,
+  buildSwarmInitOrJoinRequestFields,
+} from './join.ts'
+import { markIfAlreadyMember } from './returning.ts'
+import { buildDemoteToWorkerStep, indexCurrentSwarmNodesByHostname, buildPromoteWorkerStep } from './roles.ts'
+
+const MANAGERS = 'Swarm managers'
+const WORKERS = 'Swarm workers'
+const NODES = 'Swarm nodes'
+
+/** Builds the swarm in this order: first manager, other managers one by one, demotions, workers, settings. */
+export const convergeSwarm: StepPlanner = ({ topology, facts, after }) => {
+  const swarm = topology.swarm && dropUnavailableNodesIfSafe(topology.swarm, facts)
+  if (!swarm) return []
+  const primary = pickPrimaryManager(swarm, facts)
+  const nodes = indexCurrentSwarmNodesByHostname(swarm, facts)
+  const removalSteps = buildRemoveDeadNodeSteps({ topology, facts }, after)
+  const afterRemovals = removalSteps.length > 0 ? removalSteps.slice(-1).map(step => step.id) : after
+  const memberSteps = [buildInitSwarmStep(topology, swarm, primary, afterRemovals)]
+  const afterPrevious = (): readonly StepId[] => memberSteps.slice(-1).map(step => step.id)
+  for (const host of swarm.managers.filter(manager => manager !== primary)) {
+    const node = nodes.get(host)
+    if (node?.role === 'worker') memberSteps.push(buildPromoteWorkerStep(node, primary, afterPrevious()))
+    else memberSteps.push(buildJoinStep(topology, [host, 'manager'], primary, afterPrevious()))
+  }
+  const afterManagers = afterPrevious()
+  for (const node of swarm.workers.flatMap(host => nodes.get(host) ?? []))
+    if (node.role === 'manager')
+      memberSteps.push(buildDemoteToWorkerStep(node, primary, swarm.managers, afterPrevious()))
+  const autolockSteps =
+    swarm.autolock === undefined ? [] : [buildSetAutolockStep(swarm.autolock, primary, afterPrevious())]
+  for (const host of swarm.workers.filter(worker => nodes.get(worker)?.role !== 'manager'))
+    memberSteps.push(buildJoinStep(topology, [host, 'worker'], primary, afterManagers))
+  const configureSteps = buildConfigureNodeSteps(swarm, primary, memberSteps, nodes)
+  const rejoining = configureSteps.filter(({ host }) => !nodes.has(host))
+  return [
+    ...declareThatRemovalErasesNodeSettings(removalSteps, rejoining),
+    ...memberSteps,
+    ...configureSteps,
+    ...autolockSteps,
+  ]
+    .map(step => (hasUnfinishedSwarmJoin(facts, step.host) ? prependCancelOfStuckJoin(step) : step))
+    .map(step => markIfAlreadyMember(step, topology, swarm, primary, facts))
+}
+
+/**
+ * Tells the planner that removing swarm nodes erases their labels and availability.
+ * Without this, the planner would see the old settings of a node that is removed and joined again, and would not set them anew.
+ */
+function declareThatRemovalErasesNodeSettings(
+  removalSteps: readonly Step[],
+  configureSteps: readonly Step[],
+): readonly Step[] {
+  const last = removalSteps.at(-1)
+  const settingsGoneChecks = configureSteps.flatMap(({ goal }) => goal.map(check => ({ ...check, is: null })))
+  return last && settingsGoneChecks.length > 0
+    ? removalSteps.with(-1, { ...last, leaves: settingsGoneChecks })
+    : removalSteps
+}
+
+function buildJoinStep(
+  topology: Topology,
+  [host, role]: readonly [HostName, 'manager' | 'worker'],
+  primaryManager: HostName,
+  needs: readonly StepId[],
+): Step {
+  const isManager = role === 'manager'
+  return buildJoinSwarmStep(topology, [host, role], primaryManager, needs, {
+    title: `Join ${host} as a ${role}`,
+    section: isManager ? MANAGERS : WORKERS,
+    goal: (isManager ? buildSwarmManagerChecks : buildSwarmWorkerChecks)(host, primaryManager),
+    withinSeconds: 300,
+    takes: { p50Seconds: isManager ? 10 : 5, p90Seconds: 60 },
+  })
+}
+
+/** Creates the swarm through the Docker Engine API, because `docker swarm init` would print the secret join token. */
+function buildInitSwarmStep(
+  topology: Topology,
+  spec: SwarmSpec,
+  host: HostName,
+  needs: readonly StepId[],
+): Step {
+  const { dataPathPort, defaultAddrPool, defaultAddrPoolMaskLength: maskLength } = spec
+  const body = {
+    ListenAddr: SWARM_LISTEN_ADDRESS,
+    ...buildSwarmInitOrJoinRequestFields(topology, host),
+    ...(dataPathPort !== undefined && { DataPathPort: dataPathPort }),
+    ...(defaultAddrPool && { DefaultAddrPool: defaultAddrPool }),
+    // Docker rejects an address pool without a subnet size.
+    ...((defaultAddrPool ?? maskLength) !== undefined && {
+      SubnetSize: maskLength ?? SWARM_DEFAULTS.subnetSize,
+    }),
+  }
+  return {
+    ...stepDefaults,
+    id: `swarm.init@${host}`,
+    kind: 'swarm.init',
+    title: `Start the swarm on ${host}`,
+    section: MANAGERS,
+    host,
+    needs,
+    requires: [
+      engineRunningCheck(topology.docker, host),
+      { fact: 'docker.swarm', host, is: { state: 'inactive' } },
+    ],
+    goal: buildSwarmManagerChecks(host, host),
+    run: [postToEngineApi('/swarm/init', JSON.stringify(body), { timeoutSeconds: 60 })],
+    withinSeconds: 180,
+    takes: { p50Seconds: 3, p90Seconds: 30 },
+  }
+}
+
+function buildSetAutolockStep(enabled: boolean, host: HostName, needs: readonly StepId[]): Step {
+  return {
+    ...stepDefaults,
+    id: `swarm.autolock@${host}`,
+    kind: 'swarm.autolock',
+    title: enabled
+      ? 'Have managers wait for a key whenever their engine restarts'
+      : 'Let managers restart without a key',
+    section: 'Swarm settings',
+    host,
+    needs,
+    requires: buildSwarmManagerChecks(host, host),
+    goal: [{ ...swarmSettingsQuery(host), is: { autolock: enabled } }],
+    run: [execOp(['sh', '-c', SET_AUTOLOCK_SCRIPT, 'runbook-docker-autolock', String(enabled)], 60)],
+    withinSeconds: 30,
+    takes: { p50Seconds: 2, p90Seconds: 10 },
+  }
+}
+
+/** Returns steps that set the labels and availability of swarm nodes. Each step runs after its node has joined. */
+function buildConfigureNodeSteps(
+  { nodes: settingsByHost = {} }: SwarmSpec,
+  primaryManager: HostName,
+  joinSteps: readonly Step[],
+  existingNodes: ReturnType<typeof indexCurrentSwarmNodesByHostname>,
+): readonly Step[] {
+  return joinSteps.flatMap(joinStep => {
+    // Find out which host this step joins or demotes: it is the one whose swarm state the step checks at the end.
+    // `joinStep.host` is only where the commands run, which for a demotion is another manager.
+    const host = joinStep.goal.find(({ fact }) => fact === 'docker.swarm')?.host
+    if (host === undefined || !settingsByHost[host]) return []
+    const step = buildConfigureNodeStep(settingsByHost[host], host, primaryManager, [joinStep.id])
+    if (existingNodes.has(host)) return [step]
+    // The join request already sets a new node's availability, so this step may turn out to be unnecessary.
+    const availabilityChecks = step.goal.filter(({ fact }) => fact === 'docker.node')
+    return [{ ...step, mayFollow: { checks: availabilityChecks, hosts: [host] } }]
+  })
+}
+
+function buildConfigureNodeStep(
+  { labels = {}, availability }: NodeSpec,
+  host: HostName,
+  primaryManager: HostName,
+  needs: readonly StepId[],
+): Step {
+  const names = Object.keys(labels).sort()
+  const goal: readonly Check[] = [
+    ...(names.length > 0
+      ? [{ fact: 'docker.nodelabels', host: primaryManager, args: { name: host }, is: { labels } }]
+      : []),
+    ...(availability === undefined ? [] : [buildNodeByNameCheck(primaryManager, host, { availability })]),
+  ]
+  const flags = [
+    ...names.flatMap(name => ['--label-add', `${name}=${labels[name] ?? ''}`]),
+    ...(availability === undefined ? [] : ['--availability', availability]),
+  ]
+  const runOn = host === primaryManager ? undefined : primaryManager
+  const update = (updateFlags: readonly string[]): Op =>
+    execOp(['docker', 'node', 'update', ...updateFlags, buildNodeIdRef(host)], 60, runOn)
+  const changes = [
+    ...names.map(name => `${name}=${labels[name] ?? ''}`),
+    ...(availability === undefined ? [] : [`availability ${availability}`]),
+  ]
+  return {
+    ...stepDefaults,
+    id: `swarm.node@${host}`,
+    kind: 'swarm.node',
+    title: `Set on node ${host}: ${changes.join(', ')}`,
+    section: NODES,
+    host,
+    needs,
+    requires: [buildHasQuorumCheck(primaryManager)],
+    goal,
+    run: [update(flags)],
+    withinSeconds: 30,
+    risk: availability === 'drain' ? 'interrupts' : 'none',
+    takes: { p50Seconds: 2, p90Seconds: 10 },
+    ...((availability ?? 'active') !== 'active' && {
+      undo: {
+        goal: [buildNodeByNameCheck(primaryManager, host, { availability: 'active' })],
+        run: [update(['--availability', 'active'])],
+        withinSeconds: 30,
+      },
+    }),
+  }
+}

@@ -1,0 +1,90 @@
+import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
+import { findHostsToRemove } from '../../../diagnosis/nodesToRemove.ts'
+import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
+import type { Finding, RulePage } from '../../../plan/finding.ts'
+import type { FactRef } from '../../../plan/step.ts'
+import type { SwarmSpec, Topology } from '../../../playbook/topology.ts'
+import { swarmNodesQuery, swarmQuery, swarmMembersFact } from '../../../products/docker/swarmFacts.ts'
+import { swarmSettingsQuery } from '../../../products/swarm/facts.ts'
+import { ucpFindingPages } from '../../../products/ucp/pages.ts'
+import { checkForeignSwarms } from './foreign.ts'
+import { checkRenamedHosts, checkDuplicateNodeNames, checkManagerAddresses } from './identity.ts'
+import { checkJoinKeepsQuorum } from './joinQuorum.ts'
+import {
+  checkDrainedNodes,
+  checkSwarmOutages,
+  checkOneManagerRemains,
+  checkQuorumCanReturn,
+} from './nodeFindings.ts'
+
+export const swarmFindingPages: readonly RulePage[] = [
+  {
+    code: 'RB0813',
+    title: 'The swarm was created with network settings that differ from the playbook',
+    severity: 'error',
+    acceptable: true,
+    why: 'The address ranges and the port for container traffic are fixed when a swarm is created, and cannot be changed later.',
+    fix: 'Set the key to the current value shown in the message, or delete the key. Other settings need a new swarm: `runbook reset`, then apply, which stops all workloads of the current cluster.',
+    sources: ['https://docs.docker.com/reference/cli/docker/swarm/init/'],
+  },
+]
+
+export function listSwarmPreflightQueries(topology: Topology): readonly FactRef[] {
+  const { swarm } = topology
+  if (!swarm) return []
+  return [
+    ...findHostsToRemove(topology, swarm).map(swarmQuery),
+    ...swarm.managers.flatMap(host => [
+      swarmNodesQuery(host),
+      factQuery(swarmMembersFact, host),
+      swarmSettingsQuery(host),
+    ]),
+  ]
+}
+
+/** Compares the swarm found on the hosts with the playbook: membership, node identity and fixed settings. */
+export function checkSwarm(topology: Topology, facts: Facts): readonly Finding[] {
+  const { swarm } = topology
+  if (!swarm) return []
+  const primary = pickPrimaryManager(swarm, facts)
+  const lastManagerFindings = checkOneManagerRemains(topology, swarm, facts)
+  const findings = [
+    ...checkSwarmOutages(topology, facts),
+    ...checkQuorumCanReturn(topology, swarm, facts),
+    ...lastManagerFindings,
+    // Look for hosts in foreign swarms only if one of the playbook's managers has joined. Until then, "our"
+    // swarm cannot be identified.
+    ...(lastManagerFindings.length > 0 ? [] : checkForeignSwarms(topology, swarm, primary, facts)),
+    ...checkRenamedHosts(swarm, facts),
+    ...checkDuplicateNodeNames(topology, swarm, primary, facts),
+    ...checkManagerAddresses(topology, swarm, facts),
+    ...checkDrainedNodes(topology, swarm, facts),
+    ...checkJoinKeepsQuorum(topology, swarm, facts),
+    ...checkImmutableSettings(swarm, facts),
+  ]
+  return downgradeAcceptedFindings(topology, [...ucpFindingPages, ...swarmFindingPages], findings)
+}
+
+function checkImmutableSettings(swarm: SwarmSpec, facts: Facts): readonly Finding[] {
+  const primary = pickPrimaryManager(swarm, facts)
+  const actual = lookUpAnswer(swarmSettingsQuery(primary), facts)
+  if (!actual) return []
+  const formatRanges = (ranges: readonly string[]): string => `[${[...ranges].sort().join(', ')}]`
+  const { defaultAddrPool: pools, defaultAddrPoolMaskLength: length, dataPathPort: port } = swarm
+  const settings = [
+    ['defaultAddrPool', formatRanges(actual.pools), pools && formatRanges(pools)],
+    ['defaultAddrPoolMaskLength', String(actual.subnetSize), length?.toString()],
+    ['dataPathPort', String(actual.dataPathPort), port?.toString()],
+  ] as const
+  return settings
+    .filter(([, current, wanted]) => wanted !== undefined && wanted !== current)
+    .map(([key, current, wanted = '']) => ({
+      code: 'RB0813',
+      severity: 'error',
+      message: `the swarm was created with the setting ${key} = ${current}, but the playbook says ${wanted}`,
+      path: ['swarm', key],
+      host: primary,
+      help: `change the setting back to ${current} in the playbook: it cannot be changed after the swarm is created`,
+    }))
+}

@@ -1,0 +1,165 @@
+import { type ClusterSpec, getClusterSectionName, getClusterSpec } from '../../../compile/clusterSpec.ts'
+import { isInKeepNodes, findNodesToRemove } from '../../../diagnosis/nodesToRemove.ts'
+import { holdsNoSwarmState } from '../../../diagnosis/orphans.ts'
+import { isLinuxNode } from '../../../diagnosis/swarmNodes.ts'
+import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
+import type { Finding } from '../../../plan/finding.ts'
+import type { HostName } from '../../../plan/step.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import {
+  getSwarmNodeOutageState,
+  findManagersWithQuorum,
+  getSwarmField,
+} from '../../../products/docker/engineState.ts'
+import type { Node } from '../../../products/docker/nodeState.ts'
+import { namePeer, wasGivenUp } from '../../../products/docker/peers.ts'
+import { swarmNodesQuery } from '../../../products/docker/swarmFacts.ts'
+import { getUcpVersion } from '../../../products/ucp/facts.ts'
+
+/** Reports hosts that belong to another swarm than `primaryManager`, and swarm nodes that the playbook does not name. */
+export function checkForeignSwarms(
+  topology: Topology,
+  spec: ClusterSpec,
+  primaryManager: HostName,
+  facts: Facts,
+): readonly Finding[] {
+  const leaving = findNodesToRemove(topology, facts).map(({ name }) => name)
+  const playbookHosts = [...spec.managers, ...spec.workers]
+  const ownClusterId = getSwarmField(facts, primaryManager, 'clusterId')
+  const nodes = lookUpAnswer(swarmNodesQuery(primaryManager), facts) ?? undefined
+  // While the playbook's managers are locked or failed, runbook cannot tell which swarm is the right one, so report nothing.
+  const isOwnSwarmUnknown =
+    getSwarmField(facts, primaryManager, 'state') === 'inactive' &&
+    spec.managers.some(host => getSwarmNodeOutageState(facts, host))
+  if (isOwnSwarmUnknown) return []
+  const inSwarm = playbookHosts.filter(
+    host => (getSwarmField(facts, host, 'state') ?? 'inactive') !== 'inactive',
+  )
+  return [
+    ...checkPrimaryIsNoStrandedNode(topology, primaryManager, facts),
+    ...inSwarm
+      .filter(host => isInForeignSwarm(host, primaryManager, ownClusterId, nodes, facts))
+      .map(host => createForeignSwarmFinding(host, primaryManager, topology, facts)),
+    ...(nodes === undefined
+      ? []
+      : checkUnlistedNodes(topology, spec, [...playbookHosts, ...leaving], primaryManager, nodes, facts)),
+  ]
+}
+
+/** Keeps a new swarm from being started on a node that still waits for the managers of its old one. */
+function checkPrimaryIsNoStrandedNode(topology: Topology, host: HostName, facts: Facts): readonly Finding[] {
+  if (getSwarmField(facts, host, 'state') !== 'pending' || !holdsNoSwarmState(topology, facts, host))
+    return []
+  const managers = getSwarmField(facts, host, 'managers')?.map(peer => namePeer(topology, peer)) ?? []
+  const message = `host ${host} is still a node of a swarm whose managers (${managers.join(', ')}) do not answer it`
+  const help =
+    'bring these managers back. If they are gone for good, `runbook recover FILE` names the procedure to follow'
+  return [{ code: 'RB0840', severity: 'error', path: ['hosts', host], host, message, help }]
+}
+
+function isInForeignSwarm(
+  host: HostName,
+  primaryManager: HostName,
+  ownClusterId: string | null | undefined,
+  nodes: readonly Node[] | undefined,
+  facts: Facts,
+): boolean {
+  if (host === primaryManager) return getSwarmField(facts, host, 'worker') === true
+  // A locked or failed host does not report its swarm, so look for its hostname in the node list.
+  if (getSwarmNodeOutageState(facts, host))
+    return nodes !== undefined && !nodes.some(node => node.hostname === host)
+  // The playbook's swarm does not exist yet, so this host must be in an unrelated swarm.
+  if (getSwarmField(facts, primaryManager, 'state') === 'inactive') return true
+  // Detect a manager that `docker swarm init --force-new-cluster` has dropped from the swarm.
+  // It still has the same cluster id as the swarm, and may still be in its list of nodes.
+  const isLeftBehind =
+    getSwarmField(facts, host, 'quorum') === true &&
+    !findManagersWithQuorum([primaryManager, host], facts).includes(host)
+  if (isLeftBehind || (nodes !== undefined && wasGivenUp(facts, host))) return true
+  const hostClusterId = getSwarmField(facts, host, 'clusterId')
+  if (ownClusterId && hostClusterId) return ownClusterId !== hostClusterId
+  const id = getSwarmField(facts, host, 'nodeId')
+  return nodes !== undefined && !!id && !nodes.some(node => node.id === id)
+}
+
+function createForeignSwarmFinding(
+  host: HostName,
+  primaryManager: HostName,
+  topology: Topology,
+  facts: Facts,
+): Finding {
+  const managers = getSwarmField(facts, host, 'managers') ?? []
+  const managerAddresses = (getClusterSpec(topology)?.managers ?? []).map(
+    manager => `${topology.hosts[manager]?.address ?? manager}:2377`,
+  )
+  const wasInOwnSwarm = managers.some(manager => managerAddresses.includes(manager))
+  const isPrimaryOutsideSwarm = getSwarmField(facts, primaryManager, 'state') === 'inactive'
+  const halted = getSwarmNodeOutageState(facts, host)
+  const common = { code: 'RB0840', severity: 'error', path: ['hosts', host], host } as const
+  if (wasInOwnSwarm && !isPrimaryOutsideSwarm && !halted)
+    return {
+      ...common,
+      message: `host ${host} still considers itself a member of the swarm, but manager ${primaryManager} no longer lists it`,
+      help: 'the node was removed from the swarm while it was offline: run `runbook recover site-rejoin FILE` to reset it and join it again',
+    }
+  if (halted)
+    return {
+      ...common,
+      message: `host ${host} has swarm data that is ${halted === 'locked' ? 'locked' : 'in an error state'}, but it is not a node of this playbook's swarm (manager ${primaryManager}). It either belongs to another swarm, or was removed from this one`,
+      help: `find out who uses the other swarm on host ${host}. If it is no longer needed, run there: docker swarm leave --force`,
+    }
+  const managerList = managers.length > 0 ? ` (managers: ${managers.join(', ')})` : ''
+  // This host is in a swarm, but the playbook's first manager is not. That manager may have been reinstalled.
+  // This host could then hold the last copy of the cluster's data, so the advice must not simply be to leave the swarm.
+  if (isPrimaryOutsideSwarm)
+    return {
+      ...common,
+      message: `host ${host} is already in a swarm${managerList}, but the playbook's first manager, ${primaryManager}, is not in any swarm`,
+      help:
+        `if that swarm is this cluster and ${primaryManager} was rebuilt, do not wipe anything: \`runbook recover FILE\` names the procedure that keeps the swarm; ` +
+        `if that swarm is no longer needed: docker swarm leave --force on ${host}`,
+    }
+  return {
+    ...common,
+    message: `host ${host} belongs to another swarm${managerList}, not to the swarm of manager ${primaryManager}`,
+    help: `if the other swarm is no longer needed, run docker swarm leave --force on ${host}; otherwise remove ${host} from this playbook`,
+  }
+}
+
+function checkUnlistedNodes(
+  topology: Topology,
+  spec: ClusterSpec,
+  playbookHosts: readonly HostName[],
+  primaryManager: HostName,
+  nodes: readonly Node[],
+  facts: Facts,
+): readonly Finding[] {
+  const unlisted = nodes.filter(
+    ({ hostname }) => !playbookHosts.includes(hostname) && !isInKeepNodes(spec, hostname),
+  )
+  const section = getClusterSectionName(topology)
+  const installed = section === 'swarm' || getUcpVersion(primaryManager, facts) !== undefined
+  // Swarm nodes that the playbook does not name are normally just a warning.
+  // If UCP is yet to be installed they are an error, because its installer would install UCP on those nodes too.
+  const severity = installed ? 'warning' : 'error'
+  const common = { code: 'RB0846', severity, path: [section], host: primaryManager } as const
+  const formatNames = (listed: readonly Node[]): string => listed.map(node => node.hostname).join(', ')
+  const linuxNames = formatNames(unlisted.filter(({ id }) => isLinuxNode(spec, facts, id)))
+  const otherNames = formatNames(unlisted.filter(({ id }) => !isLinuxNode(spec, facts, id)))
+  const findings: Finding[] = []
+  if (linuxNames !== '')
+    findings.push({
+      ...common,
+      message: `the swarm of ${primaryManager} has nodes that the playbook does not name: ${linuxNames}`,
+      help: installed
+        ? `add them to the playbook, or list them in ${section}.keepNodes to leave them alone; to remove them, use absent.nodes or \`runbook apply FILE --prune\``
+        : 'add them to the playbook, or start from hosts that are in no swarm: installing UCP installs it on all of these',
+    })
+  if (otherNames !== '')
+    findings.push({
+      ...common,
+      message: `the swarm of ${primaryManager} has nodes that runbook cannot manage, because they do not run Linux or never connected, as after a retried join: ${otherNames}`,
+      help: `runbook keeps these nodes, even with --prune. To confirm that, add ${section}.keepNodes: [${otherNames}] to the playbook. To remove them, list them in absent.nodes`,
+    })
+  return findings
+}

@@ -1,0 +1,149 @@
+import { type ClusterSpec, getClusterSectionName } from '../../../compile/clusterSpec.ts'
+import { stepDefaults, execOp } from '../../../os/steps.ts'
+import type { Facts } from '../../../plan/fact.ts'
+import { isIpAddress } from '../../../plan/ip.ts'
+import type { Change, HostName, Op, Step, StepId } from '../../../plan/step.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import { postToEngineApi, buildJsonBody } from '../../../products/docker/api.ts'
+import { engineRunningCheck } from '../../../products/docker/engine.ts'
+import { getSwarmNodeOutageState, findManagersWithQuorum } from '../../../products/docker/engineState.ts'
+import { buildRemoveDeadNodesOp } from '../../../products/docker/forceNewCluster.ts'
+import {
+  buildNodeIdRef,
+  buildJoinTokenRef,
+  buildHasQuorumCheck,
+} from '../../../products/docker/swarmFacts.ts'
+import { buildNodeByNameCheck } from '../../../products/swarm/checks.ts'
+import { getDataPathInterface } from '../../../products/swarm/networkRules.ts'
+
+export const SWARM_LISTEN_ADDRESS = '0.0.0.0:2377'
+
+type Role = 'manager' | 'worker'
+
+/**
+ * Returns the cluster without its unavailable nodes (those that are locked, failed or pending).
+ * Returns undefined if a manager is unavailable and none of the others sees a leader.
+ * The swarm could then seem not to exist, and the plan would create a second one.
+ */
+export function dropUnavailableNodesIfSafe<Spec extends ClusterSpec>(
+  cluster: Spec,
+  facts: Facts,
+): Spec | undefined {
+  const isAvailable = (host: HostName): boolean => getSwarmNodeOutageState(facts, host) === undefined
+  const hasLeader = findManagersWithQuorum(cluster.managers, facts).length > 0
+  if (!hasLeader && !cluster.managers.every(isAvailable)) return undefined
+  return {
+    ...cluster,
+    managers: cluster.managers.filter(isAvailable),
+    workers: cluster.workers.filter(isAvailable),
+  }
+}
+
+export function isJoinStep({ kind }: Pick<Step, 'kind'>): boolean {
+  return /^(ucp|swarm)\.join(Manager|Worker)$/.test(kind)
+}
+
+export function buildSwarmInitOrJoinRequestFields(
+  { hosts, ucp, swarm }: Topology,
+  host: HostName,
+): { readonly [field: string]: string } {
+  const address = hosts[host]?.address ?? ''
+  const advertised = swarm?.advertiseAddr ?? (isIpAddress(address) ? address : undefined)
+  const availability = swarm?.nodes?.[host]?.availability
+  const dataPath = ucp ? getDataPathInterface(ucp) : swarm?.dataPathAddr
+  return {
+    ...(advertised !== undefined && { AdvertiseAddr: advertised }),
+    ...(dataPath !== undefined && { DataPathAddr: dataPath }),
+    ...(availability !== undefined && { Availability: availability }),
+  }
+}
+
+/** Joins a host to the swarm through the Docker Engine API, which keeps the join token out of process arguments. */
+export function buildJoinSwarmOp(
+  topology: Topology,
+  host: HostName,
+  primaryManager: HostName,
+  role: Role,
+): Op {
+  const managerAddress = { fact: { fact: 'docker.swarm', host: primaryManager }, pick: 'nodeAddr' } as const
+  const isIpv6 = topology.hosts[primaryManager]?.address.includes(':') === true
+  const body = buildJsonBody({
+    ListenAddr: SWARM_LISTEN_ADDRESS,
+    ...buildSwarmInitOrJoinRequestFields(topology, host),
+    RemoteAddrs: [{ join: isIpv6 ? ['[', managerAddress, ']:2377'] : [managerAddress, ':2377'] }],
+    JoinToken: buildJoinTokenRef(primaryManager, role),
+  })
+  // The join timeout message is not a failure: the engine keeps joining in the background.
+  const failsOn = String.raw`"message"\s*:\s*"(?!Timeout was reached before node joined)`
+  return postToEngineApi('/swarm/join', body, { timeoutSeconds: 60, failsOn })
+}
+
+export function buildJoinSwarmStep(
+  topology: Topology,
+  [host, role]: readonly [HostName, Role],
+  primaryManager: HostName,
+  needs: readonly StepId[],
+  details: Pick<Step, 'title' | 'section' | 'goal' | 'withinSeconds' | 'takes'>,
+): Step {
+  const section = getClusterSectionName(topology)
+  const isManager = role === 'manager'
+  return {
+    ...stepDefaults,
+    kind: isManager ? `${section}.joinManager` : `${section}.joinWorker`,
+    ...details,
+    undo: buildJoinUndo(host, primaryManager, isManager),
+    id: `${section}.join@${host}`,
+    host,
+    needs,
+    requires: [
+      engineRunningCheck(topology.docker, host),
+      { fact: 'docker.swarm', host, is: { state: 'inactive' } },
+      buildHasQuorumCheck(primaryManager),
+    ],
+    run: [buildJoinSwarmOp(topology, host, primaryManager, role)],
+  }
+}
+
+/** Undoes a join: the host leaves the swarm, and its node is deleted once the managers list it as down. */
+function buildJoinUndo(host: HostName, primaryManager: HostName, isManager: boolean): Change {
+  const demoteOps = [
+    execOp(['docker', 'node', 'demote', buildNodeIdRef(host)], 60, primaryManager),
+    { await: [buildNodeByNameCheck(primaryManager, host, { role: 'worker' })], withinSeconds: 120 },
+  ]
+  return {
+    goal: [
+      { fact: 'docker.swarm', host, is: { state: 'inactive' } },
+      { fact: 'docker.node', host: primaryManager, args: { name: host }, is: null },
+    ],
+    run: [
+      ...(isManager ? demoteOps : []),
+      { exec: { argv: ['docker', 'swarm', 'leave'] }, timeoutSeconds: 120 },
+      { await: [buildNodeByNameCheck(primaryManager, host, { state: 'down' })], withinSeconds: 120 },
+      buildRemoveDeadNodesOp(primaryManager, host),
+    ],
+    withinSeconds: 30,
+  }
+}
+
+/** Cancels a swarm join that never completed. Refuses if the host has a node certificate, which proves an earlier membership. */
+export const CANCEL_JOIN_SCRIPT = `root=$(docker info --format '{{.DockerRootDir}}') || exit
+case $(docker info --format '{{.Swarm.LocalNodeState}}|{{.Swarm.NodeID}}') in
+'pending|' | 'error|')
+  [ ! -e "$root/swarm/certificates/swarm-node.crt" ] ||
+    { echo 'runbook: this host was let into a swarm before: see whose it is' >&2; exit 3; }
+  exec docker swarm leave --force ;;
+esac`
+
+/** Adds a first command to a swarm join step that cancels the host's timed-out join, because Docker refuses a second join. */
+export function prependCancelOfStuckJoin(step: Step): Step {
+  if (!isJoinStep(step)) return step
+  const cancelJoinOp = execOp(['sh', '-c', CANCEL_JOIN_SCRIPT, 'runbook-docker-give-up-join'], 120)
+  return {
+    ...step,
+    title: `${step.title}, after ending its last attempt, which never came through`,
+    requires: step.requires.map(check =>
+      check.fact === 'docker.swarm' && check.host === step.host ? { ...check, is: { nodeId: null } } : check,
+    ),
+    run: [cancelJoinOp, ...step.run],
+  }
+}

@@ -1,0 +1,67 @@
+import { type ClusterSpec, getClusterSectionName } from '../../../compile/clusterSpec.ts'
+import { findNodesToRemove } from '../../../diagnosis/nodesToRemove.ts'
+import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
+import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
+import type { Finding } from '../../../plan/finding.ts'
+import type { HostName } from '../../../plan/step.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import {
+  engineQuery,
+  getSwarmNodeOutageState,
+  listAdviceForSwarmOutages,
+} from '../../../products/docker/engineState.ts'
+import { classifyNodeState } from '../../../products/docker/nodeState.ts'
+
+/**
+ * Reports that adding a manager is unsafe while another manager is down.
+ * The new manager raises the size of the required majority before it can vote. If its join then fails, the
+ * quorum is lost for good.
+ */
+export function checkJoinKeepsQuorum(
+  topology: Topology,
+  spec: ClusterSpec,
+  facts: Facts,
+): readonly Finding[] {
+  const deadIds = findNodesToRemove(topology, facts).flatMap(({ alive, id }) => (alive ? [] : [id]))
+  const voters = listSwarmNodes(spec, facts).filter(
+    node => node.role === 'manager' && !deadIds.includes(node.id),
+  )
+  const voterNames = voters.map(node => node.hostname)
+  const joining = spec.managers.find(
+    host => !voterNames.includes(host) && getSwarmNodeOutageState(facts, host) === undefined,
+  )
+  if (joining === undefined) return []
+  // True if the plan will repair this stopped manager before the new manager joins.
+  // Managers are handled in playbook order, so it must be listed earlier. It must also be reachable.
+  // The plan does not repair a swarm node that is locked, failed or pending.
+  const isRestoredBeforeJoin = (name: HostName): boolean =>
+    spec.managers.slice(0, spec.managers.indexOf(joining)).includes(name) &&
+    lookUpAnswer(engineQuery(topology, name), facts) !== undefined &&
+    getSwarmNodeOutageState(facts, name) === undefined
+  const managersInState = (state: ReturnType<typeof classifyNodeState>): readonly HostName[] =>
+    voters
+      .filter(node => classifyNodeState(node) === state)
+      .map(node => node.hostname)
+      .filter(name => !isRestoredBeforeJoin(name))
+  const [down, unknown] = [managersInState('down'), managersInState('unknown')]
+  const up = voters.length - down.length - unknown.length
+  const needed = Math.floor((voters.length + 1) / 2) + 1
+  if (down.length + unknown.length === 0 || up >= needed) return []
+  const reason = [
+    ...(down.length > 0 ? [`${down.join(', ')} ${down.length === 1 ? 'is' : 'are'} down`] : []),
+    ...(unknown.length > 0
+      ? [`nobody can tell whether ${unknown.join(', ')} ${unknown.length === 1 ? 'is' : 'are'} up`]
+      : []),
+  ].join(' and ')
+  const gone = down.filter(name => getSwarmNodeOutageState(facts, name) === undefined)
+  const section = getClusterSectionName(topology)
+  const advice = [...listAdviceForSwarmOutages(facts, down, section)]
+  if (unknown.length > 0) advice.push('the node states should be known within a minute: try again then')
+  if (gone.length > 0)
+    advice.push(
+      `bring ${gone.join(', ')} back first; where that is impossible, write 'absent: {nodes: [${gone.join(', ')}]}': ${joining} then joins after the dead managers are removed`,
+    )
+  const message = `${joining} cannot safely join as a manager while ${reason}: during the join only ${up} of ${voters.length + 1} managers would be up, and a quorum needs ${needed}`
+  const path = [section, 'managers']
+  return [{ code: 'RB0827', severity: 'error', message, path, host: joining, help: advice.join('; ') }]
+}

@@ -1,0 +1,141 @@
+import { type ClusterSpec, getClusterSectionName, getClusterSpec } from '../../../compile/clusterSpec.ts'
+import { holdsNoSwarmState } from '../../../diagnosis/orphans.ts'
+import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
+import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
+import type { Finding } from '../../../plan/finding.ts'
+import type { HostName } from '../../../plan/step.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import {
+  engineQuery,
+  findManagersWithQuorum,
+  getSwarmNodeOutageState,
+  getSwarmField,
+} from '../../../products/docker/engineState.ts'
+import { listKnownManagers, wasGivenUp } from '../../../products/docker/peers.ts'
+
+/**
+ * True if the swarm does not list the host. Without a leader that shows only for a locked host: just managers are locked, and
+ * a running manager knows the others.
+ */
+export function isOutsideSwarm(topology: Topology, facts: Facts, host: HostName): boolean {
+  const spec = getClusterSpec(topology)
+  if (!spec) return false
+  const nodes = listSwarmNodes(spec, facts)
+  if (nodes.length > 0) return !nodes.some(({ hostname }) => hostname === host)
+  const runsAsManager = (name: HostName) => getSwarmField(facts, name, 'manager') && !wasGivenUp(facts, name)
+  const isLocked = getSwarmNodeOutageState(facts, host) === 'locked'
+  return isLocked && spec.managers.some(runsAsManager) && !listKnownManagers(topology, facts).includes(host)
+}
+
+/** Reports swarm nodes that are locked, failed or pending. No step replaces them, as they may hold the last copy of the cluster's data. */
+export function checkSwarmOutages(topology: Topology, facts: Facts): readonly Finding[] {
+  const spec = getClusterSpec(topology)
+  if (!spec) return []
+  return [...spec.managers, ...spec.workers].flatMap((host): readonly Finding[] => {
+    const outage = getSwarmNodeOutageState(facts, host)
+    if (outage === undefined || isOutsideSwarm(topology, facts, host)) return []
+    const error = getSwarmField(facts, host, 'error')
+    const errorSuffix = error ? `: ${error}` : ''
+    const { code, message, help } = {
+      pending: {
+        code: 'RB0812',
+        message: `${host} is a swarm node, but has not reconnected to the swarm yet (its state is pending)`,
+        help: `try again in half a minute. If the node is still pending, check that host ${host} can reach port 2377 on the managers, and read its Docker log: journalctl -u docker`,
+      },
+      locked: {
+        code: 'RB0810',
+        message: `the swarm on ${host} is locked${errorSuffix}`,
+        help: `unlock the swarm with runbook recover ${getClusterSectionName(topology)}-locked FILE, or by hand on host ${host}: docker swarm unlock`,
+      },
+      error: {
+        code: 'RB0811',
+        message: `the swarm on ${host} is in an error state${errorSuffix}`,
+        help: `find the cause with journalctl -u docker on ${host}; after fixing it, run systemctl restart docker`,
+      },
+    }[outage]
+    return [{ severity: 'error', path: ['hosts', host], host, code, message, help }]
+  })
+}
+
+/** Reports a swarm that cannot elect a leader, because at least half of its managers were rebuilt or cannot be asked. */
+export function checkQuorumCanReturn(
+  topology: Topology,
+  spec: ClusterSpec,
+  facts: Facts,
+): readonly Finding[] {
+  const hasSurvivor = spec.managers.some(host => getSwarmField(facts, host, 'manager'))
+  if (!hasSurvivor || findManagersWithQuorum(spec.managers, facts).length > 0) return []
+  const peers = listKnownManagers(topology, facts)
+  const gone = peers.filter(host => holdsNoSwarmState(topology, facts, host))
+  const silent = peers.filter(
+    host => spec.managers.includes(host) && lookUpAnswer(engineQuery(topology, host), facts) === undefined,
+  )
+  const isMinorityLeft = (missing: readonly HostName[]): boolean =>
+    missing.length > 0 && missing.length >= peers.length / 2
+  if (!isMinorityLeft([...gone, ...silent])) return []
+  const describe = (hosts: readonly HostName[]): string =>
+    `${hosts.length} of its ${peers.length} managers (${hosts.toSorted().join(', ')})`
+  const recover =
+    'run `runbook recover FILE`: it names the recovery procedure that rebuilds the swarm from a surviving manager'
+  return [
+    {
+      code: 'RB0809',
+      severity: 'error',
+      message: isMinorityLeft(gone)
+        ? `the swarm cannot regain its quorum: ${describe(gone)} were rebuilt`
+        : `the swarm cannot elect a leader without ${describe(silent)}`,
+      path: [getClusterSectionName(topology), 'managers'],
+      help: isMinorityLeft(gone)
+        ? recover
+        : `bring back ${silent.join(', ')}. If that is impossible, ${recover}`,
+    },
+  ]
+}
+
+/** Reports a playbook that would remove or demote all current managers before any new manager has joined. */
+export function checkOneManagerRemains(
+  topology: Topology,
+  spec: ClusterSpec,
+  facts: Facts,
+): readonly Finding[] {
+  const isManager = (host: HostName) => getSwarmField(facts, host, 'manager') === true
+  if (spec.managers.some(host => isManager(host) || getSwarmNodeOutageState(facts, host))) return []
+  const hasQuorum = (host: HostName): boolean => getSwarmField(facts, host, 'quorum') === true
+  const demoted = topology.swarm?.workers.filter(hasQuorum) ?? []
+  if (demoted.length > 0)
+    return [
+      {
+        code: 'RB0848',
+        severity: 'error',
+        message: `demoting ${demoted.join(', ')} would leave the swarm without a manager, because the playbook's new managers have not joined as managers yet`,
+        path: ['swarm', 'managers'],
+        help: `keep host ${demoted[0] ?? 'one of them'} under swarm.managers and run apply, so that the new managers can join. Then move it to swarm.workers`,
+      },
+    ]
+  const absentManagers = (topology.absent?.nodes ?? []).filter(hasQuorum)
+  if (absentManagers.length === 0) return []
+  return [
+    {
+      code: 'RB0848',
+      severity: 'error',
+      message: `removing ${absentManagers.join(', ')} would leave the swarm without a manager, because none of the playbook's managers has joined yet`,
+      path: ['absent', 'nodes'],
+      help: `keep ${absentManagers[0] ?? 'one of them'} in ${getClusterSectionName(topology)}.managers until the new managers have joined, then move it to absent.nodes`,
+    },
+  ]
+}
+
+/** Warns about drained nodes, which an interrupted upgrade can leave behind. */
+export function checkDrainedNodes(topology: Topology, spec: ClusterSpec, facts: Facts): readonly Finding[] {
+  const playbookHosts = new Set([...spec.managers, ...spec.workers])
+  return listSwarmNodes(spec, facts).flatMap((node): readonly Finding[] => {
+    const host = node.hostname
+    const isIntended = topology.swarm?.nodes?.[host]?.availability !== undefined
+    if (!playbookHosts.has(host) || node.availability !== 'drain' || isIntended) return []
+    const message = `${host} is drained, so the swarm schedules no tasks on it`
+    const help = `if the drain is not intended, run: docker node update --availability active ${node.id}`
+    return [
+      { code: 'RB0831', severity: 'warning', message, path: [getClusterSectionName(topology)], host, help },
+    ]
+  })
+}

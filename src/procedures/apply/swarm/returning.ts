@@ -1,0 +1,39 @@
+import type { ClusterSpec } from '../../../compile/clusterSpec.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
+import type { HostName, Step } from '../../../plan/step.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import { engineQuery, getSwarmField } from '../../../products/docker/engineState.ts'
+import { swarmNodeFact } from '../../../products/docker/swarmFacts.ts'
+import { ucpNodeQuery } from '../../../products/ucp/facts.ts'
+import { isJoinStep } from './join.ts'
+
+const FOUNDING_STEP_KINDS = ['ucp.install', 'swarm.init']
+const SETTINGS_STEP_KINDS = ['ucp.scheduling', 'ucp.config', 'ucp.license', 'swarm.node', 'swarm.autolock']
+
+/**
+ * Marks a step as possibly unnecessary if its host may already be a swarm member. Such a host can rejoin by itself once
+ * Docker runs and the swarm has a leader.
+ */
+export function markIfAlreadyMember(
+  step: Step,
+  topology: Topology,
+  spec: ClusterSpec,
+  primaryManager: HostName,
+  facts: Facts,
+): Step {
+  if (!isJoinStep(step) && ![...FOUNDING_STEP_KINDS, ...SETTINGS_STEP_KINDS].includes(step.kind)) return step
+  const { host } = step
+  const ucpNode = lookUpAnswer(ucpNodeQuery(host), facts)
+  const hasWantedUcp = ucpNode === undefined || !('version' in spec) || ucpNode?.version === spec.version
+  const state = getSwarmField(facts, host, 'state')
+  const isEngineStopped = lookUpAnswer(engineQuery(topology, host), facts)?.running === false
+  const listed = lookUpAnswer(factQuery(swarmNodeFact, primaryManager, { name: host }), facts)
+  // A restarted node stays pending until the swarm has a leader.
+  const isReconnecting = state === 'pending' && getSwarmField(facts, host, 'nodeId')
+  const mayBeMember =
+    listed !== null && (state === 'active' || isReconnecting || (state === undefined && isEngineStopped))
+  const mayBeDone = SETTINGS_STEP_KINDS.includes(step.kind) ? isEngineStopped : mayBeMember
+  if (!hasWantedUcp || !mayBeDone) return step
+  const hosts = [...new Set([host, ...spec.managers])].sort()
+  return { ...step, mayFollow: { checks: step.goal, hosts } }
+}

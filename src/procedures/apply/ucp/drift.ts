@@ -1,0 +1,143 @@
+import { findNodesToRemove } from '../../../diagnosis/nodesToRemove.ts'
+import { isNodeIdStaleForHost, listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
+import { checkHolds } from '../../../plan/check.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
+import type { Finding } from '../../../plan/finding.ts'
+import type { FactRef, HostName } from '../../../plan/step.ts'
+import type { Topology, UcpSpec } from '../../../playbook/topology.ts'
+import { containersQuery } from '../../../products/docker/facts.ts'
+import { networksFact } from '../../../products/docker/swarmFacts.ts'
+import { ucpConfigQuery, ucpPingQuery } from '../../../products/ucp/facts.ts'
+import { checkRenamedHosts, checkDuplicateNodeNames, checkManagerAddresses } from '../swarm/identity.ts'
+
+/** Reports differences between the running cluster and the playbook that no step can fix. */
+export function checkUcpDrift(
+  topology: Topology,
+  ucp: UcpSpec,
+  primaryManager: HostName,
+  facts: Facts,
+): readonly Finding[] {
+  return [
+    ...checkNodeRoles(ucp, primaryManager, facts),
+    ...checkRenamedHosts(ucp, facts),
+    ...checkDuplicateNodeNames(topology, ucp, primaryManager, facts),
+    ...checkManagerAddresses(topology, ucp, facts),
+    ...checkControllerPort(ucp, facts),
+    ...checkPodRange(ucp, facts),
+    ...checkUndeclaredDtr(topology, ucp, facts),
+  ]
+}
+
+export function dtrContainersQuery(host: HostName) {
+  return containersQuery(host, 'dtr-')
+}
+
+/** Reports that UCP listens on another port than the playbook says, which would make it look uninstalled. */
+function checkControllerPort(ucp: UcpSpec, facts: Facts): readonly Finding[] {
+  const running = ucp.managers.filter(host =>
+    checkHolds({ ...containersQuery(host, 'ucp-'), is: { 'ucp-controller': { up: true } } }, facts),
+  )
+  const [host] = running
+  if (host === undefined || running.some(manager => lookUpAnswer(ucpPingQuery(ucp, manager), facts) !== null))
+    return []
+  return [
+    {
+      code: 'RB0838',
+      severity: 'error',
+      message: `UCP is running on ${running.join(', ')}, but does not listen on port ${ucp.controllerPort}, which the playbook names`,
+      path: ['ucp', 'controllerPort'],
+      host,
+      help: `set ucp.controllerPort to the port that UCP was installed with; 'docker port ucp-controller' on ${host} shows it`,
+    },
+  ]
+}
+
+/**
+ * Returns the query that reads UCP's Kubernetes pod address range.
+ * No query is needed if the playbook has `dtr` or `ucp.config`: UCP's configuration, which holds the range, is then read anyway.
+ */
+export function listPodRangeQueries({ ucp, dtr }: Topology): readonly FactRef[] {
+  const [first] = ucp?.managers ?? []
+  return ucp && first !== undefined && !dtr && !ucp.config ? [ucpConfigQuery(ucp, first, POD_SECTION)] : []
+}
+
+const POD_SECTION = 'cluster_config'
+export const DEFAULT_POD_CIDR = '192.168.0.0/16'
+
+/** Reports a Kubernetes pod address range that differs from the playbook. It cannot be changed after installation. */
+function checkPodRange(ucp: UcpSpec, facts: Facts): readonly Finding[] {
+  const sections = ['scheduling_configuration', POD_SECTION, ...Object.keys(ucp.config ?? {})]
+  const installedCidr = ucp.managers
+    .flatMap(host =>
+      sections.map(section => lookUpAnswer(ucpConfigQuery(ucp, host, section), facts)?.podCidr),
+    )
+    .find(range => range !== undefined)
+  if (installedCidr === undefined || installedCidr === ucp.podCidr) return []
+  return [
+    {
+      code: 'RB0829',
+      // A mismatch is only a warning if the playbook has the default pod address range, because the user may never have set one.
+      severity: ucp.podCidr === DEFAULT_POD_CIDR ? 'warning' : 'error',
+      message: `UCP was installed with the pod address range ${installedCidr}, but the playbook says ${ucp.podCidr}`,
+      path: ['ucp', 'podCidr'],
+      help: `set ucp.podCidr: ${installedCidr}; changing the range requires reinstalling UCP`,
+    },
+  ]
+}
+
+/** Queries DTR's overlay network `dtr-ol`, which shows that DTR was installed somewhere in the swarm. */
+export function dtrNetworkQuery(host: HostName) {
+  return factQuery(networksFact, host, { prefix: 'dtr-ol' })
+}
+
+export function mayHaveDtrNetwork({ managers }: UcpSpec, facts: Facts): boolean {
+  const networkLists = managers.map(host => lookUpAnswer(dtrNetworkQuery(host), facts))
+  const noManagerAnswered = networkLists.every(networks => networks === undefined)
+  return noManagerAnswered || networkLists.some(networks => networks?.names.includes('dtr-ol'))
+}
+
+/** Reports if the plan would remove swarm nodes that run a DTR which the playbook does not mention. */
+function checkUndeclaredDtr(topology: Topology, ucp: UcpSpec, facts: Facts): readonly Finding[] {
+  if (topology.dtr) return []
+  const removals = findNodesToRemove(topology, facts)
+  const dtrHosts = removals.flatMap(({ host }) => {
+    const dtrContainers = host === undefined ? undefined : lookUpAnswer(dtrContainersQuery(host), facts)
+    return host !== undefined && Object.keys(dtrContainers ?? {}).length > 0 ? [host] : []
+  })
+  // Nodes that are down are ignored, because a DTR replica on them is already out of service.
+  const unchecked = removals.flatMap(({ host, alive, name }) => (host === undefined && alive ? [name] : []))
+  if (dtrHosts.length > 0) {
+    const message = `${dtrHosts.join(', ')} would be removed from the swarm while running a DTR registry that is not in the playbook`
+    const help =
+      "to keep DTR, add the `dtr:` section back to the playbook. To remove DTR, back it up first, then accept RB0834 with the backup's location as the reason"
+    return [{ code: 'RB0834', severity: 'error', message, path: ['ucp'], help }]
+  }
+  if (unchecked.length === 0 || !mayHaveDtrNetwork(ucp, facts)) return []
+  const message = `apply would remove ${unchecked.join(', ')} from the swarm, but a DTR registry that the playbook omits may run there, and runbook could not check that`
+  const help =
+    'to keep DTR, add the `dtr:` section and its hosts back to the playbook. If DTR no longer exists, accept RB0834, or delete its leftover network on a manager: docker network rm dtr-ol'
+  return [{ code: 'RB0834', severity: 'error', message, path: ['ucp'], help }]
+}
+
+function checkNodeRoles(ucp: UcpSpec, primaryManager: HostName, facts: Facts): readonly Finding[] {
+  return listSwarmNodes(ucp, facts).flatMap((node): readonly Finding[] => {
+    const host = node.hostname
+    const isManager = node.role === 'manager'
+    const isStaleEntry = isNodeIdStaleForHost(facts, host, node.id)
+    if (isStaleEntry || !(isManager ? ucp.workers : ucp.managers).includes(host)) return []
+    return [
+      {
+        code: 'RB0844',
+        severity: 'error',
+        message: isManager
+          ? `${host} is a manager, the playbook wants a worker`
+          : `${host} is a worker, the playbook wants a manager`,
+        path: ['ucp', isManager ? 'workers' : 'managers'],
+        host,
+        help: isManager
+          ? `once all other managers are healthy, run on ${primaryManager}: docker node demote ${node.id}; wait until the node has no ucp-controller, then run this command again`
+          : `on ${primaryManager}: docker node promote ${node.id}; wait until its UCP answers, then run this again`,
+      },
+    ]
+  })
+}

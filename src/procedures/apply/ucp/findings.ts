@@ -1,0 +1,197 @@
+import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
+import { findHostsToRemove } from '../../../diagnosis/nodesToRemove.ts'
+import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
+import type { Finding } from '../../../plan/finding.ts'
+import { isIpAddress } from '../../../plan/ip.ts'
+import type { FactRef, HostName } from '../../../plan/step.ts'
+import { compareVersions } from '../../../plan/version.ts'
+import type { Topology, UcpSpec } from '../../../playbook/topology.ts'
+import { backupNamesFact } from '../../../products/backupSets/facts.ts'
+import {
+  swarmNodesQuery,
+  nodeLabelsQuery,
+  swarmQuery,
+  swarmMembersFact,
+} from '../../../products/docker/swarmFacts.ts'
+import { storedLicenseQuery } from '../../../products/ucp/cluster.ts'
+import { bootstrapperQuery } from '../../../products/ucp/commands.ts'
+import {
+  ucpConfigQuery,
+  licenseQuery,
+  ucpNodeQuery,
+  ucpWebCertificateQuery,
+  getUcpVersion,
+} from '../../../products/ucp/facts.ts'
+import { parseLicenseExpiryMs } from '../../../products/ucp/license.ts'
+import { ownCertificateQuery } from '../../../products/ucp/ownCertificate.ts'
+import { ucpFindingPages } from '../../../products/ucp/pages.ts'
+import { willEnforceContentTrust } from '../../../products/ucp/trust.ts'
+import { getOldestUcpVersion, planUcpUpgradePath } from '../../../products/ucp/upgradePath.ts'
+import { listBackupQueries, adjustFindingToBackupState } from '../../backup/backupRequired.ts'
+import { checkUpgrades } from '../../upgrade/findings.ts'
+import { checkForeignSwarms } from '../swarm/foreign.ts'
+import { checkJoinKeepsQuorum } from '../swarm/joinQuorum.ts'
+import {
+  checkDrainedNodes,
+  checkSwarmOutages,
+  checkOneManagerRemains,
+  checkQuorumCanReturn,
+} from '../swarm/nodeFindings.ts'
+import { listPodRangeQueries, dtrContainersQuery, dtrNetworkQuery, checkUcpDrift } from './drift.ts'
+import { checkHostResources } from './minimums.ts'
+
+/** Lists the extra host queries needed to plan UCP, beyond the queries that its steps already contain. */
+export function listUcpPreflightQueries(topology: Topology): readonly FactRef[] {
+  const { ucp } = topology
+  if (!ucp) return []
+  const leaving = findHostsToRemove(topology, ucp)
+  return [
+    ...(ucp.certificates
+      ? ucp.managers.flatMap(host => [{ fact: 'ucp.certificates', host }, ownCertificateQuery(ucp, host)])
+      : []),
+    ...ucp.managers.flatMap(host => [ucpWebCertificateQuery(ucp, host), nodeLabelsQuery(host)]),
+    ...leaving.flatMap(host => [swarmQuery(host), ...(topology.dtr ? [] : [dtrContainersQuery(host)])]),
+    ...ucp.managers.map(dtrNetworkQuery),
+    ...listBackupQueries(topology),
+    ...(topology.backup ? ucp.managers.map(host => factQuery(backupNamesFact, host)) : []),
+    ...listPodRangeQueries(topology),
+    ...ucp.managers.flatMap(host => [
+      swarmNodesQuery(host),
+      factQuery(swarmMembersFact, host),
+      ucpNodeQuery(host),
+      ...(ucp.license ? [storedLicenseQuery(host)] : []),
+      ...(parseLicenseExpiryMs(ucp.license?.signed ?? '') === undefined ? [] : [licenseQuery(host)]),
+      bootstrapperQuery(host),
+    ]),
+  ]
+}
+
+export function checkUcp(topology: Topology, facts: Facts): readonly Finding[] {
+  const { ucp } = topology
+  if (!ucp) return []
+  const primary = pickPrimaryManager(ucp, facts)
+  return downgradeAcceptedFindings(topology, ucpFindingPages, [
+    ...checkSwarmOutages(topology, facts),
+    ...checkQuorumCanReturn(topology, ucp, facts),
+    ...checkForeignSwarms(topology, ucp, primary, facts),
+    ...checkUcpDrift(topology, ucp, primary, facts),
+    ...checkVersionChange(topology, ucp, primary, facts),
+    ...checkUpgrades(topology, facts),
+    ...checkLeftoverInstaller(ucp, facts),
+    ...checkHostResources(topology, ucp, facts),
+    ...checkAdminLogin(topology, ucp, primary, facts),
+    ...checkInstallAddress(topology, primary),
+    ...checkDrainedNodes(topology, ucp, facts),
+    ...checkOneManagerRemains(topology, ucp, facts),
+    ...checkJoinKeepsQuorum(topology, ucp, facts),
+  ])
+}
+
+/** Code of the error "UCP would be upgraded without a backup". The user accepts this code to confirm that a backup exists. */
+const BACKUP_FINDING_CODE = 'RB0830'
+
+function checkVersionChange(
+  topology: Topology,
+  ucp: UcpSpec,
+  primaryManager: HostName,
+  facts: Facts,
+): readonly Finding[] {
+  const from = getOldestUcpVersion(ucp, facts)
+  const path = ['ucp', 'version']
+  const downgrades = [...ucp.managers, ...ucp.workers].flatMap((host): readonly Finding[] => {
+    const version = getUcpVersion(host, facts)
+    if (version === undefined || compareVersions(version, ucp.version) <= 0) return []
+    const message = `${host} runs UCP ${version}, the playbook wants ${ucp.version}`
+    const help = `write ${version}: UCP cannot be downgraded`
+    return [{ code: 'RB0841', severity: 'error', message, path, host, help }]
+  })
+  const route = planUcpUpgradePath(ucp, facts)
+  if (downgrades.length > 0 || from === undefined || route === undefined) return downgrades
+  if (route.kind === 'no-station')
+    return [
+      {
+        code: 'RB0849',
+        severity: 'error',
+        message: `upgrading UCP from ${from} to ${ucp.version} must go through version ${route.line}, but runbook knows no release of that version`,
+        path,
+        help: `upgrade in two stages: first set ucp.version to a ${route.line} release and run apply, then set it to ${ucp.version}`,
+      },
+    ]
+  if (route.kind !== 'hops' || route.versions.length === 0) return []
+  const needsUcpBackup = route.versions.some(version => compareVersions(version, '3.3.0') >= 0)
+  const ucpChecksForBackup = needsUcpBackup && ucp.upgrade?.forceRecentBackup !== true
+  const backupFinding: Finding = {
+    code: BACKUP_FINDING_CODE,
+    severity: 'error',
+    message: `UCP will be upgraded from ${[from, ...route.versions].join(' to ')}, which can only be undone by restoring a backup`,
+    path,
+    help: `back up the swarm and UCP, and verify both backups. Then accept ${BACKUP_FINDING_CODE} in the playbook, with the backups' location as the reason${ucpChecksForBackup ? '. UCP 3.3 and later also checks for a recent backup itself: see ucp.upgrade.forceRecentBackup' : ''}`,
+  }
+  return [
+    ...checkContentTrust(ucp, primaryManager, facts),
+    adjustFindingToBackupState(backupFinding, topology, facts),
+  ]
+}
+
+function checkContentTrust(ucp: UcpSpec, manager: HostName, facts: Facts): readonly Finding[] {
+  if (!willEnforceContentTrust(ucp, manager, facts)) return []
+  const message =
+    'UCP cannot be upgraded while it enforces content trust, because it would reject the images of the new version'
+  const help =
+    'turn content trust off in the playbook with ucp.config: {trust_configuration: {require_content_trust: false}}. runbook applies this setting before the upgrade'
+  return [{ code: 'RB0832', severity: 'error', message, path: ['ucp'], help }]
+}
+
+function checkLeftoverInstaller(ucp: UcpSpec, facts: Facts): readonly Finding[] {
+  return ucp.managers.flatMap((host): readonly Finding[] => {
+    const state = lookUpAnswer(bootstrapperQuery(host), facts)?.state
+    if (state === undefined) return []
+    const running = state === 'running'
+    return [
+      {
+        code: 'RB0842',
+        severity: 'error',
+        message: running
+          ? `a UCP bootstrapper is running on ${host}`
+          : `a container 'ucp' is left over on ${host} (${state})`,
+        path: ['ucp'],
+        host,
+        help: running
+          ? `wait for it, or look at it with: docker logs ucp`
+          : `see what it did with docker logs ucp, then remove it: docker rm ucp`,
+      },
+    ]
+  })
+}
+
+function checkAdminLogin(topology: Topology, ucp: UcpSpec, host: HostName, facts: Facts): readonly Finding[] {
+  if (!topology.dtr) return []
+  if (lookUpAnswer(ucpConfigQuery(ucp, host, 'scheduling_configuration'), facts)?.login !== 'refused')
+    return []
+  return [
+    {
+      code: 'RB0845',
+      severity: 'error',
+      message: `UCP on ${host} refuses the password of '${ucp.adminUsername}'`,
+      path: ['ucp', 'adminPassword'],
+      host,
+      help: `check the password in ${ucp.adminPassword.secret} by logging in to UCP with it in a browser`,
+    },
+  ]
+}
+
+function checkInstallAddress(topology: Topology, host: HostName): readonly Finding[] {
+  const address = topology.hosts[host]?.address ?? ''
+  if (isIpAddress(address)) return []
+  return [
+    {
+      code: 'RB0847',
+      severity: 'error',
+      message: `the UCP installer needs an IP address for ${host}, but the playbook gives the DNS name '${address}'`,
+      path: ['hosts', host, 'address'],
+      host,
+      help: "set the host's address to the IP address at which the other hosts reach it",
+    },
+  ]
+}

@@ -1,0 +1,83 @@
+import { stepDefaults } from '../../../os/steps.ts'
+import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
+import type { UcpSpec } from '../../../playbook/topology.ts'
+import { engineRunningCheck } from '../../../products/docker/engine.ts'
+import { buildHasQuorumCheck } from '../../../products/docker/swarmFacts.ts'
+import { buildUnlockKeyRef, withSwarmUnlock } from '../../../products/docker/unlock.ts'
+import { buildDatabasesRunningCheck, buildUcpHealthyCheck } from '../../../products/ucp/cluster.ts'
+import {
+  buildNodeAddressRef,
+  buildRepairAuthStoreCommand,
+  buildRebuildEtcdCommand,
+} from '../../../products/ucp/repair.ts'
+import { type SurvivingManager, SURVIVOR_SECTION } from '../swarm/forceNewCluster.ts'
+
+export interface DatabaseRepairContext extends SurvivingManager {
+  readonly ucp: UcpSpec
+  /** Repository prefix of the running UCP images, e.g. 'docker'. */
+  readonly repository: string
+  readonly version: string
+}
+
+const buildEtcdHealthyCheck = (host: HostName): Check => ({ fact: 'ucp.etcd', host, is: { healthy: true } })
+
+/** Rebuilds UCP's etcd as a single-member cluster after quorum loss. */
+export function buildRebuildEtcdStep(
+  { host, repository, version }: DatabaseRepairContext,
+  needs: readonly StepId[],
+): Step {
+  return {
+    ...stepDefaults,
+    id: `ucp.etcd@${host}`,
+    kind: 'ucp.etcd',
+    title: `Make UCP's etcd on ${host} a cluster of one`,
+    section: SURVIVOR_SECTION,
+    host,
+    needs,
+    requires: [
+      buildHasQuorumCheck(host),
+      { fact: 'docker.container', host, args: { name: 'ucp-kv' }, is: {} },
+    ],
+    run: [
+      {
+        exec: buildRebuildEtcdCommand(`${repository}/ucp-etcd:${version}`, buildUnlockKeyRef(host)),
+        timeoutSeconds: 900,
+      },
+    ],
+    goal: [buildEtcdHealthyCheck(host)],
+    withinSeconds: 300,
+    risk: 'irreversible',
+    takes: { p50Seconds: 60, p90Seconds: 300 },
+  }
+}
+
+/** Reduces UCP's auth store to one replica, then restarts Docker so that all UCP containers reconnect. */
+export function buildRepairAuthStoreStep(context: DatabaseRepairContext, needs: readonly StepId[]): Step {
+  const { topology, ucp, host, repository, version } = context
+  return {
+    ...stepDefaults,
+    id: `ucp.authStore@${host}`,
+    kind: 'ucp.authStore',
+    title: `Make UCP's auth store on ${host} the only replica, and restart the engine`,
+    section: SURVIVOR_SECTION,
+    host,
+    needs,
+    requires: [buildHasQuorumCheck(host), buildEtcdHealthyCheck(host)],
+    run: [
+      {
+        exec: buildRepairAuthStoreCommand(`${repository}/ucp-auth:${version}`, buildNodeAddressRef(host)),
+        timeoutSeconds: 600,
+      },
+      // Restart Docker, then try to unlock the swarm in case autolock is on. That setting is unknown when this step is planned.
+      {
+        exec: withSwarmUnlock({ argv: ['systemctl', 'restart', 'docker'] }, buildUnlockKeyRef(host)),
+        timeoutSeconds: 420,
+      },
+      { await: [engineRunningCheck(topology.docker, host), buildHasQuorumCheck(host)], withinSeconds: 300 },
+    ],
+    goal: [buildUcpHealthyCheck(ucp, host), buildDatabasesRunningCheck(host), buildEtcdHealthyCheck(host)],
+    withinSeconds: 900,
+    risk: 'irreversible',
+    takes: { p50Seconds: 120, p90Seconds: 600 },
+  }
+}

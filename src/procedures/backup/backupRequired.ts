@@ -1,0 +1,180 @@
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import {
+  listBackupRecordQueries,
+  rateNewestBackup,
+  type BackupFreshness,
+} from '../../diagnosis/backupFreshness.ts'
+import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
+import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
+import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { Finding, RulePage } from '../../plan/finding.ts'
+import { forecastPlan } from '../../plan/preview.ts'
+import type { FactRef, Plan } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { classifyNodeState } from '../../products/docker/nodeState.ts'
+import { asDtrTopology } from '../../products/dtr/queries.ts'
+import { planInterleavedUpgrade } from '../upgrade/interleaved.ts'
+import { lossPages } from './lossFindings.ts'
+
+export const backupRequiredPages: readonly RulePage[] = [
+  {
+    code: 'RB0869',
+    severity: 'error',
+    title: 'The plan makes an irreversible change, and there is no recent backup',
+    acceptable: true,
+    why: "Before an irreversible change, runbook requires a verified backup of the running versions. The backup must be newer than `backup.maxAgeHours`. Without a `backup:` section in the playbook, only a switch of the registry's storage requires a backup.",
+    fix: '`runbook backup create FILE`, then repeat the command. Or accept the finding with the reason why no backup is needed.',
+    sources: ['https://github.com/docker/docs/commits/main/ee/admin/restore/restore-ucp.md'],
+  },
+  {
+    code: 'RB0539',
+    severity: 'error',
+    title: 'The managers are not healthy enough for a backup',
+    why: 'A backup needs a healthy swarm manager, and briefly stops Docker on one manager. With unhealthy managers, the backup would fail or make the swarm lose its quorum.',
+    fix: 'Repair the managers as `runbook status FILE` advises, then make a new backup.',
+  },
+  ...lossPages,
+]
+
+/** The upgrade steps of UCP and DTR. They have their own check for a recent backup, so the general check skips them. */
+const UPGRADE_KINDS = ['ucp.upgrade', 'ucp.upgradeWorker', 'dtr.upgrade']
+/** These steps delete only configuration that a playbook can write again, so no backup would help. */
+const STATELESS_KINDS = ['registry.remove', 'loadBalancer.addressGone']
+const REMOVAL_KINDS = ['ucp.strike', 'swarm.strike', 'dtr.remove']
+/** Switching DTR's storage can lose all tags, so it needs a backup even without a `backup` section. */
+const STORAGE_SWITCH_KIND = 'dtr.migrate'
+
+export function listBackupQueries(topology: Topology): readonly FactRef[] {
+  return topology.backup === undefined ? [] : listBackupRecordQueries(topology)
+}
+
+export function describeNewestBackup(
+  topology: Topology,
+  facts: Facts,
+): { readonly is?: BackupFreshness['is']; readonly freshSet?: string; readonly summary: string } {
+  if (topology.backup === undefined) return { summary: 'the playbook has no `backup:`' }
+  const freshness = rateNewestBackup(topology, facts)
+  const hostRole = getClusterSpec(topology) ? 'manager' : 'member'
+  return {
+    is: freshness.is,
+    ...(freshness.is === 'fresh' && { freshSet: freshness.set }),
+    summary: describeBackupAge(freshness, topology.backup.maxAgeSeconds, hostRole),
+  }
+}
+
+function describeBackupAge(freshness: BackupFreshness, maxAgeSeconds: number, hostRole: string): string {
+  const hours = (seconds: number): string => `${(seconds / 3600).toFixed(1)} h old`
+  switch (freshness.is) {
+    case 'fresh':
+      return `backup ${freshness.set} is complete and verified, ${hours(freshness.ageSeconds)}`
+    case 'stale':
+      return `the newest verified backup is ${freshness.set}, ${hours(freshness.ageSeconds)} (backup.maxAgeHours: ${maxAgeSeconds / 3600})`
+    case 'outdated':
+      return `backup ${freshness.set} was made with ${freshness.madeWith}, which no longer runs`
+    case 'unverified':
+      return `backup ${freshness.set} is not complete and verified`
+    case 'none':
+      return `the ${hostRole}s have no record of a backup`
+    case 'unknown':
+      return `the backup records could not be read on any ${hostRole}`
+  }
+}
+
+/** Turns a "backup required" error into a note if a recent backup exists. Otherwise adds advice on how to create one. */
+export function adjustFindingToBackupState(finding: Finding, topology: Topology, facts: Facts): Finding {
+  const { help, ...withoutHelp } = finding
+  if (topology.backup !== undefined && planInterleavedUpgrade(topology, facts))
+    return {
+      ...withoutHelp,
+      severity: 'note',
+      message: `${finding.message} (the plan creates a backup before each upgrade)`,
+    }
+  const { freshSet, summary } = describeNewestBackup(topology, facts)
+  if (freshSet !== undefined)
+    return {
+      ...withoutHelp,
+      severity: 'note',
+      message: `${finding.message} (${summary})`,
+      reliesOnBackup: freshSet,
+    }
+  if (topology.backup === undefined) return finding
+  return {
+    ...finding,
+    message: `${finding.message}; ${summary}`,
+    help: `run \`runbook backup create FILE\`, then repeat this command${help === undefined ? '' : `; or: ${help}`}`,
+  }
+}
+
+/**
+ * Returns the name of the recent backup thanks to which the plan may run irreversible steps.
+ * Returns undefined if the plan relies on no backup.
+ */
+export function findBackupThatPlanReliesOn(
+  { accepts = [] }: Topology,
+  findings: readonly Finding[],
+): string | undefined {
+  const isAccepted = ({ code }: Finding): boolean => accepts.some(entry => entry.code === code)
+  return findings.find(finding => finding.reliesOnBackup !== undefined && !isAccepted(finding))
+    ?.reliesOnBackup
+}
+
+/** Returns the ids of the swarm nodes that are down, and of the DTR replicas whose containers are gone. */
+function listDeadMemberIds(topology: Topology, facts: Facts): readonly string[] {
+  const dtrTopology = asDtrTopology(topology)
+  const replicas = dtrTopology ? readDtrMembership(dtrTopology, facts).members : []
+  return [
+    ...findNodesToRemove(topology, facts).filter(({ alive }) => !alive),
+    ...replicas.filter(({ state }) => state === 'ghost' || state === 'half'),
+  ].map(({ id }) => id)
+}
+
+/** True if a manager that the plan removes is down, so that a backup, which stops another one, would cost the quorum. */
+function isBackupBlockedByDeadManager(topology: Topology, facts: Facts): boolean {
+  const spec = getClusterSpec(topology)
+  const managers = spec ? listSwarmNodes(spec, facts).filter(({ role }) => role === 'manager') : []
+  const up = managers.filter(node => classifyNodeState(node) === 'up').length
+  return (
+    up - 1 <= managers.length / 2 &&
+    findNodesToRemove(topology, facts).some(({ manager, alive }) => manager && !alive)
+  )
+}
+
+export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts): readonly Finding[] {
+  const stepsToRun = forecastPlan(plan, facts).filter(forecast => forecast.will !== 'hold')
+  const deadIds = listDeadMemberIds(topology, facts)
+  const steps = plan.steps.filter(
+    step =>
+      step.risk === 'irreversible' &&
+      // Do not demand a backup for user-defined steps that delete data, because runbook's backups do not cover that data.
+      step.inferredRisk !== true &&
+      stepsToRun.some(forecast => forecast.step === step.id) &&
+      ![...UPGRADE_KINDS, ...STATELESS_KINDS].includes(step.kind) &&
+      // Removing a dead member is a repair. A backup may be impossible until it is done.
+      !(REMOVAL_KINDS.includes(step.kind) && deadIds.some(id => step.id.endsWith(`:${id}`))) &&
+      (topology.backup !== undefined || step.kind === STORAGE_SWITCH_KIND),
+  )
+  const [first] = steps
+  if (first === undefined) return []
+  const more = steps.length > 1 ? ` and ${String(steps.length - 1)} more` : ''
+  const finding: Finding = {
+    code: 'RB0869',
+    severity: 'error',
+    path: ['backup'],
+    message: `${first.id}${more} cannot be undone`,
+    help:
+      topology.backup === undefined
+        ? 'make and verify a backup, then accept RB0869 with its location as the reason; or add a `backup:` section and let runbook make one'
+        : 'accept RB0869 with the reason why no backup is needed',
+  }
+  const adjusted = adjustFindingToBackupState(finding, topology, facts)
+  const onlyRemovesNodes = steps.every(({ kind }) =>
+    /^(swarm|ucp)\.(leave|strike|strikeLeft|sweep)$/.test(kind),
+  )
+  if (adjusted.severity !== 'error' || !onlyRemovesNodes || !isBackupBlockedByDeadManager(topology, facts))
+    return downgradeAcceptedFindings(topology, backupRequiredPages, [adjusted])
+  const help =
+    'no backup is possible until this plan has removed the manager that is down: make one afterwards'
+  return [{ ...adjusted, severity: 'warning', help }]
+}

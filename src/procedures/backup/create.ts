@@ -1,0 +1,343 @@
+import { scriptOp } from '../../os/scriptCall.ts'
+import { stepDefaults } from '../../os/steps.ts'
+import { chainSteps } from '../../plan/dependencies.ts'
+import type { Check, HostName, Op, Step, StepId, Value } from '../../plan/step.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
+import type { UcpSpec, ReplicaSpec } from '../../playbook/topology.ts'
+import { buildArchiveUploadedCheck, BACKUP_RECORDS_DIR } from '../../products/backupSets/facts.ts'
+import {
+  ARCHIVE_REGISTRY_IMAGES,
+  ARCHIVE_REGISTRY_CONFIG,
+  NFS_CACHE_SECONDS,
+} from '../../products/backupSets/openScripts.ts'
+import {
+  ARCHIVE_DTR_IMAGES,
+  MARK_UPLOADED,
+  ADD_NO_PASSPHRASE_FLAG,
+  ARCHIVE_UCP_CONFIG,
+  SAVE_STDOUT,
+  ARCHIVE_SWARM,
+  ARCHIVE_SWARM_CONFIG,
+  BACK_UP_UCP_BY_API,
+} from '../../products/backupSets/scripts.ts'
+import { archiveFileName, type PartName, substituteSetName } from '../../products/backupSets/set.ts'
+import { putBackIntoBalancers, takeOutOfBalancers } from '../../products/balancer/drain.ts'
+import { FATAL_LINE } from '../../products/docker/api.ts'
+import { buildHasQuorumCheck } from '../../products/docker/swarmFacts.ts'
+import { createSwarmUnlockWrapperForOps } from '../../products/docker/unlock.ts'
+import { buildBootstrapperCommand } from '../../products/dtr/commands.ts'
+import { chooseHealthyManager, buildReplicaMinVersionChecks } from '../../products/dtr/queries.ts'
+import { pullImageScript } from '../../products/dtr/scripts.ts'
+import { withDtrVersion } from '../../products/dtr/upgradePath.ts'
+import { getStorageFolder } from '../../products/registry/config.ts'
+import { buildNodeByNameCheck } from '../../products/swarm/checks.ts'
+import {
+  buildUcpDatabasesDownCheck,
+  buildUcpHealthyCheck,
+  buildAdminSchedulingCheck,
+} from '../../products/ucp/cluster.ts'
+import {
+  bootstrapperQuery,
+  buildLoginBody,
+  buildInstallerRunArgs,
+  buildSwarmIdRef,
+} from '../../products/ucp/commands.ts'
+import { ucpSpecAtVersion } from '../../products/ucp/upgradePath.ts'
+import { listExpectedOutagesDuringRestart } from '../upgrade/engine.ts'
+import { listPassingHealthChecks } from '../upgrade/voters.ts'
+import { buildInventoryStep } from './inventory.ts'
+import type { RegistryBackup } from './openRegistry.ts'
+import type { BackupContext } from './plan.ts'
+import { ARCHIVE_TIMEOUT_SECONDS, buildVerifyBackupStep } from './verify.ts'
+
+export interface CreateBackupArgs {
+  readonly playbook: { readonly file: string; readonly sha256: string }
+}
+
+/** Returns the backup steps in the order that Docker's manual prescribes: swarm, UCP, DTR metadata, images. */
+export function buildBackupSteps(
+  backup: BackupContext,
+  args: CreateBackupArgs,
+  after: readonly StepId[],
+): readonly Step[] {
+  const { ucp, dtrSource, openRegistry, swarmHost, spec } = backup
+  const steps = [buildBackUpConfigStep(backup, args)]
+  if (swarmHost !== undefined) steps.push(buildBackUpSwarmStep(backup, swarmHost))
+  if (ucp) steps.push(buildBackUpUcpStep(backup, ucp))
+  if (backup.registryAccess) steps.push(buildInventoryStep(backup, backup.registryAccess))
+  if (dtrSource) steps.push(buildBackUpDtrMetadataStep(backup, dtrSource))
+  if (dtrSource && spec.images?.kind === 'copy')
+    steps.push(buildBackUpDtrImagesStep(backup, dtrSource.replica))
+  if (openRegistry?.images.kind === 'copy') steps.push(buildBackUpRegistryImagesStep(backup, openRegistry))
+  if ((dtrSource ?? openRegistry) && spec.images?.kind === 'snapshot')
+    steps.push(buildTakeSnapshotStep(backup, spec.images.host, spec.images.command))
+  return chainSteps(after, [...steps, buildVerifyBackupStep(backup)])
+}
+
+/** Uploads an archive to the backup store, then marks it as uploaded, so that an interrupted upload is repeated. */
+function buildUploadArchiveOps({ spec, set, folder }: BackupContext, part: PartName): readonly Op[] {
+  const file = archiveFileName(part)
+  const uploadOp = { keep: `${folder}/${file}`, as: `${set.set}/${file}`, store: spec.store }
+  return [
+    { ...uploadOp, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS },
+    scriptOp(MARK_UPLOADED, 'runbook-backup-kept', [folder, file], 60),
+  ]
+}
+
+function buildStepForBackupPart(
+  backup: BackupContext,
+  part: PartName,
+  host: HostName,
+  fields: Pick<Step, 'title' | 'requires' | 'run' | 'takes'> & Partial<Step> & { readonly kind: string },
+): Step {
+  return {
+    ...stepDefaults,
+    section: 'Backup',
+    host,
+    needs: [],
+    goal: [buildArchiveUploadedCheck(host, backup.folder, archiveFileName(part))],
+    withinSeconds: 10,
+    ...fields,
+    id: `backup.${part}@${host}`,
+  }
+}
+
+function describeConfigBackup(
+  backup: BackupContext,
+): Pick<Step, 'title' | 'requires'> & { readonly script: readonly Value[] } {
+  const { manager, ucp, folder, dtrSource, openRegistry, swarmHost } = backup
+  if (swarmHost === undefined)
+    return {
+      title: 'Save the playbook, the certificate and the users',
+      requires: openRegistry ? [openRegistry.acceptsPushes] : [],
+      script: ['sh', '-c', ARCHIVE_REGISTRY_CONFIG, 'runbook-backup-open-papers', folder],
+    }
+  return {
+    title: ucp
+      ? 'Save the playbook, the certificate authorities, the licence and the unlock key'
+      : 'Save the playbook, the certificate authority and the unlock key',
+    // DTR's backup fails unless UCP lets admins schedule containers. Check that setting first, before the backup stops any manager.
+    requires: [
+      ucp ? buildUcpHealthyCheck(ucp, manager) : buildHasQuorumCheck(manager),
+      ...(dtrSource ? [buildAdminSchedulingCheck(dtrSource.ucp, manager)] : []),
+    ],
+    script: ucp
+      ? ['sh', '-c', ARCHIVE_UCP_CONFIG, 'runbook-backup-papers', folder, String(ucp.controllerPort)]
+      : ['sh', '-c', ARCHIVE_SWARM_CONFIG, 'runbook-backup-papers', folder],
+  }
+}
+
+function buildBackUpConfigStep(backup: BackupContext, { playbook }: CreateBackupArgs): Step {
+  const { manager, managers, folder, set, spec } = backup
+  const { script, ...head } = describeConfigBackup(backup)
+  return buildStepForBackupPart(backup, 'papers', manager, {
+    kind: 'backup.papers',
+    ...head,
+    run: [
+      { write: `${folder}/set.json`, content: `${JSON.stringify(set, null, 2)}\n`, mode: '0600' },
+      { keep: `${folder}/set.json`, as: `${set.set}/set.json`, store: spec.store, timeoutSeconds: 600 },
+      // Record the start of the backup on each manager. The backup's age is later measured from this file.
+      ...managers.map((on): Op => ({
+        write: `${BACKUP_RECORDS_DIR}/${set.set}.begun`,
+        content: `${set.set}\n`,
+        mode: '0600',
+        on,
+      })),
+      { write: `${folder}/papers/playbook.yml`, content: playbook, mode: '0600' },
+      { exec: { argv: script }, timeoutSeconds: 120 },
+      ...buildUploadArchiveOps(backup, 'papers'),
+    ],
+    takes: { p50Seconds: 5, p90Seconds: 30 },
+  })
+}
+
+function buildBackUpSwarmStep(backup: BackupContext, host: HostName): Step {
+  const { topology, facts, manager, managers, folder, ucp } = backup
+  const hasOtherManagers = managers.length > 1
+  const isManager: Check = {
+    fact: 'docker.swarm',
+    host,
+    is: { state: 'active', manager: true, quorum: true },
+  }
+  const withUnlock = createSwarmUnlockWrapperForOps(topology, facts, host)
+  const recovered = [isManager, ...listPassingHealthChecks(topology, facts, host)]
+  return buildStepForBackupPart(backup, 'swarm', host, {
+    kind: 'backup.swarm',
+    title: `Archive the swarm's state on ${host}, with its engine stopped`,
+    requires: [
+      isManager,
+      // The backup stops Docker on this manager, so require that it is not the swarm leader, unless it is the only manager.
+      ...(hasOtherManagers
+        ? [buildNodeByNameCheck(manager, host, { role: 'manager', reachability: 'reachable', leader: false })]
+        : []),
+      ...managers
+        .filter(other => other !== host)
+        .map(other =>
+          ucp
+            ? buildUcpHealthyCheck(ucp, other)
+            : buildNodeByNameCheck(manager, other, { reachability: 'reachable' }),
+        ),
+    ],
+    during: listExpectedOutagesDuringRestart(topology, host, true),
+    run: [
+      ...takeOutOfBalancers(topology, facts, host, ['ucp']),
+      ...withUnlock([scriptOp(ARCHIVE_SWARM, 'runbook-backup-swarm', [folder], 1800)]),
+      { await: recovered, withinSeconds: 900 },
+      ...putBackIntoBalancers(topology, facts, host, ['ucp']),
+      ...buildUploadArchiveOps(backup, 'swarm'),
+    ],
+    goal: [buildArchiveUploadedCheck(host, folder, archiveFileName('swarm')), ...recovered],
+    withinSeconds: 300,
+    risk: 'interrupts',
+    takes: { p50Seconds: 60, p90Seconds: 300 },
+  })
+}
+
+/** Backs up UCP through its API from 3.2 on. Older versions use the installer, which stops UCP on this manager. */
+function buildBackUpUcpStep(backup: BackupContext, ucp: UcpSpec): Step {
+  const { topology, facts, manager: host, folder, spec, set } = backup
+  const version = set.versions.ucp === '' ? ucp.version : set.versions.ucp
+  const common = {
+    kind: 'backup.ucp',
+    title: `Let UCP ${version} make its own backup on ${host}`,
+    requires: [buildUcpHealthyCheck(ucp, host), { ...bootstrapperQuery(host), is: null }],
+    takes: { p50Seconds: 120, p90Seconds: 900 },
+  } as const
+  if (isVersionAtLeast(version, '3.2.0')) {
+    const request: Value = {
+      join: [
+        '{',
+        ...(spec.passphrase === undefined
+          ? ['"noPassphrase":true']
+          : ['"noPassphrase":false,"passphrase":', { json: spec.passphrase }]),
+        `,"fileName":"ucp.tar","includeLogs":false,"hostPath":${JSON.stringify(`${folder}/ucp`)}}`,
+      ],
+    }
+    const login = buildLoginBody({ username: ucp.adminUsername, password: ucp.adminPassword })
+    return buildStepForBackupPart(backup, 'ucp', host, {
+      ...common,
+      run: [
+        {
+          exec: {
+            argv: ['sh', '-c', BACK_UP_UCP_BY_API, 'runbook-backup-ucp', String(ucp.controllerPort), folder],
+            stdin: { join: [login, '\n', request, '\n'] },
+          },
+          timeoutSeconds: 7200,
+        },
+        ...buildUploadArchiveOps(backup, 'ucp'),
+      ],
+    })
+  }
+  const { image } = ucpSpecAtVersion(ucp, version)
+  const healthy = [buildUcpHealthyCheck(ucp, host)]
+  return buildStepForBackupPart(backup, 'ucp', host, {
+    ...common,
+    during: [buildUcpDatabasesDownCheck(host)],
+    run: [
+      ...takeOutOfBalancers(topology, facts, host, ['ucp']),
+      {
+        exec: {
+          argv: [
+            ...['sh', '-c', SAVE_STDOUT, 'runbook-backup-printed', folder, archiveFileName('ucp')],
+            ...['sh', '-c', ADD_NO_PASSPHRASE_FLAG, 'runbook-backup-opts-out', image],
+            ...buildInstallerRunArgs(['--log-driver', 'none']),
+            ...[image, 'backup', '--id', buildSwarmIdRef(host)],
+          ],
+        },
+        timeoutSeconds: 7200,
+        failsOn: FATAL_LINE,
+      },
+      { await: healthy, withinSeconds: 900 },
+      ...putBackIntoBalancers(topology, facts, host, ['ucp']),
+      ...buildUploadArchiveOps(backup, 'ucp'),
+    ],
+    goal: [buildArchiveUploadedCheck(host, folder, archiveFileName('ucp')), ...healthy],
+    withinSeconds: 300,
+    risk: 'interrupts',
+  })
+}
+
+/** Backs up DTR's metadata. The archive goes to stdout, so the container needs no TTY and no log driver. */
+function buildBackUpDtrMetadataStep(
+  backup: BackupContext,
+  dtrSource: NonNullable<BackupContext['dtrSource']>,
+): Step {
+  const { facts, folder } = backup
+  const { replica, version } = dtrSource
+  const dtr = version === '' ? dtrSource.dtr : withDtrVersion(dtrSource.dtr, version)
+  const run = { ...dtrSource, dtr, manager: chooseHealthyManager(dtrSource, facts) }
+  const replicaFlags = ['--existing-replica-id', replica.id]
+  const command = buildBootstrapperCommand(run, 'backup', replicaFlags, undefined, ['--log-driver', 'none'])
+  const saveStdout = ['sh', '-c', SAVE_STDOUT, 'runbook-backup-printed', folder, archiveFileName('dtr')]
+  const { host } = replica
+  return buildStepForBackupPart(backup, 'dtr', host, {
+    kind: 'backup.dtr',
+    title: `Archive the registry's metadata through replica ${replica.id} on ${host}`,
+    requires: [
+      buildUcpHealthyCheck(dtrSource.ucp, run.manager),
+      ...buildReplicaMinVersionChecks(dtrSource, replica, dtr.version),
+    ],
+    run: [
+      scriptOp(pullImageScript, 'runbook-dtr-image', [dtr.image], 1200),
+      {
+        exec: { ...command, argv: [...saveStdout, ...command.argv] },
+        timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
+        failsOn: FATAL_LINE,
+      },
+      ...buildUploadArchiveOps(backup, 'dtr'),
+    ],
+    lane: 'dtr-bootstrapper',
+    takes: { p50Seconds: 120, p90Seconds: 1800 },
+  })
+}
+
+function buildBackUpDtrImagesStep(backup: BackupContext, replica: ReplicaSpec): Step {
+  const { topology, folder } = backup
+  const { storage } = topology
+  const storagePath = storage.kind === 'path' ? storage.path : ''
+  const scriptArgs = [folder, replica.id, storagePath, storage.kind === 'local' ? '' : 'shared']
+  return buildStepForBackupPart(backup, 'images', replica.host, {
+    kind: 'backup.images',
+    title: `Archive the images as ${replica.host} sees them`,
+    requires: [],
+    run: [
+      scriptOp(ARCHIVE_DTR_IMAGES, 'runbook-backup-images', scriptArgs, ARCHIVE_TIMEOUT_SECONDS),
+      ...buildUploadArchiveOps(backup, 'images'),
+    ],
+    takes: { p50Seconds: 600, p90Seconds: 7200 },
+  })
+}
+
+function buildBackUpRegistryImagesStep(backup: BackupContext, openRegistry: RegistryBackup): Step {
+  const { topology, folder } = backup
+  const { storage } = topology
+  const nfsCacheSeconds = storage.kind === 'local' ? 0 : NFS_CACHE_SECONDS
+  const scriptArgs = [folder, getStorageFolder(storage) ?? '', String(nfsCacheSeconds)]
+  return buildStepForBackupPart(backup, 'images', openRegistry.host, {
+    kind: 'backup.images',
+    title: `Archive the images as ${openRegistry.host} sees them`,
+    requires: [openRegistry.acceptsPushes],
+    run: [
+      scriptOp(ARCHIVE_REGISTRY_IMAGES, 'runbook-backup-open-images', scriptArgs, ARCHIVE_TIMEOUT_SECONDS),
+      ...buildUploadArchiveOps(backup, 'images'),
+    ],
+    takes: { p50Seconds: 600, p90Seconds: 7200 },
+  })
+}
+
+/** Builds the step that runs the user's storage snapshot command. runbook cannot see snapshots, so a marker file records success. */
+function buildTakeSnapshotStep(backup: BackupContext, host: HostName, command: readonly string[]): Step {
+  const { folder, set } = backup
+  const markDoneScript = `mkdir -p "$1" && ${MARK_UPLOADED}`
+  return buildStepForBackupPart(backup, 'images', host, {
+    kind: 'backup.snapshot',
+    title: 'Take a snapshot of the images',
+    requires: [],
+    run: [
+      { exec: { argv: substituteSetName(command, set.set) }, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS },
+      scriptOp(markDoneScript, 'runbook-backup-kept', [folder, archiveFileName('images')], 60),
+    ],
+    takes: { p50Seconds: 60, p90Seconds: 1800 },
+    inDoubt: 'ask',
+  })
+}

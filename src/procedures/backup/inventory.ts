@@ -1,0 +1,35 @@
+import { scriptOp } from '../../os/scriptCall.ts'
+import { stepDefaults } from '../../os/steps.ts'
+import type { Step } from '../../plan/step.ts'
+import { INVENTORY_FILE } from '../../products/backupSets/assessment.ts'
+import { buildArchiveUploadedCheck } from '../../products/backupSets/facts.ts'
+import { MARK_UPLOADED } from '../../products/backupSets/scripts.ts'
+import { buildInventoryCommand, type RegistryAccess } from '../../products/inventory/facts.ts'
+import type { BackupContext } from './plan.ts'
+import { ARCHIVE_TIMEOUT_SECONDS } from './verify.ts'
+
+/** Builds the step that lists the registry's tags. It runs before they are archived, so that the set has all that it lists. */
+export function buildInventoryStep(
+  { folder, set, spec }: BackupContext,
+  { host, args }: RegistryAccess,
+): Step {
+  const file = `${folder}/${INVENTORY_FILE}`
+  const timeoutSeconds = ARCHIVE_TIMEOUT_SECONDS
+  return {
+    ...stepDefaults,
+    id: `backup.inventory@${host}`,
+    kind: 'backup.inventory',
+    title: `List every tag, and check on ${host} that it can be pulled`,
+    section: 'Backup',
+    host,
+    needs: [],
+    run: [
+      { exec: buildInventoryCommand(args, 'all', file), timeoutSeconds },
+      { keep: file, as: `${set.set}/${INVENTORY_FILE}`, store: spec.store, timeoutSeconds },
+      scriptOp(MARK_UPLOADED, 'runbook-backup-kept', [folder, INVENTORY_FILE], 60),
+    ],
+    goal: [buildArchiveUploadedCheck(host, folder, INVENTORY_FILE)],
+    withinSeconds: 10,
+    takes: { p50Seconds: 10, p90Seconds: 900 },
+  }
+}

@@ -1,0 +1,191 @@
+import { type ClusterSpec, getClusterSpec } from '../../compile/clusterSpec.ts'
+import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
+import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
+import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { BackupSpec, ReplicaSpec, Topology, UcpSpec } from '../../playbook/topology.ts'
+import type { BackupSet, PartName } from '../../products/backupSets/set.ts'
+import { engineQuery, getSwarmField } from '../../products/docker/engineState.ts'
+import { swarmNodesQuery } from '../../products/docker/swarmFacts.ts'
+import {
+  type DtrTopology,
+  asDtrTopology,
+  chooseContactReplica,
+  dtrSettingsQuery,
+} from '../../products/dtr/queries.ts'
+import type { StorageSettings } from '../../products/dtr/settings.ts'
+import {
+  accessDtrReplica,
+  accessRegistryMember,
+  type RegistryAccess,
+} from '../../products/inventory/facts.ts'
+import { getUcpVersion } from '../../products/ucp/facts.ts'
+import { type RegistryBackup, planRegistryBackup, listReachableRegistryHosts } from './openRegistry.ts'
+
+/** Inputs for planning one backup: the hosts to read from, and the manifest of the backup. */
+export interface BackupContext {
+  readonly topology: Topology
+  readonly facts: Facts
+  readonly spec: BackupSpec
+  /** UCP's settings; undefined if the swarm has no UCP. */
+  readonly ucp?: UcpSpec
+  /** The hosts that keep a record of the finished backup: the swarm managers, or else the registry hosts. */
+  readonly managers: readonly HostName[]
+  readonly dtrSource?: DtrTopology & { readonly replica: ReplicaSpec; readonly version: string }
+  readonly openRegistry?: RegistryBackup
+  /** The host on which the configuration and UCP are backed up: a swarm manager, or else a registry host. */
+  readonly manager: HostName
+  /** The manager whose Docker engine is stopped for the swarm backup; absent without a swarm. */
+  readonly swarmHost?: HostName
+  /** The host that lists the registry's tags; absent if the set gets no inventory. */
+  readonly registryAccess?: RegistryAccess
+  readonly set: BackupSet
+  /** Folder on each host in which archives wait until they are uploaded. */
+  readonly folder: string
+}
+
+/** @param hasLogin false if the registry's password is not at hand, so that its tags cannot be listed */
+export function createBackupContext(
+  topology: Topology,
+  facts: Facts,
+  name: string,
+  hasLogin = true,
+): BackupContext | undefined {
+  const backup = chooseBackupSources(topology, facts, name)
+  const { dtrSource, openRegistry } = backup ?? {}
+  const registryAccess = dtrSource
+    ? accessDtrReplica(dtrSource, dtrSource.replica)
+    : openRegistry && accessRegistryMember(openRegistry.spec, openRegistry.host, facts)
+  if (!backup || !registryAccess || !hasLogin) return backup
+  return { ...backup, registryAccess, set: { ...backup.set, inventory: true } }
+}
+
+function chooseBackupSources(topology: Topology, facts: Facts, name: string): BackupContext | undefined {
+  const { ucp, backup: spec } = topology
+  if (!spec) return undefined
+  const cluster = getClusterSpecWithJoinedManagersOnly(topology, facts)
+  const openRegistry = planRegistryBackup(topology, facts)
+  const common = { topology, facts, spec, folder: `${spec.spool}/${name}` }
+  if (!cluster) {
+    if (!openRegistry) return undefined
+    const set = buildRegistryOnlyBackupSet(name, topology, openRegistry)
+    return {
+      ...common,
+      openRegistry,
+      managers: listReachableRegistryHosts(openRegistry, facts),
+      manager: openRegistry.host,
+      set,
+    }
+  }
+  const manager = pickPrimaryManager(cluster, facts)
+  const swarmHost = spec.swarmHost ?? pickManagerPreferringNonLeader(cluster, manager, facts)
+  const dtrSource = pickDtrReplicaForBackup(topology, facts)
+  const ucpVersion = getUcpVersion(manager, facts)
+  const engine = lookUpAnswer(engineQuery(topology, swarmHost), facts)?.version
+  const clusterId = getSwarmField(facts, manager, 'clusterId')
+  const { images } = spec
+  const parts: readonly PartName[] = [
+    'papers',
+    'swarm',
+    ...(ucp ? (['ucp'] as const) : []),
+    ...(dtrSource ? (['dtr'] as const) : []),
+    ...((dtrSource ?? openRegistry) && images?.kind === 'copy' ? (['images'] as const) : []),
+  ]
+  const storage = dtrSource && readDtrStorage(topology, facts)
+  const set: BackupSet = {
+    format: 'runbook.backup/1',
+    set: name,
+    cluster: topology.name,
+    parts,
+    versions: { engine: engine ?? '', ucp: ucpVersion ?? '', dtr: dtrSource?.version ?? '' },
+    swarm: { host: swarmHost, address: topology.hosts[swarmHost]?.address ?? '', clusterId: clusterId ?? '' },
+    ucp: { encrypted: ucp !== undefined && spec.passphrase !== undefined },
+    ...(dtrSource && {
+      dtr: {
+        host: dtrSource.replica.host,
+        replicaId: dtrSource.replica.id,
+        externalUrl: dtrSource.dtr.externalUrl,
+        ...(storage && { storage }),
+      },
+    }),
+    ...(openRegistry && { registry: openRegistry.description }),
+    ...((dtrSource ?? openRegistry) && images && { images }),
+  }
+  const products = {
+    ...(ucp && { ucp }),
+    ...(dtrSource && { dtrSource }),
+    ...(openRegistry && { openRegistry }),
+  }
+  return { ...common, ...products, managers: cluster.managers, manager, swarmHost, set }
+}
+
+function readDtrStorage(topology: Topology, facts: Facts): StorageSettings | undefined {
+  const dtrTopology = asDtrTopology(topology)
+  const query = dtrTopology && dtrSettingsQuery(dtrTopology, chooseContactReplica(dtrTopology, facts))
+  return query && lookUpAnswer(query, facts)?.storage
+}
+
+function buildRegistryOnlyBackupSet(name: string, topology: Topology, registry: RegistryBackup): BackupSet {
+  return {
+    format: 'runbook.backup/1',
+    set: name,
+    cluster: topology.name,
+    parts: registry.images.kind === 'copy' ? ['papers', 'images'] : ['papers'],
+    versions: { engine: '', ucp: '', dtr: '' },
+    swarm: { host: '', address: '', clusterId: '' },
+    ucp: { encrypted: false },
+    registry: registry.description,
+    images: registry.images,
+  }
+}
+
+function getClusterSpecWithJoinedManagersOnly(topology: Topology, facts: Facts): ClusterSpec | undefined {
+  const cluster = getClusterSpec(topology)
+  const swarmHostnames = cluster ? listSwarmNodes(cluster, facts).map(({ hostname }) => hostname) : []
+  const managers = (cluster?.managers ?? []).filter(
+    host =>
+      getSwarmField(facts, host, 'state') !== 'inactive' &&
+      getSwarmField(facts, host, 'worker') !== true &&
+      (swarmHostnames.length === 0 || swarmHostnames.includes(host)),
+  )
+  return cluster && managers.length > 0 ? { ...cluster, managers } : cluster
+}
+
+/** Picks a manager that is not the leader, as the Docker manual advises, unless only one manager exists. */
+function pickManagerPreferringNonLeader(
+  { managers }: ClusterSpec,
+  manager: HostName,
+  facts: Facts,
+): HostName {
+  const nodes = lookUpAnswer(swarmNodesQuery(manager), facts) ?? []
+  const isLeader = (host: HostName): boolean => nodes.some(node => node.hostname === host && node.leader)
+  return (
+    managers.findLast(host => host !== manager && !isLeader(host)) ??
+    managers.findLast(host => !isLeader(host)) ??
+    manager
+  )
+}
+
+/** Picks the DTR replica to back up, and reads its running version and port, which may differ from the playbook's. */
+function pickDtrReplicaForBackup(topology: Topology, facts: Facts): BackupContext['dtrSource'] {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return undefined
+  const { replicaHost } = topology.backup ?? {}
+  const { replicas } = dtrTopology.dtr
+  const { members, installed, version } = readDtrMembership(dtrTopology, facts)
+  const findMember = ({ id }: ReplicaSpec) => members.find(member => member.id === id)
+  const replica =
+    replicas.find(spec => spec.host === replicaHost) ??
+    replicas.find(spec => findMember(spec)?.state === 'healthy') ??
+    replicas[0]
+  if (!replica) return undefined
+  const replicaVersion = findMember(replica)?.version ?? ''
+  const { httpsPort = replica.httpsPort } =
+    installed.find(({ id, host }) => id === replica.id && host === replica.host) ?? {}
+  return {
+    ...dtrTopology,
+    replica: { ...replica, httpsPort },
+    version: replicaVersion === '' ? (version ?? '') : replicaVersion,
+  }
+}

@@ -1,0 +1,33 @@
+import type { StepPlanner } from '../../compile/product.ts'
+import { listBackupRecordQueries } from '../../diagnosis/backupFreshness.ts'
+import { scriptOp } from '../../os/scriptCall.ts'
+import { stepDefaults } from '../../os/steps.ts'
+import { factQuery, lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { BACKUP_RECORDS_DIR, resetNoteFact } from '../../products/backupSets/facts.ts'
+import { NOTE_RESET } from '../../products/backupSets/scripts.ts'
+
+/** Plans the last steps of a reset. Their note tells a cluster that was removed on purpose from one that was lost. */
+export const noteResetInBackupRecords: StepPlanner = ({ topology, after }) =>
+  (topology.backup ? listBackupRecordQueries(topology) : []).map(({ host }): Step => ({
+    ...stepDefaults,
+    id: `backup.reset@${host}`,
+    kind: 'backup.reset',
+    title: `Note on ${host} that the cluster was removed on purpose`,
+    section: 'Backup',
+    host,
+    needs: after,
+    run: [scriptOp(NOTE_RESET, 'runbook-backup-reset', [BACKUP_RECORDS_DIR], 60)],
+    goal: [{ ...factQuery(resetNoteFact, host), is: true }],
+    withinSeconds: 10,
+    takes: { p50Seconds: 1, p90Seconds: 5 },
+  }))
+
+/** True if the cluster was reset after this set was made. A restore of the set writes a record without the note. */
+export function wasResetSince(topology: Topology, facts: Facts, set: string): boolean {
+  const records = listBackupRecordQueries(topology)
+    .flatMap(query => lookUpAnswer(query, facts) ?? [])
+    .filter(record => record.set === set)
+  return records.length > 0 && records.every(({ reset }) => reset === true)
+}

@@ -1,0 +1,51 @@
+import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
+import type { Finding } from '../../plan/finding.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { backupPages } from './pages.ts'
+
+export { backupPages as pages } from './pages.ts'
+
+const createFinding = createFindingFactory(backupPages)
+
+export function checkBackupSpec(topology: Topology): readonly Finding[] {
+  const { backup, ucp, dtr, storage } = topology
+  if (!backup) return []
+  const managers = getClusterSpec(topology)?.managers
+  const findings: Finding[] = []
+  const { images, passphrase, swarmHost, replicaHost } = backup
+  if (dtr && images === undefined) {
+    const message = 'the playbook does not say how the images are backed up'
+    const help = "add 'images: {copy: true}', or 'snapshot' or 'elsewhere'"
+    findings.push(createFinding('RB0520', ['backup'], message, help))
+  }
+  if (dtr && images?.kind === 'copy' && !['local', 'nfs', 'path'].includes(storage.kind)) {
+    const message = `images in ${storage.kind} cannot be copied, since they are not on a host's disk`
+    const help = "write 'snapshot' or 'elsewhere'"
+    findings.push(createFinding('RB0521', ['backup', 'images', 'copy'], message, help))
+  }
+  if (passphrase !== undefined && ucp && !isVersionAtLeast(ucp.version, '3.2.0')) {
+    const message = `UCP ${ucp.version} takes a passphrase on its command line only`
+    const help = 'delete backup.passphrase and use backup.encrypt'
+    findings.push(createFinding('RB0522', ['backup', 'passphrase'], message, help))
+  }
+  if (backup.store.age === undefined) {
+    const message = 'the backups will contain unencrypted private keys'
+    findings.push(createFinding('RB0523', ['backup'], message, "add 'encrypt: {recipients, identity}'"))
+  }
+  if (managers && managers.length < 3) {
+    const message = `with ${String(managers.length)} manager${managers.length === 1 ? '' : 's'} the swarm has no quorum while a manager is backed up`
+    findings.push(createFinding('RB0524', ['backup'], message, 'choose a quiet hour'))
+  }
+  if (swarmHost !== undefined && managers?.includes(swarmHost) !== true) {
+    const message = `'${swarmHost}' is no manager`
+    const help = `name one of ${getClusterSectionName(topology)}.managers`
+    findings.push(createFinding('RB0525', ['backup', 'swarmHost'], message, help))
+  }
+  if (replicaHost !== undefined && dtr?.replicas.some(replica => replica.host === replicaHost) !== true) {
+    const message = `'${replicaHost}' has no replica`
+    findings.push(createFinding('RB0525', ['backup', 'replica'], message, 'name a host of dtr.replicas'))
+  }
+  return findings
+}

@@ -1,0 +1,79 @@
+import { emptyProduct } from '../../compile/idle.ts'
+import type { Product, StatusRow } from '../../compile/product.ts'
+import { acceptanceModel } from '../../models/acceptance.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { Check } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import {
+  buildClientPullQuery,
+  clientPullFact,
+  buildClientStatusRows,
+} from '../../products/acceptance/clientTest.ts'
+import {
+  hasOrWillGetLicense,
+  planAcceptanceTest,
+  buildImageIntactCheck,
+} from '../../products/acceptance/converge.ts'
+import { acceptanceFacts } from '../../products/acceptance/facts.ts'
+import { acceptanceStepKinds } from '../../products/acceptance/kinds.ts'
+import { asDtrTopology } from '../../products/dtr/queries.ts'
+import { buildLicenseStoredCheck } from '../../products/ucp/cluster.ts'
+
+const NO_LICENSE_FINDING: Finding = {
+  code: 'RB0877',
+  severity: 'warning',
+  path: ['ucp'],
+  message:
+    'push and pull are not tested: DTR needs a licence to accept pushes, and neither the playbook nor the cluster has one',
+  help: "set 'ucp.license' in the playbook, then run apply again",
+}
+
+/** The end-to-end test of DTR that runs last: log in, push through the load balancer, pull from every replica. */
+export const acceptance: Product = {
+  ...emptyProduct,
+  name: 'acceptance',
+  wanted: topology => asDtrTopology(topology) !== undefined,
+  facts: [...acceptanceFacts, clientPullFact],
+  listPlanningQueries: ({ ucp }) => (ucp && !ucp.license ? ucp.managers.map(buildLicenseStoredCheck) : []),
+  plays: { converge: planAcceptanceTest },
+  // DTR accepts no push without a licence, so there is no test image to check then.
+  healthy: topology => (topology.ucp?.license === undefined ? [] : buildTestImageChecks(topology)),
+  status: (topology, facts) =>
+    hasOrWillGetLicense({ topology, facts })
+      ? [
+          ...buildTestImageChecks(topology).map(check => buildTestImageStatusRow(check, facts)),
+          ...buildClientStatusRows(topology, facts),
+        ]
+      : [],
+  listStatusQueries: (topology, facts) => [buildClientPullQuery(topology, facts) ?? []].flat(),
+  listExpectedStatusQueries: topology => [buildClientPullQuery(topology, new Map(), () => true) ?? []].flat(),
+  findings: (topology, facts) => (hasOrWillGetLicense({ topology, facts }) ? [] : [NO_LICENSE_FINDING]),
+  pages: [
+    {
+      code: 'RB0877',
+      title: 'Images cannot be pushed because DTR has no licence',
+      severity: 'warning',
+      why: 'DTR has no licence, so it rejects every push with HTTP 402 ("DTR doesn\'t have a license"). DTR copies its licence from UCP when it is installed.',
+      fix: 'Give the licence file as ucp.license.',
+    },
+  ],
+  kinds: acceptanceStepKinds,
+  model: acceptanceModel,
+}
+
+function buildTestImageStatusRow(check: Check, facts: Facts): StatusRow {
+  const common = { item: 'push and pull', host: check.host }
+  if (checkHolds(check, facts))
+    return { ...common, state: 'ok', detail: 'this replica serves the test image intact' }
+  const answer = lookUpAnswer(check, facts)
+  if (answer === undefined) return { ...common, state: 'unknown', detail: 'could not tell' }
+  if (answer === null) return { ...common, state: 'absent', detail: 'no test image has been pushed' }
+  return { ...common, state: 'degraded', detail: 'this replica does not serve the test image intact' }
+}
+
+function buildTestImageChecks(topology: Topology): readonly Check[] {
+  const dtrTopology = asDtrTopology(topology)
+  return dtrTopology?.dtr.replicas.map(replica => buildImageIntactCheck(dtrTopology, replica)) ?? []
+}

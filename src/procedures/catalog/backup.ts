@@ -1,0 +1,25 @@
+import type { Product } from '../../compile/product.ts'
+import { listBackupRecordQueries } from '../../diagnosis/backupFreshness.ts'
+import { backupModel } from '../../models/backup/model.ts'
+import { backupFacts } from '../../products/backupSets/facts.ts'
+import { backupStepKinds } from '../backup/kinds.ts'
+import { restorePages } from '../backup/pages.ts'
+import { pages, checkBackupSpec } from '../backup/rules.ts'
+import { buildBackupStatusRows } from '../status/backup.ts'
+
+/** The backup plugin: host queries, help pages and simulator. Backup and restore steps are planned in `creating.ts` and `restoring.ts`. */
+export const backup: Product = {
+  name: 'backup',
+  wanted: topology => topology.backup !== undefined,
+  facts: backupFacts,
+  listPlanningQueries: listBackupRecordQueries,
+  plays: { converge: () => [] },
+  quorums: () => [],
+  healthy: () => [],
+  status: buildBackupStatusRows,
+  rules: checkBackupSpec,
+  findings: () => [],
+  pages: [...pages, ...restorePages],
+  kinds: backupStepKinds,
+  model: backupModel,
+}

@@ -1,0 +1,42 @@
+import type { Product } from '../../compile/product.ts'
+import { balancerModel } from '../../models/balancer/model.ts'
+import { deliveryFact } from '../../products/balancer/addressDelivery.ts'
+import { sharedAddressFacts } from '../../products/balancer/addressFacts.ts'
+import { listSharedAddressQueries, hasSharedAddress } from '../../products/balancer/addressSteps.ts'
+import { queriesForUnchosenBalancerPrograms, balancerFacts } from '../../products/balancer/facts.ts'
+import { listKeepalivedQueries } from '../../products/balancer/formerBalancers.ts'
+import { buildBalancerHealthChecks } from '../../products/balancer/health.ts'
+import { balancerStepKinds } from '../../products/balancer/kinds.ts'
+import { listPortListenerQueries } from '../../products/balancer/ports.ts'
+import { balancerRulePages, checkBalancerSpec } from '../../products/balancer/rules.ts'
+import { balancerStatus } from '../../products/balancer/status.ts'
+import { convergeBalancer } from '../apply/balancer/converge.ts'
+import { checkBalancerState, balancerFindingPages } from '../apply/balancer/findings.ts'
+import { listBalancerMembers } from '../apply/balancer/members.ts'
+
+/** The plugin for the load balancer in front of UCP, DTR or the registry. runbook either installs it or controls an external one. */
+export const loadBalancer: Product = {
+  name: 'loadBalancer',
+  wanted: topology => topology.loadBalancer !== undefined,
+  facts: [...balancerFacts, ...sharedAddressFacts, deliveryFact],
+  listPlanningQueries: topology => {
+    const spec = topology.loadBalancer
+    if (!spec || spec.kind === 'external') return []
+    return [
+      ...spec.hosts.flatMap(host => queriesForUnchosenBalancerPrograms(spec, host)),
+      ...listPortListenerQueries(topology, spec),
+      ...listKeepalivedQueries(topology, spec),
+      ...(hasSharedAddress(spec) ? listSharedAddressQueries(spec) : []),
+    ]
+  },
+  plays: { converge: convergeBalancer },
+  quorums: () => [],
+  listMembers: listBalancerMembers,
+  healthy: buildBalancerHealthChecks,
+  status: balancerStatus,
+  rules: checkBalancerSpec,
+  findings: checkBalancerState,
+  pages: [...balancerRulePages, ...balancerFindingPages],
+  kinds: balancerStepKinds,
+  model: balancerModel,
+}

@@ -1,0 +1,46 @@
+import type { StepDescriber } from '../../plan/kind.ts'
+import type { Command, Step } from '../../plan/step.ts'
+import { unwrapExternalBalancerCommand } from '../../products/balancer/facts.ts'
+import { listFactCommands } from '../../steps/language/factCommands.ts'
+import { describeGoal, listPlaybookStepCommands } from '../ownSteps/describe.ts'
+import { products } from './products.ts'
+
+const pagesByKind = new Map(products.flatMap(product => product.kinds).map(page => [page.kind, page]))
+
+/** Step kinds whose first command is the user's own snapshot command from the playbook. */
+const SNAPSHOT_KINDS = ['backup.snapshot', 'restore.snapshot']
+/**
+ * Built-in step kinds for which the plan also prints the desired state, because their title omits details such as mount options.
+ */
+const KINDS_WITH_VISIBLE_GOAL = ['registry.mount']
+
+export const stepDescriber: StepDescriber = {
+  interruption({ kind, risk }) {
+    const page = pagesByKind.get(kind)
+    return page?.interrupts ?? (risk === 'none' ? undefined : page?.mayInterrupt)
+  },
+  isPermanent: ({ kind }) => pagesByKind.get(kind)?.permanent === true,
+  playbookCommands: step =>
+    isUserDefinedStep(step)
+      ? listPlaybookStepCommands(step)
+      : listSnapshotAndBalancerCommands(step).map(command => ({ label: '$', command })),
+  factCommands: listFactCommands,
+  goalLines: (step, facts, diffed) =>
+    isUserDefinedStep(step) || KINDS_WITH_VISIBLE_GOAL.includes(step.kind)
+      ? describeGoal(step, facts, diffed)
+      : [],
+}
+
+export const printsResult = ({ kind }: Step): boolean => pagesByKind.get(kind)?.printsResult === true
+
+function isUserDefinedStep({ kind }: Step): boolean {
+  return /^steps?\./.test(kind)
+}
+
+/** Returns the user-written commands that a built-in step runs: those for snapshots and for an external load balancer. */
+function listSnapshotAndBalancerCommands({ kind, run }: Step): readonly Command[] {
+  const commands = run.flatMap(op => ('exec' in op ? [op.exec] : []))
+  return SNAPSHOT_KINDS.includes(kind)
+    ? commands.slice(0, 1)
+    : commands.flatMap(command => unwrapExternalBalancerCommand(command) ?? [])
+}

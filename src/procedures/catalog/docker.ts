@@ -1,0 +1,78 @@
+import type { Product, StatusRow } from '../../compile/product.ts'
+import { assessDockerHealth } from '../../diagnosis/swarmHealth.ts'
+import { getSwarmQuorums } from '../../diagnosis/swarmQuorums.ts'
+import { dockerModel } from '../../models/docker/model.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { engineRunningCheck } from '../../products/docker/engine.ts'
+import { engineQuery, listDockerPreflightQueries } from '../../products/docker/engineState.ts'
+import { dockerFacts } from '../../products/docker/facts.ts'
+import { nodeCountFact, raftSnapshotFact, swarmObjectsFact } from '../../products/docker/forceNewCluster.ts'
+import { dockerStepKinds } from '../../products/docker/kinds.ts'
+import { dockerRulePages, checkDockerSpec } from '../../products/docker/rules.ts'
+import { stoppedEngineFact } from '../../products/docker/stoppedEngine.ts'
+import { unlockKeyFact } from '../../products/docker/unlock.ts'
+import { convergeEngines, ensureEnginesRunning } from '../apply/docker/converge.ts'
+import { checkEngines, dockerPreflightPages } from '../apply/docker/findings.ts'
+import { listEngineMembers } from '../apply/docker/members.ts'
+import { checkStoppedEngines, stoppedEnginePages } from '../apply/stoppedEngines.ts'
+import {
+  checkFormerManagers,
+  formerManagersPage,
+  listQueriesToDetectFormerManagers,
+} from '../apply/swarm/formerManagers.ts'
+import { checkGivenUpSpareHosts, checkOnlyGivenUpManagersRun, givenUpPages } from '../apply/swarm/givenUp.ts'
+import { checkUpgradeKeepsQuorum, upgradeQuorumPage } from '../upgrade/engineQuorum.ts'
+
+export const docker: Product = {
+  name: 'docker',
+  wanted: topology => topology.docker.hosts.length > 0,
+  facts: [
+    ...dockerFacts,
+    raftSnapshotFact,
+    nodeCountFact,
+    swarmObjectsFact,
+    unlockKeyFact,
+    stoppedEngineFact,
+  ],
+  listPlanningQueries: topology => [
+    ...listDockerPreflightQueries(topology),
+    ...listQueriesToDetectFormerManagers(topology),
+  ],
+  plays: { converge: convergeEngines, present: ensureEnginesRunning },
+  quorums: getSwarmQuorums,
+  listMembers: listEngineMembers,
+  healthy: topology => topology.docker.hosts.map(host => engineRunningCheck(topology.docker, host)),
+  status: (topology, facts) => topology.docker.hosts.map(host => buildEngineStatusRow(topology, facts, host)),
+  health: assessDockerHealth,
+  rules: checkDockerSpec,
+  findings: (topology, facts) => [
+    ...checkEngines(topology, facts),
+    ...checkUpgradeKeepsQuorum(topology, facts),
+    ...checkStoppedEngines(topology, facts),
+    ...checkFormerManagers(topology, facts),
+    ...checkOnlyGivenUpManagersRun(topology, facts),
+    ...checkGivenUpSpareHosts(topology, facts),
+  ],
+  pages: [
+    ...dockerRulePages,
+    ...dockerPreflightPages,
+    upgradeQuorumPage,
+    ...stoppedEnginePages,
+    formerManagersPage,
+    ...givenUpPages,
+  ],
+  kinds: dockerStepKinds,
+  model: dockerModel,
+}
+
+function buildEngineStatusRow(topology: Topology, facts: Facts, host: HostName): StatusRow {
+  const row = { item: 'Docker Engine', host }
+  const engine = lookUpAnswer(engineQuery(topology, host), facts)
+  if (engine === undefined) return { ...row, state: 'unknown', detail: 'could not be determined' }
+  if (engine === null) return { ...row, state: 'absent', detail: 'not installed' }
+  if (engine.running && engine.asWanted) return { ...row, state: 'ok', detail: engine.version }
+  const problem = engine.running ? `wanted ${topology.docker.version}` : 'not running'
+  return { ...row, state: 'degraded', detail: `${engine.version}, ${problem}` }
+}

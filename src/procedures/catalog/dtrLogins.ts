@@ -1,0 +1,24 @@
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
+import { emptyProduct } from '../../compile/idle.ts'
+import type { Product } from '../../compile/product.ts'
+import { dtrFindingPages } from '../../products/dtr/pages.ts'
+import { asDtrTopology } from '../../products/dtr/queries.ts'
+import { planBalancedLogins } from '../apply/dtr/balanceLogins.ts'
+import { checkLoginWeakPoint, listWeakPointQueries } from '../apply/dtr/weakPoint.ts'
+
+/** Points DTR's logins at UCP's balanced name. This is planned apart from DTR, because the balancer is set up after DTR. */
+export const dtrLogins: Product = {
+  ...emptyProduct,
+  name: 'dtrLogins',
+  wanted: topology => asDtrTopology(topology) !== undefined,
+  listPlanningQueries(topology) {
+    const dtrTopology = asDtrTopology(topology)
+    return dtrTopology ? listWeakPointQueries(dtrTopology) : []
+  },
+  plays: { converge: planBalancedLogins },
+  findings(topology, facts) {
+    const dtrTopology = asDtrTopology(topology)
+    const findings = dtrTopology ? checkLoginWeakPoint(dtrTopology, facts) : []
+    return downgradeAcceptedFindings(topology, dtrFindingPages, findings)
+  },
+}

@@ -1,0 +1,131 @@
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import { disableProduct } from '../../compile/idle.ts'
+import type { Product } from '../../compile/product.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { FactRef, HostName } from '../../plan/step.ts'
+import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
+import { buildArchiveUploadedCheck } from '../../products/backupSets/facts.ts'
+import { archiveFileName } from '../../products/backupSets/set.ts'
+import { engineQuery, getSwarmField } from '../../products/docker/engineState.ts'
+import { dtrPingQuery, getReplicaRunState } from '../../products/dtr/queries.ts'
+import { ucpPingQuery } from '../../products/ucp/facts.ts'
+import { type CreateBackupArgs, buildBackupSteps } from '../backup/create.ts'
+import { checkRegistryBackup, planRegistryBackup } from '../backup/openRegistry.ts'
+import { restorePages } from '../backup/pages.ts'
+import { createBackupContext } from '../backup/plan.ts'
+import { products } from './products.ts'
+
+/** The products whose quorum is checked before a backup, because the backup briefly stops Docker on one swarm manager. */
+const quorumProducts = ['docker', 'ucp', 'swarm', 'dtr']
+
+/**
+ * Returns the product plugins (Docker, UCP, DTR…) that `runbook backup create` uses. They install nothing.
+ * The cluster's plugins keep their quorum checks, because the backup briefly stops a manager.
+ */
+export function productsForBackup(
+  backupName: string,
+  args: CreateBackupArgs,
+  hasLogin = true,
+): readonly Product[] {
+  return products.map(product => {
+    const { name } = product
+    const wanted = (topology: Topology): boolean => product.wanted(topology)
+    if (quorumProducts.includes(name))
+      return {
+        ...disableProduct(product),
+        wanted,
+        quorums: (topology, facts) => product.quorums(topology, facts),
+      }
+    // Keep the load balancer's queries, because the backup takes a manager out of the load balancer before stopping it.
+    if (name === 'loadBalancer')
+      return {
+        ...disableProduct(product),
+        wanted,
+        listPlanningQueries: topology => product.listPlanningQueries(topology),
+      }
+    if (name !== 'backup') return disableProduct(product)
+    return {
+      ...product,
+      listPlanningQueries: listQueriesOfBackedUpProducts,
+      findings: (topology, facts) => [
+        ...checkRegistryBackup(topology, facts),
+        ...checkSwarmExists(topology, facts),
+        ...checkManagersCanBeBackedUp(topology, facts, backupName),
+        ...checkDtrReplicaCanBeBackedUp(topology, facts, backupName),
+      ],
+      plays: {
+        converge: ({ topology, facts, after }) => {
+          const backup = createBackupContext(topology, facts, backupName, hasLogin)
+          return backup ? buildBackupSteps(backup, args, after) : []
+        },
+      },
+    }
+  })
+}
+
+function listQueriesOfBackedUpProducts(topology: Topology): readonly FactRef[] {
+  const includesRegistry = planRegistryBackup(topology, new Map()) !== undefined
+  const names = includesRegistry ? [...quorumProducts, 'registry'] : quorumProducts
+  return products
+    .filter(product => names.includes(product.name) && product.wanted(topology))
+    .flatMap(product => product.listPlanningQueries(topology))
+}
+
+const createFinding = createFindingFactory(restorePages)
+
+/** Reports that there is nothing to back up if every manager says that it belongs to no swarm. */
+function checkSwarmExists(topology: Topology, facts: Facts): readonly Finding[] {
+  const managers = getClusterSpec(topology)?.managers ?? []
+  if (managers.length === 0 || !managers.every(host => getSwarmField(facts, host, 'state') === 'inactive'))
+    return []
+  const message = `${managers.join(', ')} ${managers.length === 1 ? 'belongs' : 'belong'} to no swarm`
+  const help = 'run `runbook apply` to create the cluster, or `runbook restore` to recover a lost cluster'
+  return [createFinding('RB0537', ['backup'], message, help)]
+}
+
+function describeManagerProblem(topology: Topology, facts: Facts, host: HostName): string | undefined {
+  if (lookUpAnswer(engineQuery(topology, host), facts)?.running === false)
+    return `Docker Engine is stopped on ${host}`
+  if (getSwarmField(facts, host, 'state') === 'inactive') return undefined
+  if (getSwarmField(facts, host, 'quorum') === false) return `${host} sees no swarm leader`
+  const ping = topology.ucp && lookUpAnswer(ucpPingQuery(topology.ucp, host), facts)
+  return ping === null || ping?.healthy === false ? `UCP on ${host} is not healthy` : undefined
+}
+
+function checkManagersCanBeBackedUp(topology: Topology, facts: Facts, set: string): readonly Finding[] {
+  const backup = createBackupContext(topology, facts, set)
+  const managers = backup?.swarmHost === undefined ? [] : backup.managers
+  const problems = managers.flatMap(host => describeManagerProblem(topology, facts, host) ?? [])
+  if (problems.length === 0) return []
+  const message = `the cluster cannot be backed up: ${problems.join('; ')}`
+  const help = 'repair the managers first, as `runbook status FILE` advises; then make a new backup'
+  return [{ code: 'RB0539', severity: 'error', path: ['backup'], message, help }]
+}
+
+function describeReplicaProblem(replica: ReplicaSpec, facts: Facts): string | undefined {
+  const state = getReplicaRunState(replica, facts)
+  if (state === 'stopped' || state === 'absent') return `is ${state}`
+  const ping = lookUpAnswer(dtrPingQuery(replica), facts)
+  if (ping === undefined || ping?.healthy === true) return undefined
+  return ping?.database === true ? `is not healthy (${ping.error})` : 'has no working database'
+}
+
+function checkDtrReplicaCanBeBackedUp(
+  topology: Topology,
+  facts: Facts,
+  backupName: string,
+): readonly Finding[] {
+  const backup = createBackupContext(topology, facts, backupName)
+  if (!backup?.dtrSource || checkSwarmExists(topology, facts).length > 0) return []
+  const { replica } = backup.dtrSource
+  const metadataUploaded = buildArchiveUploadedCheck(replica.host, backup.folder, archiveFileName('dtr'))
+  if (checkHolds(metadataUploaded, facts)) return []
+  const problem = describeReplicaProblem(replica, facts)
+  if (problem === undefined) return []
+  const message = `DTR cannot be backed up: replica ${replica.id} on ${replica.host} ${problem}`
+  const help = 'repair DTR first, as `runbook status FILE` advises; then make a new backup'
+  return [createFinding('RB0538', ['backup'], message, help)]
+}

@@ -1,0 +1,36 @@
+import { disableProduct } from '../../compile/idle.ts'
+import type { Context, Product } from '../../compile/product.ts'
+import {
+  listStorageMarkerFileQueries,
+  reportHostsBlockingGarbageCollection,
+} from '../../products/registry/formerMembers.ts'
+import { listGarbageQueries, reportGarbage } from '../../products/registry/garbage.ts'
+import { planGarbageCollection } from '../apply/registry/collect.ts'
+import { products } from './products.ts'
+
+/** The product plugins for garbage collection (`runbook collect`). The load balancer plugin is kept, to re-enable any drained hosts. */
+export const collectProducts: readonly Product[] = products.map(product => {
+  if (product.name === 'registry')
+    return {
+      ...product,
+      listPlanningQueries: topology => [
+        ...product.listPlanningQueries(topology),
+        ...listStorageMarkerFileQueries(topology),
+        ...listGarbageQueries(topology),
+      ],
+      plays: { converge: planGarbageCollection },
+      findings: (topology, facts) => [
+        ...reportHostsBlockingGarbageCollection(topology, facts),
+        ...reportGarbage(topology, facts),
+      ],
+    }
+  if (product.name !== 'loadBalancer') return disableProduct(product)
+  // Changes to the balancers that `apply` would refuse are left out, so that they do not block a collection.
+  const isRefused = ({ topology, facts }: Context): boolean =>
+    product.findings(topology, facts).some(({ severity }) => severity === 'error')
+  return {
+    ...product,
+    plays: { converge: context => (isRefused(context) ? [] : product.plays.converge(context)) },
+    findings: () => [],
+  }
+})

@@ -1,0 +1,20 @@
+import { emptyProduct } from '../../compile/idle.ts'
+import type { Product } from '../../compile/product.ts'
+import { inventoryModel } from '../../models/inventory.ts'
+import { inventoryFacts, listSampleQueries } from '../../products/inventory/facts.ts'
+import { inventoryPages } from '../../products/inventory/pages.ts'
+import { buildSampleRows, checkSample } from '../../products/inventory/status.ts'
+
+/** The users' own images in DTR or the open registry, of which `status` pulls a few. */
+export const inventory: Product = {
+  ...emptyProduct,
+  name: 'inventory',
+  wanted: ({ dtr, registry }) => (dtr ?? registry) !== undefined,
+  facts: inventoryFacts,
+  listStatusQueries: listSampleQueries,
+  listExpectedStatusQueries: topology => listSampleQueries(topology, new Map()),
+  status: buildSampleRows,
+  findings: checkSample,
+  pages: inventoryPages,
+  model: inventoryModel,
+}

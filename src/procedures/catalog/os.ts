@@ -1,0 +1,21 @@
+import { emptyProduct } from '../../compile/idle.ts'
+import type { Product } from '../../compile/product.ts'
+import { osModel } from '../../models/os.ts'
+import { osFacts } from '../../os/facts.ts'
+import { listenerFact, listenerModel } from '../../os/listener.ts'
+import { firewallFact } from '../../products/firewall/fact.ts'
+import { cgroupsFact } from '../apply/os/cgroups.ts'
+import { listOsPreflightQueries, checkOperatingSystems, osFindingPages } from '../apply/os/findings.ts'
+import { packagingFact } from '../apply/os/packaging.ts'
+
+/** Operating system facts that all products use: machine, files, services and packages. Plans no steps. */
+export const os: Product = {
+  ...emptyProduct,
+  name: 'os',
+  wanted: () => true,
+  facts: [...osFacts, listenerFact, cgroupsFact, packagingFact, firewallFact],
+  listPlanningQueries: listOsPreflightQueries,
+  findings: checkOperatingSystems,
+  pages: osFindingPages,
+  model: (...call) => listenerModel(...call) ?? osModel(...call),
+}

@@ -1,0 +1,41 @@
+import type { Product } from '../../compile/product.ts'
+import { createPlaybookStepsProduct } from '../ownSteps/product.ts'
+import { acceptance } from './acceptance.ts'
+import { backup } from './backup.ts'
+import { loadBalancer } from './balancer.ts'
+import { departure } from './departure.ts'
+import { docker } from './docker.ts'
+import { dtr } from './dtr.ts'
+import { dtrLogins } from './dtrLogins.ts'
+import { drillProduct } from './faults.ts'
+import { images, imagesAhead } from './images.ts'
+import { inventory } from './inventory.ts'
+import { migration } from './migrate.ts'
+import { os } from './os.ts'
+import { registry } from './registry.ts'
+import { storage } from './storage.ts'
+import { swarm } from './swarm.ts'
+import { ucp } from './ucp.ts'
+
+const builtInProducts: readonly Product[] = [
+  drillProduct,
+  os,
+  imagesAhead,
+  docker,
+  images,
+  ucp,
+  swarm,
+  storage,
+  dtr,
+  registry,
+  loadBalancer,
+  dtrLogins,
+  departure,
+  acceptance,
+  inventory,
+  backup,
+  migration,
+]
+
+/** All product plugins (Docker, UCP, DTR…) in dependency order, followed by the plugin for the playbook's custom steps. */
+export const products: readonly Product[] = [...builtInProducts, createPlaybookStepsProduct(builtInProducts)]

@@ -1,0 +1,91 @@
+import type { Product } from '../../compile/product.ts'
+import { registryModel } from '../../models/registry/model.ts'
+import { listenerQuery } from '../../os/listener.ts'
+import { accountFact, accountQuery } from '../../products/registry/account.ts'
+import { clientFact, listPushPullTestQueries } from '../../products/registry/client.ts'
+import {
+  listQueriesForPreinstalledEngines,
+  enginePages,
+  reportHostsWithoutEngine,
+} from '../../products/registry/containerRules.ts'
+import { registryMemberQuery, registryFacts } from '../../products/registry/facts.ts'
+import {
+  belongsQuery,
+  belongsFact,
+  formerMemberPages,
+  listHostsToRemoveRegistryFrom,
+  reportFormerRegistryHostsLeftRunning,
+} from '../../products/registry/formerMembers.ts'
+import { garbageFact, garbagePages } from '../../products/registry/garbage.ts'
+import { registryStepKinds } from '../../products/registry/kinds.ts'
+import {
+  listUpstreamQueries,
+  mirrorModel,
+  upstreamFact,
+  listUpstreamFindings,
+  upstreamPages,
+} from '../../products/registry/mirror.ts'
+import { registryRulePages, checkRegistrySpec } from '../../products/registry/rules.ts'
+import { runningQuery, runningFact } from '../../products/registry/running.ts'
+import { convergeRegistry } from '../apply/registry/converge.ts'
+import { listRegistryFindings, registryFindingPages } from '../apply/registry/findings.ts'
+import { listRegistryMembers } from '../apply/registry/members.ts'
+import { registryHealth, buildRegistryStatusRows } from '../status/registry.ts'
+
+/** The plugin for the open-source registry (CNCF Distribution), which runs on identical hosts that share one storage. */
+export const registry: Product = {
+  name: 'registry',
+  wanted: topology => topology.registry !== undefined,
+  facts: [...registryFacts, runningFact, accountFact, belongsFact, clientFact, upstreamFact, garbageFact],
+  listPlanningQueries: topology => {
+    const { registry: spec } = topology
+    if (!spec) return []
+    return [
+      ...spec.hosts.flatMap(host => [
+        registryMemberQuery(spec, host),
+        runningQuery(spec, host),
+        listenerQuery(host, spec.port),
+        accountQuery(host, spec.uid),
+      ]),
+      ...listHostsToRemoveRegistryFrom(topology).map(host => belongsQuery(topology, host)),
+      ...listQueriesForPreinstalledEngines(topology),
+      ...listUpstreamQueries(topology),
+    ]
+  },
+  plays: { converge: convergeRegistry },
+  quorums: () => [],
+  listMembers: listRegistryMembers,
+  listRedundantGroups({ registry: spec }) {
+    const voters = spec?.hosts.map(host => ({
+      name: host,
+      member: { ...registryMemberQuery(spec, host), is: {} },
+      up: { ...registryMemberQuery(spec, host), is: { serves: true } },
+    }))
+    return voters ? [{ name: 'registry members', voters }] : []
+  },
+  healthy: ({ registry: spec }) =>
+    spec?.hosts.map(host => ({
+      ...registryMemberQuery(spec, host),
+      is: { loaded: true, serves: true, readOnly: false },
+    })) ?? [],
+  status: buildRegistryStatusRows,
+  health: registryHealth,
+  listStatusQueries: listPushPullTestQueries,
+  rules: checkRegistrySpec,
+  findings: (topology, facts) => [
+    ...listRegistryFindings(topology, facts),
+    ...reportFormerRegistryHostsLeftRunning(topology, facts),
+    ...reportHostsWithoutEngine(topology, facts),
+    ...listUpstreamFindings(topology, facts),
+  ],
+  pages: [
+    ...registryRulePages,
+    ...registryFindingPages,
+    ...formerMemberPages,
+    ...garbagePages,
+    ...enginePages,
+    ...upstreamPages,
+  ],
+  kinds: registryStepKinds,
+  model: (...call) => mirrorModel(...call) ?? registryModel(...call),
+}

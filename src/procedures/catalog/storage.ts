@@ -1,0 +1,33 @@
+import { emptyProduct } from '../../compile/idle.ts'
+import type { Product } from '../../compile/product.ts'
+import { storageModel } from '../../models/storage.ts'
+import { storageFacts, buildSharedStorageChecks, storageToolsQuery } from '../../products/storage/facts.ts'
+import { storageStepKinds } from '../../products/storage/kinds.ts'
+import { storageRulePages, listStorageRuleFindings } from '../../products/storage/rules.ts'
+import { storageStatus } from '../../products/storage/status.ts'
+import { toDirectlyAccessibleStorage, replicaHosts } from '../../products/storage/target.ts'
+import { convergeStorage } from '../apply/storage/converge.ts'
+import { checkSharedStorage, storageFindingPages } from '../apply/storage/findings.ts'
+
+/** The plugin that checks the image storage which all registry hosts share. */
+export const storage: Product = {
+  ...emptyProduct,
+  name: 'storage',
+  wanted: topology => replicaHosts(topology).length > 0,
+  facts: storageFacts,
+  listPlanningQueries: topology =>
+    ['s3', 'nfs'].includes(topology.storage.kind) ? replicaHosts(topology).map(storageToolsQuery) : [],
+  plays: { converge: convergeStorage },
+  healthy: topology => {
+    const target = toDirectlyAccessibleStorage(topology.storage)
+    // S3 storage gets no health check. The check needs a curl that can sign S3 requests, and the hosts' curl
+    // version is unknown here.
+    return target && target.kind !== 's3' ? buildSharedStorageChecks(topology, target) : []
+  },
+  status: storageStatus,
+  rules: listStorageRuleFindings,
+  findings: checkSharedStorage,
+  pages: [...storageRulePages, ...storageFindingPages],
+  kinds: storageStepKinds,
+  model: storageModel,
+}

@@ -1,0 +1,83 @@
+import type { RulePage } from '../../plan/finding.ts'
+import { compareVersions, coversVersion } from '../../plan/version.ts'
+import type { SupportOverride, SupportedProduct } from '../../playbook/topology.ts'
+import { engineReleaseLines } from '../../products/docker/support.ts'
+import { dtrSupportLines } from '../../products/dtr/support.ts'
+import { minorVersionOf } from '../../products/hops.ts'
+import type { SupportLine } from '../../products/supportLine.ts'
+import { ucpReleaseLines } from '../../products/ucp/support.ts'
+
+/** The known release lines of each product with their support dates, oldest first. */
+export const supportLines: { readonly [product in SupportedProduct]: readonly SupportLine[] } = {
+  docker: engineReleaseLines,
+  ucp: ucpReleaseLines,
+  dtr: dtrSupportLines,
+}
+
+export interface SupportEnd extends SupportLine {
+  /**
+   * Only for a release without a published end of support: the next newer release that has one.
+   * Support for the older release is assumed to end no later than that.
+   */
+  readonly later?: Required<SupportLine>
+}
+
+/** Returns the end of support for a version. Dates in the playbook override the built-in dates. */
+export function findEndOfSupport(
+  product: SupportedProduct,
+  version: string,
+  overrides: readonly SupportOverride[] = [],
+): SupportEnd {
+  const lines = listReleaseLinesWithSupportDates(product, overrides)
+  const releaseLine = lines.find(({ line }) => coversVersion(line, version)) ?? {
+    line: minorVersionOf(version),
+  }
+  if (releaseLine.ends !== undefined) return releaseLine
+  const nextDatedLine = lines.find(
+    (entry): entry is Required<SupportLine> =>
+      entry.ends !== undefined && compareVersions(entry.line, version) > 0,
+  )
+  return nextDatedLine ? { ...releaseLine, later: nextDatedLine } : releaseLine
+}
+
+/** Lists the product's newer release series (such as '3.7') that are still supported after `day` ('YYYY-MM-DD'), oldest first. */
+export function listNewerReleaseLinesSupportedAfter(
+  product: SupportedProduct,
+  version: string,
+  day: string,
+  overrides: readonly SupportOverride[] = [],
+): readonly string[] {
+  return listReleaseLinesWithSupportDates(product, overrides)
+    .filter(({ line }) => compareVersions(line, version) > 0)
+    .filter(({ line }) => {
+      const { ends, later } = findEndOfSupport(product, line, overrides)
+      const lastSupportedDay = ends ?? later?.ends
+      return lastSupportedDay === undefined || lastSupportedDay > day
+    })
+    .map(({ line }) => line)
+}
+
+function listReleaseLinesWithSupportDates(
+  product: SupportedProduct,
+  overrides: readonly SupportOverride[],
+): readonly SupportLine[] {
+  const fromPlaybook = overrides
+    .filter(entry => entry.product === product)
+    .map(({ line, ends }) => ({ line, ends, source: '`support` of the playbook' }))
+  const builtIn = supportLines[product].filter(
+    ({ line }) =>
+      !fromPlaybook.some(entry => coversVersion(entry.line, line) || coversVersion(line, entry.line)),
+  )
+  return [...fromPlaybook, ...builtIn].sort((a, b) => compareVersions(a.line, b.line))
+}
+
+export const supportPages: readonly RulePage[] = [
+  {
+    code: 'RB0818',
+    severity: 'warning',
+    title: 'Vendor support for an installed version has ended or ends soon',
+    why: 'After the end of support, the vendor publishes no more fixes for this version, not even security fixes. `runbook status` shows a note 180 days before that date, and a warning 30 days before. Neither affects the exit code of the command.',
+    fix: 'Write a later version into the playbook; `runbook plan` shows the upgrade. If the vendor has moved the date, write it under `support`. docs/reference/support.md has all dates with their sources.',
+    acceptable: true,
+  },
+]

@@ -1,0 +1,39 @@
+import { emptyProduct } from '../../compile/idle.ts'
+import type { Product } from '../../compile/product.ts'
+import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
+import { collectEngineVersions, assessSwarm } from '../../diagnosis/swarmHealth.ts'
+import { buildSwarmManagerChecks, buildSwarmWorkerChecks } from '../../products/swarm/checks.ts'
+import { swarmSettingsFact } from '../../products/swarm/facts.ts'
+import { swarmStepKinds } from '../../products/swarm/kinds.ts'
+import { swarmRulePages, checkSwarmSpec } from '../../products/swarm/rules.ts'
+import { convergeSwarm } from '../apply/swarm/converge.ts'
+import { listSwarmPreflightQueries, checkSwarm, swarmFindingPages } from '../apply/swarm/findings.ts'
+import { buildSwarmStatusRows } from '../status/swarm.ts'
+
+/** Manages a swarm of plain Docker Engines, without UCP. The swarm's quorum and simulation are defined in the docker module. */
+export const swarm: Product = {
+  ...emptyProduct,
+  name: 'swarm',
+  wanted: topology => topology.swarm !== undefined,
+  facts: [swarmSettingsFact],
+  listPlanningQueries: listSwarmPreflightQueries,
+  plays: { converge: convergeSwarm },
+  healthy: ({ swarm: spec }) => {
+    if (!spec) return []
+    const primary = pickPrimaryManager(spec, new Map())
+    return [
+      ...spec.managers.flatMap(host => buildSwarmManagerChecks(host, primary)),
+      ...spec.workers.flatMap(host => buildSwarmWorkerChecks(host, primary)),
+    ]
+  },
+  status: buildSwarmStatusRows,
+  health: (topology, facts) => ({
+    product: 'Swarm',
+    ...collectEngineVersions(topology, facts),
+    ...assessSwarm(topology, facts),
+  }),
+  rules: checkSwarmSpec,
+  findings: checkSwarm,
+  pages: [...swarmRulePages, ...swarmFindingPages],
+  kinds: swarmStepKinds,
+}

@@ -1,0 +1,53 @@
+import type { Product } from '../../compile/product.ts'
+import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
+import { getUcpQuorums } from '../../diagnosis/ucpQuorums.ts'
+import { ucpModel } from '../../models/ucp/model.ts'
+import type { Check } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import {
+  buildLicenseStoredCheck,
+  buildUcpManagerChecks,
+  buildAdminSchedulingCheck,
+  buildUcpWorkerChecks,
+} from '../../products/ucp/cluster.ts'
+import { ucpFacts } from '../../products/ucp/facts.ts'
+import { ucpStepKinds } from '../../products/ucp/kinds.ts'
+import { ucpFindingPages } from '../../products/ucp/pages.ts'
+import { etcdHealthFact } from '../../products/ucp/repair.ts'
+import { ucpRulePages as rulePages, checkUcpSpec } from '../../products/ucp/rules.ts'
+import { convergeUcp } from '../apply/ucp/converge.ts'
+import { listUcpPreflightQueries, checkUcp } from '../apply/ucp/findings.ts'
+import { buildUcpStatusRows } from '../status/ucp.ts'
+import { assessUcpHealth, listUcpStatusQueries } from '../status/ucpHealth.ts'
+
+/** Universal Control Plane (UCP), later renamed Mirantis Kubernetes Engine (MKE) 3.x. */
+export const ucp: Product = {
+  name: 'ucp',
+  wanted: topology => topology.ucp !== undefined,
+  facts: [...ucpFacts, etcdHealthFact],
+  listPlanningQueries: listUcpPreflightQueries,
+  plays: { converge: convergeUcp },
+  quorums: getUcpQuorums,
+  healthy: buildClusterHealthChecks,
+  status: buildUcpStatusRows,
+  health: assessUcpHealth,
+  listStatusQueries: listUcpStatusQueries,
+  listExpectedStatusQueries: topology => listUcpStatusQueries(topology, new Map()),
+  rules: checkUcpSpec,
+  findings: checkUcp,
+  pages: [...rulePages, ...ucpFindingPages],
+  kinds: ucpStepKinds,
+  model: ucpModel,
+}
+
+function buildClusterHealthChecks(topology: Topology): readonly Check[] {
+  const spec = topology.ucp
+  if (!spec) return []
+  const primary = pickPrimaryManager(spec, new Map())
+  return [
+    ...spec.managers.flatMap(host => buildUcpManagerChecks(spec, host, primary)),
+    ...spec.workers.flatMap(host => buildUcpWorkerChecks(spec, host, primary)),
+    ...(spec.license ? [buildLicenseStoredCheck(primary)] : []),
+    ...(topology.dtr ? [buildAdminSchedulingCheck(spec, primary)] : []),
+  ]
+}

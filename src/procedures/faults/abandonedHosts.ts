@@ -1,0 +1,61 @@
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import { execOp } from '../../os/steps.ts'
+import type { HostName, Plan, Step, StepId } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { giveUpScript } from './scripts.ts'
+
+const listManagers = (topology: Topology) => getClusterSpec(topology)?.managers ?? []
+const listDtrHosts = ({ dtr }: Topology) => dtr?.replicas.map(replica => replica.host) ?? []
+
+/**
+ * The kinds of steps that rebuild a cluster from one surviving member.
+ * Such a step can run several commands; the one that does the rebuilding has `marker` among its arguments.
+ */
+const newClusterSteps: Record<string, { marker: string; listMembers: typeof listManagers }> = {
+  'docker.refound': { marker: 'runbook-docker-refound', listMembers: listManagers },
+  'restore.swarm': { marker: 'runbook-restore-swarm', listMembers: listManagers },
+  'dtr.repair': { marker: 'emergency-repair', listMembers: listDtrHosts },
+  'restore.dtr': { marker: 'runbook-dtr-restore', listMembers: listDtrHosts },
+}
+
+/** True if the step rebuilds a cluster from one member. Once such a step has started, the old members must stay switched off. */
+export function startsNewCluster(step: StepId): boolean {
+  return Object.keys(newClusterSteps).some(kind => step.startsWith(`${kind}@`))
+}
+
+/**
+ * Lists the hosts that a recovery plan treats as lost, because it rebuilds the cluster without them.
+ * When a failure drill ends, the services on these hosts must stay stopped.
+ */
+export function listAbandonedHosts({ steps }: Plan, topology: Topology): readonly HostName[] {
+  return [...new Set(steps.flatMap(step => listOtherMembers(step, topology)))]
+}
+
+function listOtherMembers({ kind, host }: Step, topology: Topology): readonly HostName[] {
+  return newClusterSteps[kind]?.listMembers(topology).filter(member => member !== host) ?? []
+}
+
+/**
+ * Adds commands to a recovery plan that keep the hosts stopped by a failure drill switched off.
+ * A drill normally restarts those hosts when it ends. But the recovery rebuilds the cluster without them, so they could come back
+ * as a second cluster (split brain).
+ */
+export function keepAbandonedHostsOff(
+  plan: Plan,
+  topology: Topology,
+  faults: readonly { readonly fault: string; readonly host: HostName }[],
+): Plan {
+  const steps = plan.steps.map((step): Step => {
+    const others = listOtherMembers(step, topology)
+    const abandoned = faults.filter(({ host }) => others.includes(host))
+    if (abandoned.length === 0) return step
+    const marker = newClusterSteps[step.kind]?.marker ?? ''
+    const rebuildIndex = step.run.findIndex(op => 'exec' in op && op.exec.argv.includes(marker))
+    const insertAt = Math.max(0, rebuildIndex)
+    const ops = abandoned.map(({ fault, host }) =>
+      execOp(['sh', '-c', giveUpScript, 'runbook-drill-give-up', fault], 60, host),
+    )
+    return { ...step, run: [...step.run.slice(0, insertAt), ...ops, ...step.run.slice(insertAt)] }
+  })
+  return { ...plan, steps }
+}

@@ -1,0 +1,79 @@
+import { requireStringArg } from '../../os/text.ts'
+import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
+import type { DtrTopology } from '../../products/dtr/queries.ts'
+
+/**
+ * Path of a file on DTR's hosts which records that clients have moved to the new registry.
+ * runbook then refuses to copy from DTR again, since that could overwrite images that clients have pushed to the new registry.
+ */
+export const CUTOVER_MARKER_PATH = '/etc/runbook-dtr-moved'
+
+/** The record of the last migration: whether clients moved to the new registry or back to DTR, and the new registry's URL. */
+export type CutoverMarker = { readonly way: 'cutover' | 'back'; readonly target: string }
+
+export function formatCutoverMarker({ way, target }: CutoverMarker): string {
+  return `${way} ${target}\n`
+}
+
+export const cutoverMarkerFact: Fact<CutoverMarker> = {
+  name: 'migrate.note',
+  about: `The note ${CUTOVER_MARKER_PATH} of a cutover: null, or {way, target}. way: 'cutover', or 'back' while clients return to DTR.`,
+  scope: 'host',
+  quick: true,
+  probe: () => ({
+    argv: ['sh', '-c', '[ ! -e "$1" ] || cat "$1"', 'runbook-migrate-note', CUTOVER_MARKER_PATH],
+  }),
+  parse({ code, stdout }) {
+    if (code === 0 && stdout === '') return null
+    const [, way, target] = /^(cutover|back) (.+)\n$/.exec(stdout) ?? []
+    return code !== 0 || target === undefined
+      ? undefined
+      : { way: way === 'back' ? 'back' : 'cutover', target }
+  },
+}
+
+export const cutoverMarkerQuery = (host: string): TypedQuery<CutoverMarker> =>
+  factQuery(cutoverMarkerFact, host)
+
+/**
+ * Script that prints whether DTR or another registry answers at URL $1. DTR is recognised by the word "Healthy" in `/_ping`.
+ * It asks three times, because during a switchover the URL may lead to either registry.
+ */
+const answeredByScript = `for try in 1 2 3; do
+  ping=$(curl -sk --max-time 4 -w ' %{http_code}' "$1/_ping")
+  case $? in 126|127) exit 127 ;; esac
+  case $ping in
+    *'"Healthy"'*) echo DTR; continue ;;
+    *' '[2-4][0-9][0-9]) ;;
+    *) echo nobody; break ;;
+  esac
+  case $(curl -sk --max-time 4 -o /dev/null -w '%{http_code}' "$1/v2/") in
+    200|401) echo another registry ;;
+    *) echo nobody; break ;;
+  esac
+done`
+
+export type AnsweredBy = 'DTR' | 'another registry' | 'both' | 'nobody'
+
+export const answeredByFact: Fact<{ readonly by: AnsweredBy }> = {
+  name: 'migrate.answeredBy',
+  about:
+    "The registry that a host reaches under DTR's name, args {url}: {by: 'DTR', 'another registry', 'both' or 'nobody'}.",
+  subject: (args, host) => `${requireStringArg(args, 'url')} as ${host} reaches it`,
+  reason: (seen, host) =>
+    `${host} gets its answer from ${seen?.by ?? 'nobody'}; change DNS or the balancer, and allow for the TTL of the record`,
+  scope: 'cluster',
+  probe: args => ({
+    argv: ['sh', '-c', answeredByScript, 'runbook-migrate-answered-by', requireStringArg(args, 'url')],
+  }),
+  parse({ code, stdout }) {
+    const answers = new Set(stdout.split('\n').filter(Boolean))
+    if (code !== 0 || answers.size === 0) return undefined
+    if (answers.has('nobody')) return { by: 'nobody' }
+    return { by: answers.size > 1 ? 'both' : answers.has('DTR') ? 'DTR' : 'another registry' }
+  },
+}
+
+export function answeredByQuery({ dtr }: DtrTopology, host: string): TypedQuery<{ readonly by: AnsweredBy }> {
+  return factQuery(answeredByFact, host, { url: new URL(dtr.externalUrl).origin })
+}

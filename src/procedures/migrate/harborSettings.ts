@@ -1,0 +1,251 @@
+import { pairRepositories, type Selection } from '../../products/repositoryNames.ts'
+import { formatWebhookHost } from './dtrOnlyFeatures.ts'
+
+/** DTR's access levels, lowest first. */
+export const ACCESS_LEVELS = ['read-only', 'read-write', 'admin'] as const
+
+export interface Grant {
+  readonly user: string
+  readonly level: (typeof ACCESS_LEVELS)[number]
+  /** How the user got this access right in DTR, for example through a team. */
+  readonly through: string
+}
+
+export interface PolicyRule {
+  readonly field: string
+  readonly operator: string
+  readonly values: readonly string[]
+}
+
+export interface DtrMirror {
+  readonly direction: 'pull' | 'push'
+  readonly url: string
+  readonly remoteRepository: string
+  /** True if DTR's mirroring policy filters or renames tags. */
+  readonly isSelective: boolean
+}
+
+export interface DtrRepository {
+  readonly name: string
+  readonly description: string
+  readonly isPublic: boolean
+  readonly scansOnPush: boolean
+  readonly isImmutable: boolean
+  /** 0 for no limit. */
+  readonly tagLimit: number
+  readonly grants: readonly Grant[]
+  /** The repository's enabled pruning policies, each as a list of rules. A policy deletes the tags that match all its rules. */
+  readonly pruning: readonly (readonly PolicyRule[])[]
+  readonly mirrors: readonly DtrMirror[]
+  /** The repositories to which DTR's promotion policies copy this repository's images. */
+  readonly promotions: readonly string[]
+}
+
+export interface DtrSettings {
+  readonly repositories: readonly DtrRepository[]
+  /** DTR's webhooks. `scope` is the repository or namespace that a webhook watches, or '' for all. */
+  readonly webhooks: readonly { readonly event: string; readonly scope: string; readonly url: string }[]
+  /** The settings that could not be read from DTR, each with the reason. */
+  readonly unread: readonly string[]
+}
+
+export const HARBOR_ROLES = { guest: 3, developer: 2, maintainer: 4, projectAdmin: 1 } as const
+const ROLE_BY_LEVEL = ['guest', 'developer', 'projectAdmin'] as const
+
+export interface RepositorySettings {
+  readonly description?: string
+  readonly immutable?: boolean
+  readonly keepLatest?: number
+  /** Patterns of tags to delete. */
+  readonly deleteTags?: readonly string[]
+}
+
+export interface Webhook {
+  readonly url: string
+  readonly events: readonly string[]
+  readonly enabled?: boolean
+}
+
+export interface Mirror extends Omit<DtrMirror, 'isSelective'> {
+  readonly repository: string
+}
+
+export interface ProjectSettings {
+  readonly public?: boolean
+  readonly scanOnPush?: boolean
+  readonly members?: { readonly [user: string]: keyof typeof HARBOR_ROLES }
+  readonly repositories?: { readonly [name: string]: RepositorySettings }
+  readonly webhooks?: readonly Webhook[]
+  readonly mirrors?: readonly Mirror[]
+}
+
+export type HarborProjects = { readonly [name: string]: ProjectSettings }
+
+/** DTR's settings in Harbor's terms. */
+export interface Conversion {
+  readonly projects: HarborProjects
+  /** Explains why each user becomes a member of a Harbor project, keyed by project and user name. */
+  readonly reasons: ReadonlyMap<string, string>
+  /** DTR settings that have no equivalent in Harbor, each described in one sentence. */
+  readonly notMigrated: readonly string[]
+}
+
+type ProjectRepository = DtrRepository & { readonly inProject: string }
+
+const HARBOR_EVENTS: { readonly [dtrEvent: string]: string } = {
+  TAG_PUSH: 'PUSH_ARTIFACT',
+  MANIFEST_PUSH: 'PUSH_ARTIFACT',
+  TAG_PULL: 'PULL_ARTIFACT',
+  MANIFEST_PULL: 'PULL_ARTIFACT',
+  TAG_DELETE: 'DELETE_ARTIFACT',
+  MANIFEST_DELETE: 'DELETE_ARTIFACT',
+  SCAN_COMPLETED: 'SCANNING_COMPLETED',
+  SCAN_FAILED: 'SCANNING_FAILED',
+}
+
+/**
+ * Converts DTR's settings for Harbor. Harbor sets access and visibility per project, not per repository, so a
+ * project gets only the rights that all its repositories share.
+ */
+export function convertSettings(dtr: DtrSettings, selection: Selection): Conversion {
+  const notMigrated = dtr.unread.map(reason => `not read: ${reason}`)
+  const byName = new Map(dtr.repositories.map(repository => [repository.name, repository]))
+  const { pairs, problems } = pairRepositories([...byName.keys()].sort(), selection)
+  notMigrated.push(...problems)
+  const groups = new Map<string, ProjectRepository[]>()
+  for (const { source, target } of pairs) {
+    const [project = '', ...rest] = target.split('/')
+    const repository = byName.get(source)
+    if (repository === undefined || rest.length === 0)
+      notMigrated.push(`${source}: its new name '${target}' has no project`)
+    else groups.set(project, [...(groups.get(project) ?? []), { ...repository, inProject: rest.join('/') }])
+  }
+  const reasons = new Map<string, string>()
+  const reportUnmigrated = (text: string): void => void notMigrated.push(text)
+  const projects = [...groups].map(([project, repositories]): [string, ProjectSettings] => {
+    const isPublic = repositories.every(repository => repository.isPublic)
+    for (const { name, isPublic: wasPublic, promotions } of repositories) {
+      if (wasPublic && !isPublic)
+        reportUnmigrated(`${name}: is public, but project ${project} also has private repositories`)
+      for (const target of promotions)
+        reportUnmigrated(`${name}: promotion to ${target}; Harbor has no promotions`)
+    }
+    const members = convertGrants(project, repositories, reportUnmigrated)
+    for (const { user, reason } of members) reasons.set(`${project}/${user}`, reason)
+    return [
+      project,
+      {
+        public: isPublic,
+        scanOnPush: repositories.some(({ scansOnPush }) => scansOnPush),
+        members: Object.fromEntries(members.map(({ user, role }) => [user, role])),
+        repositories: Object.fromEntries(
+          repositories.map(entry => [entry.inProject, convertRepository(entry, reportUnmigrated)]),
+        ),
+        webhooks: convertWebhooks(dtr.webhooks, project, repositories, reportUnmigrated),
+        mirrors: repositories.flatMap(entry => listMirrorsThatHarborCanReplicate(entry, reportUnmigrated)),
+      },
+    ]
+  })
+  return { projects: Object.fromEntries(projects), reasons, notMigrated: [...new Set(notMigrated)] }
+}
+
+type ReportUnmigrated = (text: string) => void
+
+function convertGrants(
+  project: string,
+  repositories: readonly ProjectRepository[],
+  reportUnmigrated: ReportUnmigrated,
+) {
+  const byUser = new Map<string, { ranks: Map<string, number>; through: Set<string> }>()
+  for (const { name, grants } of repositories)
+    for (const { user, level, through } of grants) {
+      const rights = byUser.get(user) ?? { ranks: new Map<string, number>(), through: new Set<string>() }
+      rights.ranks.set(name, Math.max(rights.ranks.get(name) ?? 0, ACCESS_LEVELS.indexOf(level)))
+      rights.through.add(through)
+      byUser.set(user, rights)
+    }
+  return [...byUser]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .flatMap(([user, { ranks, through }]) => {
+      const lowest = Math.min(
+        ...repositories.map(({ name, isPublic }) => ranks.get(name) ?? (isPublic ? 0 : -1)),
+      )
+      const role = ROLE_BY_LEVEL[lowest]
+      const lost = [...ranks]
+        .filter(([, rank]) => rank > lowest)
+        .map(([name, rank]) => `${ACCESS_LEVELS[rank] ?? ''} on ${name}`)
+      if (lost.length > 0)
+        reportUnmigrated(`${user}: ${lost.join(', ')}; the role would hold for all of project ${project}`)
+      return role === undefined ? [] : [{ user, role, reason: [...through].sort().join(', ') }]
+    })
+}
+
+/** Maps DTR's pruning operators 'equals', 'starts with' and 'ends with' to Harbor tag patterns; `%` stands for the value. */
+const TAG_PATTERNS: { readonly [operator: string]: string } = { eq: '%', sw: '%*', ew: '*%' }
+
+function convertRepository(
+  { name, description, isImmutable, tagLimit, pruning }: ProjectRepository,
+  reportUnmigrated: ReportUnmigrated,
+): RepositorySettings {
+  const deleteTags = pruning.flatMap(rules => {
+    const [rule] = rules
+    const pattern = rules.length === 1 && rule?.field === 'tag' ? TAG_PATTERNS[rule.operator] : undefined
+    const [value = '', ...more] = rule?.values ?? []
+    if (pattern !== undefined && more.length === 0 && /^[\w.-]+$/.test(value))
+      return [pattern.replace('%', value)]
+    const condition = rules.map(({ field, operator, values }) => `${field} ${operator} ${values.join(',')}`)
+    reportUnmigrated(`${name}: pruning of tags where ${condition.join(' and ')}`)
+    return []
+  })
+  return {
+    ...(description !== '' && { description }),
+    ...(isImmutable && { immutable: true }),
+    ...(tagLimit > 0 && { keepLatest: tagLimit }),
+    ...(deleteTags.length > 0 && { deleteTags }),
+  }
+}
+
+/**
+ * Converts DTR's webhooks.
+ * They are created disabled, because Harbor sends a different payload and fires for the whole project.
+ */
+function convertWebhooks(
+  webhooks: DtrSettings['webhooks'],
+  project: string,
+  repositories: readonly ProjectRepository[],
+  reportUnmigrated: ReportUnmigrated,
+): readonly Webhook[] {
+  const eventsByUrl = new Map<string, Set<string>>()
+  for (const { event, scope, url } of webhooks) {
+    const covered = repositories.filter(
+      ({ name }) => scope === '' || name === scope || name.startsWith(`${scope}/`),
+    )
+    if (covered.length === 0) continue
+    const harborEvent = HARBOR_EVENTS[event]
+    const subject = `${scope === '' ? 'all repositories' : scope}: webhook ${event} to ${formatWebhookHost(url)}`
+    if (harborEvent === undefined) reportUnmigrated(`${subject}; Harbor has no such event`)
+    else {
+      eventsByUrl.set(url, (eventsByUrl.get(url) ?? new Set<string>()).add(harborEvent))
+      if (covered.length < repositories.length)
+        reportUnmigrated(`${subject} is limited to these; in Harbor it reports all of project ${project}`)
+    }
+  }
+  return [...eventsByUrl].map(([url, events]) => ({ url, events: [...events].sort(), enabled: false }))
+}
+
+function listMirrorsThatHarborCanReplicate(
+  { name, inProject, mirrors }: ProjectRepository,
+  reportUnmigrated: ReportUnmigrated,
+): readonly Mirror[] {
+  return mirrors.flatMap(({ isSelective, ...mirror }) => {
+    const keepsName = mirror.remoteRepository.split('/').at(-1) === inProject.split('/').at(-1)
+    if (!isSelective && keepsName) return [{ repository: inProject, ...mirror }]
+    const reason = isSelective
+      ? 'it filters or renames tags'
+      : "Harbor's replication cannot rename a repository"
+    reportUnmigrated(
+      `${name}: ${mirror.direction} mirror of ${mirror.url}/${mirror.remoteRepository}; ${reason}`,
+    )
+    return []
+  })
+}

@@ -1,0 +1,43 @@
+import type { HostName } from '../../plan/step.ts'
+import type { StepSpec } from '../../playbook/steps.ts'
+import type { ExpandedEntry } from './expand.ts'
+
+export function splitIntoBatches({ hosts, atOnce }: StepSpec): readonly (readonly HostName[])[] {
+  const size = computeBatchSize(atOnce, hosts.length)
+  return Array.from({ length: Math.ceil(hosts.length / size) }, (_, i) =>
+    hosts.slice(i * size, (i + 1) * size),
+  )
+}
+
+function computeBatchSize(countOrPercentage: StepSpec['atOnce'], hostCount: number): number {
+  if (countOrPercentage === undefined) return Math.max(1, hostCount)
+  if (typeof countOrPercentage === 'number') return Math.max(1, countOrPercentage)
+  return Math.max(1, Math.floor((hostCount * Number.parseInt(countOrPercentage, 10)) / 100))
+}
+
+/** Orders steps so that each batch of hosts finishes a whole group before the next batch starts. */
+export function orderByBatch(expanded: readonly ExpandedEntry[], depth = 0): readonly ExpandedEntry[] {
+  const groupedEntries: { readonly group: StepSpec | undefined; readonly inside: ExpandedEntry[] }[] = []
+  for (const entry of expanded) {
+    const group = entry.groups[depth]
+    const last = groupedEntries.at(-1)
+    if (group !== undefined && last?.group === group) last.inside.push(entry)
+    else groupedEntries.push({ group, inside: [entry] })
+  }
+  return groupedEntries.flatMap(({ group, inside }) => {
+    if (group === undefined) return inside
+    if (group.atOnce === undefined) return orderByBatch(inside, depth + 1)
+    const batchByHost = new Map(
+      splitIntoBatches(group).flatMap((batch, i) => batch.map(host => [host, i] as const)),
+    )
+    return splitIntoBatches(group).flatMap((_, batchIndex) =>
+      orderByBatch(
+        inside.map(entry => ({
+          ...entry,
+          steps: entry.steps.filter(({ host }) => batchByHost.get(host) === batchIndex),
+        })),
+        depth + 1,
+      ),
+    )
+  })
+}

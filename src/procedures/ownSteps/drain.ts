@@ -1,0 +1,290 @@
+import type { Finding } from '../../plan/finding.ts'
+import {
+  buildOpToClearPendingHandler,
+  buildOpToMarkHandlersPending,
+  markerAbsentCheck,
+  type MarkerName,
+  markerPresentCheck,
+} from '../../plan/markers.ts'
+import type { Check, Command, HostName, Op, Step } from '../../plan/step.ts'
+import type { CommandLine, DrainSpec, StepSpec } from '../../playbook/steps.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import {
+  drainHostOps,
+  enableHostOps,
+  hostDrainedChecks,
+  isPoolMember,
+} from '../../products/balancer/drain.ts'
+import type { StepEntry } from '../../steps/entries.ts'
+import { StepError, UndecidedError } from '../../steps/errors.ts'
+import { serverStateCheck, buildSetServerStateOp } from '../../steps/kinds/haproxyDrain.ts'
+import type { HostContext } from '../../steps/kinds/stepKind.ts'
+import { buildCommand } from '../../steps/language/commandLine.ts'
+import type { ValueReader } from '../../steps/language/reader.ts'
+import { buildSlugs } from '../../steps/language/slug.ts'
+import { stepFinding } from '../../steps/pages.ts'
+import type { ExpandedEntry } from './expand.ts'
+
+/** Timeout of the user's own commands that take a host out of a load balancer and put it back. */
+const USER_COMMAND_SECONDS = 120
+
+/**
+ * Returns the user-written commands of a step that drains a host from a load balancer.
+ * They are recognized by their timeout, because runbook's own commands in that step have other timeouts.
+ */
+export function listUserDrainCommands({ run }: Step): readonly Command[] {
+  return run.flatMap(op => ('exec' in op && op.timeoutSeconds === USER_COMMAND_SECONDS ? [op.exec] : []))
+}
+
+/** Step kinds that change nothing, so a host is not drained for them. */
+const PASSIVE_KINDS = ['step.waitFor', 'step.pause']
+
+interface DrainTarget {
+  readonly host: HostName
+  readonly slug: string
+  /** How to reach the load balancer. `true` means the one that this playbook manages. */
+  readonly drain: DrainSpec | true
+  readonly topology: Topology
+  readonly read: ValueReader
+  readonly path: ExpandedEntry['path']
+  readonly section: string
+}
+
+/** Commands that drain a host and bring it back, and the check that it is drained. */
+interface DrainCommands {
+  readonly out: readonly Op[]
+  readonly back: readonly Op[]
+  readonly isOut: readonly Check[]
+  /** A marker file that records that the host is drained, for load balancers that cannot be queried. */
+  readonly mark?: MarkerName
+}
+
+/** Takes each host out of its load balancer before a group with `drain` changes it, and puts the host back afterwards. */
+export function addDrainSteps(
+  expanded: readonly ExpandedEntry[],
+  topology: Topology,
+  createReader: (group: StepSpec, host: HostName) => ValueReader,
+  reportError: (error: StepError) => void,
+): readonly ExpandedEntry[] {
+  try {
+    return wrapGroupsInDrains(expanded, topology, createReader)
+  } catch (error) {
+    if (error instanceof StepError) reportError(error)
+    else if (!(error instanceof UndecidedError)) throw error
+    return expanded
+  }
+}
+
+function buildGroupSlug(group: StepSpec, outerGroups: readonly StepSpec[]): string {
+  return [...outerGroups.filter(({ uses }) => uses !== undefined), group]
+    .map(({ name }) => buildSlugs([name]).get(name) ?? '')
+    .join('.')
+}
+
+function wrapGroupsInDrains(
+  expanded: readonly ExpandedEntry[],
+  topology: Topology,
+  createReader: (group: StepSpec, host: HostName) => ValueReader,
+): readonly ExpandedEntry[] {
+  const groups = new Set(
+    expanded.flatMap(item => item.groups.filter(({ drain = false }) => hasExactlyOneDrainMethod(drain))),
+  )
+  return [...groups].reduce((steps, group) => {
+    const { drain } = group
+    const inside = steps.filter(item => item.groups.includes(group))
+    const [first] = inside
+    const last = inside.at(-1)
+    if (drain === undefined || drain === false || first === undefined || last === undefined) return steps
+    const depth = first.groups.indexOf(group)
+    const path = [...first.path.slice(0, 2 * (depth + 1)), 'drain']
+    const slug = buildGroupSlug(group, first.groups.slice(0, depth))
+    const changingSteps = new Map(group.hosts.map(host => [host, listStepsThatChangeHost(inside, host)]))
+    const targets = group.hosts
+      .filter(
+        host =>
+          (changingSteps.get(host) ?? []).length > 0 && (drain !== true || isPoolMember(topology, host)),
+      )
+      .map((host): DrainTarget => {
+        const section = changingSteps.get(host)?.[0]?.section ?? group.name
+        return { host, slug, drain, topology, read: createReader(group, host), path, section }
+      })
+    const entry = (direction: 'out' | 'back', all: readonly Step[]): ExpandedEntry => ({
+      spec: {
+        name: `${group.name} ${direction}`,
+        hosts: group.hosts,
+        drain,
+        ...(group.before !== undefined && { before: group.before }),
+        ...(group.after !== undefined && { after: group.after }),
+        actions: [],
+      },
+      path: [...path, direction],
+      groups: first.groups.slice(0, depth + 1),
+      name: `${group.name} ${direction}`,
+      items: [],
+      slug: `${slug}-${direction}`,
+      steps: all,
+    })
+    const drainSteps = targets.map(target => buildDrainStep(target, changingSteps.get(target.host) ?? []))
+    const out = entry('out', drainSteps)
+    const back = entry('back', targets.map(buildUndrainStep))
+    return steps.flatMap(item => [...(item === first ? [out] : []), item, ...(item === last ? [back] : [])])
+  }, expanded)
+}
+
+function hasExactlyOneDrainMethod(drain: DrainSpec | boolean): boolean {
+  if (typeof drain === 'boolean') return drain
+  const { haproxy, out: drainCommand, back: undrainCommand } = drain
+  return haproxy === undefined
+    ? drainCommand !== undefined && undrainCommand !== undefined
+    : drainCommand === undefined && undrainCommand === undefined
+}
+
+export function validateDrain({ spec, path, groups }: StepEntry, topology: Topology): readonly Finding[] {
+  const { drain, name } = spec
+  if (drain === undefined) return warnIfGroupLacksDrain({ spec, path, groups }, topology)
+  if (drain === false) return []
+  const reject = (message: string, help: string) => [stepFinding('RB0903', [...path, 'drain'], message, help)]
+  if (drain === true && !spec.hosts.some(host => isPoolMember(topology, host)))
+    return reject(
+      `none of the hosts of '${name}' stands behind a 'loadBalancer' of this playbook`,
+      'for another balancer write { on: [HOST], haproxy: BACKEND }',
+    )
+  if (!hasExactlyOneDrainMethod(drain))
+    return reject(
+      "'drain' has either 'haproxy', or 'out' and 'back'",
+      'haproxy: the backend that has the hosts; out and back: commands that run on the balancer',
+    )
+  if ([...groups, spec].every(({ forEach }) => forEach === undefined)) return []
+  return reject(
+    "'drain' and 'forEach' do not go together: each host would leave the balancer for each item",
+    "put the loop into a group inside the one with 'drain'",
+  )
+}
+
+/** Reports a rolling group (`atOnce`) without `drain` whose hosts keep receiving traffic while they change. */
+function warnIfGroupLacksDrain({ spec, path, groups }: StepEntry, topology: Topology): readonly Finding[] {
+  const { name, atOnce: batchSize, hosts, steps = [] } = spec
+  if (batchSize === undefined || groups.some(({ drain }) => drain !== undefined)) return []
+  const changesNothing = steps.every(
+    ({ actions }) =>
+      actions.length > 0 && actions.every(({ kind }) => PASSIVE_KINDS.includes(`step.${kind}`)),
+  )
+  const balancedHosts = hosts.filter(host => isPoolMember(topology, host))
+  if (changesNothing || balancedHosts.length === 0) return []
+  const verb = balancedHosts.length === 1 ? 'stays' : 'stay'
+  const message = `${balancedHosts.join(', ')} ${verb} in the load balancer while '${name}' changes something there`
+  return [stepFinding('RB0922', path, message, "write 'drain: true', or 'drain: false' if that is intended")]
+}
+
+function listStepsThatChangeHost(entries: readonly ExpandedEntry[], host: HostName): readonly Step[] {
+  return entries
+    .flatMap(({ steps }) => steps)
+    .filter(step => step.host === host && !PASSIVE_KINDS.includes(step.kind))
+}
+
+export function undrainMarkerName(playbook: string, slug: string, host: HostName): MarkerName {
+  return `${playbook}/${slug}-back@${host}`
+}
+
+function buildDrainStep(target: DrainTarget, changingSteps: readonly Step[]): Step {
+  const { host, topology, slug } = target
+  const undrainMarker = undrainMarkerName(topology.name, slug, host)
+  const { out, isOut, mark } = buildDrainCommands(target)
+  return {
+    ...buildCommonFields(target, 'out', `Take ${host} out of ${describeBalancer(target)}`),
+    goal: isOut,
+    run: [
+      buildOpToMarkHandlersPending('out', [undrainMarker]),
+      ...out,
+      ...(mark === undefined ? [] : [buildOpToMarkHandlersPending('out', [mark])]),
+    ],
+    leaves: [markerPresentCheck(host, undrainMarker)],
+    // Drain the host only if a step in the group has something to change. If a step cannot be checked in advance, always drain.
+    ...(changingSteps.every(({ goal }) => goal.length > 0) && {
+      onlyFor: changingSteps.flatMap(({ goal }) => goal),
+    }),
+    undo: { goal: [], run: [], withinSeconds: 0 },
+  }
+}
+
+function buildUndrainStep(target: DrainTarget): Step {
+  const { host, topology, slug } = target
+  const undrainMarker = undrainMarkerName(topology.name, slug, host)
+  const { back, mark } = buildDrainCommands(target)
+  const change = {
+    goal: [markerAbsentCheck(host, undrainMarker)],
+    run: [
+      ...back,
+      ...(mark === undefined ? [] : [buildOpToClearPendingHandler(host, mark)]),
+      buildOpToClearPendingHandler(host, undrainMarker),
+    ],
+    withinSeconds: 10,
+  }
+  return {
+    ...buildCommonFields(target, 'back', `Put ${host} back into ${describeBalancer(target)}`),
+    ...change,
+    undo: change,
+  }
+}
+
+function describeBalancer({ drain, topology }: DrainTarget): string {
+  if (drain === true) {
+    const { loadBalancer: managed } = topology
+    return `the balancer on ${managed?.kind === 'external' ? managed.host : (managed?.hosts ?? []).join(', ')}`
+  }
+  const balancerHosts = drain.on.filter(host => topology.hosts[host] !== undefined).join(', ')
+  return drain.haproxy === undefined
+    ? `the balancer on ${balancerHosts}`
+    : `${drain.haproxy} on ${balancerHosts}`
+}
+
+function buildCommonFields(
+  { host, slug, section }: DrainTarget,
+  direction: 'out' | 'back',
+  title: string,
+): Omit<Step, 'goal' | 'run'> {
+  return {
+    id: `steps.drain@${host}:${slug}-${direction}`,
+    kind: 'steps.drain',
+    title,
+    section,
+    host,
+    needs: [],
+    requires: [],
+    during: [],
+    risk: 'none',
+    touches: {},
+    inDoubt: 'repeat',
+    takes: { p50Seconds: 3, p90Seconds: 30 },
+    withinSeconds: 10,
+  }
+}
+
+function buildDrainCommands(target: DrainTarget): DrainCommands {
+  const { host, slug, drain, topology, read, path } = target
+  const mark = `${topology.name}/${slug}-out@${host}`
+  const trackedByMarker = { isOut: [markerPresentCheck(host, mark)], mark }
+  if (drain === true) {
+    const ops = { out: drainHostOps(topology, host), back: enableHostOps(topology, host) }
+    const isOut = hostDrainedChecks(topology, host)
+    return isOut.length > 0 ? { ...ops, isOut } : { ...ops, ...trackedByMarker }
+  }
+  const { on, haproxy, out, back } = drain
+  if (haproxy !== undefined) {
+    const member = { backend: haproxy, server: host, address: topology.hosts[host]?.address ?? host }
+    return {
+      out: on.map(balancer => buildSetServerStateOp(balancer, 'drain', member)),
+      back: [
+        ...on.map(balancer => buildSetServerStateOp(balancer, 'ready', member)),
+        { await: on.map(balancer => serverStateCheck(balancer, member, { up: true })), withinSeconds: 300 },
+      ],
+      isOut: on.map(balancer => serverStateCheck(balancer, member, { out: true })),
+    }
+  }
+  const context: HostContext = { host, slug, read }
+  const runOnBalancers = (line: CommandLine | undefined, key: string): readonly Op[] => {
+    const exec: Command = buildCommand(line ?? {}, {}, context, [...path, key])
+    return on.map(balancer => ({ exec, on: balancer, timeoutSeconds: USER_COMMAND_SECONDS }))
+  }
+  return { out: runOnBalancers(out, 'out'), back: runOnBalancers(back, 'back'), ...trackedByMarker }
+}

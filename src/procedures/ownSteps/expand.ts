@@ -1,0 +1,422 @@
+import { machineQuery } from '../../os/facts.ts'
+import { getOrCompute } from '../../plan/cached.ts'
+import { groupByKey } from '../../plan/collections.ts'
+import { lookUpAnswer, type Fact, type Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { Check, FactRef, HostName, Json, Step, StepId } from '../../plan/step.ts'
+import type { ActionSpec, StepSpec } from '../../playbook/steps.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { listStepEntries, type StepEntry, groupsInSameFile, listActions } from '../../steps/entries.ts'
+import {
+  FailedFactError,
+  MissingValueError,
+  StepError,
+  UndecidedError,
+  type KeyPath,
+} from '../../steps/errors.ts'
+import type { Disruption } from '../../steps/kinds/disruptions.ts'
+import { branchFact } from '../../steps/kinds/git.ts'
+import { draftStep } from '../../steps/kinds/kindTable.ts'
+import { fileFact } from '../../steps/kinds/paths.ts'
+import { extraFilesFact } from '../../steps/kinds/prune.ts'
+import type { StepDraft, HostContext } from '../../steps/kinds/stepKind.ts'
+import { listUpgradeQueries, readAvailableUpgrades } from '../../steps/kinds/upgrade.ts'
+import { evaluateWholeAction } from '../../steps/language/actionFromValue.ts'
+import {
+  type ExpressionLanguage,
+  createLanguageWithFacts,
+  createLanguage,
+} from '../../steps/language/expression.ts'
+import { HostScopes } from '../../steps/language/hostScopes.ts'
+import {
+  type StepInstance,
+  expandLoops,
+  selectExpressionLanguage,
+  mentionsItem,
+} from '../../steps/language/loops.ts'
+import { omitNullKeys } from '../../steps/language/omittedKeys.ts'
+import {
+  resolveHostFacts,
+  listPlanTimeFactQueries,
+  getFactCelTypes,
+} from '../../steps/language/playbookFacts.ts'
+import { type ValueReader, createValueReader } from '../../steps/language/reader.ts'
+import { addRuntimeConditions } from '../../steps/language/runtimeCondition.ts'
+import { readMachineFacts, type Scope } from '../../steps/language/scope.ts'
+import { findMentionedSecrets } from '../../steps/language/secretReferences.ts'
+import { buildSlugs } from '../../steps/language/slug.ts'
+import type { RawVars } from '../../steps/language/variables.ts'
+import { stepFinding } from '../../steps/pages.ts'
+import { assembleStep } from './assembleStep.ts'
+import { splitIntoBatches } from './batches.ts'
+import { listPathsCreatedOnHost } from './createdPaths.ts'
+import { addDrainSteps } from './drain.ts'
+import { mergeDuplicateFindings } from './duplicateFindings.ts'
+import { adviseOnFailedFact } from './failedFacts.ts'
+import { attachFailedHostLimitsToSteps } from './mayFail.ts'
+import { locatePendingMarkersOfHandler, addTriggerMarkers } from './onChange.ts'
+import { isLocationInSelectedSteps, splitIntoSelectedAndOtherSteps } from './only.ts'
+import { draftUnresolvedOps } from './unresolvedOps.ts'
+
+/**
+ * A host query that serves as a precondition that always fails.
+ * It is attached to a step that could not be built during planning, so that the run stops there.
+ */
+export const decidedFact: Fact = {
+  name: 'step.decided',
+  about:
+    'Whether a step whose condition or content depends on the machine was already decided when the plan was made. Never true.',
+  scope: 'host',
+  probe: () => ({ argv: ['true'] }),
+  parse: ({ code }) => (code === 0 ? false : undefined),
+}
+
+/** The plan steps generated from one playbook step, one per host. Their dependencies are not set yet. */
+export interface ExpandedEntry extends StepEntry {
+  /** The entry's name including its loop items, such as 'Account ann'. `spec.name` is the name as written. */
+  readonly name: string
+  /** The label of the current item of each enclosing loop, outermost first. */
+  readonly items: readonly string[]
+  /** The step's name as it appears in step ids, such as 'account-ann'. */
+  readonly slug: string
+  readonly steps: readonly Step[]
+  /** What each step does to units and packages, if anything. */
+  readonly disruptions?: ReadonlyMap<StepId, readonly Disruption[]>
+}
+
+export interface Expansion {
+  readonly selectedEntries: readonly ExpandedEntry[]
+  readonly unselectedEntries: readonly ExpandedEntry[]
+  readonly findings: readonly Finding[]
+  /** Steps that could not be built yet, because they depend on a host's answer. */
+  readonly undecided: readonly UndecidedStep[]
+}
+
+interface UndecidedStep extends Pick<StepEntry, 'path'> {
+  readonly host: HostName
+  readonly asked: HostName
+  readonly why: string
+}
+
+const languageCache = new WeakMap<object, ExpressionLanguage>()
+const noVars = {}
+
+export function listVarSets({ vars = noVars, hostVars = {} }: Topology): readonly RawVars[] {
+  return [vars, ...Object.values(hostVars)]
+}
+
+/** Returns the expression language of a playbook. Cached, because a playbook is planned several times. */
+export function getCachedExpressionLanguage(topology: Topology): ExpressionLanguage {
+  const key = topology.facts ?? topology.hostVars ?? topology.vars ?? noVars
+  return getOrCompute(languageCache, key, () => {
+    const factTypes = topology.facts && getFactCelTypes(topology)
+    const varSets = listVarSets(topology)
+    return factTypes ? createLanguageWithFacts(factTypes, ...varSets) : createLanguage(...varSets)
+  })
+}
+
+/** Caches the last two results of expanding each playbook into steps, keyed by the host facts that they depend on. */
+const expansionCache = new WeakMap<Topology, readonly { inputsKey: string; expansion: Expansion }[]>()
+
+/** Expands the playbook's `steps:` into plan steps. An invalid step is left out and reported as an error. Has no side effects. */
+export function expandSteps(topology: Topology, facts: Facts): Expansion {
+  // Validation and planning call this function repeatedly, so cache its result, keyed by the host data that the result depends on.
+  const hosts = Object.keys(topology.hosts)
+  const machines = hosts.map(host => readMachineFacts(host, facts) ?? null)
+  const answers = listPlanTimeFactQueries(topology, hosts).map(ref => lookUpAnswer(ref, facts) ?? null)
+  const inputsKey = JSON.stringify([
+    machines,
+    readAvailableUpgrades(topology, facts),
+    answers,
+    selectFactsForGitAndFolderCleanupSteps(topology, facts),
+  ])
+  const recent = expansionCache.get(topology) ?? []
+  const cached = recent.find(entry => entry.inputsKey === inputsKey)
+  if (cached !== undefined) return cached.expansion
+  const expansion = expandStepsUncached(topology, facts)
+  expansionCache.set(topology, [...recent.slice(-1), { inputsKey, expansion }])
+  return expansion
+}
+
+function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
+  const language = getCachedExpressionLanguage(topology)
+  const scopes = new HostScopes(topology, facts, host => resolveHostFacts(topology, host, facts))
+  const errors: { readonly path: KeyPath; readonly error: StepError }[] = []
+  const undecided: UndecidedStep[] = []
+  const specs = topology.steps ?? []
+  const entries = listStepEntries(specs)
+  const reportError = (path: KeyPath, error: StepError): void => {
+    errors.push({ path, error })
+  }
+  const reportUndecided = (
+    path: KeyPath,
+    host: HostName,
+    { message, missingQuery }: UndecidedError,
+  ): void => {
+    if (isLocationInSelectedSteps(path, host, entries, topology.only))
+      undecided.push({ path, host, asked: missingQuery?.host ?? host, why: message })
+  }
+  const pathOf = (host: HostName, name: string): KeyPath => [
+    ...(Object.hasOwn(topology.hostVars?.[host] ?? {}, name) ? ['hosts', host] : []),
+    ...['vars', name],
+  ]
+  const scopeOf = (host: HostName): Scope => scopes.of(host)
+  const instances = expandLoops(specs, { language, scopeOf, pathOf, reportError, reportUndecided })
+  const slugOf = createStepSlugLookup(instances)
+  const expand = (instance: StepInstance, otherEntries: readonly ExpandedEntry[] = []): ExpandedEntry => {
+    const { entry, name, items, scopes: hostScopes } = instance
+    const { spec, path } = entry
+    const slug = slugOf(instance)
+    // Skip a step that does not have exactly one action. Validation reports that error.
+    if (listActions(spec).length !== 1) return { ...entry, name, items, slug, steps: [] }
+    const built = selectTargetHosts(entry, topology.only?.hosts).flatMap(host => {
+      const scope = hostScopes.get(host)
+      if (scope === undefined) return []
+      try {
+        const trigger = locatePendingMarkersOfHandler(entry, { host, slug }, entries, topology.name)
+        const createdPaths = isPruneStep(entry) ? listPathsCreatedOnHost(host, otherEntries) : undefined
+        const site = { host, slug, facts, ...(trigger && { trigger }), createdPaths }
+        return buildHostStep(
+          { entry, name },
+          site,
+          topology,
+          scope,
+          selectExpressionLanguage(scope, language),
+          error => reportUndecided(path, host, error),
+        )
+      } catch (error) {
+        if (!(error instanceof StepError)) throw error
+        reportError([...path, ...error.path], error)
+        return []
+      }
+    })
+    const disruptions = new Map(
+      built.flatMap(({ step, draft }) => (draft.disruptions?.length ? [[step.id, draft.disruptions]] : [])),
+    )
+    return { ...entry, name, items, slug, steps: built.map(({ step }) => step), disruptions }
+  }
+  // Steps that delete extra files from a folder are expanded last, because they must know which files the others create.
+  const withoutPrune = new Map(
+    instances.filter(({ entry }) => !isPruneStep(entry)).map(instance => [instance, expand(instance)]),
+  )
+  const made = instances.map(
+    instance => withoutPrune.get(instance) ?? expand(instance, [...withoutPrune.values()]),
+  )
+  const readerOn = (group: StepSpec, host: HostName): ValueReader => {
+    const inside = instances.find(
+      ({ entry, scopes: hostScopes }) =>
+        groupsInSameFile(entry.groups).includes(group) && hostScopes.has(host),
+    )
+    const scope = inside?.scopes.get(host) ?? scopeOf(host)
+    return createValueReader(selectExpressionLanguage(scope, language), scope)
+  }
+  const { chosen, others: unselectedEntries } = splitIntoSelectedAndOtherSteps(
+    addTriggerMarkers(made, topology.name),
+    topology.only,
+  )
+  const withDrains = addDrainSteps(chosen, topology, readerOn, error => reportError(error.path, error))
+  const findings = errors.flatMap(({ path, error }) => {
+    if (!(error instanceof FailedFactError)) return [toFinding(path, error, error.help)]
+    // A fact may fail as long as `--only` leaves out the steps that use it.
+    const hosts = topology.only?.hosts ?? Object.keys(topology.hosts)
+    if (!hosts.some(host => isLocationInSelectedSteps(path, host, entries, topology.only))) return []
+    return [toFinding(path, error, adviseOnFailedFact(error, path, made))]
+  })
+  return {
+    selectedEntries: attachFailedHostLimitsToSteps(withDrains, topology),
+    unselectedEntries,
+    findings: mergeDuplicateFindings(findings),
+    undecided,
+  }
+}
+
+/** Codes that start with RB09 belong to playbook steps and have their own severity. Other codes are schema errors. */
+function toFinding(stepPath: KeyPath, error: StepError, help: string | undefined): Finding {
+  const { code, variablePath: path = stepPath, message } = error
+  if (code.startsWith('RB09')) return stepFinding(code, path, message, help)
+  return { code, severity: 'error', path, message, ...(help !== undefined && { help }) }
+}
+
+function isPruneStep({ spec }: StepEntry): boolean {
+  return spec.actions.some(action => 'keep' in action)
+}
+
+function createStepSlugLookup(instances: readonly StepInstance[]): (instance: StepInstance) => string {
+  const slugsByFile = new Map<string, ReadonlyMap<string, string>>()
+  for (const [filePrefix, instancesInFile] of groupByKey(instances, ({ prefix }) => prefix))
+    slugsByFile.set(filePrefix, buildSlugs(instancesInFile.map(({ name }) => name)))
+  return ({ prefix, name }) => {
+    const slug = slugsByFile.get(prefix)?.get(name) ?? ''
+    return slug === '' ? '' : prefix + slug
+  }
+}
+
+/** The host queries whose results are needed to build a git step, or a step that deletes extra files from a folder. */
+const GIT_AND_PRUNE_FACTS: ReadonlySet<string> = new Set([branchFact.name, extraFilesFact.name])
+
+function selectFactsForGitAndFolderCleanupSteps(
+  { steps = [] }: Topology,
+  facts: Facts,
+): readonly (readonly [string, Json])[] {
+  const hasGitOrPruneStep = listStepEntries(steps).some(({ spec }) =>
+    listActions(spec).some(action => action.kind === 'git' || 'keep' in action),
+  )
+  return hasGitOrPruneStep
+    ? [...facts].filter(([key]) => GIT_AND_PRUNE_FACTS.has(key.slice(0, key.indexOf('@'))))
+    : []
+}
+
+export function listQueriesNeededToBuildSteps(topology: Topology): readonly FactRef[] {
+  const hosts = [...new Set((topology.steps ?? []).flatMap(({ hosts }) => hosts))].sort()
+  return [
+    ...hosts.map(machineQuery),
+    ...listUpgradeQueries(topology),
+    ...listPlanTimeFactQueries(topology, hosts),
+  ]
+}
+
+/** Returns the hosts that a step runs on. A `pause` runs on one host only, or on one host per batch with `atOnce`. */
+function selectTargetHosts(
+  { spec, groups }: StepEntry,
+  selectedHosts?: readonly HostName[],
+): readonly HostName[] {
+  const runsOncePerBatch = spec.actions[0]?.kind === 'pause'
+  if (!runsOncePerBatch) return spec.hosts
+  const hosts = spec.hosts.filter(host => selectedHosts?.includes(host) ?? true)
+  const rollingGroup = groups.find(({ atOnce }) => atOnce !== undefined)
+  if (rollingGroup === undefined) return hosts.slice(0, 1)
+  return splitIntoBatches(rollingGroup).flatMap(batch =>
+    hosts.filter(host => batch.includes(host)).slice(0, 1),
+  )
+}
+
+function buildHostStep(
+  { entry, name }: Pick<StepInstance, 'entry' | 'name'>,
+  site: Omit<HostContext, 'read'>,
+  topology: Topology,
+  scope: Scope,
+  language: ExpressionLanguage,
+  onUndecided: (error: UndecidedError) => void,
+): readonly { readonly step: Step; readonly draft: StepDraft }[] {
+  const { host, slug } = site
+  const { spec, groups } = entry
+  const read = createValueReader(language, scope)
+  const undecidedConditions = [...(scope.open ?? [])]
+  const runtimeConditions = [...(scope.later ?? [])]
+  let missingQuery: FactRef | undefined
+  if (scope.itemsOf !== undefined) undecidedConditions.push(`there is something in ${scope.itemsOf}`)
+  for (const { when } of [...groupsInSameFile(groups), spec]) {
+    if (when === undefined || (scope.itemsOf !== undefined && mentionsItem(when))) continue
+    const applies = catchUndecided(
+      () => {
+        const deferred = read.deferConditionToRunTime(when, ['when'])
+        return deferred === undefined ? read.condition(when, ['when']) : runtimeConditions.push(deferred) > 0
+      },
+      error => {
+        missingQuery ??= error.missingQuery
+        onUndecided(error)
+      },
+    )
+    if (applies === false) return []
+    if (applies === undefined) undecidedConditions.push(when.trim())
+  }
+  const context: HostContext = { ...site, read }
+  const action = omitNullKeys(spec.actions[0] ?? evaluateWholeAction(spec, read), read)
+  let decidingQuery: FactRef | undefined
+  const draft =
+    ((scope.itemsOf !== undefined && draftUndecidedStep(context, action, entry, topology, language)) ||
+      catchUndecided(
+        () => draftStepToleratingMissingValue(action, context, undecidedConditions),
+        error => {
+          // The step cannot be built without the result of a host query. Remember that query, so that planning runs it and tries again.
+          if (
+            error.missingQuery !== undefined &&
+            (GIT_AND_PRUNE_FACTS.has(error.missingQuery.fact) || spec.whole)
+          )
+            decidingQuery = error.missingQuery
+          onUndecided(error)
+        },
+      )) ??
+    draftUndecidedStep(context, action, entry, topology, language, decidingQuery)
+  const baseStep = assembleStep(entry, name, action, { host, slug }, draft, topology)
+  const step = runtimeConditions.length === 0 ? baseStep : addRuntimeConditions(baseStep, runtimeConditions)
+  if (undecidedConditions.length === 0) return [{ step, draft }]
+  const given = { condition: undecidedConditions.join(' && '), ask: missingQuery ?? machineQuery(host) }
+  const requires = [buildAlwaysFailingCheck(host, slug, null), ...step.requires]
+  return [{ step: { ...step, requires, given }, draft }]
+}
+
+/**
+ * Builds a step. While its `when` condition is undecided, returns undefined instead of an error about a missing value, or about
+ * a variable that the condition tests, because the step may be skipped and never need the value.
+ */
+function draftStepToleratingMissingValue(
+  action: ActionSpec,
+  context: HostContext,
+  undecidedConditions: readonly string[],
+): StepDraft | undefined {
+  try {
+    return draftStep(action, context, [action.kind])
+  } catch (error) {
+    if (undecidedConditions.length === 0 || !(error instanceof StepError)) throw error
+    const listVariables = (text: string): readonly string[] => text.match(/\bvars\.\w+/g) ?? []
+    const tested = listVariables(undecidedConditions.join())
+    const isGuarded =
+      /^RB090[37]$/.test(error.code) &&
+      listVariables(JSON.stringify(action)).some(name => tested.includes(name))
+    if (isGuarded || error instanceof MissingValueError) return undefined
+    throw error
+  }
+}
+
+function catchUndecided<T>(compute: () => T, onUndecided: (error: UndecidedError) => void): T | undefined {
+  try {
+    return compute()
+  } catch (error) {
+    if (!(error instanceof UndecidedError)) throw error
+    onUndecided(error)
+    return undefined
+  }
+}
+
+function buildAlwaysFailingCheck(host: HostName, slug: string, secrets: Json): Check {
+  const args = { step: slug, ...(secrets !== null && { secrets }) }
+  return { fact: decidedFact.name, host, args, is: true }
+}
+
+/**
+ * Builds a placeholder for a step that cannot be built until its host has been queried.
+ * The placeholder lists the secrets that the real step may use, so that runbook loads them in advance.
+ */
+function draftUndecidedStep(
+  context: HostContext,
+  action: ActionSpec,
+  { spec, groups }: StepEntry,
+  topology: Topology,
+  language: ExpressionLanguage,
+  missingQuery?: FactRef,
+): StepDraft {
+  const { host, slug } = context
+  const loopsAndIncludes = [...groups, spec].map(({ forEach, uses }) => [forEach, uses])
+  const parts = [action, loopsAndIncludes, topology.vars, topology.hostVars?.[host]]
+  const secrets = findMentionedSecrets(parts).map(secret => ({ secret }))
+  const isDecided = buildAlwaysFailingCheck(host, slug, secrets.length === 0 ? null : secrets)
+  return {
+    requires: [isDecided],
+    goal: [
+      isDecided,
+      ...buildPrefetchChecksForTargetFile(host, action),
+      ...(missingQuery === undefined ? [] : [{ ...missingQuery, is: {} }]),
+    ],
+    run: draftUnresolvedOps(action, context, language),
+    withinSeconds: 0,
+    takes: { p50Seconds: 1, p90Seconds: 5 },
+  }
+}
+
+/** Returns a check of the file that a step will write, so that the file is read with the first host queries, saving a round trip. */
+function buildPrefetchChecksForTargetFile(host: HostName, action: ActionSpec): readonly Check[] {
+  const isFile = action.kind === 'template' || (action.kind === 'file' && action.state === 'file')
+  if (!isFile || action.path.includes('${{')) return []
+  return [{ fact: fileFact.name, host, args: { path: action.path }, is: {} }]
+}

@@ -1,0 +1,23 @@
+import { quote } from '../../plan/quote.ts'
+import type { FailedFactError, KeyPath } from '../../steps/errors.ts'
+import type { ExpandedEntry } from './expand.ts'
+
+/** A fact often asks a program that an earlier step installs. The advice then names the steps that have to be applied first. */
+export function adviseOnFailedFact(
+  { help = '' }: FailedFactError,
+  usedAt: KeyPath,
+  entries: readonly ExpandedEntry[],
+): string {
+  const comesEarlier = (path: KeyPath): boolean => {
+    const fork = path.findIndex((key, i) => key !== usedAt[i])
+    return Number(path[fork]) < Number(usedAt[fork])
+  }
+  const names = entries
+    .filter(
+      ({ path, steps }) => comesEarlier(path) && steps.some(({ kind }) => kind.startsWith('step.package')),
+    )
+    .map(({ spec, groups }) => (groups.find(({ uses }) => uses !== undefined) ?? spec).name)
+  if (names.length === 0) return help
+  const only = quote([...new Set(names)].map(name => `step:${name}`).join(','))
+  return `${help}; if it needs a package of an earlier step, first run: runbook apply FILE --only ${only}`
+}

@@ -1,0 +1,126 @@
+import type { ProductSteps } from '../../compile/product.ts'
+import { factKey } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import { suggestName } from '../../plan/nearest.ts'
+import type { FactRef, HostName, Step, StepId } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { listStepEntries, listGroupEntries, isNamedWithinScopeOf } from '../../steps/entries.ts'
+import { StepError } from '../../steps/errors.ts'
+import { listFactQueries } from '../../steps/language/playbookFacts.ts'
+import { stepFinding } from '../../steps/pages.ts'
+import type { ExpandedEntry } from './expand.ts'
+import { findReachable, type Placement } from './place.ts'
+
+/** An entry of the playbook's `facts:` with the key `after`. Its command can run only once the named steps have finished. */
+interface RuntimeFact {
+  readonly name: string
+  readonly after: string
+  /** The steps that must finish before the fact can be read on this host. */
+  readonly steps: readonly StepId[]
+}
+
+/**
+ * A `facts:` entry with the key `after` can be read only once the steps that it names have run.
+ * Lists those steps in `knownAfter` of each step that uses the entry. Reports an error if a use could come before them.
+ */
+export function linkRuntimeFacts(
+  allSteps: readonly Step[],
+  expanded: readonly ExpandedEntry[],
+  products: readonly ProductSteps[],
+  topology: Topology,
+  stepKinds: () => ReadonlySet<string>,
+): Placement {
+  if (Object.values(topology.facts ?? {}).every(({ after }) => after === undefined))
+    return { steps: allSteps, findings: [] }
+  const runtimeFactsByKey = indexRuntimeFactsByKey(allSteps, expanded, products, topology)
+  const byId = new Map(allSteps.map(step => [step.id, step]))
+  const factsByStep = new Map<StepId, readonly RuntimeFact[]>()
+  for (const step of allSteps) {
+    const runtimeFacts = [
+      ...new Set(collectFactKeys([step.goal, step.run, step.onlyFor, step.undo])),
+    ].flatMap(key => runtimeFactsByKey.get(key) ?? [])
+    if (runtimeFacts.length > 0) factsByStep.set(step.id, runtimeFacts)
+  }
+  const tooEarly = expanded.flatMap(({ path, steps, name }) => {
+    const unavailable = steps.flatMap(({ id }) => {
+      const runtimeFacts = factsByStep.get(id) ?? []
+      const ancestors =
+        runtimeFacts.length === 0
+          ? new Set<StepId>()
+          : findReachable([id], next => byId.get(next)?.needs ?? [])
+      return runtimeFacts.filter(fact => fact.steps.some(other => !ancestors.has(other)))
+    })
+    return unavailable.slice(0, 1).map(fact => {
+      const message = `'${name}' uses 'facts.${fact.name}', which is known only after '${fact.after}', and does not come after that`
+      return stepFinding('RB0921', path, message, `put it after '${fact.after}'`)
+    })
+  })
+  const steps = allSteps.map(step => {
+    const knownAfter = [...new Set((factsByStep.get(step.id) ?? []).flatMap(fact => fact.steps))]
+    return knownAfter.length === 0 ? step : { ...step, knownAfter }
+  })
+  return {
+    steps,
+    findings: [...reportUnknownAfterTargetsOfFacts(topology, products, stepKinds()), ...tooEarly],
+  }
+}
+
+function reportUnknownAfterTargetsOfFacts(
+  { facts = {}, steps = [] }: Topology,
+  products: readonly ProductSteps[],
+  stepKinds: ReadonlySet<string>,
+): readonly Finding[] {
+  const stepNames = [...listGroupEntries(steps), ...listStepEntries(steps)].map(({ spec }) => spec.name)
+  const names = [...new Set([...stepNames, ...products.map(({ name }) => name), ...stepKinds])]
+  return Object.entries(facts).flatMap(([fact, { after }]) => {
+    if (after === undefined || names.includes(after)) return []
+    const message = `no step, group or product is called '${after}'`
+    const help = suggestName(after, names, 'names here')
+    return [stepFinding('RB0921', ['facts', fact, 'after'], message, help)]
+  })
+}
+
+function indexRuntimeFactsByKey(
+  allSteps: readonly Step[],
+  expanded: readonly ExpandedEntry[],
+  products: readonly ProductSteps[],
+  topology: Topology,
+): ReadonlyMap<string, RuntimeFact> {
+  const factsByKey = new Map<string, RuntimeFact>()
+  for (const [name, { after }] of Object.entries(topology.facts ?? {})) {
+    if (after === undefined) continue
+    const producers = findStepsByNameProductOrKind(after, allSteps, expanded, products)
+    for (const query of listFactQueries(topology).get(name)?.values() ?? [])
+      if (!(query instanceof StepError))
+        factsByKey.set(factKey(query), { name, after, steps: selectProducerIds(query.host, producers) })
+  }
+  return factsByKey
+}
+
+/** Returns the ids of the given steps that run on the host. If none runs there, returns the ids of all of them. */
+function selectProducerIds(host: HostName, producers: readonly Step[]): readonly StepId[] {
+  const onHost = producers.filter(step => step.host === host)
+  return (onHost.length > 0 ? onHost : producers).map(({ id }) => id)
+}
+
+function findStepsByNameProductOrKind(
+  name: string,
+  allSteps: readonly Step[],
+  expanded: readonly ExpandedEntry[],
+  products: readonly ProductSteps[],
+): readonly Step[] {
+  const matching = expanded
+    .filter(entry => isNamedWithinScopeOf(entry, name, { groups: [] }))
+    .flatMap(({ steps }) => steps)
+  if (matching.length > 0) return matching
+  return (
+    products.find(product => product.name === name)?.steps ?? allSteps.filter(({ kind }) => kind === name)
+  )
+}
+
+function collectFactKeys(value: unknown): readonly string[] {
+  if (typeof value !== 'object' || value === null) return []
+  const { fact, host } = value as Partial<FactRef>
+  const keys = typeof fact === 'string' && typeof host === 'string' ? [factKey(value as FactRef)] : []
+  return [...keys, ...Object.values(value).flatMap(collectFactKeys)]
+}

@@ -1,0 +1,101 @@
+import { getProperty, formatJsonValue, requireStringArg } from '../../os/text.ts'
+import { getOrCompute } from '../../plan/cached.ts'
+import { groupByKey } from '../../plan/collections.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { Check } from '../../plan/step.ts'
+import { applyEdit } from '../../steps/kinds/editFile.ts'
+import { compileLinePattern } from '../../steps/language/pattern.ts'
+import { stepFinding } from '../../steps/pages.ts'
+import type { ExpandedEntry } from './expand.ts'
+
+/** Reports edits that undo each other, or that change a file which another step overwrites. */
+export function findLineConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
+  const edits = expanded.flatMap(entry =>
+    entry.steps.flatMap(({ host, goal }) =>
+      goal.flatMap(check =>
+        check.fact === 'step.line'
+          ? [{ entry, check, place: `${host} ${requireStringArg(check.args, 'path')}` }]
+          : [],
+      ),
+    ),
+  )
+  if (edits.length === 0) return []
+  const writers = new Map<string, ExpandedEntry>()
+  for (const entry of expanded)
+    for (const { host, run } of entry.steps)
+      for (const op of run) if ('write' in op) writers.set(`${host} ${op.replaces ?? op.write}`, entry)
+  const editsByFile = groupByKey(edits, edit => edit.place)
+  const findings = new Map<ExpandedEntry, Finding>()
+  const report = (entry: ExpandedEntry, message: string, help: string): void => {
+    if (!findings.has(entry)) findings.set(entry, stepFinding('RB0916', entry.path, message, help))
+  }
+  for (const { entry, check, place } of edits) {
+    const path = requireStringArg(check.args, 'path')
+    const writer = writers.get(place)
+    if (writer !== undefined)
+      report(
+        entry,
+        `it edits ${path}, which '${writer.spec.name}' writes whole: each apply would change the file twice`,
+        'add the line to the content of that step',
+      )
+    const other = editsByFile
+      .get(place)
+      ?.find(edit => edit.entry !== entry && removesLineThatOtherEditWants(edit.check, check))
+    if (other !== undefined)
+      report(
+        entry,
+        `'${other.entry.spec.name}' takes its line out of ${path} again: each apply would change the file twice`,
+        "let 'match' of each find its own line alone",
+      )
+  }
+  const verdicts = new Map<string, readonly number[]>()
+  for (const fileEdits of editsByFile.values()) {
+    if (fileEdits.length < 2 || fileEdits.some(({ entry }) => findings.has(entry))) continue
+    const args = fileEdits.map(({ check }) => check.args)
+    const repeated = getOrCompute(verdicts, JSON.stringify(args), () =>
+      listEditsThatNeverConverge(args),
+    ).flatMap(i => fileEdits[i] ?? [])
+    const last = repeated.at(-1)
+    if (last === undefined) continue
+    const names = repeated.map(({ entry }) => `'${entry.name}'`).join(' and ')
+    const message = `${names} would change ${requireStringArg(last.check.args, 'path')} on every apply, because the edits of that file undo each other`
+    const help = "give each edit its own 'match' or 'marker'"
+    const finding = stepFinding('RB0916', last.entry.path, message, help)
+    findings.set(last.entry, { ...finding, severity: 'warning' })
+  }
+  return [...findings.values()]
+}
+
+/** Applies the edits to an empty file repeatedly, and returns the indexes of the edits that keep changing it. */
+function listEditsThatNeverConverge(edits: readonly Check['args'][]): readonly number[] {
+  let text = ''
+  const applyAllAndListChanged = (): readonly number[] =>
+    edits.flatMap((args, i) => {
+      const before = text
+      text = applyEdit(before, args)
+      return text === before ? [] : [i]
+    })
+  try {
+    applyAllAndListChanged()
+    applyAllAndListChanged()
+    return applyAllAndListChanged()
+  } catch {
+    // Editing a block of text throws if another edit has removed the block's end marker.
+    // Report no conflict here, because the block's step will fail with its own error at run time.
+    return []
+  }
+}
+
+function removesLineThatOtherEditWants({ args: edit }: Check, { args: otherEdit }: Check): boolean {
+  const isPlainLine = (args: Check['args']): boolean =>
+    ['with', 'begin', 'occurrence'].every(name => getProperty(args, name) === undefined)
+  if (!isPlainLine(edit) || !isPlainLine(otherEdit)) return false
+  const text = requireStringArg(otherEdit, 'text')
+  const differs = (name: string): boolean =>
+    formatJsonValue(getProperty(edit, name)) !== formatJsonValue(getProperty(otherEdit, name))
+  if (getProperty(otherEdit, 'state') === 'absent' || text.includes('\n')) return false
+  if (getProperty(edit, 'section') !== undefined && differs('section')) return false
+  const pattern = getProperty(edit, 'match')
+  const matchesWantedLine = typeof pattern === 'string' && compileLinePattern(pattern, [])(text)
+  return differs('text') ? matchesWantedLine : getProperty(edit, 'state') === 'absent'
+}

@@ -1,0 +1,246 @@
+/**
+ * Own steps that take members of a group down do so on one host after another. Each outage waits for the end of the one before,
+ * and ends when its members are back in their groups. Quorum lines and refusals follow from `during` and `afterwards`.
+ */
+import type { Member } from '../../compile/member.ts'
+import type { Product } from '../../compile/product.ts'
+import { updateFactsAsIfChecksPass } from '../../plan/assumeChecks.ts'
+import { getOrCompute } from '../../plan/cached.ts'
+import { canonicalJson } from '../../plan/canonical.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { groupByKey } from '../../plan/collections.ts'
+import type { Facts } from '../../plan/fact.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
+import type { Finding } from '../../plan/finding.ts'
+import { comesFromPlaybook } from '../../plan/only.ts'
+import { sortByDependencies } from '../../plan/order.ts'
+import { forecastPlan } from '../../plan/preview.ts'
+import type { Check, Op, Step, StepId } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { buildReviveOp } from '../../steps/kinds/restart.ts'
+import type { ExpandedEntry } from './expand.ts'
+import { findOutages, outagePages, type Outage, type Surroundings } from './outages.ts'
+import { findReachable, type Placement } from './place.ts'
+
+const PEERS_SECONDS = 300
+const RETURN_SECONDS = 900
+
+export function takeMembersDownOneAtATime(
+  steps: readonly Step[],
+  expanded: readonly ExpandedEntry[],
+  topology: Topology,
+  facts: Facts,
+  products: readonly Product[],
+): Placement {
+  const entries = new Map(
+    expanded.flatMap(entry => [...(entry.disruptions?.keys() ?? [])].map(id => [id, entry] as const)),
+  )
+  if (entries.size === 0) return { steps, findings: [] }
+  const byId = new Map(steps.map(step => [step.id, step]))
+  const update = (id: StepId, change: (step: Step) => Partial<Step>): void => {
+    const step = byId.get(id)
+    if (step) byId.set(id, { ...step, ...change(step) })
+  }
+  const listAncestors = (id: StepId): ReadonlySet<StepId> =>
+    findReachable([id], later => byId.get(later)?.needs ?? [])
+  const sorted = sortByDependencies(steps)
+  const surroundingsByPlace = new Map<string, Surroundings>()
+  let idleSteps: ReadonlySet<StepId> | undefined
+  const outages = findOutages(
+    sorted.flatMap(step => {
+      const entry = entries.get(step.id)
+      if (entry === undefined) return []
+      const surroundings = (): Surroundings =>
+        getOrCompute(surroundingsByPlace, `${entry.spec.after} ${entry.spec.before}`, () => {
+          const ancestors = listAncestors(step.id)
+          return predictSurroundings(
+            sorted.filter(({ id }) => ancestors.has(id)),
+            topology,
+            facts,
+            products,
+          )
+        })
+      const mayRun = (): boolean => !(idleSteps ??= listIdleSteps(sorted, topology, facts)).has(step.id)
+      return [{ step, disruptions: entry.disruptions?.get(step.id) ?? [], surroundings, mayRun }]
+    }),
+  )
+  for (const { causes, members } of outages) {
+    const during = dropDuplicates([...members].flatMap(({ down = [] }) => down))
+    for (const { id } of causes)
+      update(id, ({ risk }) => ({ during, risk: risk === 'none' ? 'interrupts' : risk }))
+  }
+  const ofGroups = outages.filter(({ members }) => [...members].some(({ group }) => group !== undefined))
+  const overlaps = chainOutages(ofGroups, listAncestors, (id, need) => {
+    update(id, ({ needs }) => ({ needs: [...needs, need] }))
+  })
+  // A playbook that drains hosts, by `drain` or by commands on the balancers, decides itself when they get clients again.
+  const commandHosts = new Set(steps.filter(({ kind }) => kind === 'step.command').map(({ host }) => host))
+  const findings = ofGroups.flatMap(outage => {
+    const { first, last } = outage
+    const entry = entries.get(first.id)
+    const isDrained = entry?.groups.some(({ drain = false }) => drain !== false) === true
+    const others = overlaps.get(outage) ?? []
+    const waits = planWaits(outage, others, ({ host }) => !isDrained && !commandHosts.has(host))
+    update(first.id, ({ run, during }) => ({
+      run: [...waits.before, ...run],
+      ...(first !== last && during.length > 0 && { afterwards: during }),
+    }))
+    if (last) update(last.id, step => addReturn(step, outage, waits.after))
+    return entry ? reportGroupsLeftEmpty(outage, others, ofGroups, entry) : []
+  })
+  return { steps: [...byId.values()], findings }
+}
+
+/** With `--only`, built-in steps may be left out, and hosts that did not answer get none. Their goals are not counted on. */
+function predictSurroundings(
+  earlier: readonly Step[],
+  topology: Topology,
+  facts: Facts,
+  products: readonly Product[],
+): Surroundings {
+  const answering = new Set([...facts.keys()].map(key => /@(\S+)/.exec(key)?.[1]))
+  const builtIn = topology.only === undefined ? earlier.filter(step => !comesFromPlaybook(step)) : []
+  const expected = new Map(facts)
+  updateFactsAsIfChecksPass(
+    expected,
+    builtIn.flatMap(({ goal }) => goal.filter(({ host }) => answering.has(host))),
+  )
+  const members = products.flatMap(product => product.listMembers?.(topology, expected) ?? [])
+  return { expected, membersByHost: groupByKey(members, ({ host }) => host) }
+}
+
+function listIdleSteps(steps: readonly Step[], { name, hosts }: Topology, facts: Facts): ReadonlySet<StepId> {
+  const from = { playbook: '', facts: '' }
+  const forecasts = forecastPlan({ format: 'runbook.plan/1', name, from, hosts, quorums: [], steps }, facts)
+  return new Set(forecasts.filter(({ will }) => will === 'hold').map(({ step }) => step))
+}
+
+/**
+ * Makes each outage wait for the end of those before it. Returns, for each outage, the others that it cannot be kept apart from:
+ * they never end, or the playbook ends them only after this one has begun.
+ */
+function chainOutages(
+  outages: readonly Outage[],
+  listAncestors: (id: StepId) => ReadonlySet<StepId>,
+  addNeed: (id: StepId, need: StepId) => void,
+): ReadonlyMap<Outage, readonly Outage[]> {
+  const overlaps = new Map(outages.map(outage => [outage, [] as Outage[]]))
+  let open: readonly Outage[] = []
+  for (const outage of outages) {
+    const { id } = outage.first
+    const waitFor = (step: Step | undefined): boolean => {
+      if (step === undefined || listAncestors(step.id).has(id)) return false
+      if (!listAncestors(id).has(step.id)) addNeed(id, step.id)
+      return true
+    }
+    open = open.filter(({ last }) => !waitFor(last))
+    for (const other of open) {
+      waitFor(other.first)
+      overlaps.get(other)?.push(outage)
+      overlaps.get(outage)?.push(other)
+    }
+    open = [...open, outage]
+  }
+  return overlaps
+}
+
+/** Lists the groups of an outage, each with its members on other hosts: all of them, and those that stay up. */
+function listPeers({ first, members, surroundings }: Outage, others: readonly Outage[]) {
+  const groups = new Map([...members].flatMap(({ group }) => (group ? [[group.name, group] as const] : [])))
+  const everyMember = [...surroundings.membersByHost.values()].flat()
+  return [...groups.values()].map(group => {
+    const isInGroup = (member: Member): boolean => member.group?.name === group.name
+    const downHosts = others
+      .filter(other => [...other.members].some(isInGroup))
+      .map(other => other.first.host)
+    const all = everyMember.filter(member => isInGroup(member) && member.host !== first.host)
+    return { group, all, staying: all.filter(({ host }) => !downHosts.includes(host)) }
+  })
+}
+
+const countHosts = (members: readonly Member[]): number => new Set(members.map(({ host }) => host)).size
+
+/**
+ * Plans the waits around an outage. The one before it also covers a member that failed since planning, or whose return a killed
+ * run did not see. Only what passed before is waited for, and nothing in a group that the plan leaves without a majority.
+ */
+function planWaits(
+  outage: Outage,
+  others: readonly Outage[],
+  sendsClients: (inService: Check) => boolean,
+): { readonly before: readonly Op[]; readonly after: readonly Op[] } {
+  const peers = listPeers(outage, others)
+  const isMajorityLost = peers.some(
+    ({ group, all, staying }) => group.needsMajority && 2 * (countHosts(staying) + 1) <= countHosts(all) + 1,
+  )
+  if (isMajorityLost) return { before: [], after: [] }
+  const { expected } = outage.surroundings
+  const downHosts = others.map(({ first }) => first.host).filter(host => host !== outage.first.host)
+  const waitUntil = (checks: readonly Check[], withinSeconds: number): readonly Op[] => {
+    const passing = checks.filter(check => checkHolds(check, expected) && !downHosts.includes(check.host))
+    return passing.length === 0 ? [] : [{ await: dropDuplicates(passing), withinSeconds }]
+  }
+  const listBackChecks = ({ up = [], inService = [] }: Member) => [...up, ...inService.filter(sendsClients)]
+  const members = [...outage.members].filter(({ running }) => checkHolds(running, expected))
+  return {
+    before: waitUntil(
+      peers.flatMap(({ staying }) => staying).flatMap(peer => [peer.running, ...listBackChecks(peer)]),
+      PEERS_SECONDS,
+    ),
+    after: [
+      ...waitUntil(
+        members.map(({ running }) => running),
+        RETURN_SECONDS,
+      ),
+      ...dropDuplicates(members.flatMap(({ rejoin = [] }) => rejoin)),
+      ...waitUntil(members.flatMap(listBackChecks), RETURN_SECONDS),
+    ],
+  }
+}
+
+/** Extends the step that ends an outage. Its rollback waits as well, if it takes the members down once more. */
+function addReturn(
+  step: Step,
+  { first, members, surroundings }: Outage,
+  waits: readonly Op[],
+): Partial<Step> {
+  const { id, kind, run, undo, takes } = step
+  const up = [...members]
+    .flatMap(member => member.up ?? [])
+    .filter(check => checkHolds(check, surroundings.expected))
+  // The rollback of a restart leaves a stopped unit stopped. A member that the run has made fail must come back, though.
+  const units = kind === 'step.service' ? dropDuplicates([...members].map(({ livesOn }) => livesOn.unit)) : []
+  const starts = units.map(buildReviveOp)
+  return {
+    ...(id !== first.id && up.length > 0 && { afterwards: dropDuplicates(up) }),
+    ...(waits.length > 0 && {
+      run: [...run, ...waits],
+      takes: { p50Seconds: takes.p50Seconds + 10, p90Seconds: takes.p90Seconds + 60 },
+      ...(undo && id === first.id && { undo: { ...undo, run: [...undo.run, ...starts, ...waits] } }),
+    }),
+  }
+}
+
+/** Warns at the outage that takes the last member of a group down. A group with a majority is refused earlier, by RB0868. */
+function reportGroupsLeftEmpty(
+  outage: Outage,
+  others: readonly Outage[],
+  inOrder: readonly Outage[],
+  { path, name }: ExpandedEntry,
+): readonly Finding[] {
+  const earlier = others.filter(other => inOrder.indexOf(other) < inOrder.indexOf(outage))
+  return listPeers(outage, earlier)
+    .filter(({ group, all, staying }) => !group.needsMajority && all.length > 0 && staying.length === 0)
+    .map(({ group }) =>
+      createFindingFactory(outagePages)(
+        'RB1251',
+        path,
+        `after '${name}' all of ${group.name} are down at the same time, and no client is served`,
+        "write 'state: restarted', or start the unit again in a later step with the same hosts",
+      ),
+    )
+}
+
+function dropDuplicates<Item extends Check | Op | string>(items: readonly Item[]): readonly Item[] {
+  return [...new Map(items.map(item => [canonicalJson(item), item])).values()]
+}

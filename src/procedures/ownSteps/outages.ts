@@ -1,0 +1,133 @@
+/** Joins what own steps touch with what the products live on, and so finds out when which member is down. */
+import type { Foundation, Member } from '../../compile/member.ts'
+import { checkHolds, contradictsExpectedJson } from '../../plan/check.ts'
+import { groupByKey } from '../../plan/collections.ts'
+import { getMember } from '../../plan/effects.ts'
+import { factKey, type Facts } from '../../plan/fact.ts'
+import type { RulePage } from '../../plan/finding.ts'
+import type { HostName, Step } from '../../plan/step.ts'
+import type { Disruption, UnitEffect } from '../../steps/kinds/disruptions.ts'
+import type { ExpandedEntry } from './expand.ts'
+
+export const outagePages: readonly RulePage[] = [
+  {
+    code: 'RB1251',
+    severity: 'warning',
+    title: "The playbook's own steps stop all load balancers, or all members of the registry",
+    why: 'runbook takes the members of a group down one at a time. That is impossible if a step stops them and no later step starts them again, or only after all of them were stopped. No client is served meanwhile.',
+    fix: 'Restart the unit instead, or start it again in a later step. The steps between the two must run on the same hosts. If the outage is intended, accept this finding.',
+    acceptable: true,
+  },
+]
+
+/** The cluster as a step finds it: after the built-in steps that it waits for. */
+export interface Surroundings {
+  readonly expected: Facts
+  readonly membersByHost: ReadonlyMap<HostName, readonly Member[]>
+}
+
+export interface DisruptingStep {
+  readonly step: Step
+  readonly disruptions: readonly Disruption[]
+  readonly surroundings: () => Surroundings
+  /** False if the plan finds nothing to do for the step. */
+  readonly mayRun: () => boolean
+}
+
+/** The time for which members on one host are down: a single step, or all from a stop to the next start. */
+export interface Outage {
+  readonly first: Step
+  readonly surroundings: Surroundings
+  readonly members: Set<Member>
+  /** The steps that take a member down. */
+  readonly causes: Step[]
+  /** The step after which all members run again. Absent if the plan leaves one stopped. */
+  last?: Step
+}
+
+/** An outage that has not ended yet, with the units that are stopped. */
+interface Ongoing {
+  readonly outage: Outage
+  readonly stopped: Map<string, UnitEffect>
+}
+
+/** @param steps in the order of their dependencies */
+export function findOutages(steps: readonly DisruptingStep[]): readonly Outage[] {
+  const outages: Outage[] = []
+  const ongoing = new Map<HostName, Ongoing>()
+  for (const disrupting of steps) {
+    const { step, disruptions, mayRun } = disrupting
+    const { outage, stopped }: Ongoing = ongoing.get(step.host) ?? {
+      outage: {
+        first: step,
+        surroundings: disrupting.surroundings(),
+        members: new Set<Member>(),
+        causes: [],
+      },
+      stopped: new Map<string, UnitEffect>(),
+    }
+    const { expected, membersByHost } = outage.surroundings
+    const members = (membersByHost.get(step.host) ?? []).filter(
+      ({ running }) => !contradictsExpectedJson(running.is, expected.get(factKey(running))),
+    )
+    for (const disruption of disruptions)
+      for (const member of members) {
+        const { unit } = member.livesOn
+        const effect = findEffect(disruption, member.livesOn, expected)
+        const isStop = effect === 'stop' || effect === 'disable'
+        if (effect === undefined || (isStop && !mayRun())) continue
+        if (isStop) stopped.set(unit, stopped.get(unit) === 'disable' ? 'disable' : effect)
+        else if (effect !== 'try-restart' && (disruption.on !== 'host' || stopped.get(unit) !== 'disable'))
+          stopped.delete(unit)
+        if (effect === 'start') continue
+        outage.members.add(member)
+        if (!outage.causes.includes(step)) outage.causes.push(step)
+      }
+    if (outage.members.size === 0) continue
+    if (outage.first === step) outages.push(outage)
+    if (stopped.size > 0) ongoing.set(step.host, { outage, stopped })
+    else {
+      outage.last = step
+      ongoing.delete(step.host)
+    }
+  }
+  return outages
+}
+
+/**
+ * Lists the hosts on which steps may take a member down, judging by the playbook alone.
+ * A package that is merely to be present or absent does not count, since it usually is so already.
+ */
+export function listHostsThatMayGoDown(
+  entries: readonly ExpandedEntry[],
+  members: readonly Member[],
+): ReadonlySet<HostName> {
+  const membersByHost = groupByKey(members, ({ host }) => host)
+  const takesDown = (disruption: Disruption, host: HostName): boolean =>
+    (disruption.unless === undefined || getMember(disruption.unless.is, 'version') !== undefined) &&
+    (membersByHost.get(host) ?? []).some(
+      ({ livesOn }) => (findEffect(disruption, livesOn, new Map()) ?? 'start') !== 'start',
+    )
+  const steps = entries.flatMap(({ steps: all, disruptions }) =>
+    all.filter(({ id, host }) => disruptions?.get(id)?.some(disruption => takesDown(disruption, host))),
+  )
+  return new Set(steps.map(({ host }) => host))
+}
+
+/** Returns what a disruption does to the unit that a member lives on. A reload that keeps serving counts as a start. */
+function findEffect(
+  { on, effect, unless }: Disruption,
+  livesOn: Foundation,
+  facts: Facts,
+): UnitEffect | undefined {
+  if (on === 'host') return effect
+  if ('package' in on) {
+    const isAny = on.package === '*' && livesOn.packages.length > 0
+    if (!isAny && !livesOn.packages.includes(on.package)) return undefined
+    if (unless === undefined || !facts.has(factKey(unless))) return 'try-restart'
+    return checkHolds(unless, facts) ? undefined : effect
+  }
+  if (on.unit === livesOn.unit) return effect !== 'reload' ? effect : livesOn.reloads ? 'start' : 'restart'
+  if (effect === 'start' || livesOn.boundTo?.includes(on.unit) !== true) return undefined
+  return effect === 'stop' || effect === 'disable' ? 'stop' : 'try-restart'
+}

@@ -1,0 +1,120 @@
+import { getProperty, formatJsonValue } from '../../os/text.ts'
+import { isObject } from '../../plan/check.ts'
+import { groupByKey } from '../../plan/collections.ts'
+import { isInFolder } from '../../plan/commandPaths.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { Check, Json } from '../../plan/step.ts'
+import { stepFinding } from '../../steps/pages.ts'
+import type { ExpandedEntry } from './expand.ts'
+
+interface PathGoal extends Pick<Check, 'host' | 'is'> {
+  readonly entry: ExpandedEntry
+  readonly path: string
+  /** The permissions that the step wants for everything below the path. */
+  readonly tree?: Json
+}
+
+const PATH_ATTRIBUTES = ['kind', 'mode', 'owner', 'group', 'target', 'sha256'] as const
+
+const PATH_FACTS: ReadonlySet<string> = new Set([
+  'step.path',
+  'step.file',
+  'step.same',
+  'step.link',
+  'step.there',
+  'step.unpacked',
+  'step.git',
+  'step.permissions',
+])
+
+/**
+ * Reports steps that set different attributes on one path, or that remove what another step creates. These are only warnings,
+ * because a temporary file may be created and removed on purpose.
+ */
+export function findPathConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
+  const goals = expanded.flatMap(listPathGoals)
+  const attributeConflicts = findAttributeConflicts([...goals, ...listInheritedPermissions(goals)])
+  return [...attributeConflicts, ...findRemovalConflicts(goals)].map(finding => ({
+    ...finding,
+    severity: 'warning',
+  }))
+}
+
+function listPathGoals(entry: ExpandedEntry): readonly PathGoal[] {
+  // Skip steps with `onChange`, because they do not run on every apply.
+  if (entry.spec.onChange !== undefined) return []
+  return entry.steps.flatMap(({ goal }) =>
+    goal.flatMap(({ fact, host, args, is: expected }): readonly PathGoal[] => {
+      const path = getProperty(args, 'path')
+      const tree = getProperty(args, 'tree')
+      return PATH_FACTS.has(fact) && typeof path === 'string'
+        ? [
+            {
+              entry,
+              host,
+              path: path.replace(/(?<=.)\/$/, ''),
+              is: expected,
+              ...(tree !== undefined && { tree }),
+            },
+          ]
+        : []
+    }),
+  )
+}
+
+/** Returns the permissions that paths get from another step that sets permissions recursively on a parent folder. */
+function listInheritedPermissions(goals: readonly PathGoal[]): readonly PathGoal[] {
+  const recursiveGoals = goals.filter(goal => goal.tree !== undefined)
+  const recursiveGoalsByHost = groupByKey(recursiveGoals, goal => goal.host)
+  return goals.flatMap(({ host, path, is: expected }) =>
+    (recursiveGoalsByHost.get(host) ?? []).flatMap(({ entry, path: treeRoot, tree }) => {
+      const kind = getProperty(expected, 'kind')
+      if (kind === undefined || !isInFolder(path, treeRoot) || !isObject(tree)) return []
+      const { mode: fileMode, directoryMode, ...ownership } = tree
+      const mode = kind === 'directory' ? directoryMode : fileMode
+      return [{ entry, host, path, is: { ...ownership, ...(mode !== undefined && { mode }) } }]
+    }),
+  )
+}
+
+function findAttributeConflicts(goals: readonly PathGoal[]): readonly Finding[] {
+  const first = new Map<string, PathGoal>()
+  const findings = new Map<ExpandedEntry, Finding>()
+  for (const pathGoal of goals)
+    for (const attribute of PATH_ATTRIBUTES) {
+      const { entry, host, path, is: expected } = pathGoal
+      const value = getProperty(expected, attribute)
+      if (value === undefined) continue
+      const key = JSON.stringify([host, path, attribute])
+      const before = first.get(key)
+      const other = getProperty(before?.is, attribute)
+      if (before === undefined) first.set(key, pathGoal)
+      else if (before.entry !== entry && other !== value && !findings.has(entry)) {
+        const message = `it wants ${path} with ${attribute} ${formatJsonValue(value)}, and '${before.entry.name}' with ${formatJsonValue(other)}: each apply would change it twice`
+        findings.set(entry, stepFinding('RB0916', entry.path, message, 'set it in one step only'))
+      }
+    }
+  return [...findings.values()]
+}
+
+function findRemovalConflicts(goals: readonly PathGoal[]): readonly Finding[] {
+  const keyOf = (host: string, path: string): string => `${host} ${path}`
+  const removals = new Map(
+    goals
+      .filter(({ is: expected }) => expected === null)
+      .map(pathGoal => [keyOf(pathGoal.host, pathGoal.path), pathGoal]),
+  )
+  const findings = new Map<ExpandedEntry, Finding>()
+  if (removals.size === 0) return []
+  for (const { entry, host, path, is: expected } of goals) {
+    if (expected === null) continue
+    for (let ancestor = path; ancestor !== ''; ancestor = ancestor.slice(0, ancestor.lastIndexOf('/'))) {
+      const remover = removals.get(keyOf(host, ancestor))
+      if (remover === undefined || findings.has(remover.entry)) continue
+      const message = `it removes ${ancestor}, and '${entry.name}' makes ${path}: each apply would do both`
+      const help = 'delete one of the two; what is needed only for a while is made and removed by one command'
+      findings.set(remover.entry, stepFinding('RB0916', remover.entry.path, message, help))
+    }
+  }
+  return [...findings.values()]
+}

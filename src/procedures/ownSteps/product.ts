@@ -1,0 +1,109 @@
+/**
+ * The steps that users write under `steps:` in a playbook. Read in this order:
+ * 1. `stepKind.ts` defines what a kind of step provides. `sysctl.ts` is a short example, and `kindTable.ts` lists all kinds.
+ * 2. `expand.ts` turns each playbook entry into one step per host and loop item.
+ * 3. `place.ts` orders those steps among the built-in steps, and `oneAtATime.ts` keeps their outages apart.
+ * 4. `rules.ts` reports errors in the playbook, and `pages.ts` explains them.
+ */
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
+import { buildProductSteps } from '../../compile/compile.ts'
+import type { Product, ProductSteps } from '../../compile/product.ts'
+import { simulatePlaybookCommand } from '../../models/ownSteps.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { playbookStepFacts, playbookStepKindPages } from '../../steps/kinds/kindTable.ts'
+import { hasStepTools } from '../../steps/language/interpreters.ts'
+import { playbookStepPages } from '../../steps/pages.ts'
+import { decidedFact, listQueriesNeededToBuildSteps, expandSteps } from './expand.ts'
+import { linkRuntimeFacts } from './knownAfter.ts'
+import { takeMembersDownOneAtATime } from './oneAtATime.ts'
+import {
+  listPendingHandlerQueries,
+  buildMarkerCleanupSteps,
+  reportOrphanedMarkers,
+} from './orphanedMarkers.ts'
+import { outagePages } from './outages.ts'
+import { insertPlaybookSteps, type Placement } from './place.ts'
+import { checkStepsAgainstFacts, validatePlaybookSteps } from './rules.ts'
+import { listUnselectedHandlers } from './unselectedHandlers.ts'
+
+/** Gives the playbook's `steps:` the same interface as the installers of Docker or UCP. Await `loadStepTools()` before use. */
+export function createPlaybookStepsProduct(products: readonly Product[]): Product {
+  const placeSteps = (topology: Topology, facts: Facts): Placement =>
+    insertUserStepsAmongBuiltInSteps(topology, facts, buildProductSteps(topology, products, facts), products)
+  return {
+    name: 'steps',
+    wanted: topology => (topology.steps ?? []).length > 0,
+    facts: [...playbookStepFacts, decidedFact],
+    listPlanningQueries: topology => [
+      ...listQueriesNeededToBuildSteps(topology),
+      ...listPendingHandlerQueries(topology),
+    ],
+    plays: { converge: () => [] },
+    quorums: () => [],
+    healthy: () => [],
+    status: () => [],
+    rules: topology =>
+      downgradeAcceptedFindings(topology, playbookStepPages, [
+        ...validatePlaybookSteps(topology),
+        ...(hasStepTools() ? findStepOrderingErrors(topology, placeSteps) : []),
+      ]),
+    findings: (topology, facts) => [
+      ...checkStepsAgainstFacts(topology, facts),
+      ...(topology.only === undefined ? reportOrphanedMarkers(topology, facts) : []),
+      ...downgradeAcceptedFindings(
+        topology,
+        outagePages,
+        placeSteps(topology, facts).findings.filter(({ code }) => code === 'RB0912' || code === 'RB1251'),
+      ),
+    ],
+    pages: [...playbookStepPages, ...outagePages],
+    kinds: playbookStepKindPages,
+    model: simulatePlaybookCommand,
+    place: ({ topology, facts }, stepsByProduct) => [
+      ...insertUserStepsAmongBuiltInSteps(
+        topology,
+        facts,
+        stepsByProduct.filter(({ name }) => name !== 'steps'),
+        products,
+      ).steps,
+      // Add steps that discard pending `onChange` actions whose step was removed from the playbook.
+      // Do not do so with `--only`, because a step that was merely not selected would look removed.
+      ...(topology.only === undefined ? buildMarkerCleanupSteps(topology, facts) : []),
+    ],
+    listUnselectedHandlers,
+  }
+}
+
+function insertUserStepsAmongBuiltInSteps(
+  topology: Topology,
+  facts: Facts,
+  stepsByProduct: readonly ProductSteps[],
+  products: readonly Product[],
+): Placement {
+  const { selectedEntries: expanded } = expandSteps(topology, facts)
+  const listStepKinds = (): ReadonlySet<string> => listBuiltInStepKinds(topology, products)
+  const { steps, findings } = insertPlaybookSteps(stepsByProduct, expanded, listStepKinds)
+  const linked = linkRuntimeFacts(steps, expanded, stepsByProduct, topology, listStepKinds)
+  const guarded = takeMembersDownOneAtATime(linked.steps, expanded, topology, facts, products)
+  return { steps: guarded.steps, findings: [...findings, ...linked.findings, ...guarded.findings] }
+}
+
+function listBuiltInStepKinds(topology: Topology, products: readonly Product[]): ReadonlySet<string> {
+  return new Set(
+    buildProductSteps(topology, products, new Map()).flatMap(({ steps }) => steps.map(({ kind }) => kind)),
+  )
+}
+
+function findStepOrderingErrors(
+  topology: Topology,
+  placeSteps: (topology: Topology, facts: Facts) => Placement,
+): readonly Finding[] {
+  try {
+    return placeSteps(topology, new Map()).findings.filter(({ code }) => code !== 'RB1251')
+  } catch {
+    // Planning can throw if the playbook has other errors. Other validation rules report those, so report nothing here.
+    return []
+  }
+}

@@ -1,0 +1,387 @@
+import { serviceFact } from '../../os/facts.ts'
+import { getProperty, requireStringArg } from '../../os/text.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { Check } from '../../plan/step.ts'
+import { listUrlPasswords } from '../../plan/urlPasswords.ts'
+import type { StepSpec } from '../../playbook/steps.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import {
+  type StepEntry,
+  listStepEntries,
+  listGroupEntries,
+  groupsInSameFile,
+  listActions,
+} from '../../steps/entries.ts'
+import { StepError, type KeyPath } from '../../steps/errors.ts'
+import { warnIfBranchCommitIsUnknown } from '../../steps/kinds/git.ts'
+import { reportUnderstatedRiskOfDeletion } from '../../steps/kinds/risk.ts'
+import { type ExpressionLanguage, getUntypedLanguage } from '../../steps/language/expression.ts'
+import { reportFactCommandsWithoutResult } from '../../steps/language/factCommands.ts'
+import { HostScopes } from '../../steps/language/hostScopes.ts'
+import { hasStepTools } from '../../steps/language/interpreters.ts'
+import { resolveHostFacts, validatePlaybookFactDefinitions } from '../../steps/language/playbookFacts.ts'
+import {
+  withDefaultErrorLocation,
+  splitExpressions,
+  createVisibleSecretError,
+} from '../../steps/language/reader.ts'
+import { hasExpression } from '../../steps/language/variables.ts'
+import { stepFinding } from '../../steps/pages.ts'
+import { validateDrain } from './drain.ts'
+import { findingKey } from './duplicateFindings.ts'
+import {
+  getCachedExpressionLanguage,
+  listVarSets,
+  type ExpandedEntry,
+  type Expansion,
+  expandSteps,
+} from './expand.ts'
+import { findInactiveFirewalls } from './inactiveFirewalls.ts'
+import { findLineConflicts } from './lineConflicts.ts'
+import { findMissingDollarSign, createNameResolver } from './missingDollar.ts'
+import { validateOnChange } from './onChange.ts'
+import { findPathConflicts } from './pathConflicts.ts'
+import { findSettingConflicts } from './settingConflicts.ts'
+
+/** Secrets are allowed only under these keys of a step, because other users of the host cannot see their values. */
+const KEYS_ALLOWING_SECRETS: readonly RegExp[] = [
+  /^command\.(env\.|stdin$)/,
+  /^file\.content$/,
+  /^template\.variables\./,
+  /^user\.password$/,
+]
+
+/** Validates the playbook's steps without contacting a host. Returns no errors unless `loadStepTools` was called first. */
+export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
+  const steps = topology.steps ?? []
+  if (steps.length === 0 || !hasStepTools()) return []
+  const entries = listStepEntries(steps)
+  const nameErrors = [...findInvalidNames(topology), ...reportExpressionsMissingDollar(entries, topology)]
+  if (nameErrors.length > 0) return nameErrors
+  const factErrors = validatePlaybookFactDefinitions(topology)
+  if (factErrors.length > 0) return factErrors.map(error => toFinding(error))
+  const language = getCachedExpressionLanguage(topology)
+  const groups = listGroupEntries(steps)
+  const typeErrors = [...groups, ...entries].flatMap(entry => typeCheckStep(entry, language))
+  const reported = new Set(typeErrors.map(({ path }) => pathKey(path)))
+  // Expand the steps to find further errors, but drop those at positions where a type error was already reported.
+  const expansion = expandSteps(topology, new Map())
+  const expansionErrors = expansion.findings.filter(({ path }) => !reported.has(pathKey(path)))
+  return [
+    ...entries.flatMap(({ spec, path }) => validateStepShape(spec, path)),
+    ...groups.flatMap(({ spec, path }) => rejectStepOnlyKeysOnGroup(spec, path)),
+    ...groups.flatMap(group => validateDrain(group, topology)),
+    ...findIdCollisions(expansion.selectedEntries),
+    ...entries.flatMap(entry => validateOnChange(entry, entries)),
+    ...entries.flatMap(reportUnderstatedRiskOfDeletion),
+    ...findUrlPasswords(expansion.selectedEntries),
+    ...typeErrors,
+    ...expansionErrors,
+    ...findHostIndependentVariableErrors(topology).filter(
+      finding => !expansion.findings.some(other => findingKey(other) === findingKey(finding)),
+    ),
+    ...findConflictingSteps(expansion),
+  ]
+}
+
+/** Reports steps that undo each other on every apply. Conditional steps are skipped, because they may apply to different hosts. */
+function findConflictingSteps({ selectedEntries: expanded, undecided }: Expansion): readonly Finding[] {
+  const undecidedPaths = new Set(undecided.map(({ path }) => pathKey(path)))
+  const unconditional = expanded.filter(
+    entry =>
+      !undecidedPaths.has(pathKey(entry.path)) &&
+      entry.steps.every(({ onlyFor, given }) => !onlyFor && !given),
+  )
+  const conflicts = [
+    ...findContentConflicts(unconditional),
+    ...findLineConflicts(unconditional),
+    ...findPathConflicts(unconditional),
+    ...findSettingConflicts(unconditional),
+  ]
+  // Steps that disagree on a file's content often disagree on its mode too. Report each step once.
+  const reported = new Set<string>()
+  return conflicts.filter(finding => !reported.has(findingKey(finding)) && reported.add(findingKey(finding)))
+}
+
+function findContentConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
+  const firstWriteByFile = new Map<string, { readonly entry: ExpandedEntry; readonly text: string }>()
+  const findings = new Map<ExpandedEntry, Finding>()
+  for (const entry of expanded)
+    for (const { host, run } of entry.steps)
+      for (const op of run) {
+        if (!('write' in op)) continue
+        const path = op.replaces ?? op.write
+        const [fileKey, text] = [`${host} ${path}`, JSON.stringify(op.content)]
+        const firstWrite = firstWriteByFile.get(fileKey)
+        if (firstWrite === undefined) firstWriteByFile.set(fileKey, { entry, text })
+        else if (firstWrite.text !== text && firstWrite.entry !== entry && !findings.has(entry)) {
+          const message = `it writes another text to ${path} than '${firstWrite.entry.spec.name}': each apply would change the file twice`
+          findings.set(entry, stepFinding('RB0916', entry.path, message, 'write the file in one step'))
+        }
+      }
+  return [...findings.values()]
+}
+
+function toFinding(error: StepError, path = error.path): Finding {
+  return stepFinding(error.code, path, error.message, error.help)
+}
+
+function pathKey(path: KeyPath): string {
+  return JSON.stringify(path)
+}
+
+/** Reports Ansible-style `{{ name }}` without the leading `$`, which would reach the host unevaluated. */
+function reportExpressionsMissingDollar(
+  entries: readonly StepEntry[],
+  topology: Topology,
+): readonly Finding[] {
+  return entries.flatMap(entry => {
+    const resolveName = createNameResolver(entry, topology)
+    return entry.spec.actions
+      .flatMap(action => listNonTemplateStrings(action, [action.kind]))
+      .flatMap(([text, valuePath]) => {
+        const bare = findMissingDollarSign(text, resolveName)
+        if (bare === undefined) return []
+        const { written, intended } = bare
+        const message = `'${written}' is no expression and would stay as it is`
+        const help = `write \${{ ${intended} }}, or \${{ "${written}" }} where another program reads it`
+        const finding = stepFinding('RB0907', [...entry.path, ...valuePath], message, help)
+        // Report `{{ name }}` without `$` only as a warning, because it may be meant for another tool. `{{ vars.NAME }}` is always an error.
+        return [/^\{\{ *vars\.\w+ *\}\}$/.test(written) ? finding : { ...finding, severity: 'warning' }]
+      })
+  })
+}
+
+function findInvalidNames({ vars = {}, hostVars = {}, facts = {} }: Topology): readonly Finding[] {
+  const sections: readonly (readonly [KeyPath, object])[] = [
+    [['facts'], facts],
+    [['vars'], vars],
+    ...Object.entries(hostVars).map(([host, values]) => [['hosts', host, 'vars'], values] as const),
+  ]
+  return sections.flatMap(([path, values]) =>
+    Object.keys(values)
+      .filter(name => !/^[A-Za-z_][A-Za-z0-9_]*$/.test(name))
+      .map(name => {
+        const message = `'${name}' cannot be the name of a ${path[0] === 'facts' ? 'fact' : 'variable'}`
+        return stepFinding('RB0907', [...path, name], message, 'letters, digits and _')
+      }),
+  )
+}
+
+/** Reports variables that are invalid on every host. Host-specific failures are reported where a step uses the variable. */
+function findHostIndependentVariableErrors(topology: Topology): readonly Finding[] {
+  if (!listVarSets(topology).some(hasExpression)) return []
+  const scopes = new HostScopes(topology, new Map(), host => resolveHostFacts(topology, host, new Map()))
+  const findingsByPath = new Map<string, Finding>()
+  for (const host of Object.keys(topology.hosts))
+    for (const error of scopes.of(host).failed?.values() ?? []) {
+      if (!(error instanceof StepError) || error.variablePath === undefined) continue
+      const isHostSpecific = error.code === 'RB0905'
+      if (isHostSpecific) continue
+      findingsByPath.set(pathKey(error.variablePath), toFinding(error, error.variablePath))
+    }
+  return [...findingsByPath.values()]
+}
+
+/** Reports the problems of playbook steps that show only once the hosts have been queried. */
+export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readonly Finding[] {
+  if ((topology.steps ?? []).length === 0) return []
+  const expansion = expandSteps(topology, facts)
+  const { selectedEntries: expanded, findings: errors, undecided } = expansion
+  const hostFindings = expanded.flatMap(({ path, steps }) =>
+    steps.flatMap(({ goal, host }) =>
+      goal.flatMap(check => [
+        ...checkUnitCanBeEnabled(check, path, host, facts),
+        ...warnIfBranchCommitIsUnknown(check, path),
+      ]),
+    ),
+  )
+  const staticExpansion = expandSteps(topology, new Map())
+  const staticErrors = new Set(staticExpansion.findings.map(findingKey))
+  const chosen = topology.only?.hosts ?? Object.keys(topology.hosts)
+  const unanswered = undecided
+    .filter(({ host }) => chosen.includes(host))
+    .map(({ path, host, asked, why }) => {
+      const help = chosen.includes(asked)
+        ? `see that ${asked} answers, then plan again`
+        : `--only leaves ${asked} out, which has to answer: name it too`
+      return { ...stepFinding('RB0909', path, `${why}, and it did not say`, help), host }
+    })
+  return [
+    ...errors.filter(finding => !staticErrors.has(findingKey(finding))),
+    ...unanswered,
+    ...reportFactCommandsWithoutResult(topology, facts),
+    ...hostFindings,
+    ...findInactiveFirewalls(expanded, facts),
+    ...warnOfNewStepConflicts(staticExpansion, expansion),
+  ]
+}
+
+function warnOfNewStepConflicts(withoutFacts: Expansion, withFacts: Expansion): readonly Finding[] {
+  if (withoutFacts.undecided.length === 0) return []
+  const reported = new Set(findConflictingSteps(withoutFacts).map(findingKey))
+  return findConflictingSteps(withFacts)
+    .filter(finding => !reported.has(findingKey(finding)))
+    .map(finding => ({ ...finding, severity: 'warning' }))
+}
+
+function checkUnitCanBeEnabled(check: Check, path: KeyPath, host: string, facts: Facts): readonly Finding[] {
+  if (check.fact !== 'os.service' || getProperty(check.is, 'enabled') !== true) return []
+  const unit = requireStringArg(check.args, 'name')
+  const unitFileState = lookUpAnswer(factQuery(serviceFact, host, { name: unit }), facts)?.fixed
+  if (unitFileState === undefined) return []
+  // The usual advice is to write `enabled: false`. That is wrong for a unit generated from an init script,
+  // because it would stop the service from starting at boot.
+  const [reason, help] =
+    unitFileState === 'generated'
+      ? ['it has no unit file of its own', "write one for it; 'enabled: false' would disable it at boot"]
+      : ['other units start it', "write 'enabled: false'"]
+  const message = `${unit} is ${unitFileState} on ${host}: it cannot be enabled, ${reason}`
+  return [{ ...stepFinding('RB0915', [...path, 'service'], message, help), host }]
+}
+
+/** Reports a step whose id, which is derived from its name, would be empty or the same as another step's id. */
+function findIdCollisions(expanded: readonly ExpandedEntry[]): readonly Finding[] {
+  const bySlug = new Map<string, ExpandedEntry>()
+  const reported = new Set<StepSpec>()
+  return expanded.flatMap(entry => {
+    const { name, slug, path } = entry
+    const namePath = [...path, 'name']
+    if (slug === '') {
+      const message = `'${name}' has no letter and no digit, of which the step's id is made`
+      return [stepFinding('RB0902', namePath, message, 'add a word')]
+    }
+    const earlier = bySlug.get(slug)
+    if (earlier === undefined) {
+      bySlug.set(slug, entry)
+      return []
+    }
+    const usesDepth = entry.groups.findIndex(
+      (group, i) => group.uses !== undefined && group !== earlier.groups[i],
+    )
+    const usesGroup = entry.groups[usesDepth]
+    if (usesGroup !== undefined) {
+      // If a file is included twice, all its steps collide. Report the `uses` step once instead of every step.
+      if (reported.has(usesGroup)) return []
+      reported.add(usesGroup)
+      const message = `a 'uses' before it is called '${usesGroup.name}' already, and so would its steps be`
+      const help = "give this one a 'name' of its own"
+      return [stepFinding('RB0902', [...path.slice(0, 2 * (usesDepth + 1)), 'name'], message, help)]
+    }
+    const message =
+      earlier.name === name
+        ? `a step before it is called '${earlier.name}' already`
+        : `'${earlier.name}' before it comes to the same id: only letters and digits count`
+    return [stepFinding('RB0902', namePath, message, 'give it a name of its own')]
+  })
+}
+
+function findUrlPasswords(expanded: readonly ExpandedEntry[]): readonly Finding[] {
+  return expanded
+    .filter(({ steps }) => steps.some(step => listUrlPasswords(step).length > 0))
+    .map(({ name, path }) => {
+      const message = `a URL of step '${name}' contains a password, which saved plans and all users of the host can see`
+      return stepFinding('RB0963', path, message, 'runbook explain RB0963 shows how to pass it as a secret')
+    })
+}
+
+function rejectStepOnlyKeysOnGroup(group: StepSpec, path: KeyPath): readonly Finding[] {
+  const stepOnlyKey = (['risk', 'onChange', 'retries'] as const).find(key => group[key] !== undefined)
+  const misplacedKey = listActions(group)[0]?.kind ?? stepOnlyKey
+  if (misplacedKey === undefined) return []
+  const message = `'${group.name}' is a group of steps, so it cannot have '${misplacedKey}'`
+  return [
+    stepFinding('RB0901', [...path, misplacedKey], message, `write '${misplacedKey}' on one of its steps`),
+  ]
+}
+
+function validateStepShape(spec: StepSpec, path: KeyPath): readonly Finding[] {
+  const findings: Finding[] = []
+  const report = (code: string, keys: KeyPath, message: string, help?: string) =>
+    findings.push(stepFinding(code, [...path, ...keys], message, help))
+  const kinds = listActions(spec).map(({ kind }) => kind)
+  const [action] = spec.actions
+  const { name } = spec
+  if (kinds.length === 0)
+    report('RB0901', [], `step '${name}' does nothing`, 'name one action, as in file, command or package')
+  else if (kinds.length > 1) {
+    const message = `step '${name}' has ${kinds.length} actions: ${kinds.join(', ')}`
+    report('RB0901', [kinds[1] ?? ''], message, 'write a separate step for each')
+  }
+  for (const key of ['atOnce', 'mayFail', 'drain'] as const)
+    if (spec[key] !== undefined)
+      report('RB0903', [key], `'${key}' goes with 'steps'`, 'put the steps that it is meant for into a group')
+  if (spec.hosts.length === 0) report('RB0914', ['hosts'], `no host is meant by step '${spec.name}'`)
+  if (action?.kind === 'download' && action.sha256 === undefined && action.extract === undefined)
+    report('RB0919', ['download'], `nothing tells whether '${name}' fetches what is meant`, "add 'sha256'")
+  const hasNoCheck =
+    action?.kind === 'command' &&
+    (spec.onChange ?? action.goal ?? action.creates ?? action.unless) === undefined
+  if (hasNoCheck) {
+    const message = `nothing tells whether '${name}' is needed: opaque, runs every time`
+    report('RB0913', ['command'], message, "add 'goal', 'creates' or 'unless'")
+  }
+  return findings
+}
+
+function typeCheckStep(
+  { spec, path, groups }: StepEntry,
+  playbookLanguage: ExpressionLanguage,
+): readonly Finding[] {
+  const isLooped = [...groupsInSameFile(groups), spec].some(({ forEach }) => forEach !== undefined)
+  const base = groups.some(({ uses }) => uses !== undefined) ? getUntypedLanguage() : playbookLanguage
+  const language = isLooped ? base.withItemVariable : base
+  const findings: Finding[] = []
+  const check = (keyPath: KeyPath, validate: () => void): void => {
+    try {
+      withDefaultErrorLocation(keyPath, validate)
+    } catch (error) {
+      if (!(error instanceof StepError)) throw error
+      findings.push(toFinding(error))
+    }
+  }
+  const { when } = spec
+  if (when !== undefined) {
+    const keyPath = [...path, 'when']
+    check(keyPath, () => {
+      if (when.includes('${{'))
+        throw new StepError(
+          'RB0904',
+          keyPath,
+          "'when' is an expression as it is, without ${{ }}",
+          'delete ${{ and }}',
+        )
+      const type = language.typeOf(when)
+      if (type !== 'bool' && type !== 'dyn')
+        throw new StepError('RB0904', keyPath, `'${when}' is no condition but gives ${type}`)
+    })
+  }
+  for (const action of spec.actions) {
+    for (const [text, keyPath] of listNonTemplateStrings(action, [action.kind])) {
+      const fullPath = [...path, ...keyPath]
+      check(fullPath, () => {
+        for (const piece of splitExpressions(text, fullPath)) {
+          if (typeof piece === 'string' || (keyPath[1] === 'validate' && piece.expression === 'file'))
+            continue
+          const type = language.typeOf(piece.expression)
+          if (type.includes('Secret') && !KEYS_ALLOWING_SECRETS.some(place => place.test(keyPath.join('.'))))
+            throw createVisibleSecretError(fullPath)
+        }
+      })
+    }
+  }
+  return findings
+}
+
+/** Returns every string of an action with its key path, except the text of a template file. */
+function listNonTemplateStrings(value: unknown, path: KeyPath): readonly (readonly [string, KeyPath])[] {
+  if (typeof value === 'string') return [[value, path]]
+  if (typeof value !== 'object' || value === null) return []
+  if (Array.isArray(value)) return value.flatMap((child, i) => listNonTemplateStrings(child, [...path, i]))
+  const isTemplateBody = (key: string): boolean =>
+    path[0] === 'template' && path.length === 1 && (key === 'text' || key === 'candidates')
+  return Object.entries(value).flatMap(([key, child]) =>
+    isTemplateBody(key) ? [] : listNonTemplateStrings(child, [...path, key]),
+  )
+}

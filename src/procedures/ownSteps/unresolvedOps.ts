@@ -1,0 +1,144 @@
+import { machineQuery } from '../../os/facts.ts'
+import { mapValues } from '../../plan/collections.ts'
+import type { FactRef, Op, Value } from '../../plan/step.ts'
+import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
+import type { ActionSpec } from '../../playbook/steps.ts'
+import { StepError, UndecidedError } from '../../steps/errors.ts'
+import { draftStep } from '../../steps/kinds/kindTable.ts'
+import type { HostContext } from '../../steps/kinds/stepKind.ts'
+import { DeferredValue } from '../../steps/language/data.ts'
+import type { ExpressionLanguage } from '../../steps/language/expression.ts'
+import { createValueReader } from '../../steps/language/reader.ts'
+import { MACHINE_TYPES } from '../../steps/language/scope.ts'
+
+/** Drafts a step's operations for display when its host was not queried. Expressions about the host stay unevaluated. */
+export function draftUnresolvedOps(
+  action: ActionSpec,
+  { host, slug, trigger, read: { scope } }: HostContext,
+  language: ExpressionLanguage,
+): readonly Op[] {
+  const placeholders = new Placeholders(machineQuery(host))
+  const read = createValueReader(placeholders.wrapLanguage(language), scope)
+  const unseen = Object.fromEntries(
+    Object.keys(MACHINE_TYPES).map(name => [name, new DeferredValue(placeholders.mark(`machine.${name}`))]),
+  )
+  const context: HostContext = {
+    host,
+    slug,
+    ...(trigger && { trigger }),
+    read: {
+      ...read,
+      unseen,
+      plain(value, path) {
+        const result = read.plain(value, path)
+        // Wrap an unevaluated expression in the same way as a secret, so that templates can print it but not compute with it.
+        return typeof result === 'string' && placeholders.isPlaceholder(result)
+          ? new DeferredValue(result)
+          : result
+      },
+    },
+  }
+  const hasMode = 'mode' in action
+  return placeholders.fill(draftOpsOrManualTask(action, context)).map(op => {
+    // Unevaluated expressions are handled like secrets, so a file that contains one was given the private mode 0600.
+    // Show the usual default 0644 instead, unless the file really contains a secret.
+    const isPublic = 'write' in op && !hasMode && !JSON.stringify(op.content).includes('"secret":')
+    return isPublic ? { ...op, mode: '0644' } : op
+  })
+}
+
+function draftOpsOrManualTask(action: ActionSpec, context: HostContext): readonly Op[] {
+  const { host, read } = context
+  try {
+    return draftStep(action, context, [action.kind]).run
+  } catch (error) {
+    if (!(error instanceof StepError || error instanceof UndecidedError)) throw error
+  }
+  const manualTask = (ask: string): Op => ({ ask, answer: { enum: ['yes'] } })
+  if (action.kind !== 'template' || action.candidates !== undefined) {
+    const keys = JSON.stringify(action)
+    const shownKeys = action.kind === 'command' ? keys : hideUrlPasswords(keys)
+    return [manualTask(`By hand on ${host}, with what the machine is: ${shownKeys}`)]
+  }
+  const { path, mode = '0644', text, source } = action
+  return [
+    { write: read.text(path, ['path']), content: text, mode },
+    manualTask(`By hand on ${host}: fill in what ${source.file} asks of the machine.`),
+  ]
+}
+
+/** Temporarily replaces expressions that cannot be evaluated yet with tokens that are valid in names and paths. */
+class Placeholders {
+  readonly #sources: { readonly pick: string; readonly fact: FactRef }[] = []
+  readonly #machine: FactRef
+  constructor(machine: FactRef) {
+    this.#machine = machine
+  }
+
+  mark(pick: string, fact = this.#machine): string {
+    return `unseen${this.#sources.push({ pick, fact }) - 1}x0`
+  }
+
+  isPlaceholder(text: string): boolean {
+    return /^unseen\d+x0$/.test(text)
+  }
+
+  wrapLanguage(language: ExpressionLanguage): ExpressionLanguage {
+    return {
+      typeOf: source => language.typeOf(source),
+      listVarNames: source => language.listVarNames(source),
+      deferConditionToRunTime: (source, scope) => language.deferConditionToRunTime(source, scope),
+      withItemVariable: language,
+      evaluate: (source, scope) => {
+        try {
+          return language.evaluate(source, scope)
+        } catch (error) {
+          if (error instanceof UndecidedError) return this.mark(source.trim(), error.missingQuery)
+          throw error
+        }
+      },
+    }
+  }
+
+  fill(ops: readonly Op[]): readonly Op[] {
+    return ops.map((op): Op => {
+      if ('write' in op)
+        return { ...op, write: this.#restoreExpressions(op.write), content: this.#toReferences(op.content) }
+      if ('ask' in op) return { ...op, ask: this.#restoreExpressions(op.ask) }
+      if (!('exec' in op)) return op
+      const { argv, env, stdin } = op.exec
+      return {
+        ...op,
+        exec: {
+          argv: argv.map(word => this.#toReferences(word)),
+          ...(env !== undefined && { env: mapValues(env, value => this.#toReferences(value)) }),
+          ...(stdin !== undefined && { stdin: this.#toReferences(stdin) }),
+        },
+      }
+    })
+  }
+
+  #restoreExpressions(text: string): string {
+    return text.replaceAll(
+      /unseen(\d+)x0/g,
+      (_, index: string) => `\${{ ${this.#sources[Number(index)]?.pick ?? ''} }}`,
+    )
+  }
+
+  /** Replaces the temporary tokens by references to the host's values, which an operator fills in when running a plan by hand. */
+  #toReferences(value: Value): Value {
+    if (typeof value === 'object') {
+      if ('secret' in value && this.isPlaceholder(value.secret)) return this.#toReferences(value.secret)
+      return 'join' in value ? concatValues(value.join.map(part => this.#toReferences(part))) : value
+    }
+    const parts = value.split(/unseen(\d+)x0/)
+    return concatValues(parts.map((part, i) => (i % 2 === 0 ? part : (this.#sources[Number(part)] ?? ''))))
+  }
+}
+
+function concatValues(parts: readonly Value[]): Value {
+  const flattened = parts.flatMap(part => (typeof part === 'object' && 'join' in part ? part.join : [part]))
+  const nonEmpty = flattened.filter(part => part !== '')
+  const [first = ''] = nonEmpty
+  return nonEmpty.length <= 1 ? first : { join: nonEmpty }
+}

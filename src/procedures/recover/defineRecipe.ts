@@ -1,0 +1,69 @@
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
+import { disableProduct } from '../../compile/idle.ts'
+import type { StepPlanner, Product } from '../../compile/product.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { FactRef, HostName, Quorum, Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { products } from '../catalog/products.ts'
+import { recoverPages } from '../catalog/recoverPages.ts'
+import type { Recipe } from './recipe.ts'
+
+/** Removes the Docker Engine version checks from a step. A recovery never upgrades Docker, so they might never pass. */
+function removeEngineVersionChecks(step: Step): Step {
+  if (step.kind === 'docker.install') return step
+  const omitVersionMatch = (name: string, value: unknown): unknown =>
+    name === 'asWanted' ? undefined : value
+  const text = JSON.stringify(step)
+  return text.includes('"asWanted"') ? (JSON.parse(text, omitVersionMatch) as Step) : step
+}
+
+/** The steps and checks that one product contributes to a recovery procedure. */
+export interface RecipePart {
+  readonly productName: string
+  readonly play: StepPlanner
+  readonly listQueries?: (topology: Topology) => readonly FactRef[]
+  readonly quorums?: (topology: Topology, facts: Facts) => readonly Quorum[]
+  readonly findings?: (topology: Topology, facts: Facts) => readonly Finding[]
+}
+
+type RecipeDefinition = Omit<Recipe, 'products'> & {
+  readonly parts: (lostHosts: readonly HostName[]) => readonly RecipePart[]
+}
+
+export function defineRecoveryRecipe({ parts, ...recipe }: RecipeDefinition): Recipe {
+  return {
+    ...recipe,
+    products: lostHosts => buildRecoveryProducts(parts(lostHosts), recipe.applies, lostHosts),
+  }
+}
+
+/**
+ * Returns the product plugins, with their normal steps replaced by the recovery's steps.
+ * The recovery's preconditions (`applies`) must be checked only once, so only the last plugin in `parts` checks them.
+ */
+function buildRecoveryProducts(
+  parts: readonly RecipePart[],
+  applies: Recipe['applies'],
+  lost: readonly HostName[],
+): readonly Product[] {
+  const last = parts.at(-1)?.productName
+  return products.map(product => {
+    const part = parts.find(({ productName }) => productName === product.name)
+    if (!part) return disableProduct(product)
+    const isLastPart = product.name === last
+    return {
+      ...disableProduct(product),
+      wanted: () => true,
+      listPlanningQueries: part.listQueries ?? (() => []),
+      plays: { converge: context => part.play(context).map(removeEngineVersionChecks) },
+      quorums: part.quorums ?? (() => []),
+      findings: (topology, facts) => [
+        ...(part.findings?.(topology, facts) ?? []),
+        ...(isLastPart
+          ? downgradeAcceptedFindings(topology, recoverPages, applies({ topology, facts, lost }))
+          : []),
+      ],
+    }
+  })
+}

@@ -1,0 +1,85 @@
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import type { StepPlanner } from '../../compile/product.ts'
+import { stepDefaults } from '../../os/steps.ts'
+import type { HostName, Step, Value } from '../../plan/step.ts'
+import { getSwarmNodeOutageState } from '../../products/docker/engineState.ts'
+import { listKnownManagers } from '../../products/docker/peers.ts'
+import { findSwarmUnlockKey, withSwarmUnlock } from '../../products/docker/unlock.ts'
+import { isOutsideSwarm } from '../apply/swarm/nodeFindings.ts'
+import { reuseApplySteps } from './applySteps.ts'
+import { defineRecoveryRecipe } from './defineRecipe.ts'
+import type { Recipe, RecoveryContext, ClusterSection } from './recipe.ts'
+import { refuseRecovery, refuseRecoveryForOtherClusterKind } from './verdicts.ts'
+
+const UNLOCK_KEY_PROMPT: Value = { join: [{ secret: 'prompt:Key of the swarm (SWMKEY-1-...)' }, '\n'] }
+
+/** Returns the managers that Docker's autolock has locked. Skips hosts that this swarm does not list: they may be in another swarm. */
+export function findLockedManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
+  const spec = getClusterSpec(topology)
+  if (!spec) return []
+  return [...new Set([...spec.managers, ...listKnownManagers(topology, facts)])].filter(
+    host =>
+      !lost.includes(host) &&
+      getSwarmNodeOutageState(facts, host) === 'locked' &&
+      !isOutsideSwarm(topology, facts, host),
+  )
+}
+
+/**
+ * Plans unlocking all swarm managers in parallel. An unlocked manager waits for a quorum.
+ * If they were unlocked one at a time, the first would wait in vain, because the others would still be locked.
+ */
+function planUnlockManagers(lost: readonly HostName[]): StepPlanner {
+  return ({ topology, facts, after }) => {
+    // A manager that was off while autolock was turned off still needs the old key, which the swarm no longer has.
+    const { unlockKey } = getClusterSpec(topology) ?? {}
+    const unlockKeyOf = (host: HostName): Value =>
+      findSwarmUnlockKey(topology, facts, host) ??
+      (unlockKey ? { join: [unlockKey, '\n'] } : UNLOCK_KEY_PROMPT)
+    return findLockedManagers({ topology, facts, lost }).map((host): Step => ({
+      ...stepDefaults,
+      id: `docker.unlock@${host}`,
+      kind: 'docker.unlock',
+      title: `Unlock the swarm on ${host}`,
+      section: 'Docker Engine',
+      host,
+      needs: after,
+      goal: [{ fact: 'docker.swarm', host, is: { state: 'active', manager: true } }],
+      run: [{ exec: withSwarmUnlock({ argv: ['true'] }, unlockKeyOf(host)), timeoutSeconds: 150 }],
+      withinSeconds: 60,
+      takes: { p50Seconds: 5, p90Seconds: 30 },
+    }))
+  }
+}
+
+/** Builds the recovery procedure for swarm managers that Docker's autolock feature has locked after a restart. */
+function lockedManagersRecipe(section: ClusterSection): Recipe {
+  const name = `${section}-locked` as const
+  return defineRecoveryRecipe({
+    name,
+    title: `Managers${section === 'swarm' ? ' of a swarm without UCP' : ''} are locked because Docker was restarted`,
+    when: 'Autolock is on, and a manager waits for its key: its engine was restarted by hand or by itself, or all were, as by a power cut.',
+    ladder: [
+      'a manager is at work: it tells the key, and the others are unlocked with it',
+      `if no manager is running: the key comes from \`${section}.unlockKey\` of the playbook, or is asked at the terminal`,
+      'nobody has the key: each backup set holds it (papers.tar); without one, the managers have to be given up (`--without`)',
+    ],
+    source: 'https://docs.docker.com/engine/swarm/swarm_manager_locking/',
+    applies: context => {
+      const mismatch = refuseRecoveryForOtherClusterKind(context, section, name)
+      return mismatch.length > 0 || findLockedManagers(context).length > 0
+        ? mismatch
+        : refuseRecovery(name, 'no manager says that it is locked', [section, 'managers'])
+    },
+    parts: lostHosts =>
+      reuseApplySteps({ docker: [], [section]: [] }, lostHosts).map(part => ({
+        ...part,
+        // Unlocking harms nothing, and most other errors can be mended only afterwards.
+        findings: () => [],
+        ...(part.productName === 'docker' && { play: planUnlockManagers(lostHosts) }),
+      })),
+  })
+}
+
+export const lockedManagers = lockedManagersRecipe('ucp')
+export const lockedSwarm = lockedManagersRecipe('swarm')

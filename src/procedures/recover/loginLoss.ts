@@ -1,0 +1,65 @@
+import { getUcpAnswerToAdminLogin } from '../../diagnosis/dtrMembers.ts'
+import type { HostName } from '../../plan/step.ts'
+import { asDtrTopology } from '../../products/dtr/queries.ts'
+import { createDtrContext } from '../apply/dtr/converge.ts'
+import { planLoginRepair } from '../apply/dtr/login.ts'
+import { withoutLostHosts } from '../restore/remainingTopology.ts'
+import { reuseApplySteps } from './applySteps.ts'
+import { type RecipePart, defineRecoveryRecipe } from './defineRecipe.ts'
+import { buildDtrRepairPart } from './majorityLoss.ts'
+import type { Recipe } from './recipe.ts'
+import { isEngineDown, getSwarmHealth, formatHostList, refuseRecovery, assessDtr } from './verdicts.ts'
+
+/** If DTR logins fail because the UCP manager that verifies them is down, plans giving DTR a working address of UCP. */
+export function buildDtrLoginRecoveryPart(lostHosts: readonly HostName[]): RecipePart {
+  const { listQueries } = buildDtrRepairPart(lostHosts)
+  return {
+    productName: 'dtr',
+    ...(listQueries && { listQueries }),
+    play: ({ topology, facts, after }) => {
+      const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
+      const dtrContext = dtrTopology && createDtrContext(dtrTopology, facts)
+      if (!dtrContext) return []
+      const { database } = dtrContext.changes.membership
+      // A refused login may be a wrong password. The step's preconditions make runbook ask UCP, and the next round decides.
+      const isUndecided = database === 'refused' && getUcpAnswerToAdminLogin(dtrContext, facts) === undefined
+      return database === 'no-login' || isUndecided
+        ? planLoginRepair({ topology, facts, after }, dtrContext)
+        : []
+    },
+  }
+}
+
+const name = 'dtr-login-loss'
+const managersPath = ['ucp', 'managers']
+
+export const loginLoss: Recipe = defineRecoveryRecipe({
+  name,
+  title: 'The registry is running, but cannot check logins with UCP',
+  when: 'Replicas report a working database and answer every login with a server error, or refuse a login that UCP accepts. So pushes and private pulls fail.',
+  ladder: [
+    'bring back the manager or the balancer that the registry asks: logins work again at once, and nothing else is needed',
+    'the host of the balancer answers: the balancer is installed if need be, and started',
+    "it stays away for now (`--without HOST`): `reconfigure` points the registry at UCP's balanced name if that works, else at a healthy manager; the absent host may return",
+    'UCP has another CA than the registry trusts, as after a restore: the same `reconfigure` gives it the current CA',
+    'if the manager is permanently lost: the recipe ucp-manager-loss moves the logins and removes the manager',
+  ],
+  source: 'docker/docs reference/dtr/2.7/cli/reconfigure.md',
+  beyondApply: true,
+  applies: context => {
+    const membership = assessDtr(context)?.membership
+    if (membership?.database !== 'no-login')
+      return refuseRecovery(name, 'no replica has a working database and failing logins', ['dtr'])
+    if (!['healthy', 'degraded'].includes(getSwarmHealth(context)))
+      return refuseRecovery(name, 'the managers have no leader and must be recovered first', managersPath)
+    const { failingManagers } = membership
+    const startable = failingManagers.filter(host => isEngineDown(context, host) === true)
+    if (startable.length === 0 || startable.length < failingManagers.length) return []
+    const reason = `the engine of ${formatHostList(startable)} is off, and apply starts it`
+    return refuseRecovery(name, reason, managersPath)
+  },
+  parts: lostHosts => [
+    ...reuseApplySteps({ os: [], docker: [], ucp: [] }, lostHosts),
+    { ...buildDtrRepairPart(lostHosts), ...buildDtrLoginRecoveryPart(lostHosts) },
+  ],
+})

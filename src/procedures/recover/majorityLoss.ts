@@ -1,0 +1,240 @@
+import type { StepPlanner } from '../../compile/product.ts'
+import { usedHosts } from '../../compile/usedHosts.ts'
+import {
+  findUnlistedInstalledReplicas,
+  isEngineStopped,
+  mayHaveReplicaAtRest,
+} from '../../diagnosis/dtrMembers.ts'
+import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
+import { chainSteps } from '../../plan/dependencies.ts'
+import { lookUpAnswer } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { HostName } from '../../plan/step.ts'
+import { getSwarmField } from '../../products/docker/engineState.ts'
+import { stoppedEngineQuery } from '../../products/docker/stoppedEngine.ts'
+import { lastWriteQuery, databaseWorksQuery } from '../../products/dtr/lossFacts.ts'
+import {
+  dtrClusterQuery,
+  dtrHelperContainerQuery,
+  dtrPingQuery,
+  getReplicaRunState,
+  asDtrTopology,
+} from '../../products/dtr/queries.ts'
+import { buildRemoveHelperStep } from '../apply/dtr/clear.ts'
+import { createDtrContext } from '../apply/dtr/converge.ts'
+import { listDtrQueries, listDtrFindings } from '../apply/dtr/findings.ts'
+import { buildJoinReplicaStep } from '../apply/dtr/join.ts'
+import { checkReplicaPorts } from '../apply/dtr/placementFindings.ts'
+import { buildEmergencyRepairStep, buildRepairAndLoginSteps } from '../apply/dtr/repair.ts'
+import { buildVerifyClusterStep } from '../apply/dtr/verify.ts'
+import { dtr } from '../catalog/dtr.ts'
+import { recoveryFinding } from '../catalog/recoverPages.ts'
+import { withoutLostHosts } from '../restore/remainingTopology.ts'
+import { reuseApplySteps } from './applySteps.ts'
+import { type RecipePart, defineRecoveryRecipe } from './defineRecipe.ts'
+import type { Recipe, RecoveryContext } from './recipe.ts'
+import { isNewestSurvivorAmbiguous, rankSurvivorsByLastWrite, type Survivor } from './survivor.ts'
+import {
+  getSwarmHealth,
+  formatHostList,
+  refuseRecovery,
+  assessDtr,
+  countPossibleDtrMembers,
+} from './verdicts.ts'
+
+const path = ['dtr', 'replicas']
+
+/** Plans DTR's emergency repair on the replica with the newest data, then rejoins the other replicas one at a time. */
+export function planDtrRepair(lostHosts: readonly HostName[]): StepPlanner {
+  return ({ topology, facts, after }) => {
+    const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
+    if (!dtrTopology) return []
+    // runbook plans once before it queries any host, only to learn which secrets it will need.
+    // No facts are known in that pass, so assume that the first replica survived.
+    const survivor =
+      facts.size === 0
+        ? dtrTopology.dtr.replicas[0]
+        : rankSurvivorsByLastWrite(dtrTopology, facts)[0]?.replica
+    if (!survivor) return []
+    // Skip the replicas on hosts that are stopped or not in the swarm, such as reinstalled hosts: they cannot join DTR yet.
+    // The next `apply` adds these hosts to the swarm and then to DTR.
+    const replicas = dtrTopology.dtr.replicas.filter(
+      replica =>
+        replica === survivor ||
+        (getSwarmField(facts, replica.host, 'state') !== 'inactive' &&
+          !isEngineStopped(topology, facts, replica.host)),
+    )
+    const context = createDtrContext(
+      { ...dtrTopology, dtr: { ...dtrTopology.dtr, replicas } },
+      facts,
+      survivor,
+    )
+    const hostsWithHelper = usedHosts(dtrTopology.topology)
+      .sort()
+      .filter(host => lookUpAnswer(dtrHelperContainerQuery({ host }), facts)?.left)
+    const hasLostManager = (topology.ucp?.managers ?? []).some(host => lostHosts.includes(host))
+    return chainSteps(after, [
+      ...hostsWithHelper.map(host => buildRemoveHelperStep(context, { host }, [])),
+      ...(hasLostManager ? buildRepairAndLoginSteps(context, []) : [buildEmergencyRepairStep(context, [])]),
+      ...context.otherReplicas.map(replica => buildJoinReplicaStep(context, replica, [], false, true)),
+      buildVerifyClusterStep(context, []),
+    ])
+  }
+}
+
+export function buildDtrRepairPart(
+  lostHosts: readonly HostName[],
+  moreFindingCodes: readonly string[] = [],
+): RecipePart {
+  return {
+    productName: 'dtr',
+    play: planDtrRepair(lostHosts),
+    listQueries: topology => {
+      const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
+      if (!dtrTopology) return []
+      const { replicas } = dtrTopology.dtr
+      return [
+        ...listDtrQueries(dtrTopology.topology),
+        ...replicas.flatMap(replica => [
+          lastWriteQuery(replica),
+          databaseWorksQuery(dtrTopology, replica),
+          stoppedEngineQuery(replica.host),
+        ]),
+      ]
+    },
+    quorums: (topology, facts) => {
+      const remainingTopology = withoutLostHosts(topology, lostHosts)
+      return asDtrTopology(remainingTopology) ? dtr.quorums(remainingTopology, facts) : []
+    },
+    findings: (topology, facts) =>
+      listDtrFindings(withoutLostHosts(topology, lostHosts), facts).filter(({ code }) =>
+        ['RB0817', 'RB0852', 'RB0854', 'RB0892', 'RB0897', ...moreFindingCodes].includes(code),
+      ),
+  }
+}
+
+function findHostsToStartForDtrQuorum(context: RecoveryContext): readonly HostName[] {
+  const dtrTopology = asDtrTopology(withoutLostHosts(context.topology, context.lost))
+  const { facts } = context
+  if (!dtrTopology) return []
+  const replicaCount = countPossibleDtrMembers(context)
+  const running = dtrTopology.dtr.replicas.filter(replica => getReplicaRunState(replica, facts) === 'running')
+  const nodes = listSwarmNodes(dtrTopology.ucp, facts).map(({ hostname }) => hostname)
+  const startable = dtrTopology.dtr.replicas
+    .filter(({ host }) => nodes.length === 0 || nodes.includes(host))
+    .filter(
+      replica =>
+        getReplicaRunState(replica, facts) === 'stopped' ||
+        mayHaveReplicaAtRest(context.topology, facts, replica.host),
+    )
+  const wouldHaveQuorum = running.length + startable.length > replicaCount / 2
+  return wouldHaveQuorum ? startable.map(({ host }) => host) : []
+}
+
+/** Returns the errors that forbid DTR's `emergency-repair` command, and the warnings about its risks. */
+export function checkRepairPreconditions(
+  context: RecoveryContext,
+  recipe: Recipe['name'],
+): readonly Finding[] {
+  const { topology, facts, lost } = context
+  const dtrTopology = asDtrTopology(withoutLostHosts(topology, lost))
+  const assessment = assessDtr(context)
+  if (!dtrTopology || !assessment)
+    return topology.dtr
+      ? [recoveryFinding('RB0864', path, 'no host of a replica is left', 'dtr-total-loss restores a backup')]
+      : refuseRecovery(recipe, 'the playbook has no registry', ['dtr'])
+  const responses = dtrTopology.dtr.replicas.map(replica =>
+    lookUpAnswer(dtrClusterQuery(dtrTopology, replica), facts),
+  )
+  const refused = responses.map(response => response?.code).find(code => code === 401 || code === 403)
+  const { verdict } = assessment.diagnosis
+  const candidates = rankSurvivorsByLastWrite(dtrTopology, facts)
+  if (refused !== undefined)
+    return refuseRecovery(recipe, `the registry answers ${refused} to its administrator`, path)
+  if (verdict === 'none' && candidates.length === 0)
+    return refuseRecovery(recipe, 'no host that answers carries a part of a registry', path)
+  if (verdict === 'healthy' || verdict === 'degraded' || verdict === 'ghost')
+    return refuseRecovery(recipe, `the registry has its majority and is ${verdict}`, path)
+  const connected = dtrTopology.dtr.replicas.filter(
+    replica => lookUpAnswer(dtrPingQuery(replica), facts)?.database === true,
+  )
+  if (verdict === 'no-login') {
+    const reason = `the database has its majority (seen from ${formatHostList(connected.map(({ host }) => host))}), and only logins fail: that is dtr-login-loss`
+    return refuseRecovery(recipe, reason, path)
+  }
+  if (connected.length > 0 || responses.some(response => response?.writable)) {
+    const reason =
+      'the database accepts writes, so it has its majority: look for another cause of the unhealthy replicas'
+    return refuseRecovery(recipe, reason, path)
+  }
+  // Only the playbook's replicas are asked, on the playbook's ports. Others may have the majority, or newer data.
+  const unlisted = findUnlistedInstalledReplicas(dtrTopology, assessment.membership).map(({ host }) => host)
+  if (unlisted.length > 0)
+    return refuseRecovery(
+      recipe,
+      `${formatHostList(unlisted)} may have newer data: list the replica there in the playbook, or give it up with --without`,
+      path,
+    )
+  if (checkReplicaPorts(dtrTopology, assessment, facts).length > 0)
+    return refuseRecovery(recipe, 'no replica listens on its port in the playbook', path)
+  if (candidates.length === 0) {
+    const message = 'no host that answers holds the database of a replica'
+    const help = 'bring one back with its disk; else dtr-total-loss restores a backup'
+    return [recoveryFinding('RB0864', path, message, help)]
+  }
+  return listRepairRisks(context, candidates)
+}
+
+function listRepairRisks(context: RecoveryContext, candidates: readonly Survivor[]): readonly Finding[] {
+  const { topology, lost } = context
+  const startable = findHostsToStartForDtrQuorum(context)
+  const gone = lost.filter(host => topology.dtr?.replicas.some(replica => replica.host === host))
+  const findings: Finding[] = []
+  if (startable.length > 0) {
+    const message = `replicas on ${formatHostList(startable)} could be started, and with them the registry would have its majority`
+    const help = 'run `runbook apply FILE` to start them; pass permanently lost hosts with --without'
+    findings.push(recoveryFinding('RB0863', path, message, help))
+  }
+  if (isNewestSurvivorAmbiguous(candidates)) {
+    const message = `${formatHostList(candidates.map(({ replica }) => replica.host))} hold the database, and which of them is newest could not be told: ${candidates[0]?.replica.host ?? ''} is kept`
+    const help =
+      'compare the newest files in /var/lib/docker/volumes/dtr-rethink-ID/_data, ignoring log_file and metadata; exclude a host with --without HOST'
+    findings.push(recoveryFinding('RB0867', path, message, help))
+  }
+  if (gone.length > 0) {
+    const message = `${formatHostList(gone)} must not come back by ${gone.length === 1 ? 'itself' : 'themselves'} with the old registry data`
+    const help =
+      'keep Docker stopped on these hosts; `runbook recover site-rejoin` resets and rejoins them one at a time'
+    findings.push(recoveryFinding('RB0865', path, message, help))
+  }
+  return findings
+}
+
+export const majorityLoss: Recipe = defineRecoveryRecipe({
+  name: 'dtr-majority-loss',
+  mayLoseImages: true,
+  title: 'DTR has lost its quorum, but one replica and its data have survived',
+  when: 'Every replica that answers does so with an error, or none does; a host that answers still holds the database of one.',
+  ladder: [
+    'bring nodes back: engine, network, disk; with a majority at work nothing is lost (`runbook apply`)',
+    'keep the survivor with the newest data: when its database files were last written decides; equal to the minute, one that runs, then the order of the playbook',
+    'emergency-repair on it, once it has said again that the registry does not work: all other members are dropped, their volumes stay',
+    'the dropped replicas are wiped and joined again one at a time, except on lost hosts (`--without`); on rebuilt hosts the next `apply` joins them',
+    'the repair fails: name its host with `--without`, which keeps the next best survivor',
+    'no survivor is left: dtr-total-loss restores a backup',
+  ],
+  source:
+    'docker/docs ee/dtr/admin/disaster-recovery/repair-a-cluster.md, reference/dtr/2.7/cli/emergency-repair.md; which data is newest when no member can report: inferred',
+  applies: context => {
+    const state = getSwarmHealth(context)
+    if (state === 'lost' || state === 'absent') {
+      const reason = `${state === 'lost' ? 'the managers have no leader' : 'there is no swarm'}: the order is swarm, UCP, registry`
+      return refuseRecovery('dtr-majority-loss', reason, ['ucp', 'managers'])
+    }
+    return checkRepairPreconditions(context, 'dtr-majority-loss')
+  },
+  parts: lostHosts => [
+    ...reuseApplySteps({ os: [], docker: [], ucp: [] }, lostHosts),
+    buildDtrRepairPart(lostHosts),
+  ],
+})

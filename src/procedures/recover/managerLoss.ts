@@ -1,0 +1,63 @@
+import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
+import { getSwarmField } from '../../products/docker/engineState.ts'
+import { checkSwarmOutages } from '../apply/swarm/nodeFindings.ts'
+import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
+import { defineRecoveryRecipe } from './defineRecipe.ts'
+import { buildDtrLoginRecoveryPart } from './loginLoss.ts'
+import type { Recipe, ClusterSection } from './recipe.ts'
+import { findRemovedManagers } from './siteRejoin.ts'
+import {
+  findLostManagers,
+  getSwarmHealth,
+  formatHostList,
+  refuseRecovery,
+  refuseRecoveryForOtherClusterKind,
+} from './verdicts.ts'
+
+function managerLossRecipe(section: ClusterSection): Recipe {
+  const name = `${section}-manager-loss` as const
+  const path = [section, 'managers']
+  const stepKinds = ['demote', 'strike', 'joinManager'].map(kind => `${section}.${kind}`)
+  const isUcp = section === 'ucp'
+  return defineRecoveryRecipe({
+    name,
+    title: `A manager${isUcp ? '' : ' of a swarm without UCP'} is lost, but the remaining managers still have a quorum`,
+    when: 'The managers have a leader, and one of the playbook is not reachable for them or not among them.',
+    ladder: [
+      'if the host is reachable and Docker is stopped: start Docker, and the manager resumes its role',
+      'if the manager is lost (`--without HOST`): demote it, then remove it from the node list',
+      `a new machine stands under its name: the same, then engine, join as a manager, and wait until ${isUcp ? 'its controller answers with 200' : 'the others reach it'}`,
+      `there is no leader any more: ${section}-quorum-loss`,
+    ],
+    source: `docker/docs engine/swarm/admin_guide.md${isUcp ? ', ee/ucp/admin/configure/scale-your-cluster.md' : ''}`,
+    applies: context => {
+      const mismatch = refuseRecoveryForOtherClusterKind(context, section, name)
+      if (mismatch.length > 0) return mismatch
+      const state = getSwarmHealth(context)
+      if (state === 'lost')
+        return refuseRecovery(name, `no manager sees a leader: that is ${section}-quorum-loss`, path)
+      if (state === 'absent') return refuseRecovery(name, 'there is no swarm', path)
+      if (state === 'unknown') return refuseRecovery(name, 'no manager reports its state', path)
+      const removed = findRemovedManagers(context).filter(
+        host => getSwarmField(context.facts, host, 'state') !== 'inactive',
+      )
+      if (removed.length > 0) {
+        const reason = `${formatHostList(removed)} ${removed.length === 1 ? 'was' : 'were'} struck off: that is site-rejoin`
+        return refuseRecovery(name, reason, path)
+      }
+      const hasRebuiltManager = findNodesToRemove(context.topology, context.facts).some(
+        ({ manager, why }) => manager && why === 'rebuilt',
+      )
+      if (hasRebuiltManager || findLostManagers(context).length > 0) return []
+      const outages = checkSwarmOutages(context.topology, context.facts)
+      return outages.length > 0 ? outages : refuseRecovery(name, 'every manager is there and reachable', path)
+    },
+    parts: lostHosts => [
+      ...reuseApplySteps({ ...hostSetupKinds, [section]: stepKinds }, lostHosts),
+      ...(isUcp ? [buildDtrLoginRecoveryPart(lostHosts)] : []),
+    ],
+  })
+}
+
+export const managerLoss = managerLossRecipe('ucp')
+export const swarmManagerLoss = managerLossRecipe('swarm')

@@ -1,0 +1,222 @@
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import type { StepPlanner } from '../../compile/product.ts'
+import { holdsNoSwarmState } from '../../diagnosis/orphans.ts'
+import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
+import { stepDefaults } from '../../os/steps.ts'
+import { factKey } from '../../plan/fact.ts'
+import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
+import type { ReplicaSpec } from '../../playbook/topology.ts'
+import { isBalancedNameDown } from '../../products/balancer/ucpRoute.ts'
+import { findManagersWithQuorum, getSwarmField } from '../../products/docker/engineState.ts'
+import { listKnownManagers } from '../../products/docker/peers.ts'
+import {
+  stoppedEngineQuery,
+  findPossibleSwarmMembersWithDockerStopped,
+} from '../../products/docker/stoppedEngine.ts'
+import { swarmQuery } from '../../products/docker/swarmFacts.ts'
+import { dtrClusterQuery, dtrPingQuery, asDtrTopology } from '../../products/dtr/queries.ts'
+import { buildUcpHealthyCheck } from '../../products/ucp/cluster.ts'
+import { ensureEnginesRunning } from '../apply/docker/converge.ts'
+import { listDtrQueries } from '../apply/dtr/findings.ts'
+import { buildStartContainersStep } from '../apply/dtr/start.ts'
+import { findEnginesToStart, findInstalledReplicas, type FoundReplica } from '../apply/stoppedEngines.ts'
+import { withoutLostHosts } from '../restore/remainingTopology.ts'
+import { reuseApplySteps } from './applySteps.ts'
+import { defineRecoveryRecipe } from './defineRecipe.ts'
+import type { Recipe, RecoveryContext } from './recipe.ts'
+import { isEngineDown, refuseRecovery, assessDtr, countPossibleDtrMembers } from './verdicts.ts'
+
+const STARTUP_TIMEOUT_SECONDS = 600
+/**
+ * Shorter timeout for DTR's start, used when half or more of the playbook's replicas are missing.
+ * DTR will then probably not reach a quorum. It can only if the missing replicas were never members.
+ */
+const MINORITY_TIMEOUT_SECONDS = 120
+
+/** Plans starting the stopped Docker Engines and waiting for the swarm managers. Nothing is installed or joined. */
+function startEngines(lost: readonly HostName[]): StepPlanner {
+  return ({ topology: fullTopology, facts, after }) => {
+    const topology = withoutLostHosts(fullTopology, lost)
+    const stoppedEngines = findEnginesToStart(topology, facts)
+    const isOff = (host: HostName): boolean => isEngineDown({ topology, facts, lost }, host) === true
+    // Whether a stopped Docker Engine must start depends on the swarm state on its disk.
+    // If that state has not been read yet, plan the start anyway: the checks of that step make runbook read the state.
+    const isNeeded = (host: HostName): boolean =>
+      stoppedEngines.some(engine => engine.host === host) ||
+      (isOff(host) && !facts.has(factKey(stoppedEngineQuery(host))))
+    const hosts = [...new Set([...topology.docker.hosts, ...stoppedEngines.map(({ host }) => host)])]
+    const starts = ensureEnginesRunning({
+      topology: { ...topology, docker: { ...topology.docker, hosts } },
+      facts,
+      after,
+    }).filter(step => step.kind === 'docker.start' && isNeeded(step.host))
+    const known = listKnownManagers(fullTopology, facts)
+    const managers = stoppedEngines.filter(
+      ({ host, manager, readable }) =>
+        (manager || (!readable && getClusterSpec(topology)?.managers.includes(host))) &&
+        (known.length === 0 || known.includes(host)),
+    )
+    const { ucp } = topology
+    const goal = managers.flatMap(({ host, containers }): readonly Check[] => [
+      { ...swarmQuery(host), is: { state: 'active', quorum: true } },
+      ...(ucp && 'ucp-controller' in containers ? [buildUcpHealthyCheck(ucp, host)] : []),
+    ])
+    const [first] = managers
+    if (!first || !canElectLeader({ topology: fullTopology, facts, lost })) return starts
+    const needs = starts.map(({ id }) => id)
+    return [
+      ...starts,
+      buildWaitStep({ kind: 'docker.awake' }, first.host, 'the managers work again', goal, needs),
+    ]
+  }
+}
+
+/** Lists the replicas that could work if started: they have all containers, and their hosts are in a swarm with a leader. */
+function listUsableReplicas(context: RecoveryContext): readonly FoundReplica[] {
+  const { facts, lost } = context
+  const topology = withoutLostHosts(context.topology, lost)
+  if (!topology.ucp || !canElectLeader(context)) return []
+  const nodes = listSwarmNodes(topology.ucp, facts).map(({ hostname }) => hostname)
+  return findInstalledReplicas(topology, facts).filter(
+    ({ complete, host }) => complete && (nodes.length === 0 || nodes.includes(host)),
+  )
+}
+
+/** Starts every DTR replica that has all its containers, even one that left the playbook, because the quorum may need it. */
+function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
+  return ({ topology: fullTopology, facts, after }) => {
+    const dtrTopology = asDtrTopology(withoutLostHosts(fullTopology, lostHosts))
+    if (!dtrTopology) return []
+    const context = { topology: fullTopology, facts, lost: lostHosts }
+    const completeReplicas = listUsableReplicas(context)
+    const starts = completeReplicas
+      .filter(replica => !replica.running)
+      .map(replica => buildStartContainersStep(replica, after))
+    // A stopped replica may not tell its port, and may not have the playbook's yet.
+    const withKnownPort = completeReplicas.filter(
+      ({ id, httpsPort }) =>
+        httpsPort !== undefined && dtrTopology.dtr.replicas.some(replica => replica.id === id),
+    )
+    const planned = (withKnownPort.length > 0 ? withKnownPort : completeReplicas).flatMap(
+      ({ id, host, httpsPort }): readonly ReplicaSpec[] => {
+        const replica = dtrTopology.dtr.replicas.find(replica => replica.id === id && replica.host === host)
+        return replica ? [{ ...replica, httpsPort: httpsPort ?? replica.httpsPort }] : []
+      },
+    )
+    const [first] = planned
+    if (!first) return starts
+    const members = Object.fromEntries(completeReplicas.map(({ id }) => [id, { fresh: true, present: true }]))
+    // Listing DTR's replicas needs a login, which fails if the balancer or the UCP manager that verifies it is down.
+    // So find out whether all of them will be running. If not, the list of replicas is not checked.
+    const enginesToStart = findEnginesToStart(dtrTopology.topology, facts)
+    const willManage = (host: HostName): boolean =>
+      getSwarmField(facts, host, 'manager') === true ||
+      enginesToStart.some(engine => engine.host === host && engine.manager)
+    const mayLoginFail =
+      isBalancedNameDown(dtrTopology.topology, facts) ||
+      !(fullTopology.ucp?.managers ?? []).every(willManage) ||
+      findPossibleSwarmMembersWithDockerStopped(fullTopology, facts).some(
+        engine => engine.manager && !willManage(engine.host),
+      )
+    const goal: readonly Check[] = [
+      ...planned.map(replica => ({ ...dtrPingQuery(replica), is: { database: true } })),
+      ...(mayLoginFail ? [] : [{ ...dtrClusterQuery(dtrTopology, first), is: { members } }]),
+    ]
+    const needs = [...after, ...starts.map(({ id }) => id)]
+    const isMajority = completeReplicas.length > countPossibleDtrMembers(context) / 2
+    const wait = buildWaitStep(
+      { kind: 'dtr.awake' },
+      first.host,
+      'the replicas see each other again',
+      goal,
+      needs,
+    )
+    return [
+      ...starts,
+      isMajority ? wait : { ...wait, run: [{ await: goal, withinSeconds: MINORITY_TIMEOUT_SECONDS }] },
+    ]
+  }
+}
+
+/**
+ * True if the managers that run or are about to start are a majority, so that they can elect a leader.
+ * A swarm without a leader cannot drop members, so those that were rebuilt, are locked or stay off still count towards the total.
+ */
+function canElectLeader({ topology, facts, lost }: RecoveryContext): boolean {
+  const listed = getClusterSpec(topology)?.managers ?? []
+  const remaining = listed.filter(host => !lost.includes(host))
+  if (findManagersWithQuorum(remaining, facts).length > 0) return remaining.length > listed.length / 2
+  const known = listKnownManagers(topology, facts)
+  const stopped = findPossibleSwarmMembersWithDockerStopped(topology, facts).flatMap(({ host, manager }) =>
+    manager ? host : [],
+  )
+  const managers = known.length > 0 ? known : [...new Set([...listed, ...stopped])]
+  const voters = managers.filter(
+    host =>
+      !lost.includes(host) &&
+      !holdsNoSwarmState(topology, facts, host) &&
+      getSwarmField(facts, host, 'state') !== 'locked' &&
+      (known.length > 0 || topology.docker.hosts.includes(host)),
+  )
+  return voters.length > managers.length / 2
+}
+
+function buildWaitStep(
+  { kind }: { readonly kind: 'docker.awake' | 'dtr.awake' },
+  host: HostName,
+  description: string,
+  goal: readonly Check[],
+  needs: readonly StepId[],
+): Step {
+  return {
+    ...stepDefaults,
+    id: `${kind}@${host}`,
+    kind,
+    title: `Wait until ${description}`,
+    section: kind === 'dtr.awake' ? 'Registry' : 'Docker Engine',
+    host,
+    needs,
+    run: [{ await: goal, withinSeconds: STARTUP_TIMEOUT_SECONDS }],
+    goal,
+    withinSeconds: 30,
+    takes: { p50Seconds: 30, p90Seconds: 180 },
+  }
+}
+
+function canStartingReplicasReviveDtr(context: RecoveryContext): boolean {
+  const verdict = assessDtr(context)?.diagnosis.verdict
+  const completeReplicas = listUsableReplicas(context)
+  if (completeReplicas.every(replica => replica.running)) return false
+  const isMajority = completeReplicas.length > countPossibleDtrMembers(context) / 2
+  return verdict === 'unwell' || verdict === 'unknown' || (verdict === 'lost' && isMajority)
+}
+
+export const powerCut: Recipe = defineRecoveryRecipe({
+  name: 'power-cut',
+  title: 'Docker Engine or DTR replicas did not start again, for example after a power cut',
+  when: 'Hosts answer, but so many engines or replicas are stopped that the swarm or the registry does not work.',
+  ladder: [
+    'start every engine that belongs to the swarm, and wait for the managers',
+    'start every replica that is found, also one that has left the playbook, and wait until they see each other',
+    'nothing is installed, joined or removed: `runbook apply` does this first by itself, then plans the rest',
+  ],
+  source: 'docker/docs engine/swarm/admin_guide.md, ee/dtr/admin/disaster-recovery/repair-a-cluster.md',
+  includes: ['dtr-login-loss', 'dtr-replica-loss', 'dtr-node-loss', 'ucp-manager-loss', 'swarm-manager-loss'],
+  applies: context =>
+    findEnginesToStart(context.topology, context.facts).length > 0 || canStartingReplicasReviveDtr(context)
+      ? []
+      : refuseRecovery('power-cut', 'no stopped engine or replica keeps the cluster from working'),
+  parts: lostHosts => [
+    ...reuseApplySteps({ os: [], docker: [], ucp: [], swarm: [] }, lostHosts).map(part => ({
+      ...part,
+      // Skip the preflight and quorum checks: they need a running cluster, and starting services cannot break a quorum.
+      ...(part.productName !== 'os' && { findings: () => [], quorums: () => [] }),
+      ...(part.productName === 'docker' && { play: startEngines(lostHosts) }),
+    })),
+    {
+      productName: 'dtr',
+      play: startReplicas(lostHosts),
+      listQueries: topology => listDtrQueries(withoutLostHosts(topology, lostHosts)),
+    },
+  ],
+})

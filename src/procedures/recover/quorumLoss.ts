@@ -1,0 +1,291 @@
+import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
+import type { StepPlanner } from '../../compile/product.ts'
+import { holdsNoSwarmState } from '../../diagnosis/orphans.ts'
+import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { chainSteps } from '../../plan/dependencies.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { findManagersWithQuorum, getSwarmField } from '../../products/docker/engineState.ts'
+import { containersQuery } from '../../products/docker/facts.ts'
+import { isWorkerOf, listKnownManagers, wasGivenUp } from '../../products/docker/peers.ts'
+import { stoppedEngineQuery } from '../../products/docker/stoppedEngine.ts'
+import { buildDatabasesRunningCheck } from '../../products/ucp/cluster.ts'
+import { ucpNodeQuery } from '../../products/ucp/facts.ts'
+import {
+  type SurvivingManager,
+  buildRejoinManagerStep,
+  buildRemoveLostManagersStep,
+  buildWaitForWorkersStep,
+  buildForceNewClusterStep,
+} from '../apply/swarm/forceNewCluster.ts'
+import { checkFormerManagers } from '../apply/swarm/formerManagers.ts'
+import { checkOnlyGivenUpManagersRun } from '../apply/swarm/givenUp.ts'
+import { checkSwarmOutages } from '../apply/swarm/nodeFindings.ts'
+import {
+  buildRepairAuthStoreStep,
+  type DatabaseRepairContext,
+  buildRebuildEtcdStep,
+} from '../apply/ucp/repairDatabases.ts'
+import { recoveryFinding } from '../catalog/recoverPages.ts'
+import { withoutLostHosts } from '../restore/remainingTopology.ts'
+import { reuseApplySteps } from './applySteps.ts'
+import { type RecipePart, defineRecoveryRecipe } from './defineRecipe.ts'
+import { findLockedManagers } from './lockedManagers.ts'
+import { buildDtrLoginRecoveryPart } from './loginLoss.ts'
+import type { Recipe, RecoveryContext, ClusterSection } from './recipe.ts'
+import { checkStateOfGivenUpManagers } from './secondSwarm.ts'
+import {
+  isEngineDown,
+  getSwarmHealth,
+  formatHostList,
+  refuseRecovery,
+  refuseRecoveryForOtherClusterKind,
+  findSurvivingManagers,
+} from './verdicts.ts'
+
+/** Returns the swarm's only reachable manager if the others are still listed as down. An interrupted quorum recovery leaves this state. */
+function findSoleManagerWhileAnotherIsDown({ topology, facts, lost }: RecoveryContext): HostName | undefined {
+  const spec = getClusterSpec(topology)
+  if (!spec) return undefined
+  const nodes = listSwarmNodes(spec, facts)
+  const [sole, ...others] = nodes.filter(node => node.role === 'manager' && node.reachability === 'reachable')
+  if (!sole || others.length > 0 || lost.includes(sole.hostname)) return undefined
+  const hasDownManager = nodes.some(
+    ({ hostname, state }) =>
+      hostname !== sole.hostname &&
+      state !== 'ready' &&
+      spec.managers.includes(hostname) &&
+      !getSwarmField(facts, hostname, 'quorum'),
+  )
+  return hasDownManager ? sole.hostname : undefined
+}
+
+/**
+ * Chooses the manager to rebuild the swarm from. Prefers one that sees a leader, then one whose UCP databases run, then the first.
+ * The manager with the newest Raft log would be best, but cannot be identified without a leader.
+ * A manager that was given up earlier is chosen only if no other is left.
+ */
+function chooseSurvivingManager(context: RecoveryContext): HostName | undefined {
+  const running = findSurvivingManagers(context)
+  const current = running.filter(host => !wasGivenUp(context.facts, host))
+  const survivingManagers = current.length > 0 ? current : running
+  return (
+    findSoleManagerWhileAnotherIsDown(context) ??
+    survivingManagers.find(host => getSwarmField(context.facts, host, 'quorum') === true) ??
+    survivingManagers.find(host => checkHolds(buildDatabasesRunningCheck(host), context.facts)) ??
+    survivingManagers[0]
+  )
+}
+
+function pickSurvivorToRebuildFrom(
+  topology: Topology,
+  facts: Facts,
+  lost: readonly HostName[],
+): SurvivingManager | undefined {
+  const remainingTopology = withoutLostHosts(topology, lost)
+  // runbook plans once before it queries any host, only to learn which secrets it will need.
+  // No facts are known in that pass, so assume that the first manager survived.
+  const host =
+    facts.size === 0
+      ? getClusterSpec(remainingTopology)?.managers[0]
+      : chooseSurvivingManager({ topology, facts, lost })
+  return host === undefined ? undefined : { topology: remainingTopology, host }
+}
+
+function buildUcpDatabaseRepairContext(
+  survivor: SurvivingManager,
+  facts: Facts,
+): DatabaseRepairContext | undefined {
+  const { ucp } = survivor.topology
+  if (!ucp) return undefined
+  const installedUcp = lookUpAnswer(ucpNodeQuery(survivor.host), facts)
+  const repository = installedUcp ? installedUcp.image.split('/').slice(0, -1).join('/') : ucp.repository
+  return { ...survivor, ucp, version: installedUcp?.version ?? ucp.version, repository }
+}
+
+/** Plans a new cluster on the surviving manager, removes the lost managers and rejoins the others one at a time. */
+export function planNewManagerCluster(lostHosts: readonly HostName[]): StepPlanner {
+  return ({ topology, facts, after }) => {
+    const survivor = pickSurvivorToRebuildFrom(topology, facts, lostHosts)
+    const spec = survivor && getClusterSpec(survivor.topology)
+    if (!survivor || !spec) return []
+    const { host } = survivor
+    // Move the running managers to the new swarm first, and start the stopped ones afterwards.
+    // A stopped manager starts as a member of the old swarm, and could give that swarm a quorum together with the running ones.
+    const isInSwarm = (candidate: HostName): boolean =>
+      ['active', 'pending'].includes(getSwarmField(facts, candidate, 'state') ?? '')
+    // Managers that run a second swarm are left to site-rejoin, which first compares the content of the two swarms.
+    const isInSecondSwarm = (manager: HostName): boolean =>
+      wasGivenUp(facts, manager) &&
+      !wasGivenUp(facts, host) &&
+      getSwarmField(facts, manager, 'quorum') === true
+    // Nobody can look into a locked swarm, so only a person may clear one (RB0840).
+    const isLocked = (manager: HostName): boolean => getSwarmField(facts, manager, 'state') === 'locked'
+    const others = spec.managers
+      .filter(manager => manager !== host && !isInSecondSwarm(manager) && !isLocked(manager))
+      .sort((a, b) => Number(isInSwarm(b)) - Number(isInSwarm(a)))
+    const databases = buildUcpDatabaseRepairContext(survivor, facts)
+    const gone = getClusterSpec(topology)?.managers.filter(manager => lostHosts.includes(manager)) ?? []
+    // Only workers that know the survivor as a manager reconnect to it.
+    const workers = spec.workers.filter(worker => isWorkerOf(facts, worker, host))
+    return chainSteps(after, [
+      buildForceNewClusterStep(survivor, []),
+      ...(databases ? [buildRebuildEtcdStep(databases, []), buildRepairAuthStoreStep(databases, [])] : []),
+      ...(gone.length > 0 ? [buildRemoveLostManagersStep(survivor, gone, [])] : []),
+      ...(workers.length > 0 ? [buildWaitForWorkersStep(survivor, workers, [])] : []),
+      ...others.map(manager => buildRejoinManagerStep(survivor, manager, [])),
+    ])
+  }
+}
+
+/** Returns each product's steps for recovering a swarm without quorum. Stopped Docker Engines stay off until their turn to rejoin. */
+export function buildSwarmQuorumRecoveryParts(
+  lostHosts: readonly HostName[],
+  section: ClusterSection = 'ucp',
+): readonly RecipePart[] {
+  const parts = reuseApplySteps({ os: [], docker: ['docker.install'], [section]: [] }, lostHosts)
+  const noFindings = () => []
+  // Starting a stopped engine helps only if its data folder holds a manager's state.
+  const listDataFolderQueries = (topology: Topology) =>
+    getClusterSpec(withoutLostHosts(topology, lostHosts))?.managers.map(stoppedEngineQuery) ?? []
+  return parts.map(part => {
+    if (part.productName === section)
+      return {
+        ...part,
+        play: planNewManagerCluster(lostHosts),
+        findings: noFindings,
+        listQueries: topology => [
+          ...(part.listQueries?.(topology) ?? []),
+          ...listDataFolderQueries(topology),
+        ],
+      }
+    // Drop the diagnostics about the missing swarm leader, since that is what this recovery repairs.
+    return part.productName === 'os' && part.findings ? part : { ...part, findings: noFindings }
+  })
+}
+
+/** True if the managers have no leader, or an earlier quorum recovery was interrupted. */
+export function needsNewManagerCluster(context: RecoveryContext): boolean {
+  return getSwarmHealth(context) === 'lost' || findSoleManagerWhileAnotherIsDown(context) !== undefined
+}
+
+/** Returns the errors that forbid `docker swarm init --force-new-cluster`, and the warnings about its risks. */
+export function checkNewClusterPreconditions(
+  context: RecoveryContext,
+  recipe: Recipe['name'],
+): readonly Finding[] {
+  const { topology, lost } = context
+  const allManagers = getClusterSpec(topology)?.managers ?? []
+  const path = [getClusterSectionName(topology), 'managers']
+  const state = getSwarmHealth(context)
+  if (allManagers.length === 0) return refuseRecovery(recipe, 'the playbook has no managers', ['ucp'])
+  const isResuming = findSoleManagerWhileAnotherIsDown(context) !== undefined
+  // If any manager sees a swarm leader, the quorum is intact and forcing a new cluster is refused.
+  if (!isResuming && findManagersWithQuorum(allManagers, context.facts).length > 0)
+    return refuseRecovery(recipe, 'a manager sees a leader', path)
+  if (state === 'absent') return refuseRecovery(recipe, 'no host says that it is in a swarm', path)
+  // This recovery wipes the swarm state of the other managers. A locked or failed manager may have the newest state,
+  // so refuse to continue unless the operator has declared that manager lost.
+  const outages = checkSwarmOutages(topology, context.facts).filter(
+    ({ host }) => host !== undefined && allManagers.includes(host) && !lost.includes(host),
+  )
+  if (outages.length > 0) return outages
+  const locked = findLockedManagers(context)
+  if (locked.length > 0) return refuseRecovery(recipe, `${formatHostList(locked)} can be unlocked`, path)
+  const survivingManagers = findSurvivingManagers(context)
+  if (survivingManagers.length === 0) {
+    const message = 'no reachable host is a swarm manager'
+    const help = `start Docker on a manager; if all managers are permanently lost, ${getClusterSectionName(topology)}-total-loss restores a backup`
+    return [recoveryFinding('RB0864', path, message, help)]
+  }
+  const survivor = chooseSurvivingManager(context)
+  const containers = survivor && lookUpAnswer(containersQuery(survivor, 'ucp-'), context.facts)
+  const missing = containers ? ['ucp-kv', 'ucp-auth-store'].filter(name => !containers[name]) : []
+  if (missing.length > 0) {
+    const message = `${formatHostList([survivor ?? ''])} would be kept, and has no ${missing.join(' and no ')}, so UCP cannot be recovered from that manager`
+    const help =
+      'bring another manager back, or keep another one with --without; else ucp-total-loss restores a backup'
+    return [recoveryFinding('RB0864', path, message, help)]
+  }
+  const known = listKnownManagers(topology, context.facts)
+  const voters = known.length > 0 ? known : allManagers
+  const startable = voters.filter(
+    host =>
+      !lost.includes(host) &&
+      isEngineDown(context, host) === true &&
+      !holdsNoSwarmState(topology, context.facts, host),
+  )
+  const running = voters.filter(host => !lost.includes(host) && getSwarmField(context.facts, host, 'manager'))
+  const wouldHaveQuorum = running.length + startable.length > voters.length / 2
+  const gone = allManagers.filter(host => lost.includes(host))
+  const findings = [
+    ...checkFormerManagers(topology, context.facts),
+    ...checkOnlyGivenUpManagersRun(topology, context.facts),
+  ]
+  const isGivenUp = (host: HostName): boolean =>
+    !lost.includes(host) &&
+    !voters.includes(host) &&
+    !getSwarmField(context.facts, host, 'quorum') &&
+    getSwarmField(context.facts, host, 'state') !== 'locked'
+  if (survivor !== undefined && !wasGivenUp(context.facts, survivor))
+    findings.push(
+      ...checkStateOfGivenUpManagers(topology, context.facts, survivor, allManagers.filter(isGivenUp)),
+    )
+  if (!isResuming && startable.length > 0 && wouldHaveQuorum) {
+    const message = `the engines of ${formatHostList(startable)} could be started, and with them the managers would have their majority`
+    const help = 'run `runbook apply FILE` to start them; pass permanently lost hosts with --without'
+    findings.push(recoveryFinding('RB0863', path, message, help))
+  }
+  if (gone.length > 0) {
+    const message = `${formatHostList(gone)} must not come back by ${gone.length === 1 ? 'itself' : 'themselves'}: ${gone.length === 1 ? 'it still believes' : 'they still believe'} in the old group of managers`
+    const help =
+      'keep Docker stopped on these hosts; `runbook recover site-rejoin` resets and rejoins them one at a time'
+    findings.push(recoveryFinding('RB0865', path, message, help))
+  }
+  return findings
+}
+
+export const quorumLoss: Recipe = defineRecoveryRecipe({
+  name: 'ucp-quorum-loss',
+  title: 'The managers have lost their quorum, and one manager survives',
+  when: 'A manager answers, and none sees a leader. Services go on; nothing can be changed.',
+  ladder: [
+    'bring the missing managers back: engine, network, disk; with a majority at work nothing is lost (`runbook apply`)',
+    'keep one manager: one that says that it is one, before others one whose UCP databases run, then the order of the playbook; the others that still run are a minority of the old group and can do nothing alone',
+    'swarm: `docker swarm init --force-new-cluster` there, then a snapshot; services, tasks and workers stay',
+    "reset UCP's etcd and auth store to a single member, restart Docker, and wait until /_ping returns 200",
+    'lost managers are removed; the others leave the old swarm and rejoin one at a time',
+    'UCP does not get well: ucp-total-loss restores it from a backup; take new backups of everything in any case',
+  ],
+  source:
+    'docker/docs ee/admin/disaster-recovery.md, engine/swarm/admin_guide.md; the repair in place: dockerpac/dr, 6 and 12 (public drill of UCP 3.2)',
+  includes: ['ucp-manager-loss', 'dtr-login-loss'],
+  applies: context => {
+    const mismatch = refuseRecoveryForOtherClusterKind(context, 'ucp', 'ucp-quorum-loss')
+    return mismatch.length > 0 ? mismatch : checkNewClusterPreconditions(context, 'ucp-quorum-loss')
+  },
+  parts: lostHosts => [...buildSwarmQuorumRecoveryParts(lostHosts), buildDtrLoginRecoveryPart(lostHosts)],
+})
+
+export const swarmQuorumLoss: Recipe = defineRecoveryRecipe({
+  name: 'swarm-quorum-loss',
+  title: 'A swarm without UCP has lost its quorum, and one manager survives',
+  when: 'A manager answers, and none sees a leader. Services go on; nothing can be changed.',
+  ladder: [
+    'bring the missing managers back: engine, network, disk; with a majority at work nothing is lost (`runbook apply`)',
+    'keep one manager: one that says that it is one, in the order of the playbook; the others that still run are a minority of the old group and can do nothing alone',
+    '`docker swarm init --force-new-cluster` there, then a snapshot; services, tasks and workers stay',
+    'lost managers are removed; the others leave the old swarm and rejoin one at a time',
+    'no manager is left: swarm-total-loss restores a backup; take a new one in any case',
+  ],
+  source: 'docker/docs engine/swarm/admin_guide.md',
+  includes: ['swarm-manager-loss'],
+  applies: context => {
+    const mismatch = refuseRecoveryForOtherClusterKind(context, 'swarm', 'swarm-quorum-loss')
+    return mismatch.length > 0 ? mismatch : checkNewClusterPreconditions(context, 'swarm-quorum-loss')
+  },
+  parts: lostHosts => buildSwarmQuorumRecoveryParts(lostHosts, 'swarm'),
+})

@@ -1,0 +1,40 @@
+import type { Product } from '../../compile/product.ts'
+import type { RecipeName } from '../../diagnosis/recipeName.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+
+export interface RecoveryContext {
+  readonly topology: Topology
+  readonly facts: Facts
+  /** Hosts that the operator declared lost. They are never contacted, and their memberships are removed. */
+  readonly lost: readonly HostName[]
+}
+
+export type ClusterSection = 'ucp' | 'swarm'
+
+/** A recovery procedure for one kind of loss, used by both `runbook recover` and drills. */
+export interface Recipe {
+  readonly name: RecipeName
+  readonly title: string
+  readonly when: string
+  /** The recovery options to show to the operator, from the first thing to try to the last resort. */
+  readonly ladder: readonly string[]
+  readonly source: string
+  /**
+   * True if this procedure restores a backup after a total loss.
+   * runbook never suggests it, because hosts that have lost everything look just like new hosts that await installation.
+   */
+  readonly restores?: true
+  /** True if the loss or its repair can cost images. The recovery then ends by comparing the registry with its inventory. */
+  readonly mayLoseImages?: true
+  /** True if only this recovery procedure can repair the loss, and `runbook apply` cannot. */
+  readonly beyondApply?: true
+  /** Recovery procedures that are part of this one. They are not suggested separately when this one matches. */
+  readonly includes?: readonly RecipeName[]
+  /** Returns the errors and warnings against running this recovery procedure; empty if it suits the state of the hosts. */
+  readonly applies: (context: RecoveryContext) => readonly Finding[]
+  /** Returns the product definitions for planning this recovery, whose steps replace those of a normal `apply`. */
+  readonly products: (lostHosts: readonly HostName[]) => readonly Product[]
+}

@@ -1,0 +1,132 @@
+import { describeDtrHealthVerdict } from '../../diagnosis/dtrVerdict.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { findReplicasWithStorageErrors } from '../../products/dtr/withoutStorage.ts'
+import { checkSwarmOutages } from '../apply/swarm/nodeFindings.ts'
+import { reuseApplySteps, hostSetupKinds, dtrMembershipKinds } from './applySteps.ts'
+import { defineRecoveryRecipe } from './defineRecipe.ts'
+import type { Recipe, RecoveryContext } from './recipe.ts'
+import {
+  reportDtrJoinDuringUnfinishedUpgrade,
+  findLostReplicaHosts,
+  formatHostList,
+  refuseRecovery,
+  assessDtr,
+  findUnhealthyUnlistedReplicas,
+  withoutUnjoinedMembers,
+} from './verdicts.ts'
+
+const SOURCE =
+  'docker/docs ee/dtr/admin/disaster-recovery/repair-a-single-replica.md; the article "Unhealthy DTR replica" of Docker’s knowledge base'
+
+/** Marks the failed DTR replicas as `absent`, so that the plan removes them from DTR and then joins them again. */
+function markFailedReplicasForRemoval(topology: Topology, facts: Facts): Topology {
+  const assessment = assessDtr({ topology, facts, lost: [] })
+  const replicaIds = topology.dtr?.replicas.map(({ id }) => id) ?? []
+  if (!assessment || !['degraded', 'ghost'].includes(assessment.diagnosis.verdict)) return topology
+  const failedIds = assessment.membership.members
+    .filter(member => member.state === 'failed' && replicaIds.includes(member.id))
+    .map(({ id }) => id)
+  const { nodes, replicas } = topology.absent ?? { nodes: [], replicas: [] }
+  return { ...topology, absent: { nodes, replicas: [...new Set([...replicas, ...failedIds])] } }
+}
+
+/** Reports DTR hosts whose swarm node is locked, failed or reconnecting. A replica there could be removed, but not joined again. */
+function reportSwarmOutagesOnReplicaHosts({ topology, facts }: RecoveryContext): readonly Finding[] {
+  return checkSwarmOutages(topology, facts).filter(({ host }) =>
+    topology.dtr?.replicas.some(replica => replica.host === host),
+  )
+}
+
+/** Refuses a repair while a replica that has left the playbook is unhealthy: DTR accepts no join until it is removed. */
+function refuseWhileUnlistedReplicaIsUnhealthy(
+  name: Recipe['name'],
+  context: RecoveryContext,
+): readonly Finding[] {
+  return findUnhealthyUnlistedReplicas(context).flatMap(({ id }) =>
+    refuseRecovery(
+      name,
+      `replica ${id} is unhealthy and not in the playbook: list it again, or remove it with --prune`,
+      ['dtr'],
+    ),
+  )
+}
+
+export const replicaLoss: Recipe = defineRecoveryRecipe({
+  name: 'dtr-replica-loss',
+  title: 'A DTR replica is lost, but its host is still reachable',
+  when: 'Some replicas are unhealthy, but more than half are still healthy.',
+  ladder: [
+    'its containers are there and have stopped, or its engine has: start them; its data is on that host, and nothing changes for the others',
+    'it runs and is not well, or nothing of it is left: remove its id through a healthy member, out of the balancer first, one id a run',
+    'only then join it anew on its host: joining before removing can split the registry in two halves that both write',
+    'the majority is gone meanwhile: dtr-majority-loss',
+  ],
+  source: SOURCE,
+  applies: context => {
+    const { name } = replicaLoss
+    const assessment = assessDtr(context)
+    if (!assessment) return refuseRecovery(name, 'the playbook has no registry', ['dtr'])
+    const { verdict } = assessment.diagnosis
+    const gone = findLostReplicaHosts(context)
+    const cutOff = findReplicasWithStorageErrors(context.topology, context.facts).map(({ host }) => host)
+    const goneReason = `${formatHostList(gone)} is no ready node any more: that is dtr-node-loss`
+    const cutOffReason = `the replica on ${formatHostList(cutOff)} does not reach its storage: that is storage-loss`
+    return [
+      ...(verdict === 'degraded' || verdict === 'ghost'
+        ? []
+        : refuseRecovery(name, `the registry is ${describeDtrHealthVerdict(verdict)}`, ['dtr'])),
+      ...(gone.length > 0 ? refuseRecovery(name, goneReason, ['dtr']) : []),
+      ...reportSwarmOutagesOnReplicaHosts(context),
+      ...(cutOff.length > 0 ? refuseRecovery(name, cutOffReason, ['storage']) : []),
+      ...reportDtrJoinDuringUnfinishedUpgrade(context),
+      ...refuseWhileUnlistedReplicaIsUnhealthy(name, context),
+    ]
+  },
+  parts: lostHosts =>
+    reuseApplySteps({ docker: ['docker.start'], dtr: dtrMembershipKinds }, lostHosts, (topology, facts) =>
+      markFailedReplicasForRemoval(withoutUnjoinedMembers({ topology, facts, lost: [] }), facts),
+    ),
+})
+
+export const nodeLoss: Recipe = defineRecoveryRecipe({
+  name: 'dtr-node-loss',
+  title: 'A host that runs a DTR replica is lost',
+  when: 'A host of a replica does not answer any more, or answers as a bare machine, while more than half of the members are healthy.',
+  ladder: [
+    'bring the host back as it was: then it is dtr-replica-loss, or nothing at all',
+    'it is gone (`--without HOST`): strike its node off the swarm, remove its id through a healthy member; what remains is seen whole',
+    'a new machine stands under its name: the same, then engine, swarm and join on it',
+    'the majority is gone meanwhile: dtr-majority-loss',
+  ],
+  source: `${SOURCE}; peers.md F6: a machine that comes back bare under its old address is removed before it joins`,
+  applies: context => {
+    const { name } = nodeLoss
+    const assessment = assessDtr(context)
+    if (!assessment) return refuseRecovery(name, 'the playbook has no registry', ['dtr'])
+    const { verdict } = assessment.diagnosis
+    const hosts = findLostReplicaHosts(context)
+    return [
+      ...(['lost', 'unwell', 'no-login', 'none', 'unknown'].includes(verdict)
+        ? refuseRecovery(name, `the registry is ${describeDtrHealthVerdict(verdict)}`, ['dtr'])
+        : []),
+      ...(hosts.length === 0 ? refuseRecovery(name, 'every host of a replica is a ready node', ['dtr']) : []),
+      ...reportSwarmOutagesOnReplicaHosts(context).filter(
+        ({ host }) => host === undefined || !context.lost.includes(host),
+      ),
+      ...reportDtrJoinDuringUnfinishedUpgrade(context),
+      ...refuseWhileUnlistedReplicaIsUnhealthy(name, context),
+    ]
+  },
+  parts: lostHosts =>
+    reuseApplySteps(
+      {
+        ...hostSetupKinds,
+        ucp: ['ucp.demote', 'ucp.strike', 'ucp.joinWorker'],
+        storage: ['storage.client'],
+        dtr: dtrMembershipKinds,
+      },
+      lostHosts,
+    ),
+})

@@ -1,0 +1,63 @@
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
+import { getClusterSectionName } from '../../compile/clusterSpec.ts'
+import { holdsNoSwarmState } from '../../diagnosis/orphans.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { getSwarmField } from '../../products/docker/engineState.ts'
+import { swarmObjectsQuery } from '../../products/docker/forceNewCluster.ts'
+import { namePeer } from '../../products/docker/peers.ts'
+import { createGivenUpFinding, givenUpPages } from '../apply/swarm/givenUp.ts'
+
+/** Returns the running managers of the swarm in which this host sees a leader, or none if it sees no leader. */
+export function listManagersOfOwnSwarm(
+  topology: Topology,
+  facts: Facts,
+  host: HostName,
+): readonly HostName[] {
+  if (getSwarmField(facts, host, 'quorum') !== true) return []
+  const peers = getSwarmField(facts, host, 'managers') ?? []
+  const listsHost = (other: HostName): boolean =>
+    getSwarmField(facts, other, 'quorum') === true &&
+    getSwarmField(facts, other, 'managers')?.join() === peers.join()
+  return peers.map(peer => namePeer(topology, peer)).filter(listsHost)
+}
+
+/** Reports what would be lost by clearing managers that the swarm of `primary` has given up. */
+export function checkStateOfGivenUpManagers(
+  topology: Topology,
+  facts: Facts,
+  primary: HostName,
+  givenUp: readonly HostName[],
+): readonly Finding[] {
+  const path = [getClusterSectionName(topology), 'managers']
+  const findings = givenUp.flatMap((host): readonly Finding[] => {
+    if (holdsNoSwarmState(topology, facts, host)) return []
+    const secondSwarm = listManagersOfOwnSwarm(topology, facts, host)
+    const obstacle = secondSwarm.length > 0 && describeObstacle(facts, primary, host, secondSwarm)
+    if (!obstacle) {
+      const message = `${host} still has the swarm state from when it was given up. Anything that clients have written to that old swarm since is discarded`
+      return [{ ...createGivenUpFinding('RB0542', path, message), host }]
+    }
+    const hosts = secondSwarm.join(', ')
+    const message = `a second swarm runs on ${hosts}, and ${obstacle}`
+    const help = `create what you still need in the swarm of ${primary}. If the rest may be discarded, run docker swarm leave --force on ${hosts}. Then repeat this command`
+    return [createGivenUpFinding('RB0540', path, message, help)]
+  })
+  const distinct = new Map(findings.map(finding => [finding.message, finding]))
+  return downgradeAcceptedFindings(topology, givenUpPages, [...distinct.values()])
+}
+
+function describeObstacle(
+  facts: Facts,
+  primary: HostName,
+  host: HostName,
+  secondSwarm: readonly HostName[],
+): string | undefined {
+  const [kept, discarded] = [primary, host].map(manager => lookUpAnswer(swarmObjectsQuery(manager), facts))
+  if (!kept || !discarded) return `its content could not be compared with the swarm of ${primary}`
+  const unique = discarded.filter(name => !kept.includes(name))
+  if (unique.length > 0) return `has what the swarm of ${primary} lacks: ${unique.join(', ')}`
+  return secondSwarm.length === 1 ? 'runbook never clears a manager that sees a leader' : undefined
+}

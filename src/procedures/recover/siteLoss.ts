@@ -1,0 +1,106 @@
+import type { StepPlanner } from '../../compile/product.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { asDtrTopology } from '../../products/dtr/queries.ts'
+import { convergeDtr } from '../apply/dtr/converge.ts'
+import { convergeUcp } from '../apply/ucp/converge.ts'
+import { withoutLostHosts, filterStepsByKind } from '../restore/remainingTopology.ts'
+import { dtrMembershipKinds } from './applySteps.ts'
+import { defineRecoveryRecipe } from './defineRecipe.ts'
+import { buildDtrRepairPart, planDtrRepair, checkRepairPreconditions } from './majorityLoss.ts'
+import {
+  needsNewManagerCluster,
+  buildSwarmQuorumRecoveryParts,
+  planNewManagerCluster,
+  checkNewClusterPreconditions,
+} from './quorumLoss.ts'
+import type { Recipe, RecoveryContext } from './recipe.ts'
+import { refuseRecovery, assessDtr } from './verdicts.ts'
+
+/** True if DTR cannot list its replicas or has too few healthy ones. */
+function mayDtrHaveLostQuorum(context: RecoveryContext): boolean {
+  const verdict = assessDtr(context)?.diagnosis.verdict
+  return verdict === 'lost' || verdict === 'unwell' || verdict === 'unknown'
+}
+
+/** Marks the lost hosts for removal from the cluster. Lost workers stay in the swarm, because they reconnect by themselves. */
+function withoutLostHostsLeavingWorkersInSwarm(topology: Topology, lostHosts: readonly HostName[]): Topology {
+  const remainingTopology = withoutLostHosts(topology, lostHosts)
+  const lostManagerHosts = topology.ucp?.managers.filter(host => lostHosts.includes(host)) ?? []
+  const { absent } = remainingTopology
+  if (absent === undefined) return remainingTopology
+  const nodesToRemove = [...(topology.absent?.nodes ?? []), ...lostManagerHosts]
+  return { ...remainingTopology, absent: { ...absent, nodes: nodesToRemove } }
+}
+
+function planManagerRecovery(lostHosts: readonly HostName[]): StepPlanner {
+  return context => {
+    const recovery = { topology: context.topology, facts: context.facts, lost: lostHosts }
+    // runbook plans once before it queries any host, only to learn which secrets it will need.
+    // No facts are known in that pass, so assume the worst case: a lost quorum.
+    if (context.facts.size === 0 || needsNewManagerCluster(recovery))
+      return planNewManagerCluster(lostHosts)(context)
+    const topology = withoutLostHostsLeavingWorkersInSwarm(context.topology, lostHosts)
+    return filterStepsByKind(convergeUcp({ ...context, topology }), ['ucp.demote', 'ucp.strike'])
+  }
+}
+
+function planDtrRecovery(lostHosts: readonly HostName[]): StepPlanner {
+  return context => {
+    const recovery = { topology: context.topology, facts: context.facts, lost: lostHosts }
+    if (context.facts.size === 0 || mayDtrHaveLostQuorum(recovery)) return planDtrRepair(lostHosts)(context)
+    const topology = withoutLostHosts(context.topology, lostHosts)
+    return asDtrTopology(topology)
+      ? filterStepsByKind(convergeDtr({ ...context, topology }), dtrMembershipKinds)
+      : []
+  }
+}
+
+export const siteLoss: Recipe = defineRecoveryRecipe({
+  name: 'dc-loss',
+  mayLoseImages: true,
+  title: 'One site (data centre) is lost, and the cluster continues at another site',
+  when: 'The hosts of a site are gone (`--without SITE`), and with them managers and members of the registry, a majority of either or not.',
+  ladder: [
+    'make sure that the site is gone and stays so: two halves that both act are worse than one that stands still; until here all is undone by bringing it back',
+    'the managers lost their majority: as ucp-quorum-loss, on a manager of the other site; else the managers of the site are demoted and struck off',
+    'the registry lost its majority: as dtr-majority-loss, from the survivor with the newest data; else its members of the site are removed',
+    'workers of the site keep their place on the list; balancers leave out what does not answer',
+    'the site comes back: site-rejoin, never two of its managers at once',
+  ],
+  source: 'dockerpac/dr (14 actions, 5 checkpoints); docker/docs ee/admin/disaster-recovery.md',
+  includes: [
+    'ucp-quorum-loss',
+    'ucp-manager-loss',
+    'dtr-login-loss',
+    'dtr-majority-loss',
+    'dtr-node-loss',
+    'dtr-replica-loss',
+  ],
+  applies: context => {
+    const { topology, lost: lostHosts } = context
+    const includesManagerAndReplica =
+      lostHosts.some(host => topology.ucp?.managers.includes(host)) &&
+      lostHosts.some(host => topology.dtr?.replicas.some(replica => replica.host === host))
+    if (!includesManagerAndReplica) {
+      const reason =
+        lostHosts.length === 0
+          ? 'no site was named with --without'
+          : 'the lost hosts do not include both a manager and a DTR replica'
+      return refuseRecovery('dc-loss', reason)
+    }
+    const findings = [
+      ...(needsNewManagerCluster(context) ? checkNewClusterPreconditions(context, 'dc-loss') : []),
+      ...(mayDtrHaveLostQuorum(context) ? checkRepairPreconditions(context, 'dc-loss') : []),
+    ]
+    return findings.filter(
+      (finding, i) => findings.findIndex(({ message }) => message === finding.message) === i,
+    )
+  },
+  parts: lostHosts => [
+    ...buildSwarmQuorumRecoveryParts(lostHosts).map(part =>
+      part.productName === 'ucp' ? { ...part, play: planManagerRecovery(lostHosts) } : part,
+    ),
+    { ...buildDtrRepairPart(lostHosts), play: planDtrRecovery(lostHosts) },
+  ],
+})

@@ -1,0 +1,231 @@
+import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
+import type { StepPlanner } from '../../compile/product.ts'
+import { isOrphanedNode } from '../../diagnosis/orphans.ts'
+import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
+import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
+import { chainSteps } from '../../plan/dependencies.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { Check, HostName, Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import {
+  getSwarmNodeOutageState,
+  hasUnfinishedSwarmJoin,
+  getSwarmField,
+} from '../../products/docker/engineState.ts'
+import { buildStopEngineOp, swarmObjectsQuery } from '../../products/docker/forceNewCluster.ts'
+import { wasGivenUp } from '../../products/docker/peers.ts'
+import { planDtrSteps } from '../apply/dtr/converge.ts'
+import { convergeSwarm } from '../apply/swarm/converge.ts'
+import { buildRemoveDeadNodeSteps } from '../apply/swarm/depart.ts'
+import { buildLeaveStaleSwarmOp, buildRejoinManagerStep } from '../apply/swarm/forceNewCluster.ts'
+import { convergeUcp } from '../apply/ucp/converge.ts'
+import { recoveryFinding } from '../catalog/recoverPages.ts'
+import { withRunningUcpVersion, withoutLostHosts, filterStepsByKind } from '../restore/remainingTopology.ts'
+import { reuseApplySteps, hostSetupKinds, dtrMembershipKinds } from './applySteps.ts'
+import { defineRecoveryRecipe, type RecipePart } from './defineRecipe.ts'
+import { buildDtrRepairPart } from './majorityLoss.ts'
+import type { Recipe, RecoveryContext } from './recipe.ts'
+import { checkStateOfGivenUpManagers, listManagersOfOwnSwarm } from './secondSwarm.ts'
+import {
+  reportDtrJoinDuringUnfinishedUpgrade,
+  getSwarmHealth,
+  formatHostList,
+  refuseRecovery,
+  assessDtr,
+  findUnhealthyUnlistedReplicas,
+} from './verdicts.ts'
+
+/** Returns the playbook's hosts that the swarm no longer lists, or has given up as managers. Skips hosts that are lost, locked, failed or stuck in a join. */
+function findNodesMissingFromSwarm({ topology, facts, lost }: RecoveryContext, role: 'managers' | 'workers') {
+  const spec = getClusterSpec(topology)
+  const listedHosts = spec ? listSwarmNodes(spec, facts).map(node => node.hostname) : []
+  if (!spec || listedHosts.length === 0) return []
+  return spec[role].filter(
+    host =>
+      !lost.includes(host) &&
+      (!listedHosts.includes(host) || wasGivenUp(facts, host)) &&
+      getSwarmNodeOutageState(facts, host) === undefined &&
+      !hasUnfinishedSwarmJoin(facts, host),
+  )
+}
+
+export function findRemovedManagers(context: RecoveryContext): readonly HostName[] {
+  return findNodesMissingFromSwarm(context, 'managers')
+}
+
+/** True if the host follows one of the playbook's managers, or only hosts of the playbook that are no managers any more. */
+function isConnectedToPlaybookManager(topology: Topology, host: HostName, facts: Facts): boolean {
+  if (isOrphanedNode(topology, facts, host)) return true
+  const managerAddresses = (getClusterSpec(topology)?.managers ?? []).map(
+    manager => `${topology.hosts[manager]?.address ?? manager}:2377`,
+  )
+  return getSwarmField(facts, host, 'managers')?.some(manager => managerAddresses.includes(manager)) === true
+}
+
+function findRemovedWorkersStillConnected(context: RecoveryContext): readonly HostName[] {
+  const { topology, facts } = context
+  return findNodesMissingFromSwarm(context, 'workers').filter(host =>
+    isConnectedToPlaybookManager(topology, host, facts),
+  )
+}
+
+function findReplicaHostsMissingFromDtr(context: RecoveryContext): readonly HostName[] {
+  const assessment = assessDtr(context)
+  if (assessment?.membership.database !== 'listed') return []
+  return (context.topology.dtr?.replicas ?? [])
+    .filter(
+      ({ id, host }) =>
+        !context.lost.includes(host) && !assessment.membership.members.some(member => member.id === id),
+    )
+    .map(({ host }) => host)
+}
+
+/** Rejoins the removed managers one at a time, then all other nodes that are missing from the swarm. */
+function planNodeRejoin(lost: readonly HostName[]): StepPlanner {
+  return context => {
+    const { facts, after } = context
+    const topology = withRunningUcpVersion(withoutLostHosts(context.topology, lost), facts)
+    const spec = getClusterSpec(topology)
+    if (!spec) return []
+    const section = getClusterSectionName(topology)
+    const planCluster = section === 'ucp' ? convergeUcp : convergeSwarm
+    const removed = findRemovedManagers({ topology: context.topology, facts, lost })
+    const primary = { topology, host: pickPrimaryManager(spec, facts) }
+    const secondSwarm = removed.flatMap(host => listManagersOfOwnSwarm(topology, facts, host))
+    const othersToStop = [...new Set([...removed, ...secondSwarm])].slice(1)
+    // The old nodes of rebuilt hosts go first, because dead managers count towards the quorum.
+    const { absent: _, ...withoutRemovals } = topology
+    const removalSteps = buildRemoveDeadNodeSteps({ topology: withoutRemovals, facts }, [])
+    const rejoinSteps = removed.map((host, i) => {
+      const step = buildRejoinManagerStep(primary, host, [])
+      // Stop the other removed managers before the first one rejoins, since together they could revive the old swarm.
+      return i === 0 ? { ...step, run: [...othersToStop.map(buildStopEngineOp), ...step.run] } : step
+    })
+    const managerSteps = chainSteps(after, [...removalSteps, ...rejoinSteps])
+    const lastRejoin = managerSteps.at(-1)
+    const clusterSteps = planCluster({
+      ...context,
+      topology: {
+        ...topology,
+        [section]: { ...spec, managers: spec.managers.filter(host => !removed.includes(host)) },
+      },
+      after: lastRejoin ? [lastRejoin.id] : after,
+    })
+    const listedHosts = listSwarmNodes(spec, facts).flatMap(({ hostname }) =>
+      wasGivenUp(facts, hostname) ? [] : hostname,
+    )
+    const joinKinds = [`${section}.joinManager`, `${section}.joinWorker`]
+    const joinSteps = filterStepsByKind(clusterSteps, joinKinds).map(step =>
+      listedHosts.includes(step.host) ? step : withLeaveOldSwarmFirst(step, topology, facts),
+    )
+    return [...managerSteps, ...joinSteps]
+  }
+}
+
+/**
+ * Extends a step that joins a host to the swarm, so that the host first leaves its old swarm.
+ * The step fails if the host is a worker in an unrelated swarm.
+ */
+function withLeaveOldSwarmFirst(joinStep: Step, topology: Topology, facts: Facts): Step {
+  const wasInThisSwarm = isConnectedToPlaybookManager(topology, joinStep.host, facts)
+  const isNoWorker: Check = { fact: 'docker.swarm', host: joinStep.host, is: { worker: false } }
+  const otherChecks = joinStep.requires.filter(
+    ({ fact, host }) => fact !== isNoWorker.fact || host !== joinStep.host,
+  )
+  return {
+    ...joinStep,
+    title: `Remove the old swarm from ${joinStep.host}, and join it again`,
+    requires: wasInThisSwarm ? otherChecks : [...otherChecks, isNoWorker],
+    run: [buildLeaveStaleSwarmOp(topology), ...joinStep.run],
+  }
+}
+
+/** Wipes and joins the replicas that DTR no longer lists. A DTR that accepts no join is left to its own procedures. */
+function planReplicaRejoin(lostHosts: readonly HostName[]): StepPlanner {
+  return context => {
+    const topology = withoutLostHosts(context.topology, lostHosts)
+    const recovery = { topology, facts: context.facts, lost: [] }
+    const { verdict = 'none' } = assessDtr(recovery)?.diagnosis ?? {}
+    const canJoin =
+      ['healthy', 'degraded', 'ghost'].includes(verdict) &&
+      findUnhealthyUnlistedReplicas(recovery).length === 0
+    if (!canJoin) return []
+    return filterStepsByKind(planDtrSteps({ ...context, topology }, true), dtrMembershipKinds)
+  }
+}
+
+function adaptRecoveryPartToSiteRejoin(part: RecipePart, lost: readonly HostName[]): RecipePart {
+  const planRejoin: StepPlanner = context =>
+    getClusterSectionName(context.topology) === part.productName ? planNodeRejoin(lost)(context) : []
+  const planWithoutStartingRemovedManagers: StepPlanner = context => {
+    const removed = findRemovedManagers({ ...context, lost })
+    return part.play(context).filter(({ kind, host }) => kind !== 'docker.start' || !removed.includes(host))
+  }
+  if (part.productName === 'docker') return { ...part, play: planWithoutStartingRemovedManagers }
+  if (part.productName !== 'ucp' && part.productName !== 'swarm') return part
+  const getOwnSpec = (topology: Topology) =>
+    getClusterSectionName(topology) === part.productName
+      ? getClusterSpec(withoutLostHosts(topology, lost))
+      : undefined
+  return {
+    ...part,
+    play: planRejoin,
+    listQueries: topology => [
+      ...(part.listQueries?.(topology) ?? []),
+      ...(getOwnSpec(topology)?.managers.map(swarmObjectsQuery) ?? []),
+    ],
+    findings(topology, facts) {
+      const spec = getOwnSpec(topology)
+      const context = { topology, facts, lost }
+      // A manager that was given up may be a worker in the playbook by now.
+      const removed = [...findRemovedManagers(context), ...findRemovedWorkersStillConnected(context)]
+      return spec
+        ? checkStateOfGivenUpManagers(topology, facts, pickPrimaryManager(spec, facts), removed)
+        : []
+    },
+  }
+}
+
+export const siteRejoin: Recipe = defineRecoveryRecipe({
+  name: 'site-rejoin',
+  title: 'A data centre that was declared lost is reachable again',
+  when: 'Hosts that were removed from the swarm or the registry are reachable again, and the cluster runs without them.',
+  ladder: [
+    'managers first, since their majority protects all that follows: one after another, its engine on, cleared of the old group, joined and healthy before the next is looked at; all others of them are off meanwhile',
+    'workers and hosts of the registry: their engines on; they kept their place on the list, or join anew',
+    'replicas: delete their old registry data, then join them one at a time',
+    'new backups of everything',
+  ],
+  source:
+    'dockerpac/dr, 10 to 12, with managers before replicas (inferred: quorum protects the later steps); docker/docs ee/admin/disaster-recovery.md',
+  includes: ['ucp-manager-loss', 'dtr-node-loss', 'dtr-replica-loss'],
+  applies: context => {
+    const path = ['ucp', 'managers']
+    const state = getSwarmHealth(context)
+    if (state !== 'healthy' && state !== 'degraded')
+      return refuseRecovery('site-rejoin', 'the swarm has no leader, so no host can rejoin it', path)
+    const removed = findRemovedManagers(context)
+    const removedReplicas = findReplicaHostsMissingFromDtr(context)
+    if (
+      removed.length === 0 &&
+      removedReplicas.length === 0 &&
+      findRemovedWorkersStillConnected(context).length === 0
+    )
+      return refuseRecovery('site-rejoin', 'no reachable host was removed from the swarm or the registry')
+    // Two removed managers that both run may form a quorum of the old swarm (split brain), so warn the operator.
+    const running = removed.filter(host => getSwarmField(context.facts, host, 'manager') === true)
+    const findings = [...reportDtrJoinDuringUnfinishedUpgrade(context)]
+    if (running.length > 1) {
+      const message = `${formatHostList(running)} run at once and believe in the old group of managers: the first step stops all but one`
+      const help = 'stop Docker on all but one of these hosts now: systemctl stop docker.socket docker'
+      findings.push(recoveryFinding('RB0865', path, message, help))
+    }
+    return findings
+  },
+  parts: lost => [
+    ...reuseApplySteps({ os: [], docker: hostSetupKinds.docker, ucp: [], swarm: [] }, lost).map(part =>
+      adaptRecoveryPartToSiteRejoin(part, lost),
+    ),
+    { ...buildDtrRepairPart(lost), play: planReplicaRejoin(lost) },
+  ],
+})

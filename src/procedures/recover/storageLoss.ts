@@ -1,0 +1,94 @@
+import type { StepPlanner } from '../../compile/product.ts'
+import { chainSteps } from '../../plan/dependencies.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import {
+  dtrPingQuery,
+  dtrReplicaQuery,
+  getReplicaRunState,
+  asDtrTopology,
+} from '../../products/dtr/queries.ts'
+import { findReplicasWithStorageErrors } from '../../products/dtr/withoutStorage.ts'
+import { storageStatus } from '../../products/storage/status.ts'
+import { STORAGE_DIFFERS } from '../apply/dtr/changes.ts'
+import { createDtrContext } from '../apply/dtr/converge.ts'
+import { buildRestartReplicaStep } from '../apply/dtr/restart.ts'
+import { buildVerifyClusterStep } from '../apply/dtr/verify.ts'
+import { withoutLostHosts } from '../restore/remainingTopology.ts'
+import { reuseApplySteps } from './applySteps.ts'
+import { defineRecoveryRecipe } from './defineRecipe.ts'
+import { buildDtrRepairPart } from './majorityLoss.ts'
+import type { Recipe } from './recipe.ts'
+import { formatHostList, refuseRecovery } from './verdicts.ts'
+
+/** Returns the DTR hosts that cannot access the image storage. Skips hosts without a replica yet, which may just lack the storage client. */
+function findReplicaHostsWithBrokenStorage(topology: Topology, facts: Facts): readonly HostName[] {
+  return storageStatus(topology, facts).flatMap(({ state, host }) =>
+    state === 'degraded' && host !== undefined && lookUpAnswer(dtrReplicaQuery({ host }), facts)
+      ? [host]
+      : [],
+  )
+}
+
+function planRestartsOfUnhealthyReplicas(lostHosts: readonly HostName[]): StepPlanner {
+  return ({ topology, facts, after }) => {
+    const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
+    if (!dtrTopology) return []
+    const context = createDtrContext(dtrTopology, facts)
+    const restartable = dtrTopology.dtr.replicas.filter(
+      replica => getReplicaRunState(replica, facts) !== 'absent',
+    )
+    const restarts = restartable
+      .filter(replica => lookUpAnswer(dtrPingQuery(replica), facts)?.code !== 200)
+      .map(replica => buildRestartReplicaStep(replica, []))
+    // DTR as a whole cannot be healthy while it lists a replica that is lost or has yet to join.
+    const { members } = context.changes.membership
+    const isComplete =
+      members.length === dtrTopology.dtr.replicas.length && restartable.length === members.length
+    return chainSteps(after, [
+      ...restarts,
+      ...(isComplete || members.length === 0 ? [buildVerifyClusterStep(context, [])] : []),
+    ])
+  }
+}
+
+export const storageLoss: Recipe = defineRecoveryRecipe({
+  name: 'storage-loss',
+  mayLoseImages: true,
+  title: "The registry's storage is lost, unreachable or not writable",
+  when: 'Replicas answer that they do not reach their storage, or hosts that look into it are refused. All replicas are unwell at once: no replica is removed for it.',
+  ladder: [
+    'repair the storage (server, export, mount, firewall, free space, keys); the registry itself needs no change',
+    'each host writes its marker and sees those of all others again, which is also the proof that it can be written: until then the recipe stops here and says what each host was told',
+    'replicas that do not get well by themselves are restarted, one after another, so that they mount anew',
+    'an image is pushed and pulled by digest through every replica (`runbook apply`, section of the check)',
+    'the server has another address, even under the same name: by hand, `reconfigure --nfs-storage-url "" --storage-migrated`, which lets go of the old one, then `reconfigure --nfs-storage-url URL --storage-migrated`; both erase every tag before DTR 2.6.4',
+    'its content is gone: the images of a backup set (`runbook restore`); metadata without blobs gives pulls that fail',
+  ],
+  source: 'docker/docs ee/dtr/admin/configure/external-storage/nfs.md, use-a-load-balancer.md',
+  beyondApply: true,
+  applies: ({ topology, facts, lost }) => {
+    const remainingTopology = withoutLostHosts(topology, lost)
+    if (!asDtrTopology(remainingTopology)) {
+      const reason = topology.registry
+        ? 'for the open registry that is registry-storage-loss'
+        : 'the playbook has no registry'
+      return refuseRecovery('storage-loss', reason, ['dtr'])
+    }
+    if (remainingTopology.storage.kind === 'local')
+      return refuseRecovery('storage-loss', 'the replicas use local disks, not shared storage', ['storage'])
+    if (findReplicasWithStorageErrors(remainingTopology, facts).length > 0) return []
+    if (findReplicaHostsWithBrokenStorage(remainingTopology, facts).length > 0) return []
+    const hosts = remainingTopology.dtr?.replicas.map(({ host }) => host) ?? []
+    return refuseRecovery('storage-loss', `${formatHostList(hosts)} report no storage failure`, ['storage'])
+  },
+  parts: lostHosts => [
+    ...reuseApplySteps(
+      { os: [], docker: [], ucp: [], storage: ['storage.client', 'storage.mark', 'storage.prove'] },
+      lostHosts,
+    ),
+    // A test of the playbook's storage says nothing if DTR uses another one.
+    { ...buildDtrRepairPart(lostHosts, [STORAGE_DIFFERS]), play: planRestartsOfUnhealthyReplicas(lostHosts) },
+  ],
+})

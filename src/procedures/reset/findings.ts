@@ -1,0 +1,74 @@
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
+import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { FactRef } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { swarmNodesQuery, swarmQuery, swarmServicesFact } from '../../products/docker/swarmFacts.ts'
+import { ucpNodeQuery, ucpPingQuery } from '../../products/ucp/facts.ts'
+import { ucpFindingPages } from '../../products/ucp/pages.ts'
+import { checkForeignSwarms } from '../apply/swarm/foreign.ts'
+import { checkDuplicateNodeNames } from '../apply/swarm/identity.ts'
+import { listSwarmHosts, pickActiveManager, listUnknownManagersBlockingUninstall } from './plays.ts'
+
+/** Lists the queries that tell a reset how to uninstall UCP, and whether the hosts belong to this cluster. */
+export function listResetQueries(topology: Topology): readonly FactRef[] {
+  const { ucp } = topology
+  return [
+    ...listSwarmHosts(topology).map(swarmQuery),
+    ...(getClusterSpec(topology)?.managers ?? []).flatMap(host => [
+      factQuery(swarmServicesFact, host),
+      swarmNodesQuery(host),
+      ...(ucp ? [ucpNodeQuery(host), ucpPingQuery(ucp, host)] : []),
+    ]),
+  ]
+}
+
+/** Reports the risks of a reset: hosts in other swarms, nodes outside the playbook, running services and unresponsive managers. */
+export function checkReset(topology: Topology, facts: Facts): readonly Finding[] {
+  const { ucp } = topology
+  const spec = getClusterSpec(topology)
+  if (!spec) return []
+  const help =
+    'name them in the playbook, those that are gone for good under absent.nodes; or take them out of the swarm first'
+  const unknownManagers = ucp ? listUnknownManagersBlockingUninstall(ucp, facts) : []
+  const manager = pickActiveManager(spec, facts)
+  const runningServices =
+    spec.managers
+      .map(host => lookUpAnswer(factQuery(swarmServicesFact, host), facts))
+      .find(services => services) ?? []
+  return downgradeAcceptedFindings(topology, ucpFindingPages, [
+    ...checkForeignSwarms(topology, spec, manager, facts).map((finding): Finding =>
+      finding.code === 'RB0840' ? finding : { ...finding, code: 'RB0835', severity: 'error', help },
+    ),
+    ...checkDuplicateNodeNames(topology, spec, manager, facts),
+    ...(runningServices.length > 0
+      ? [warnOfRunningServices(runningServices, getClusterSectionName(topology))]
+      : []),
+    ...unknownManagers.map((host): Finding => ({
+      code: 'RB0836',
+      severity: 'error',
+      message: `could not check whether ${host} can run UCP's uninstaller, and no other manager can run it`,
+      path: ['ucp', 'managers'],
+      host,
+      help: "make sure that Docker responds on the manager. Or accept RB0836 in the playbook, and runbook cleans up each host without UCP's uninstaller",
+    })),
+  ])
+}
+
+const MAX_LISTED_SERVICES = 10
+
+function warnOfRunningServices(
+  services: readonly string[],
+  playbookSection: ReturnType<typeof getClusterSectionName>,
+): Finding {
+  const more =
+    services.length > MAX_LISTED_SERVICES ? ` and ${services.length - MAX_LISTED_SERVICES} more` : ''
+  return {
+    code: 'RB0839',
+    severity: 'warning',
+    message: `the reset will delete these services${playbookSection === 'ucp' ? ', which are not part of UCP' : ''}: ${services.slice(0, MAX_LISTED_SERVICES).join(', ')}${more}`,
+    path: [playbookSection],
+    help: 'ask the owners of these services before you reset the cluster; their secrets, configs and networks are deleted too',
+  }
+}

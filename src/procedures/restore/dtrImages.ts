@@ -1,0 +1,55 @@
+import type { Context } from '../../compile/product.ts'
+import { scriptOp } from '../../os/scriptCall.ts'
+import type { Step, StepId } from '../../plan/step.ts'
+import type { ReplicaSpec } from '../../playbook/topology.ts'
+import { MARK_IMAGES_RESTORED, RESTORE_IMAGES } from '../../products/backupSets/scripts.ts'
+import { getSample } from '../../products/inventory/facts.ts'
+import { listBrokenTags } from '../../products/inventory/inventory.ts'
+import { ARCHIVE_TIMEOUT_SECONDS } from '../backup/verify.ts'
+import {
+  buildFetchArchiveOp,
+  buildRequireDiskSpaceOp,
+  buildRestoreSnapshotStep,
+  imageRestoreDefaults,
+  restoreFolderOf,
+  type RestoreSource,
+} from './steps.ts'
+
+/** Builds the step that restores DTR's images. Unless they are kept in a path of the host, the replica must run by then. */
+export function buildRestoreImageSteps(
+  { topology, facts }: Context,
+  source: RestoreSource,
+  replica: ReplicaSpec,
+  needs: readonly StepId[],
+): readonly Step[] {
+  const { images } = source.set
+  const folder = restoreFolderOf(source)
+  const { host, id } = replica
+  const goal = [{ fact: 'backup.part', host, args: { folder, file: 'images.restored' }, is: { kept: true } }]
+  if (images?.kind === 'snapshot') {
+    const step = buildRestoreSnapshotStep(source, images, needs)
+    const markRestored = scriptOp(MARK_IMAGES_RESTORED, 'runbook-restore-mark', [folder, id], 60)
+    return [{ ...step, run: [...step.run, { ...markRestored, on: host }], goal, withinSeconds: 10 }]
+  }
+  if (images?.kind !== 'copy') return []
+  const scriptArgs = [folder, id, topology.storage.kind === 'path' ? topology.storage.path : '']
+  // The note of an earlier restore says nothing of files that were lost since.
+  const isDamaged = listBrokenTags({ tags: getSample(topology, facts)?.tags ?? [] }).length > 0
+  return [
+    {
+      ...imageRestoreDefaults,
+      id: `restore.images@${host}`,
+      kind: 'restore.images',
+      title: `Restore missing images from set ${source.set.set} to where ${host} keeps them`,
+      host,
+      needs,
+      goal: isDamaged ? [] : goal,
+      run: [
+        buildRequireDiskSpaceOp(source),
+        buildFetchArchiveOp(source, 'images'),
+        scriptOp(RESTORE_IMAGES, 'runbook-restore-images', scriptArgs, ARCHIVE_TIMEOUT_SECONDS),
+      ],
+      withinSeconds: 10,
+    },
+  ]
+}

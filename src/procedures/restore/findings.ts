@@ -1,0 +1,165 @@
+import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
+import { machineQuery } from '../../os/facts.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { FactRef, HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import type { BackupSet } from '../../products/backupSets/set.ts'
+import { engineQuery, getSwarmField, listAdviceForSwarmOutages } from '../../products/docker/engineState.ts'
+import { stoppedEngineQuery } from '../../products/docker/stoppedEngine.ts'
+import { swarmQuery } from '../../products/docker/swarmFacts.ts'
+import { classifyVersionChange } from '../../products/docker/versions.ts'
+import { dtrReplicaQuery } from '../../products/dtr/queries.ts'
+import { ucpNodeQuery, getUcpVersion } from '../../products/ucp/facts.ts'
+import { restorePages } from '../backup/pages.ts'
+import { findNodesToClear } from './leaveLostSwarm.ts'
+import { hasDtrSurvived, hasUcpSurvived } from './scope.ts'
+
+export const createFinding = createFindingFactory(restorePages)
+
+export function listRestoreQueries(topology: Topology): readonly FactRef[] {
+  const spec = getClusterSpec(topology)
+  if (!spec) return []
+  return [...new Set([...spec.managers, ...spec.workers])].flatMap(host =>
+    topology.ucp
+      ? [swarmQuery(host), ucpNodeQuery(host), engineQuery(topology, host), dtrReplicaQuery({ host })]
+      : [swarmQuery(host), engineQuery(topology, host)],
+  )
+}
+
+/** Checks that the playbook's versions and addresses match the backup, and that no other cluster runs on the hosts. */
+export function checkSwarmRestore(topology: Topology, set: BackupSet, facts: Facts): readonly Finding[] {
+  const mismatches = checkPlaybookFitsBackup(topology, set, facts)
+  const isOtherKind = set.parts.includes('ucp') !== (topology.ucp !== undefined)
+  return isOtherKind || restoresOnlyDtr(topology, facts, set)
+    ? mismatches
+    : [...mismatches, ...checkRunningCluster(topology, set, facts)]
+}
+
+function restoresOnlyDtr(topology: Topology, facts: Facts, set: BackupSet): boolean {
+  return (
+    set.dtr !== undefined && hasUcpSurvived(topology, facts, set) && !hasDtrSurvived(topology, facts, set)
+  )
+}
+
+/** Compares the playbook with the backup, for the parts that have to be restored. */
+export function checkPlaybookFitsBackup(
+  topology: Topology,
+  set: BackupSet,
+  facts: Facts,
+): readonly Finding[] {
+  const { ucp, storage, hosts } = topology
+  const restoresCluster = !restoresOnlyDtr(topology, facts, set)
+  const dtr =
+    !hasUcpSurvived(topology, facts, set) && hasDtrSurvived(topology, facts, set) ? undefined : topology.dtr
+  const findings: Finding[] = []
+  const checkVersion = (product: 'UCP' | 'DTR', declared: string, archived: string): void => {
+    if (archived === '' || declared === archived) return
+    const path = [product.toLowerCase(), 'version']
+    const message = `backup set ${set.set} was made with ${product} ${archived}, but the playbook says ${declared}`
+    const help = `set the version to ${archived}: a backup can only be restored with its own version; upgrade afterwards`
+    findings.push(createFinding('RB0531', path, message, help))
+  }
+  const spec = getClusterSpec(topology)
+  const hadUcp = set.parts.includes('ucp')
+  if (!spec || hadUcp !== (ucp !== undefined)) {
+    const message = `set ${set.set} is of a swarm ${hadUcp ? 'with' : 'without'} UCP, and the playbook declares ${!spec ? 'none' : `one ${ucp ? 'with' : 'without'} it`}`
+    const help = 'restore with the playbook stored in the backup set (papers.tar)'
+    return [createFinding('RB0531', [], message, help)]
+  }
+  const path = [getClusterSectionName(topology), 'managers']
+  if (ucp && restoresCluster) checkVersion('UCP', ucp.version, set.versions.ucp)
+  if (dtr) checkVersion('DTR', dtr.version, set.versions.dtr)
+  if (set.cluster !== topology.name) {
+    const message = `backup set ${set.set} belongs to the cluster ${set.cluster}, but the playbook is for ${topology.name}`
+    const help = 'use the playbook of the cluster that was backed up'
+    findings.push(createFinding('RB0531', ['name'], message, help))
+  }
+  const { host, address } = set.swarm
+  const currentAddress = hosts[host]?.address
+  if (restoresCluster && (!spec.managers.includes(host) || currentAddress !== address)) {
+    const message = `the swarm was archived on ${host} at ${address}, and ${currentAddress === undefined ? 'the playbook has no such host' : `${host} is ${spec.managers.includes(host) ? `at ${currentAddress}` : 'no manager'}`}`
+    const help =
+      'give a manager that name and address: the raft log of the swarm only works with the original address'
+    findings.push(createFinding('RB0532', path, message, help))
+  }
+  if (dtr && set.dtr && !dtr.replicas.some(replica => replica.id === set.dtr?.replicaId)) {
+    const message = `the registry was archived from replica ${set.dtr.replicaId} on ${set.dtr.host}, which the playbook does not name`
+    const help = `write {host: ${set.dtr.host}, id: ${set.dtr.replicaId}} among the replicas`
+    findings.push(createFinding('RB0532', ['dtr', 'replicas'], message, help))
+  }
+  if (dtr && storage.kind === 'nfs' && /^2\.6\.[0-3]$/.test(dtr.version)) {
+    const message = `DTR ${dtr.version} erases all tags when it is restored onto NFS`
+    const help =
+      'this backup cannot be restored with 2.6.4: restore onto a volume that you mount yourself (storage: {kind: path})'
+    findings.push(createFinding('RB0533', ['storage'], message, help))
+  }
+  return [...findings, ...(restoresCluster ? checkEngineVersion(topology, set, facts) : [])]
+}
+
+/** Compares the backup's Docker Engine with the one that the restored manager will have: its own, or else the playbook's. */
+function checkEngineVersion(topology: Topology, set: BackupSet, facts: Facts): readonly Finding[] {
+  const { host, clusterId } = set.swarm
+  if (set.versions.engine === '' || getSwarmField(facts, host, 'clusterId') === clusterId) return []
+  const installed = lookUpAnswer(engineQuery(topology, host), facts)
+  const version = installed?.asWanted ? installed.version.replace(/[+~-].*$/, '') : topology.docker.version
+  const change = classifyVersionChange(set.versions.engine, version)
+  if (change === 'stay') return []
+  const message = `the swarm was backed up with Docker Engine ${set.versions.engine}, but would be restored with ${version}`
+  const help = `set docker.version to ${set.versions.engine}, and name its packages in docker.install`
+  const finding =
+    change === 'downgrade'
+      ? createFinding('RB0531', ['docker', 'version'], message, help)
+      : createFinding('RB0543', ['docker', 'version'], message, `to restore with the same version, ${help}`)
+  return [{ ...finding, host }]
+}
+
+function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): readonly Finding[] {
+  const spec = getClusterSpec(topology)
+  if (!spec) return []
+  const isInBackedUpSwarm = (host: HostName): boolean =>
+    getSwarmField(facts, host, 'clusterId') === set.swarm.clusterId
+  const survivors = spec.managers.filter(isInBackedUpSwarm)
+  // Refuse to restore a manager while other managers still run the backed-up swarm, since that would create a second swarm.
+  if (survivors.length > 0 && !survivors.includes(set.swarm.host)) {
+    const path = [getClusterSectionName(topology), 'managers']
+    const message = `the swarm of backup set ${set.set} still runs on ${survivors.join(', ')}, so a restore on ${set.swarm.host} would create a second swarm`
+    const help = `run \`runbook apply\` to rejoin ${set.swarm.host} to the running swarm; \`runbook recover\` shows what is lost`
+    return [{ ...createFinding('RB0534', path, message, help), host: set.swarm.host }]
+  }
+  const cleared = findNodesToClear(topology, set, facts)
+  return spec.managers.flatMap(host => {
+    if (isInBackedUpSwarm(host) || cleared.includes(host)) return []
+    const findings: Finding[] = []
+    const state = getSwarmField(facts, host, 'state')
+    if (state === undefined) {
+      // A manager that does not answer may still be in the old swarm, so report it.
+      // The manager being restored needs no report: the restore script itself refuses to run on a swarm member.
+      if (survivors.length === 0 && host !== set.swarm.host)
+        findings.push(...reportUnresponsiveManager(topology, host, facts))
+    } else if (state !== 'inactive') {
+      const message = `${host} is in a swarm (${state}), so a restore would create a second swarm`
+      const help =
+        listAdviceForSwarmOutages(facts, [host], getClusterSectionName(topology))[0] ??
+        'remove the old cluster with `runbook reset`, or what is left of it with `docker swarm leave --force`'
+      findings.push({ ...createFinding('RB0534', ['hosts', host], message, help), host })
+    }
+    if (getUcpVersion(host, facts) !== undefined) {
+      const help = 'uninstall UCP first: no part of UCP may run on any node'
+      findings.push({ ...createFinding('RB0534', ['hosts', host], `UCP is on ${host} already`, help), host })
+    }
+    return findings
+  })
+}
+
+/** Reports a manager whose Docker Engine is not answering and might still be in the old swarm. Skips unreachable and lost hosts. */
+function reportUnresponsiveManager(topology: Topology, host: HostName, facts: Facts): readonly Finding[] {
+  if (!lookUpAnswer(machineQuery(host), facts)) return []
+  const isStopped = lookUpAnswer(engineQuery(topology, host), facts)?.running === false
+  const dataFolder = lookUpAnswer(stoppedEngineQuery(host), facts)
+  if (isStopped && dataFolder?.readable && !dataFolder.member) return []
+  const message = `Docker Engine on ${host} ${isStopped ? 'is stopped' : 'does not answer'} and may still be in a swarm, so a restore could create a second swarm`
+  const help = `run \`systemctl restart docker\` on ${host}, then run the restore again`
+  return [{ ...createFinding('RB0534', ['hosts', host], message, help), host }]
+}

@@ -1,0 +1,56 @@
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import { holdsNoSwarmState, isOrphanedNode } from '../../diagnosis/orphans.ts'
+import { execOp, stepDefaults } from '../../os/steps.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { HostName, Step, StepId } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import type { BackupSet } from '../../products/backupSets/set.ts'
+import { stoppedEngineQuery } from '../../products/docker/stoppedEngine.ts'
+import { swarmQuery } from '../../products/docker/swarmFacts.ts'
+import { CLEANUP_SCRIPT } from '../../products/ucp/scripts.ts'
+
+/** True for a swarm worker that still contacts the backed-up manager's address, and so rejoins by itself after the restore. */
+export function isWorkerOfBackedUpManager(host: HostName, set: BackupSet, facts: Facts): boolean {
+  const membership = lookUpAnswer(swarmQuery(host), facts)
+  return (
+    membership?.worker === true &&
+    membership.managers.some(manager => manager.startsWith(`${set.swarm.address}:`))
+  )
+}
+
+/** Returns the nodes of the lost swarm that cannot take their place in the restored one, and so must leave and join again. */
+export function findNodesToClear(topology: Topology, set: BackupSet, facts: Facts): readonly HostName[] {
+  const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
+  if (!set.parts.includes('swarm') || !managers.every(host => holdsNoSwarmState(topology, facts, host)))
+    return []
+  const isOrphaned = (host: HostName): boolean => isOrphanedNode(topology, facts, host)
+  const isStoppedMember = (host: HostName): boolean =>
+    lookUpAnswer(swarmQuery(host), facts) === undefined &&
+    lookUpAnswer(stoppedEngineQuery(host), facts)?.member === true
+  return [
+    ...managers.filter(host => isOrphaned(host) || isStoppedMember(host)),
+    ...workers.filter(host => isOrphaned(host) && !isWorkerOfBackedUpManager(host, set, facts)),
+  ]
+}
+
+export function buildLeaveLostSwarmStep({ ucp }: Topology, host: HostName, needs: readonly StepId[]): Step {
+  return {
+    ...stepDefaults,
+    id: `restore.leave@${host}`,
+    kind: 'restore.leave',
+    title: `Make ${host} leave the lost swarm, so that it can join the restored one`,
+    section: 'Restore',
+    host,
+    needs,
+    requires: [{ ...swarmQuery(host), is: { manager: false } }],
+    // Without --force, Docker refuses if the host is a manager after all.
+    run: [
+      execOp(['docker', 'swarm', 'leave'], 120),
+      ...(ucp ? [execOp(['sh', '-c', CLEANUP_SCRIPT, 'runbook-ucp-sweep'], 300)] : []),
+    ],
+    goal: [{ ...swarmQuery(host), is: { state: 'inactive' } }],
+    withinSeconds: 60,
+    risk: 'irreversible',
+    takes: { p50Seconds: 10, p90Seconds: 60 },
+  }
+}

@@ -1,0 +1,160 @@
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import type { Context, StepPlanner } from '../../compile/product.ts'
+import { scriptOp } from '../../os/scriptCall.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { FactRef, Step, StepId } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { storedImagesFact, storedImagesQuery } from '../../products/backupSets/facts.ts'
+import { RESTORE_OPEN_IMAGES } from '../../products/backupSets/openScripts.ts'
+import { nameStorage, substituteSetName } from '../../products/backupSets/set.ts'
+import { listRegistryAccesses } from '../../products/inventory/facts.ts'
+import { getStorageFolder } from '../../products/registry/config.ts'
+import { registryMemberQuery } from '../../products/registry/facts.ts'
+import { findOutdatedNfsExport, planNfsMount } from '../../products/registry/mount.ts'
+import { folderScript, registryScriptOp, unmountScript } from '../../products/registry/scripts.ts'
+import { ARCHIVE_TIMEOUT_SECONDS } from '../backup/verify.ts'
+import { createFinding } from './findings.ts'
+import { buildSnapshotSteps, inspectSnapshotTarget, listSnapshotTargetQueries } from './openSnapshot.ts'
+import {
+  buildFetchArchiveOp,
+  type RestoreSource,
+  restoreFolderOf,
+  buildRequireDiskSpaceOp,
+  imageRestoreDefaults,
+} from './steps.ts'
+
+export function listImageRestoreQueries(topology: Topology, source: RestoreSource): readonly FactRef[] {
+  const imagesQuery = storedImagesQuery(topology, source.set.set)
+  const hasRestorableImages = (source.set.images?.kind ?? 'elsewhere') !== 'elsewhere'
+  return [
+    ...(imagesQuery && hasRestorableImages ? [imagesQuery] : []),
+    ...listSnapshotTargetQueries(topology, source),
+  ]
+}
+
+/** Reports anything that keeps a backup's images from being restored into the open-source registry. */
+export function checkRegistryRestore(
+  topology: Topology,
+  facts: Facts,
+  source: RestoreSource,
+): readonly Finding[] {
+  const { images, cluster, set, registry, parts } = source.set
+  const isRegistryOnly = !parts.includes('swarm')
+  if (isRegistryOnly && (!topology.registry || getClusterSpec(topology))) {
+    const message = `set ${set} is of an open registry alone, and the playbook declares ${topology.registry ? 'a swarm too' : 'none'}`
+    const help = 'restore with the playbook stored in the backup set (papers.tar)'
+    return [createFinding('RB0531', ['registry'], message, help)]
+  }
+  if (!registry || !topology.registry) return []
+  const imagesQuery = storedImagesQuery(topology, set)
+  if (isRegistryOnly && cluster !== topology.name) {
+    const message = `set ${set} is of ${cluster}, the playbook of ${topology.name}`
+    return [createFinding('RB0531', ['name'], message, 'use the playbook of the cluster that was backed up')]
+  }
+  if (images?.kind === 'copy' && imagesQuery === undefined) {
+    const message = `the images of set ${set} are files, and the playbook keeps images in ${topology.storage.kind}`
+    const help = 'restore onto a folder or an NFS export, then move the images by `runbook migrate`'
+    return [createFinding('RB0531', ['storage'], message, help)]
+  }
+  const snapshotTarget =
+    images?.kind === 'snapshot' ? inspectSnapshotTarget(topology, facts, source).is : undefined
+  // Members that serve a filled storage need nothing of a snapshot, and their restore goes on without it.
+  const isInTheWay =
+    images?.kind === 'copy'
+      ? imagesQuery !== undefined && lookUpAnswer(imagesQuery, facts) === 'some'
+      : snapshotTarget === 'filled' && listRegistryAccesses(topology, facts).length === 0
+  if (isRegistryOnly && isInTheWay) {
+    const message = `the storage has images already, as ${topology.registry.hosts[0] ?? ''} sees it`
+    const help =
+      'if these are all its images, `runbook apply FILE` is all that is needed. If clients pushed them after a loss, `runbook explain RB0536` shows how to keep both'
+    return [createFinding('RB0536', ['storage'], message, help)]
+  }
+  if (images?.kind === 'snapshot' && snapshotTarget === 'filled') {
+    const message = `the registry still exists, so its images are kept and snapshot ${set} is not restored`
+    const help = `restoring the snapshot would delete the images pushed since; to do it anyway, run on ${images.host}: ${substituteSetName(images.restore, source.set.set).join(' ')}`
+    return [createFinding('RB0535', ['registry'], message, help)]
+  }
+  if (registry.storage !== nameStorage(topology.storage)) {
+    const message = `set ${set} was made of ${registry.storage}, but the playbook names ${nameStorage(topology.storage)}`
+    const help = `if ${registry.storage} still exists, it may have newer images: name it in the playbook instead of restoring`
+    return [createFinding('RB0552', ['storage'], message, help)]
+  }
+  return []
+}
+
+/**
+ * Extends the registry's installation steps so that the images are restored before any registry host starts.
+ * The exception is a snapshot of a storage that only the registry can look into.
+ */
+export function withImageRestoreStep(source: RestoreSource, planSteps: StepPlanner): StepPlanner {
+  return context => {
+    const steps = planSteps(context)
+    const { images } = source.set
+    const needsMember =
+      images?.kind === 'snapshot' &&
+      inspectSnapshotTarget(context.topology, context.facts, source).is === 'member'
+    const isRegistryStart = ({ kind }: Step): boolean => kind === 'registry.member' && !needsMember
+    const earlierSteps = steps.filter(step => !isRegistryStart(step))
+    const needs = earlierSteps.length > 0 ? earlierSteps.map(({ id }) => id) : context.after
+    const restoreSteps =
+      images?.kind === 'snapshot'
+        ? buildSnapshotSteps(context.topology, context.facts, source, images, needs)
+        : [buildImageRestoreStep(context, source, needs) ?? []].flat()
+    const last = restoreSteps.at(-1)
+    if (!last) return steps
+    const afterRestore = (step: Step): Step => ({ ...step, needs: [...step.needs, last.id] })
+    return [...earlierSteps, ...restoreSteps, ...steps.filter(isRegistryStart).map(afterRestore)]
+  }
+}
+
+function buildImageRestoreStep(
+  { topology, facts }: Context,
+  source: RestoreSource,
+  needs: readonly StepId[],
+): Step | undefined {
+  const { images } = source.set
+  const { registry } = topology
+  const imageFolder = getStorageFolder(topology.storage)
+  const imagesQuery = storedImagesQuery(topology, source.set.set)
+  if (images?.kind !== 'copy' || imageFolder === undefined || !imagesQuery || !registry) return undefined
+  if (lookUpAnswer(imagesQuery, facts) === 'some') return undefined
+  const { host } = imagesQuery
+  // New hosts have not mounted the shared storage yet, so runbook cannot tell whether its images have survived.
+  const mayHaveSurvived =
+    topology.storage.kind !== 'local' &&
+    registry.hosts.every(member => lookUpAnswer(registryMemberQuery(registry, member), facts) === null)
+  const progressQuery = mayHaveSurvived
+    ? factQuery(storedImagesFact, host, { at: imageFolder, set: source.set.set, keepsImages: true })
+    : imagesQuery
+  const folder = restoreFolderOf(source)
+  const uid = String(registry.uid)
+  const mount = planNfsMount(topology, host)?.change
+  const remount = findOutdatedNfsExport(topology, facts, host) === undefined ? undefined : mount
+  return {
+    ...imageRestoreDefaults,
+    needs,
+    id: `restore.images@${host}`,
+    kind: 'restore.images',
+    title: `Put the images of set ${source.set.set} into the ${mayHaveSurvived ? 'storage, unless it still has images' : 'empty storage'}`,
+    host,
+    // Without the playbook's export in that place, the images would land on the host's own disk or in a former export.
+    requires: remount ? [] : (mount?.goal ?? []),
+    run: [
+      buildRequireDiskSpaceOp(source),
+      ...(remount
+        ? [registryScriptOp(unmountScript, 'unmount', [], { timeoutSeconds: 150 }), ...remount.run]
+        : []),
+      scriptOp(folderScript, 'runbook-registry-folder', [imageFolder, uid], 60),
+      buildFetchArchiveOp(source, 'images'),
+      scriptOp(
+        RESTORE_OPEN_IMAGES,
+        'runbook-restore-open-images',
+        [folder, imageFolder, uid],
+        ARCHIVE_TIMEOUT_SECONDS,
+      ),
+    ],
+    goal: [...(mount?.goal ?? []), { ...progressQuery, is: 'restored' }],
+    withinSeconds: 10,
+  }
+}

@@ -1,0 +1,340 @@
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import { disableProduct } from '../../compile/idle.ts'
+import type { Context, StepPlanner, Product } from '../../compile/product.ts'
+import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
+import { diagnoseRegistry } from '../../diagnosis/dtrVerdict.ts'
+import { findReplicasOlderThanBackup, listReplicaAgeQueries } from '../../diagnosis/outdatedReplicas.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { HostName, Step, StepId } from '../../plan/step.ts'
+import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
+import { substituteSetName } from '../../products/backupSets/set.ts'
+import { asDtrTopology, chooseContactReplica, getReplicaRunState } from '../../products/dtr/queries.ts'
+import { listSampleQueriesOfAllHosts } from '../../products/inventory/facts.ts'
+import { buildHostSeesMarkerFilesCheck } from '../../products/storage/facts.ts'
+import { toDirectlyAccessibleStorage } from '../../products/storage/target.ts'
+import { ucpNodeQuery } from '../../products/ucp/facts.ts'
+import { products } from '../catalog/products.ts'
+import { buildRestoreImageSteps } from './dtrImages.ts'
+import { checkSwarmRestore, createFinding, listRestoreQueries } from './findings.ts'
+import { buildLeaveLostSwarmStep, findNodesToClear, isWorkerOfBackedUpManager } from './leaveLostSwarm.ts'
+import { listImageRestoreQueries, checkRegistryRestore, withImageRestoreStep } from './openImages.ts'
+import { withRunningUcpVersion } from './remainingTopology.ts'
+import { deleteOutdatedReplicasFirst, factsWithoutReplicas } from './replaceOutdated.ts'
+import { hasUcpSurvived, mustPostponeDtr } from './scope.ts'
+import {
+  type RestoreSource,
+  buildAttachNfsExportSteps,
+  buildRestoreDtrStep,
+  buildRestoreSwarmStep,
+  buildRestoreUcpStep,
+  buildSnapshotPendingCheck,
+} from './steps.ts'
+import { checkRestoreStorage } from './storage.ts'
+
+/** Returns the product definitions for `runbook restore`: those of `apply`, with install steps replaced by restore steps. */
+export function productsForRestore(source: RestoreSource): readonly Product[] {
+  return products.map(product => {
+    const { converge } = product.plays
+    if (product.name === 'ucp' || product.name === 'swarm') return adaptClusterToRestore(product, source)
+    if (product.name === 'dtr') return adaptDtrToRestore(product, source)
+    if (product.name === 'registry' && source.set.registry)
+      return { ...product, plays: { converge: withImageRestoreStep(source, converge) } }
+    if (product.name === 'dtrLogins')
+      return withPlanner(product, context =>
+        mustPostponeDtr(context.topology, context.facts, source.set) ? [] : converge(context),
+      )
+    if (product.name === 'loadBalancer') return adaptBalancersToRestore(product, source)
+    // Broken images are what a restore repairs, so they must not refuse it.
+    if (product.name === 'inventory') return disableProduct(product)
+    if (product.name === 'acceptance')
+      return withPlanner(product, markStepsAsPossiblyDoneByRestore(source, converge))
+    if (product.name !== 'backup') return product
+    return {
+      ...product,
+      wanted: () => true,
+      listPlanningQueries: topology => [
+        ...listRestoreQueries(topology),
+        ...listImageRestoreQueries(topology, source),
+        ...(topology.dtr ? listSampleQueriesOfAllHosts(topology) : []),
+        ...listReplicaAgeQueries(topology.dtr?.replicas ?? []),
+        ...(source.set.dtr && topology.hosts[source.set.dtr.host]
+          ? [buildSnapshotPendingCheck(source.set.dtr.host, source)]
+          : []),
+      ],
+      findings: (topology, facts) => [
+        ...(source.set.parts.includes('swarm') ? checkSwarmRestore(topology, source.set, facts) : []),
+        ...checkRestoreStorage(topology, source.set, facts),
+        ...checkRegistryRestore(topology, facts, source),
+        ...warnOfSkippedSnapshot(topology, facts, source),
+      ],
+    }
+  })
+}
+
+function withPlanner(product: Product, converge: StepPlanner): Product {
+  return { ...product, plays: { ...product.plays, converge } }
+}
+
+function adaptClusterToRestore(product: Product, source: RestoreSource): Product {
+  const { converge } = product.plays
+  const restore = replaceSteps(source, converge, replaceClusterInstall)
+  return {
+    ...withPlanner(product, context =>
+      hasUcpSurvived(context.topology, context.facts, source.set)
+        ? converge({ ...context, topology: withRunningUcpVersion(context.topology, context.facts) })
+        : restore(context),
+    ),
+    findings(topology, facts) {
+      const adapted = hasUcpSurvived(topology, facts, source.set)
+        ? withRunningUcpVersion(topology, facts)
+        : putBackedUpManagerAndReplicaFirst(topology, source)
+      return product
+        .findings(adapted, facts)
+        .filter(finding => !isClusterFindingResolvedByRestore(finding, topology, source, facts))
+    },
+  }
+}
+
+function adaptDtrToRestore(product: Product, source: RestoreSource): Product {
+  const restore = replaceSteps(source, product.plays.converge, replaceDtrInstall)
+  return {
+    ...withPlanner(product, context => {
+      const { topology, facts, after } = context
+      const outdated = findReplicasOlderThanBackup(topology, facts, source.set)
+      const steps = mustPostponeDtr(topology, facts, source.set)
+        ? []
+        : restore({ topology, facts: factsWithoutReplicas(facts, outdated), after })
+      return [
+        ...steps.map(step => deleteOutdatedReplicasFirst(step, outdated)),
+        ...restoreImagesOfSurvivingDtr(context, source, steps),
+      ]
+    }),
+    findings(topology, facts) {
+      if (mustPostponeDtr(topology, facts, source.set)) {
+        const message = 'replicas of DTR have outlived UCP: they are kept, and this plan does not change them'
+        return [
+          createFinding(
+            'RB0551',
+            ['dtr'],
+            message,
+            'after the restore, `runbook status FILE` says what DTR needs',
+          ),
+        ]
+      }
+      const outdated = findReplicasOlderThanBackup(topology, facts, source.set)
+      return product
+        .findings(topology, factsWithoutReplicas(facts, outdated))
+        .filter(finding => !isDtrFindingResolvedByRestore(finding, source, facts))
+    },
+  }
+}
+
+/** Plans the images where no step restores DTR itself: its replicas may have outlived their storage. */
+function restoreImagesOfSurvivingDtr(
+  context: Context,
+  source: RestoreSource,
+  dtrSteps: readonly Step[],
+): readonly Step[] {
+  const { topology, facts, after } = context
+  const dtrTopology = asDtrTopology(topology)
+  if (
+    !dtrTopology ||
+    source.set.images?.kind !== 'copy' ||
+    dtrSteps.some(({ kind }) => kind === 'restore.images')
+  )
+    return []
+  // Without UCP no image can be pulled to see whether they are there. A storage that has its markers was not wiped.
+  const target = toDirectlyAccessibleStorage(topology.storage)
+  const hasMarker = ({ host }: ReplicaSpec): boolean =>
+    target !== undefined && checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, [host]), facts)
+  if (!hasUcpSurvived(topology, facts, source.set) && dtrTopology.dtr.replicas.some(hasMarker)) return []
+  const last = dtrSteps.at(-1)
+  // Without steps that start a replica, only a path of the host is sure to be mounted.
+  if (!last && topology.storage.kind !== 'path') return []
+  return buildRestoreImageSteps(
+    context,
+    source,
+    chooseContactReplica(dtrTopology, facts),
+    last ? [last.id] : after,
+  )
+}
+
+const isAddressConflict = ({ code, severity }: Finding): boolean =>
+  ['RB0635', 'RB0639'].includes(code) && severity === 'error'
+
+/** True if another host claims the balancers' shared address. `apply --prune` is refused until the restore is done. */
+function mustPostponeBalancers({ topology, facts }: Context): boolean {
+  return products.some(
+    product =>
+      product.name === 'loadBalancer' &&
+      product.wanted(topology) &&
+      product.findings(topology, facts).some(isAddressConflict),
+  )
+}
+
+/** True if the balancers would wait for replicas that this restore does not start. */
+function wouldAwaitStoppedReplica({ topology, facts }: Context, { set }: RestoreSource): boolean {
+  return (
+    mustPostponeDtr(topology, facts, set) &&
+    topology.dtr?.replicas.some(replica => getReplicaRunState(replica, facts) !== 'running') === true
+  )
+}
+
+function adaptBalancersToRestore(product: Product, source: RestoreSource): Product {
+  const postpone = (finding: Finding): Finding => ({
+    ...finding,
+    severity: 'warning',
+    help: `this plan leaves the balancers as they are. After the restore: ${finding.help ?? ''}`,
+  })
+  return {
+    ...withPlanner(product, context =>
+      mustPostponeBalancers(context) || wouldAwaitStoppedReplica(context, source)
+        ? []
+        : product.plays.converge(context),
+    ),
+    findings: (topology, facts) =>
+      product
+        .findings(topology, facts)
+        .map(finding => (isAddressConflict(finding) ? postpone(finding) : finding)),
+  }
+}
+
+function isClusterFindingResolvedByRestore(
+  { code, host }: Finding,
+  topology: Topology,
+  { set }: RestoreSource,
+  facts: Facts,
+) {
+  // RB0829 (the Kubernetes pod range differs from the playbook) does not matter, because a restore takes that range from the backup.
+  const isPodRangeMismatch = code === 'RB0829'
+  // A surviving worker finds the restored swarm (RB0840), whose agent then sets the worker's version of UCP (RB0841).
+  // Other nodes of the lost swarm are cleared.
+  const isAboutWorker = ['RB0840', 'RB0841'].includes(code) && host !== undefined
+  return (
+    isPodRangeMismatch ||
+    (isAboutWorker &&
+      (isWorkerOfBackedUpManager(host, set, facts) || findNodesToClear(topology, set, facts).includes(host)))
+  )
+}
+
+/** True for DTR errors that the restore will fix. For example, DTR refuses logins for as long as UCP is missing. */
+function isDtrFindingResolvedByRestore({ code }: Finding, { set }: RestoreSource, facts: Facts) {
+  const isUcpMissing = lookUpAnswer(ucpNodeQuery(set.swarm.host), facts) === null
+  return code === 'RB0806' || (isUcpMissing && ['RB0854', 'RB0891'].includes(code))
+}
+
+/**
+ * True if the snapshot of DTR's images must not be restored: DTR is running, and images pushed since the backup would be lost.
+ * The exception is an interrupted restore, which may have started DTR and still needs the snapshot.
+ */
+function mustSkipImageSnapshotRestore(topology: Topology, facts: Facts, source: RestoreSource): boolean {
+  const dtrTopology = asDtrTopology(topology)
+  const { dtr, images } = source.set
+  if (!dtrTopology || !dtr || images?.kind !== 'snapshot') return false
+  const isResumedRestore = checkHolds(buildSnapshotPendingCheck(dtr.host, source), facts)
+  const { verdict } = diagnoseRegistry(readDtrMembership(dtrTopology, facts))
+  const isDtrRunning = ['healthy', 'degraded', 'unwell', 'ghost'].includes(verdict)
+  return isDtrRunning && !isResumedRestore
+}
+
+function warnOfSkippedSnapshot(topology: Topology, facts: Facts, source: RestoreSource): readonly Finding[] {
+  const { images, set } = source.set
+  if (images?.kind !== 'snapshot' || !mustSkipImageSnapshotRestore(topology, facts, source)) return []
+  const message = `the registry still exists, so its images are kept and snapshot ${set} is not restored`
+  const help = `restoring the snapshot would delete the images pushed since; to do it anyway, run on ${images.host}: ${substituteSetName(images.restore, set).join(' ')}`
+  return [createFinding('RB0535', ['dtr'], message, help)]
+}
+
+/** Matches the steps that configure settings which a restored backup already contains. */
+const RESTORED_SETTING_KINDS =
+  /^(ucp\.(license|scheduling|config|sans)|swarm\.(node|autolock)|dtr\.(storage|reconfigure|settings|certificate))/
+
+/** Marks the steps that push a test image as possibly unnecessary, because the restored backup may already contain that image. */
+function markStepsAsPossiblyDoneByRestore({ set }: RestoreSource, planSteps: StepPlanner): StepPlanner {
+  return context =>
+    mustPostponeDtr(context.topology, context.facts, set) || mustPostponeBalancers(context)
+      ? []
+      : planSteps(context).map(step => ({
+          ...step,
+          mayFollow: { checks: step.goal, hosts: [set.swarm.host] },
+        }))
+}
+
+type StepReplacer = (context: Context, source: RestoreSource, step: Step) => readonly Step[] | undefined
+
+/** Wraps a step planner so that installation steps are replaced by restore steps, and updates the dependencies between the steps. */
+function replaceSteps(source: RestoreSource, play: StepPlanner, replace: StepReplacer): StepPlanner {
+  return original => {
+    const context = { ...original, topology: putBackedUpManagerAndReplicaFirst(original.topology, source) }
+    const replacementIds = new Map<StepId, StepId>()
+    const steps = play(context).flatMap(step => {
+      const replacements = replace(context, source, step)
+      const last = replacements?.at(-1)
+      if (replacements === undefined || last === undefined) return [step]
+      replacementIds.set(step.id, last.id)
+      return replacements
+    })
+    const restored = [...replacementIds.values()]
+    return steps.map(step => ({
+      ...step,
+      needs: step.needs.map(id => replacementIds.get(id) ?? id),
+      // Mark a step that changes a setting as possibly unnecessary, since the restored backup may already contain that setting.
+      ...(restored.length > 0 &&
+        !restored.includes(step.id) &&
+        RESTORED_SETTING_KINDS.test(step.kind) && {
+          mayFollow: { checks: step.goal, hosts: [source.set.swarm.host, step.host] },
+        }),
+    }))
+  }
+}
+
+const replaceClusterInstall: StepReplacer = ({ topology, facts }, source, step) => {
+  const { ucp } = topology
+  if ((step.kind !== 'ucp.install' && step.kind !== 'swarm.init') || !source.set.parts.includes('swarm'))
+    return undefined
+  const survivingWorkers = (getClusterSpec(topology)?.workers ?? []).filter(host =>
+    isWorkerOfBackedUpManager(host, source.set, facts),
+  )
+  const leaves = findNodesToClear(topology, source.set, facts).map(host =>
+    buildLeaveLostSwarmStep(topology, host, step.needs),
+  )
+  const needs = [...step.needs, ...leaves.map(({ id }) => id)]
+  const swarm = buildRestoreSwarmStep(topology, source, needs, survivingWorkers)
+  return [
+    ...leaves,
+    swarm,
+    ...(ucp ? [buildRestoreUcpStep(topology, ucp, source, [swarm.id], survivingWorkers)] : []),
+  ]
+}
+
+const replaceDtrInstall: StepReplacer = (context, source, step) => {
+  if (step.kind !== 'dtr.install' || source.set.dtr === undefined) return undefined
+  const restored = buildRestoreDtrStep(context, source, step)
+  const replica = context.topology.dtr?.replicas.find(spec => spec.host === step.host)
+  const mounted = buildAttachNfsExportSteps(context, restored)
+  const needs = [(mounted.at(-1) ?? restored).id]
+  const images =
+    replica && !mustSkipImageSnapshotRestore(context.topology, context.facts, source)
+      ? buildRestoreImageSteps(context, source, replica, needs)
+      : []
+  return [restored, ...mounted, ...images]
+}
+
+/** Moves the backed-up manager and replica to the front of their lists, because the other hosts join the first one. */
+function putBackedUpManagerAndReplicaFirst(topology: Topology, { set }: RestoreSource): Topology {
+  const { ucp, swarm, dtr } = topology
+  const isBackupHost = (host: HostName): boolean => host === set.swarm.host
+  const replicas = moveToFront(dtr?.replicas ?? [], ({ id }) => id === set.dtr?.replicaId)
+  return {
+    ...topology,
+    ...(ucp && { ucp: { ...ucp, managers: moveToFront(ucp.managers, isBackupHost) } }),
+    ...(swarm && { swarm: { ...swarm, managers: moveToFront(swarm.managers, isBackupHost) } }),
+    ...(dtr && { dtr: { ...dtr, replicas } }),
+  }
+}
+
+function moveToFront<Item>(items: readonly Item[], isFirst: (item: Item) => boolean): readonly Item[] {
+  return [...items.filter(isFirst), ...items.filter(item => !isFirst(item))]
+}

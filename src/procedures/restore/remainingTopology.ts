@@ -1,0 +1,56 @@
+import { getClusterSpec, type ClusterSpec } from '../../compile/clusterSpec.ts'
+import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
+import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { HostName, Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { getUcpVersion } from '../../products/ucp/facts.ts'
+import { ucpSpecAtVersion } from '../../products/ucp/upgradePath.ts'
+
+/** Removes the lost hosts from the cluster description, and lists their swarm nodes and DTR replicas for removal (`absent`). */
+export function withoutLostHosts(topology: Topology, lostHosts: readonly HostName[]): Topology {
+  if (lostHosts.length === 0) return topology
+  const isRemaining = (host: HostName): boolean => !lostHosts.includes(host)
+  const { ucp, swarm, dtr, registry, loadBalancer, absent, ...otherSections } = topology
+  const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
+  const lostNodes = [...managers, ...workers].filter(host => !isRemaining(host))
+  const lostReplicaIds = dtr?.replicas.filter(({ host }) => !isRemaining(host)).map(({ id }) => id) ?? []
+  const replicas = dtr?.replicas.filter(({ host }) => isRemaining(host)) ?? []
+  const withoutLostNodes = <Spec extends ClusterSpec>(spec: Spec): Spec => ({
+    ...spec,
+    managers: spec.managers.filter(isRemaining),
+    workers: spec.workers.filter(isRemaining),
+  })
+  const members = registry?.hosts.filter(isRemaining) ?? []
+  return {
+    ...otherSections,
+    hosts: Object.fromEntries(Object.entries(topology.hosts).filter(([host]) => isRemaining(host))),
+    docker: { ...topology.docker, hosts: topology.docker.hosts.filter(isRemaining) },
+    absent: {
+      nodes: [...new Set([...(absent?.nodes ?? []), ...lostNodes])],
+      replicas: [...new Set([...(absent?.replicas ?? []), ...lostReplicaIds])],
+    },
+    ...(ucp && { ucp: withoutLostNodes(ucp) }),
+    ...(swarm && { swarm: withoutLostNodes(swarm) }),
+    ...(dtr && replicas.length > 0 && { dtr: { ...dtr, replicas } }),
+    ...(registry && members.length > 0 && { registry: { ...registry, hosts: members } }),
+    ...(loadBalancer && {
+      loadBalancer:
+        loadBalancer.kind === 'external'
+          ? loadBalancer
+          : { ...loadBalancer, hosts: loadBalancer.hosts.filter(isRemaining) },
+    }),
+  }
+}
+
+/** Sets the topology's UCP version to the running version, because a recovery never upgrades. */
+export function withRunningUcpVersion(topology: Topology, facts: Facts): Topology {
+  const { ucp } = topology
+  if (!ucp) return topology
+  const version = getUcpVersion(pickPrimaryManager(ucp, facts), facts)
+  return typeof version === 'string' ? { ...topology, ucp: ucpSpecAtVersion(ucp, version) } : topology
+}
+
+export function filterStepsByKind(steps: readonly Step[], kinds: readonly string[]): readonly Step[] {
+  return filterStepsKeepingDependencies(steps, ({ kind }) => kinds.includes(kind))
+}

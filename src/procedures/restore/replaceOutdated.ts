@@ -1,0 +1,37 @@
+import { factKey, type Facts } from '../../plan/fact.ts'
+import type { Step } from '../../plan/step.ts'
+import type { ReplicaSpec } from '../../playbook/topology.ts'
+import { dtrMajorityQuery } from '../../products/dtr/lossFacts.ts'
+import { dtrReplicaQuery } from '../../products/dtr/queries.ts'
+import { buildWipeReplicaOp } from '../apply/dtr/join.ts'
+
+/** Returns the facts as they will be once the given DTR replicas are deleted. */
+export function factsWithoutReplicas(facts: Facts, replicas: readonly ReplicaSpec[]): Facts {
+  if (replicas.length === 0) return facts
+  const isAboutReplica = (key: string): boolean =>
+    replicas.some(
+      ({ host }) => /^dtr\.(?:replica|ping|cluster|settings|mount)@([\w.-]+)/.exec(key)?.[1] === host,
+    )
+  return new Map([...facts].map(([key, value]) => [key, isAboutReplica(key) ? null : value]))
+}
+
+/** Makes the restore of DTR first delete replicas that are older than the backup, since it needs hosts without any. */
+export function deleteOutdatedReplicasFirst(restore: Step, outdated: readonly ReplicaSpec[]): Step {
+  if (restore.kind !== 'restore.dtr' || outdated.length === 0) return restore
+  const replicaKeys = outdated.map(replica => factKey(dtrReplicaQuery(replica)))
+  const names = outdated.map(({ id, host }) => `${id} on ${host}`).join(', ')
+  const firstAfterFetch = restore.run.findIndex(op => 'fetch' in op) + 1
+  return {
+    ...restore,
+    title: `${restore.title}, after deleting the older replica ${names}`,
+    requires: [
+      ...restore.requires.filter(check => !replicaKeys.includes(factKey(check))),
+      ...outdated.map(replica => ({ ...dtrMajorityQuery(replica), is: { seen: false } })),
+    ],
+    run: [
+      ...restore.run.slice(0, firstAfterFetch),
+      ...outdated.map(replica => ({ ...buildWipeReplicaOp(replica), on: replica.host })),
+      ...restore.run.slice(firstAfterFetch),
+    ],
+  }
+}

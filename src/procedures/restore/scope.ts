@@ -1,0 +1,54 @@
+import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
+import { findReplicasOlderThanBackup } from '../../diagnosis/outdatedReplicas.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import type { BackupSet } from '../../products/backupSets/set.ts'
+import { getSwarmField } from '../../products/docker/engineState.ts'
+import { findPossibleSwarmMembersWithDockerStopped } from '../../products/docker/stoppedEngine.ts'
+import { asDtrTopology, interruptedRunQuery } from '../../products/dtr/queries.ts'
+import { getUcpVersion } from '../../products/ucp/facts.ts'
+
+/** A restore brings back only the part that is lost. The other part may have changed in any way since the backup. */
+
+/** True if UCP still runs in the swarm that was backed up, and that swarm has a leader. */
+export function hasUcpSurvived({ ucp }: Topology, facts: Facts, set: BackupSet): boolean {
+  return (ucp?.managers ?? []).some(
+    host =>
+      getSwarmField(facts, host, 'clusterId') === set.swarm.clusterId &&
+      getSwarmField(facts, host, 'quorum') === true &&
+      getUcpVersion(host, facts) !== undefined,
+  )
+}
+
+/** True if a host has a DTR replica that the restore must keep. */
+export function hasDtrSurvived(topology: Topology, facts: Facts, set: BackupSet): boolean {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology || findReplicasOlderThanBackup(topology, facts, set).length > 0) return false
+  const unfinished = dtrTopology.dtr.replicas.filter(
+    replica => lookUpAnswer(interruptedRunQuery(replica), facts)?.ours,
+  )
+  return (
+    readDtrMembership(dtrTopology, facts).installed.some(
+      ({ id }) => !unfinished.some(replica => replica.id === id),
+    ) ||
+    findPossibleSwarmMembersWithDockerStopped(topology, facts).some(({ containers }) =>
+      Object.keys(containers).some(name => name.startsWith('dtr-rethinkdb-')),
+    )
+  )
+}
+
+/** True if DTR outlived UCP, but needs changes. These cannot be planned yet: without UCP, DTR does not list its members. */
+export function mustPostponeDtr(topology: Topology, facts: Facts, set: BackupSet): boolean {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology || hasUcpSurvived(topology, facts, set) || !hasDtrSurvived(topology, facts, set))
+    return false
+  const { replicas, version } = dtrTopology.dtr
+  const { installed } = readDtrMembership(dtrTopology, facts)
+  const asDeclared = installed.filter(
+    found =>
+      found.running &&
+      found.version === version &&
+      replicas.some(({ id, httpsPort }) => id === found.id && httpsPort === found.httpsPort),
+  )
+  return asDeclared.length !== replicas.length || asDeclared.length !== installed.length
+}

@@ -1,0 +1,298 @@
+import type { Context } from '../../compile/product.ts'
+import { scriptOp } from '../../os/scriptCall.ts'
+import { stepDefaults } from '../../os/steps.ts'
+import type { Check, HostName, Op, Step, StepId, StoreAddress } from '../../plan/step.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
+import type { Topology, UcpSpec } from '../../playbook/topology.ts'
+import { buildArchiveUploadedCheck, BACKUP_RECORDS_DIR } from '../../products/backupSets/facts.ts'
+import {
+  REMOVE_STALE_UCP,
+  FEED_ARCHIVE,
+  RESTORE_SWARM,
+  REQUIRE_DISK_SPACE,
+  REMOVE_RESTORED_NODES,
+  EXTRACT_UNLOCK_KEY,
+  MARK_IMAGES_PENDING,
+} from '../../products/backupSets/scripts.ts'
+import {
+  type BackupSet,
+  archiveFileName,
+  type PartName,
+  substituteSetName,
+} from '../../products/backupSets/set.ts'
+import { FATAL_LINE } from '../../products/docker/api.ts'
+import { engineRunningCheck } from '../../products/docker/engine.ts'
+import {
+  buildCertificateFlags,
+  buildBootstrapperCommand,
+  buildNfsMigrationFlags,
+  buildReconfigureCommand,
+  BOOTSTRAPPER_TIMEOUT_SECONDS,
+} from '../../products/dtr/commands.ts'
+import { buildMountOptionsCheck } from '../../products/dtr/mount.ts'
+import { dtrSettingsQuery, chooseHealthyManager, asDtrTopology } from '../../products/dtr/queries.ts'
+import { guardedRunScript } from '../../products/dtr/scripts.ts'
+import { publicStorageSettings } from '../../products/dtr/storageLocation.ts'
+import { buildUcpManagerChecks } from '../../products/ucp/cluster.ts'
+import { bootstrapperQuery, pickExtraFlags, buildInstallerRunArgs } from '../../products/ucp/commands.ts'
+import { ARCHIVE_TIMEOUT_SECONDS, buildBackupRecord } from '../backup/verify.ts'
+
+export interface RestoreSource {
+  readonly set: BackupSet
+  readonly store: StoreAddress
+  /** The checksum that was recorded for each archive of the backup. */
+  readonly sha256: { readonly [part in PartName]?: string }
+  readonly imagesMb?: number
+  readonly passphrase?: { readonly secret: string }
+  /** Folder on the hosts that holds the backup's archives during the restore. */
+  readonly spool: string
+}
+
+export function restoreFolderOf({ spool, set }: RestoreSource): string {
+  return `${spool}/restore-${set.set}`
+}
+
+export function buildFetchArchiveOp(source: RestoreSource, part: PartName): Op {
+  const file = archiveFileName(part)
+  return {
+    fetch: `${source.set.set}/${file}`,
+    to: `${restoreFolderOf(source)}/${file}`,
+    mode: '0600',
+    sha256: source.sha256[part] ?? '',
+    store: source.store,
+    timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
+    ...(part === 'ucp' && source.passphrase !== undefined && { passphrase: source.passphrase }),
+  }
+}
+
+/** Builds the step that restores the swarm on the host where it was backed up. That host becomes the only manager. */
+export function buildRestoreSwarmStep(
+  topology: Topology,
+  source: RestoreSource,
+  needs: readonly StepId[],
+  survivingWorkers: readonly HostName[],
+): Step {
+  const { host, address, clusterId } = source.set.swarm
+  const folder = restoreFolderOf(source)
+  return {
+    ...stepDefaults,
+    id: `restore.swarm@${host}`,
+    kind: 'restore.swarm',
+    title: `Restore the swarm from set ${source.set.set} on ${host}, its only manager for now`,
+    section: 'Restore',
+    host,
+    needs,
+    requires: [
+      engineRunningCheck(topology.docker, host),
+      ...(topology.ucp ? [{ fact: 'ucp.node', host, is: null }] : []),
+    ],
+    run: [
+      buildFetchArchiveOp(source, 'papers'),
+      scriptOp(EXTRACT_UNLOCK_KEY, 'runbook-restore-key', [folder], 60),
+      buildFetchArchiveOp(source, 'swarm'),
+      scriptOp(RESTORE_SWARM, 'runbook-restore-swarm', [folder, address], 900),
+      // Record on the manager which backup is being restored. If the restore stops before DTR is back,
+      // a later `apply` finds this record and refuses to install an empty DTR.
+      {
+        write: `${BACKUP_RECORDS_DIR}/${source.set.set}.json`,
+        content: `${JSON.stringify(buildBackupRecord(source.set, true))}\n`,
+        mode: '0600',
+      },
+      ...(topology.ucp
+        ? []
+        : [scriptOp(REMOVE_RESTORED_NODES, 'runbook-restore-nodes', survivingWorkers, 900)]),
+    ],
+    goal: [
+      {
+        fact: 'docker.swarm',
+        host,
+        is: { state: 'active', manager: true, quorum: true, ...(clusterId !== '' && { clusterId }) },
+      },
+    ],
+    withinSeconds: 120,
+    risk: 'irreversible',
+    takes: { p50Seconds: 60, p90Seconds: 300 },
+  }
+}
+
+/** Builds the step that restores UCP. runbook decrypts the archive while sending it, so the passphrase never reaches the host. */
+export function buildRestoreUcpStep(
+  topology: Topology,
+  ucp: UcpSpec,
+  source: RestoreSource,
+  needs: readonly StepId[],
+  survivingWorkers: readonly HostName[],
+): Step {
+  const { host } = source.set.swarm
+  const folder = restoreFolderOf(source)
+  return {
+    ...stepDefaults,
+    id: `restore.ucp@${host}`,
+    kind: 'restore.ucp',
+    title: `Restore UCP ${ucp.version} from set ${source.set.set} on ${host}`,
+    section: 'Restore',
+    host,
+    needs,
+    requires: [
+      engineRunningCheck(topology.docker, host),
+      { fact: 'docker.swarm', host, is: { state: 'active', manager: true, quorum: true } },
+      { ...bootstrapperQuery(host), is: null },
+    ],
+    run: [
+      scriptOp(REMOVE_STALE_UCP, 'runbook-restore-clear', survivingWorkers, 900),
+      buildFetchArchiveOp(source, 'ucp'),
+      {
+        exec: {
+          argv: [
+            ...['sh', '-c', FEED_ARCHIVE, 'runbook-restore-ucp', `${folder}/${archiveFileName('ucp')}`],
+            ...buildInstallerRunArgs(['-i', '--log-driver', 'none']),
+            ...[ucp.image, 'restore', ...pickExtraFlags(ucp, ['--force-minimums'])],
+          ],
+        },
+        timeoutSeconds: 3600,
+        failsOn: FATAL_LINE,
+      },
+    ],
+    goal: buildUcpManagerChecks(ucp, host, host),
+    withinSeconds: 900,
+    risk: 'irreversible',
+    takes: { p50Seconds: 180, p90Seconds: 900 },
+  }
+}
+
+/** Turns DTR's install step into a step that restores DTR's metadata, with the same preconditions and success checks. */
+export function buildRestoreDtrStep(
+  { topology, facts }: Context,
+  source: RestoreSource,
+  install: Step,
+): Step {
+  const dtrTopology = asDtrTopology(topology)
+  const replica = dtrTopology?.dtr.replicas.find(spec => spec.host === install.host)
+  if (!dtrTopology || !replica) return install
+  const run = { ...dtrTopology, manager: chooseHealthyManager(dtrTopology, facts) }
+  const command = buildBootstrapperCommand(
+    run,
+    'restore',
+    [
+      ...['--ucp-node', { fact: { fact: 'os.machine', host: replica.host }, pick: 'hostname' }],
+      ...['--replica-id', replica.id, '--dtr-external-url', dtrTopology.dtr.externalUrl],
+      ...['--replica-http-port', String(replica.httpPort), '--replica-https-port', String(replica.httpsPort)],
+      ...buildDtrRestoreStorageFlags(topology),
+      ...buildCertificateFlags(dtrTopology.dtr),
+      ...pickExtraFlags(dtrTopology.dtr, ['--replica-rethinkdb-cache-mb', '--debug']),
+    ],
+    // DTR's manual does not say whether a restore keeps the TLS certificate, so pass the playbook's certificate again.
+    dtrTopology.dtr.certificates?.key,
+    ['-i', '--log-driver', 'none'],
+  )
+  const file = `${restoreFolderOf(source)}/${archiveFileName('dtr')}`
+  const isInstallCommand = (op: Op): boolean => 'exec' in op && op.exec.argv.includes('install')
+  const installIndex = install.run.findIndex(isInstallCommand)
+  const restoreOp: Op = {
+    exec: {
+      ...command,
+      argv: [
+        ...['sh', '-c', guardedRunScript, 'runbook-dtr-restore', replica.id],
+        ...['sh', '-c', FEED_ARCHIVE, 'runbook-restore-dtr', file],
+        ...command.argv,
+      ],
+    },
+    timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
+    failsOn: FATAL_LINE,
+  }
+  const markPending = scriptOp(MARK_IMAGES_PENDING, 'runbook-restore-wanted', [restoreFolderOf(source)], 60)
+  return {
+    ...install,
+    id: `restore.dtr@${replica.host}`,
+    kind: 'restore.dtr',
+    title: `Restore the registry's metadata from set ${source.set.set} as replica ${replica.id} on ${replica.host}`,
+    run: [
+      ...install.run.slice(0, installIndex),
+      buildFetchArchiveOp(source, 'dtr'),
+      ...(source.set.images?.kind === 'snapshot' ? [markPending] : []),
+      restoreOp,
+      ...install.run.slice(installIndex + 1),
+    ],
+    risk: 'irreversible',
+    takes: { p50Seconds: 180, p90Seconds: 1800 },
+  }
+}
+
+/** Builds a check that passes if a DTR restore has begun on this host and still has to restore the snapshot of the images. */
+export function buildSnapshotPendingCheck(host: HostName, source: RestoreSource): Check {
+  return buildArchiveUploadedCheck(host, restoreFolderOf(source), 'images.wanted')
+}
+
+export const imageRestoreDefaults = {
+  ...stepDefaults,
+  section: 'Restore',
+  takes: { p50Seconds: 600, p90Seconds: 7200 },
+} as const
+
+export function buildRequireDiskSpaceOp(source: RestoreSource): Op {
+  const neededMb = String(source.imagesMb ?? 0)
+  return scriptOp(REQUIRE_DISK_SPACE, 'runbook-restore-room', [restoreFolderOf(source), neededMb], 60)
+}
+
+export function buildRestoreSnapshotStep(
+  { set }: RestoreSource,
+  { host, restore }: { readonly host: HostName; readonly restore: readonly string[] },
+  needs: readonly StepId[],
+): Step {
+  return {
+    ...imageRestoreDefaults,
+    id: `restore.snapshot@${host}`,
+    kind: 'restore.snapshot',
+    title: `Restore the images from snapshot ${set.set}`,
+    host,
+    needs,
+    run: [{ exec: { argv: substituteSetName(restore, set.set) }, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }],
+    goal: [],
+    withinSeconds: 0,
+    risk: 'irreversible',
+    inDoubt: 'ask',
+  }
+}
+
+/**
+ * Returns the flag that tells `dtr restore` where the images are stored. The flag is required from DTR 2.6 on.
+ * `dtr restore` accepts no NFS mount options. If the playbook sets some, `dtr reconfigure` attaches the NFS export afterwards.
+ */
+function buildDtrRestoreStorageFlags({ storage, dtr }: Topology): readonly string[] {
+  if (storage.kind === 'path') return ['--dtr-storage-volume', storage.path]
+  if (storage.kind === 'nfs' && storage.options === undefined) return ['--nfs-storage-url', storage.url]
+  return dtr && isVersionAtLeast(dtr.version, '2.6.0') ? ['--dtr-use-default-storage'] : []
+}
+
+/** Attaches the restored DTR to an NFS export with mount options, which only `reconfigure` accepts. */
+export function buildAttachNfsExportSteps({ topology, facts }: Context, restored: Step): readonly Step[] {
+  const dtrTopology = asDtrTopology(topology)
+  const replica = dtrTopology?.dtr.replicas.find(spec => spec.host === restored.host)
+  const { storage } = topology
+  if (!dtrTopology || !replica || storage.kind !== 'nfs' || storage.options === undefined) return []
+  const run = { ...dtrTopology, manager: chooseHealthyManager(dtrTopology, facts) }
+  const { host } = replica
+  const mounted = buildMountOptionsCheck(storage, replica)
+  return [
+    {
+      ...restored,
+      id: `restore.export@${host}`,
+      kind: 'restore.export',
+      title: `Make the restored registry keep its images in ${storage.url}, mounted with ${storage.options}`,
+      needs: [restored.id],
+      run: [
+        {
+          exec: buildReconfigureCommand(run, replica, buildNfsMigrationFlags(storage)),
+          timeoutSeconds: 2 * BOOTSTRAPPER_TIMEOUT_SECONDS,
+          failsOn: FATAL_LINE,
+        },
+      ],
+      goal: [
+        ...restored.goal,
+        { ...dtrSettingsQuery(dtrTopology, replica), is: { storage: publicStorageSettings(storage) } },
+        ...(mounted === undefined ? [] : [mounted]),
+      ],
+      takes: { p50Seconds: 90, p90Seconds: 900 },
+    },
+  ]
+}

@@ -1,0 +1,37 @@
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
+import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import type { BackupSet } from '../../products/backupSets/set.ts'
+import { createDtrFinding } from '../../products/dtr/createFinding.ts'
+import { dtrFindingPages } from '../../products/dtr/pages.ts'
+import { asDtrTopology } from '../../products/dtr/queries.ts'
+import { buildStorageLocationSettings } from '../../products/dtr/storageLocation.ts'
+import { isSameStorageLocation, STORAGE_DIFFERS } from '../apply/dtr/changes.ts'
+import { describeStorage } from '../apply/dtr/storageFindings.ts'
+
+/**
+ * A backup without images relies on the images still being in DTR's old storage.
+ * Reports an error if the playbook names a different storage.
+ */
+export function checkRestoreStorage(
+  topology: Topology,
+  backupSet: BackupSet,
+  facts: Facts,
+): readonly Finding[] {
+  const dtrTopology = asDtrTopology(topology)
+  const backedUpStorage = backupSet.dtr?.storage
+  if (!dtrTopology || !backedUpStorage || backupSet.images?.kind === 'copy') return []
+  const isDtrStillInstalled = readDtrMembership(dtrTopology, facts).installed.some(
+    ({ containers }) => containers > 0,
+  )
+  if (isDtrStillInstalled || isSameStorageLocation(topology.storage, backedUpStorage)) return []
+  const finding = createDtrFinding(
+    STORAGE_DIFFERS,
+    ['storage'],
+    `the images of backup set ${backupSet.set} were stored in ${describeStorage(backedUpStorage)}, but the playbook names ${describeStorage(buildStorageLocationSettings(topology.storage))}`,
+    `set the original storage in the playbook. If the images were copied to the new storage, accept ${STORAGE_DIFFERS} instead, and give that as the reason`,
+  )
+  return downgradeAcceptedFindings(topology, dtrFindingPages, [finding])
+}

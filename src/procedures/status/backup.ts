@@ -1,0 +1,19 @@
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import type { StatusRow } from '../../compile/product.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { getSwarmField } from '../../products/docker/engineState.ts'
+import { registryMemberQuery } from '../../products/registry/facts.ts'
+import { describeNewestBackup } from '../backup/backupRequired.ts'
+
+export function buildBackupStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
+  const { registry } = topology
+  const managers = getClusterSpec(topology)?.managers
+  const isInstalled = managers
+    ? managers.some(host => getSwarmField(facts, host, 'state') === 'active')
+    : registry?.hosts.some(host => lookUpAnswer(registryMemberQuery(registry, host), facts))
+  if (!isInstalled) return []
+  const { is: rating, summary } = describeNewestBackup(topology, facts)
+  const state = rating === 'fresh' ? 'ok' : rating === 'unknown' ? 'unknown' : 'degraded'
+  return [{ item: 'backup', state, detail: summary }]
+}

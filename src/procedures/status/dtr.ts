@@ -1,0 +1,93 @@
+import type { StatusRow } from '../../compile/product.ts'
+import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { MAX_REPORT_AGE_SECONDS } from '../../products/dtr/clusterStatus.ts'
+import { listRequiredContainers, type ReplicaContainers } from '../../products/dtr/containers.ts'
+import {
+  dtrClusterQuery,
+  dtrPingQuery,
+  dtrReplicaQuery,
+  healthReportsQuery,
+  dtrWebCertificateQuery,
+  chooseContactReplica,
+  type DtrTopology,
+  asDtrTopology,
+} from '../../products/dtr/queries.ts'
+
+export function dtrStatus(topology: Topology, facts: Facts): readonly StatusRow[] {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return []
+  const rows: StatusRow[] = dtrTopology.dtr.replicas.map((replica): StatusRow => {
+    const row = { item: `DTR replica ${replica.id}`, host: replica.host }
+    const onHost = lookUpAnswer(dtrReplicaQuery(replica), facts)
+    if (onHost === undefined) return { ...row, state: 'unknown', detail: 'could not tell' }
+    if (onHost === null) return { ...row, state: 'absent', detail: 'not installed' }
+    const containers = onHost[replica.id]
+    if (!containers) return { ...row, state: 'absent', detail: 'another replica is on this host' }
+    const { version } = containers
+    if (!containers.running)
+      return { ...row, state: 'degraded', detail: `${version}: ${describeRunningContainers(containers)}` }
+    const ping = lookUpAnswer(dtrPingQuery(replica), facts)
+    if (ping === undefined)
+      return { ...row, state: 'unknown', detail: `${version}: its /_ping endpoint could not be queried` }
+    if (ping?.code === 200)
+      return {
+        ...row,
+        state: 'ok',
+        detail: version + describeHealthReportAge(dtrTopology, replica.id, facts),
+      }
+    const answer = ping ? `${ping.code} ${ping.error}`.trimEnd() : 'refused'
+    return { ...row, state: 'degraded', detail: `${version}: _ping ${answer}` }
+  })
+  const contactReplica = chooseContactReplica(dtrTopology, facts)
+  rows.push(...buildCertificateStatusRows(dtrTopology, facts))
+  const cluster = lookUpAnswer(dtrClusterQuery(dtrTopology, contactReplica), facts)
+  const row = { item: 'DTR database' }
+  if (readDtrMembership(dtrTopology, facts).database === 'no-login')
+    return [
+      ...rows,
+      { ...row, state: 'degraded', detail: 'has its majority; logins fail, so members cannot be listed' },
+    ]
+  if (cluster === undefined) return [...rows, { ...row, state: 'unknown', detail: 'could not tell' }]
+  if (cluster === null) return [...rows, { ...row, state: 'absent', detail: 'no replica answers' }]
+  if (cluster.code !== undefined)
+    return [...rows, { ...row, state: 'degraded', detail: `answers ${cluster.code}` }]
+  const withoutCopies = cluster.ids.filter(id => cluster.members[id]?.copies === false)
+  const notes = [
+    ...(withoutCopies.length > 0 ? [`tables without a copy on ${withoutCopies.join(', ')}`] : []),
+    ...(cluster.even ? ['even number of members'] : []),
+    ...cluster.issues,
+  ]
+  const detail = [`${cluster.healthy} of ${cluster.count} members healthy`, ...notes].join('; ')
+  return [...rows, { ...row, state: cluster.whole && !cluster.even ? 'ok' : 'degraded', detail }]
+}
+
+function describeRunningContainers({ version, containers, up, half }: ReplicaContainers): string {
+  if (!half) return `${up} of ${containers} containers up`
+  return `${up} of ${listRequiredContainers(version).length} containers up; the others were never made or are gone`
+}
+
+/** Formats the age of a DTR replica's last health report, such as ', last health report 12 s ago'. */
+function describeHealthReportAge(dtrTopology: DtrTopology, id: string, facts: Facts): string {
+  const query = healthReportsQuery(dtrTopology, chooseContactReplica(dtrTopology, facts))
+  const age = lookUpAnswer(query, facts)?.[id]?.ageSeconds
+  if (age === undefined || age === null) return ''
+  return `, last health report ${Math.max(0, age)} s ago${age > MAX_REPORT_AGE_SECONDS ? ', which is overdue' : ''}`
+}
+
+/** Returns one status row per distinct expiry date among the web certificates of the DTR replicas. */
+function buildCertificateStatusRows(dtrTopology: DtrTopology, facts: Facts): readonly StatusRow[] {
+  const firstHostByExpiry = new Map<string, string>()
+  for (const replica of dtrTopology.dtr.replicas) {
+    const endsAt = lookUpAnswer(dtrWebCertificateQuery(replica), facts)?.expires
+    if (endsAt !== undefined && !firstHostByExpiry.has(endsAt)) firstHostByExpiry.set(endsAt, replica.host)
+  }
+  return [...firstHostByExpiry].map(([endsAt, host]) => ({
+    item: 'DTR certificate',
+    host,
+    state: 'ok',
+    detail: `ends ${endsAt.slice(0, 10)}`,
+    endsAt,
+  }))
+}

@@ -1,0 +1,86 @@
+import type { StatusRow } from '../../compile/product.ts'
+import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology, UcpSpec } from '../../playbook/topology.ts'
+import { getSwarmNodeOutageState } from '../../products/docker/engineState.ts'
+import { buildLicenseStoredCheck } from '../../products/ucp/cluster.ts'
+import { licenseQuery, ucpNodeQuery, ucpPingQuery, ucpWebCertificateQuery } from '../../products/ucp/facts.ts'
+import { swarmOutageLabels, lookUpAnswerUnlessSwarmDown, buildNodeStatusRow } from './swarm.ts'
+
+export function buildUcpStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
+  const { ucp } = topology
+  if (!ucp) return []
+  const primary = pickPrimaryManager(ucp, facts)
+  return [
+    ...ucp.managers.map(host => buildManagerStatusRow(ucp, host, facts)),
+    ...ucp.workers.map(host => buildWorkerStatusRow(ucp, host, primary, facts)),
+    ...ucp.managers.flatMap(host => buildCertificateStatusRows(ucp, host, facts)),
+    ...(ucp.license ? [buildLicenseStatusRow(primary, facts)] : []),
+  ]
+}
+
+function buildManagerStatusRow(ucp: UcpSpec, host: HostName, facts: Facts): StatusRow {
+  const item = 'UCP manager'
+  const node = lookUpAnswer(ucpNodeQuery(host), facts)
+  const ping = lookUpAnswer(ucpPingQuery(ucp, host), facts)
+  if (node === undefined) return { item, host, state: 'unknown', detail: 'could not be determined' }
+  const swarmOutage = getSwarmNodeOutageState(facts, host)
+  if (swarmOutage) return { item, host, state: 'degraded', detail: swarmOutageLabels[swarmOutage] }
+  if (node === null) return { item, host, state: 'absent', detail: 'UCP is not installed' }
+  const { version } = node
+  if (ping === undefined)
+    return { item, host, state: 'unknown', detail: `${version}, health could not be determined` }
+  if (ping === null)
+    return { item, host, state: 'degraded', detail: `${version}, does not listen on ${ucp.controllerPort}` }
+  if (!ping.healthy)
+    return { item, host, state: 'degraded', detail: `${version}, /_ping answers ${ping.status}` }
+  return version === ucp.version
+    ? { item, host, state: 'ok', detail: `${version}, healthy` }
+    : { item, host, state: 'degraded', detail: `${version}, wanted ${ucp.version}` }
+}
+
+function buildWorkerStatusRow(
+  ucp: UcpSpec,
+  host: HostName,
+  primaryManager: HostName,
+  facts: Facts,
+): StatusRow {
+  const row = buildNodeStatusRow('UCP worker', host, primaryManager, facts)
+  if (!row.detail.startsWith('ready')) return row
+  const node = lookUpAnswer(ucpNodeQuery(host), facts)
+  if (node === undefined)
+    return { ...row, state: 'unknown', detail: 'ready; could not check whether UCP is running' }
+  if (node === null) return { ...row, state: 'degraded', detail: 'ready, without UCP' }
+  const { version } = node
+  return {
+    ...row,
+    state: version === ucp.version ? row.state : 'degraded',
+    detail: `${version}, ${row.detail}`,
+  }
+}
+
+function buildLicenseStatusRow(primaryManager: HostName, facts: Facts): StatusRow {
+  const item = 'UCP licence'
+  const stored = lookUpAnswerUnlessSwarmDown(buildLicenseStoredCheck(primaryManager), facts)
+  if (stored === undefined) return { item, state: 'unknown', detail: 'could not be determined' }
+  if (stored === null) return { item, state: 'absent', detail: 'none is stored in the swarm' }
+  const endsAt = lookUpAnswer(licenseQuery(primaryManager), facts)?.expires
+  return endsAt !== undefined
+    ? { item, state: 'ok', detail: `ends ${endsAt.slice(0, 10)}`, endsAt }
+    : { item, state: 'ok', detail: 'stored in the swarm; its expiry date could not be read' }
+}
+
+function buildCertificateStatusRows(ucp: UcpSpec, host: HostName, facts: Facts): readonly StatusRow[] {
+  const certificate = lookUpAnswer(ucpWebCertificateQuery(ucp, host), facts)
+  if (!certificate) return []
+  const { expires, missing } = certificate
+  const lacksNames = missing.length > 0
+  // `runbook apply` can add host names only to certificates that UCP generated, so tell the user how to fix a custom
+  // certificate.
+  const advice = ucp.certificates
+    ? ": put a certificate with these names into 'ucp.certificates', or remove them from 'ucp.sans'"
+    : ''
+  const detail = `ends ${expires.slice(0, 10)}${lacksNames ? `, lacks ${missing.join(', ')}${advice}` : ''}`
+  return [{ item: 'UCP certificate', host, state: lacksNames ? 'degraded' : 'ok', detail, endsAt: expires }]
+}

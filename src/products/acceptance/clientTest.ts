@@ -1,0 +1,143 @@
+import type { StatusRow } from '../../compile/product.ts'
+import { noMasking, isProgramMissing, requireStringArg } from '../../os/text.ts'
+import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { engineQuery } from '../docker/engineState.ts'
+import { buildCurlLoginFromArgs } from '../dtr/facts.ts'
+import { dtrSettingsQuery, chooseContactReplica, asDtrTopology } from '../dtr/queries.ts'
+import { findReplicasWithStorageErrors } from '../dtr/withoutStorage.ts'
+import { hasOrWillGetLicense, pickClientHost, buildTestImageQueryArgs } from './converge.ts'
+import { clientPullScript } from './scripts.ts'
+
+const CURL_FAILURES: { readonly [code: number]: string } = {
+  6: 'the name does not resolve',
+  7: 'the connection is refused',
+  28: 'the connection times out',
+  35: 'the connection is closed before TLS, as by a balancer without a healthy replica',
+  52: 'the connection is closed without an answer',
+  56: 'the connection is reset',
+  60: 'the certificate is not trusted',
+}
+
+type PullResult = {
+  readonly pulled: 'whole' | 'absent' | 'broken' | 'failed'
+  readonly why?: string
+  /** HTTP status of the test push to DTR, or '000' if DTR did not answer. Undefined if no push was tried. */
+  readonly push?: string
+}
+
+const PUSH_FAILURES: { readonly [status: string]: string } = {
+  '000': 'the connection is lost',
+  402: 'the registry has no licence (HTTP 402)',
+  405: 'the registry is read-only',
+  500: 'the registry cannot write, as when its storage is full (HTTP 500)',
+}
+
+export const clientPullFact: Fact<PullResult> = {
+  name: 'acceptance.front',
+  subject: (_, host) => `a pull by the registry's public name from ${host}`,
+  about:
+    "A login and a pull of the test image by the registry's public name, so through the balancer, args {registry, port, repository, ref, actions, username, password}: null without curl, else {pulled: whole, absent, broken or failed, why, push}. With the actions 'pull,push' it also pushes a layer of 14 bytes, always the same. The password is sent only to a certificate that this host trusts.",
+  scope: 'cluster',
+  volatile: true,
+  probe: args => ({
+    argv: [
+      ...['sh', '-c', clientPullScript, 'runbook-acceptance-front'],
+      ...['registry', 'port', 'repository', 'ref', 'actions'].map(name => requireStringArg(args, name)),
+    ],
+    stdin: buildCurlLoginFromArgs(args),
+  }),
+  parse(exit, _, masked = noMasking) {
+    if (isProgramMissing(exit, 'curl')) return null
+    if (exit.code === undefined) return undefined
+    const [line = ''] = masked(exit.stderr.trim()).split('\n')
+    const message = (/"message" *: *"([^"]+)/.exec(line)?.[1] ?? line).slice(0, 200)
+    if (exit.code !== 0)
+      return { pulled: 'failed', why: CURL_FAILURES[exit.code] ?? `the registry answers '${message}'` }
+    const [outcome] = exit.stdout.trim().split(' ')
+    if (outcome === 'broken')
+      return { pulled: outcome, why: 'a manifest or layer of the pulled image does not match its digest' }
+    const push = /^push (\d{3})$/m.exec(exit.stdout)?.[1]
+    if (outcome === 'digest') return { pulled: 'whole', ...(push !== undefined && { push }) }
+    return outcome === 'absent' ? { pulled: outcome } : undefined
+  },
+}
+
+/** Returns the query that pulls the test image as a client would, through DTR's public name. Undefined if that test cannot run. */
+export function buildClientPullQuery(
+  topology: Topology,
+  facts: Facts,
+  hasDocker = (host: string): boolean => Boolean(lookUpAnswer(engineQuery(topology, host), facts)),
+) {
+  const dtrTopology = asDtrTopology(topology)
+  const isDtrReplacedByOtherRegistry = topology.loadBalancer?.dtr?.servedBy
+  if (!dtrTopology || isDtrReplacedByOtherRegistry || !hasOrWillGetLicense({ topology, facts }))
+    return undefined
+  const replica = chooseContactReplica(dtrTopology, facts)
+  const clientHost = [pickClientHost(topology, replica), replica.host].find(hasDocker)
+  if (clientHost === undefined) return undefined
+  const port = Number(new URL(dtrTopology.dtr.externalUrl).port || 443)
+  const actions = topology.withoutPush ? 'pull' : 'pull,push'
+  return factQuery(clientPullFact, clientHost, {
+    ...buildTestImageQueryArgs(dtrTopology, replica),
+    port,
+    actions,
+  })
+}
+
+/** Returns why a client's pull fails; undefined if the pull works or was not tried. */
+export function explainClientPullFailure(topology: Topology, facts: Facts): string | undefined {
+  const query = buildClientPullQuery(topology, facts)
+  return query && lookUpAnswer(query, facts)?.why
+}
+
+/**
+ * Returns why a client cannot push images to DTR.
+ * If no test push was made, the answer is inferred from DTR's settings and storage.
+ */
+export function explainClientPushFailure(topology: Topology, facts: Facts): string | undefined {
+  const [dtrTopology, query] = [asDtrTopology(topology), buildClientPullQuery(topology, facts)]
+  const clientTest = query && lookUpAnswer(query, facts)
+  if (!dtrTopology || !clientTest) return undefined
+  if (clientTest.pulled === 'failed') return clientTest.why
+  const { push: pushStatus } = clientTest
+  if (pushStatus === '201') return undefined
+  if (pushStatus !== undefined) return PUSH_FAILURES[pushStatus] ?? `the registry answers HTTP ${pushStatus}`
+  const settings = lookUpAnswer(
+    dtrSettingsQuery(dtrTopology, chooseContactReplica(dtrTopology, facts)),
+    facts,
+  )
+  if (settings?.readOnly) return 'the registry is read-only'
+  const isStorageLost =
+    findReplicasWithStorageErrors(topology, facts).length === dtrTopology.dtr.replicas.length
+  return isStorageLost ? 'no replica reaches the storage' : undefined
+}
+
+export function buildClientStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
+  const query = buildClientPullQuery(topology, facts)
+  const pull = query && lookUpAnswer(query, facts)
+  if (!query || pull === null) return []
+  const name = requireStringArg(query.args, 'registry')
+  const row = (verb: string, state: StatusRow['state'], detail: string): StatusRow => ({
+    item: `client: ${verb}`,
+    host: query.host,
+    state,
+    detail: `${name}: ${detail}`,
+  })
+  if (pull === undefined) return [row('pull', 'unknown', 'could not tell')]
+  const pushFailure = explainClientPushFailure(topology, facts)
+  const pushSuccess =
+    pull.push === undefined
+      ? 'not tried; the login works, and the registry is not read-only'
+      : 'a test layer is accepted'
+  return [
+    pull.why !== undefined
+      ? row('pull', 'degraded', `fails, ${pull.why}`)
+      : pull.pulled === 'absent'
+        ? row('pull', 'absent', 'the login works; no test image has been pushed')
+        : row('pull', 'ok', 'the login works, and the test image is pulled intact'),
+    pushFailure === undefined
+      ? row('push', 'ok', pushSuccess)
+      : row('push', 'degraded', `fails, ${pushFailure}`),
+  ]
+}

@@ -1,0 +1,62 @@
+import { parseJson, getProperty } from '../../os/text.ts'
+import {
+  compareInventories,
+  formatTagShare,
+  type Inventory,
+  listBrokenTags,
+  nameSomeTags,
+  type Unlisted,
+} from '../inventory/inventory.ts'
+
+/** The tags of a backup set. In an encrypted store the file is encrypted, because it names images. */
+export const INVENTORY_FILE = 'inventory.txt'
+/** The assessment of a backup set. The file names no image, and can be read without the key. */
+export const ASSESSMENT_FILE = 'assessment.json'
+
+/** The verdict on a backup set's inventory: how many tags could be pulled, and whether any were lost. */
+export interface Assessment {
+  readonly format: 'runbook.assessment/1'
+  /** Number of tags that could be pulled. Absent if the registry did not list them. */
+  readonly tags?: number
+  /** The loss that the set shows. A marked set is restored only by name, and replaces no older set. */
+  readonly marked?: string
+}
+
+interface EarlierSet {
+  readonly name: string
+  readonly inventory: Inventory
+}
+
+/**
+ * Judges a new set by its inventory. Returns the assessment, and the names of some of the lost tags.
+ * @param earlier the newest set of the same registry that is not marked. Tags that were broken in it count as known.
+ */
+export function assessInventory(
+  inventory: Inventory | Unlisted,
+  earlier: EarlierSet | undefined,
+): { readonly assessment: Assessment; readonly examples?: string } {
+  const format = 'runbook.assessment/1'
+  if (inventory.tags === undefined) return { assessment: { format } }
+  const broken = listBrokenTags(inventory)
+  const tags = inventory.tags.length - broken.length
+  const earlierTags = earlier?.inventory.tags ?? []
+  const known = new Set(listBrokenTags({ tags: earlierTags }).map(({ tag }) => tag))
+  const newlyBroken = broken.filter(({ tag }) => !known.has(tag))
+  if (newlyBroken.length > 0) {
+    const marked = `${formatTagShare(newlyBroken.length, inventory.tags.length)} cannot be pulled`
+    return { assessment: { format, tags, marked }, examples: nameSomeTags(newlyBroken) }
+  }
+  const expected = earlierTags.filter(({ tag }) => !known.has(tag))
+  const { missing } = compareInventories(expected, inventory.tags)
+  if (!earlier || missing.length <= expected.length / 2) return { assessment: { format, tags } }
+  const marked = `${formatTagShare(missing.length, expected.length)} of set ${earlier.name} are gone`
+  const examples = nameSomeTags(missing.map(({ tag, digest }) => ({ tag, digest })))
+  return { assessment: { format, tags, marked }, examples }
+}
+
+export function parseAssessment(text: string | undefined): Assessment | undefined {
+  const value = parseJson(text ?? '')
+  return getProperty(value, 'format') === 'runbook.assessment/1'
+    ? (value as unknown as Assessment)
+    : undefined
+}

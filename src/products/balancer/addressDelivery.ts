@@ -1,0 +1,111 @@
+import { requireStringArg } from '../../os/text.ts'
+import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.ts'
+import type { Finding, RulePage } from '../../plan/finding.ts'
+import type { HostName } from '../../plan/step.ts'
+import { holdsAddressQuery, networkSurveyQuery } from './addressFacts.ts'
+import type { SharedAddressSpec } from './addressSteps.ts'
+import { keepalivedPaths } from './keepalivedConfig.ts'
+
+const ADVICE =
+  "allow the address for all balancers at the provider (OpenStack: allowed address pairs), or use the provider's load balancer and delete 'address'"
+
+export const undeliveredPage: RulePage = {
+  code: 'RB0638',
+  severity: 'error',
+  title: 'This network does not let the shared IP address move between hosts',
+  why: 'The load balancers fail over by moving a shared IP address to another host, which most cloud networks do not allow. Once keepalived is set up, runbook tests the address in every plan. Before keepalived is set up, it reports an error on AWS, Azure and Google Cloud, and a warning on some other providers.',
+  fix: "Allow the address for all balancers at the provider (OpenStack: allowed address pairs). Or use the provider's load balancer in front of the balancers, or a DNS name with health checks. Accept the finding if something of yours changes the provider's tables; the address is then not tried.",
+  acceptable: true,
+  sources: [
+    'https://learn.microsoft.com/en-us/azure/virtual-network/virtual-networks-faq',
+    'https://cloud.google.com/architecture/patterns-for-floating-ip-addresses-in-compute-engine',
+    'https://bosh.cloudfoundry.org/docs/openstack-vrrp/',
+  ],
+}
+
+/**
+ * Script that tests whether this host can connect to the load balancers' shared IP address. Arguments: IP PORT.
+ * Prints 'delivered' if it can, and 'dropped' if it cannot.
+ * Prints 'untold' if another load balancer is unreachable too, because the shared address may then not be at fault.
+ * Exits with 3 if keepalived is not set up.
+ */
+export const deliveryScript = `grep -qs "^# Written by runbook for .*: $1\\. " ${keepalivedPaths.config} || exit 3
+command -v socat >/dev/null || exit 127
+port=$2
+arrives() {
+  case $1 in *:*) to="[$1]" ;; *) to=$1 ;; esac
+  said=$(LC_ALL=C socat -u /dev/null "TCP:$to:$port,connect-timeout=2" 2>&1) || case $said in *refused*) ;; *) return 1 ;; esac
+}
+if arrives "$1"; then echo delivered; exit; fi
+for peer in $(sed -n '/unicast_peer/,/}/s/^ *\\([^ ]*\\) # .*/\\1/p' ${keepalivedPaths.config}); do
+  arrives "$peer" || { echo untold; exit; }
+done
+if arrives "$1"; then echo delivered; else echo dropped; fi`
+
+export const deliveryFact: Fact<{ readonly isDropped: boolean }> = {
+  name: 'loadBalancer.delivery',
+  subject: (args, host) => `the way from ${host} to ${requireStringArg(args, 'ip')}`,
+  about:
+    'Whether a connection from a balancer to the virtual address args {ip, port} is lost, although the other balancers answer on that port: {isDropped}. null: keepalived is not set up for the address.',
+  scope: 'cluster',
+  volatile: true,
+  reason: (answer, host) =>
+    answer?.isDropped
+      ? `${host} reaches the other balancers, but not the shared address (${undeliveredPage.code}): ${ADVICE}`
+      : undefined,
+  probe(args) {
+    const [ip, port] = [requireStringArg(args, 'ip'), requireStringArg(args, 'port')]
+    return { argv: ['sh', '-c', deliveryScript, 'runbook-address-delivery', ip, port] }
+  },
+  parse({ code, stdout }) {
+    if (code === 3) return null
+    const outcome = /^(delivered|untold|dropped)\n$/.exec(stdout)?.[1]
+    return code === 0 && outcome !== undefined ? { isDropped: outcome === 'dropped' } : undefined
+  },
+}
+
+export function addressDeliveryQuery(spec: SharedAddressSpec, host: HostName) {
+  const port = (spec.registry ?? spec.dtr ?? spec.ucp)?.port ?? 443
+  return factQuery(deliveryFact, host, { ip: spec.address.ip, port })
+}
+
+export function listBalancersCutOffFromSharedIp(spec: SharedAddressSpec, facts: Facts): readonly HostName[] {
+  const isHeld = spec.hosts.some(host => lookUpAnswer(holdsAddressQuery(spec.address, host), facts)?.holds)
+  return isHeld
+    ? spec.hosts.filter(host => lookUpAnswer(addressDeliveryQuery(spec, host), facts)?.isDropped)
+    : []
+}
+
+/**
+ * Firmware vendor patterns of the clouds whose networks cannot move an IP address by VRRP.
+ * Azure is recognized by its asset tag instead, because its vendor name would also match Hyper-V.
+ */
+const CLOUDS_WITHOUT_VRRP: readonly (readonly [RegExp, string])[] = [
+  [/^Amazon EC2/, 'AWS'],
+  [/7783-7084-3265-9085-8269-3286-77/, 'Azure'],
+  [/^Google/, 'Google Cloud'],
+]
+const CLOUDS_THAT_MAY_BLOCK_VRRP =
+  /Hetzner|DigitalOcean|OpenStack|OracleCloud|Alibaba|Tencent|Huawei ?Cloud|Scaleway|Linode|Akamai|Vultr|Exoscale|UpCloud/i
+
+export function findUndeliveredAddress(spec: SharedAddressSpec, facts: Facts): readonly Finding[] {
+  const { ip } = spec.address
+  const path = ['loadBalancer', 'address']
+  const cutOff = listBalancersCutOffFromSharedIp(spec, facts)
+  return spec.hosts.flatMap((host): readonly Finding[] => {
+    const report = (severity: Finding['severity'], message: string): readonly Finding[] => [
+      { code: undeliveredPage.code, severity, path, host, message, help: ADVICE },
+    ]
+    if (cutOff.includes(host))
+      return report('error', `${host} reaches the other balancers, but not ${ip}, which one of them has`)
+    const { machine = '', isRouted } = lookUpAnswer(networkSurveyQuery(spec.address, host), facts) ?? {}
+    const cloud = CLOUDS_WITHOUT_VRRP.find(([pattern]) => pattern.test(machine))?.[1]
+    if (cloud)
+      return report('error', `${host} is a machine of ${cloud}, where an address does not move by itself`)
+    const provider = CLOUDS_THAT_MAY_BLOCK_VRRP.exec(machine)?.[0]
+    const hint = isRouted
+      ? `${host} reaches ${ip} through a gateway, which may not notice when the address moves to another balancer`
+      : provider && `${host} is a machine of ${provider}, whose network may not let ${ip} move`
+    return hint ? report('warning', `${hint}; apply tries the address from another balancer`) : []
+  })
+}

@@ -1,0 +1,204 @@
+import { getProperty, requireStringArg, stringOrEmpty } from '../../os/text.ts'
+import { factQuery, type Fact } from '../../plan/fact.ts'
+import { parseIpBytes, isSameIp, isSameNetwork } from '../../plan/ip.ts'
+import type { HostName, Json } from '../../plan/step.ts'
+import type { AddressSpec } from '../../playbook/topology.ts'
+import {
+  listAddressesScript,
+  readKeepalivedScript,
+  surveyNetworkScript,
+  resolveNameScript,
+} from './addressScripts.ts'
+import { type NetworkAttachment, parseVirtualIp } from './keepalivedConfig.ts'
+
+const interfaceArg = (args: Json | undefined): string => stringOrEmpty(getProperty(args, 'interface'))
+
+/** Parses the output of `ip -o address show`, such as '2: eth0    inet 192.0.2.11/24 brd 192.0.2.255 scope global eth0'. */
+function parseIpAddressShowOutput(
+  stdout: string,
+): readonly (NetworkAttachment & { readonly bits: number })[] {
+  const addressLine = /^\d+: +([^\s@]+)\S* +inet6? +([^\s/]+)(?:\/(\d+))?/gm
+  return [...stdout.matchAll(addressLine)].map(([, name = '', ip = '', prefixLength = '128']) => ({
+    interface: name,
+    ip,
+    bits: Number(prefixLength),
+  }))
+}
+
+const listAddressesCommand = (args: Json | undefined) => ({
+  argv: ['sh', '-c', listAddressesScript, 'runbook-addresses', requireStringArg(args, 'ip')],
+})
+
+export const networkFact: Fact<{ readonly interface: string; readonly ip: string }> = {
+  name: 'loadBalancer.network',
+  about:
+    'Where a host is in the network of the virtual address args {ip}, on args {interface} if that is given: {interface, ip}. null: it has no address there.',
+  scope: 'host',
+  probe: listAddressesCommand,
+  parse(exit, args) {
+    const lines = parseIpAddressShowOutput(exit.stdout)
+    if (exit.code !== 0 || lines.length === 0) return undefined
+    const [virtual, wanted] = [requireStringArg(args, 'ip'), interfaceArg(args)]
+    const candidates = lines.filter(
+      entry =>
+        parseIpBytes(entry.ip)?.length === parseIpBytes(virtual)?.length &&
+        !isSameIp(entry.ip, virtual) &&
+        (wanted === '' || entry.interface === wanted),
+    )
+    const attachment =
+      candidates.find(entry => isSameNetwork(entry.ip, virtual, entry.bits)) ??
+      (wanted === '' ? null : candidates[0])
+    return attachment ? { interface: attachment.interface, ip: attachment.ip } : null
+  },
+}
+
+export const holdsAddressFact: Fact<{ readonly holds: boolean }> = {
+  name: 'loadBalancer.holding',
+  subject: (args, host) => `${requireStringArg(args, 'ip')} on ${host}`,
+  about: 'Whether a host has the virtual address args {ip} now: {holds}. It moves by itself.',
+  scope: 'cluster',
+  volatile: true,
+  reason: (answer, host) =>
+    answer?.holds === false
+      ? `keepalived on ${host} has not taken the address; journalctl -u keepalived there says why`
+      : undefined,
+  probe: listAddressesCommand,
+  parse(exit, args) {
+    const lines = parseIpAddressShowOutput(exit.stdout)
+    if (exit.code !== 0 || lines.length === 0) return undefined
+    return { holds: lines.some(entry => isSameIp(entry.ip, requireStringArg(args, 'ip'))) }
+  },
+}
+
+/** The state of keepalived on a host. `ours`: runbook wrote its configuration. `holds`: the host has the shared IP address now. */
+type KeepalivedState = {
+  readonly ours: boolean
+  /** The name of the playbook for which runbook wrote the configuration. */
+  readonly playbook?: string
+  readonly ip: string
+  readonly routerId: number
+  readonly peers: readonly HostName[]
+  readonly holds: boolean
+}
+
+/**
+ * Reads keepalived.conf. The query is `volatile`: its answer is not part of the checksum that identifies a plan.
+ * The reason is that the answer is not always there: some hosts are asked only with `--prune`.
+ */
+export const keepalivedFact: Fact<KeepalivedState> = {
+  name: 'loadBalancer.keepalived',
+  about:
+    'What keepalived is configured for: {ours, playbook, ip, routerId, peers, holds}. ours: by runbook, for that playbook. peers: the other balancers. holds: the host has the address now. null: it has no configuration.',
+  scope: 'host',
+  volatile: true,
+  probe: () => ({ argv: ['sh', '-c', readKeepalivedScript, 'runbook-keepalived-config'] }),
+  parse(exit) {
+    if (exit.code === 3) return null
+    if (exit.code !== 0) return undefined
+    const ip = parseVirtualIp(exit.stdout)
+    const peers = /unicast_peer \{([^}]*)\}/.exec(exit.stdout)?.[1] ?? ''
+    const playbook = /^# Written by runbook for (.*?): /.exec(exit.stdout)?.[1]
+    return {
+      ours: exit.stdout.startsWith('# Written by runbook'),
+      ...(playbook !== undefined && { playbook }),
+      ip,
+      routerId: Number(/^\s*virtual_router_id (\d+)/m.exec(exit.stdout)?.[1] ?? 0),
+      peers: [...peers.matchAll(/ # (\S+)$/gm)].map(([, name = '']) => name),
+      holds: parseIpAddressShowOutput(exit.stdout).some(entry => isSameIp(entry.ip, ip)),
+    }
+  },
+}
+
+/**
+ * The other machines and virtual routers on the network of the shared IP address.
+ * A property is absent if it could not be determined.
+ */
+type NetworkSurvey = {
+  readonly machine?: string
+  readonly isRouted?: true
+  readonly used?: boolean
+  readonly routers?: readonly { readonly id: number; readonly ips: readonly string[] }[]
+}
+
+export const networkSurveyFact: Fact<NetworkSurvey> = {
+  name: 'loadBalancer.others',
+  about:
+    'Who else is in the network of the virtual address args {ip, interface}, before keepalived runs there: {machine, isRouted, used, routers: [{id, ips}]}. isRouted: the way to the address leads through a gateway. used: somebody has the address. routers: virtual routers heard within 3 seconds, addresses as bytes. What could not be told is missing.',
+  scope: 'cluster',
+  volatile: true,
+  probe: args => ({
+    argv: [
+      'sh',
+      '-c',
+      surveyNetworkScript,
+      'runbook-address-look',
+      requireStringArg(args, 'ip'),
+      interfaceArg(args),
+    ],
+  }),
+  parse(exit) {
+    if (exit.code !== 0) return undefined
+    const lines = exit.stdout.split('\n').map(line => line.trim().split(' '))
+    const used = lines.find(([keyword]) => keyword === 'used')?.[1]
+    const machine = lines.find(([keyword]) => keyword === 'machine')
+    const heard = lines.filter(([keyword]) => keyword === 'heard')
+    const listened = lines.some(([keyword]) => keyword === 'listened')
+    return {
+      ...(machine && { machine: machine.slice(1).join(' ') }),
+      ...(lines.some(([keyword]) => keyword === 'routed') && { isRouted: true }),
+      ...((used === 'yes' || used === 'no') && { used: used === 'yes' }),
+      ...(listened && { routers: heard.map(([, id, ...ips]) => ({ id: Number(id), ips })) }),
+    }
+  },
+}
+
+export const resolvedNameFact: Fact<readonly string[]> = {
+  name: 'loadBalancer.leads',
+  about: 'Where the name args {name} leads for a host: its addresses. null: nowhere.',
+  scope: 'host',
+  volatile: true,
+  probe: args => ({
+    argv: [
+      'sh',
+      '-c',
+      resolveNameScript,
+      'runbook-address-name',
+      requireStringArg(args, 'name'),
+      requireStringArg(args, 'ip'),
+    ],
+  }),
+  parse(exit) {
+    // getent exits with 2 if the name is unknown.
+    if (exit.code === 2) return null
+    const ips = [...exit.stdout.matchAll(/^(\S+) /gm)].map(([, ip = '']) => ip)
+    return exit.code === 0 && ips.length > 0 ? [...new Set(ips)] : undefined
+  },
+}
+
+export const sharedAddressFacts: readonly Fact[] = [
+  networkFact,
+  holdsAddressFact,
+  keepalivedFact,
+  networkSurveyFact,
+  resolvedNameFact,
+]
+
+export function networkQuery({ ip, interface: name }: AddressSpec, host: HostName) {
+  return factQuery(networkFact, host, { ip, ...(name !== undefined && { interface: name }) })
+}
+
+export function holdsAddressQuery({ ip }: Pick<AddressSpec, 'ip'>, host: HostName) {
+  return factQuery(holdsAddressFact, host, { ip })
+}
+
+export function keepalivedQuery(host: HostName) {
+  return factQuery(keepalivedFact, host)
+}
+
+export function networkSurveyQuery({ ip, interface: name }: AddressSpec, host: HostName) {
+  return factQuery(networkSurveyFact, host, { ip, ...(name !== undefined && { interface: name }) })
+}
+
+export function resolvedNameQuery({ ip }: AddressSpec, host: HostName, name: string) {
+  return factQuery(resolvedNameFact, host, { name, ip })
+}

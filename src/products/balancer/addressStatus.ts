@@ -1,0 +1,44 @@
+import type { StatusRow } from '../../compile/product.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+import { listBalancersCutOffFromSharedIp } from './addressDelivery.ts'
+import { holdsAddressQuery, keepalivedQuery } from './addressFacts.ts'
+import type { SharedAddressSpec } from './addressSteps.ts'
+import type { ManagedSpec } from './pools.ts'
+
+export function sharedAddressStatus(spec: SharedAddressSpec, facts: Facts): StatusRow {
+  const { address, hosts } = spec
+  const item = `load balancer: ${address.ip}`
+  const holdsAddress = (host: HostName) => lookUpAnswer(holdsAddressQuery(address, host), facts)?.holds
+  const holders = hosts.filter(holdsAddress)
+  const unknownHosts = hosts.filter(host => holdsAddress(host) === undefined)
+  if (holders.length > 1) {
+    const detail = `${holders.join(' and ')} have it at once: they do not hear each other (VRRP, IP protocol 112)`
+    return { item, state: 'degraded', detail }
+  }
+  const [host] = holders
+  const cutOff = listBalancersCutOffFromSharedIp(spec, facts)
+  if (host !== undefined && cutOff.length > 0) {
+    const detail = `${host} has it, but it cannot be reached from ${cutOff.join(', ')}`
+    return { item, host, state: 'degraded', detail }
+  }
+  if (host !== undefined) return { item, host, state: 'ok', detail: `${host} has it` }
+  if (unknownHosts.length > 0) {
+    const detail = `could not ask ${unknownHosts.join(', ')}, and nobody else has it`
+    return { item, state: 'unknown', detail }
+  }
+  return { item, state: 'degraded', detail: 'no balancer has it' }
+}
+
+/** Reports a shared address that has left the playbook, but not the balancers. Clients may still use it. */
+export function leftoverAddressStatus({ hosts }: ManagedSpec, facts: Facts): readonly StatusRow[] {
+  const configs = hosts.flatMap(host => {
+    const config = lookUpAnswer(keepalivedQuery(host), facts)
+    return config?.ours ? { ...config, host } : []
+  })
+  const holder = configs.find(({ holds }) => holds)
+  const { ip } = holder ?? configs[0] ?? {}
+  if (ip === undefined) return []
+  const detail = `${holder?.host ?? 'no balancer'} has it; it has left the playbook, and apply --prune removes it`
+  return [{ item: `load balancer: ${ip}`, state: holder ? 'ok' : 'degraded', detail }]
+}

@@ -1,0 +1,40 @@
+import { lockableHosts } from '../../compile/usedHosts.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { FactRef, HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { keepalivedQuery } from './addressFacts.ts'
+import type { ManagedSpec } from './pools.ts'
+
+/** A host that has left the balancers, but whose keepalived is still set up for the shared address `ip`. */
+interface FormerBalancer {
+  readonly host: HostName
+  readonly ip: string
+}
+
+/** With `--prune` every host is asked, because the balancers that knew a former one may have been rebuilt. */
+export function listKeepalivedQueries(topology: Topology, spec: ManagedSpec): readonly FactRef[] {
+  return (topology.prune ? lockableHosts(topology) : spec.hosts).map(keepalivedQuery)
+}
+
+/** Finds former balancers among the peers of the current ones, and by their own configuration if they were asked. */
+export function listFormerBalancers(
+  topology: Topology,
+  spec: ManagedSpec,
+  facts: Facts,
+): readonly FormerBalancer[] {
+  const ipByHost = new Map<HostName, string>()
+  for (const host of Object.keys(topology.hosts)) {
+    const config = lookUpAnswer(keepalivedQuery(host), facts)
+    if (!config?.ours) continue
+    if (spec.hosts.includes(host)) for (const peer of config.peers) ipByHost.set(peer, config.ip)
+    else if (config.playbook === topology.name) {
+      // keepalived goes on running when its configuration is deleted.
+      const withoutConfig = config.peers.filter(peer => lookUpAnswer(keepalivedQuery(peer), facts) === null)
+      for (const former of [host, ...withoutConfig]) ipByHost.set(former, config.ip)
+    }
+  }
+  return [...ipByHost.keys()]
+    .filter(host => !spec.hosts.includes(host))
+    .sort()
+    .map(host => ({ host, ip: ipByHost.get(host) ?? '' }))
+}

@@ -1,0 +1,168 @@
+import type { Context } from '../../compile/product.ts'
+import { installByFamilyOp } from '../../os/packages.ts'
+import { scriptOp } from '../../os/scriptCall.ts'
+import { stepDefaults } from '../../os/steps.ts'
+import { chainSteps } from '../../plan/dependencies.ts'
+import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
+import type { FactRef, HostName, Op, Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { keepalivedQuery } from './addressFacts.ts'
+import { addSharedAddressSteps } from './addressSteps.ts'
+import { balancerQuery, findUnchosenBalancerProgramOnHost, serversInStateCheck } from './facts.ts'
+import { type ManagedSpec, type Pool, listPools } from './pools.ts'
+import type { RuntimeApi } from './program.ts'
+import { balancerPrograms, programNames } from './programs.ts'
+import { configLoadedChecks, type RenderedConfig, renderBalancerConfig } from './renderConfig.ts'
+import { replaceServiceScript } from './scripts.ts'
+import { isBalancedNameDown } from './ucpRoute.ts'
+
+const section = 'Load balancer'
+
+export function planManagedBalancer(context: Context, spec: ManagedSpec): readonly Step[] {
+  const steps = spec.hosts.flatMap(host => [
+    installBalancerStep(context, spec, host),
+    configureBalancerStep(context, spec, host),
+  ])
+  return addSharedAddressSteps(context, spec, steps)
+}
+
+export function listStoppedBalancerQueries({ loadBalancer: spec }: Topology): readonly FactRef[] {
+  if (!spec || spec.kind === 'external') return []
+  return spec.hosts.flatMap(host => [
+    ...programNames.map(name => balancerQuery(name, host)),
+    ...(spec.address ? [keepalivedQuery(host)] : []),
+  ])
+}
+
+/** Returns the balancers that answer, but on which the balancer program does not run. With a shared address, keepalived must be set up there. */
+export function findStoppedBalancers({ loadBalancer: spec }: Topology, facts: Facts): readonly HostName[] {
+  if (!spec || spec.kind === 'external') return []
+  return spec.hosts.filter(
+    host =>
+      lookUpAnswer(balancerQuery(spec.kind, host), facts) === null &&
+      findUnchosenBalancerProgramOnHost(spec, facts, host) === undefined &&
+      (spec.address === undefined || !!lookUpAnswer(keepalivedQuery(host), facts)),
+  )
+}
+
+/** Plans starting balancers ahead of their turn, without waiting for the servers behind them. */
+export function planBalancerStart(context: Context, hosts: readonly HostName[]): readonly Step[] {
+  const { topology, after } = context
+  const spec = topology.loadBalancer
+  if (!spec || spec.kind === 'external') return []
+  const rendering = renderBalancerConfig(topology, spec)
+  const steps = hosts.flatMap((host): readonly Step[] => {
+    const { mayFollow: _, ...configure } = configureBalancerStep(context, spec, host)
+    const run = activateConfigOps(rendering)
+    const goal = configLoadedChecks(host, spec, rendering)
+    const title = `Start ${spec.kind} on ${host}, through which the registry checks logins`
+    return [installBalancerStep(context, spec, host), { ...configure, title, run, goal }]
+  })
+  return chainSteps(
+    after,
+    steps.map(step => ({ ...step, id: `${step.id}:start` })),
+  )
+}
+
+function installBalancerStep(context: Context, spec: ManagedSpec, host: HostName): Step {
+  const { debian, redHat, forSharedAddress } = balancerPrograms[spec.kind].packages
+  const extras = spec.address ? forSharedAddress : []
+  const rpms = [...redHat, ...extras]
+  // Verify only the packages that have the same name on Debian and Red Hat, since the host's distribution is not known here.
+  const wanted = [...debian.filter(name => redHat.includes(name)), ...extras]
+  return {
+    ...stepDefaults,
+    id: `loadBalancer.install@${host}`,
+    kind: 'loadBalancer.install',
+    title: `Install ${spec.kind} on ${host}`,
+    section,
+    host,
+    needs: context.after,
+    run: [installByFamilyOp({ debian: [...debian, ...extras], redHat: rpms, suse: rpms }, 900)],
+    goal: wanted.map(name => ({ fact: 'os.package', host, args: { name }, is: {} })),
+    withinSeconds: 10,
+    takes: { p50Seconds: 15, p90Seconds: 90 },
+  }
+}
+
+/**
+ * Returns operations that write, test and load a load balancer's configuration.
+ * @param replacedService the previous load balancer program, which must stop first to free the ports
+ */
+export function activateConfigOps(
+  rendering: RenderedConfig,
+  on?: HostName,
+  replacedService?: string,
+): readonly Op[] {
+  const { service, files = [], candidate, config, text, test } = rendering
+  const activateCommand = [
+    'sh',
+    '-c',
+    balancerPrograms[service].activateScript,
+    `runbook-${service}-activate`,
+  ]
+  const ops: readonly Op[] = [
+    ...files.map(file => ({ write: file.path, content: file.text, mode: file.mode })),
+    { write: candidate, content: text, mode: '0644', replaces: config },
+    { exec: { argv: test }, timeoutSeconds: 30 },
+    replacedService === undefined
+      ? { exec: { argv: activateCommand }, timeoutSeconds: 240 }
+      : scriptOp(replaceServiceScript, 'runbook-make-way', [replacedService, ...activateCommand], 240),
+  ]
+  return on === undefined ? ops : ops.map(op => ({ ...op, on }))
+}
+
+/** Builds the step that loads the load balancer's configuration and re-enables drained servers. With HAProxy, it waits until all are up. */
+function configureBalancerStep(context: Context, spec: ManagedSpec, host: HostName): Step {
+  const rendering = renderBalancerConfig(context.topology, spec)
+  const allPools = listPools(context.topology)
+  const servers = allPools.flatMap(pool => pool.servers.map(server => `${pool.name}/${server.host}`))
+  const { runtime } = balancerPrograms[spec.kind]
+  const up = runtime ? [serversInStateCheck(runtime, host, allPools, 'up')] : []
+  // A balancer that DTR's logins need is started ahead of this step, and then finds its servers by itself.
+  const startsEarlier =
+    isBalancedNameDown(context.topology, context.facts) &&
+    findStoppedBalancers(context.topology, context.facts).includes(host)
+  const hosts = !runtime
+    ? []
+    : startsEarlier
+      ? [host]
+      : listBackendHostsNotUp(runtime, context.facts, host, allPools)
+  const replaced = findUnchosenBalancerProgramOnHost(spec, context.facts, host)
+  return {
+    ...stepDefaults,
+    id: `loadBalancer.configure@${host}`,
+    kind: 'loadBalancer.configure',
+    title: `Configure ${spec.kind} on ${host}${replaced ? `, in place of ${replaced}` : ''}`,
+    section,
+    host,
+    needs: [`loadBalancer.install@${host}`],
+    run: [
+      ...activateConfigOps(rendering, undefined, replaced),
+      ...(runtime ? [runtime.setState('ready', servers), { await: up, withinSeconds: 120 }] : []),
+    ],
+    goal: [
+      ...configLoadedChecks(host, spec, rendering),
+      ...up,
+      ...(replaced ? [{ ...balancerQuery(replaced, host), is: null }] : []),
+    ],
+    ...(replaced && { risk: 'interrupts' }),
+    ...(hosts.length > 0 && { mayFollow: { checks: up, hosts } }),
+    withinSeconds: 30,
+    takes: { p50Seconds: 5, p90Seconds: 30 },
+  }
+}
+
+function listBackendHostsNotUp(
+  runtime: RuntimeApi,
+  facts: Facts,
+  balancer: HostName,
+  allPools: readonly Pool[],
+): readonly HostName[] {
+  const balancerState = lookUpAnswer(factQuery(runtime.fact, balancer), facts)
+  if (!balancerState) return []
+  const notUp = allPools.flatMap(({ name, servers }) =>
+    servers.filter(({ host }) => balancerState.servers[name]?.[host] !== 'up'),
+  )
+  return [...new Set(notUp.map(({ host }) => host))].sort()
+}

@@ -1,0 +1,123 @@
+import type { HostName } from '../../plan/step.ts'
+import type { Frontend, LoadBalancerSpec, Topology } from '../../playbook/topology.ts'
+import { findFlagValue } from '../extraFlags.ts'
+import { bindsOverlap } from './bindAddress.ts'
+import { registryPools } from './registryPools.ts'
+
+/** A balancer that runbook installs and configures. */
+export type ManagedSpec = Exclude<LoadBalancerSpec, { kind: 'external' }>
+/** A balancer that runbook controls only through the playbook's add, remove and list commands. */
+export type ExternalSpec = Extract<LoadBalancerSpec, { kind: 'external' }>
+
+export interface Server {
+  /** The playbook's name for the host, also used as the server's name in the balancer. */
+  readonly host: HostName
+  readonly address: string
+  readonly port: number
+  /** Port of the health check; may differ from `port`. */
+  readonly checkPort: number
+  /** Overrides the pool's health check protocol for this server, while TLS is switched on or off one server at a time. */
+  readonly scheme?: 'http' | 'https'
+}
+
+/** A port on which the load balancer listens, and the backend servers behind that port. */
+export interface Pool {
+  /** Name of the backend, such as 'dtr_https'. */
+  readonly name: string
+  readonly product: 'ucp' | 'dtr' | 'registry'
+  readonly bind: string
+  readonly port: number
+  /** Host name that clients use. Health checks send it as the Host header, since the products refuse unknown names. */
+  readonly clientName: string
+  readonly servers: readonly Server[]
+  /** The pool's HTTP health check. By default, the `_ping` endpoint must answer 200 over TLS. */
+  readonly check?: HealthCheck
+  /** True if all connections from one client address go to the same server. */
+  readonly isSticky?: boolean
+}
+
+/** An HTTP health check: the path to request and the accepted status codes. */
+export interface HealthCheck {
+  readonly path: string
+  readonly answers: readonly number[]
+  /** True if the server uses plain HTTP instead of TLS. */
+  readonly isPlain: boolean
+}
+
+/** True for the pool that serves a product's main port. External balancers get only these pools. */
+export function isMainPool({ name }: Pool): boolean {
+  return name === 'registry' || name.endsWith('_https')
+}
+
+/** Returns the load balancer's pools in a stable order: UCP, Kubernetes, DTR (HTTPS and HTTP), the open-source registry. */
+export function listPools(topology: Topology): readonly Pool[] {
+  const { loadBalancer, ucp, dtr } = topology
+  if (!loadBalancer) return []
+  const pools: Pool[] = []
+  if (loadBalancer.ucp && ucp) {
+    const { controllerPort } = ucp
+    const servers = (port: number) =>
+      ucp.managers.map(host => buildServer(topology, host, port, controllerPort))
+    pools.push(
+      buildBalancerPool('ucp_https', 'ucp', loadBalancer.ucp, loadBalancer.ucp.port, servers(controllerPort)),
+    )
+    const kubePort = Number(findFlagValue(ucp.extraFlags, '--kube-apiserver-port')?.value ?? KUBE_PORT)
+    pools.push(buildBalancerPool('ucp_kube', 'ucp', loadBalancer.ucp, kubePort, servers(kubePort)))
+  }
+  const frontend = loadBalancer.dtr
+  if (frontend?.servedBy) pools.push(buildPoolOfRegistryReplacingDtr(frontend, frontend.servedBy))
+  else if (frontend && dtr) {
+    const https = dtr.replicas.map(entry =>
+      buildServer(topology, entry.host, entry.httpsPort, entry.httpsPort),
+    )
+    const http = dtr.replicas.map(entry => buildServer(topology, entry.host, entry.httpPort, entry.httpsPort))
+    pools.push(buildBalancerPool('dtr_https', 'dtr', frontend, frontend.port, https))
+    // Skip DTR's port 80 if another pool already uses it. DTR needs that port only to redirect to HTTPS.
+    const isPort80Taken = pools.some(entry => entry.port === 80 && bindsOverlap(entry.bind, frontend.bind))
+    if (!isPort80Taken) pools.push(buildBalancerPool('dtr_http', 'dtr', frontend, 80, http))
+  }
+  return [...pools, ...registryPools(topology)]
+}
+
+/**
+ * Name of the pool that sends DTR's clients to the new registry after a migration.
+ * The name does not start with `dtr`, so that draining a DTR replica leaves this pool alone.
+ */
+export const MIGRATED_POOL = 'moved_https'
+
+function buildPoolOfRegistryReplacingDtr(
+  frontend: Frontend,
+  members: NonNullable<Frontend['servedBy']>,
+): Pool {
+  const servers = Object.entries(members).map(([host, addressAndPort]): Server => {
+    const { hostname, port } = new URL(`tcp://${addressAndPort}`)
+    return { host, address: stripIpv6Brackets(hostname), port: Number(port), checkPort: Number(port) }
+  })
+  const check = { path: '/v2/', answers: [200, 401], isPlain: false }
+  return { ...buildBalancerPool(MIGRATED_POOL, 'dtr', frontend, frontend.port, servers), check }
+}
+
+/** Default port of the Kubernetes API server. Client bundles use this port, so the balancer listens on it too. */
+const KUBE_PORT = 6443
+
+function buildBalancerPool(
+  name: string,
+  product: Pool['product'],
+  frontend: Frontend,
+  port: number,
+  servers: readonly Server[],
+): Pool {
+  return { name, product, bind: frontend.bind, port, clientName: frontend.name, servers }
+}
+
+function buildServer(topology: Topology, host: HostName, port: number, checkPort: number): Server {
+  return { host, address: topology.hosts[host]?.address ?? host, port, checkPort }
+}
+
+export function stripIpv6Brackets(hostname: string): string {
+  return hostname.replace(/^\[|\]$/g, '')
+}
+
+export function formatEndpoint(address: string, port: number): string {
+  return `${address.includes(':') && !address.startsWith('[') ? `[${address}]` : address}:${port}`
+}

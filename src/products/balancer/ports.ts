@@ -1,0 +1,77 @@
+import { listenerQuery, describeListener } from '../../os/listener.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { Finding, RulePage } from '../../plan/finding.ts'
+import type { FactRef } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { isWildcardBind } from './bindAddress.ts'
+import { balancerQuery, findUnchosenBalancerProgramOnHost } from './facts.ts'
+import { nginxPaths } from './nginxConfig.ts'
+import { type ManagedSpec, listPools } from './pools.ts'
+import { balancerPrograms } from './programs.ts'
+import { renderBalancerConfig } from './renderConfig.ts'
+
+export const takenPortPage: RulePage = {
+  code: 'RB0641',
+  title: 'Another program listens on a port that the load balancer needs',
+  severity: 'error',
+  acceptable: true,
+  why: 'The load balancer cannot start while another program uses its port. The conflict is only a warning if the load balancer listens on a single address, or if this run may move the other program.',
+  fix: 'Stop that program, or give the balancer another `port` or `bind`. Accept the finding if the port will be free in time.',
+}
+
+/** Lists the ports that the balancer binds, each with the playbook key that configures it. */
+function listBalancerPorts(topology: Topology, spec: ManagedSpec) {
+  const frontendPorts = listPools(topology).map(({ bind, port, product }) => ({
+    port,
+    path: ['loadBalancer', product],
+    bindsAllAddresses: isWildcardBind(bind),
+    isConfigurable: port === spec[product]?.port,
+  }))
+  if (!balancerPrograms[spec.kind].alwaysUsesStatusPort && !spec.address) return frontendPorts
+  const statusPort = {
+    port: nginxPaths.statusPort,
+    path: ['loadBalancer'],
+    bindsAllAddresses: true,
+    isConfigurable: false,
+  }
+  return [...frontendPorts, statusPort]
+}
+
+export function listPortListenerQueries(topology: Topology, spec: ManagedSpec): readonly FactRef[] {
+  const ports = listBalancerPorts(topology, spec)
+  return spec.hosts.flatMap(host => ports.map(({ port }) => listenerQuery(host, port)))
+}
+
+export function findTakenPorts(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
+  const { description } = renderBalancerConfig(topology, spec)
+  return spec.hosts.flatMap(host => {
+    const running = lookUpAnswer(balancerQuery(spec.kind, host), facts)
+    if (running?.description === description) return []
+    const managedPrograms: readonly (string | undefined)[] = [
+      running ? spec.kind : undefined,
+      findUnchosenBalancerProgramOnHost(spec, facts, host),
+    ]
+    const isMember = listPools(topology).some(({ servers }) => servers.some(server => server.host === host))
+    return listBalancerPorts(topology, spec).flatMap(
+      ({ port, path, bindsAllAddresses, isConfigurable }): readonly Finding[] => {
+        const listener = lookUpAnswer(listenerQuery(host, port), facts)
+        if (!listener || listener.unit === spec.kind || managedPrograms.includes(listener.program)) return []
+        const stop =
+          listener.unit === '' ? `stop ${listener.program}` : `run 'systemctl disable --now ${listener.unit}'`
+        const alternative = isConfigurable
+          ? `change '${path.join('.')}.port' in the playbook`
+          : 'run the load balancer on another host'
+        return [
+          {
+            code: takenPortPage.code,
+            severity: bindsAllAddresses && !isMember ? 'error' : 'warning',
+            path,
+            host,
+            message: `${spec.kind} needs port ${port} on ${host}, but ${describeListener(listener)} listens there`,
+            help: `if the other program is not needed, ${stop} on host ${host}. Otherwise ${alternative}`,
+          },
+        ]
+      },
+    )
+  })
+}

@@ -1,0 +1,60 @@
+import { createHash } from 'node:crypto'
+import { serviceRunningCheck } from '../../os/steps.ts'
+import type { Check, HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { storageNeedsStickySessions } from '../storage/lookupCache.ts'
+import { balancerQuery } from './facts.ts'
+import { type ManagedSpec, type Pool, listPools } from './pools.ts'
+import type { ConfigText } from './program.ts'
+import { type ProgramName, balancerPrograms } from './programs.ts'
+
+/** A balancer's configuration file, with the paths and the command needed to install it. */
+export interface RenderedConfig extends ConfigText {
+  readonly service: ProgramName
+  readonly config: string
+  readonly candidate: string
+  /** Command that validates the load balancer's new configuration file. */
+  readonly test: readonly string[]
+}
+
+/**
+ * Renders the configuration of the playbook's load balancer.
+ * @param down hosts to mark as down in the file; for NGINX, which cannot drain servers at run time
+ * @param allPools the pools to use instead of the playbook's, while servers are changed one at a time
+ */
+export function renderBalancerConfig(
+  topology: Topology,
+  spec: ManagedSpec,
+  down: readonly HostName[] = [],
+  allPools: readonly Pool[] = listPools(topology),
+): RenderedConfig {
+  const sticky = storageNeedsStickySessions(topology)
+  const balanced = allPools.map(pool => ({ ...pool, isSticky: sticky && pool.product !== 'ucp' }))
+  const program = balancerPrograms[spec.kind]
+  const { config, candidate } = program.paths
+  const hasSharedAddress = spec.address !== undefined
+  return {
+    service: spec.kind,
+    ...program.renderConfig({ cluster: topology.name, pools: balanced, down, hasSharedAddress }),
+    config,
+    candidate,
+    test: [...program.testCommand, candidate],
+  }
+}
+
+export function sha256Hex(text: string): string {
+  return createHash('sha256').update(text).digest('hex')
+}
+
+export function configLoadedChecks(
+  host: HostName,
+  spec: ManagedSpec,
+  rendered: RenderedConfig,
+): readonly Check[] {
+  const sha256 = sha256Hex(rendered.text)
+  return [
+    { fact: 'os.file', host, args: { path: rendered.config }, is: { kind: 'file', sha256 } },
+    serviceRunningCheck(host, rendered.service),
+    { ...balancerQuery(spec.kind, host), is: { description: rendered.description } },
+  ]
+}

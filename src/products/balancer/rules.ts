@@ -1,0 +1,225 @@
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
+import type { Finding, RulePage } from '../../plan/finding.ts'
+import type { LoadBalancerSpec, Topology } from '../../playbook/topology.ts'
+import { interlockPorts, listUcpPorts } from '../ports.ts'
+import { addressRulePages, listAddressRuleFindings } from './addressRules.ts'
+import { bindsOverlap } from './bindAddress.ts'
+import type { ManagedSpec } from './pools.ts'
+import { balancerPrograms } from './programs.ts'
+import { externalUrlPages, checkExternalUrl } from './urlRules.ts'
+
+const ownPages: readonly RulePage[] = [
+  {
+    code: 'RB0601',
+    severity: 'error',
+    title: 'UCP and DTR use the same address and port on the load balancer',
+    why: 'The load balancer passes TLS through without decrypting it, so it cannot tell UCP connections from DTR connections on the same port.',
+    fix: 'Give one of them another port, or each its own address with `bind`.',
+    sources: [
+      'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/join-nodes/use-a-load-balancer.md',
+      'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/use-a-load-balancer.md',
+    ],
+  },
+  {
+    code: 'RB0602',
+    severity: 'error',
+    title: "The load balancer's port is already used on its host",
+    why: "The load balancer runs on a cluster host where UCP, DTR or UCP's layer 7 routing (Interlock) already listens on the same port.",
+    fix: 'Put the balancer on its own host, or on another port.',
+    sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/system-requirements.md'],
+  },
+  {
+    code: 'RB0603',
+    severity: 'warning',
+    title: "The load balancer runs on one of the cluster's own hosts",
+    why: "If a host is both the load balancer and a cluster member, its failure also cuts clients off from all other members. The vendor's reference architecture uses separate load balancer hosts.",
+    fix: 'Put the balancer on its own host.',
+    acceptable: true,
+    sources: ["Docker's knowledge base: Docker EE best practices"],
+  },
+  {
+    code: 'RB0611',
+    severity: 'warning',
+    title: 'DTR has several replicas but no load balancer',
+    why: 'Clients connect to a single registry name. Without a load balancer, they lose access when the replica behind that name fails, even though the other replicas work.',
+    fix: 'Add a `loadBalancer` with a name for the registry; none of the products includes one. For a balancer that runbook does not manage, use kind `external`.',
+    acceptable: true,
+    sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/use-a-load-balancer.md'],
+  },
+  {
+    code: 'RB0612',
+    severity: 'note',
+    title: 'UCP has several managers but no load balancer',
+    why: 'Without a load balancer, clients must connect to one specific UCP manager, and get no failover.',
+    fix: 'Add a `ucp` name to the balancer.',
+    sources: [
+      'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/join-nodes/use-a-load-balancer.md',
+    ],
+  },
+  {
+    code: 'RB0613',
+    severity: 'note',
+    title: 'NGINX does not check the health of replicas',
+    why: 'Open-source NGINX has no active health checks for TCP: a replica that accepts connections but fails its health check stays in the pool.',
+    fix: 'Use haproxy if you can.',
+  },
+  {
+    code: 'RB0614',
+    severity: 'error',
+    title: 'A command for the external load balancer does not name the server',
+    why: 'runbook runs the commands of an external load balancer once for each server, so each command must contain the placeholder {host} or {address}. If the load balancer serves both UCP and DTR, the command must also contain {product}.',
+    fix: 'Add these placeholders to the command.',
+  },
+  {
+    code: 'RB0615',
+    severity: 'note',
+    title: 'Only one balancer host',
+    why: 'If the only load balancer fails, clients cannot reach the cluster, even though all its members work.',
+    fix: 'Name two hosts and give them one `address`, or let DNS lead to either.',
+    sources: ['https://github.com/HewlettPackard/Docker-SimpliVity'],
+  },
+  {
+    code: 'RB0616',
+    severity: 'warning',
+    title: 'The load balancer serves a product that is not in the playbook',
+    why: 'The `loadBalancer` section has an entry for UCP or DTR, but the playbook does not install that product. The load balancer would listen on a port with no server behind it.',
+    fix: 'Delete the name, or add the product.',
+  },
+]
+
+export const balancerRulePages: readonly RulePage[] = [...ownPages, ...externalUrlPages, ...addressRulePages]
+
+const createFinding = createFindingFactory(ownPages)
+
+export function checkBalancerSpec(topology: Topology): readonly Finding[] {
+  const { loadBalancer: balancer } = topology
+  const findings = [
+    ...checkBalancerMissing(topology),
+    ...checkExternalUrl(topology),
+    ...listAddressRuleFindings(topology),
+  ]
+  if (balancer !== undefined) {
+    findings.push(...reportFrontendPortConflicts(balancer), ...checkUnusedFrontends(topology, balancer))
+    if (balancer.kind === 'external') findings.push(...checkCommandPlaceholders(balancer))
+    else findings.push(...checkBalancerHosts(topology, balancer))
+  }
+  return downgradeAcceptedFindings(topology, balancerRulePages, findings)
+}
+
+function checkBalancerMissing({ ucp, dtr, registry, loadBalancer }: Topology): readonly Finding[] {
+  const products = [
+    { product: 'dtr', code: 'RB0611', key: 'replicas', noun: 'replicas', count: dtr?.replicas.length },
+    { product: 'registry', code: 'RB0611', key: 'hosts', noun: 'registries', count: registry?.hosts.length },
+    { product: 'ucp', code: 'RB0612', key: 'managers', noun: 'managers', count: ucp?.managers.length },
+  ] as const
+  return products.flatMap(({ product, code, key, noun, count = 0 }) => {
+    if (count <= 1 || loadBalancer?.[product] !== undefined) return []
+    const message = `the playbook has ${count} ${noun}, but no load balancer in front of them`
+    return [createFinding(code, [product, key], message, `add 'loadBalancer' with a '${product}' name`)]
+  })
+}
+
+const PRODUCT_LABELS = { ucp: 'UCP', dtr: 'DTR', registry: 'the registry' } as const
+const PRODUCT_PAIRS = [
+  ['ucp', 'dtr'],
+  ['ucp', 'registry'],
+  ['dtr', 'registry'],
+] as const
+
+function reportFrontendPortConflicts(balancer: LoadBalancerSpec): readonly Finding[] {
+  return PRODUCT_PAIRS.flatMap(([first, second]) => {
+    const [a, b] = [balancer[first], balancer[second]]
+    if (a === undefined || b === undefined || a.port !== b.port) return []
+    const isSameAddress =
+      balancer.kind === 'external'
+        ? a.name.toLowerCase() === b.name.toLowerCase()
+        : bindsOverlap(a.bind, b.bind)
+    if (!isSameAddress) return []
+    const message = `${PRODUCT_LABELS[first]} and ${PRODUCT_LABELS[second]} would share port ${b.port} on one address`
+    const help = "in 'loadBalancer', give them different values for 'port' or for 'bind'"
+    return [createFinding('RB0601', ['loadBalancer', second], message, help)]
+  })
+}
+
+function checkUnusedFrontends(topology: Topology, balancer: LoadBalancerSpec): readonly Finding[] {
+  return (['ucp', 'dtr', 'registry'] as const)
+    .filter(product => balancer[product] !== undefined && topology[product] === undefined)
+    .filter(product => balancer[product]?.servedBy === undefined)
+    .map(product =>
+      createFinding(
+        'RB0616',
+        ['loadBalancer', product],
+        `the load balancer is configured for '${product}', which this playbook does not install`,
+        `delete 'loadBalancer.${product}' from the playbook, or add a '${product}' section`,
+      ),
+    )
+}
+
+function checkCommandPlaceholders(balancer: LoadBalancerSpec & { kind: 'external' }): readonly Finding[] {
+  const { add, remove, list, ucp, dtr, registry } = balancer
+  const servesSeveral = [ucp, dtr, registry].filter(frontend => frontend !== undefined).length > 1
+  return Object.entries({ add, remove, list }).flatMap(([verb, argv]) => {
+    const text = argv.join(' ')
+    const path = ['loadBalancer', verb]
+    if (verb !== 'list' && !/\{(?:host|address)\}/.test(text)) {
+      const message = `the load balancer's '${verb}' command names no server: it has neither {host} nor {address}`
+      return [createFinding('RB0614', path, message, 'add {host} or {address} to the command')]
+    }
+    if (servesSeveral && !text.includes('{product}')) {
+      const message = `the load balancer serves several products, but its '${verb}' command names none`
+      return [createFinding('RB0614', path, message, 'add {product} to the command')]
+    }
+    return []
+  })
+}
+
+function checkBalancerHosts(topology: Topology, balancer: ManagedSpec): readonly Finding[] {
+  const findings: Finding[] = balancer.hosts.flatMap((host, i) => {
+    const path = ['loadBalancer', 'hosts', i]
+    for (const product of ['ucp', 'dtr', 'registry'] as const) {
+      const port = balancer[product]?.port
+      const use = port === undefined ? undefined : findServiceUsingPort(topology, host, port)
+      if (use !== undefined) {
+        const message = `port ${port ?? 0} of '${host}' is taken already: ${use}`
+        const help = 'put the balancer on a host of its own, or on another port'
+        return [createFinding('RB0602', path, message, help)]
+      }
+    }
+    if (!topology.docker.hosts.includes(host)) return []
+    const message = `'${host}' is a node of the cluster too: if it fails, clients cannot reach the other nodes either`
+    return [createFinding('RB0603', path, message, 'put the balancer on a host of its own')]
+  })
+  const isHa =
+    (topology.dtr?.replicas.length ?? 0) >= 3 ||
+    (topology.ucp?.managers.length ?? 0) >= 3 ||
+    (topology.registry?.hosts.length ?? 0) >= 2
+  if (balancer.hosts.length === 1 && isHa) {
+    const message = 'only one balancer host: if it is lost, nothing can be reached'
+    const help = 'list two balancer hosts, with a shared IP address or DNS in front of them'
+    findings.push(createFinding('RB0615', ['loadBalancer', 'hosts'], message, help))
+  }
+  const { label, runtime } = balancerPrograms[balancer.kind]
+  if (!runtime) {
+    const message = `${label} keeps sending clients to servers that accept connections but are unhealthy`
+    findings.push(createFinding('RB0613', ['loadBalancer', 'kind'], message, 'haproxy asks each member'))
+  }
+  return findings
+}
+
+function findServiceUsingPort(topology: Topology, host: string, port: number): string | undefined {
+  const { ucp, dtr, registry, docker } = topology
+  if (registry?.port === port && registry.hosts.includes(host)) return 'registry'
+  if (!docker.hosts.includes(host)) return undefined
+  if (ucp?.managers.includes(host)) {
+    const service =
+      port === ucp.controllerPort ? 'UCP controller' : listUcpPorts(ucp.version, 'manager')[port]
+    if (service !== undefined) return service
+  }
+  const replica = dtr?.replicas.find(candidate => candidate.host === host)
+  if (replica !== undefined && (port === replica.httpPort || port === replica.httpsPort)) return 'DTR replica'
+  return (
+    listUcpPorts(ucp?.version ?? '3', 'worker')[port] ??
+    (ucp !== undefined && interlockPorts.includes(port) ? 'Interlock, once layer 7 routing is on' : undefined)
+  )
+}

@@ -1,0 +1,68 @@
+import { APT } from '../../os/apt.ts'
+import { installPackagesOps, execOp } from '../../os/steps.ts'
+import type { Op } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { buildAddPackageRepositoryOps } from './engine.ts'
+
+/**
+ * Script that verifies and installs the package files in a folder, then deletes the folder.
+ * Arguments:
+ * - $1: the package manager
+ * - $2: the folder
+ * - $3: 'yes' to forbid removing other packages
+ * - the rest: one sha256sum line per package
+ *
+ * To keep zypper offline, it is told to look for repository definitions in that folder, which has none.
+ * Its option `--disable-repositories` is no use here, because it also hides the package files.
+ */
+const INSTALL_SCRIPT = `${APT}
+manager=$1 folder=$2 keep=$3
+shift 3
+cd "$folder" || exit
+printf '%s\\n' "$@" | sha256sum --check --quiet - || { rm -rf -- "$folder"; exit 1; }
+export DEBIAN_FRONTEND=noninteractive
+if [ "$manager" = zypper ]; then ZYPP_LOCK_TIMEOUT=120 zypper -q -n --reposd-dir "$folder" --no-gpg-checks install --no-force-resolution ./*.rpm
+elif [ "$manager" != apt ]; then "$manager" --assumeyes --quiet '--disablerepo=*' install ./*.rpm
+elif [ "$keep" = yes ]; then apt --quiet --yes -o Dpkg::Options::=--force-confold --no-install-recommends --no-remove install ./*.deb
+else apt --quiet --yes -o Dpkg::Options::=--force-confold --no-install-recommends install ./*.deb; fi || exit
+cd / && rm -rf -- "$folder"`
+
+export const INSTALL_SCRIPT_NAME = 'runbook-docker-packages'
+
+export interface EnginePackages {
+  /** Operations that upload the Docker packages. They are slow but harmless, so they run before the host is drained. */
+  readonly send: readonly Op[]
+  readonly source: readonly Op[]
+  /** Operations that install the Docker packages, which may start or restart Docker. */
+  readonly install: readonly Op[]
+}
+
+/** Installs Docker Engine from the offline bundle if the bundle has this version, otherwise from the package repository. */
+export function buildEnginePackageOps(
+  { bundle }: Pick<Topology, 'bundle'>,
+  install: NonNullable<Topology['docker']['install']>,
+  version: string,
+  mayRemoveConflicts = false,
+): EnginePackages {
+  const bundled = bundle?.packages.filter(({ engine }) => engine === version) ?? []
+  if (bundled.length === 0)
+    return {
+      send: [],
+      source: buildAddPackageRepositoryOps(install),
+      install: installPackagesOps(install.manager, install.packages, mayRemoveConflicts),
+    }
+  const folder = `/var/lib/runbook/packages/engine-${version}`
+  const baseName = (file: string): string => file.slice(file.lastIndexOf('/') + 1)
+  const scriptArgs = [install.manager, folder, mayRemoveConflicts ? 'no' : 'yes']
+  const checksumLines = bundled.map(({ file, sha256 }) => `${sha256}  ${baseName(file)}`)
+  return {
+    source: [],
+    send: bundled.map(({ file, sha256, bytes }) => ({
+      ...{ send: file, sha256, bytes, to: `${folder}/${baseName(file)}`, mode: '0644' },
+      timeoutSeconds: 60 + Math.ceil(bytes / 500_000),
+    })),
+    install: [
+      execOp(['sh', '-c', INSTALL_SCRIPT, INSTALL_SCRIPT_NAME, ...scriptArgs, ...checksumLines], 1200),
+    ],
+  }
+}

@@ -1,0 +1,92 @@
+import { listSpareHosts, usedHosts } from '../../compile/usedHosts.ts'
+import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { engineQuery } from './engineState.ts'
+
+/** Reads swarm membership and the UCP and DTR containers from the data folder of a stopped Docker Engine. */
+export const READ_DATA_FOLDER_SCRIPT = `root=$({ cat /etc/docker/daemon.json; systemctl cat docker; } 2>/dev/null |
+  sed -n 's/.*"data-root" *: *"\\([^"]*\\)".*/\\1/p; s/^ExecStart=.*--data-root[= ]\\([^ ]*\\).*/\\1/p' | head -n 1)
+root=\${root:-/var/lib/docker}
+if [ ! -r "$root/containers" ]; then
+  [ ! -e "$root" ] || [ -z "$(ls -A "$root" 2>&1)" ] || echo unreadable
+  echo end; exit 0
+fi
+[ ! -e "$root/swarm/docker-state.json" ] || echo member
+[ -z "$(ls -A "$root/swarm/raft" 2>/dev/null)" ] || echo manager
+grep -lsE '"Name":"/(ucp-controller|dtr-[a-z-]+-[0-9a-f]{12})"' "$root"/containers/*/config.v2.json | while read -r file; do
+  name=$(grep -oE '"Name":"/[^"]+"' "$file" | tail -n 1 | cut -d '"' -f 4)
+  image=$(grep -oE '"Image":"[^"]+"' "$file" | head -n 1 | cut -d '"' -f 4)
+  port=$(grep -soE '"443/tcp":.[^]]*"HostPort":"[0-9]+' "\${file%/*}/hostconfig.json" | sed 's/.*"//')
+  echo "container \${name#/} $image $port"
+done
+echo end`
+
+export type StoppedEngineState = {
+  /** False if Docker's data folder could not be read. The other fields are then meaningless. */
+  readonly readable: boolean
+  readonly member: boolean
+  readonly manager: boolean
+  readonly containers: { readonly [name: string]: { readonly version: string; readonly httpsPort?: number } }
+}
+
+export const stoppedEngineFact: Fact<StoppedEngineState> = {
+  name: 'docker.asleep',
+  subject: (_, host) => `the data folder of Docker Engine on ${host}`,
+  about:
+    "What an engine keeps on disk, read while it is off: {readable, member, manager, containers: {name: {version, httpsPort}}}. Containers are those of UCP's controller and of DTR.",
+  scope: 'host',
+  probe: () => ({ argv: ['sh', '-c', READ_DATA_FOLDER_SCRIPT, 'runbook-docker-asleep'] }),
+  parse(exit) {
+    const lines = exit.stdout.trim().split('\n')
+    const containers = lines.flatMap(line => {
+      const [, name, image = '', port = ''] = /^container (\S+) (\S*) ?(\d*)$/.exec(line) ?? []
+      const version = image.slice(image.lastIndexOf(':') + 1)
+      return name === undefined
+        ? []
+        : [[name, { version, ...(port && { httpsPort: Number(port) }) }] as const]
+    })
+    return {
+      readable: exit.code === 0 && lines.at(-1) === 'end' && !lines.includes('unreadable'),
+      member: lines.includes('member'),
+      manager: lines.includes('manager'),
+      containers: Object.fromEntries(containers.sort(([a], [b]) => (a < b ? -1 : 1))),
+    }
+  },
+}
+
+export function stoppedEngineQuery(host: HostName) {
+  return factQuery(stoppedEngineFact, host)
+}
+
+export type StoppedEngineHost = StoppedEngineState & { readonly host: HostName }
+
+/** Returns the hosts to search for a leftover DTR replica: those that the playbook lists without giving them a role. */
+export function listUnassignedHostsToSearchForDtr(topology: Topology): readonly HostName[] {
+  const { docker, dtr, roles } = topology
+  const hasRole = (host: HostName): boolean =>
+    docker.hosts.includes(host) || roles['loadBalancer']?.includes(host) === true
+  return dtr ? usedHosts(topology).filter(host => !hasRole(host)) : []
+}
+
+export function findPossibleSwarmMembersWithDockerStopped(
+  topology: Topology,
+  facts: Facts,
+): readonly StoppedEngineHost[] {
+  const otherHosts = new Set([...listUnassignedHostsToSearchForDtr(topology), ...listSpareHosts(topology)])
+  return [...topology.docker.hosts, ...otherHosts].flatMap(host => {
+    if (lookUpAnswer(engineQuery(topology, host), facts)?.running !== false) return []
+    const dataFolder = lookUpAnswer(stoppedEngineQuery(host), facts)
+    const mayBeSwarmMember = dataFolder && (dataFolder.member || !dataFolder.readable)
+    return mayBeSwarmMember ? [{ ...dataFolder, host }] : []
+  })
+}
+
+/** True if the host's Docker Engine is off, and its disk shows neither a swarm nor containers of UCP or DTR. */
+export function isStoppedAndEmpty(topology: Topology, facts: Facts, host: HostName): boolean {
+  if (lookUpAnswer(engineQuery(topology, host), facts)?.running !== false) return false
+  const dataFolder = lookUpAnswer(stoppedEngineQuery(host), facts)
+  return (
+    dataFolder?.readable === true && !dataFolder.member && Object.keys(dataFolder.containers).length === 0
+  )
+}

@@ -1,0 +1,101 @@
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import { isNotSwarmManager } from '../../os/text.ts'
+import { lookUpAnswer, type Fact, type Facts } from '../../plan/fact.ts'
+import type { Command, HostName, Op, Value } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { findManagersWithQuorum, getSwarmField } from './engineState.ts'
+import { listKnownManagers } from './peers.ts'
+import { stoppedEngineQuery } from './stoppedEngine.ts'
+
+export const unlockKeyFact: Fact<{ readonly key: string }> = {
+  name: 'docker.unlockkey',
+  about:
+    "The key that unlocks a manager whose engine was restarted, read on a manager at work: {key}, which is '' where autolock is off.",
+  secret: true,
+  scope: 'cluster',
+  picks: { key: 'cat' },
+  probe: () => ({ argv: ['docker', 'swarm', 'unlock-key', '--quiet'] }),
+  parse(exit) {
+    if (isNotSwarmManager(exit)) return null
+    if (exit.code === 1 && /no unlock key is set/.test(exit.stderr)) return { key: '' }
+    const key = exit.stdout.trim()
+    return exit.code === 0 && /^SWMKEY-1-[A-Za-z0-9+/]{43}$/.test(key) ? { key } : undefined
+  },
+}
+
+/**
+ * Defines a shell function that unlocks the swarm with `$key`, without putting the key in any process's arguments.
+ * It uses a timeout, because `docker swarm unlock` blocks until the swarm has a leader.
+ */
+export const UNLOCK_FUNCTION = `unlock() {
+  i=0
+  while [ -n "$key" ] && [ "$i" -lt 60 ]; do
+    case $(docker info --format '{{.Swarm.LocalNodeState}}' 2>/dev/null) in
+    locked)
+      said=$(printf '%s\\n' "$key" | timeout 30 docker swarm unlock 2>&1) ||
+        case $said in *invalid*) printf '%s\\n' "$said" >&2; return 1 ;; esac ;;
+    active | inactive | error) return 0 ;;
+    esac
+    i=$((i + 1))
+    sleep 1
+  done
+}`
+
+/** Runs the given command, then unlocks the swarm with the key from stdin (an empty line if there is no key). */
+export const RUN_THEN_UNLOCK_SCRIPT = `IFS= read -r key
+${UNLOCK_FUNCTION}
+"$@" </dev/null
+code=$?
+unlock || exit
+exit "$code"`
+
+/** Turns the swarm's autolock on or off ($1 is true or false). Discards Docker's output, which contains the unlock key. */
+export const SET_AUTOLOCK_SCRIPT = `exec docker swarm update --autolock="$1" >/dev/null`
+
+/** Returns a placeholder for the swarm's unlock key. The key is read from `manager` when the step runs, and never stored. */
+export function buildUnlockKeyRef(manager: HostName): Value {
+  return { join: [{ fact: { fact: unlockKeyFact.name, host: manager }, pick: 'key' }, '\n'] }
+}
+
+export function withSwarmUnlock(command: Command, unlockKey: Value): Command {
+  const argv = ['sh', '-c', RUN_THEN_UNLOCK_SCRIPT, 'runbook-docker-unlocked', ...command.argv]
+  return { ...command, argv, stdin: unlockKey }
+}
+
+/**
+ * Returns the key that unlocks the swarm on `host`, or undefined if autolock is off or no key is available.
+ * The key is read from another manager if possible, because `host` itself may be locked by then.
+ */
+export function findSwarmUnlockKey(topology: Topology, facts: Facts, host: HostName): Value | undefined {
+  const cluster = getClusterSpec(topology)
+  const mayBeManager =
+    getSwarmField(facts, host, 'manager') === true ||
+    getSwarmField(facts, host, 'state') === 'locked' ||
+    lookUpAnswer(stoppedEngineQuery(host), facts)?.manager
+  const isManager =
+    cluster?.managers.includes(host) === true ||
+    (mayBeManager && listKnownManagers(topology, facts).includes(host))
+  if (!cluster || !isManager) return undefined
+  const withQuorum = findManagersWithQuorum(cluster.managers, facts)
+  const managersWithKey = withQuorum.filter(manager => getSwarmField(facts, manager, 'autolock') === true)
+  const keySource = managersWithKey.find(manager => manager !== host) ?? managersWithKey[0]
+  if (keySource !== undefined) return buildUnlockKeyRef(keySource)
+  const wereHostsQueried = facts.size > 0
+  const isSwarmLeaderless = wereHostsQueried && withQuorum.length === 0
+  return isSwarmLeaderless && cluster.unlockKey ? { join: [cluster.unlockKey, '\n'] } : undefined
+}
+
+export function createSwarmUnlockWrapperForOps(
+  topology: Topology,
+  facts: Facts,
+  host: HostName,
+): (ops: readonly Op[]) => readonly Op[] {
+  const unlockKey = findSwarmUnlockKey(topology, facts, host)
+  if (unlockKey === undefined) return ops => ops
+  return ops =>
+    ops.map(op =>
+      'exec' in op && op.exec.stdin === undefined
+        ? { ...op, exec: withSwarmUnlock(op.exec, unlockKey), timeoutSeconds: op.timeoutSeconds + 120 }
+        : op,
+    )
+}

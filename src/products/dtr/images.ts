@@ -1,0 +1,75 @@
+import { parseJson, requireStringArg } from '../../os/text.ts'
+import { isObject } from '../../plan/check.ts'
+import { factQuery, type Fact } from '../../plan/fact.ts'
+import type { Json } from '../../plan/step.ts'
+import type { ReplicaSpec } from '../../playbook/topology.ts'
+import { buildCurlLoginFromArgs } from './facts.ts'
+import { adminQueryArgs, type DtrTopology } from './queries.ts'
+import { LOG_IN_TO_LOCAL_REPLICA } from './scripts.ts'
+
+/**
+ * Checks that the manifest and blobs of one tag per repository exist, without downloading the blobs.
+ * Arguments: REGISTRY PORT LIMIT; stdin: curl config with the login. Prints `"name:tag":BOOLEAN` lines, then `end`.
+ */
+export const checkImagesScript = `set -u
+registry=$1 port=$2 most=$3
+config=$(cat)
+look() (
+${LOG_IN_TO_LOCAL_REPLICA}
+tag=$(as -f "$url/v2/$repository/tags/list") || exit
+tag=$(printf '%s' "$tag" | tr -d '\\n' | sed -n 's/.*"tags" *: *\\[ *"\\([^"]*\\)".*/\\1/p')
+[ -n "$tag" ] || exit 0
+manifest() {
+  said=$(as -w '\\n%{http_code}' -H "$accept" "$url/v2/$repository/manifests/$1") || exit
+  case \${said##*
+} in
+    200) ;;
+    404) whole=false said= ;;
+    *) printf '%s\\n' "$said" | tail -n 1 >&2; exit 22 ;;
+  esac
+}
+whole=true
+manifest "$tag"
+image=$(printf '%s' "$said" | first_of)
+[ -z "$image" ] || manifest "$image"
+for blob in $(printf '%s' "$said" | grep -o 'sha256:[0-9a-f]\\{64\\}' | sort -u); do
+  code=$(as -L -I -o /dev/null -w '%{http_code}' "$url/v2/$repository/blobs/$blob") || exit
+  case $code in 200) ;; 404) whole=false ;; *) echo "status $code" >&2; exit 22 ;; esac
+done
+printf '"%s:%s":%s\\n' "$repository" "$tag" "$whole"
+)
+list=$(printf '%s\\n' "$config" | curl -sS -k -f --max-time 10 --config - "https://127.0.0.1:$port/api/v0/repositories?pageSize=$most") || exit
+names=$(printf '%s' "$list" | tr -d '\\n' | tr '{' '\\n' | sed -n 's/.*"namespace" *: *"\\([^"]*\\)".*/\\1 &/p' | sed -n 's/^\\([^ ]*\\) .*"name" *: *"\\([^"]*\\)".*/\\1\\/\\2/p' | head -n "$most")
+for name in $names; do
+  printf '%s\\n' "$config" | look "$registry" "$port" "$name" '' || exit
+done
+echo end`
+
+/** Number of DTR repositories whose images are checked. Each check takes a second or two. */
+const SAMPLED_REPOSITORIES = 3
+
+export const imageIntegrityFact: Fact<{ readonly images: { readonly [tag: string]: Json } }> = {
+  name: 'dtr.images',
+  about:
+    "Whether images of a few repositories are complete in the registry's storage, args {registry, port, username, password}: null if nothing listens, else {images: {'repository:tag': true | false}}.",
+  scope: 'cluster',
+  probe: args => ({
+    argv: [
+      ...['sh', '-c', checkImagesScript, 'runbook-dtr-images'],
+      ...[requireStringArg(args, 'registry'), requireStringArg(args, 'port'), String(SAMPLED_REPOSITORIES)],
+    ],
+    stdin: buildCurlLoginFromArgs(args),
+  }),
+  parse(exit) {
+    if (exit.code === 7) return null
+    const lines = exit.stdout.split('\n').filter(line => line !== '')
+    if (exit.code !== 0 || lines.pop() !== 'end') return undefined
+    const parsed = parseJson(`{${lines.join(',')}}`)
+    return isObject(parsed) ? { images: parsed } : undefined
+  },
+}
+
+export function imageIntegrityQuery(dtrTopology: DtrTopology, replica: ReplicaSpec) {
+  const registry = new URL(dtrTopology.dtr.externalUrl).host
+  return factQuery(imageIntegrityFact, replica.host, { ...adminQueryArgs(dtrTopology, replica), registry })
+}

@@ -1,0 +1,95 @@
+import { getProperty, parseJson, stringOrEmpty } from '../../os/text.ts'
+import { type Fact, factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { Check } from '../../plan/step.ts'
+import type { ReplicaSpec } from '../../playbook/topology.ts'
+import { listServersInBalancers } from '../balancer/facts.ts'
+import {
+  findBlockedReplicas,
+  getBalancedAddress,
+  isDnsObstacle,
+  normalizeUcpAddress,
+} from '../balancer/ucpRoute.ts'
+import { buildManagerUrl } from './commands.ts'
+import { loginManagerFact } from './facts.ts'
+import { adminQueryArgs, type DtrTopology } from './queries.ts'
+
+export const loginAddressFact: Fact<{
+  readonly at: string | null
+  readonly works: boolean
+  readonly elsewhere: boolean
+}> = {
+  name: 'dtr.logins',
+  subject: (_, host) => `the address at which DTR on ${host} checks logins`,
+  about:
+    'Where the registry checks logins, args {port, username, password, wanted}: null if nothing listens, else {at, works, elsewhere}. at: null if it does not say. elsewhere: it names another address than `wanted`, or logins fail with a server error.',
+  scope: 'cluster',
+  probe: args => loginManagerFact.probe(args),
+  parse(exit, args) {
+    if (exit.code === 7) return null
+    const [, body = '', status = ''] = /^([\s\S]*)\n(\d{3})\n?$/.exec(exit.stdout) ?? []
+    if (exit.code !== 0) return undefined
+    if (status.startsWith('5')) return { at: null, works: false, elsewhere: true }
+    if (status !== '200' && status !== '404') return undefined
+    const at = normalizeUcpAddress(stringOrEmpty(getProperty(parseJson(body), 'ucpHost')))
+    return { at: at || null, works: true, elsewhere: at !== '' && at !== getProperty(args, 'wanted') }
+  },
+}
+
+export function loginAddressQuery(dtrTopology: DtrTopology, replica: ReplicaSpec) {
+  const wanted = getBalancedAddress(dtrTopology.topology) ?? ''
+  return factQuery(loginAddressFact, replica.host, { ...adminQueryArgs(dtrTopology, replica), wanted })
+}
+
+/** Returns what a `reconfigure` through one manager leaves behind: DTR keeps the address that its installer was given. */
+export function listLoginsElsewhereChecks(dtrTopology: DtrTopology): readonly Check[] {
+  if (getBalancedAddress(dtrTopology.topology) === undefined) return []
+  return dtrTopology.dtr.replicas.map(replica => ({
+    ...loginAddressQuery(dtrTopology, replica),
+    is: { elsewhere: true },
+  }))
+}
+
+/** The address at which DTR checks logins. */
+export interface LoginAddress {
+  readonly at: string
+  /** The playbook's host that has this address; undefined for a balancer. */
+  readonly manager: string | undefined
+}
+
+/** Returns where DTR checks logins: null if it answers without saying so, undefined if no replica could be asked. */
+export function readLoginAddress(dtrTopology: DtrTopology, facts: Facts): LoginAddress | null | undefined {
+  const { topology, ucp, dtr } = dtrTopology
+  const at = dtr.replicas
+    .map(replica => lookUpAnswer(loginAddressQuery(dtrTopology, replica), facts))
+    .find(answer => answer?.works === true)?.at
+  if (typeof at !== 'string') return at
+  const hasAddress = (host: string): boolean =>
+    [new URL(buildManagerUrl(topology, ucp, host)).host, host].includes(at)
+  const hosts = at === getBalancedAddress(topology) ? ucp.managers : Object.keys(topology.hosts)
+  return { at, manager: hosts.find(hasAddress) }
+}
+
+/**
+ * Tells how the plan endangers the balanced address at which DTR checks logins now:
+ * - closes: the balancer will stop listening on that port, or a replica cannot use the address
+ * - renamed: only the name changes, and a new certificate may lack the old one
+ */
+export function findDangerToLoginAddress(
+  dtrTopology: DtrTopology,
+  facts: Facts,
+): 'closes' | 'renamed' | undefined {
+  const { topology, dtr } = dtrTopology
+  const current = readLoginAddress(dtrTopology, facts)
+  if (!current || current.manager !== undefined) return undefined
+  if (current.at === getBalancedAddress(topology)) {
+    const blocked = findBlockedReplicas(topology, facts)
+    const hasOwnObstacle = blocked.some(
+      ({ obstacle }) =>
+        isDnsObstacle(obstacle) || (obstacle === 'unreachable' && blocked.length < dtr.replicas.length),
+    )
+    return hasOwnObstacle ? 'closes' : undefined
+  }
+  if (listServersInBalancers(topology, facts, 'ucp_https').length === 0) return undefined
+  const port = Number(/:(\d+)$/.exec(current.at)?.[1] ?? 443)
+  return port === topology.loadBalancer?.ucp?.port ? 'renamed' : 'closes'
+}

@@ -1,0 +1,52 @@
+import { parseKeyValueLines, getProperty, requireStringArg } from '../../os/text.ts'
+import { factQuery, type Fact } from '../../plan/fact.ts'
+import type { ReplicaSpec } from '../../playbook/topology.ts'
+import { buildCurlLoginFromArgs } from './facts.ts'
+import { adminQueryArgs, type DtrTopology } from './queries.ts'
+
+/**
+ * Checks whether DTR uses the given S3 access key, without printing any key. Prints 'none' if the keys cannot be compared.
+ * Argument: PORT. Stdin: the expected key on the first line, then a curl config with the login.
+ */
+export const storeKeyScript = `IFS= read -r wanted || exit
+answer=$(curl -sS -k -f --max-time 10 --config - "https://127.0.0.1:$1/api/v0/admin/settings/registry") || exit
+has=$(printf '%s' "$answer" | tr -d '\\n' | sed -n 's/.*"accesskey" *: *"\\([^"]*\\)".*/\\1/p')
+case $wanted$has in *[!A-Za-z0-9_./+=@:-]*) has= ;; esac
+case $has in
+  '') echo key=none ;;
+  "$wanted") echo key=same ;;
+  *) echo key=other ;;
+esac
+echo end=1`
+
+export const storeKeyFact: Fact<{ readonly key: string }> = {
+  name: 'dtr.storekey',
+  about:
+    "Whether the registry uses the playbook's access key for its store, args {port, username, password, key}: null if nothing listens, else {key: same | other | none}; none: it does not say.",
+  scope: 'cluster',
+  probe: args => ({
+    argv: ['sh', '-c', storeKeyScript, 'runbook-dtr-storekey', requireStringArg(args, 'port')],
+    stdin: {
+      join: [
+        { secret: requireStringArg(getProperty(args, 'key'), 'secret') },
+        '\n',
+        buildCurlLoginFromArgs(args),
+      ],
+    },
+  }),
+  parse(exit) {
+    if (exit.code === 7) return null
+    const fields = parseKeyValueLines(exit.stdout)
+    return exit.code === 0 && fields.get('end') === '1' ? { key: fields.get('key') ?? 'none' } : undefined
+  },
+}
+
+/** Builds the query that compares DTR's S3 access key with the playbook's; undefined if the playbook sets no key. */
+export function s3AccessKeyQuery(dtrTopology: DtrTopology, replica: ReplicaSpec) {
+  const { storage } = dtrTopology.topology
+  if (storage.kind !== 's3' || !storage.accessKey) return undefined
+  return factQuery(storeKeyFact, replica.host, {
+    ...adminQueryArgs(dtrTopology, replica),
+    key: { ...storage.accessKey },
+  })
+}

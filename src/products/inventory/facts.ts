@@ -1,0 +1,122 @@
+import { getProperty, stringOrEmpty } from '../../os/text.ts'
+import { factQuery, lookUpAnswer, type Fact, type Facts, type TypedQuery } from '../../plan/fact.ts'
+import type { Command, HostName, Json } from '../../plan/step.ts'
+import type { RegistrySpec, ReplicaSpec, Topology } from '../../playbook/topology.ts'
+import { asDtrTopology, type DtrTopology, dtrPingQuery } from '../dtr/queries.ts'
+import {
+  buildCurlLoginFromArgs,
+  buildTestLoginQueryArgs,
+  getUrlScheme,
+  registryMemberQuery,
+} from '../registry/facts.ts'
+import { runningQuery } from '../registry/running.ts'
+import { type Inventory, parseInventory, type Unlisted } from './inventory.ts'
+import { inventoryScript } from './script.ts'
+
+/** A host that runs the registry, with the address and login by which it reaches its own replica. */
+export interface RegistryAccess {
+  readonly host: HostName
+  readonly args: { readonly [name: string]: Json }
+}
+
+export function accessDtrReplica(
+  { dtr, ucp }: DtrTopology,
+  { host, httpsPort }: ReplicaSpec,
+): RegistryAccess {
+  const login = { username: ucp.adminUsername, password: { ...ucp.adminPassword } }
+  const name = new URL(dtr.externalUrl).host
+  return { host, args: { catalog: 'dtr', url: `https://127.0.0.1:${httpsPort}`, name, ...login } }
+}
+
+export function accessRegistryMember(spec: RegistrySpec, host: HostName, facts: Facts): RegistryAccess {
+  const { scheme = getUrlScheme(spec), port = spec.port } =
+    lookUpAnswer(runningQuery(spec, host), facts) ?? {}
+  return {
+    host,
+    args: { catalog: 'v2', url: `${scheme}://127.0.0.1:${port}`, ...buildTestLoginQueryArgs(spec) },
+  }
+}
+
+/** Lists the hosts at which the registry can be asked, without those known to be down. A mirror has no images of its own. */
+export function listRegistryAccesses(topology: Topology, facts: Facts): readonly RegistryAccess[] {
+  const [dtrTopology, { registry }] = [asDtrTopology(topology), topology]
+  const areHostsUnread = facts.size === 0
+  if (dtrTopology)
+    return dtrTopology.dtr.replicas
+      .filter(replica => areHostsUnread || lookUpAnswer(dtrPingQuery(replica), facts)?.healthy === true)
+      .map(replica => accessDtrReplica(dtrTopology, replica))
+  if (!registry || registry.mirrorOf) return []
+  return registry.hosts
+    .filter(
+      host => areHostsUnread || lookUpAnswer(registryMemberQuery(registry, host), facts)?.serves === true,
+    )
+    .map(host => accessRegistryMember(registry, host, facts))
+}
+
+/** @param file takes the inventory, instead of stdout */
+export function buildInventoryCommand(args: Json | undefined, extent: string, file?: string): Command {
+  const read = (name: string): string => stringOrEmpty(getProperty(args, name))
+  const scriptArgs = [...['catalog', 'url', 'name', 'realm', 'service'].map(read), extent, read('after')]
+  return {
+    argv: [
+      'sh',
+      '-c',
+      inventoryScript,
+      'runbook-inventory',
+      ...scriptArgs,
+      ...(file === undefined ? [] : [file]),
+    ],
+    stdin: buildCurlLoginFromArgs(args),
+  }
+}
+
+const parse: Fact<Inventory | Unlisted>['parse'] = ({ code, stdout }) =>
+  code === 0 ? parseInventory(stdout) : undefined
+
+const sampleFact: Fact<Inventory | Unlisted> = {
+  name: 'inventory.sample',
+  about:
+    "A few of the users' own tags, pulled from the registry on this host, args {catalog, url, name, username, password, realm, service}: {tags: [{tag, digest, fault}], isWhole}, or {unlisted: why, isDenied}. A pull reads the manifests and the first byte of every layer.",
+  scope: 'cluster',
+  volatile: true,
+  probe: args => buildInventoryCommand(args, 'sample'),
+  parse,
+}
+
+const pageFact: Fact<Inventory | Unlisted> = {
+  name: 'inventory.page',
+  about:
+    'The same as inventory.sample for some thousand tags, from the repositories behind args {after}. With {more: repository}, another page follows.',
+  scope: 'cluster',
+  volatile: true,
+  timeoutSeconds: 3600,
+  probe: args => buildInventoryCommand(args, 'page'),
+  parse,
+}
+
+export const inventoryFacts: readonly Fact[] = [sampleFact, pageFact]
+
+export function inventoryPageQuery({ host, args }: RegistryAccess, after: string) {
+  return factQuery(pageFact, host, { ...args, after })
+}
+
+/** Returns the query for a few of the users' images, or none if no host serves the registry. */
+export function listSampleQueries(
+  topology: Topology,
+  facts: Facts,
+): readonly TypedQuery<Inventory | Unlisted>[] {
+  return listRegistryAccesses(topology, facts)
+    .slice(0, 1)
+    .map(({ host, args }) => factQuery(sampleFact, host, args))
+}
+
+/** Returns the sample of the users' images. Undefined if it was not taken. */
+export function getSample(topology: Topology, facts: Facts): Inventory | Unlisted | undefined {
+  const [query] = listSampleQueries(topology, facts)
+  return (query && lookUpAnswer(query, facts)) ?? undefined
+}
+
+/** Lists the sample query for every host, for a plan that must name its queries before it knows which host serves. */
+export function listSampleQueriesOfAllHosts(topology: Topology): readonly TypedQuery<Inventory | Unlisted>[] {
+  return listRegistryAccesses(topology, new Map()).map(({ host, args }) => factQuery(sampleFact, host, args))
+}

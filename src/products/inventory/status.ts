@@ -1,0 +1,52 @@
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
+import type { StatusRow } from '../../compile/product.ts'
+import type { Facts } from '../../plan/fact.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { getSample, listSampleQueries } from './facts.ts'
+import { formatTagShare, listBrokenTags, nameSomeTags } from './inventory.ts'
+import { IMAGES_LOST, inventoryPages } from './pages.ts'
+
+const createFinding = createFindingFactory(inventoryPages)
+
+export const SAMPLE_ITEM = 'own images'
+
+function describeBrokenSample(topology: Topology, facts: Facts): string | undefined {
+  const { tags = [] } = getSample(topology, facts) ?? {}
+  const broken = listBrokenTags({ tags })
+  if (broken.length === 0) return undefined
+  return `${formatTagShare(broken.length, tags.length)} that were tried cannot be pulled: ${nameSomeTags(broken)}`
+}
+
+/** Returns why the users' own images cannot be pulled. Undefined if they can, or if the playbook accepts it. */
+export function explainBrokenImages(topology: Topology, facts: Facts): string | undefined {
+  return checkSample(topology, facts).find(({ severity }) => severity === 'error')?.message
+}
+
+export function checkSample(topology: Topology, facts: Facts): readonly Finding[] {
+  const reason = getSample(topology, facts)?.unlisted
+  if (reason !== undefined)
+    return [createFinding('RB1124', [], `your own images were not checked: ${reason}`)]
+  const message = describeBrokenSample(topology, facts)
+  if (message === undefined) return []
+  const help =
+    'see whether the storage is mounted and has its files; else push these tags again, or delete them'
+  return downgradeAcceptedFindings(topology, inventoryPages, [
+    createFinding(IMAGES_LOST, ['storage'], message, help),
+  ])
+}
+
+export function buildSampleRows(topology: Topology, facts: Facts): readonly StatusRow[] {
+  const [query] = listSampleQueries(topology, facts)
+  const tags = getSample(topology, facts)?.tags
+  if (!query || !tags) return []
+  const intact =
+    tags.length === 0
+      ? 'none found'
+      : `${formatTagShare(tags.length, tags.length)} that were tried can be pulled`
+  const state = explainBrokenImages(topology, facts) === undefined ? 'ok' : 'degraded'
+  return [
+    { item: SAMPLE_ITEM, host: query.host, state, detail: describeBrokenSample(topology, facts) ?? intact },
+  ]
+}

@@ -1,0 +1,189 @@
+import type { StatusRow } from '../../compile/product.ts'
+import { noMasking, parseKeyValueLines, getProperty, requireStringArg } from '../../os/text.ts'
+import { lookUpAnswer, factQuery, type Fact, type Facts, type TypedQuery } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
+import { isWildcardBind } from '../balancer/bindAddress.ts'
+import { formatEndpoint } from '../balancer/pools.ts'
+import {
+  registryMemberQuery,
+  buildCurlLoginFromArgs,
+  getUrlScheme,
+  buildTestLoginQueryArgs,
+} from './facts.ts'
+import { digestOf, testImage } from './image.ts'
+import { runningQuery } from './running.ts'
+
+/**
+ * Content of the tiny image layer that `runbook status` uploads to test pushing.
+ * Starting an upload and cancelling it would be a test too, but registry 2.8 never cleans up a cancelled upload.
+ */
+const TEST_LAYER = 'runbook status'
+
+/**
+ * Script that tests a pull from the registry and a push to it. It prints `pull=` and `push=`, each with `ok` or the HTTP error.
+ * If the pull fails, the storage may have been wiped. The push is then skipped, because a restore needs an empty storage.
+ * Arguments: URL HOST-HEADER MANIFEST-DIGEST CONFIG-DIGEST PUSH [REALM SERVICE]. Stdin: curl configuration with the login.
+ */
+export const clientScript = `set -u
+url=$1 name=$2 base=/v2/runbook/check
+login=$(cat)
+newline='
+'
+call() { # WANTED-STATUS CURL-ARGUMENT…
+  wanted=$1; shift
+  said=$(printf '%s\\n' "$login" | curl -sS -k --connect-timeout 3 --max-time 10 --config - -w '\\n%{http_code}' "$@" 2>&1)
+  status=\${said##*"$newline"} body=\${said%"$newline"*}
+  [ "$status" = "$wanted" ]
+}
+registry() { call "$@" -H "Host: $name"; }
+failure() { echo "$status $(printf %s "$body" | tr -d '\\r' | sed '/^HTTP\\//,/^$/d' | tr '\\n' ' ' | cut -c 1-600)"; }
+follow() {
+  upload=$(printf '%s\\n' "$body" | tr -d '\\r' | sed -n 's/^[Ll]ocation: *//p')
+  case $upload in http*://*) upload=/\${upload#*://*/} ;; esac
+}
+if [ $# -gt 5 ]; then
+  if ! call 200 --no-insecure --get --data-urlencode "service=$7" --data-urlencode scope=repository:runbook/check:pull,push "$6"; then
+    body="no token from $6"; echo "pull=$(failure)"; exit
+  fi
+  token=$(printf %s "$body" | tr -d '\\n' | sed -n 's/.*"\\(access_\\)\\{0,1\\}token" *: *"\\([^"]*\\)".*/\\2/p')
+  login="header = \\"Authorization: Bearer $token\\""
+fi
+if [ -z "$3" ]; then
+  if registry 200 "$url/v2/"; then echo pull=ok; else echo "pull=$(failure)"; fi
+  exit
+fi
+if registry 200 -H 'Accept: application/vnd.docker.distribution.manifest.v2+json' "$url$base/manifests/$3" &&
+  registry 200 -L "$url$base/blobs/$4"
+then echo pull=ok; else echo "pull=$(failure)"; exit; fi
+[ "$5" = yes ] || exit 0
+if registry 202 -D - -X POST "$url$base/blobs/uploads/" && follow &&
+  registry 202 -D - -X PATCH -H 'Content-Type: application/octet-stream' --data-binary '${TEST_LAYER}' "$url$upload" && follow &&
+  registry 201 -X PUT "$url$upload&digest=${digestOf(TEST_LAYER)}"
+then echo push=ok; else echo "push=$(failure)"; fi`
+
+/** Results of the test pull and push: 'ok' or the reason for the failure. `push` is absent if it was not tried. */
+type ClientResult = { readonly pull: string; readonly push?: string }
+
+export const clientFact: Fact<ClientResult> = {
+  name: 'registry.client',
+  about:
+    "What a client gets at args {url}, asked by `status` alone: {pull, push}, each 'ok' or why it fails. It pulls the test image and pushes a layer of 14 bytes, always the same, to runbook/check.",
+  scope: 'cluster',
+  volatile: true,
+  probe: args => ({
+    argv: [
+      ...['sh', '-c', clientScript, 'runbook-registry-client'],
+      ...['url', 'name', 'manifest', 'config', 'push'].map(name => requireStringArg(args, name)),
+      ...(getProperty(args, 'realm') === undefined
+        ? []
+        : [requireStringArg(args, 'realm'), requireStringArg(args, 'service')]),
+    ],
+    stdin: buildCurlLoginFromArgs(args),
+  }),
+  parse({ code, stdout }, _, masked = noMasking) {
+    const fields = parseKeyValueLines(masked(stdout))
+    const [pull, push] = [fields.get('pull'), fields.get('push')]
+    if (code !== 0 || pull === undefined) return undefined
+    return {
+      pull: explainRegistryResponse(pull),
+      ...(push !== undefined && { push: explainRegistryResponse(push) }),
+    }
+  },
+}
+
+const STORAGE_FULL = 'the storage is full'
+
+/** Explanations for the registry's error responses. File system errors appear as errno numbers. */
+const KNOWN_CAUSES: readonly (readonly [RegExp, string])[] = [
+  [/"Err":(28|122)\b|no space left|QuotaExceeded|StorageFull/i, STORAGE_FULL],
+  [/"Err":30\b/, 'the storage is mounted read-only'],
+  [/"Err":(1|13)\b/, "the registry's user may not write to the storage"],
+  [/BLOB_UPLOAD_INVALID/, 'the members disagree on the secret'],
+  [/BLOB_UPLOAD_UNKNOWN/, 'a member does not see the upload that another member has begun'],
+  [/(MANIFEST|BLOB|NAME)_UNKNOWN/, 'the test image is not in the storage'],
+  [/^40[13] (?!no token)/, "the playbook's login is refused"],
+  [/^405/, 'a member is read-only'],
+  [/^503/, 'a member does not reach its storage'],
+  [
+    /^000 curl: \((35|52|56)\)/,
+    'the connection is closed at once, as by a balancer without a member that is up',
+  ],
+]
+
+function explainRegistryResponse(response: string): string {
+  if (response === 'ok') return response
+  const [httpStatus, bodyExcerpt] = [response.slice(0, 3), response.slice(4, 160).trim()]
+  const [, cause = bodyExcerpt] = KNOWN_CAUSES.find(([pattern]) => pattern.test(response)) ?? []
+  const isConnectionFailure = httpStatus === '000'
+  return isConnectionFailure ? cause : `${cause} (HTTP ${httpStatus})`
+}
+
+/** Picks the registry host from which to test a push and a pull. Returns undefined if no reachable host has the registry. */
+function chooseClientHost(spec: RegistrySpec, facts: Facts): HostName | undefined {
+  const installed = spec.hosts.filter(host => lookUpAnswer(registryMemberQuery(spec, host), facts))
+  return installed.find(host => lookUpAnswer(registryMemberQuery(spec, host), facts)?.serves) ?? installed[0]
+}
+
+/** Returns the URLs at which clients reach the registry: the load balancers' shared IP, else each load balancer, else the registry host. */
+function listClientUrls(
+  { loadBalancer, hosts }: Topology,
+  spec: RegistrySpec,
+  facts: Facts,
+  from: HostName,
+): readonly string[] {
+  const { scheme, port } = lookUpAnswer(runningQuery(spec, from), facts) ?? {
+    scheme: getUrlScheme(spec),
+    port: spec.port,
+  }
+  const frontend = loadBalancer?.registry
+  if (!frontend) return [`${scheme}://${formatEndpoint('127.0.0.1', port)}`]
+  if (loadBalancer.kind === 'external') return [spec.externalUrl]
+  const balancerAddresses = isWildcardBind(frontend.bind)
+    ? loadBalancer.hosts.map(host => hosts[host]?.address ?? host)
+    : [frontend.bind]
+  return (loadBalancer.address ? [loadBalancer.address.ip] : balancerAddresses).map(
+    address => `${scheme}://${formatEndpoint(address, frontend.port)}`,
+  )
+}
+
+export function listPushPullTestQueries(
+  topology: Topology,
+  facts: Facts,
+): readonly TypedQuery<ClientResult>[] {
+  const { registry: spec } = topology
+  const host = spec && chooseClientHost(spec, facts)
+  if (!spec || host === undefined) return []
+  const { digest, configDigest } = testImage(topology.name, host)
+  return listClientUrls(topology, spec, facts, host).map(url =>
+    factQuery(clientFact, host, {
+      url,
+      name: new URL(spec.externalUrl).host,
+      // A pull-through mirror accepts no pushes, so it has no test image of its own.
+      manifest: spec.mirrorOf === undefined ? digest : '',
+      config: configDigest,
+      push: spec.mirrorOf === undefined && !topology.withoutPush ? 'yes' : 'no',
+      ...buildTestLoginQueryArgs(spec),
+    }),
+  )
+}
+
+export function buildPushPullStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
+  return listPushPullTestQueries(topology, facts).map(query => {
+    const row = { item: 'push and pull', host: query.host }
+    const url = requireStringArg(query.args, 'url')
+    const result = lookUpAnswer(query, facts)
+    if (!result) return { ...row, state: 'unknown', detail: `${url}: could not tell` }
+    const { pull, push } = result
+    if (pull !== 'ok') return { ...row, state: 'degraded', detail: `${url}: pull fails: ${pull}` }
+    if (push === undefined) return { ...row, state: 'ok', detail: `${url}: answers; no push was tried` }
+    if (push === 'ok') return { ...row, state: 'ok', detail: `${url}: both work` }
+    return { ...row, state: 'degraded', detail: `${url}: pull works; push fails: ${push}` }
+  })
+}
+
+export function isStorageFull(topology: Topology, facts: Facts): boolean {
+  return listPushPullTestQueries(topology, facts).some(query =>
+    lookUpAnswer(query, facts)?.push?.startsWith(STORAGE_FULL),
+  )
+}

@@ -1,0 +1,191 @@
+import { parseKeyValueLines, getProperty, objectOrEmpty, requireStringArg } from '../../os/text.ts'
+import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
+import type { Check, HostName, Json, Value } from '../../plan/step.ts'
+import { coversVersion } from '../../plan/version.ts'
+import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
+import type { Endpoint } from '../balancer/registryPools.ts'
+import { curlLoginConfig } from '../curlLogin.ts'
+import { testImage } from './image.ts'
+import { registryPaths } from './paths.ts'
+import { memberScript, pulledScript, readByTokenScript, readScript, usersScript } from './scripts.ts'
+import { settingsFact } from './settings.ts'
+
+type Member = {
+  readonly version: string
+  readonly asWanted: boolean
+  /** True if the registry is running and has loaded the current version of its files. */
+  readonly loaded: boolean
+  readonly readOnly: boolean
+  /** HTTP status of the registry's API root, or 0 if the registry does not answer. */
+  readonly code: number
+  readonly serves: boolean
+}
+
+export const memberFact: Fact<Member> = {
+  name: 'registry.member',
+  subject: (_, host) => `the registry on ${host}`,
+  about:
+    'The registry on a host, args {port, scheme, version}: null if it is not installed, or {version, asWanted, loaded, readOnly, code, serves}. loaded: it has read its files as they are now. code: what /v2/ answers, 0 if nothing. serves: that is 200 or 401.',
+  scope: 'cluster',
+  probe(args) {
+    const [port, scheme] = [requireStringArg(args, 'port'), requireStringArg(args, 'scheme')]
+    return { argv: ['sh', '-c', memberScript, 'runbook-registry-member', port, scheme] }
+  },
+  parse(exit, args) {
+    if (exit.code === 3) return null
+    const state = parseKeyValueLines(exit.stdout)
+    const version = parseVersion(state.get('version'))
+    const code = Number(state.get('code') ?? Number.NaN)
+    if (exit.code !== 0 || version === undefined || !Number.isInteger(code)) return undefined
+    return {
+      version,
+      asWanted: coversVersion(requireStringArg(args, 'version'), version),
+      loaded: state.get('loaded') === 'yes',
+      readOnly: state.get('readonly') === 'yes',
+      code,
+      serves: code === 200 || code === 401,
+    }
+  },
+  reason(state, host) {
+    if (state === null || state.serves) return undefined
+    if (state.code !== 0) return `it answers ${state.code}: it does not reach its storage`
+    return `it does not answer: journalctl -u docker-registry on ${host} says why`
+  },
+}
+
+export const pulledImageFact: Fact<{ readonly version: string; readonly asWanted: boolean }> = {
+  name: 'registry.pulled',
+  subject: (_, host) => `the image of the registry on ${host}`,
+  about:
+    'The image that a registry runs from, args {image, version}: null if it is not on the host or has not been looked into, else {version, asWanted}.',
+  scope: 'host',
+  probe: args => ({
+    argv: ['sh', '-c', pulledScript, 'runbook-registry-pulled', requireStringArg(args, 'image')],
+  }),
+  parse({ code, stdout }, args) {
+    if (code === 3) return null
+    const version = parseVersion(stdout)
+    if (code !== 0 || version === undefined) return undefined
+    return { version, asWanted: coversVersion(requireStringArg(args, 'version'), version) }
+  },
+}
+
+/** Extracts '2.8.3' from 'v2.8.3+ds1'. */
+function parseVersion(text: string | undefined): string | undefined {
+  return /^v?(\d+(?:\.\d+)*)/.exec(text ?? '')?.[1]
+}
+
+export const usersFact: Fact<'same' | 'other'> = {
+  name: 'registry.users',
+  about:
+    "Whether exactly the users of args {users: {name: password}} may log in, with these passwords: 'same' or 'other'; null if there is no list of users.",
+  scope: 'host',
+  probe: args => ({
+    argv: ['sh', '-c', usersScript, 'runbook-registry-users', registryPaths.users, ...listUserNames(args)],
+    stdin: passwordLines(
+      objectOrEmpty(getProperty(args, 'users')) as unknown as NonNullable<RegistrySpec['users']>,
+    ),
+  }),
+  parse({ code, stdout }) {
+    const output = stdout.trim()
+    if (code !== 0) return undefined
+    return output === 'none' ? null : output === 'same' || output === 'other' ? output : undefined
+  },
+}
+
+function listUserNames(args: Json | undefined): readonly string[] {
+  return Object.keys(objectOrEmpty(getProperty(args, 'users')))
+}
+
+/** Returns the registry users' passwords one per line, in the same order as the user names. */
+export function passwordLines(accounts: NonNullable<RegistrySpec['users']>): Value {
+  return { join: Object.values(accounts).flatMap(password => [password, '\n']) }
+}
+
+export const testImageFact: Fact<'whole' | 'absent' | 'broken' | 'down'> = {
+  name: 'registry.image',
+  subject: (_, host) => `the test image on ${host}`,
+  about:
+    "The test image of a member as another member gives it, args {port, scheme, manifest, config, username, password, realm, service}: 'whole', 'absent', 'broken', or 'down' if the registry does not answer.",
+  scope: 'cluster',
+  probe: args => {
+    const hasTokens = getProperty(args, 'realm') !== undefined
+    return {
+      argv: [
+        ...['sh', '-c', hasTokens ? readByTokenScript : readScript, 'runbook-registry-image'],
+        ...['port', 'scheme', 'manifest', 'config'].map(name => requireStringArg(args, name)),
+        ...(hasTokens ? [requireStringArg(args, 'realm'), requireStringArg(args, 'service')] : []),
+      ],
+      stdin: buildCurlLoginFromArgs(args),
+    }
+  },
+  parse({ code, stdout }) {
+    const state = /^(whole|absent|broken|down)\n$/.exec(stdout)?.[1]
+    return code === 0 ? (state as 'whole' | undefined) : undefined
+  },
+}
+
+export function buildCurlLoginFromArgs(args: Json | undefined): Value {
+  const password = getProperty(args, 'password')
+  return password === undefined
+    ? ''
+    : curlLoginConfig(requireStringArg(args, 'username'), password as unknown as { readonly secret: string })
+}
+
+export const registryFacts: readonly Fact[] = [
+  memberFact,
+  pulledImageFact,
+  usersFact,
+  testImageFact,
+  settingsFact,
+]
+
+/** @param endpoint the port and scheme to ask at, if not the playbook's */
+export function registryMemberQuery(
+  spec: RegistrySpec,
+  host: HostName,
+  endpoint?: Endpoint,
+): TypedQuery<Member> {
+  const { port = spec.port, scheme = getUrlScheme(spec) } = endpoint ?? {}
+  return factQuery(memberFact, host, { port, scheme, version: spec.version })
+}
+
+export function getUrlScheme({ certificates }: RegistrySpec): 'http' | 'https' {
+  return certificates === undefined ? 'http' : 'https'
+}
+
+/** Returns the account that pushes and pulls test images: the token server's account, or else the first user. */
+export function chooseTestAccount({ users = {}, tokenServer }: RegistrySpec) {
+  if (tokenServer) return tokenServer.account
+  const [firstUser] = Object.entries(users).map(([username, password]) => ({ username, password }))
+  return firstUser
+}
+
+export function buildTestLoginCurlConfig(spec: RegistrySpec): Value {
+  const account = chooseTestAccount(spec)
+  return account ? curlLoginConfig(account.username, account.password) : ''
+}
+
+export function buildTestLoginQueryArgs(spec: RegistrySpec) {
+  const account = chooseTestAccount(spec)
+  return {
+    ...(account && { username: account.username, password: { ...account.password } }),
+    ...(spec.tokenServer && { realm: spec.tokenServer.realm, service: spec.tokenServer.service }),
+  }
+}
+
+export function buildUsersMatchCheck(host: HostName, accounts: NonNullable<RegistrySpec['users']>): Check {
+  return { ...factQuery(usersFact, host, { users: { ...accounts } }), is: 'same' }
+}
+
+/** Builds a check that the test image pushed to the registry host `pusher` can be pulled intact from `host`. */
+export function buildSeesTestImageCheck(
+  topology: Topology,
+  spec: RegistrySpec,
+  host: HostName,
+  pusher: HostName,
+): Check {
+  const { digest, configDigest } = testImage(topology.name, pusher)
+  const args = { port: spec.port, scheme: getUrlScheme(spec), manifest: digest, config: configDigest }
+  return { ...factQuery(testImageFact, host, { ...args, ...buildTestLoginQueryArgs(spec) }), is: 'whole' }
+}

@@ -1,0 +1,114 @@
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
+import { lockableHosts } from '../../compile/usedHosts.ts'
+import { objectOrEmpty, requireStringArg, getProperty } from '../../os/text.ts'
+import { lookUpAnswer, factQuery, type Fact, type Facts, type TypedQuery } from '../../plan/fact.ts'
+import type { Finding, RulePage } from '../../plan/finding.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { storageMarkersQuery } from '../storage/facts.ts'
+import { toDirectlyAccessibleStorage } from '../storage/target.ts'
+import { belongsScript } from './scripts.ts'
+
+export const formerMemberPages: readonly RulePage[] = [
+  {
+    code: 'RB1052',
+    severity: 'error',
+    title: 'A former registry host may still accept pushes',
+    why: 'A host was removed from the playbook, but its registry may still be running and writing to the shared storage. Garbage collection cannot make that host read-only, so it could delete layers that are being pushed there. runbook finds such hosts by their marker files in the shared folder, and also refuses garbage collection if those files are unreadable.',
+    fix: 'Keep the host under `hosts`, and let `runbook apply FILE --prune` stop its registry. If the machine is gone, delete its marker, as the message names it.',
+    acceptable: true,
+  },
+  {
+    code: 'RB1054',
+    severity: 'warning',
+    title: 'The registry may still be running on a host that was removed from the playbook',
+    why: 'Removing a host from `registry.hosts` does not stop its registry, which keeps its old users and can still write to the shared storage. runbook can only stop that registry while the host is still listed under `hosts`.',
+    fix: 'Keep the host under `hosts` for one `runbook apply FILE --prune`, which stops its registry. If the machine is gone, delete its marker, as the message names it.',
+    acceptable: true,
+  },
+]
+
+/** Returns the query that lists the marker files which registry hosts leave in the shared storage. Empty if hosts cannot read the storage. */
+export function listStorageMarkerFileQueries(topology: Topology) {
+  const target = toDirectlyAccessibleStorage(topology.storage)
+  const [host] = topology.registry?.hosts ?? []
+  return target === undefined || host === undefined ? [] : [storageMarkersQuery(topology, target, host)]
+}
+
+/** Returns the hosts that left a marker file in the registry's shared storage but are no longer in `registry.hosts`. */
+export function findFormerRegistryHosts(topology: Topology, facts: Facts): readonly HostName[] {
+  return listStorageMarkerFileQueries(topology)
+    .flatMap(query => Object.keys(objectOrEmpty(getProperty(lookUpAnswer(query, facts), 'marks'))))
+    .filter(host => !topology.registry?.hosts.includes(host))
+    .sort()
+}
+
+/** Reports hosts removed from `registry.hosts` as errors, since they might still accept pushes during garbage collection. */
+export function reportHostsBlockingGarbageCollection(topology: Topology, facts: Facts): readonly Finding[] {
+  const findings = findFormerRegistryHosts(topology, facts).map(host =>
+    reportFormerRegistryHost(topology, host, 'RB1052', 'error'),
+  )
+  return downgradeAcceptedFindings(topology, formerMemberPages, [
+    ...findings,
+    ...reportUnreadableStorageMarkers(topology, facts),
+  ])
+}
+
+function reportUnreadableStorageMarkers(topology: Topology, facts: Facts): readonly Finding[] {
+  // Former registry hosts are detected by their marker files in the storage.
+  // That does not work with S3 in any case, so an unreadable bucket is no error here.
+  if (topology.storage.kind === 's3') return []
+  return listStorageMarkerFileQueries(topology).flatMap(query => {
+    const listing = lookUpAnswer(query, facts)
+    if (listing !== undefined && listing?.unreadable === undefined) return []
+    const { host } = query
+    const message = `runbook cannot tell whether a former registry host still accepts pushes, because ${host} could not read the marker files in the storage: ${listing?.unreadable ?? 'no answer'}`
+    const help = `check the storage on ${host} with runbook status FILE, then run runbook collect FILE again`
+    return [{ code: 'RB1052', severity: 'error' as const, path: ['storage'], host, message, help }]
+  })
+}
+
+/** Warns of hosts removed from `registry.hosts` whose registry this run does not stop. */
+export function reportFormerRegistryHostsLeftRunning(topology: Topology, facts: Facts): readonly Finding[] {
+  const findings = findFormerRegistryHosts(topology, facts)
+    .filter(host => !listHostsToRemoveRegistryFrom(topology).includes(host))
+    .map(host => reportFormerRegistryHost(topology, host, 'RB1054', 'warning'))
+  return downgradeAcceptedFindings(topology, formerMemberPages, findings)
+}
+
+function reportFormerRegistryHost(
+  topology: Topology,
+  host: HostName,
+  code: string,
+  severity: Finding['severity'],
+): Finding {
+  const addHostAdvice = topology.hosts[host] === undefined ? `put ${host} back under 'hosts', then ` : ''
+  return {
+    code,
+    severity,
+    path: ['registry', 'hosts'],
+    message: `'${host}' is no longer a registry host in the playbook, but its registry may still accept pushes`,
+    help: `${addHostAdvice}run runbook apply FILE --prune to stop the registry on the removed host. If that host no longer exists, delete its marker file .runbook-${topology.name}.${host} from the storage`,
+  }
+}
+
+/** With `--prune`, returns the playbook's hosts that should not run the registry. Otherwise returns none. */
+export function listHostsToRemoveRegistryFrom(topology: Topology): readonly HostName[] {
+  return topology.prune
+    ? lockableHosts(topology).filter(host => !topology.registry?.hosts.includes(host))
+    : []
+}
+
+export const belongsFact: Fact<boolean> = {
+  name: 'registry.belongs',
+  about: 'Whether a host has a registry that runbook has set up for the playbook args {name}: true or false.',
+  scope: 'host',
+  probe: args => ({
+    argv: ['sh', '-c', belongsScript, 'runbook-registry-belongs', requireStringArg(args, 'name')],
+  }),
+  parse: ({ code, stdout }) => (code === 0 && /^(yes|no)\n$/.test(stdout) ? stdout === 'yes\n' : undefined),
+}
+
+export function belongsQuery({ name }: Topology, host: HostName): TypedQuery<boolean> {
+  return factQuery(belongsFact, host, { name })
+}

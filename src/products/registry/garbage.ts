@@ -1,0 +1,125 @@
+import { getProperty, requireStringArg } from '../../os/text.ts'
+import { factQuery, type Fact, type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { Finding, RulePage } from '../../plan/finding.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { loadedCopyPath, registryPaths, REGISTRY_UNIT } from './paths.ts'
+
+/** Time limit of the collector's dry run. It ends before the limit of a query, so that nothing goes on running on the host. */
+const DRY_RUN_SECONDS = 25
+/** Number of digests that a plan or a run names. */
+const MAX_LISTED_BLOBS = 20
+
+const CONFIG = loadedCopyPath(registryPaths.config)
+const AS_REGISTRY_USER = `systemd-run --quiet --wait --pipe --uid="$1" --gid="$1" --property=EnvironmentFile=${registryPaths.secrets}`
+
+/**
+ * Builds a script that runs the collector and says what it deletes. The collector prints a line for every blob in the storage,
+ * and its exit code follows as a last line. The script writes no file, so that a dry run can use it.
+ */
+const buildScript = (command: string, verb: string): string => `set -u
+{ ${command} 2>&1; printf '\\nexit %s\\n' "$?"; } | awk '
+/^exit [0-9]+$/ { code = $2; next }
+/^[0-9]+ blobs marked, [0-9]+ blobs / { staying = $1; going = $4 }
+/^blob eligible for deletion: / && listed < ${MAX_LISTED_BLOBS} { digests[listed++] = $5 }
+NF { last[lines++ % 20] = $0 }
+END {
+  if (code != "0") {
+    for (i = lines < 20 ? 0 : lines - 20; i < lines; i++) print last[i % 20] | "cat >&2"
+    exit code == "" ? 1 : code
+  }
+  if (going == "") { print "the collector did not say what it deletes"; exit }
+  print "${verb} " going " of " (going + staying) " blobs (layers, and parts of deleted images)"
+  for (i = 0; i < listed; i++) print digests[i]
+  if (going > listed) print "and " (going - listed) " more"
+}'`
+
+/**
+ * Script that runs the registry's garbage collection as the user id $1. It does not delete untagged manifests.
+ * The parts of a multi-platform image have no tags of their own, and registry 2.x would delete them too.
+ */
+export const collectScript = buildScript(
+  `${AS_REGISTRY_USER} docker-registry garbage-collect ${CONFIG}`,
+  'deleted',
+)
+
+/** Runs garbage collection in a container. Arguments: the complete `docker run` command. */
+export const collectInContainerScript = buildScript('"$@"', 'deleted')
+
+const dryRunScript = buildScript(
+  `${AS_REGISTRY_USER} --collect --property=RuntimeMaxSec=${DRY_RUN_SECONDS} docker-registry garbage-collect --dry-run ${CONFIG}`,
+  'would delete',
+)
+
+/**
+ * A query creates no container and starts no engine, so the dry run uses the registry's running container. The first
+ * process in there is the registry's program, whatever the image calls it.
+ */
+const dryRunInContainerScript = `[ -e ${CONFIG} ] || exit 1
+${buildScript(`docker exec ${REGISTRY_UNIT} timeout ${DRY_RUN_SECONDS} /proc/1/exe garbage-collect --dry-run ${CONFIG}`, 'would delete')}`
+
+type Garbage = { readonly going: number; readonly all: number; readonly digests: readonly string[] }
+
+export const garbageFact: Fact<Garbage> = {
+  name: 'registry.garbage',
+  subject: (_, host) => `the garbage of the registry on ${host}`,
+  about: `What the registry's \`garbage-collect --dry-run\` finds within ${DRY_RUN_SECONDS} s, args {uid, inContainer}: {going, all, digests}. It would delete \`going\` of \`all\` blobs; digests: the first ${MAX_LISTED_BLOBS}.`,
+  scope: 'cluster',
+  volatile: true,
+  probe(args) {
+    const script = getProperty(args, 'inContainer') === true ? dryRunInContainerScript : dryRunScript
+    return { argv: ['sh', '-c', script, 'runbook-registry-garbage', requireStringArg(args, 'uid')] }
+  },
+  parse({ code, stdout }) {
+    const [, going, all] = /^would delete (\d+) of (\d+) blobs/.exec(stdout) ?? []
+    if (code !== 0 || going === undefined) return undefined
+    return { going: Number(going), all: Number(all), digests: stdout.match(/^\w+:[0-9a-f]+$/gm) ?? [] }
+  },
+}
+
+export function listGarbageQueries({ registry }: Topology) {
+  const [host] = registry?.hosts ?? []
+  if (registry === undefined || host === undefined) return []
+  return [
+    factQuery(garbageFact, host, { uid: String(registry.uid), inContainer: registry.image !== undefined }),
+  ]
+}
+
+export const garbagePages: readonly RulePage[] = [
+  {
+    code: 'RB1063',
+    severity: 'note',
+    title: 'Garbage collection deletes these blobs',
+    why: "The registry's own collector has listed, without deleting anything, the blobs that no image names: layers of deleted images and of unfinished pushes. Clients go on pushing and deleting until the run, so its list can differ.",
+    fix: 'Nothing needs fixing. Only a backup brings a deleted blob back.',
+  },
+  {
+    code: 'RB1064',
+    severity: 'warning',
+    title: 'runbook cannot tell what garbage collection will delete',
+    why: `The dry run of the registry's collector failed, or took longer than ${DRY_RUN_SECONDS} seconds, as it does in a large storage. The collection itself may take hours, and says what it has deleted.`,
+    fix: `For the list, run \`garbage-collect --dry-run ${CONFIG}\` with the registry's program on its first host.`,
+  },
+]
+
+/** Says what a garbage collection would delete now, or that this is unknown. */
+export function reportGarbage(topology: Topology, facts: Facts): readonly Finding[] {
+  return listGarbageQueries(topology).map((query): Finding => {
+    const place = { path: ['registry'], host: query.host }
+    const garbage = lookUpAnswer(query, facts)
+    if (!garbage) {
+      const message = `runbook cannot tell what will be deleted: the collector's dry run failed, or took more than ${DRY_RUN_SECONDS} s`
+      return {
+        ...place,
+        code: 'RB1064',
+        severity: 'warning',
+        message,
+        help: 'the run says what it has deleted',
+      }
+    }
+    const { going, all, digests } = garbage
+    const more = going > digests.length ? `, and ${going - digests.length} more` : ''
+    const list = going === 0 ? '' : `: ${digests.map(digest => digest.slice(0, 19)).join(', ')}${more}`
+    const message = `as of now, ${going} of ${all} blobs belong to no image and would be deleted${list}`
+    return { ...place, code: 'RB1063', severity: 'note', message }
+  })
+}

@@ -1,0 +1,144 @@
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
+import { exit } from '../../os/exit.ts'
+import { scriptOp } from '../../os/scriptCall.ts'
+import { requireStringArg } from '../../os/text.ts'
+import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.ts'
+import { createFindingFactory } from '../../plan/finder.ts'
+import type { Finding, RulePage } from '../../plan/finding.ts'
+import type { FactRef, HostName, Op } from '../../plan/step.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
+import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
+import type { CommandModel } from '../../twin/simulation.ts'
+import { getUrlScheme, buildTestLoginCurlConfig } from './facts.ts'
+import { REGISTRY_UNIT } from './paths.ts'
+
+/**
+ * Shell code that finds out how a mirror's upstream registry authenticates, and sets `auth` to basic, bearer, none or unreachable.
+ * It uses the mirror's proxy settings, and skips TLS verification, since the mirror's container may trust other CAs than the host.
+ */
+const DETECT_UPSTREAM_AUTH = `set -uf
+command -v curl >/dev/null || exit 127
+for pair in $(systemctl show-environment 2>/dev/null; systemctl show -p Environment --value ${REGISTRY_UNIT}.service 2>/dev/null); do
+  case \${pair%%=*} in http_proxy|HTTP_PROXY) export "http_proxy=\${pair#*=}" ;; https_proxy|HTTPS_PROXY|no_proxy|NO_PROXY) export "$pair" ;; esac
+done
+if said=$(curl -sS -k --max-time 10 -o /dev/null -D - "$1/v2/" 2>&1); then
+  auth=$(printf '%s\\n' "$said" | tr A-Z a-z | sed -nE 's/^www-authenticate: *(basic|bearer).*/\\1/p' | sort | tail -n 1)
+else auth=unreachable; fi
+auth=\${auth:-none}`
+
+const PRINT_UPSTREAM_AUTH = `${DETECT_UPSTREAM_AUTH}
+echo "$auth"`
+
+/** Script that fails if the registry mirror cannot use its upstream registry. Arguments: URL, and 'yes' if the mirror supports basic auth. */
+const REQUIRE_UPSTREAM = `${DETECT_UPSTREAM_AUTH}
+case $auth,$2 in
+  unreachable,*) printf '%s\\n' "$said" >&2; echo "runbook: a mirror cannot start while $1 is unreachable, so this member was left as it is" >&2; exit 3 ;;
+  basic,no) echo "runbook: $1 asks for basic authentication, which a mirror of version 2 cannot use: runbook explain RB1146" >&2; exit 3 ;;
+esac`
+
+/** Fetches a manifest through the mirror. Arguments: ORIGIN REPOSITORY TAG [REALM SERVICE]; standard input: curl configuration with the login. */
+const PULL_THROUGH_MIRROR = `set -u
+origin=$1 repository=$2 tag=$3 login=$(cat)
+if [ $# -gt 3 ]; then
+  said=$(printf '%s\\n' "$login" | curl -sS --fail --max-time 60 --config - --get --data-urlencode "service=$5" \\
+    --data-urlencode "scope=repository:$repository:pull" "$4") || { echo "runbook: no token from $4" >&2; exit 1; }
+  login="header = \\"Authorization: Bearer $(printf %s "$said" | tr -d '\\n' | sed -nE 's/.*"(access_)?token" *: *"([^"]*)".*/\\2/p')\\""
+fi
+docker=application/vnd.docker.distribution.manifest oci=application/vnd.oci.image
+code=$(printf '%s\\n' "$login" | curl -sS -k --noproxy '*' --max-time 90 --config - -o /dev/null -w '%{http_code}' \\
+  -H "Accept: $docker.list.v2+json, $docker.v2+json, $oci.index.v1+json, $oci.manifest.v1+json" "$origin/v2/$repository/manifests/$tag") || exit
+[ "$code" = 200 ] && exit
+echo "runbook: the mirror answers $code for $repository:$tag. Check mirrorOf.testImage and the login; journalctl -u ${REGISTRY_UNIT} has the upstream's answer" >&2
+exit 22`
+
+export const upstreamFact: Fact<{ readonly auth: string }> = {
+  name: 'registry.upstream',
+  subject: (args, host) => `${requireStringArg(args, 'url')}, seen from ${host}`,
+  about:
+    "How the registry at args {url} answers a mirror's host: {auth: 'basic'|'bearer'|'none'|'unreachable'}. Changes by itself, so it is used only for findings.",
+  scope: 'cluster',
+  volatile: true,
+  probe: args => ({
+    argv: ['sh', '-c', PRINT_UPSTREAM_AUTH, 'runbook-mirror-upstream', requireStringArg(args, 'url')],
+  }),
+  parse({ code, stdout }) {
+    const auth = /^(basic|bearer|none|unreachable)\n/.exec(stdout)?.[1]
+    return code === 0 && auth !== undefined ? { auth } : undefined
+  },
+}
+
+export const upstreamPages: readonly RulePage[] = [
+  {
+    code: 'RB1146',
+    severity: 'error',
+    title: "The mirror's upstream registry requires basic authentication",
+    why: 'A mirror running registry version 2 can only log in to its upstream through a token server, not with basic authentication. The mirror would start, but answer every pull with 404.',
+    fix: "Use version 3 (`version: '3'`, `image: registry:3`), or give the upstream a `tokenServer`.",
+  },
+  {
+    code: 'RB1147',
+    severity: 'warning',
+    title: "The mirror's upstream registry is unreachable",
+    why: 'A registry mirror cannot start while its upstream registry is down, although a running mirror keeps serving cached images. `runbook apply` therefore stops instead of restarting the mirror.',
+    fix: 'Wait until the upstream is back, or correct `mirrorOf.url`, DNS or the firewall. Do not reboot members meanwhile.',
+    acceptable: true,
+  },
+]
+
+const createFinding = createFindingFactory(upstreamPages)
+
+export function listUpstreamQueries({ registry }: Topology): readonly FactRef[] {
+  const url = registry?.mirrorOf?.url
+  return url === undefined ? [] : (registry?.hosts ?? []).map(host => factQuery(upstreamFact, host, { url }))
+}
+
+export function listUpstreamFindings(topology: Topology, facts: Facts): readonly Finding[] {
+  const { registry } = topology
+  if (registry?.mirrorOf === undefined) return []
+  const { url } = registry.mirrorOf
+  const hostsThatSee = (auth: string): readonly HostName[] =>
+    registry.hosts.filter(host => lookUpAnswer(factQuery(upstreamFact, host, { url }), facts)?.auth === auth)
+  const path = ['registry', 'mirrorOf', 'url']
+  const cutOff = hostsThatSee('unreachable')
+  const findings: Finding[] = []
+  if (hostsThatSee('basic').length > 0 && !isVersionAtLeast(registry.version, '3')) {
+    const message = `${url} asks for basic authentication, which a mirror of version ${registry.version} cannot use`
+    findings.push(createFinding('RB1146', path, message, "use version: '3' with image: registry:3"))
+  }
+  if (cutOff.length > 0) {
+    const message = `${cutOff.join(', ')} cannot reach ${url}, and a mirror does not start without it`
+    findings.push(createFinding('RB1147', path, message, `try there: curl ${url}/v2/`))
+  }
+  return downgradeAcceptedFindings(topology, upstreamPages, findings)
+}
+
+/** A registry mirror cannot start without its upstream, so these operations test the upstream before the mirror is restarted. */
+export function buildMirrorUpstreamCheckOps({ mirrorOf, version }: RegistrySpec): readonly Op[] {
+  if (mirrorOf === undefined) return []
+  const supportsBasicAuth = isVersionAtLeast(version, '3') ? 'yes' : 'no'
+  return [scriptOp(REQUIRE_UPSTREAM, 'runbook-mirror-require', [mirrorOf.url, supportsBasicAuth], 30)]
+}
+
+/** Returns operations that pull the playbook's `mirrorOf.testImage`, if set, through a restarted registry mirror. */
+export function buildMirrorTestPullOps(spec: RegistrySpec): readonly Op[] {
+  const { mirrorOf, tokenServer, port } = spec
+  if (mirrorOf?.testImage === undefined) return []
+  const [repository = '', tag = 'latest'] = mirrorOf.testImage.split(':')
+  const args = [
+    ...[`${getUrlScheme(spec)}://127.0.0.1:${port}`, repository, tag],
+    ...(tokenServer === undefined ? [] : [tokenServer.realm, tokenServer.service]),
+  ]
+  const stdin = buildTestLoginCurlConfig(spec)
+  return [
+    {
+      exec: { argv: ['sh', '-c', PULL_THROUGH_MIRROR, 'runbook-mirror-pull', ...args], stdin },
+      timeoutSeconds: 180,
+    },
+  ]
+}
+
+/** On simulated hosts every upstream is reachable, uses tokens and has the test image. */
+export const mirrorModel: CommandModel = ({ argv: [, , , name] }) => {
+  if (name === 'runbook-mirror-upstream') return exit(0, 'bearer\n')
+  return name === 'runbook-mirror-require' || name === 'runbook-mirror-pull' ? exit(0) : undefined
+}

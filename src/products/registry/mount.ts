@@ -1,0 +1,29 @@
+import { getProperty } from '../../os/text.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { buildStepThatMountsFileSystem } from '../../steps/kinds/mount.ts'
+import { parseNfsUrl } from '../storage/target.ts'
+import { registryPaths } from './paths.ts'
+
+/** Returns the source and the mount operations for the playbook's NFS export, or undefined for other kinds of storage. */
+export function planNfsMount({ storage }: Topology, host: HostName) {
+  const nfsUrl = storage.kind === 'nfs' ? parseNfsUrl(storage.url) : undefined
+  if (storage.kind !== 'nfs' || !nfsUrl) return undefined
+  const source = `${nfsUrl.server}:${nfsUrl.export}`
+  const options = storage.options ?? 'defaults'
+  return {
+    source,
+    change: buildStepThatMountsFileSystem(host, { path: registryPaths.shared, source, type: 'nfs', options }),
+  }
+}
+
+/** Returns the NFS export that a registry host has mounted, if the export or its mount options differ from the playbook's. */
+export function findOutdatedNfsExport(topology: Topology, facts: Facts, host: HostName): string | undefined {
+  const [mountCheck] = planNfsMount(topology, host)?.change.goal ?? []
+  if (mountCheck === undefined || checkHolds(mountCheck, facts)) return undefined
+  const currentMount = getProperty(lookUpAnswer(mountCheck, facts), 'now')
+  const mountedSource = getProperty(currentMount, 'source')
+  return typeof mountedSource === 'string' ? mountedSource : undefined
+}

@@ -1,0 +1,75 @@
+import { checkHolds } from '../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { Check, HostName } from '../../plan/step.ts'
+import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
+import { listServersInBalancers } from '../balancer/facts.ts'
+import { buildHostSeesMarkerFilesCheck, storageMarkersQuery } from '../storage/facts.ts'
+import { toDirectlyAccessibleStorage } from '../storage/target.ts'
+import { runningQuery } from './running.ts'
+
+/**
+ * If no member that answers is running, none can tell which folder or export has the images. Lists the other members
+ * that the balancers remember: their markers identify that storage.
+ */
+export function listEarlierMembers(
+  topology: Topology,
+  spec: RegistrySpec,
+  facts: Facts,
+): readonly HostName[] {
+  const stateOf = (host: HostName) => lookUpAnswer(runningQuery(spec, host), facts)
+  if (!['nfs', 'path'].includes(topology.storage.kind) || spec.mirrorOf || spec.hosts.some(stateOf)) return []
+  return listServersInBalancers(topology, facts, 'registry').filter(host => stateOf(host) === undefined)
+}
+
+/** Returns an earlier member whose marker a listed member sees in the storage. */
+function findMemberWithMarker(topology: Topology, spec: RegistrySpec, facts: Facts): HostName | undefined {
+  const target = toDirectlyAccessibleStorage(topology.storage)
+  return listEarlierMembers(topology, spec, facts).find(writer =>
+    spec.hosts.some(
+      host => target && checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, [writer]), facts),
+    ),
+  )
+}
+
+/** Builds the check that a new member has the storage of the earlier ones. A host without an NFS client cannot tell before the run. */
+export function buildSameStorageChecks(
+  topology: Topology,
+  spec: RegistrySpec,
+  facts: Facts,
+  host: HostName,
+): readonly Check[] {
+  const target = toDirectlyAccessibleStorage(topology.storage)
+  const writer = findMemberWithMarker(topology, spec, facts) ?? listEarlierMembers(topology, spec, facts)[0]
+  const isAccepted = topology.accepts?.some(({ code }) => code === 'RB1057') === true
+  if (!target || writer === undefined || isAccepted) return []
+  return [buildHostSeesMarkerFilesCheck(topology, target, host, [writer])]
+}
+
+export function findImagesOnEarlierMembers(
+  topology: Topology,
+  spec: RegistrySpec,
+  facts: Facts,
+): readonly Finding[] {
+  const earlier = listEarlierMembers(topology, spec, facts)
+  const target = toDirectlyAccessibleStorage(topology.storage)
+  if (!target || earlier.length === 0) return []
+  const readers = spec.hosts.filter(host => {
+    const listing = lookUpAnswer(storageMarkersQuery(topology, target, host), facts)
+    return listing !== undefined && listing?.unreadable === undefined
+  })
+  if (readers.length === 0 || findMemberWithMarker(topology, spec, facts) !== undefined) return []
+  const names = earlier.join(', ')
+  const advice = earlier.some(host => spec.hosts.includes(host))
+    ? `make ${names} reachable`
+    : `keep one of ${names} under 'registry.hosts' for this apply`
+  return [
+    {
+      code: 'RB1057',
+      severity: 'error',
+      path: ['storage'],
+      message: `the balancers send clients to ${names}, but the storage has no marker of theirs: it is another storage, or was wiped`,
+      help: `${advice}, so that runbook can compare the storages. If the earlier members are gone for good, accept RB1057 ('runbook explain accept' shows how)`,
+    },
+  ]
+}

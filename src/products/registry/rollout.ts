@@ -1,0 +1,166 @@
+import { checkHolds } from '../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { Check, HostName } from '../../plan/step.ts'
+import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
+import { buildInServiceChecks } from '../balancer/drain.ts'
+import { readBalancerServerStates } from '../balancer/facts.ts'
+import { type Endpoint, registryPools } from '../balancer/registryPools.ts'
+import { type BalancerOps, planDrainAroundRestart, NO_OPS, type PoolState } from '../balancer/rolling.ts'
+import { renderRegistryConfig } from './config.ts'
+import { buildRestartFinishedCheck, buildRegistryHostChecks } from './desiredState.ts'
+import { registryMemberQuery, getUrlScheme } from './facts.ts'
+import { planNfsMount, findOutdatedNfsExport } from './mount.ts'
+import { runningQuery, parseStorageLocation } from './running.ts'
+
+/**
+ * The states of registry hosts, in restart order. Broken hosts come before working ones, so that as many as possible keep serving.
+ * - done: up to date and in service.
+ * - out: serves no clients, because it is new, stopped, drained or half restarted.
+ * - serving: in service, but needs a restart.
+ * - unknown: did not answer.
+ */
+const STATES_IN_RESTART_ORDER = ['done', 'out', 'serving', 'unknown'] as const
+
+export interface MemberState {
+  readonly host: HostName
+  readonly state: (typeof STATES_IN_RESTART_ORDER)[number]
+  /** The port and URL scheme that this registry host still uses, if they differ from the playbook's. */
+  readonly oldEndpoint?: Endpoint
+  /** The storage location that this registry host still uses, if it differs from the playbook's. */
+  readonly oldStorage?: string
+  readonly hasOldSecret: boolean
+}
+
+export function listRegistryHostsInRestartOrder(
+  topology: Topology,
+  spec: RegistrySpec,
+  facts: Facts,
+): readonly MemberState[] {
+  return spec.hosts
+    .map(host => readMemberState(topology, spec, facts, host))
+    .sort((a, b) => STATES_IN_RESTART_ORDER.indexOf(a.state) - STATES_IN_RESTART_ORDER.indexOf(b.state))
+}
+
+function readMemberState(topology: Topology, spec: RegistrySpec, facts: Facts, host: HostName): MemberState {
+  const member = lookUpAnswer(registryMemberQuery(spec, host), facts)
+  if (member === undefined) {
+    const port =
+      readBalancerServerStates(topology.loadBalancer, facts).find(Boolean)?.endpoints?.['registry']?.[host]
+        ?.port ?? spec.port
+    const oldEndpoint = { port, scheme: getUrlScheme(spec) }
+    return { host, state: 'unknown', hasOldSecret: false, ...(port !== spec.port && { oldEndpoint }) }
+  }
+  const running = lookUpAnswer(runningQuery(spec, host), facts)
+  const hasOldEndpoint = !!running && (running.port !== spec.port || running.scheme !== getUrlScheme(spec))
+  const oldExport = findOutdatedNfsExport(topology, facts, host)
+  const isSameExport = oldExport === planNfsMount(topology, host)?.source
+  const hasOldLocation = !!running && running.storage !== getDesiredStorageLocation(topology, spec)
+  const replacedExport = isSameExport ? undefined : oldExport
+  const oldStorage = hasOldLocation ? running.storage : replacedExport
+  const allHold = (checks: readonly Check[]): boolean => checks.every(check => checkHolds(check, facts))
+  const isServing =
+    (member?.serves === true || hasOldEndpoint) &&
+    allHold([buildRestartFinishedCheck(host), ...buildInServiceChecks(topology, facts, host, ['registry'])])
+  const isDone = oldExport === undefined && allHold(buildRegistryHostChecks(topology, spec, host))
+  return {
+    host,
+    state: isServing ? (isDone ? 'done' : 'serving') : 'out',
+    hasOldSecret: running?.sameSecret === false,
+    ...(hasOldEndpoint && { oldEndpoint: { port: running.port, scheme: running.scheme } }),
+    ...(oldStorage !== undefined && { oldStorage }),
+  }
+}
+
+export function getDesiredStorageLocation(topology: Topology, spec: RegistrySpec): string {
+  const config = renderRegistryConfig(topology, spec)
+  const configFragments = typeof config === 'object' && 'join' in config ? config.join : [config]
+  return parseStorageLocation(configFragments.filter(fragment => typeof fragment === 'string').join(''))
+}
+
+/** True if a registry host cannot serve clients next to an updated host, because its secret, storage or URL scheme differs. */
+export function hasIncompatibleSettings(spec: RegistrySpec, member: MemberState): boolean {
+  const { hasOldSecret, oldStorage, oldEndpoint } = member
+  const hasOldScheme = oldEndpoint !== undefined && oldEndpoint.scheme !== getUrlScheme(spec)
+  return hasOldSecret || oldStorage !== undefined || hasOldScheme
+}
+
+/** True if a registry host is out of service because its configuration is outdated or its restart was interrupted. */
+export function isRegistryRolloutUnfinished(topology: Topology, facts: Facts): boolean {
+  const { registry: spec } = topology
+  if (!spec) return false
+  const wasInterrupted = (host: HostName): boolean => !!lookUpAnswer(buildRestartFinishedCheck(host), facts)
+  const outOfService = listRegistryHostsInRestartOrder(topology, spec, facts).filter(
+    ({ state }) => state === 'out',
+  )
+  return outOfService.some(member => hasIncompatibleSettings(spec, member) || wasInterrupted(member.host))
+}
+
+/**
+ * Plans the load balancer operations before and after the restart of one registry host.
+ * The load balancer keeps using the old port for hosts that have not restarted yet.
+ * After the first restart, it also drains the waiting hosts that are down, or whose old settings clash with the new ones.
+ * @param order all registry hosts in restart order; empty if they all have the same settings
+ */
+export function balancerOpsFor(
+  topology: Topology,
+  spec: RegistrySpec,
+  facts: Facts,
+  order: readonly MemberState[],
+  host: HostName,
+): BalancerOps {
+  const balancerViews = readBalancerServerStates(topology.loadBalancer, facts).map(
+    state => state?.servers['registry'] ?? {},
+  )
+  const isNew = ({ host: name }: MemberState): boolean =>
+    !lookUpAnswer(registryMemberQuery(spec, name), facts) &&
+    balancerViews.every(servers => servers[name] === undefined)
+  const isOff = ({ host: name, state }: MemberState): boolean =>
+    state === 'unknown' &&
+    balancerViews.some(servers => servers[name] === 'down') &&
+    balancerViews.every(servers => servers[name] !== 'up')
+  const isChange = order.some(member => member.state === 'serving')
+  /** Returns the load balancer's intended pool after the first `count` registry hosts have been restarted. */
+  const poolAfter = (count: number): PoolState | undefined => {
+    const waiting = order.slice(count)
+    const endpoints = new Map(
+      waiting.flatMap(member => (member.oldEndpoint ? [[member.host, member.oldEndpoint]] : [])),
+    )
+    const [pool] = registryPools(topology, endpoints)
+    const absent = waiting
+      .filter(member => member.state === 'out' && isNew(member))
+      .map(member => member.host)
+    const isSwitched = order.slice(0, count).some(({ state }) => state !== 'done')
+    const drained = waiting.filter(
+      member => hasIncompatibleSettings(spec, member) || (isChange && isOff(member)),
+    )
+    return (
+      pool && {
+        pool: { ...pool, servers: pool.servers.filter(server => !absent.includes(server.host)) },
+        drained: isSwitched ? drained.map(member => member.host) : [],
+      }
+    )
+  }
+  const turn = order.findIndex(member => member.host === host)
+  const [before, after] = [poolAfter(Math.max(turn, 0)), poolAfter(turn + 1)]
+  return before && after ? planDrainAroundRestart(topology, facts, { host, before, after }) : NO_OPS
+}
+
+/** Returns checks that another registry host serves clients while `host` restarts. Empty if no other host can. */
+export function buildOtherMemberServingChecks(
+  topology: Topology,
+  spec: RegistrySpec,
+  facts: Facts,
+  order: readonly MemberState[],
+  host: HostName,
+): readonly Check[] {
+  const position = order.findIndex(member => member.host === host)
+  const previous = order[position - 1]
+  const other =
+    previous ?? order.slice(position + 1).find(({ state }) => state === 'done' || state === 'serving')
+  if (other === undefined) return []
+  const isAtOldPort = previous === undefined && other.oldEndpoint !== undefined
+  return [
+    ...(isAtOldPort ? [] : [{ ...registryMemberQuery(spec, other.host), is: { serves: true } }]),
+    ...buildInServiceChecks(topology, facts, other.host, ['registry']),
+  ]
+}

@@ -1,0 +1,70 @@
+import { getProperty } from '../../os/text.ts'
+import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
+import type { HostName, Value } from '../../plan/step.ts'
+import type { RegistrySpec } from '../../playbook/topology.ts'
+import { loadedCopyPath, registryPaths } from './paths.ts'
+
+/** The settings of a running registry host that clients, load balancers and the other registry hosts depend on. */
+export type RunningSettings = {
+  readonly port: number
+  readonly scheme: 'http' | 'https'
+  /** True if the registry on this host signs upload URLs with the playbook's secret. */
+  readonly sameSecret: boolean
+  /** The folder, bucket or container with the images, as formatted by `parseStorageLocation`. */
+  readonly storage: string
+}
+
+const LOCATION_KEYS = 'bucket|container|rootdirectory'
+
+/** Script that prints the running registry's port, TLS and storage settings, and whether it uses the secret on stdin. Exit 3: not running. */
+export const runningScript = `config=${loadedCopyPath(registryPaths.config)}
+[ ! -d ${registryPaths.running} ] || [ -x ${registryPaths.running} ] || exit 1
+[ -e "$config" ] || exit 3
+if grep -qsFx -f - "$config" ${loadedCopyPath(registryPaths.secrets)}; then echo secret=same; else echo secret=other; fi
+grep -E '^(  (addr|tls)|    (${LOCATION_KEYS})): ' "$config"`
+
+export const runningFact: Fact<RunningSettings> = {
+  name: 'registry.running',
+  subject: (_, host) => `the running registry on ${host}`,
+  about:
+    'The settings that the registry on a host has started with, args {secret}: null if none runs that runbook has set up, or {port, scheme, sameSecret, storage}.',
+  scope: 'host',
+  probe: args => ({
+    argv: ['sh', '-c', runningScript, 'runbook-registry-running'],
+    stdin: renderAcceptedHttpSecretLines(getProperty(args, 'secret') as RegistrySpec['secret']),
+  }),
+  parse({ code, stdout }) {
+    if (code === 3) return null
+    const port = /^ {2}addr: '.*:(\d+)'$/m.exec(stdout)?.[1]
+    if (code !== 0 || port === undefined) return undefined
+    return {
+      port: Number(port),
+      scheme: /^ {2}tls: /m.test(stdout) ? 'https' : 'http',
+      sameSecret: stdout.startsWith('secret=same\n'),
+      storage: parseStorageLocation(stdout),
+    }
+  },
+}
+
+/** Returns each form in which a host may store the registry's secret: an environment variable (two quoting styles) or a config.yml line. */
+function renderAcceptedHttpSecretLines(secret: RegistrySpec['secret']): Value {
+  const quoted = { json: secret }
+  const quotedTwice = { json: quoted }
+  return {
+    join: [
+      ...['REGISTRY_HTTP_SECRET=', quotedTwice, '\n'],
+      ...['REGISTRY_HTTP_SECRET=', quoted, '\n'],
+      ...['  secret: ', quoted, '\n'],
+    ],
+  }
+}
+
+/** Extracts the folder or bucket of the images from a registry configuration. Ignores the endpoint, since one store may have several URLs. */
+export function parseStorageLocation(config: string): string {
+  const locationLine = new RegExp(`^ {4}(${LOCATION_KEYS}): "(.*?)/*"$`, 'gm')
+  return [...config.matchAll(locationLine)].map(([, key = '', value = '']) => `${key} "${value}"`).join(', ')
+}
+
+export function runningQuery({ secret }: RegistrySpec, host: HostName): TypedQuery<RunningSettings> {
+  return factQuery(runningFact, host, { secret: { ...secret } })
+}

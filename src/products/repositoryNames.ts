@@ -1,0 +1,94 @@
+import type { ImageCopy } from '../plan/step.ts'
+
+/** The options that decide which repositories are copied, how they are named in the target registry, and who wins a conflict. */
+export type Selection = Pick<ImageCopy, 'except' | 'only' | 'map' | 'reverse' | 'preferOld' | 'preferNew'>
+
+export interface RepositoryPair {
+  readonly source: string
+  readonly target: string
+}
+
+/** @see https://github.com/opencontainers/distribution-spec/blob/main/spec.md#pulling-manifests */
+const NAME_PART = /^[a-z0-9]+(?:(?:\.|__?|-+)[a-z0-9]+)*$/
+
+export function isRepositoryName(name: string): boolean {
+  return name.split('/').every(part => NAME_PART.test(part))
+}
+
+/** True for a valid renaming rule 'OLD=NEW': both sides are repository names with the same number of wildcards. */
+export function isValidRepositoryRenameRule(rule: string): boolean {
+  const [from = [], to = [], ...rest] = rule.split('=').map(side => side.split('*'))
+  return (
+    rest.length === 0 &&
+    from.length === to.length &&
+    [from, to].every(side => isRepositoryName(side.join('x')))
+  )
+}
+
+/** Returns the text matched by each wildcard of the pattern, or undefined if the name does not match. */
+function matchPattern(pattern: string, name: string): readonly string[] | undefined {
+  const parts = pattern.split('*').map(part => part.replaceAll(/[^\w/-]/g, '\\$&'))
+  return new RegExp(`^${parts.join('(.*)')}$`).exec(name)?.slice(1)
+}
+
+/** Renames a repository by the first matching `--map` rule. Without rules the name is kept; if no rule matches, returns undefined. */
+export function renameRepository(
+  name: string,
+  { map, reverse }: Pick<Selection, 'map' | 'reverse'>,
+): string | undefined {
+  if (map === undefined) return name
+  for (const rule of map) {
+    const [from = '', to = ''] = reverse ? rule.split('=').reverse() : rule.split('=')
+    const wildcardMatches = matchPattern(from, name)
+    if (wildcardMatches)
+      return to
+        .split('*')
+        .map((part, i) => part + (wildcardMatches[i] ?? ''))
+        .join('')
+  }
+  return undefined
+}
+
+export const matchesAny = (patterns: readonly string[], name: string): boolean =>
+  patterns.some(pattern => matchPattern(pattern, name) !== undefined)
+
+/** Returns a tag's name in the old registry, such as 'team/app:1.0'. Flags use this name, also on the way back. */
+export function formatOldTagName(
+  { source, target }: RepositoryPair,
+  tag: string,
+  { reverse }: Selection,
+): string {
+  return `${reverse ? target : source}:${tag}`
+}
+
+export function isTagExcludedFromCopy(names: RepositoryPair, tag: string, selection: Selection): boolean {
+  return matchesAny(selection.except, formatOldTagName(names, tag, selection))
+}
+
+/** Pairs each repository to copy with its name in the target registry. `problems` lists invalid names and name collisions. */
+export function pairRepositories(
+  sources: readonly string[],
+  selection: Selection,
+): { readonly pairs: readonly RepositoryPair[]; readonly problems: readonly string[] } {
+  const { except, only = ['*'], reverse } = selection
+  const pairs = new Map<string, RepositoryPair>()
+  const problems: string[] = []
+  for (const source of sources) {
+    const target = renameRepository(source, selection)
+    if (target === undefined) continue
+    const oldName = reverse ? target : source
+    if (!matchesAny(only, oldName) || matchesAny(except, oldName)) continue
+    const rival = pairs.get(target)
+    if (!isRepositoryName(target))
+      problems.push(`${source} would be named '${target}', which is no repository name`)
+    else if (rival) problems.push(`${rival.source} and ${source} would both be named ${target}`)
+    else pairs.set(target, { source, target })
+  }
+  return { pairs: [...pairs.values()], problems }
+}
+
+/** Returns the repositories to copy if the user named them all without wildcards, which saves listing the source registry's catalog. */
+export function listExactNames({ only, map, reverse }: Selection): readonly string[] | undefined {
+  if (only === undefined || only.some(name => name.includes('*'))) return undefined
+  return reverse && map ? only.flatMap(name => renameRepository(name, { map }) ?? []) : only
+}

@@ -1,0 +1,131 @@
+import { noMasking } from '../../os/text.ts'
+import { factQuery, type Fact } from '../../plan/fact.ts'
+import type { Check, HostName, Json } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { parseOtherClusters, parseMarkerFileListing, markerText } from './markers.ts'
+import {
+  findBucketImagesCommand,
+  listMarkerFilesCommand,
+  replicaHosts,
+  toDirectlyAccessibleStorage,
+  type DirectStorage,
+} from './target.ts'
+
+interface MarksArgs {
+  readonly cluster: string
+  readonly hosts: readonly string[]
+  readonly target: DirectStorage
+}
+
+/**
+ * The test files that a host sees in the shared storage (each registry host writes one), or the error message if
+ * access was refused.
+ */
+export const markersFact: Fact<
+  | {
+      readonly marks: Json
+      readonly others?: readonly string[]
+      readonly unlisted?: true
+      readonly unreadable?: never
+    }
+  | { readonly unreadable: string; readonly others?: never; readonly unlisted?: never }
+> = {
+  name: 'storage.marks',
+  subject: (_, host) => `the shared storage, seen from ${host}`,
+  about:
+    'The markers that a replica host sees in the shared storage: {marks: {host: text}}, and {others} if other clusters have markers there, or {unlisted: true} if the object store did not list the bucket. null: the directory does not exist; {unreadable: text}: the mount or the object store refused. NFS is mounted read-only in a mount namespace of its own.',
+  scope: 'cluster',
+  probe: args => {
+    const { target, cluster, hosts } = args as unknown as MarksArgs
+    return listMarkerFilesCommand(target, cluster, hosts)
+  },
+  parse: (exit, _, masked = noMasking) => {
+    if (exit.code === 3) return null
+    if (exit.code === 127) return undefined
+    if (exit.code !== 0) {
+      const lastError = exit.stderr.trim().split('\n').at(-1) ?? ''
+      return lastError === '' ? undefined : { unreadable: masked(lastError).slice(0, 300) }
+    }
+    const markers = parseMarkerFileListing(exit.stdout)
+    const others = parseOtherClusters(exit.stdout)
+    const unlisted = /^unlisted$/m.test(exit.stdout)
+    return markers && { marks: markers, ...(others.length > 0 && { others }), ...(unlisted && { unlisted }) }
+  },
+}
+
+export const storageToolsFact: Fact<{
+  readonly nfs: boolean
+  readonly curl: boolean
+  readonly sigv4: boolean
+}> = {
+  name: 'storage.tools',
+  about:
+    'What a host has for checking the storage: {nfs: mount.nfs is there, sigv4: curl signs S3 requests as S3 does (7.87 or newer), curl}.',
+  scope: 'host',
+  probe: () => ({ argv: ['sh', '-c', toolsScript, 'runbook-storage-tools'] }),
+  parse: exit => {
+    if (exit.code !== 0) return undefined
+    const [, nfs, curlVersion] = /^nfs=(yes|no) curl=(\S*)$/m.exec(exit.stdout) ?? []
+    if (curlVersion === undefined) return undefined
+    const [major = 0, minor = 0] = curlVersion.split('.').map(Number)
+    return { nfs: nfs === 'yes', curl: curlVersion !== '', sigv4: major > 7 || (major === 7 && minor >= 87) }
+  },
+}
+
+const toolsScript = `nfs=no
+for d in /sbin /usr/sbin; do [ -x "$d/mount.nfs" ] && nfs=yes; done
+echo "nfs=$nfs curl=$(curl --version 2>/dev/null | sed -n '1s/^curl \\([0-9.]*\\).*/\\1/p')"`
+
+const bucketImagesFact: Fact<'some'> = {
+  name: 'storage.images',
+  subject: (_, host) => `the images in the bucket, seen from ${host}`,
+  about:
+    "Whether the open registry's bucket has images, asked without the registry: null or 'some'. Test images do not count.",
+  scope: 'cluster',
+  probe: args => {
+    const { target, cluster } = args as unknown as MarksArgs
+    return findBucketImagesCommand(target, cluster)
+  },
+  parse({ code, stdout }) {
+    if (code !== 0) return undefined
+    return stdout === 'none\n' ? null : stdout === 'some\n' ? 'some' : undefined
+  },
+}
+
+export const storageFacts: readonly Fact[] = [markersFact, storageToolsFact, bucketImagesFact]
+
+/** Returns the query for images in the open registry's bucket. Undefined if hosts cannot look into such a storage. */
+export function bucketImagesQuery({ name, registry, storage }: Topology) {
+  const [host] = registry?.hosts ?? []
+  const target = toDirectlyAccessibleStorage(storage)
+  if (host === undefined || target?.kind !== 's3') return undefined
+  return factQuery(bucketImagesFact, host, { cluster: name, target: { ...target } })
+}
+
+export function storageMarkersQuery(topology: Topology, target: DirectStorage, host: HostName) {
+  const args = { cluster: topology.name, hosts: replicaHosts(topology), target: { ...target } }
+  return factQuery(markersFact, host, args)
+}
+
+/** Builds a check that `host` sees the marker files that all `writers` have written to the shared storage. */
+export function buildHostSeesMarkerFilesCheck(
+  topology: Topology,
+  target: DirectStorage,
+  host: HostName,
+  writers: readonly HostName[],
+): Check {
+  const expectedMarkers = Object.fromEntries(
+    writers.map(writer => [writer, markerText(topology.name, writer)]),
+  )
+  return { ...storageMarkersQuery(topology, target, host), is: { marks: expectedMarkers } }
+}
+
+export function storageToolsQuery(host: HostName) {
+  return factQuery(storageToolsFact, host)
+}
+
+/** Returns checks that the storage is really shared: every replica host sees the marker file of every other host. */
+export function buildSharedStorageChecks(topology: Topology, target: DirectStorage): readonly Check[] {
+  const hosts = replicaHosts(topology)
+  return hosts.map(host => buildHostSeesMarkerFilesCheck(topology, target, host, hosts))
+}

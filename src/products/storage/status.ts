@@ -1,0 +1,28 @@
+import type { StatusRow } from '../../compile/product.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { storageMarkersQuery, buildHostSeesMarkerFilesCheck } from './facts.ts'
+import { toDirectlyAccessibleStorage, replicaHosts } from './target.ts'
+
+export function storageStatus(topology: Topology, facts: Facts): readonly StatusRow[] {
+  const { storage } = topology
+  if (storage.kind === 'local')
+    return [{ item: 'storage', state: 'ok', detail: 'local: each replica its own disk' }]
+  const target = toDirectlyAccessibleStorage(storage)
+  const hosts = replicaHosts(topology)
+  // Show no storage status if runbook cannot access the storage directly (as with Azure). The replicas' health
+  // checks cover that case.
+  if (!target) return []
+  return hosts.map(host => {
+    const listing = lookUpAnswer(storageMarkersQuery(topology, target, host), facts)
+    const row = { item: 'storage', host }
+    if (listing === undefined) return { ...row, state: 'unknown', detail: `${storage.kind}: could not tell` }
+    const okDetail = `${storage.kind}: sees the markers of all ${hosts.length} replica hosts`
+    if (checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, hosts), facts))
+      return { ...row, state: 'ok', detail: okDetail }
+    if (listing?.unreadable !== undefined)
+      return { ...row, state: 'degraded', detail: `${storage.kind}: ${listing.unreadable}` }
+    return { ...row, state: 'absent', detail: `${storage.kind}: not yet proved to be shared` }
+  })
+}

@@ -1,0 +1,348 @@
+import {
+  parseCaResponse,
+  parseKeyValueLines,
+  isProgramMissing,
+  isNotSwarmManager,
+  getProperty,
+  parseJson,
+  requirePasswordSecretArg,
+  requireStringArg,
+} from '../../os/text.ts'
+import { lookUpAnswer, factQuery, type Exit, type Fact, type Facts } from '../../plan/fact.ts'
+import { parseCidr, formatCidr } from '../../plan/ip.ts'
+import type { HostName, Json, Value } from '../../plan/step.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
+import type { UcpSpec } from '../../playbook/topology.ts'
+import { wakeOnContainerEvent } from '../docker/engineApi.ts'
+import { buildGetConfigCommand } from './commands.ts'
+import { parseLicenseExpiryMs } from './license.ts'
+import { ownCertificateFact } from './ownCertificate.ts'
+import {
+  AWAIT_PING_SCRIPT,
+  LIST_CERTIFICATES_SCRIPT,
+  COUNT_RUNNING_SCRIPT,
+  CONTROLLER_PORTS_SCRIPT,
+  READ_LICENSE_SCRIPT,
+  COUNT_LEFTOVERS_SCRIPT,
+  WEB_CERTIFICATE,
+} from './scripts.ts'
+import {
+  readUcpConfigSectionViaApi,
+  controllerPortsShortcut,
+  countLeftoversShortcut,
+  countRunningShortcut,
+  licenseShortcut,
+  proxyImageShortcut,
+} from './shortcuts.ts'
+
+/** Detects UCP by the `ucp-proxy` container, which runs on every UCP node. Does not check health. */
+export const ucpNodeFact: Fact<{ readonly version: string; readonly image: string }> = {
+  name: 'ucp.node',
+  subject: (_, host) => `UCP on ${host}`,
+  about: 'UCP on a node, according to the image of its ucp-proxy: null or {version, image}.',
+  scope: 'cluster',
+  probe: () => ({
+    argv: ['docker', 'container', 'inspect', '--format', '{{.Config.Image}}', 'ucp-proxy'],
+    shortcut: proxyImageShortcut,
+    wake: wakeOnContainerEvent('ucp-proxy'),
+  }),
+  parse(exit) {
+    if (isProgramMissing(exit, 'docker') || (exit.code === 1 && /No such container/i.test(exit.stderr)))
+      return null
+    const image = exit.stdout.trim()
+    const version = /:(\d+\.\d+\.\d+[^@\s]*)(@|$)/.exec(image)?.[1]
+    return exit.code === 0 && version !== undefined ? { version, image } : undefined
+  },
+}
+
+export const ucpMinVersionFact: Fact<{ readonly reached: boolean }> = {
+  name: 'ucp.reached',
+  subject: (_, host) => `the new version of UCP on ${host}`,
+  about: 'Whether UCP on a node has version {least} or later: null without UCP, else {reached}.',
+  scope: 'cluster',
+  probe: () => ucpNodeFact.probe(undefined),
+  parse(exit, args) {
+    const installed = ucpNodeFact.parse(exit, undefined)
+    return installed && { reached: isVersionAtLeast(installed.version, requireStringArg(args, 'least')) }
+  },
+}
+
+/** Health of UCP on one manager: HTTP 200 is healthy; 500 or 503 means that a component is failing. */
+export const ucpPingFact: Fact<{ readonly status: number; readonly healthy: boolean }> = {
+  name: 'ucp.ping',
+  subject: (_, host) => `UCP on ${host}`,
+  about: 'GET /_ping of the manager itself, args {port}: null if nothing listens, else {status, healthy}.',
+  scope: 'cluster',
+  probe: args => ({
+    argv: [
+      ...['curl', '--silent', '--show-error', '--insecure', '--max-time', '10'],
+      ...['--user-agent', 'runbook-ucp', '--output', '/dev/null', '--write-out', '%{http_code}'],
+      `https://127.0.0.1:${requireStringArg(args, 'port')}/_ping`,
+    ],
+    wake: wakeOnPing(requireStringArg(args, 'port')),
+  }),
+  parse(exit) {
+    if (exit.code === 7) return null
+    const status = Number(/^(\d{3})\s*$/.exec(exit.stdout)?.[1])
+    return exit.code === 0 && status >= 100 ? { status, healthy: status === 200 } : undefined
+  },
+}
+
+export function wakeOnPing(port: string): readonly string[] {
+  return ['sh', '-c', AWAIT_PING_SCRIPT, 'runbook-await-ping', port]
+}
+
+type Config = {
+  readonly login: 'ok' | 'refused'
+  /** Values of the requested section; empty if the section does not exist. */
+  readonly settings?: { readonly [key: string]: Json }
+  readonly podCidr?: string
+}
+
+/** Reads one section of UCP's configuration. Use sparingly: each query logs in, and UCP limits the sessions per user. */
+export const ucpConfigFact: Fact<Config> = {
+  name: 'ucp.config',
+  subject: (_, host) => `UCP's settings on ${host}`,
+  about:
+    "One section of UCP's configuration, args {port, username, password, section}: null, {login: 'refused'} or {login: 'ok', settings, podCidr}. podCidr: the address range of the pods, whatever the section.",
+  scope: 'cluster',
+  costly: true,
+  probe: args => ({
+    ...buildGetConfigCommand(Number(requireStringArg(args, 'port')), requireStringArg(args, 'section'), {
+      username: requireStringArg(args, 'username'),
+      password: requirePasswordSecretArg(args),
+    }),
+    shortcut: readUcpConfigSectionViaApi(requireStringArg(args, 'port'), requireStringArg(args, 'section')),
+  }),
+  parse(exit) {
+    if (exit.code === 7) return null
+    if (exit.code === 22 && exit.stderr.includes('UCP refused the login')) return { login: 'refused' }
+    if (exit.code !== 0 || !/^# end$/m.test(exit.stdout)) return undefined
+    const settings: Record<string, Json> = {}
+    for (const [, key = '', value = ''] of exit.stdout.matchAll(/^\s*([A-Za-z0-9_-]+)\s*=\s*(.*?)\s*$/gm))
+      settings[key] = parseTomlValue(value)
+    // UCP stores the pod address range as it was typed, possibly with host bits set, so normalize it before comparing.
+    const pods = parseCidr(/^# pod_cidr="([^"]*)"$/m.exec(exit.stdout)?.[1] ?? '')
+    return { login: 'ok', settings, ...(pods && { podCidr: formatCidr(pods) }) }
+  },
+}
+
+function parseTomlValue(literal: string): Json {
+  if (literal === 'true' || literal === 'false') return literal === 'true'
+  if (/^-?\d+$/.test(literal)) return Number(literal)
+  // In TOML, double-quoted strings use the same escapes as JSON, and single-quoted strings have none.
+  const unescaped = literal.startsWith('"') ? parseJson(literal) : undefined
+  return typeof unescaped === 'string' ? unescaped : literal.replace(/^(["'])(.*)\1$/, '$2')
+}
+
+export const ucpCaFact: Fact<{ readonly pem: string }> = {
+  name: 'ucp.ca',
+  about: "The CA of UCP's web certificate, args {port}: null or {pem}. Not secret.",
+  scope: 'cluster',
+  picks: { pem: 'cat' },
+  probe: args => ({
+    argv: [
+      ...['curl', '--silent', '--show-error', '--insecure', '--fail', '--max-time', '10'],
+      ...['--user-agent', 'runbook-ucp', `https://127.0.0.1:${requireStringArg(args, 'port')}/ca`],
+    ],
+  }),
+  parse: parseCaResponse,
+}
+
+/** Reads the digests of the TLS certificate files in UCP's volume ucp-controller-server-certs. */
+export const certificateFilesFact: Fact<{
+  readonly ca: string | null
+  readonly cert: string | null
+  readonly key: boolean
+}> = {
+  name: 'ucp.certificates',
+  about:
+    "UCP's own server certificate on a host: null, or {ca, cert} as sha256 or null and {key} as boolean.",
+  scope: 'cluster',
+  probe: () => ({ argv: ['sh', '-c', LIST_CERTIFICATES_SCRIPT, 'runbook-ucp-certificates'] }),
+  parse(exit) {
+    if (isProgramMissing(exit, 'docker') || /No such volume|no such volume/.test(exit.stderr)) return null
+    const fields = parseKeyValueLines(exit.stdout)
+    if (exit.code !== 0 || fields.get('end') !== '1') return undefined
+    return {
+      ca: fields.get('ca.pem') ?? null,
+      cert: fields.get('cert.pem') ?? null,
+      key: fields.get('key.pem') === 'yes',
+    }
+  },
+}
+
+/** Reads the web certificate that a manager serves. Requires openssl on the host. */
+export const webCertificateFact: Fact<{ readonly expires: string; readonly missing: readonly string[] }> = {
+  name: 'ucp.webcertificate',
+  about:
+    'The web certificate that a manager serves, args {port, wanted: names}: null if it serves none, else {expires, missing}.',
+  scope: 'cluster',
+  probe: args => ({
+    argv: ['sh', '-c', WEB_CERTIFICATE, 'runbook-ucp-webcertificate', requireStringArg(args, 'port')],
+  }),
+  parse(exit, args) {
+    const certificate = parseWebCertificate(exit)
+    if (!certificate) return certificate
+    const wanted = (getProperty(args, 'wanted') ?? []) as readonly string[]
+    return { expires: certificate.expires, missing: wanted.filter(name => !certificate.names.includes(name)) }
+  },
+}
+
+/** Parses a served certificate's expiry and names. Returns null if none is served, undefined on failure. */
+export function parseWebCertificate(
+  exit: Exit,
+): { readonly expires: string; readonly names: readonly string[] } | null | undefined {
+  const servesNoCertificate = exit.code === 4
+  if (servesNoCertificate) return null
+  const fields = parseKeyValueLines(exit.stdout)
+  const expiryMs = Date.parse(fields.get('notAfter') ?? '')
+  if (exit.code !== 0 || fields.get('end') !== '1' || Number.isNaN(expiryMs)) return undefined
+  const names = (fields.get('names') ?? '')
+    .split(',')
+    .map(name => name.trim().replace(/^(DNS|IP Address):/, ''))
+  return { expires: new Date(expiryMs).toISOString(), names }
+}
+
+/** Reads the host port on which the UCP controller is published. The port is null while the controller is stopped. */
+export const controllerPortFact: Fact<{ readonly port: number | null }> = {
+  name: 'ucp.front',
+  about: "Where UCP's controller listens on a manager: null without one, else {port}.",
+  scope: 'cluster',
+  probe: () => ({
+    argv: ['sh', '-c', CONTROLLER_PORTS_SCRIPT, 'runbook-ucp-front'],
+    shortcut: controllerPortsShortcut,
+  }),
+  parse(exit) {
+    if (isProgramMissing(exit, 'docker')) return null
+    const lines = exit.stdout.split('\n').filter(text => text !== '')
+    if (exit.code !== 0 || lines.pop() !== 'end') return undefined
+    const line = lines.find(text => text.startsWith('ucp-controller|'))
+    if (line === undefined) return null
+    const port = /[:| ](\d+)->8443\/tcp/.exec(line)?.[1]
+    return { port: port === undefined ? null : Number(port) }
+  },
+}
+
+export const certificateNamesFact: Fact<{ readonly names: readonly string[] }> = {
+  name: 'ucp.webnames',
+  about:
+    'The names in the web certificate that a manager serves, args {port}: null if it serves none, else {names}.',
+  scope: 'cluster',
+  probe: args => webCertificateFact.probe(args),
+  parse(exit) {
+    const certificate = parseWebCertificate(exit)
+    return certificate ? { names: [...certificate.names].filter(name => name !== '').sort() } : certificate
+  },
+}
+
+/** Reads when the installed UCP licence expires. The licence's signature is not verified. */
+export const ucpLicenseFact: Fact<{ readonly expires: string }> = {
+  name: 'ucp.license',
+  about: 'The licence stored in the swarm, read on a manager: null without one, else {expires}, an ISO time.',
+  scope: 'cluster',
+  probe: () => ({
+    argv: ['sh', '-c', READ_LICENSE_SCRIPT, 'runbook-ucp-license'],
+    shortcut: licenseShortcut,
+  }),
+  parse(exit) {
+    if (isNotSwarmManager(exit)) return null
+    const fields = parseKeyValueLines(exit.stdout)
+    if (exit.code !== 0 || fields.get('end') !== '1') return undefined
+    if (fields.get('none') === '1') return null
+    const endMs = parseLicenseExpiryMs(fields.get('signed') ?? '')
+    return endMs === undefined ? undefined : { expires: new Date(endMs).toISOString() }
+  },
+}
+
+/** Detects a UCP installation in progress. UCP's agents keep deploying after the installer container has exited. */
+export const ucpDeployingFact: Fact<{ readonly atWork: boolean }> = {
+  name: 'ucp.deploying',
+  subject: (_, host) => `an installation of UCP on ${host}`,
+  reason: (state, host) =>
+    state?.atWork
+      ? `containers of UCP run there, so an installation may be at work. A minute or two is usual. Where \`docker ps\` on ${host} shows no change it hangs: \`docker logs\` of them tells why; \`uninstall-ucp\` clears what it left`
+      : undefined,
+  about: 'Whether containers of UCP run on a host, those of an installation included: {atWork}.',
+  scope: 'cluster',
+  probe: () => ({
+    argv: ['sh', '-c', COUNT_RUNNING_SCRIPT, 'runbook-ucp-deploying'],
+    shortcut: countRunningShortcut,
+    wake: wakeOnContainerEvent('ucp'),
+  }),
+  parse(exit) {
+    if (isProgramMissing(exit, 'docker')) return { atWork: false }
+    const state = parseKeyValueLines(exit.stdout)
+    const running = Number(state.get('running'))
+    if (exit.code !== 0 || state.get('end') !== '1' || Number.isNaN(running)) return undefined
+    return { atWork: running > 0 }
+  },
+}
+
+export const ucpLeftoversFact: Fact<{ readonly containers: number; readonly volumes: number }> = {
+  name: 'ucp.remains',
+  about:
+    "What UCP has or has left on a host: {containers, volumes} as numbers, including Kubernetes' containers.",
+  scope: 'cluster',
+  probe: () => ({
+    argv: ['sh', '-c', COUNT_LEFTOVERS_SCRIPT, 'runbook-ucp-remains'],
+    shortcut: countLeftoversShortcut,
+    wake: wakeOnContainerEvent(''),
+  }),
+  parse(exit) {
+    if (isProgramMissing(exit, 'docker')) return { containers: 0, volumes: 0 }
+    const fields = parseKeyValueLines(exit.stdout)
+    const [containers, volumes] = [Number(fields.get('containers')), Number(fields.get('volumes'))]
+    if (exit.code !== 0 || fields.get('end') !== '1' || Number.isNaN(containers + volumes)) return undefined
+    return { containers, volumes }
+  },
+}
+
+export const ucpFacts: readonly Fact[] = [
+  ucpNodeFact,
+  ucpMinVersionFact,
+  ucpPingFact,
+  ucpConfigFact,
+  ucpCaFact,
+  certificateFilesFact,
+  ownCertificateFact,
+  webCertificateFact,
+  ucpLicenseFact,
+  controllerPortFact,
+  certificateNamesFact,
+  ucpLeftoversFact,
+  ucpDeployingFact,
+]
+
+export function ucpNodeQuery(host: HostName) {
+  return factQuery(ucpNodeFact, host)
+}
+
+/** Returns the UCP version on a host; undefined if UCP is missing or the host could not be queried. */
+export function getUcpVersion(host: HostName, facts: Facts): string | undefined {
+  return lookUpAnswer(ucpNodeQuery(host), facts)?.version
+}
+
+export function licenseQuery(host: HostName) {
+  return factQuery(ucpLicenseFact, host)
+}
+
+export function ucpPingQuery({ controllerPort }: UcpSpec, host: HostName) {
+  return factQuery(ucpPingFact, host, { port: controllerPort })
+}
+
+export function ucpConfigQuery(ucp: UcpSpec, host: HostName, section: string) {
+  const { adminPassword, adminUsername, controllerPort } = ucp
+  const password = { ...adminPassword }
+  return factQuery(ucpConfigFact, host, { port: controllerPort, username: adminUsername, password, section })
+}
+
+/** Returns a placeholder for UCP's CA certificate, which is read from `manager` when the step runs. */
+export function buildUcpCaRef(ucp: UcpSpec, manager: HostName): Value {
+  return { fact: factQuery(ucpCaFact, manager, { port: ucp.controllerPort }), pick: 'pem' }
+}
+
+/** Queries a manager's web certificate and the names from `ucp.sans` that the certificate lacks. */
+export function ucpWebCertificateQuery({ controllerPort, sans }: UcpSpec, host: HostName) {
+  return factQuery(webCertificateFact, host, { port: controllerPort, wanted: [...sans] })
+}

@@ -1,0 +1,54 @@
+import type { Facts } from '../../plan/fact.ts'
+import { isVersionAtLeast, compareVersions } from '../../plan/version.ts'
+import type { UcpSpec } from '../../playbook/topology.ts'
+import { minorVersionOf, findUpgradePath, withVersionAndMatchingImage, type UpgradePath } from '../hops.ts'
+import { getUcpVersion } from './facts.ts'
+
+/** UCP's minor versions in order. An upgrade cannot skip a minor version. */
+const MINOR_VERSIONS = ['3.0', '3.1', '3.2', '3.3', '3.4', '3.5', '3.6', '3.7', '3.8', '3.9']
+
+/** The UCP patch release to install when an upgrade passes through a minor version. */
+const INTERMEDIATE_RELEASES: { readonly [line: string]: string } = {
+  '3.1': '3.1.15',
+  '3.2': '3.2.8',
+  '3.3': '3.3.2',
+  '3.4': '3.4.7',
+  '3.5': '3.5.12',
+  '3.6': '3.6.8',
+  '3.7': '3.7.15',
+  '3.8': '3.8.12',
+}
+
+/** Upgrading to UCP (now MKE) 3.9 requires at least 3.8.11, or 3.8.12 with MetalLB, according to its release notes. */
+const MIN_VERSION_BEFORE = { '3.9': { least: '3.8.11', stop: '3.8.12' } }
+
+export function findUcpUpgradePath(from: string, to: string, newestRunning?: string): UpgradePath {
+  const releases = { lines: MINOR_VERSIONS, stations: INTERMEDIATE_RELEASES, entries: MIN_VERSION_BEFORE }
+  return findUpgradePath(releases, from, to, newestRunning)
+}
+
+export function ucpSpecAtVersion(ucp: UcpSpec, version: string): UcpSpec {
+  return withVersionAndMatchingImage(ucp, 'ucp', version, getUcpImageOrganization)
+}
+
+export function getUcpImageOrganization(version: string): 'docker' | 'mirantis' {
+  const firstMirantisRelease = INTERMEDIATE_RELEASES[minorVersionOf(version)]
+  if (firstMirantisRelease !== undefined && isVersionAtLeast(version, firstMirantisRelease)) return 'mirantis'
+  return isVersionAtLeast(version, '3.4.0') ? 'mirantis' : 'docker'
+}
+
+export function getOldestUcpVersion(ucp: UcpSpec, facts: Facts): string | undefined {
+  return listUcpVersions(ucp, facts)[0]
+}
+
+function listUcpVersions(ucp: UcpSpec, facts: Facts): readonly string[] {
+  return [...ucp.managers, ...ucp.workers]
+    .flatMap(host => getUcpVersion(host, facts) ?? [])
+    .sort(compareVersions)
+}
+
+export function planUcpUpgradePath(ucp: UcpSpec, facts: Facts): UpgradePath | undefined {
+  const versions = listUcpVersions(ucp, facts)
+  const [from] = versions
+  return from === undefined ? undefined : findUcpUpgradePath(from, ucp.version, versions.at(-1))
+}

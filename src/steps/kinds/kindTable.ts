@@ -1,0 +1,117 @@
+import type { ActionKind } from '../../plan/actionKinds.ts'
+import type { Fact } from '../../plan/fact.ts'
+import type { KindPage } from '../../plan/kind.ts'
+import type { ActionSpec } from '../../playbook/steps.ts'
+import type { KeyPath } from '../errors.ts'
+import { laterFact } from '../language/laterFact.ts'
+import { playbookFact, secretPlaybookFact } from '../language/playbookFacts.ts'
+import { conditionFact } from '../language/runtimeCondition.ts'
+import { commandKind } from './command.ts'
+import { cronKind } from './cron.ts'
+import { downloadKind } from './download.ts'
+import { fileKind } from './file.ts'
+import { firewallKind } from './firewall.ts'
+import { gitKind } from './git.ts'
+import { groupKind } from './group.ts'
+import { balancerFact } from './haproxyDrain.ts'
+import { blockKind, lineKind } from './line.ts'
+import { allMarkersFact, leftoverMarkersFact, pendingMarkersFact } from './markerFacts.ts'
+import { mountKind } from './mount.ts'
+import { packageKind } from './package.ts'
+import { packageSourceKind } from './packageSource.ts'
+import { fileFact, pathFact, sameContentFact, existsFact } from './paths.ts'
+import { pauseKind } from './pause.ts'
+import { permissionsKind } from './permissions.ts'
+import { planNoteFacts } from './planRemarks.ts'
+import { rebootKind } from './reboot.ts'
+import { replaceKind } from './replace.ts'
+import { serviceKind } from './service.ts'
+import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
+import { sysctlKind } from './sysctl.ts'
+import { systemKind } from './system.ts'
+import { templateKind } from './template.ts'
+import { undoableFact } from './undoRecord.ts'
+import { userKind } from './user.ts'
+import { waitForKind } from './waitFor.ts'
+
+export const STEP_KINDS: { readonly [Kind in ActionKind]: StepKind<Extract<ActionSpec, { kind: Kind }>> } = {
+  command: commandKind,
+  file: fileKind,
+  template: templateKind,
+  line: lineKind,
+  block: blockKind,
+  replace: replaceKind,
+  permissions: permissionsKind,
+  firewall: firewallKind,
+  download: downloadKind,
+  system: systemKind,
+  cron: cronKind,
+  git: gitKind,
+  packageSource: packageSourceKind,
+  package: packageKind,
+  service: serviceKind,
+  user: userKind,
+  group: groupKind,
+  mount: mountKind,
+  sysctl: sysctlKind,
+  reboot: rebootKind,
+  waitFor: waitForKind,
+  pause: pauseKind,
+}
+
+export function draftStep(spec: ActionSpec, context: HostContext, keyPath: KeyPath): StepDraft {
+  const kind: StepKind<ActionSpec> = STEP_KINDS[spec.kind]
+  const draft = kind.draft(spec, context, keyPath)
+  const touches = kind.touches(draft)
+  return touches === undefined ? draft : { ...draft, touches }
+}
+
+export function deletesData(spec: ActionSpec): boolean {
+  const kind: StepKind<ActionSpec> = STEP_KINDS[spec.kind]
+  return kind.deletesData?.(spec) ?? false
+}
+
+/** All host queries that playbook steps use, apart from the general ones about the operating system. */
+export const playbookStepFacts: readonly Fact[] = [
+  ...[
+    existsFact,
+    pathFact,
+    fileFact,
+    sameContentFact,
+    pendingMarkersFact,
+    allMarkersFact,
+    leftoverMarkersFact,
+    balancerFact,
+  ],
+  ...[playbookFact, secretPlaybookFact, laterFact, conditionFact, undoableFact],
+  ...planNoteFacts,
+  ...Object.values(STEP_KINDS).flatMap(kind => kind.facts ?? []),
+]
+
+export const playbookStepKindPages: readonly KindPage[] = [
+  ...Object.entries(STEP_KINDS).map(([name, { title, does, care }]) => {
+    const when = 'The playbook has such an entry under `steps:`.'
+    return { kind: `step.${name}`, title, when, does, care }
+  }),
+  {
+    kind: 'steps.barrier',
+    title: 'Wait until a group of steps has finished on all hosts',
+    when: 'One of your own steps runs on many hosts, and many steps come before or after it.',
+    does: 'Waits until a group of earlier steps has finished, so that later steps need one dependency instead of many. This step runs no command, so plans count it as already done.',
+    care: 'No host is contacted.',
+  },
+  {
+    kind: 'steps.drain',
+    title: 'Take a host out of a load balancer, or put it back',
+    when: 'A group has `drain`, and one of its steps runs on the host.',
+    does: "Takes a host out of the load balancer while a group of steps changes it, and puts it back afterwards. With HAProxy, the host is drained and must then pass the health check. Other load balancers use the playbook's `out` command.",
+    care: 'A host that failed stays out until `resume` has done the rest, and so does one that somebody had taken out before.',
+  },
+  {
+    kind: 'steps.forget',
+    title: 'Discard the pending `onChange` action of a renamed or deleted step',
+    when: 'A step with `onChange` was renamed or deleted while it was still pending.',
+    does: 'Discards a pending `onChange` action, such as a restart, whose step is no longer in the playbook. It deletes the file on the host that marks the action as pending (RB0918).',
+    care: 'The pending action is not run. Restart the service yourself if it must pick up the change.',
+  },
+]

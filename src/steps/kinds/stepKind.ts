@@ -1,0 +1,65 @@
+import { getProperty } from '../../os/text.ts'
+import type { Fact, Facts } from '../../plan/fact.ts'
+import type { KindPage } from '../../plan/kind.ts'
+import type { MarkerName } from '../../plan/markers.ts'
+import type { Change, HostName, Precondition, Risk, Step, Touches } from '../../plan/step.ts'
+import type { CommandModel } from '../../twin/simulation.ts'
+import type { KeyPath } from '../errors.ts'
+import type { ValueReader } from '../language/reader.ts'
+import type { CreatedPath } from './createdPaths.ts'
+import type { Disruption } from './disruptions.ts'
+
+export interface HostContext {
+  readonly host: HostName
+  readonly slug: string
+  readonly read: ValueReader
+  readonly facts?: Facts
+  /** Where to find the files that mark this step as pending. Set only for a reboot or a step with `onChange`. */
+  readonly trigger?: ChangeTrigger
+  /** The paths that other steps create, so that a folder cleanup does not delete them. Undefined if they are not known yet. */
+  readonly createdPaths?: readonly CreatedPath[] | undefined
+}
+
+/** The part of a step that depends on its kind: goal, operations, duration and risk. */
+export interface StepDraft extends Change {
+  readonly takes: Step['takes']
+  readonly inDoubt?: Step['inDoubt']
+  readonly requires?: readonly Precondition[]
+  readonly risk?: Risk
+  readonly undo?: Change
+  readonly touches?: Touches
+  /** What the step does to units and packages, in order. The plan joins this with what the products live on. */
+  readonly disruptions?: readonly Disruption[]
+  /** True if runbook cannot check whether the step is needed, so the step runs on every apply. */
+  readonly opaque?: true
+}
+
+/** Defines one kind of playbook step, such as `file` or `service`, including its help page. */
+export interface StepKind<Spec> extends Pick<KindPage, 'title' | 'does' | 'care'> {
+  /** The host queries that this kind of step defines, besides the shared ones about paths and the operating system. */
+  readonly facts?: readonly Fact[]
+  /** Builds the step for one host. Throws StepError for an invalid value, and UndecidedError if a host fact is missing. */
+  draft(spec: Spec, context: HostContext, keyPath: KeyPath): StepDraft
+  /** Returns what the step may change on its host, or undefined if it may change anything. */
+  touches(draft: StepDraft): Touches | undefined
+  /** True if the step deletes data that nothing restores. Such a step is irreversible. */
+  deletesData?(spec: Spec): boolean
+  readonly simulate?: CommandModel
+}
+
+export function listCheckedValues(
+  { goal }: Pick<StepDraft, 'goal'>,
+  argumentName: 'name' | 'path',
+): readonly string[] {
+  const values = goal.map(check => getProperty(check.args, argumentName))
+  return [...new Set(values.filter(value => typeof value === 'string'))]
+}
+
+/** Where to find the marker files that record an `onChange` handler as pending on one host. */
+export interface ChangeTrigger {
+  readonly markerName: MarkerName
+  /** The hosts that record this `onChange` step as pending: the step's own host, or else the hosts of the steps that trigger it. */
+  readonly markerHosts: readonly HostName[]
+  /** False for a reboot without `onChange`, which runs only when the operating system asks for it. */
+  readonly hasOnChange: boolean
+}

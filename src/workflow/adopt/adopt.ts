@@ -1,0 +1,260 @@
+import { fetchSecrets } from '../../adapters/secrets/secrets.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { getProperty } from '../../os/text.ts'
+import { factKey, type Facts } from '../../plan/fact.ts'
+import type { FactRef, HostName } from '../../plan/step.ts'
+import type { Draft } from '../../playbook/draft.ts'
+import type { HostSpec, SshDefaults } from '../../playbook/generated/schema.gen.ts'
+import { getVendorImageRepository } from '../../playbook/images.ts'
+import { resolvePlaybook, EMPTY_RESOLVE_CONTEXT } from '../../playbook/resolve.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { listBalancerConfigQueries } from '../../procedures/adopt/balancer.ts'
+import { draftClusterPlaybook } from '../../procedures/adopt/draft.ts'
+import { listQueriesForSwarmWithoutUcp } from '../../procedures/adopt/plainSwarm.ts'
+import {
+  type Admin,
+  listFirstQueries,
+  listNodeDiscoveryQueries,
+  listSwarmNodes,
+  listProductQueries,
+} from '../../procedures/adopt/questions.ts'
+import {
+  listFolderQueries,
+  hasOpenRegistry,
+  draftRegistryPlaybook,
+  listRegistryQueries,
+} from '../../procedures/adopt/registry.ts'
+import { products } from '../../procedures/catalog/products.ts'
+import { listAdviceForSwarmOutages } from '../../products/docker/engineState.ts'
+import { loadSettingsReader } from '../../products/registry/settings.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
+import { openSessions, type Sessions, type World } from '../../run/world.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { connectWorld } from '../survey/connect.ts'
+
+export interface AdoptOptions {
+  readonly address: string
+  readonly ssh: SshDefaults
+  readonly admin: Admin
+  /** The playbook's name. Defaults to the name of the last run in the manager's audit log. */
+  readonly name?: string
+  /** Load balancers outside the swarm, as a map from host name to address. */
+  readonly balancers?: { readonly [name: HostName]: string }
+  /** The folder of the new playbook; `file:` references are relative to this folder. */
+  readonly folder: string
+  readonly head: readonly string[]
+}
+
+export type WorldFactory = (
+  topology: Pick<Topology, 'hosts' | 'ssh'>,
+  secret: (reference: string) => string,
+) => World
+
+export function createReadOnlyWorldFactory(folder: string, io: Io): WorldFactory {
+  return ({ hosts, ssh }, secret) => connectWorld({ hosts, ssh, folder, products, secret, may: 'look', io })
+}
+
+/**
+ * Discovers a running cluster from one manager and drafts a playbook for it. Only reads from the hosts.
+ * @throws Quit if the host is unreachable or is not a manager
+ */
+export async function adoptCluster(options: AdoptOptions, createWorld: WorldFactory, io: Io): Promise<Draft> {
+  const login = await tryReadAdminPassword(options, io)
+  await loadSettingsReader()
+  const firstHost = resolveHostsViaMinimalPlaybook(
+    { [options.address]: { address: options.address } },
+    options.ssh,
+  )
+  const queries = [...listFirstQueries(options.address), ...listRegistryQueries(options.address)]
+  const first = await connectAndReadHostFacts(firstHost, queries, createWorld, login.secret, async sessions =>
+    findNameInAuditLog(await (await sessions.to(options.address)).audit?.(AUDIT_LOG_LINES)),
+  )
+  const [unreachable] = first.unreachable.values()
+  if (unreachable !== undefined)
+    throw new Quit('unreachable', sanitizeOutput(unreachable.message), sanitizeOutput(unreachable.help))
+  const nodes = listSwarmNodes(options.address, first.facts)
+  if (nodes === undefined) {
+    const hasRegistry = hasOpenRegistry(options.address, first.facts)
+    if (hasRegistry === true) return adoptRegistry(options, first, createWorld, login.secret)
+    if (hasRegistry === undefined)
+      throw new Quit(
+        'refused',
+        `${options.address} has a registry, and how it is set up could not be read`,
+        'the SSH user must be able to read /etc/docker/registry/config.yml (try --sudo nopasswd), and the file must be valid YAML',
+      )
+    throw createNotManagerError(options.address, first.facts)
+  }
+  const ownNodeId = getProperty(
+    first.facts.get(factKey({ fact: 'docker.swarm', host: options.address })),
+    'nodeId',
+  )
+  // For the manager that runbook connected to, keep the address that the user gave. For the other nodes, use the addresses
+  // that Docker Swarm reports.
+  const nodeHosts = nodes
+    .filter(node => node.os.toLowerCase() !== 'windows')
+    .map((node): [HostName, HostSpec] => [
+      node.hostname,
+      { address: node.id === ownNodeId ? options.address : (node.address ?? node.hostname) },
+    ])
+  const balancers = Object.entries(options.balancers ?? {})
+  const balancerHosts = balancers.map(([name, address]): [HostName, HostSpec] => [name, { address }])
+  const allHosts = resolveHostsViaMinimalPlaybook(
+    Object.fromEntries([...nodeHosts, ...balancerHosts]),
+    options.ssh,
+  )
+  const names = nodeHosts.map(([name]) => name)
+  const world = createWorld(allHosts, login.secret)
+  const sessions = openSessions(allHosts.hosts, world.connect)
+  try {
+    const nodeState = await readFactsFromHosts(
+      [...listNodeDiscoveryQueries(names), ...listBalancerConfigQueries(balancers.map(([name]) => name))],
+      world,
+      sessions,
+    )
+    const reachableNames = names.filter(name => !nodeState.unreachable.has(name))
+    const admin = login.why === undefined ? options.admin : undefined
+    const productState = await readFactsFromHosts(
+      [
+        ...listProductQueries(reachableNames, nodeState.facts, admin),
+        ...listQueriesForSwarmWithoutUcp(reachableNames, nodeState.facts),
+      ],
+      world,
+      sessions,
+    )
+    return draftClusterPlaybook({
+      ...choosePlaybookName(options, first.extra),
+      ssh: options.ssh,
+      nodes,
+      balancers: options.balancers ?? {},
+      unreachable: Object.fromEntries(
+        [...nodeState.unreachable].map(([host, error]) => [host, sanitizeOutput(error.message)]),
+      ),
+      admin: options.admin,
+      ...(login.why !== undefined && { noLogin: login.why }),
+      facts: new Map([...first.facts, ...nodeState.facts, ...productState.facts]),
+      publicRepository: getVendorImageRepository,
+      head: options.head,
+    })
+  } finally {
+    await sessions.closeAll()
+  }
+}
+
+/** Drafts the playbook of a running open-source registry, by querying one of its hosts and its load balancers. */
+async function adoptRegistry(
+  options: AdoptOptions,
+  first: GatheredFacts<string | undefined>,
+  createWorld: WorldFactory,
+  secret: (reference: string) => string,
+): Promise<Draft> {
+  const { address, balancers = {} } = options
+  const balancerHosts = Object.entries(balancers).map(([name, ip]) => [name, { address: ip }] as const)
+  const asked = await connectAndReadHostFacts(
+    resolveHostsViaMinimalPlaybook(
+      { [address]: { address }, ...Object.fromEntries(balancerHosts) },
+      options.ssh,
+    ),
+    [...listFolderQueries(address, first.facts), ...listBalancerConfigQueries(Object.keys(balancers))],
+    createWorld,
+    secret,
+  )
+  return draftRegistryPlaybook({
+    ...choosePlaybookName(options, first.extra),
+    ssh: options.ssh,
+    address,
+    balancers,
+    facts: new Map([...first.facts, ...asked.facts]),
+    head: options.head,
+  })
+}
+
+function choosePlaybookName(
+  { name, address }: AdoptOptions,
+  nameInAuditLog: string | undefined,
+): { readonly name: string; readonly nameFrom: string } {
+  if (name !== undefined) return { name, nameFrom: 'the name that was given' }
+  if (nameInAuditLog !== undefined)
+    return { name: nameInAuditLog, nameFrom: `the name that runbook last used on ${address}` }
+  return {
+    name: 'cluster',
+    nameFrom: 'a default name, since runbook has not run on this host before; change it as you like',
+  }
+}
+
+const AUDIT_LOG_LINES = 50
+
+/** Reads the cluster administrator's password. If it is unreadable, returns the reason instead of throwing. */
+async function tryReadAdminPassword(
+  { admin, folder }: AdoptOptions,
+  io: Io,
+): Promise<{ readonly secret: (reference: string) => string; readonly why?: string }> {
+  try {
+    return { secret: await fetchSecrets([admin.password.secret], { env: io.env, folder }) }
+  } catch (error) {
+    if (!(error instanceof Quit)) throw error
+    const loginSkipReason = `the login was skipped, because ${admin.password.secret} could not be read`
+    return { secret: await fetchSecrets([], { env: io.env, folder }), why: loginSkipReason }
+  }
+}
+
+function resolveHostsViaMinimalPlaybook(
+  hosts: { readonly [name: HostName]: HostSpec },
+  ssh: SshDefaults,
+): Pick<Topology, 'hosts' | 'ssh'> {
+  return resolvePlaybook(
+    { runbook: 1, name: 'found', ssh, hosts, docker: { version: '19.03' } },
+    EMPTY_RESOLVE_CONTEXT,
+  ).topology
+}
+
+interface GatheredFacts<T> {
+  readonly facts: Facts
+  readonly unreachable: ReadonlyMap<HostName, { readonly message: string; readonly help: string }>
+  readonly extra: T | undefined
+}
+
+async function connectAndReadHostFacts<T>(
+  topology: Pick<Topology, 'hosts' | 'ssh'>,
+  refs: readonly FactRef[],
+  createWorld: WorldFactory,
+  secret: (reference: string) => string,
+  readExtra?: (sessions: Sessions) => Promise<T>,
+): Promise<GatheredFacts<T>> {
+  const world = createWorld(topology, secret)
+  const sessions = openSessions(topology.hosts, world.connect)
+  try {
+    const { facts, unreachable } = await readFactsFromHosts(refs, world, sessions)
+    return { facts, unreachable, extra: unreachable.size > 0 ? undefined : await readExtra?.(sessions) }
+  } finally {
+    await sessions.closeAll()
+  }
+}
+
+function findNameInAuditLog(log = ''): string | undefined {
+  const clusterNames = log.split('\n').map(line => /"name":"([A-Za-z0-9][A-Za-z0-9._-]*)"/.exec(line)?.[1])
+  return clusterNames.findLast(name => name !== undefined)
+}
+
+function createNotManagerError(address: string, facts: Facts): Quit {
+  const swarm = facts.get(factKey({ fact: 'docker.swarm', host: address }))
+  if (getProperty(swarm, 'manager') === true)
+    return new Quit(
+      'refused',
+      `${address} is a manager, and its swarm has no leader: the list of nodes cannot be read`,
+      'bring managers back first',
+    )
+  const state = getProperty(swarm, 'state')
+  const [advice] = listAdviceForSwarmOutages(facts, [address])
+  if (advice !== undefined)
+    return new Quit(
+      'refused',
+      `the swarm on ${address} is ${state === 'locked' || state === 'pending' ? state : 'in error'}: the list of nodes cannot be read`,
+      `${advice}; or name another manager: --from ssh://USER@MANAGER`,
+    )
+  return new Quit(
+    'usage',
+    `${address} is no manager of a swarm${typeof state === 'string' ? ` (its engine says: ${state === 'active' ? 'a worker' : state})` : ''}`,
+    'name a manager: --from ssh://USER@MANAGER',
+  )
+}

@@ -1,0 +1,332 @@
+import { resolve } from 'node:path'
+import { fetchSecrets } from '../../adapters/secrets/secrets.ts'
+import { requireWorkingDecryptionKey } from '../../adapters/stores/tryIdentity.ts'
+import { countPendingSteps } from '../../adapters/terminal/consent.ts'
+import { exits, Quit, withPlaybookPath } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import type { OnFailure } from '../../adapters/terminal/options.ts'
+import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
+import { refusePullRequestTargetJob } from '../../adapters/terminal/trusted.ts'
+import { withoutSecretFacts } from '../../compile/compile.ts'
+import type { Product } from '../../compile/product.ts'
+import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
+import type { Finding } from '../../plan/finding.ts'
+import { quote } from '../../plan/quote.ts'
+import { serializeSavedPlan, type SavedPlan } from '../../plan/saved.ts'
+import { findBackupThatPlanReliesOn } from '../../procedures/backup/backupRequired.ts'
+import { listPendingSteps } from '../../views/overview.ts'
+import type { PlanReport } from '../../views/text.ts'
+import { readCurrentFiles } from '../plans/currentFiles.ts'
+import { getPlanReport, savePlanOrSnapshot, buildSavedPlan } from '../plans/planFile.ts'
+import { concludeRun, suggestCommandInSummary } from '../runs/conclude.ts'
+import { type DisplayFlags, renderPlanBeforeRun } from '../runs/display.ts'
+import { readRecentDurations } from '../runs/durations.ts'
+import { createFreezeExemption, requireUnlocked, requireUnlockedInLeaseSnapshot } from '../runs/lock.ts'
+import { requireNoRunningCommands } from '../runs/mayResume.ts'
+import { createNextCommandSuggesterForFailedRun, listPinnedBranches } from '../runs/outdated.ts'
+import { rollBackIfRequested } from '../runs/rollback.ts'
+import {
+  type StoredRun,
+  loadRun,
+  type PlanCommand,
+  createRunFolder,
+  type RunOrigin,
+  formatRunArgument,
+} from '../runs/runFolder.ts'
+import { lockAndRun, listHostsToLock } from '../runs/runLocked.ts'
+import { excludeUnneededUnreachable } from '../survey/excludeHosts.ts'
+import type { ValidPlaybook } from '../survey/load.ts'
+import { excludeTolerableUnreachable, listSkippedUnreachable } from '../survey/mayFail.ts'
+import { formatOnlyFlagValueForHosts } from '../survey/onlyFlag.ts'
+import { type HostsRead, readHosts, requireNoErrorFindings, requireReachable } from '../survey/readHosts.ts'
+import { addFindingIfLostDataIsInBackup } from '../survey/restorable.ts'
+import type { Survey } from '../survey/survey.ts'
+
+/** Options shared by all commands that show a plan and run it. */
+export interface RunArgs extends DisplayFlags {
+  readonly dryRun: boolean
+  readonly parallel: number
+  /** Sends steps to a host one at a time instead of in batches. */
+  readonly oneByOne?: boolean
+  readonly runsDir: string
+  /** How long to wait for hosts that another run holds. By default there is no wait. */
+  readonly lockTimeout?: string
+  /** The operator's reason for running despite a change freeze on the hosts. */
+  readonly despiteFreeze?: string
+  readonly onFailure?: OnFailure
+  /** Ids of the interrupted runs that this run replaces. This run takes over their host locks. */
+  readonly continues?: readonly string[]
+}
+
+const GONE_HOST_HELP = '; if a host is gone for good, remove it from `hosts` and list it under absent.nodes'
+
+export interface PlanRequest {
+  readonly playbook: ValidPlaybook
+  readonly products: readonly Product[]
+  /** The command that requested the plan, stored so that a resume can plan again. Undefined means `runbook apply`. */
+  readonly by?: PlanCommand
+  readonly pins?: PinnedHostKeys
+  /** Hosts that are allowed to be unreachable. If undefined, every host must respond. */
+  readonly optionalHosts?: readonly string[]
+  /** If true, unreachable hosts are skipped, provided that no step needs them. */
+  readonly skipsUnneededHosts?: true
+  readonly rewordFinding?: (finding: Finding) => Finding
+  readonly brief?: boolean
+  /** Treat an interrupted run as failed, so that `--on-failure rollback` applies to it too. */
+  readonly rollsBackIfInterrupted?: true
+  /**
+   * Called before the plan is shown. If it returns true, the plan is neither shown nor run, so that the caller can run
+   * another plan first.
+   */
+  readonly defer?: (seen: Survey) => boolean
+  readonly out?: string
+  /** Compares the new plan with a previously saved plan, and throws if they differ. Also called in a dry run. */
+  readonly compare?: (current: SavedPlan, show: (text: string) => void) => void
+  /** Asks for the plan's approval, and throws if it is not given. */
+  readonly requireApproval: (report: PlanReport, current: SavedPlan) => Promise<void> | void
+}
+
+export function requireValidParallelFlagAndSafeCiJob({ dryRun, parallel }: RunArgs, io: Io): void {
+  if (!Number.isInteger(parallel) || parallel < 1)
+    throw new Quit('usage', '--parallel takes a whole number of 1 or more')
+  if (!dryRun) refusePullRequestTargetJob(io.env)
+}
+
+function hasLockTimeout({ lockTimeout }: RunArgs): boolean {
+  return lockTimeout !== undefined && parseDurationFlag(lockTimeout, '--lock-timeout') > 0
+}
+
+/**
+ * Builds a plan, shows it, asks for approval and runs it. Used by every command that changes hosts.
+ * @returns the exit code, and the number of steps that were due to run
+ */
+export async function planAndRun(
+  request: PlanRequest,
+  args: RunArgs,
+  io: Io,
+): Promise<{ readonly code: number; readonly steps: number }> {
+  const hosts = await readRequiredHosts(request, args, io)
+  try {
+    if (request.defer?.(hosts.seen) === true) return { code: exits.ok, steps: 0 }
+    const { saved, report } = await buildLivePlan(request, hosts, args, io)
+    choosePlanStream(args, io)(renderPlanBeforeRun(report, { ...args, brief: request.brief === true }, io))
+    io.simulation?.onPlan(report)
+    if (request.out !== undefined) savePlanOrSnapshot(request.out, serializeSavedPlan(saved), io)
+    await rejectPlanIfItHasErrors(request, hosts, args)
+    request.compare?.(saved, choosePlanStream(args, io))
+    await requireReadableBackups(request.playbook, hosts, report, args, io)
+    if (args.dryRun) return { code: exits.ok, steps: countPendingSteps(report) }
+    await requireFreeLocksValidBundleAndBackup(request, hosts, report, args, io)
+    await request.requireApproval(report, saved)
+    const code = await runPlan(request, hosts, report, args, io)
+    return {
+      code: failIfHostsSkipped(request, hosts, code, io),
+      steps: countPendingSteps(report),
+    }
+  } catch (error) {
+    throw withPlaybookPath(error, request.playbook.file)
+  } finally {
+    await hosts.sessions.closeAll()
+  }
+}
+
+/** Reads the hosts. Throws if a required host is unreachable or is still running a command of an interrupted run. */
+async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): Promise<HostsRead> {
+  const { playbook, optionalHosts } = request
+  const hosts = await readHosts(playbook, request.products, args.dryRun ? 'look' : 'change', io, {
+    pins: request.pins,
+  })
+  try {
+    // Check whether the hosts have lost data that could still be restored from a backup. Without this check, a recovery,
+    // garbage collection or new backup would succeed on the empty hosts, and nobody would notice the loss.
+    const surveyed = ['recover', 'collect', 'backup'].includes(request.by?.verb ?? '')
+      ? await addFindingIfLostDataIsInBackup(playbook, hosts.seen, hosts, io)
+      : hosts.seen
+    const reachable =
+      request.skipsUnneededHosts === true
+        ? excludeUnneededUnreachable(surveyed)
+        : excludeTolerableUnreachable(surveyed)
+    const seen = {
+      ...reachable,
+      findings: reachable.findings.map(finding => request.rewordFinding?.(finding) ?? finding),
+    }
+    const [replacedId] = args.continues ?? []
+    if (replacedId !== undefined)
+      await requireNoRunningCommands(loadRun(resolve(io.cwd, args.runsDir), replacedId), hosts.sessions)
+    if (optionalHosts) requireReachable(seen, [...optionalHosts, ...listSkippedUnreachable(seen)], playbook)
+    else requireReachable(seen, seen.plan.without?.hosts, undefined, GONE_HOST_HELP)
+    return { ...hosts, seen }
+  } catch (error) {
+    await hosts.sessions.closeAll()
+    throw error
+  }
+}
+
+async function buildLivePlan({ playbook }: PlanRequest, hosts: HostsRead, { runsDir }: RunArgs, io: Io) {
+  const { seen: survey, world, sessions, hostKeys } = hosts
+  const currentFiles = await readCurrentFiles(survey, world, sessions)
+  const now = new Date(io.clock.now()).toISOString()
+  const durations = readRecentDurations(resolve(io.cwd, runsDir))
+  const saved = buildSavedPlan(playbook, survey, 'live', {
+    present: currentFiles,
+    at: now,
+    hostKeys,
+    paces: durations,
+  })
+  return { saved, report: getPlanReport(saved) }
+}
+
+/** Returns stderr if stdout is reserved for JSON events, and stdout otherwise. */
+function choosePlanStream({ output, dryRun }: RunArgs, io: Io): (text: string) => void {
+  return output === 'json' && !dryRun ? io.err : io.out
+}
+
+/**
+ * Throws if the plan has errors. If another run has locked the hosts, throws an error about that lock instead, because that
+ * run's unfinished changes are the likely cause.
+ */
+async function rejectPlanIfItHasErrors(request: PlanRequest, hosts: HostsRead, args: RunArgs): Promise<void> {
+  const { seen: survey, sessions } = hosts
+  try {
+    requireNoErrorFindings(survey)
+  } catch (error) {
+    const mayIgnoreFreeze = createFreezeExemption({ ...args, backup: request.by?.verb === 'backup' })
+    if (!args.dryRun)
+      await requireUnlocked(listHostsToLock(survey.plan), sessions, args.continues, mayIgnoreFreeze)
+    throw error
+  }
+}
+
+/** Throws if the plan makes an encrypted backup that the playbook's decryption key could not decrypt. */
+async function requireReadableBackups(
+  { topology, folder }: ValidPlaybook,
+  { world }: HostsRead,
+  report: PlanReport,
+  { dryRun }: RunArgs,
+  io: Io,
+): Promise<void> {
+  const age = topology.backup?.store.age
+  const makesBackup = listPendingSteps(report).some(({ kind }) => kind === 'backup.verify')
+  if (age === undefined || !makesBackup) return
+  try {
+    const secret = dryRun ? await fetchSecrets([age.identity.secret], { env: io.env, folder }) : world.secret
+    await requireWorkingDecryptionKey(age, secret)
+  } catch (error) {
+    // A dry run must work even if the decryption key is not on this machine, so a missing secret is only a warning.
+    if (!dryRun || !(error instanceof Quit) || error.exit !== 'unanswered') throw error
+    io.err(
+      `the decryption key ${age.identity.secret} cannot be read on this machine, so decrypting backups was not tested\n`,
+    )
+  }
+}
+
+/** Fails before asking for approval if the hosts are locked, the bundle is incomplete, or a required backup is gone. */
+async function requireFreeLocksValidBundleAndBackup(
+  { playbook, by: command }: PlanRequest,
+  { seen: survey }: HostsRead,
+  report: PlanReport,
+  args: RunArgs,
+  io: Io,
+): Promise<void> {
+  const mayIgnoreFreeze = createFreezeExemption({ ...args, backup: command?.verb === 'backup' })
+  const willPrompt = io.interactive && countPendingSteps(report) > 0
+  if (willPrompt && survey.before !== undefined && !hasLockTimeout(args))
+    requireUnlockedInLeaseSnapshot(
+      listHostsToLock(survey.plan),
+      survey.before,
+      args.continues,
+      mayIgnoreFreeze,
+    )
+  if (playbook.topology.bundle)
+    await (await import('../bundle/verify.ts')).verifyBundleFiles(playbook, report, io)
+  const backupName = findBackupThatPlanReliesOn(playbook.topology, survey.findings)
+  if (backupName !== undefined)
+    await (await import('../backups/backups.ts')).requireBackupInStore(backupName, playbook, io)
+}
+
+function createRun(
+  { playbook, products, by: command }: PlanRequest,
+  { seen, world, hostKeys }: HostsRead,
+  { plan }: PlanReport,
+  args: RunArgs,
+  io: Io,
+): Pick<StoredRun, 'at' | 'plan' | 'origin'> {
+  const origin: RunOrigin = {
+    format: 'runbook.run/1',
+    playbook: playbook.path,
+    named: playbook.file,
+    ssh: { ...playbook.topology.ssh, pins: hostKeys },
+    ...(playbook.topology.prune && { prune: playbook.topology.prune }),
+    ...(playbook.topology.mayFail !== undefined && { mayFail: playbook.topology.mayFail }),
+    ...(playbook.set.length > 0 && { set: playbook.set }),
+    ...(command && { by: command }),
+    ...(args.continues && { winds: args.continues }),
+  }
+  // Store the playbook's digest and git commits, so that `runbook resume` can detect later edits. Skip this for a migration,
+  // because it has two playbooks.
+  const inputs =
+    command?.verb === 'migrate'
+      ? undefined
+      : { playbook: playbook.digest, branches: listPinnedBranches(seen.refs, seen.facts) }
+  const facts = command === undefined ? withoutSecretFacts(products, seen.facts) : undefined
+  const runFolder = createRunFolder(
+    resolve(io.cwd, args.runsDir),
+    plan,
+    origin,
+    world.clock.now(),
+    inputs,
+    facts,
+  )
+  return { at: runFolder, plan, origin }
+}
+
+/** Creates the run, executes it under the lock, and rolls back after a failure if requested. Returns the exit code. */
+async function runPlan(
+  request: PlanRequest,
+  hosts: HostsRead,
+  report: PlanReport,
+  args: RunArgs,
+  io: Io,
+): Promise<number> {
+  const { playbook, products, rollsBackIfInterrupted } = request
+  const { seen, world, sessions } = hosts
+  const { at, plan, origin } = createRun(request, hosts, report, args, io)
+  const job = {
+    plan,
+    at,
+    observed: { facts: seen.facts, refs: seen.refs, ...(seen.before && { before: seen.before }) },
+    world,
+    sessions,
+    output: args.output,
+    verbose: args.verbose === true,
+    report,
+    parallel: args.parallel,
+    ...(args.oneByOne && { oneByOne: true }),
+    next: {
+      done: suggestCommandInSummary(origin),
+      resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
+      failed: createNextCommandSuggesterForFailedRun({ at, plan, origin }, io.cwd),
+    },
+    io,
+  }
+  const code = await lockAndRun(playbook, report, { ...args, products }, job)
+  if (code === exits.ok) await concludeRun(origin, plan, io)
+  const rollbackArgs = { ...args, runsDir: resolve(io.cwd, args.runsDir) }
+  const isStopped =
+    rollsBackIfInterrupted === true && (code === exits.interrupted || code === exits.terminated)
+  if (!isStopped) return rollBackIfRequested(code, args.onFailure, at.id, rollbackArgs, io)
+  await rollBackIfRequested(exits.failed, args.onFailure, at.id, rollbackArgs, io)
+  return code
+}
+
+function failIfHostsSkipped(request: PlanRequest, hosts: HostsRead, exitCode: number, io: Io): number {
+  const skippedHosts = request.skipsUnneededHosts === true ? [] : listSkippedUnreachable(hosts.seen)
+  if (exitCode !== exits.ok || skippedHosts.length === 0) return exitCode
+  const isApply = request.by === undefined
+  const onlyFlag = quote(formatOnlyFlagValueForHosts(skippedHosts, request.playbook.topology))
+  const onlyHint = isApply ? `, or for them alone with --only ${onlyFlag}` : ''
+  io.err(
+    `${skippedHosts.join(', ')} did not answer, and nothing was done there: run the same command again later${onlyHint}\n`,
+  )
+  return exits.failed
+}

@@ -1,0 +1,143 @@
+import { dirname, resolve } from 'node:path'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { isObject } from '../../plan/check.ts'
+import { parseNonPlaybookYaml } from '../../playbook/yaml.ts'
+import { readCommittedFile, resolveCommit } from './git.ts'
+
+export const RULES_FILE = 'approvals.yml'
+
+const forgeNames = ['github', 'gitlab', 'bitbucket', 'azure'] as const
+export type ReviewingForge = (typeof forgeNames)[number]
+const ruleNames = ['changes', 'interrupts', 'irreversible'] as const
+export type RuleName = (typeof ruleNames)[number]
+
+/** An account at a code hosting service such as GitHub: its name, or its numeric id. */
+export type AccountName = string | number
+/** Public SSH keys in the form 'ssh-ed25519 AAAA...'. */
+type Keys = string | readonly string[]
+type Identities = { readonly ssh?: Keys } & { readonly [forge in ReviewingForge]?: AccountName }
+
+/** The approvals that a plan needs before CI may apply it. Read from the base branch, so a pull request cannot weaken them. */
+export interface ApprovalRules {
+  readonly people: { readonly [name: string]: Keys | Identities }
+  /** Required approvals by risk level. The `changes` rule applies to every plan that changes anything. */
+  readonly approvals: {
+    readonly [when in RuleName]?: { readonly count: number; readonly of: readonly string[] }
+  }
+  /** True if the person who requested a change may be its only approver. By default, only where a rule names nobody else. */
+  readonly selfApproval?: boolean
+}
+
+/** Reads approvals.yml from the base branch. Returns undefined if the branch has no such file. */
+export function readApprovalRules(
+  base: string,
+  playbook: string,
+  io: Pick<Io, 'cwd'>,
+): ApprovalRules | undefined {
+  if (base.startsWith('-')) throw new Quit('usage', `'${base}' is not a valid branch name`)
+  const folder = resolve(io.cwd, dirname(playbook))
+  if (resolveCommit(folder, base) === undefined)
+    throw new Quit(
+      'usage',
+      `the base branch '${base}' is not in this checkout`,
+      'fetch the branch first, with `git fetch`',
+    )
+  const text = readCommittedFile(folder, base, RULES_FILE)
+  return text === undefined ? undefined : parseApprovalRules(text, `${base}:${RULES_FILE}`)
+}
+
+/** Parses approvals.yml strictly, so that a typo cannot silently disable a rule. */
+export function parseApprovalRules(text: string, fileName: string): ApprovalRules {
+  const parsed = parseNonPlaybookYaml(text)
+  if ('message' in parsed) throw new Quit('invalid', `${fileName}:${parsed.line}: ${parsed.message}`)
+  const content: unknown = parsed.root?.value
+  const problem = findApprovalFileProblem(content)
+  if (problem === undefined) return content as ApprovalRules
+  throw new Quit('invalid', `${fileName}: ${problem}`, 'docs/approvals.md has an example of approvals.yml')
+}
+
+export function listPublicKeys(rules: ApprovalRules, person: string): readonly string[] {
+  return [getKeysAndAccountsOfPerson(rules, person).ssh ?? []].flat()
+}
+
+export function findPeopleByAccount(
+  rules: ApprovalRules,
+  forge: ReviewingForge,
+  names: readonly AccountName[],
+): readonly string[] {
+  return Object.keys(rules.people).filter(person => {
+    const account = getKeysAndAccountsOfPerson(rules, person)[forge]
+    return account !== undefined && names.map(lowerCaseAccountName).includes(lowerCaseAccountName(account))
+  })
+}
+
+export function hasAnyGitHostingAccount(rules: ApprovalRules): boolean {
+  return Object.keys(rules.people).some(person =>
+    forgeNames.some(forge => getKeysAndAccountsOfPerson(rules, person)[forge] !== undefined),
+  )
+}
+
+/** True if two entries in approvals.yml are the same person, because they share an SSH key or an account. */
+export function isSamePerson(rules: ApprovalRules, a: string, b: string): boolean {
+  const listIdentities = (person: string): readonly string[] => [
+    ...listPublicKeys(rules, person).map(key => key.split(' ', 2).join(' ')),
+    ...forgeNames.flatMap(forge => {
+      const account = getKeysAndAccountsOfPerson(rules, person)[forge]
+      return account === undefined ? [] : [`${forge} ${lowerCaseAccountName(account)}`]
+    }),
+  ]
+  return a === b || listIdentities(a).some(identity => listIdentities(b).includes(identity))
+}
+
+/** Lower-cases account names. Numeric ids stay numbers, so that an account named '42' is not mistaken for id 42. */
+const lowerCaseAccountName = (name: AccountName): AccountName =>
+  typeof name === 'string' ? name.toLowerCase() : name
+
+function getKeysAndAccountsOfPerson({ people }: ApprovalRules, person: string): Identities {
+  return toIdentities(Object.hasOwn(people, person) ? people[person] : {})
+}
+
+function toIdentities(entry: unknown): { readonly [kind: string]: unknown } {
+  return isObject(entry) ? entry : { ssh: entry }
+}
+
+function findApprovalFileProblem(content: unknown): string | undefined {
+  if (!isObject(content)) return "expected a mapping with the keys 'people' and 'approvals'"
+  const { people, approvals, selfApproval = false, ...others } = content
+  const [unknownKey] = Object.keys(others)
+  if (unknownKey !== undefined) return `unknown key '${unknownKey}'`
+  if (!isObject(people) || !isObject(approvals)) return "the keys 'people' and 'approvals' are both required"
+  if (typeof selfApproval !== 'boolean') return "'selfApproval' must be true or false"
+  return [
+    ...Object.entries(people).map(([name, entry]) => findProblemInApproverEntry(name, entry)),
+    ...Object.entries(approvals).map(([name, rule]) => findApprovalRuleProblem(name, rule, people)),
+  ].find(problem => problem !== undefined)
+}
+
+const PUBLIC_KEY = /^(?:sk-)?(?:ssh|ecdsa)-[a-z0-9@.-]+ [A-Za-z0-9+/=]+(?: [^\r\n]*)?$/
+
+function findProblemInApproverEntry(name: string, entry: unknown): string | undefined {
+  if (!/^[\w.@-]+$/.test(name)) return `'${name}' is not a valid name for a person`
+  const { ssh = [], ...accounts } = toIdentities(entry)
+  if (![ssh].flat().every(key => typeof key === 'string' && PUBLIC_KEY.test(key)))
+    return `${name} has no public SSH key`
+  for (const [forge, account] of Object.entries(accounts)) {
+    if (!forgeNames.some(known => known === forge))
+      return `unknown key '${forge}' of ${name}; expected ssh, ${forgeNames.join(', ')}`
+    if (!Number.isInteger(account) && (typeof account !== 'string' || !/^[^@\s]\S*$/.test(account)))
+      return `'${forge}' of ${name} must be the name or id of one account, without a leading @ (quote an id in braces)`
+  }
+  return undefined
+}
+
+function findApprovalRuleProblem(name: string, rule: unknown, people: object): string | undefined {
+  if (!ruleNames.some(known => known === name)) return `unknown rule '${name}'`
+  const { of: approvers, count } = isObject(rule) ? rule : { of: undefined, count: undefined }
+  const isListedPerson = (person: unknown) => typeof person === 'string' && Object.hasOwn(people, person)
+  if (!Array.isArray(approvers) || !approvers.every(isListedPerson))
+    return `in rule '${name}', 'of' must list names from 'people'`
+  if (!Number.isInteger(count) || (count as number) < 1 || (count as number) > new Set(approvers).size)
+    return `in rule '${name}', 'count' must be from 1 to ${approvers.length}`
+  return undefined
+}

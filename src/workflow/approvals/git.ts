@@ -1,0 +1,52 @@
+import { spawnSync } from 'node:child_process'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import { decodeText } from '../../plan/encoding.ts'
+
+function runGit(folder: string, argv: readonly string[]) {
+  const result = spawnSync('git', argv, { cwd: folder })
+  if (result.error !== undefined) throw new Quit('usage', `git cannot be run: ${result.error.message}`)
+  const errorText = result.stderr.toString().trim()
+  // Pass on git's own error, which explains the fix, if the folder is not a repository or belongs to another user.
+  if (/dubious ownership|not a git repository/.test(errorText))
+    throw new Quit('usage', `git cannot read ${folder}: ${errorText}`)
+  return { output: result.status === 0 ? decodeText(result.stdout) : undefined, complaint: errorText }
+}
+
+/** Runs git in a folder. Returns its output, or undefined if it fails. @throws Quit if git cannot read the folder */
+export function tryGitCommand(folder: string, argv: readonly string[]): string | undefined {
+  return runGit(folder, argv).output
+}
+
+/** Runs git in a folder and returns its output. @throws Quit if git fails */
+export function requireGitOutput(folder: string, argv: readonly string[]): string {
+  const { output, complaint: errorText } = runGit(folder, argv)
+  if (output !== undefined) return output
+  throw new Quit(
+    'usage',
+    `git ${argv.join(' ')} failed in ${folder}: ${errorText}`,
+    'the checkout may be partial or damaged: clone it again, with its whole history',
+  )
+}
+
+/** Returns a file's content at the given git commit. Returns undefined only if the commit has no such file. */
+export function readCommittedFile(folder: string, commit: string, name: string): string | undefined {
+  const isListed = requireGitOutput(folder, ['ls-tree', commit, '--', name]) !== ''
+  return isListed ? requireGitOutput(folder, ['show', `${commit}:./${name}`]) : undefined
+}
+
+export function resolveCommit(folder: string, name: string): string | undefined {
+  return tryGitCommand(folder, [
+    'rev-parse',
+    '--verify',
+    '--quiet',
+    '--end-of-options',
+    `${name}^{commit}`,
+  ])?.trim()
+}
+
+/** True if `ancestor` is `commit` or part of its history. Both must be full hashes. */
+export function isAncestor(folder: string, ancestor: string, commit: string): boolean {
+  return (
+    tryGitCommand(folder, ['merge-base', '--is-ancestor', '--end-of-options', ancestor, commit]) !== undefined
+  )
+}

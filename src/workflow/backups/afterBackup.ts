@@ -1,0 +1,88 @@
+import type { SetSummary } from '../../adapters/stores/sets.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { quote } from '../../plan/quote.ts'
+import { clusterIdentityOf } from '../../products/backupSets/set.ts'
+import { formatCount, formatTagShare } from '../../products/inventory/inventory.ts'
+import { IMAGES_LOST } from '../../products/inventory/pages.ts'
+import { type Store, StoreError } from '../../run/store.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { listAssessedSets, readInventory, saveAssessment } from './assessedSets.ts'
+import { openBackups, quitOnStoreError } from './backups.ts'
+
+/**
+ * Assesses the sets that a run has made, and says what they show.
+ * @param createdName the set of `backup create`. If it shows no loss, the sets beyond `backup.keep` are deleted.
+ */
+export async function concludeBackup(file: string, createdName: string | undefined, io: Io): Promise<void> {
+  const { store, spec, playbook, sessions } = await openBackups(file, io)
+  try {
+    const sets = await quitOnStoreError(
+      listAssessedSets(store, playbook.topology).catch((error: unknown) => {
+        // Only pruning has to list the store, so a key without that right is enough for a backup.
+        if (!(error instanceof StoreError) || spec.keep !== undefined) throw error
+        io.err(
+          `warning[RB1124] the new set was not compared with the last one: ${sanitizeOutput(error.message)}\n`,
+        )
+        return []
+      }),
+    )
+    for (const { name, assessment, isNewlyAssessed, examples = '' } of sets.toReversed()) {
+      if (!assessment || !isNewlyAssessed) continue
+      await quitOnStoreError(saveAssessment(store, name, assessment))
+      if (assessment.marked === undefined) continue
+      io.err(
+        `warning[${IMAGES_LOST}] set ${name} is marked, because ${sanitizeOutput(`${assessment.marked}: ${examples}`)}\n` +
+          `  \`restore\` takes it only with --set, and it replaces no older set\n` +
+          `  = help: \`runbook explain ${IMAGES_LOST}\` shows how to bring the images back, or to accept that they are gone\n`,
+      )
+    }
+    const created = sets.find(({ name }) => name === createdName)
+    if (!created) return
+    const isSound = await quitOnStoreError(reportInventory(store, created, io))
+    if (isSound && spec.keep !== undefined) await pruneOlderSets(store, sets, created, spec.keep, io)
+    const isMarked = created.assessment?.marked !== undefined
+    io.err(`next: runbook ${isMarked ? 'status' : 'backup list'} ${quote(file)}\n`)
+  } finally {
+    await sessions.closeAll()
+  }
+}
+
+/** Says how many tags the new set has. Returns true if the set may replace older ones. */
+async function reportInventory(store: Store, created: SetSummary, io: Io): Promise<boolean> {
+  const inventory = await readInventory(store, created)
+  if (inventory === undefined) return true
+  if (inventory.tags === undefined) {
+    const consequence = inventory.isDenied ? '' : ', and replaces no older set'
+    io.err(`warning[RB1124] set ${created.name} has no list of tags${consequence}: ${inventory.unlisted}\n`)
+    return inventory.isDenied
+  }
+  const { tags = 0, marked } = created.assessment ?? {}
+  io.err(`set ${created.name}: ${formatTagShare(tags, inventory.tags.length)} can be pulled\n`)
+  return marked === undefined
+}
+
+/**
+ * Deletes the sets that are older than the newest `keep` complete sets without a mark.
+ * Other clusters may share the store, so only sets of the same cluster as the new set are deleted.
+ */
+async function pruneOlderSets(
+  store: Store,
+  sets: readonly SetSummary[],
+  { set: created }: SetSummary,
+  keep: number,
+  io: Io,
+): Promise<void> {
+  if (!created || clusterIdentityOf(created) === '') return
+  const clusterSets = sets.filter(
+    ({ set }) => set?.cluster === created.cluster && clusterIdentityOf(set) === clusterIdentityOf(created),
+  )
+  const sound = clusterSets.filter(({ missing, assessment }) => missing.length === 0 && !assessment?.marked)
+  const oldestKept = sound[keep - 1]
+  if (oldestKept === undefined) return
+  for (const { name } of clusterSets.slice(clusterSets.indexOf(oldestKept) + 1)) {
+    await quitOnStoreError(store.remove(name))
+    io.err(
+      `removed the old backup set ${name}: only the newest ${formatCount(keep)} complete sets are kept\n`,
+    )
+  }
+}

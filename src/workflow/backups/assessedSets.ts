@@ -1,0 +1,87 @@
+import { text as readText } from 'node:stream/consumers'
+import { areOfSameRegistry, listBackupSummaries, type SetSummary } from '../../adapters/stores/sets.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import {
+  ASSESSMENT_FILE,
+  assessInventory,
+  type Assessment,
+  INVENTORY_FILE,
+} from '../../products/backupSets/assessment.ts'
+import { type Inventory, parseInventory, type Unlisted } from '../../products/inventory/inventory.ts'
+import { IMAGES_LOST } from '../../products/inventory/pages.ts'
+import { type Store, StoreError, streamText } from '../../run/store.ts'
+
+/** Reads the tags of a backup set. Returns undefined for a set that has no inventory. @throws StoreError */
+export async function readInventory(
+  store: Store,
+  { name, set }: Pick<SetSummary, 'name' | 'set'>,
+): Promise<Inventory | Unlisted | undefined> {
+  if (set?.inventory !== true) return undefined
+  const inventory = parseInventory(await readText(store.get(`${name}/${INVENTORY_FILE}`)))
+  if (inventory !== undefined) return inventory
+  throw new StoreError(`${name}/${INVENTORY_FILE} is corrupt`, 'make a new backup')
+}
+
+/** A set that was assessed just now, with the names of some of its lost tags. */
+interface AssessedSet extends SetSummary {
+  readonly isNewlyAssessed?: true
+  readonly examples?: string
+}
+
+/** True if the playbook says that the registry is meant to be without its earlier images. */
+export function acceptsLostImages({ accepts = [] }: Topology): boolean {
+  return accepts.some(({ code }) => [IMAGES_LOST, 'RB1120'].includes(code))
+}
+
+/**
+ * Lists the sets of a store, newest first. Assesses the cluster's complete sets that have no assessment yet, such as those of
+ * a drill or of a controller that died. Writes nothing.
+ */
+export async function listAssessedSets(store: Store, topology: Topology): Promise<readonly AssessedSet[]> {
+  const sets: AssessedSet[] = []
+  for (const summary of (await listBackupSummaries(store)).toReversed()) {
+    const { set, missing, assessment } = summary
+    const isDue = set?.cluster === topology.name && missing.length === 0 && assessment === undefined
+    // A set whose inventory cannot be read stays unassessed. `backup verify` and `restore` say what is wrong with it.
+    const assessed = isDue
+      ? await assessSet(store, summary, sets, topology).catch(ignoreStoreError)
+      : undefined
+    sets.unshift(assessed ?? summary)
+  }
+  return sets
+}
+
+function ignoreStoreError(error: unknown): undefined {
+  if (error instanceof StoreError) return undefined
+  throw error
+}
+
+async function assessSet(
+  store: Store,
+  summary: SetSummary,
+  olderSets: readonly SetSummary[],
+  topology: Topology,
+): Promise<AssessedSet | undefined> {
+  const inventory = await readInventory(store, summary)
+  if (inventory === undefined) return undefined
+  const last = olderSets.find(older => hasSoundInventory(older) && areOfSameRegistry(older.set, summary.set))
+  const lastInventory = last && (await readInventory(store, last).catch(ignoreStoreError))
+  const earlier = last && lastInventory?.tags ? { name: last.name, inventory: lastInventory } : undefined
+  const { assessment, examples } = assessInventory(inventory, earlier)
+  const { marked: _, ...unmarked } = assessment
+  return {
+    ...summary,
+    assessment: acceptsLostImages(topology) ? unmarked : assessment,
+    isNewlyAssessed: true,
+    ...(examples !== undefined && { examples }),
+  }
+}
+
+/** True for a complete set whose tags are known, and that shows no loss. */
+export function hasSoundInventory({ missing, assessment }: SetSummary): boolean {
+  return missing.length === 0 && assessment?.tags !== undefined && assessment.marked === undefined
+}
+
+export async function saveAssessment(store: Store, name: string, assessment: Assessment): Promise<void> {
+  await store.put(`${name}/${ASSESSMENT_FILE}`, streamText(`${JSON.stringify(assessment, null, 2)}\n`))
+}

@@ -1,0 +1,227 @@
+import { basename } from 'node:path'
+import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
+import { openStore } from '../../adapters/stores/open.ts'
+import {
+  listCompleteSetsBestFirst,
+  type SetSummary,
+  readBackupSummary,
+  parseChecksumFile,
+} from '../../adapters/stores/sets.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import type { Product } from '../../compile/product.ts'
+import { quote } from '../../plan/quote.ts'
+import { formatBackupLocation } from '../../plan/show.ts'
+import type { BackupSpec } from '../../playbook/topology.ts'
+import { productsForBackup } from '../../procedures/catalog/forBackup.ts'
+import { products } from '../../procedures/catalog/products.ts'
+import type { RestoreSource } from '../../procedures/restore/steps.ts'
+import { listSetFiles } from '../../products/backupSets/set.ts'
+import { readRecord, type Store, StoreError } from '../../run/store.ts'
+import { verifyArchive } from '../../run/verifyArchive.ts'
+import { openSessions, type Sessions } from '../../run/world.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { connectWorld } from '../survey/connect.ts'
+import { loadValidPlaybook, hashPlaybookFile, type ValidPlaybook } from '../survey/load.ts'
+import { listAssessedSets } from './assessedSets.ts'
+
+export interface OpenBackups {
+  readonly playbook: ValidPlaybook
+  readonly spec: BackupSpec
+  readonly store: Store
+  readonly secret: (reference: string) => string
+  readonly sessions: Sessions
+}
+
+export async function openBackups(file: string, io: Io): Promise<OpenBackups> {
+  const playbook = await loadValidPlaybook(file, io)
+  const spec = requireBackupSpec(playbook)
+  const { topology, folder } = playbook
+  const { hosts, ssh } = topology
+  const storeHosts = 'host' in spec.store ? [hosts] : []
+  const secret = await fetchSecrets(listSecretReferences([storeHosts, spec.store, spec.passphrase]), {
+    env: io.env,
+    folder,
+  })
+  const world = connectWorld({ hosts, ssh, folder, products, secret, may: 'change', io })
+  const sessions = openSessions(hosts, world.connect)
+  return {
+    playbook,
+    spec,
+    store: openStore(spec.store, { folder, secret: world.secret, sessions, env: io.env }),
+    secret: world.secret,
+    sessions,
+  }
+}
+
+export function requireBackupSpec({ topology, file }: Pick<ValidPlaybook, 'topology' | 'file'>): BackupSpec {
+  const { backup, registry } = topology
+  if (backup !== undefined && (getClusterSpec(topology) ?? registry) !== undefined) {
+    if (getClusterSpec(topology) !== undefined || registry?.mirrorOf === undefined) return backup
+    throw new Quit(
+      'usage',
+      `a registry mirror cannot be backed up: it only caches the images of ${registry.mirrorOf.url}`,
+      'back up that registry',
+    )
+  }
+  throw new Quit(
+    'usage',
+    topology.backup === undefined
+      ? `${basename(file)} has no 'backup' section`
+      : `${basename(file)} declares neither UCP nor a swarm nor a registry: there is nothing to back up`,
+    "add a 'backup' section that says where to store backups and how to treat the images",
+  )
+}
+
+export function createBackupProducts(
+  { path }: ValidPlaybook,
+  setName: string,
+  hasLogin = true,
+): readonly Product[] {
+  return productsForBackup(
+    setName,
+    { playbook: { file: basename(path), sha256: hashPlaybookFile(path) } },
+    hasLogin,
+  )
+}
+
+/** Reads every file of a backup set and returns the problems found. A set without problems can be restored. */
+export async function findBackupProblems(
+  { store, spec, secret }: Pick<OpenBackups, 'store' | 'spec' | 'secret'>,
+  summary: SetSummary,
+  log: (line: string) => void = () => undefined,
+): Promise<readonly string[]> {
+  const { name, set } = summary
+  if (set === undefined || summary.missing.length > 0)
+    return summary.missing.map(why => `set ${name} is incomplete: ${why}`)
+  const problems: string[] = []
+  const { passphrase } = spec
+  if (set.ucp.encrypted && passphrase === undefined)
+    return [`ucp.tar of set ${name} is encrypted by UCP, and the playbook names no backup.passphrase`]
+  const key = set.ucp.encrypted ? passphrase : undefined
+  const files = listSetFiles(set, key)
+  const sums = parseChecksumFile((await store.text(`${name}/SHA256SUMS`)) ?? '')
+  for (const { file, proof } of files) {
+    const path = `${name}/${file}`
+    const record = await readRecord(store, path)
+    const passphraseText = proof.passphrase === undefined ? undefined : secret(proof.passphrase.secret)
+    const secretOption = passphraseText !== undefined && { secret: passphraseText }
+    const result = await verifyArchive(store, { name: path, proof, known: record, ...secretOption })
+    const listed = sums.get(file)
+    if (result.wrong.length === 0 && listed !== result.sha256)
+      problems.push(`${path} is not the file that SHA256SUMS names`)
+    problems.push(...result.wrong)
+    for (const warning of result.warnings) log(warning)
+    log(
+      `${path}: ${result.wrong.length === 0 ? `${String(result.entries)} entries, sha256 ${result.sha256}` : 'refused'}`,
+    )
+  }
+  return problems
+}
+
+/** Verifies the named backup set, or else the newest complete one. Throws with the set's problems if it is unusable. */
+export async function verifyBackupForRestore(
+  opened: Pick<OpenBackups, 'store' | 'spec' | 'secret' | 'playbook'>,
+  name: string | undefined,
+  log?: (line: string) => void,
+): Promise<RestoreSource> {
+  const { spec } = opened
+  const { file } = opened.playbook
+  const summary = await quitOnStoreError(findNamedOrNewestBackupSet(opened, name, log))
+  const problems = await quitOnStoreError(findBackupProblems(opened, summary, log))
+  const { set, assessment } = summary
+  if (assessment?.marked !== undefined)
+    log?.(`set ${summary.name} is marked, because ${sanitizeOutput(assessment.marked)}`)
+  if (set === undefined || problems.length > 0)
+    throw new Quit(
+      'refused',
+      `set ${summary.name} is refused, and nothing was touched\n${problems.map(problem => `  ${problem}`).join('\n')}`,
+      `runbook backup list ${file} lists the other sets; choose one with --set NAME`,
+    )
+  return {
+    set,
+    store: spec.store,
+    sha256: Object.fromEntries(
+      summary.parts.flatMap(({ part, record }) => (record ? [[part, record.sha256]] : [])),
+    ),
+    imagesMb: Math.ceil(
+      (summary.parts.find(entry => entry.part === 'images')?.record?.bytes ?? 0) / 1024 ** 2,
+    ),
+    ...(set.ucp.encrypted && spec.passphrase && { passphrase: spec.passphrase }),
+    spool: spec.spool,
+  }
+}
+
+/** Returns the backup with the given name. The default is this cluster's best complete backup, or else the newest backup. */
+export async function findNamedOrNewestBackupSet(
+  { store, playbook: { file, topology } }: Pick<OpenBackups, 'store' | 'playbook'>,
+  name: string | undefined,
+  log: (line: string) => void = () => undefined,
+): Promise<SetSummary> {
+  const listCommand = `runbook backup list ${file}`
+  if (name !== undefined) {
+    if (!/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name))
+      throw new Quit('usage', `'${name}' is not a valid name for a backup set`, listCommand)
+    if ((await store.folders()).includes(name)) return readBackupSummary(store, name)
+    throw new Quit('usage', `there is no backup set ${name}`, `${listCommand} shows the existing sets`)
+  }
+  const allSets = await listAssessedSets(store, topology)
+  const best = listCompleteSetsBestFirst(topology, allSets)[0] ?? allSets[0]
+  for (const { name: newer, assessment } of allSets.slice(0, best ? allSets.indexOf(best) : 0))
+    if (assessment?.marked !== undefined)
+      log(`the newer set ${newer} is taken only with --set, because ${sanitizeOutput(assessment.marked)}`)
+  if (best) return best
+  const help = `runbook backup create ${file} makes one`
+  throw new Quit('refused', 'the backup store contains no backup set', help)
+}
+
+/**
+ * Checks that a backup is still complete in the backup store, and throws if not. If this machine cannot read the store, only
+ * prints a warning.
+ */
+export async function requireBackupInStore(set: string, playbook: ValidPlaybook, io: Io): Promise<void> {
+  const { store } = requireBackupSpec(playbook)
+  const missing = await findMissingBackupParts(set, playbook, io).catch((error: unknown) => {
+    if (!(error instanceof StoreError || (error instanceof Quit && error.exit === 'unanswered'))) throw error
+    return { unreadable: error.message }
+  })
+  if ('unreadable' in missing) {
+    const warning = `whether backup ${set} is still there cannot be told here: ${missing.unreadable}`
+    io.err(`${sanitizeOutput(warning)}\n`)
+    return
+  }
+  if (missing.length === 0) return
+  throw new Quit(
+    'refused',
+    `the plan has irreversible steps, and backup ${set}, which the managers have on record, is incomplete in ${formatBackupLocation(store)}: ${missing.join('; ')}`,
+    `runbook backup create ${quote(playbook.file)}, then run this command again; or accept the finding that names this backup, with the reason why no backup is needed; nothing was changed`,
+  )
+}
+
+async function findMissingBackupParts(
+  setName: string,
+  { path }: ValidPlaybook,
+  io: Io,
+): Promise<readonly string[] | { readonly unreadable: string }> {
+  const { store, spec, sessions } = await openBackups(path, io)
+  try {
+    const names = await store.folders()
+    if (names.length === 0 && 'directory' in spec.store)
+      return { unreadable: `${formatBackupLocation(spec.store)} contains no backup set` }
+    return names.includes(setName)
+      ? (await readBackupSummary(store, setName)).missing
+      : ['it is not in the backup store']
+  } finally {
+    await sessions.closeAll()
+  }
+}
+
+export async function quitOnStoreError<T>(operation: Promise<T>): Promise<T> {
+  try {
+    return await operation
+  } catch (error) {
+    if (!(error instanceof StoreError)) throw error
+    throw new Quit('refused', error.message, error.help)
+  }
+}

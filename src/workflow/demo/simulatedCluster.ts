@@ -1,0 +1,48 @@
+import type { Io } from '../../adapters/terminal/io.ts'
+import type { Connect } from '../../hosts/session.ts'
+import { createBareSimulation } from '../../os/bareHost.ts'
+import type { Host } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { products } from '../../procedures/catalog/products.ts'
+import { connectTwin } from '../../twin/connect.ts'
+import { serveTwin } from '../../twin/server.ts'
+import type { Simulation } from '../../twin/simulation.ts'
+import { createDemoClock } from './clock.ts'
+
+/** A simulated cluster that is served over real SSH on this machine. */
+export interface SimulatedCluster {
+  /** The environment to run commands in, so that they use the simulated clock and hosts. */
+  readonly io: Io
+  readonly simulation: Simulation
+  readonly close: () => Promise<void>
+}
+
+export interface SimulationOptions {
+  /** Number of simulated seconds per real second. */
+  readonly speedFactor: number
+  /** Wraps the connection to the simulated hosts, to inject failures. */
+  readonly spoil?: (connect: Connect) => Connect
+}
+
+export async function serveSimulatedClusterOverSsh(
+  topology: Topology,
+  io: Io,
+  options: SimulationOptions,
+): Promise<SimulatedCluster> {
+  const clock = createDemoClock(Date.now(), options.speedFactor)
+  const simulation = { ...createBareSimulation(topology), clockMs: clock.now() }
+  const models = products.map(product => product.model)
+  const connect = connectTwin(simulation, models, clock)
+  const served = await serveTwin(options.spoil?.(connect) ?? connect, Object.values(topology.hosts))
+  const detour = {
+    // If the host's name is not in the playbook, find the simulated host by its address.
+    at: (host: Host) =>
+      served.at(topology.hosts[host.name] ? host : { ...host, name: findHostNameByAddress(topology, host) }),
+    options: { knownHosts: served.knownHosts, privateKeys: [served.clientKey], agent: false as const },
+  }
+  return { io: { ...io, clock, detour }, simulation, close: () => served.close() }
+}
+
+function findHostNameByAddress(topology: Topology, { name, address }: Host): string {
+  return Object.values(topology.hosts).find(member => member.address === address)?.name ?? name
+}

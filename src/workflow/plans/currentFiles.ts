@@ -1,0 +1,120 @@
+import { getProperty, formatJsonValue } from '../../os/text.ts'
+import { canonicalJson } from '../../plan/canonical.ts'
+import { factKey } from '../../plan/fact.ts'
+import { forecastPlan } from '../../plan/preview.ts'
+import type { SavedPlan } from '../../plan/saved.ts'
+import { showValue } from '../../plan/show.ts'
+import type { FactRef, Step, StepId, Value } from '../../plan/step.ts'
+import { getRemarkKey } from '../../plan/stepRemark.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
+import type { Sessions, World } from '../../run/world.ts'
+import { findRemarkQuery } from '../../steps/kinds/planRemarks.ts'
+import {
+  diffFileWithSecretsMasked,
+  findLineEditCheck,
+  hasSecret,
+  isOwnerOnlyMode,
+} from '../../views/fileChange.ts'
+import { maskOldText } from '../../views/masked.ts'
+import { listPendingSteps } from '../../views/overview.ts'
+import type { Survey } from '../survey/survey.ts'
+
+interface PlannedFile {
+  readonly ref: FactRef
+  readonly name: string
+  readonly isThere: boolean
+  readonly isPrivate: boolean
+  readonly after: string
+  /** Set if the step uploads a local file. The saved plan then stores only that file's diff, not its whole text. */
+  readonly copy?: { readonly step: StepId; readonly path: string }
+}
+
+/**
+ * Reads the files that the plan will overwrite on the hosts, to show diffs. Skips files that contain secrets: the host's
+ * copy may hold an old secret, which runbook does not know and so cannot mask.
+ */
+export async function readCurrentFiles(
+  survey: Survey,
+  world: World,
+  sessions: Sessions,
+): Promise<SavedPlan['present']> {
+  const { plan } = survey
+  const pendingSteps = listPendingSteps({ plan, outlooks: forecastPlan(plan, survey.facts) })
+  const files = pendingSteps.flatMap(step => listPlannedFiles(step, survey, world))
+  const edits = pendingSteps.flatMap(step => {
+    const check = findLineEditCheck(step)
+    if (check === undefined) return []
+    const { host, args = null } = check
+    const path = formatJsonValue(getProperty(args, 'path'))
+    const before = { fact: 'os.filetext', host, args: { path } }
+    return [{ step: step.id, path, before, after: { fact: 'step.edited', host, args } }]
+  })
+  const noteQueries = pendingSteps.flatMap(step => {
+    const query = findRemarkQuery(step)
+    return query === undefined ? [] : [{ ...query, key: getRemarkKey(step) }]
+  })
+  const queries = [
+    ...files.flatMap(({ ref, isThere }) => (isThere ? [ref] : [])),
+    ...edits.flatMap(({ before, after }) => [before, after]),
+    ...noteQueries.map(({ ref }) => ref),
+  ]
+  const { facts } = await readFactsFromHosts(queries, world, sessions)
+  /** Returns a file's text with secrets redacted: null if the file does not exist, undefined if it could not be read. */
+  const getText = (ref: FactRef): string | null | undefined => {
+    const answer = facts.get(factKey(ref))
+    const text = answer === null ? null : getProperty(answer, 'text')
+    if (typeof text === 'string') return world.redact.text(text)
+    return text === null ? null : undefined
+  }
+  const contents: { [key: string]: string | null } = {}
+  for (const { key, ref, describe } of noteQueries) {
+    const answer = facts.get(factKey(ref))
+    const note = answer === undefined ? '' : describe(answer)
+    if (note !== '') contents[key] = note
+  }
+  for (const { step, path, before, after } of edits) {
+    const [oldText, newText] = [getText(before), getText(after)]
+    if (oldText === undefined || typeof newText !== 'string') continue
+    const mode = formatJsonValue(getProperty(facts.get(factKey(after)), 'mode'))
+    contents[step] = diffFileWithSecretsMasked(path, oldText, newText, isOwnerOnlyMode(mode))
+  }
+  for (const { ref, name, isThere, isPrivate, after, copy } of files) {
+    const before = isThere ? getText(ref) : null
+    if (before === undefined) continue
+    if (copy)
+      contents[copy.step] = diffFileWithSecretsMasked(copy.path, before, world.redact.text(after), false)
+    else contents[name] = before === null ? null : maskOldText(before, after, isPrivate)
+  }
+  return contents
+}
+
+function listPlannedFiles(step: Step, { facts }: Survey, world: World): readonly PlannedFile[] {
+  return step.run.flatMap(op => {
+    if (!('write' in op) || hasSecret(op.content)) return []
+    const host = op.on ?? step.host
+    const path = op.replaces ?? op.write
+    const fileStates = step.goal
+      .filter(check => check.host === host && canonicalJson(check.args ?? null) === canonicalJson({ path }))
+      .map(check => facts.get(factKey(check)))
+    const modes = [op.mode, ...fileStates.map(state => formatJsonValue(getProperty(state, 'mode') ?? '0644'))]
+    const isPrivate = modes.some(isOwnerOnlyMode)
+    const copiedText =
+      step.kind === 'step.file' && !isPrivate ? readLocalFileIfSmallText(op.content, world) : undefined
+    return {
+      ref: { fact: 'os.filetext', host, args: { path } },
+      name: `${host}:${path}`,
+      isThere: !fileStates.includes(null),
+      isPrivate,
+      after: copiedText ?? showValue(op.content),
+      ...(copiedText !== undefined && { copy: { step: step.id, path } }),
+    }
+  })
+}
+
+const MAX_DIFF_CHARACTERS = 64 * 1024
+
+function readLocalFileIfSmallText(content: Value, world: World): string | undefined {
+  if (typeof content !== 'object' || !('file' in content)) return undefined
+  const text = world.file(content.file, content.sha256)
+  return text.length <= MAX_DIFF_CHARACTERS && !text.includes('\0') ? text : undefined
+}

@@ -1,0 +1,100 @@
+import type { CommandLine } from '../../hosts/session.ts'
+import { getProperty } from '../../os/text.ts'
+import { listStepCommands } from '../../plan/effects.ts'
+import type { Exit } from '../../plan/fact.ts'
+import type { Plan, Step, Value } from '../../plan/step.ts'
+import type { Simulation, CommandModel } from '../../twin/simulation.ts'
+
+export interface CustomCommandSimulation {
+  /** Ids of the steps whose commands are assumed to succeed. */
+  readonly taken: readonly string[]
+  /** Simulator for the playbook's own commands. It must take precedence over the simulators for Docker, UCP and DTR. */
+  readonly model: CommandModel
+}
+
+const SUCCESS: Exit = { code: 0, stdout: '', stderr: '' }
+const GOAL_NOT_MET: Exit = { code: 1, stdout: '', stderr: 'not yet, on pretended hosts' }
+
+/** Simulates the playbook's own commands. A command that cannot be simulated is assumed to have had its intended effect. */
+export function simulateCustomCommands(
+  plan: Plan,
+  models: readonly CommandModel[],
+  simulation: Simulation,
+): CustomCommandSimulation {
+  const taken: string[] = []
+  const runs = new Map<string, { readonly step: Step; readonly isModelled: boolean }>()
+  const goalChecks = new Map<string, { step: Step; exit: number; output: string }>()
+  const copy = structuredClone(simulation)
+  const isKnown = (host: string, argv: readonly string[]): boolean =>
+    runFirstMatchingSimulator(models, { argv, env: {} }, host, copy) !== undefined
+  for (const step of plan.steps) {
+    if (step.kind !== 'step.command') continue
+    const isModelled = listCommandLines(step).every(argv => isKnown(step.host, argv))
+    const unmodelledGoals = step.goal.flatMap(({ host, args, is }) => {
+      const words = getProperty(args, 'argv')
+      const [exit, output] = [getProperty(is, 'exit'), getProperty(is, 'output')]
+      if (!isStringArray(words) || typeof exit !== 'number' || (isModelled && isKnown(host, words))) return []
+      return [{ key: commandKey(host, words), exit, output: typeof output === 'string' ? output : '' }]
+    })
+    if (isModelled && unmodelledGoals.length === 0) continue
+    taken.push(step.id)
+    for (const argv of listCommandLines(step)) runs.set(commandKey(step.host, argv), { step, isModelled })
+    for (const { key, exit, output } of unmodelledGoals) goalChecks.set(key, { step, exit, output })
+  }
+  return {
+    taken,
+    model(line, host, now) {
+      const key = commandKey(host, line.argv)
+      const run = runs.get(key)
+      if (run?.isModelled) {
+        const answer = runFirstMatchingSimulator(models, line, host, now)
+        const markDone = (exit: Exit, then: Simulation): Exit => {
+          if (exit.code === 0) then.shared[`own ${run.step.id}`] = true
+          return exit
+        }
+        if (answer === undefined) return undefined
+        if (!('finish' in answer)) return markDone(answer, now)
+        return { ...answer, finish: then => markDone(answer.finish(then), then) }
+      }
+      if (run !== undefined) {
+        now.shared[`own ${run.step.id}`] = true
+        for (const { host: at, args } of run.step.goal) {
+          const path = getProperty(args, 'path')
+          const on = now.hosts[at]
+          if (typeof path === 'string' && on) on.files[path] ??= { content: '', mode: '0644' }
+        }
+        return SUCCESS
+      }
+      const goalCheck = goalChecks.get(key)
+      if (goalCheck === undefined) return undefined
+      return now.shared[`own ${goalCheck.step.id}`] === true
+        ? { ...SUCCESS, code: goalCheck.exit, stdout: goalCheck.output }
+        : GOAL_NOT_MET
+    },
+  }
+}
+
+function runFirstMatchingSimulator(
+  models: readonly CommandModel[],
+  line: CommandLine,
+  host: string,
+  simulation: Simulation,
+): ReturnType<CommandModel> {
+  for (const model of models) {
+    const answer = model(line, host, simulation)
+    if (answer !== undefined) return answer
+  }
+  return undefined
+}
+
+function listCommandLines(step: Step): readonly (readonly string[])[] {
+  return listStepCommands(step).flatMap(({ argv }) => (isStringArray(argv) ? [argv] : []))
+}
+
+function isStringArray(words: unknown): words is readonly string[] {
+  return Array.isArray(words) && (words as readonly Value[]).every(word => typeof word === 'string')
+}
+
+function commandKey(host: string, argv: readonly string[]): string {
+  return `${host} ${JSON.stringify(argv)}`
+}

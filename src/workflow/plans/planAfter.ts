@@ -1,0 +1,63 @@
+import { compilePlan } from '../../compile/compile.ts'
+import { updateFactsAsIfChecksPass } from '../../plan/assumeChecks.ts'
+import { canonicalJson } from '../../plan/canonical.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { isPlaybookAction } from '../../plan/effects.ts'
+import { factKey } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { SavedPlan } from '../../plan/saved.ts'
+import type { Check, Plan } from '../../plan/step.ts'
+import { products } from '../../procedures/catalog/products.ts'
+import { openSessions } from '../../run/world.ts'
+import { excludeHosts } from '../survey/excludeHosts.ts'
+import type { ValidPlaybook } from '../survey/load.ts'
+import { addValidationAndCertificateFindings } from '../survey/playbookFindings.ts'
+import { type Survey, surveyHosts, compilePlanOffline } from '../survey/survey.ts'
+import { readCurrentFiles } from './currentFiles.ts'
+import { createSimulatedHosts, createSimulatedPlanningEnvironment } from './rehearsal.ts'
+
+/**
+ * Applies an earlier playbook to simulated hosts, then plans the current playbook against those hosts.
+ * @throws Quit if the earlier playbook cannot be applied to simulated hosts
+ */
+export async function planAfter(
+  playbook: ValidPlaybook,
+  earlier: ValidPlaybook,
+): Promise<{
+  readonly seen: Survey
+  readonly present: SavedPlan['present']
+  readonly earlierFindings: readonly Finding[]
+}> {
+  const { topology, digest, without } = playbook
+  const { simulation, assumed = [] } = await createSimulatedHosts(playbook, earlier)
+  const world = createSimulatedPlanningEnvironment(playbook, simulation)
+  const sessions = openSessions(topology.hosts, world.connect)
+  const observed = await surveyHosts(topology, digest, products, world, sessions, without)
+  const queriedKeys = new Set(observed.refs.map(factKey))
+  const corrections = assumed.filter(check => queriedKeys.has(factKey(check)))
+  const facts = new Map(observed.facts)
+  updateFactsAsIfChecksPass(facts, corrections)
+  const before = addValidationAndCertificateFindings(
+    compilePlanOffline(earlier.topology, earlier.digest, products),
+    earlier,
+  )
+  const unverifiable = listChecksOfNewIrreversibleSteps(observed.plan, before.plan).filter(check =>
+    checkHolds(check, facts),
+  )
+  for (const check of unverifiable) facts.delete(factKey(check))
+  const isCorrected = corrections.length + unverifiable.length > 0
+  const plan = isCorrected ? compilePlan(topology, digest, products, facts) : observed.plan
+  const seen = excludeHosts({ ...observed, facts, plan }, without)
+  return { seen, present: await readCurrentFiles(seen, world, sessions), earlierFindings: before.findings }
+}
+
+/**
+ * Finds the user's irreversible steps that are new since the earlier plan, and returns their "already done" checks. The
+ * caller must not trust these checks on simulated hosts: with no real data there, a deletion would look already done.
+ */
+function listChecksOfNewIrreversibleSteps(plan: Plan, earlier: Plan): readonly Check[] {
+  const listGoals = ({ steps }: Plan): readonly Check[] =>
+    steps.flatMap(step => (isPlaybookAction(step) && step.risk === 'irreversible' ? step.goal : []))
+  const earlierGoals = new Set(listGoals(earlier).map(check => canonicalJson(check)))
+  return listGoals(plan).filter(check => !earlierGoals.has(canonicalJson(check)))
+}

@@ -1,0 +1,219 @@
+import { readFileSync, statSync, writeFileSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { describeVersion, packageVersion } from '../../adapters/terminal/package.ts'
+import { withoutVolatileOrSecretFacts } from '../../compile/compile.ts'
+import { decodeText } from '../../plan/encoding.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { Paces } from '../../plan/pace.ts'
+import { forecastPlan } from '../../plan/preview.ts'
+import type { RehearsalResult } from '../../plan/rehearsed.ts'
+import {
+  isSavedPlan,
+  type FactSource,
+  InvalidSavedPlanError,
+  readSavedPlan,
+  type SavedPlan,
+  createSavedPlan,
+} from '../../plan/saved.ts'
+import { stepDescriber } from '../../procedures/catalog/describeStep.ts'
+import { products } from '../../procedures/catalog/products.ts'
+import { markPreexistingFindings } from '../../views/findings.ts'
+import { renderPlanJson } from '../../views/json.ts'
+import type { Paint } from '../../views/layout.ts'
+import type { PlanFormat } from '../../views/planFormats.ts'
+import { type PlanReport, renderPlanText } from '../../views/text.ts'
+import { renderStepText } from '../../views/textEntries.ts'
+import { indexFactDefinitions } from '../survey/connect.ts'
+import type { ValidPlaybook } from '../survey/load.ts'
+import type { Survey } from '../survey/survey.ts'
+
+/** Builds the saved form of a plan, from which every output format is rendered. */
+export function buildSavedPlan(
+  playbook: ValidPlaybook,
+  survey: Survey,
+  level: FactSource,
+  extras: {
+    readonly present?: SavedPlan['present']
+    readonly at?: string
+    readonly hostKeys?: { readonly [host: string]: string }
+    readonly after?: string
+    /** The errors and warnings of the previously applied version of the playbook. */
+    readonly earlierFindings?: readonly Finding[]
+    readonly paces?: Paces
+    readonly rehearsed?: RehearsalResult
+  } = {},
+): SavedPlan {
+  const places = Object.keys(playbook.topology.hosts).flatMap((host): [string, string][] => {
+    const [placed] = playbook.place([{ code: '', severity: 'note', message: '', path: ['hosts', host] }])
+    return placed?.place === undefined ? [] : [[host, placed.place]]
+  })
+  return createSavedPlan({
+    tool: packageVersion(),
+    build: describeVersion(),
+    plan: survey.plan,
+    playbook: playbook.file,
+    level,
+    ...(playbook.topology.prune === true && { prune: true as const }),
+    ...(playbook.topology.mayFail !== undefined && { mayFail: playbook.topology.mayFail }),
+    ...(playbook.set.length > 0 && { set: playbook.set }),
+    facts: withoutVolatileOrSecretFacts(products, survey.facts),
+    findings: markPreexistingFindings(playbook.place(survey.findings), extras.earlierFindings ?? []),
+    places: Object.fromEntries(places),
+    present: extras.present ?? {},
+    ...(extras.hostKeys !== undefined && { hostKeys: extras.hostKeys }),
+    ...(Object.keys(extras.paces ?? {}).length > 0 && { paces: extras.paces ?? {} }),
+    ...(extras.at !== undefined && { seen: { at: extras.at } }),
+    ...(extras.after !== undefined && { after: extras.after }),
+    ...(extras.rehearsed !== undefined && { rehearsed: extras.rehearsed }),
+  })
+}
+
+const reportCache = new WeakMap<SavedPlan, PlanReport>()
+
+export function getPlanReport(saved: SavedPlan): PlanReport {
+  const report = reportCache.get(saved) ?? buildPlanReport(saved)
+  reportCache.set(saved, report)
+  return report
+}
+
+function buildPlanReport(saved: SavedPlan): PlanReport {
+  const facts = new Map(Object.entries(saved.facts))
+  return {
+    plan: saved.plan,
+    digest: saved.digest,
+    facts,
+    level: saved.level,
+    ...(saved.level === 'snapshot' && saved.seen !== undefined && { seenAt: saved.seen.at }),
+    ...(saved.after !== undefined && { after: saved.after }),
+    ...(saved.rehearsed !== undefined && { rehearsed: saved.rehearsed }),
+    ...(saved.paces !== undefined && { paces: saved.paces }),
+    present: new Map(Object.entries(saved.present)),
+    outlooks: forecastPlan(saved.plan, facts),
+    findings: saved.findings,
+    describer: stepDescriber,
+  }
+}
+
+export interface PlanDetailFlags {
+  readonly commands?: boolean
+  readonly step?: number
+}
+
+export async function renderPlan(
+  saved: SavedPlan,
+  format: PlanFormat,
+  paint: Paint,
+  { commands = false, step, savedFileName }: PlanDetailFlags & { readonly savedFileName?: string } = {},
+): Promise<string> {
+  const report = getPlanReport(saved)
+  if (step !== undefined) return renderStepText(report, requireStepNumber(saved, step, format), paint)
+  const origin = { playbook: saved.playbook, places: saved.places, tool: saved.tool }
+  switch (format) {
+    case 'text':
+      return renderPlanText(report, paint, {
+        commands,
+        hint: 'To see commands, add --step N for one step or --commands for all.',
+      })
+    case 'json':
+      return renderPlanJson(report)
+    case 'md':
+      return (await import('../../views/markdown.ts')).renderPlanMarkdown(report, {
+        detail: commands ? 'commands' : 'changes',
+        playbook: saved.playbook,
+        ...(savedFileName !== undefined && { saved: savedFileName }),
+      })
+    case 'html':
+      return (await import('../../views/html.ts')).renderPlanHtml(report, saved.playbook)
+    case 'sarif':
+      return (await import('../../views/sarif.ts')).renderPlanSarif(report, origin)
+    case 'junit':
+      return (await import('../../views/junit.ts')).renderPlanJunit(report, origin)
+    case 'gitlab':
+      return (await import('../../views/gitlab.ts')).renderChangeCountsForGitlab(report)
+    case 'bash':
+      return (await import('../../views/bash.ts')).renderPlanBash(report, indexFactDefinitions(products))
+    case 'runbook.md':
+      return (await import('../../views/printableRunbook.ts')).renderPrintableRunbook(
+        report,
+        indexFactDefinitions(products),
+      )
+  }
+}
+
+function requireStepNumber({ plan }: SavedPlan, step: number, format: PlanFormat): number {
+  if (format !== 'text')
+    throw new Quit(
+      'usage',
+      `--step cannot be combined with --format ${format}`,
+      'leave out --format, or use --commands',
+    )
+  if (Number.isInteger(step) && step >= 1 && step <= plan.steps.length) return step
+  throw new Quit(
+    'usage',
+    `--step takes the number of a step, and this plan has steps 1 to ${plan.steps.length}`,
+    'the plan shows the number at the start of each line',
+  )
+}
+
+export function readFileTextIfSavedPlan(path: string): string | undefined {
+  try {
+    const text = decodeText(readFileSync(path))
+    return text.startsWith('{') && isSavedPlan(JSON.parse(text)) ? text : undefined
+  } catch {
+    return undefined
+  }
+}
+
+export function loadSavedPlan(file: string, io: Io): SavedPlan {
+  let text: string
+  try {
+    text = decodeText(readFileSync(resolve(io.cwd, file)))
+  } catch (error) {
+    throw new Quit(
+      'usage',
+      `the saved plan cannot be read: ${(error as Error).message}`,
+      'create a saved plan with: runbook plan FILE -o PLAN',
+    )
+  }
+  try {
+    return readSavedPlan(text)
+  } catch (error) {
+    if (!(error instanceof InvalidSavedPlanError)) throw error
+    throw new Quit('refused', `${file} is refused: ${error.message}`, 'nothing was changed; make a new plan')
+  }
+}
+
+export function writeOutputFile(file: string, text: string, io: Io): void {
+  try {
+    writeFileSync(resolve(io.cwd, file), text)
+  } catch (error) {
+    throw new Quit(
+      'usage',
+      `${file} cannot be written: ${(error as Error).message}`,
+      'choose a path in a folder that you can write to',
+    )
+  }
+}
+
+/** Writes a plan or snapshot. Refuses to overwrite a file that is not JSON, such as the playbook itself. */
+export function savePlanOrSnapshot(file: string, text: string, io: Io): void {
+  const firstCharacter = readFirstCharacter(resolve(io.cwd, file))
+  if (firstCharacter !== '' && firstCharacter !== '{')
+    throw new Quit(
+      'usage',
+      `${file} already exists, and is neither a saved plan nor a snapshot`,
+      'name another file',
+    )
+  writeOutputFile(file, text, io)
+}
+
+function readFirstCharacter(path: string): string {
+  try {
+    return statSync(path).isFile() ? decodeText(readFileSync(path)).slice(0, 1) : ''
+  } catch {
+    // The file is missing or unreadable. The write that follows reports any real problem.
+    return ''
+  }
+}

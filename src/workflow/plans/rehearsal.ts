@@ -1,0 +1,299 @@
+import { readFileSync } from 'node:fs'
+import { isAbsolute, join } from 'node:path'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { createBareSimulation } from '../../os/bareHost.ts'
+import { getProperty } from '../../os/text.ts'
+import { decodeIfDigestMatches } from '../../plan/encoding.ts'
+import { forecastPlan } from '../../plan/preview.ts'
+import type { RehearsalResult } from '../../plan/rehearsed.ts'
+import type { FactSource } from '../../plan/saved.ts'
+import type { Check, Digest, Json, Plan, Step } from '../../plan/step.ts'
+import { products } from '../../procedures/catalog/products.ts'
+import { createRedact } from '../../run/redact.ts'
+import { openSessions, type World } from '../../run/world.ts'
+import { generateRandomFaultPairs, playFaultCases } from '../../twin/cases.ts'
+import { createVirtualClock } from '../../twin/clock.ts'
+import { connectTwin } from '../../twin/connect.ts'
+import { type Fault, faultKinds } from '../../twin/faults.ts'
+import { simulateRun, type SimulationSetup } from '../../twin/play.ts'
+import { rehearse } from '../../twin/rehearse.ts'
+import type { Simulation } from '../../twin/simulation.ts'
+import { describeFailure, getFailureOutputTail } from '../../views/failure.ts'
+import { indexFactDefinitions } from '../survey/connect.ts'
+import { excludeHosts } from '../survey/excludeHosts.ts'
+import type { ValidPlaybook } from '../survey/load.ts'
+import { type Survey, surveyHosts } from '../survey/survey.ts'
+import { simulateCustomCommands } from './customCommands.ts'
+
+/** The date on simulated hosts. It is fixed so that plans and rehearsals are reproducible. */
+const SIMULATED_DATE_MS = Date.UTC(2026, 0, 1)
+const MAX_PARALLEL_STEPS = 10
+
+export interface SimulatedHosts {
+  readonly from: string
+  readonly simulation: Simulation
+  /** Checks that the simulation cannot evaluate and assumes to pass. They come from the playbook given with `--after`. */
+  readonly assumed?: readonly Check[]
+}
+
+export interface FaultSampling {
+  /** Maximum number of failures to inject; 0 means all. */
+  readonly most: number
+  /** Number of extra test cases with two failures, where the second failure hits the resumed run. */
+  readonly pairs?: number
+  readonly seed: number
+  /** Progress callback, called with the number of finished cases and the total. */
+  readonly tell?: (finished: number, total: number) => void
+}
+
+const PROGRESS_INTERVAL_MS = 10_000
+
+export function createRehearsalProgressPrinter(io: Pick<Io, 'err'>): NonNullable<FaultSampling['tell']> {
+  let lastPrintMs = performance.now()
+  return (finished, total) => {
+    if (performance.now() - lastPrintMs < PROGRESS_INTERVAL_MS) return
+    lastPrintMs = performance.now()
+    io.err(`rehearsing: ${finished} of ${total} injected failures tested\n`)
+  }
+}
+
+/** Creates simulated hosts that are freshly installed or, if an earlier playbook is given, have that playbook applied. */
+export async function createSimulatedHosts(
+  playbook: ValidPlaybook,
+  earlierPlaybook?: ValidPlaybook,
+): Promise<SimulatedHosts> {
+  const bareSimulation = { ...createBareSimulation(playbook.topology), clockMs: SIMULATED_DATE_MS }
+  if (earlierPlaybook === undefined) return { from: 'bare hosts', simulation: bareSimulation }
+  const earlierSimulation = { ...createBareSimulation(earlierPlaybook.topology), clockMs: SIMULATED_DATE_MS }
+  const simulation = { ...earlierSimulation, hosts: { ...bareSimulation.hosts, ...earlierSimulation.hosts } }
+  const { plan } = await planAgainstSimulatedHosts(earlierPlaybook, simulation)
+  return {
+    from: `what ${earlierPlaybook.file} leaves`,
+    ...(await applyEarlierPlaybook(earlierPlaybook, plan, simulation)),
+  }
+}
+
+/**
+ * Applies an earlier playbook to simulated hosts. A user-defined step that fails there is skipped and assumed to have
+ * succeeded, because it probably depends on something that is not simulated.
+ */
+async function applyEarlierPlaybook(
+  playbook: ValidPlaybook,
+  plan: Plan,
+  bare: Simulation,
+): Promise<Omit<SimulatedHosts, 'from'>> {
+  const withoutHost = ({ id, host }: Step): string => id.replace(`@${host}`, '')
+  const skipped = new Set<string>()
+  const isSkipped = (step: Step): boolean => skipped.has(withoutHost(step))
+  const taken = new Set(
+    simulateCustomCommands(plan, createSimulationSetup(playbook, bare).models, bare).taken,
+  )
+  for (let simulation = bare; ;) {
+    const steps = plan.steps.map(step =>
+      isSkipped(step) ? { ...step, requires: [], goal: [], run: [] } : step,
+    )
+    const ended = await simulateRun(
+      { ...plan, steps },
+      addCustomCommandModel(plan, createSimulationSetup(playbook, simulation)).stage,
+      {},
+    )
+    simulation = ended.simulation
+    // Delete the records of finished commands from the simulated hosts, so that the next run does not reuse their results.
+    for (const host of Object.values(simulation.hosts)) host.jobs = {}
+    if (ended.run.outcome === 'done')
+      return {
+        simulation,
+        assumed: plan.steps.flatMap(step => (isSkipped(step) || taken.has(step.id) ? step.goal : [])),
+      }
+    const failureOf = (step: Step) => ended.run.steps.get(step.id)?.failure
+    const failed = plan.steps.filter(step => failureOf(step) !== undefined)
+    const fatal = failed.find(step => !/^steps?\./.test(step.kind) || isSkipped(step))
+    const failure = fatal && failureOf(fatal)
+    if (fatal !== undefined || failed.length === 0) {
+      const reason = failure
+        ? [
+            `step "${fatal.title}" failed: ${describeFailure(failure)}`,
+            ...getFailureOutputTail(failure),
+          ].join('\n')
+        : `the run ${ended.run.outcome ?? 'did not end'}`
+      const help =
+        'plan without --after, or against a snapshot of the real hosts: runbook inspect, then --from'
+      throw new Quit('refused', `${playbook.file} could not be applied to pretended hosts: ${reason}`, help)
+    }
+    for (const step of failed) skipped.add(withoutHost(step))
+  }
+}
+
+export function createSimulatedPlanningEnvironment(playbook: ValidPlaybook, simulation: Simulation): World {
+  const stage = createSimulationSetup(playbook, simulation)
+  const clock = createVirtualClock(simulation.clockMs)
+  const connect = connectTwin(structuredClone(simulation), stage.models, clock)
+  const ask = (): Promise<never> => Promise.reject(new Error('planning must not prompt the operator'))
+  return { ...stage, hosts: playbook.topology.hosts, connect, clock, ask, redact: createRedact() }
+}
+
+export async function planAgainstSimulatedHosts(
+  playbook: ValidPlaybook,
+  simulation: Simulation,
+): Promise<Survey> {
+  const { topology, without } = playbook
+  const world = createSimulatedPlanningEnvironment(playbook, simulation)
+  const sessions = openSessions(topology.hosts, world.connect)
+  const survey = await surveyHosts(topology, playbook.digest, products, world, sessions, without)
+  return excludeHosts(survey, without)
+}
+
+/**
+ * Runs the plan on simulated hosts: once normally, then once for each injected failure.
+ * @throws Quit if the plan does not match these hosts, or if the normal run fails
+ */
+export async function rehearsePlan(
+  playbook: ValidPlaybook,
+  planned: Survey & { readonly level: FactSource },
+  { from, simulation }: SimulatedHosts,
+  sampling: FaultSampling,
+): Promise<RehearsalResult> {
+  const simulated = await planAgainstSimulatedHosts(playbook, simulation)
+  const { plan } = simulated
+  const [simulatedIds, realIds] = [listPendingStepIds(simulated), listPendingStepIds(planned)]
+  const extraIds = simulatedIds.filter(id => !realIds.includes(id))
+  const missingIds = realIds.filter(id => !simulatedIds.includes(id))
+  // A plan made offline assumes empty hosts, so it may contain steps that are already done on the simulated hosts. Count
+  // those steps in `held`, and tolerate them. Any other difference between the two plans is an error.
+  const held = planned.level === 'offline' && extraIds.length === 0 ? missingIds.length : 0
+  if (held === 0 && extraIds.length + missingIds.length > 0)
+    throw new Quit(
+      'refused',
+      `this plan cannot be rehearsed from ${from}: there, ${describeStepDifference(extraIds, missingIds)}`,
+      'name the playbook that was last applied to these hosts: --after OLD.yml',
+    )
+  const { stage, taken } = addCustomCommandModel(plan, createSimulationSetup(playbook, simulation))
+  try {
+    const pairs = sampling.pairs ?? 0
+    const isDrawn = createFaultSampler(sampling.most === 0 ? undefined : sampling.most, sampling.seed)
+    let total = 0
+    let finished = 0
+    const wanted = (fault: Fault, calls: number): boolean => {
+      const faults = calls * faultKinds.length
+      total = (sampling.most === 0 ? faults : Math.min(faults, sampling.most)) + pairs
+      return isDrawn(fault, calls)
+    }
+    const reportProgress = (): void => sampling.tell?.(++finished, total)
+    const result = await rehearse(plan, stage, wanted, reportProgress)
+    const { calls } = result
+    const drawPairs: Parameters<typeof playFaultCases>[2] = all =>
+      generateRandomFaultPairs(all, pairs, createSeededRandom(sampling.seed))
+    const twice = pairs === 0 ? undefined : await playFaultCases(plan, stage, drawPairs, reportProgress)
+    const at = ({ at: call, kind }: Fault): string => `${kind} at call ${call + 1} of ${calls}`
+    return {
+      from,
+      ...(held > 0 && { held }),
+      ...(taken > 0 && { taken }),
+      calls,
+      faults: calls * faultKinds.length,
+      injected: result.cases,
+      ...(twice && { pairs }),
+      ...((result.cases < calls * faultKinds.length || twice) && { seed: sampling.seed }),
+      inDoubt: result.inDoubt + (twice?.inDoubt ?? 0),
+      stuck: [
+        ...result.stuck.map(failure => `${at(failure.fault)}: stuck at ${failure.step}: ${failure.why}`),
+        ...(twice?.stuck ?? []),
+      ],
+      diverged: [
+        ...result.diverged.map(failure => `${at(failure.fault)}: ended elsewhere: ${failure.where}`),
+        ...(twice?.diverged ?? []),
+      ],
+      wrong: [
+        ...result.unfaithful.map(problem => `promised and not seen: ${problem}`),
+        ...result.unplanned.map(problem => `not as planned: ${problem}`),
+        ...[...new Set([...result.leaks, ...(twice?.leaks ?? [])])].map(place => `a secret is in ${place}`),
+      ],
+    }
+  } catch (error) {
+    if (!(error instanceof Error) || !error.message.startsWith('the undisturbed run')) throw error
+    throw new Quit('refused', `the rehearsal failed: ${error.message}`, 'nothing was changed')
+  }
+}
+
+function listPendingStepIds({ plan, facts }: Survey): readonly string[] {
+  return forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [] : step))
+}
+
+function describeStepDifference(extraSteps: readonly string[], missingSteps: readonly string[]): string {
+  const summarize = (ids: readonly string[]): string =>
+    `${ids.slice(0, 3).join(', ')}${ids.length > 3 ? ` and ${ids.length - 3} more` : ''}`
+  return [
+    ...(extraSteps.length === 0 ? [] : [`${summarize(extraSteps)} would run too`]),
+    ...(missingSteps.length === 0 ? [] : [`${summarize(missingSteps)} would not run`]),
+  ].join(', and ')
+}
+
+export function createSimulationSetup({ folder }: ValidPlaybook, simulation: Simulation): SimulationSetup {
+  return {
+    simulation,
+    models: products.map(product => product.model),
+    facts: indexFactDefinitions(products),
+    // The fake secret contains characters that need escaping, so that leaks of an escaped form are detected too.
+    secret: reference => `pretended "&<'$/+ secret of ${reference}`,
+    file: (file, sha256) => readFileIfChecksumMatches(isAbsolute(file) ? file : join(folder, file), sha256),
+    width: MAX_PARALLEL_STEPS,
+    ask: (_, answer) => Promise.resolve({ by: 'the rehearsal', answer: pickAffirmativeAnswer(answer) }),
+  }
+}
+
+function addCustomCommandModel(plan: Plan, stage: SimulationSetup) {
+  const { taken, model } = simulateCustomCommands(plan, stage.models, stage.simulation)
+  return { stage: { ...stage, models: [model, ...stage.models] }, taken: taken.length }
+}
+
+function readFileIfChecksumMatches(path: string, sha256: Digest): string {
+  const text = decodeIfDigestMatches(readFileSync(path), sha256)
+  if (text !== undefined) return text
+  throw new Quit(
+    'stale',
+    `the file ${path} was changed while the plan was being rehearsed`,
+    'run the same command again',
+  )
+}
+
+function pickAffirmativeAnswer(schema: Json): Json {
+  const choices = getProperty(schema, 'enum')
+  if (Array.isArray(choices)) return (choices as readonly Json[])[0] ?? 'yes'
+  return getProperty(schema, 'type') === 'boolean' ? true : 'yes'
+}
+
+/** Returns a filter that picks up to `maxCount` faults to inject, or all if undefined. The same seed picks the same faults. */
+export function createFaultSampler(
+  maxCount: number | undefined,
+  seed: number,
+): (fault: Fault, callCount: number) => boolean {
+  let sampledIndexes: ReadonlySet<number> | undefined
+  return ({ at: callIndex, kind }, callCount) => {
+    if (maxCount === undefined) return true
+    sampledIndexes ??= sampleIntegers(callCount * faultKinds.length, maxCount, seed)
+    return sampledIndexes.has(callIndex * faultKinds.length + faultKinds.indexOf(kind))
+  }
+}
+
+/** Returns up to `maxCount` distinct random integers below `limit`. The same seed gives the same integers. */
+export function sampleIntegers(limit: number, maxCount: number, seed: number): ReadonlySet<number> {
+  const shuffled = Array.from({ length: limit }, (_, i) => i)
+  const random = createSeededRandom(seed)
+  for (let i = shuffled.length - 1; i > 0; i--) {
+    const j = Math.floor(random() * (i + 1))
+    ;[shuffled[i], shuffled[j]] = [shuffled[j] ?? 0, shuffled[i] ?? 0]
+  }
+  return new Set(shuffled.slice(0, maxCount))
+}
+
+/** Returns a seeded random generator for [0, 1). The algorithm is Mulberry32 by Tommy Ettinger, public domain. */
+export function createSeededRandom(seed: number): () => number {
+  let state = seed
+  return () => {
+    state = (state + 0x6d2b79f5) | 0
+    let mixed = Math.imul(state ^ (state >>> 15), 1 | state)
+    mixed = (mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed)) ^ mixed
+    return ((mixed ^ (mixed >>> 14)) >>> 0) / 4294967296
+  }
+}

@@ -1,0 +1,92 @@
+import { existsSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { comparePlans, arePlansEqual } from '../../plan/difference.ts'
+import { quote } from '../../plan/quote.ts'
+import type { SavedPlan } from '../../plan/saved.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { renderPlanDiffText } from '../../views/difference.ts'
+import { noPaint, type Paint } from '../../views/layout.ts'
+import { loadSavedPlan, readFileTextIfSavedPlan } from '../plans/planFile.ts'
+import { formatChangedFacts } from './changedFacts.ts'
+
+export interface ApplyInput {
+  readonly playbook: string
+  readonly saved?: SavedPlan
+}
+
+export function resolveApplyInput(
+  args: { readonly file: string; readonly plan?: string },
+  io: Io,
+): ApplyInput {
+  if (readFileTextIfSavedPlan(resolve(io.cwd, args.file)) !== undefined) {
+    const saved = loadSavedPlan(args.file, io)
+    if (args.plan !== undefined)
+      throw new Quit(
+        'usage',
+        'two saved plans were given, as the file and with --plan; give only one',
+        `runbook apply ${args.file}`,
+      )
+    // Look for the playbook relative to the working directory first, then relative to the saved plan's folder.
+    const besidePlan = join(dirname(args.file), saved.playbook)
+    const playbook = [saved.playbook, besidePlan].find(path => existsSync(resolve(io.cwd, path)))
+    if (playbook !== undefined) return { playbook, saved }
+    throw new Quit(
+      'usage',
+      `the playbook of the saved plan, ${saved.playbook}, is not there`,
+      `runbook apply PLAYBOOK --plan ${args.file} says where it is`,
+    )
+  }
+  return { playbook: args.file, ...(args.plan !== undefined && { saved: loadSavedPlan(args.plan, io) }) }
+}
+
+/** Throws if a freshly made plan differs from the saved plan, and lists the differences. This also rejects edited plan files. */
+export function requireSamePlan(saved: SavedPlan, current: SavedPlan): void {
+  if (saved.digest === current.digest) return
+  if (saved.level === 'offline') {
+    throw new Quit(
+      'stale',
+      `the saved plan was made offline, from assumptions about the hosts, and can only be reviewed\n${describePlanChanges(saved, current, noPaint).trimEnd()}`,
+      `nothing was changed; make a plan that can be applied with: runbook plan ${quote(saved.playbook)} -o plan.json`,
+    )
+  }
+  throw new Quit(
+    'stale',
+    `the saved plan is stale\n${describePlanChanges(saved, current, noPaint).trimEnd()}`,
+    'nothing was changed; make a new plan and have it reviewed, or review the changes with --replan',
+  )
+}
+
+function formatSelection({ plan: { only } }: SavedPlan): string {
+  return only === undefined ? 'everything' : sanitizeOutput(only.chosen.join(', '))
+}
+
+function describeBuild({ tool, build }: SavedPlan): string {
+  return sanitizeOutput(build ?? `${tool} (an earlier build that did not store its commit)`)
+}
+
+/** Describes how the hosts, the playbook and the steps have changed since the plan was saved. */
+export function describePlanChanges(saved: SavedPlan, current: SavedPlan, paint: Paint): string {
+  const changedHosts = Object.keys({ ...saved.perHost, ...current.perHost })
+    .filter(host => saved.perHost[host] !== current.perHost[host])
+    .sort()
+  const stepChanges = comparePlans(saved.plan, current.plan)
+  return [
+    ...(saved.plan.from.playbook === current.plan.from.playbook
+      ? []
+      : ['the playbook was changed since then']),
+    ...(formatSelection(saved) === formatSelection(current)
+      ? []
+      : [`--only changed from ${formatSelection(saved)} to ${formatSelection(current)}`]),
+    ...(changedHosts.length === 0 ? [] : [`hosts that changed: ${changedHosts.join(', ')}`]),
+    ...formatChangedFacts(new Map(Object.entries(saved.facts)), new Map(Object.entries(current.facts))),
+    ...(arePlansEqual(stepChanges) ? [] : [renderPlanDiffText(stepChanges, paint).trimEnd()]),
+    ...(describeBuild(saved) === describeBuild(current)
+      ? []
+      : [
+          `the plan was made by runbook ${describeBuild(saved)}, but this is runbook ${describeBuild(current)}`,
+        ]),
+    '',
+  ].join('\n')
+}

@@ -1,0 +1,76 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { getOverallState, renderStatusLine, type StatusReport, renderStatusText } from '../../views/status.ts'
+
+interface WatchOptions {
+  readonly everySeconds: number
+  readonly json: boolean
+  readonly signal: AbortSignal
+}
+
+const ESC = '\u001B['
+/** Switches to the alternate screen, hides the cursor and disables line wrapping, which would cause scrolling. */
+const ENTER_SCREEN = `${ESC}?1049h${ESC}?25l${ESC}?7l`
+const LEAVE_SCREEN = `${ESC}?7h${ESC}?1049l${ESC}?25h`
+const [CURSOR_HOME, ERASE_TO_LINE_END, ERASE_BELOW] = [`${ESC}H`, `${ESC}K`, `${ESC}J`]
+
+/** Polls the status until Ctrl-C and returns the last report. Redraws a terminal, or prints one line per poll. */
+export async function watchStatus(
+  poll: () => Promise<StatusReport>,
+  { everySeconds, json, signal }: WatchOptions,
+  io: Io,
+): Promise<StatusReport> {
+  const screen = json ? undefined : io.terminal?.stream
+  screen?.write(ENTER_SCREEN)
+  let last: StatusReport | undefined
+  try {
+    for (;;) {
+      const report = await raceWithAbort(poll(), signal)
+      // Ctrl-C was pressed during a poll; do not wait for the hosts.
+      if (report === undefined) {
+        if (last !== undefined) return last
+        throw new Quit('interrupted', "runbook was interrupted before it had read the cluster's status")
+      }
+      last = report
+      if (json)
+        io.out(
+          `${JSON.stringify({ format: 'runbook.status/1', state: getOverallState(report), ...report })}\n`,
+        )
+      else if (screen === undefined) io.out(`${renderStatusLine(report)}\n`)
+      else screen.write(renderStatusWatchFrame(report, everySeconds, screen.rows, io))
+      await sleep(everySeconds * 1000, undefined, { signal }).catch(() => undefined)
+      if (signal.aborted) return report
+    }
+  } finally {
+    screen?.write(LEAVE_SCREEN)
+    if (screen !== undefined && last !== undefined) io.out(renderStatusText(last, io.outPaint))
+  }
+}
+
+function renderStatusWatchFrame(report: StatusReport, everySeconds: number, rows: number, io: Io): string {
+  const paint = io.terminal?.paint ?? io.errPaint
+  const head = paint.dim(`${report.at.slice(0, 19)}Z, every ${everySeconds} s, Ctrl-C ends`)
+  const lines = [head, ...renderStatusText(report, paint).trimEnd().split('\n')]
+  const maxLines = Math.max(2, rows - 1)
+  const shown =
+    lines.length <= maxLines
+      ? lines
+      : [...lines.slice(0, maxLines - 1), paint.dim(`... ${lines.length - maxLines + 1} more lines`)]
+  return `${CURSOR_HOME}${shown.map(line => `${line}${ERASE_TO_LINE_END}\n`).join('')}${ERASE_BELOW}`
+}
+
+async function raceWithAbort<T>(promise: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
+  promise.catch(() => undefined)
+  let finish = (): void => undefined
+  const aborted = new Promise<undefined>(resolve => {
+    finish = () => resolve(undefined)
+    if (signal.aborted) finish()
+    signal.addEventListener('abort', finish)
+  })
+  try {
+    return await Promise.race([promise, aborted])
+  } finally {
+    signal.removeEventListener('abort', finish)
+  }
+}

@@ -1,0 +1,78 @@
+import { listSecretReferences } from '../../adapters/secrets/secrets.ts'
+import { toUtf8 } from '../../plan/encoding.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import { forecastPlan } from '../../plan/preview.ts'
+import type { Step } from '../../plan/step.ts'
+import { createLocalFileReader } from '../../playbook/read.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { withoutUnjoinedMembers } from '../../procedures/recover/verdicts.ts'
+import { checkCertificates } from '../../products/ownCertificates.ts'
+import type { Survey } from './survey.ts'
+
+const CERTIFICATE_SECTIONS = ['ucp', 'dtr', 'registry'] as const
+
+/** Checks the playbook's TLS certificates without contacting hosts. Reads no secrets except private key files. */
+export function checkCustomCertificates(
+  topology: Topology,
+  folder: string,
+  lookUpSecret: (reference: string) => string | undefined = () => undefined,
+): readonly Finding[] {
+  if (CERTIFICATE_SECTIONS.every(section => topology[section]?.certificates === undefined)) return []
+  const readLocalFile = createLocalFileReader(folder)
+  const file = (name: string): string | undefined => {
+    const content = readLocalFile(name)
+    return typeof content === 'string' ? undefined : toUtf8(content).toString('latin1')
+  }
+  const secret = (reference: string): string | undefined =>
+    lookUpSecret(reference) ??
+    (reference.startsWith('file:') ? file(reference.slice('file:'.length)) : undefined)
+  return checkCertificates(topology, { file, secret }, Date.now())
+}
+
+/**
+ * Checks the playbook's TLS certificates and adds the problems to `findings`. A problem blocks the run in two cases only:
+ * the plan installs the faulty certificate, or it adds a UCP manager that the certificate does not cover.
+ */
+export function addCertificateFindings<S extends Pick<Survey, 'plan' | 'facts' | 'findings'>>(
+  surveyed: S,
+  { topology, folder }: { readonly topology: Topology; readonly folder: string },
+  secret?: (reference: string) => string,
+): S {
+  const availableSecrets = new Set(secret === undefined ? [] : listSecretReferences(surveyed.plan.steps))
+  const findings = checkCustomCertificates(topology, folder, reference =>
+    availableSecrets.has(reference) ? secret?.(reference) : undefined,
+  )
+  if (findings.length === 0) return surveyed
+  const forecasts = forecastPlan(surveyed.plan, surveyed.facts)
+  const pendingSteps = surveyed.plan.steps.filter((_, i) => forecasts[i]?.will !== 'hold')
+  const pendingText = JSON.stringify(pendingSteps)
+  const beforeJoins = checkCustomCertificates(
+    withoutJoiningManagers(topology, surveyed.facts, pendingSteps),
+    folder,
+  )
+  const adjusted = findings.map(finding => {
+    const section = CERTIFICATE_SECTIONS.find(name => name === finding.path[0])
+    const spec = section && topology[section]?.certificates
+    const willBeInstalled = spec !== undefined && pendingText.includes(spec.cert.sha256)
+    const omitsNewManager =
+      finding.code === 'RB0216' && !beforeJoins.some(({ message }) => message === finding.message)
+    return finding.severity === 'error' && !willBeInstalled && !omitsNewManager
+      ? { ...finding, severity: 'warning' as const }
+      : finding
+  })
+  return { ...surveyed, findings: [...surveyed.findings, ...adjusted] }
+}
+
+/** Returns the topology without the UCP managers that join the cluster for the first time in these steps. */
+function withoutJoiningManagers(topology: Topology, facts: Facts, steps: readonly Step[]): Topology {
+  const { ucp } = topology
+  if (!ucp) return topology
+  const joined = withoutUnjoinedMembers({ topology, facts, lost: [] }).ucp?.managers ?? []
+  const isJoining = (manager: string): boolean =>
+    !joined.includes(manager) &&
+    steps.some(
+      ({ id, kind }) => ['ucp.joinManager', 'swarm.promote'].includes(kind) && id.endsWith(`@${manager}`),
+    )
+  return { ...topology, ucp: { ...ucp, managers: ucp.managers.filter(manager => !isJoining(manager)) } }
+}

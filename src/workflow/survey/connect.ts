@@ -1,0 +1,106 @@
+import { createHash } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { isAbsolute, join } from 'node:path'
+import { openStore } from '../../adapters/stores/open.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { refusePullRequestTargetJob } from '../../adapters/terminal/trusted.ts'
+import type { Product } from '../../compile/product.ts'
+import { localUserName } from '../../hosts/login/localUser.ts'
+import { connectSsh } from '../../hosts/login/ssh.ts'
+import { connectReadOnly } from '../../hosts/readonly.ts'
+import { type Connect, Unreachable } from '../../hosts/session.ts'
+import { getProperty } from '../../os/text.ts'
+import { decodeIfDigestMatches } from '../../plan/encoding.ts'
+import type { Fact } from '../../plan/fact.ts'
+import type { Digest, HostName, Json, Plan } from '../../plan/step.ts'
+import type { SshSpec } from '../../playbook/topology.ts'
+import { MAX_POLL_PAUSE_MS } from '../../run/longPoll.ts'
+import { createRedact } from '../../run/redact.ts'
+import type { World } from '../../run/world.ts'
+import { streamFileRange } from './fileParts.ts'
+import { buildSshOptions } from './sshOptions.ts'
+
+export interface WorldOptions {
+  readonly hosts: Plan['hosts']
+  readonly without?: readonly HostName[]
+  readonly ssh: SshSpec
+  readonly folder: string
+  readonly products: readonly Product[]
+  readonly secret: (reference: string) => string
+  /** 'look' makes all sessions read-only. */
+  readonly may: 'look' | 'change'
+  readonly io: Io
+}
+
+/**
+ * Creates a run's real environment: SSH connections, the clock, and this machine's secrets and files.
+ * @throws Quit if changes are requested from an untrusted CI job
+ */
+export function connectWorld(options: WorldOptions): World {
+  const { hosts, without = [], ssh, folder, products, secret, may, io } = options
+  if (may === 'change' && io.detour === undefined) refusePullRequestTargetJob(io.env)
+  const redact = createRedact()
+  const masked = (reference: string): string => {
+    const value = secret(reference)
+    redact.add(value)
+    return value
+  }
+  const { detour } = io
+  const direct = io.simulation?.connect ?? connectSsh(buildSshOptions(hosts, ssh, masked, io))
+  const pathOf = (file: string): string => (isAbsolute(file) ? file : join(folder, file))
+  const connectToHost: Connect = detour === undefined ? direct : host => direct(detour.at(host))
+  const connect: Connect = host => {
+    if (!without.includes(host.name)) return connectToHost(host)
+    const help = 'when the host is back, run the command again without --without'
+    return Promise.reject(new Unreachable(host.name, 'lost', `${host.name} is left out`, help))
+  }
+  return {
+    hosts,
+    connect: may === 'look' ? connectReadOnly(connect) : connect,
+    facts: indexFactDefinitions(products),
+    secret: masked,
+    file: (file, sha256) => readFileIfChecksumMatches(pathOf(file), file, sha256),
+    stream: range => streamFileRange({ ...range, file: pathOf(range.file) }),
+    ask: (question, answer) => promptOperator(question, answer, io),
+    clock: io.clock,
+    ...(io.simulation === undefined && detour === undefined && { maxPollPauseMs: MAX_POLL_PAUSE_MS }),
+    redact,
+    openStore: (store, sessions) => openStore(store, { folder, secret: masked, sessions, env: io.env }),
+    copyImages: async (...args) =>
+      (await import('../../adapters/imageCopy/copyImages.ts')).createImageCopier(io.clock)(...args),
+  }
+}
+
+export function indexFactDefinitions(products: readonly Product[]): ReadonlyMap<string, Fact> {
+  return new Map(products.flatMap(product => product.facts).map(fact => [fact.name, fact]))
+}
+
+function readFileIfChecksumMatches(path: string, displayName: string, sha256: Digest): string {
+  const content = readFileSync(path)
+  const text = decodeIfDigestMatches(content, sha256)
+  if (text !== undefined) return text
+  const actualSha256 = createHash('sha256').update(content).digest('hex')
+  throw new Quit(
+    'stale',
+    `${displayName} was changed since the plan was made (sha256 ${actualSha256.slice(0, 12)}, was ${sha256.slice(0, 12)})`,
+    'restore the original file, or make a new plan',
+  )
+}
+
+/** Prompts the operator, and repeats the prompt until the answer is one of the choices that the JSON schema allows. */
+async function promptOperator(question: string, schema: Json, io: Io): ReturnType<World['ask']> {
+  const userName = localUserName()
+  const isBoolean = getProperty(schema, 'type') === 'boolean'
+  const enumValues = getProperty(schema, 'enum')
+  const booleanChoices = isBoolean ? ['yes', 'no'] : undefined
+  const choices = Array.isArray(enumValues) ? enumValues.map(String) : booleanChoices
+  const choicesHint = choices === undefined ? '' : ` (${choices.join(' / ')})`
+  for (;;) {
+    const typedAnswer = (await io.question(`${question}${choicesHint} `)).trim()
+    if (choices === undefined) return { by: userName, answer: typedAnswer }
+    if (choices.includes(typedAnswer))
+      return { by: userName, answer: isBoolean ? typedAnswer === 'yes' : typedAnswer }
+    io.err(`answer with ${choices.join(' or ')}, or press Ctrl-C to stop; the run can be resumed later\n`)
+  }
+}

@@ -1,0 +1,89 @@
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Finding } from '../../plan/finding.ts'
+import { findClosestMatch } from '../../plan/nearest.ts'
+import { listMissingHosts } from '../../plan/only.ts'
+import type { HostName } from '../../plan/step.ts'
+import { planWithoutHosts } from '../../plan/without.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import type { Survey } from './survey.ts'
+
+/** Resolves `--without` (hosts or sites, separated by commas) to host names. @throws Quit for an unknown name */
+export function parseWithoutFlag(text: string | undefined, { hosts }: Topology): readonly HostName[] {
+  if (text === undefined) return []
+  const sites = new Set(Object.values(hosts).flatMap(host => host.site ?? []))
+  const names = text.split(',').map(name => name.trim())
+  const excluded = names.flatMap(name => {
+    if (Object.hasOwn(hosts, name)) return [name]
+    const siteHosts = Object.values(hosts).filter(host => host.site === name)
+    if (siteHosts.length > 0) return siteHosts.map(host => host.name)
+    const suggestion = findClosestMatch(name, [...Object.keys(hosts), ...sites])
+    const help =
+      suggestion === undefined
+        ? `known hosts: ${Object.keys(hosts).join(', ')}`
+        : `did you mean ${suggestion}?`
+    throw new Quit('usage', `--without: the playbook has no host or site named '${name}'`, help)
+  })
+  if (Object.keys(hosts).every(name => excluded.includes(name)))
+    throw new Quit(
+      'usage',
+      '--without excludes every host',
+      'remove at least one host or site from --without',
+    )
+  return [...new Set(excluded)].sort()
+}
+
+/** Code of the error "a step cannot be planned, because a host did not answer a query". */
+const UNDECIDED = 'RB0909'
+
+/** Removes the steps that need an excluded host from a plan, and reports which steps were removed. */
+export function excludeHosts<S extends Pick<Survey, 'plan' | 'facts' | 'findings' | 'refs'>>(
+  surveyed: S,
+  excluded: readonly HostName[],
+): S {
+  const { only } = surveyed.plan
+  if (excluded.length === 0 && only === undefined) return surveyed
+  const { plan, endangered } = planWithoutHosts(surveyed.plan, excluded, surveyed.facts)
+  const dropped = plan.without?.left ?? []
+  const droppedText = dropped.map(({ step, why }) => `${step} (${why})`).join(', ')
+  const missingHosts = listMissingHosts(plan)
+  const summary: Finding = {
+    code: 'RB0860',
+    severity: 'warning',
+    path: [],
+    message:
+      missingHosts.length === 0
+        ? `left undone, as other hosts were not chosen: ${droppedText}`
+        : `goes on without ${missingHosts.join(', ')}; ${dropped.length === 0 ? 'nothing is left undone for it' : `left undone: ${droppedText}`}`,
+    help:
+      missingHosts.length === 0
+        ? 'run it again without --only, or choose these hosts too'
+        : 'run it again without --without when they are back',
+  }
+  const quorumErrors = endangered.map(({ quorum, up, voters, step }): Finding => ({
+    code: 'RB0861',
+    severity: 'error',
+    path: [],
+    message: `${only === undefined ? `without ${excluded.join(', ')}` : 'with the chosen hosts alone'} at most ${up} of ${voters} voters of ${quorum} can be up, and ${step} would change it`,
+    help:
+      only === undefined
+        ? 'bring back enough of them, or declare those gone for good under `absent:`'
+        : 'choose enough of them with --only too, or steps of your own alone',
+  }))
+  return {
+    ...surveyed,
+    plan,
+    refs: surveyed.refs.filter(ref => !excluded.includes(ref.host)),
+    // Excluded hosts are never queried, so remove the errors which say that they did not answer.
+    findings: [
+      ...surveyed.findings.filter(({ code, host }) => code !== UNDECIDED || !excluded.includes(host ?? '')),
+      ...(missingHosts.length + dropped.length === 0 ? [] : [summary]),
+      ...quorumErrors,
+    ],
+  }
+}
+
+/** Excludes the unreachable hosts from the plan, provided that none of the plan's steps needs them. */
+export function excludeUnneededUnreachable(surveyed: Survey): Survey {
+  const reduced = excludeHosts(surveyed, [...surveyed.unreachable.keys()].sort())
+  return reduced.plan.without?.left.length === 0 ? reduced : surveyed
+}

@@ -1,0 +1,136 @@
+import { createHash } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { basename, dirname, join, relative, resolve } from 'node:path'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { rememberSetValues, getSetValues } from '../../adapters/terminal/setValues.ts'
+import { workingFolder } from '../../adapters/terminal/thisProcess.ts'
+import { toUtf8 } from '../../plan/encoding.ts'
+import type { Finding } from '../../plan/finding.ts'
+import { insertPlaybookPath } from '../../plan/quote.ts'
+import type { Digest, HostName } from '../../plan/step.ts'
+import { hasErrors } from '../../playbook/diagnostic.ts'
+import { type LoadedPlaybook, loadPlaybook, readPlaybook } from '../../playbook/read.ts'
+import { renderDiagnostics } from '../../playbook/renderDiagnostics.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { checkPlaybookRules } from '../../procedures/catalog/rules.ts'
+import type { PlacedFinding } from '../../views/text.ts'
+import { checkCustomCertificates } from './certificates.ts'
+import { parseWithoutFlag } from './excludeHosts.ts'
+import { parseOnlyFlag } from './onlyFlag.ts'
+
+export interface ValidPlaybook {
+  /** The playbook's path as typed on the command line. */
+  readonly file: string
+  readonly path: string
+  /** Base folder for the relative paths of files and secrets. */
+  readonly folder: string
+  readonly topology: Topology
+  readonly digest: Digest
+  readonly set: readonly string[]
+  /** Sorted list of the excluded hosts, which are neither queried nor changed. */
+  readonly without: readonly HostName[]
+  /** The warnings and notes that `validate` reports, except those about certificates. */
+  readonly findings?: readonly Finding[]
+  /** Adds to each finding its file, line and column in the playbook. */
+  readonly place: (findings: readonly Finding[]) => readonly PlacedFinding[]
+}
+
+/** Loads a playbook and applies `--prune`, `--without` and `--only`. Prints the diagnostics and throws if it has errors. */
+export async function loadValidPlaybook(
+  file: string,
+  io: Io,
+  prune = false,
+  without?: string,
+  only?: string,
+): Promise<ValidPlaybook> {
+  const path = resolve(io.cwd, file)
+  const set = io.set !== undefined && io.set.length > 0 ? io.set : getSetValues(path)
+  rememberSetValues(path, file, set)
+  // TLS certificates are checked later, once the plan exists: a bad certificate matters only if the plan uses it.
+  const loaded = await loadWithAllRules(rules =>
+    loadPlaybook(io.cwd === workingFolder() ? file : path, rules, set),
+  )
+  const { diagnostics, digest } = loaded
+  // Show file names relative to the playbook's path as the user typed it.
+  const displayName = (name: string): string =>
+    name === loaded.file ? file : join(dirname(file), relative(dirname(path), resolve(io.cwd, name)))
+  const baseTopology = loaded.topology && {
+    ...loaded.topology,
+    ...(loaded.topology.backup && { playbook: { file: basename(path), sha256: hashPlaybookFile(path) } }),
+  }
+  const topology = baseTopology && prune ? { ...baseTopology, prune: true as const } : baseTopology
+  if (hasErrors(diagnostics) || topology === undefined || digest === undefined) {
+    const named = diagnostics.map(diagnostic => ({ ...diagnostic, file: displayName(diagnostic.file) }))
+    io.err(`${renderDiagnostics(named, io.coloured.err)}\n`)
+    throw new Quit('invalid', `the playbook ${file} cannot be used; nothing was done`)
+  }
+  const place = (findings: readonly Finding[]): readonly PlacedFinding[] =>
+    findings.map(original => {
+      const finding = {
+        ...original,
+        ...(original.help !== undefined && { help: insertPlaybookPath(original.help, file) }),
+      }
+      const [position] = loaded.locateFindings([finding])
+      return position === undefined || position.line === 0 || finding.path.length === 0
+        ? { finding }
+        : { finding, place: `${displayName(position.file)}:${position.line}:${position.column}` }
+    })
+  io.admit?.({ path, digest })
+  const excluded = parseWithoutFlag(without, topology)
+  const common = { file, path, folder: dirname(path), digest, set, place, findings: loaded.findings ?? [] }
+  if (only === undefined) return { ...common, topology, without: excluded }
+  const chosen = await parseOnlyFlag(only, topology)
+  const allExcluded = [...new Set([...excluded, ...chosen.out])].sort()
+  if (chosen.only.hosts.every(host => allExcluded.includes(host)))
+    throw new Quit(
+      'usage',
+      '--without leaves none of the hosts of --only',
+      'remove either --without or --only',
+    )
+  return { ...common, topology: { ...topology, only: chosen.only }, without: allExcluded }
+}
+
+/** Returns the SHA-256 of a playbook file after conversion to UTF-8, the form that a backup stores. */
+export function hashPlaybookFile(path: string): string {
+  return createHash('sha256')
+    .update(toUtf8(readFileSync(path)))
+    .digest('hex')
+}
+
+export function checkPlaybook(path: string, setValues: readonly string[] = []): Promise<LoadedPlaybook> {
+  const checkCertificates: Rules = topology => checkCustomCertificates(topology, dirname(path))
+  return loadWithAllRules(rules => loadPlaybook(path, rules, setValues), checkCertificates)
+}
+
+/** Validates a playbook that is given as text. Any file that it refers to is reported as missing. */
+export function checkPlaybookText(text: string): Promise<LoadedPlaybook> {
+  return loadWithAllRules(rules => readPlaybook(text, 'text', () => 'missing', rules))
+}
+
+type Rules = (topology: Topology) => readonly Finding[]
+
+/** Loads and validates a playbook. The slow-loading template engines are imported only if it has custom steps. */
+export async function loadWithAllRules(
+  read: (rules: Rules) => LoadedPlaybook,
+  checkFiles: Rules = () => [],
+): Promise<LoadedPlaybook> {
+  let loadedTopology: Topology | undefined
+  const loaded = read(topology => {
+    loadedTopology = topology
+    return checkPlaybookRules(topology, checkFiles(topology))
+  })
+  if (loadedTopology?.steps === undefined || loadedTopology.steps.length === 0) return loaded
+  const [{ loadInterpretersForPlaybook: loadToolsFor }, { products }] = await Promise.all([
+    import('../../steps/language/interpreters.ts'),
+    import('../../procedures/catalog/products.ts'),
+  ])
+  await loadToolsFor(loadedTopology)
+  const customStepProducts = products.filter(product => product.place)
+  return loaded.recheckWithRules(topology =>
+    checkPlaybookRules(topology, [
+      ...checkFiles(topology),
+      ...customStepProducts.flatMap(product => product.rules(topology)),
+    ]),
+  )
+}

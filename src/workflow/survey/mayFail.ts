@@ -1,0 +1,47 @@
+import { Quit } from '../../adapters/terminal/exit.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { FailedHosts } from '../../plan/failing.ts'
+import type { HostName } from '../../plan/step.ts'
+import { excludeHosts } from './excludeHosts.ts'
+import type { ValidPlaybook } from './load.ts'
+import type { Survey } from './survey.ts'
+
+/** Applies `--may-fail`, the number of hosts on which custom steps may fail before the run stops. */
+export function applyMayFailFlag(playbook: ValidPlaybook, mayFail: number | undefined): ValidPlaybook {
+  if (mayFail === undefined) return playbook
+  if (!Number.isInteger(mayFail) || mayFail < 0)
+    throw new Quit('usage', '--may-fail must be the number of hosts that are allowed to fail: 0 or more')
+  return { ...playbook, topology: { ...playbook.topology, mayFail } }
+}
+
+/**
+ * Removes the unreachable hosts from the plan, but only if the playbook's `mayFail` setting allows all steps on those hosts
+ * to fail.
+ */
+export function excludeTolerableUnreachable(surveyed: Survey): Survey {
+  const unreachable = [...surveyed.unreachable.keys()].sort()
+  const failing = new FailedHosts()
+  const pendingSteps = surveyed.plan.steps.filter(
+    step =>
+      unreachable.includes(step.host) &&
+      !step.barrier &&
+      (step.goal.length === 0 || !step.goal.every(check => checkHolds(check, surveyed.facts))),
+  )
+  if (pendingSteps.length === 0 || !pendingSteps.every(step => failing.tolerates(step))) return surveyed
+  const reduced = excludeHosts(surveyed, unreachable)
+  return {
+    ...reduced,
+    // Drop the errors and warnings about the excluded hosts, so that they do not block the plan.
+    findings: reduced.findings
+      .filter(({ host }) => host === undefined || !unreachable.includes(host))
+      .map(finding =>
+        finding.code === 'RB0860'
+          ? { ...finding, help: 'run the same command again once the failed hosts are reachable' }
+          : finding,
+      ),
+  }
+}
+
+export function listSkippedUnreachable(survey: Pick<Survey, 'plan' | 'unreachable'>): readonly HostName[] {
+  return (survey.plan.without?.hosts ?? []).filter(host => survey.unreachable.has(host))
+}

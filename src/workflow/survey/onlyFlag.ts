@@ -1,0 +1,172 @@
+import { Quit } from '../../adapters/terminal/exit.ts'
+import { listInvolvedHosts } from '../../plan/namedHosts.ts'
+import { findClosestMatch } from '../../plan/nearest.ts'
+import { listMissingHosts } from '../../plan/only.ts'
+import type { HostName, Plan } from '../../plan/step.ts'
+import type { StepSpec } from '../../playbook/steps.ts'
+import type { SelectedScope, Topology } from '../../playbook/topology.ts'
+
+/** The parsed `--only` flag: the selected hosts and steps, and the hosts that can be left out of the run. */
+export interface OnlySelection {
+  readonly only: SelectedScope
+  readonly out: readonly HostName[]
+}
+
+/** One term of `--only`, resolved to hosts or to a step. */
+type OnlyTerm = { readonly word: string } & (
+  | { readonly hosts: readonly HostName[] }
+  | { readonly step: string }
+)
+
+/** Parses the `--only` flag, a comma-separated list of host, role and step names that limits a run. */
+export async function parseOnlyFlag(text: string, topology: Topology): Promise<OnlySelection> {
+  const terms = splitOnlyFlagIntoTerms(text, topology).map(word => resolveOnlyTerm(word, topology))
+  if (terms.length === 0)
+    throw new Quit('usage', '--only is empty', 'list hosts, roles or step names, separated by commas')
+  const named = new Set(terms.flatMap(term => ('hosts' in term ? term.hosts : [])))
+  const steps = [...new Set(terms.flatMap(term => ('step' in term ? [term.step] : [])))].sort()
+  const all = Object.keys(topology.hosts)
+  const stepHosts = new Set(steps.length === 0 ? all : listHostsOfNamedSteps(steps, topology.steps ?? []))
+  const hosts = all.filter(host => stepHosts.has(host) && (named.size === 0 || named.has(host)))
+  if (hosts.length === 0)
+    throw new Quit(
+      'usage',
+      `none of the chosen steps runs on ${[...named].join(', ')}`,
+      `they run on ${[...stepHosts].join(', ')}`,
+    )
+  const only: SelectedScope = {
+    chosen: [...new Set(terms.map(({ word }) => word))].sort(),
+    hosts,
+    ...(steps.length > 0 && { steps }),
+  }
+  const involved = new Set([...hosts, ...(await findSupportingHosts(only, topology, named.size > 0))])
+  return { only, out: all.filter(host => !involved.has(host)) }
+}
+
+/** Lists the hosts that the steps selected by `--only` depend on, such as load balancers and quorum peers. */
+async function findSupportingHosts(
+  only: SelectedScope,
+  topology: Topology,
+  isDrainOnly: boolean,
+): Promise<readonly HostName[]> {
+  if ((topology.steps ?? []).length === 0) return []
+  const { expandSteps } = await import('../../procedures/ownSteps/expand.ts')
+  const { listHostsThatMayGoDown } = await import('../../procedures/ownSteps/outages.ts')
+  const { products } = await import('../../procedures/catalog/products.ts')
+  const { hosts } = topology
+  const expansion = expandSteps({ ...topology, only }, new Map())
+  const allSteps = expansion.selectedEntries.flatMap(({ steps }) => steps)
+  const steps = isDrainOnly ? allSteps.filter(({ kind }) => kind === 'steps.drain') : allSteps
+  // Before a member goes down, the other members of its quorums must be checked, so those hosts are needed too.
+  const members = products.flatMap(product => product.listMembers?.(topology, new Map()) ?? [])
+  const goingDown = listHostsThatMayGoDown(expansion.selectedEntries, members)
+  const quorums =
+    goingDown.size === 0
+      ? []
+      : products
+          .filter(product => product.wanted(topology))
+          .flatMap(product => product.quorums(topology, new Map()))
+          .filter(quorum =>
+            listInvolvedHosts({ hosts, steps: [], quorums: [quorum] }).some(host => goingDown.has(host)),
+          )
+  // Also include the hosts that have to be queried in order to plan the selected steps.
+  return [...listInvolvedHosts({ hosts, steps, quorums }), ...expansion.undecided.map(({ asked }) => asked)]
+}
+
+export function getWithoutAndOnlyFlagValues(plan: Plan): {
+  readonly without?: string
+  readonly only?: string
+} {
+  const without = listMissingHosts(plan)
+  return {
+    ...(without.length > 0 && { without: without.join(',') }),
+    ...(plan.only && { only: plan.only.chosen.join(',') }),
+  }
+}
+
+/** Builds a value for the `--only` flag that selects the given hosts and keeps the current selection of steps. */
+export function formatOnlyFlagValueForHosts(names: readonly HostName[], topology: Topology): string {
+  const steps = collectStepNames(topology.steps ?? [])
+  return [
+    ...names.map(name => (steps.has(name) ? `host:${name}` : name)),
+    ...(topology.only?.steps ?? []).map(name =>
+      resolveHostOrRole(name, topology) === undefined ? name : `step:${name}`,
+    ),
+  ].join(',')
+}
+
+/** Splits `--only` at commas, except for commas inside a known name. */
+function splitOnlyFlagIntoTerms(text: string, topology: Topology): readonly string[] {
+  const parts = text.split(',')
+  const terms: string[] = []
+  for (let start = 0; start < parts.length;) {
+    const joinUpTo = (to: number): string => parts.slice(start, to).join(',').trim()
+    let end = parts.length
+    while (end > start + 1 && !isHostRoleOrStepName(joinUpTo(end), topology)) end -= 1
+    terms.push(joinUpTo(end))
+    start = end
+  }
+  return terms.filter(term => term !== '')
+}
+
+function isHostRoleOrStepName(term: string, topology: Topology): boolean {
+  const [, prefix, name = term] = /^(host|step):(.*)$/.exec(term) ?? []
+  return (
+    (prefix !== 'step' && resolveHostOrRole(name, topology) !== undefined) ||
+    (prefix !== 'host' && collectStepNames(topology.steps ?? []).has(name))
+  )
+}
+
+function resolveOnlyTerm(word: string, topology: Topology): OnlyTerm {
+  const { hosts, roles, steps = [] } = topology
+  const names = collectStepNames(steps)
+  const hostNames = [...Object.keys(hosts), ...Object.keys(roles).filter(role => roles[role]?.length)]
+  const resolve = (kind: string | undefined, name: string): OnlyTerm | undefined => {
+    const matchingHosts = kind === 'step' ? undefined : resolveHostOrRole(name, topology)
+    const isStep = kind !== 'host' && names.has(name)
+    if (matchingHosts !== undefined && isStep)
+      throw new Quit(
+        'usage',
+        `--only: '${name}' is a ${Object.hasOwn(hosts, name) ? 'host' : 'role'} and a step`,
+        `write host:${name} or step:${name}`,
+      )
+    if (matchingHosts !== undefined) return { word, hosts: matchingHosts }
+    return isStep ? { word, step: name } : undefined
+  }
+  const [, kind, rest = ''] = /^(host|step):(.*)$/.exec(word) ?? []
+  // Try the whole word as a name first, because a step may really be named 'host:x'. Only then treat 'host:' or 'step:' as a
+  // prefix that says which kind of name follows.
+  const term = resolve(undefined, word) ?? (kind === undefined ? undefined : resolve(kind, rest.trim()))
+  if (term !== undefined) return term
+  const candidates = kind === 'host' ? hostNames : kind === 'step' ? [...names] : [...hostNames, ...names]
+  const subject =
+    kind === 'host' ? 'no host and no role is' : kind === 'step' ? 'no step is' : 'nothing here is'
+  const name = kind === undefined ? word : rest.trim()
+  // Also suggest a step whose name is a prefix of the input, in case the user pasted a full title such as 'Reload on w1'.
+  const suggestion =
+    findClosestMatch(name, candidates) ?? candidates.find(candidate => name.startsWith(`${candidate} `))
+  throw new Quit(
+    'usage',
+    `--only: ${subject} called '${name}'`,
+    suggestion === undefined ? `there are ${candidates.join(', ')}` : `did you mean '${suggestion}'?`,
+  )
+}
+
+function resolveHostOrRole(name: string, { hosts, roles }: Topology): readonly HostName[] | undefined {
+  if (Object.hasOwn(hosts, name)) return [name]
+  const role = Object.hasOwn(roles, name) ? roles[name] : undefined
+  return role !== undefined && role.length > 0 ? role : undefined
+}
+
+function collectStepNames(stepSpecs: readonly StepSpec[]): ReadonlySet<string> {
+  return new Set(stepSpecs.flatMap(({ name, steps = [] }) => [name, ...collectStepNames(steps)]))
+}
+
+function listHostsOfNamedSteps(
+  names: readonly string[],
+  stepSpecs: readonly StepSpec[],
+): readonly HostName[] {
+  return stepSpecs.flatMap(({ name, hosts, steps = [] }) =>
+    names.includes(name) ? hosts : listHostsOfNamedSteps(names, steps),
+  )
+}

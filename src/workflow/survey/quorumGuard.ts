@@ -1,0 +1,34 @@
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
+import type { Finding } from '../../plan/finding.ts'
+import { findQuorumBreakingSteps, MAJORITY_LOSS_CODE, majorityPages } from '../../plan/majority.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { checkBackupRequired } from '../../procedures/backup/backupRequired.ts'
+import { excludeHosts } from './excludeHosts.ts'
+import type { Survey } from './survey.ts'
+
+/**
+ * Adds an error for each unsafe step of the plan. A step is unsafe if it would leave a cluster without a majority of its
+ * members. An irreversible step is also unsafe if there is no recent backup. Steps on excluded hosts are dropped first.
+ * @param needsBackup false for plans that are themselves a recovery or a reset
+ */
+export function addSafetyFindings<S extends Pick<Survey, 'plan' | 'facts' | 'findings' | 'refs'>>(
+  surveyed: S,
+  excluded: readonly HostName[],
+  topology: Topology,
+  needsBackup = true,
+): S {
+  const reduced = excludeHosts(surveyed, excluded)
+  const quorumFindings = findQuorumBreakingSteps(reduced.plan, reduced.facts).flatMap(({ step, groups }) =>
+    groups.map(({ quorum, up, members }): Finding => ({
+      code: MAJORITY_LOSS_CODE,
+      severity: 'error',
+      path: [],
+      message: `step ${step} would leave ${quorum.name} without a majority: only ${up} of ${members} members would be up`,
+      help: `first repair the cluster member that is down, or start the one that an earlier step stops. To proceed anyway, accept ${MAJORITY_LOSS_CODE} in the playbook and give your reason`,
+    })),
+  )
+  const backupFindings = needsBackup ? checkBackupRequired(topology, reduced.plan, reduced.facts) : []
+  const afterAcceptances = downgradeAcceptedFindings(topology, majorityPages, quorumFindings)
+  return { ...reduced, findings: [...reduced.findings, ...afterAcceptances, ...backupFindings] }
+}

@@ -1,0 +1,153 @@
+import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import type { Product } from '../../compile/product.ts'
+import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
+import { insertPlaybookPath } from '../../plan/quote.ts'
+import type { FactRef } from '../../plan/step.ts'
+import { products as whole } from '../../procedures/catalog/products.ts'
+import { openSessions, type Sessions, type World } from '../../run/world.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { prefixWithHost } from '../../views/layout.ts'
+import { groupBy } from '../../views/lists.ts'
+import { connectWorld, indexFactDefinitions } from './connect.ts'
+import { excludeHosts } from './excludeHosts.ts'
+import type { ValidPlaybook } from './load.ts'
+import { addValidationAndCertificateFindings } from './playbookFindings.ts'
+import { addSafetyFindings } from './quorumGuard.ts'
+import { addFindingIfLostDataIsInBackup } from './restorable.ts'
+import { reportSlowHostsDuring } from './slowHosts.ts'
+import { compilePlanOffline, type Survey, surveyHosts } from './survey.ts'
+
+export interface HostsRead {
+  readonly world: World
+  readonly sessions: Sessions
+  readonly seen: Survey
+  /** The SSH host keys that the hosts presented, if the transport exposes them. */
+  readonly hostKeys: PinnedHostKeys
+}
+
+interface ReadOptions {
+  readonly pins?: PinnedHostKeys | undefined
+  /** Data with further secret references to load. */
+  readonly alsoNeeded?: unknown
+  /** Queries to send along with the plan's. Their answers are in `seen.firstRound`. */
+  readonly prefetch?: readonly FactRef[]
+}
+
+/**
+ * Connects to the hosts, reads their state and compiles the plan. Changes nothing.
+ * @param access 'look' opens read-only sessions; 'change' also loads the secrets that the run will need
+ */
+export async function readHosts(
+  playbook: ValidPlaybook,
+  products: readonly Product[],
+  access: 'look' | 'change',
+  io: Io,
+  { pins, alsoNeeded, prefetch }: ReadOptions = {},
+): Promise<HostsRead> {
+  const { topology, folder, without } = playbook
+  const { hosts } = topology
+  const offlineSurvey = excludeHosts(compilePlanOffline(topology, playbook.digest, products), without)
+  const definitions = indexFactDefinitions(products)
+  const queries = offlineSurvey.refs.map(ref => definitions.get(ref.fact)?.probe(ref.args))
+  const steps = access === 'change' ? offlineSurvey.plan.steps : []
+  const secretReferences = listSecretReferences([hosts, offlineSurvey.refs, queries, steps, alsoNeeded])
+  const secret = await fetchSecrets(secretReferences, { env: io.env, folder })
+  const ssh = { ...topology.ssh, ...(pins !== undefined && { pins }) }
+  const world = connectWorld({ hosts, without, ssh, folder, products, secret, may: access, io })
+  const sessions = openSessions(hosts, world.connect)
+  // Start connecting now, while the plan is still being compiled.
+  for (const host of new Set(offlineSurvey.refs.map(ref => ref.host)))
+    if (!without.includes(host)) sessions.to(host).catch(() => undefined)
+  const seen = await reportSlowHostsDuring(sessions, io.err, watched =>
+    surveyHosts(topology, playbook.digest, products, world, watched, without, prefetch),
+  )
+  const guarded = addValidationAndCertificateFindings(
+    addSafetyFindings(seen, without, topology, products === whole),
+    playbook,
+    access === 'change' ? secret : undefined,
+  )
+  const checked =
+    products === whole
+      ? await addFindingIfLostDataIsInBackup(playbook, guarded, { world, sessions }, io)
+      : guarded
+  // Insert the playbook's path into the commands that the help texts suggest, so that they can be copied and run.
+  const findings = checked.findings.map(finding =>
+    finding.help === undefined
+      ? finding
+      : { ...finding, help: insertPlaybookPath(finding.help, playbook.file) },
+  )
+  return { world, sessions, seen: { ...checked, findings }, hostKeys: await collectHostKeys(seen, sessions) }
+}
+
+async function collectHostKeys({ refs, unreachable }: Survey, sessions: Sessions): Promise<PinnedHostKeys> {
+  const queriedHosts = [...new Set(refs.map(ref => ref.host))].filter(host => !unreachable.has(host)).sort()
+  const keys = await Promise.all(
+    queriedHosts.map(async host => {
+      const session = await sessions.to(host).catch(() => undefined)
+      return [host, await session?.hostKey?.().catch(() => undefined)] as const
+    }),
+  )
+  return Object.fromEntries(keys.flatMap(([host, key]) => (key === undefined ? [] : [[host, key]])))
+}
+
+/** Throws if a required host is unreachable. The error lists those hosts and may suggest excluding them with `--without`. */
+export function requireReachable(
+  seen: Pick<Survey, 'unreachable'>,
+  tolerated: readonly string[] = [],
+  playbook?: Pick<ValidPlaybook, 'topology' | 'without'>,
+  fallbackHelp = '',
+): void {
+  const errors = [...seen.unreachable.values()].filter(({ host }) => !tolerated.includes(host))
+  if (errors.length === 0) return
+  // Group identical errors, such as those of all hosts behind one failing jump host.
+  const failures = [...seen.unreachable].flatMap(([host, error]) =>
+    errors.includes(error) ? { host, error } : [],
+  )
+  const list = groupBy(failures, ({ error }) => `${error.message}\n${error.help}`)
+    .flatMap(group => [
+      `  ${prefixWithHost(group[0].error.host, sanitizeOutput(group[0].error.message))}`,
+      ...(group.length > 1 ? [`    the same applies to ${group.map(({ host }) => host).join(', ')}`] : []),
+      `    = help: ${sanitizeOutput(group[0].error.help)}`,
+    ])
+    .join('\n')
+  const excluded = [...(playbook?.without ?? []), ...errors.map(error => error.host)]
+  const hasHostsLeft =
+    playbook !== undefined && Object.keys(playbook.topology.hosts).some(host => !excluded.includes(host))
+  const only = playbook?.topology.only
+  // When suggesting a `--without` flag, leave out the hosts that the `--only` flag already excludes.
+  const suggested =
+    only === undefined
+      ? excluded
+      : excluded.filter(host => only.hosts.includes(host) || errors.some(error => error.host === host))
+  throw new Quit(
+    'unreachable',
+    `${errors.length === 1 ? 'a host' : `${errors.length} hosts`} could not be asked\n${list}`,
+    `nothing was changed${hasHostsLeft ? `; --without ${suggested.join(',')} goes on with what does not need ${suggested.length === 1 ? 'it' : 'them'}` : fallbackHelp}`,
+  )
+}
+
+const MAX_REPEATED_FINDINGS = 10
+
+/** Throws if any finding is an error. The message repeats the errors, because the plan may have scrolled off the screen. */
+export function requireNoErrorFindings(surveyed: Pick<Survey, 'findings'>): void {
+  const errors = surveyed.findings.filter(finding => finding.severity === 'error')
+  if (errors.length === 0) return
+  const codes = [...new Set(errors.map(finding => finding.code))]
+  const more = errors.length - MAX_REPEATED_FINDINGS
+  throw new Quit(
+    'refused',
+    [
+      `${errors.length === 1 ? 'a rule says no' : `${errors.length} rules say no`}: ${codes.join(', ')}`,
+      ...errors
+        .slice(0, MAX_REPEATED_FINDINGS)
+        .flatMap(({ message, host, help }) => [
+          `  ${sanitizeOutput(message)}${host === undefined ? '' : ` (${host})`}`,
+          ...(help === undefined ? [] : [`    = help: ${sanitizeOutput(help)}`]),
+        ]),
+      ...(more > 0 ? [`  and ${more} more, among the findings of the plan`] : []),
+    ].join('\n'),
+    `nothing was changed; \`runbook explain ${codes[0] ?? ''}\` says why`,
+  )
+}

@@ -1,0 +1,168 @@
+import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
+import { openStore } from '../../adapters/stores/open.ts'
+import {
+  listCompleteSetsBestFirst,
+  type SetSummary,
+  listBackupSummaries,
+} from '../../adapters/stores/sets.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
+import { findComponentsNeedingRestore, type Loss, listLossQueries } from '../../diagnosis/loss.ts'
+import type { RecipeName } from '../../diagnosis/recipeName.ts'
+import { Unreachable } from '../../hosts/session.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import { quote } from '../../plan/quote.ts'
+import type { StoreAddress } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import {
+  lossPages,
+  reportRestorableBackup,
+  reportUnreadableBackupStore,
+  warnOfInstallAfterReset,
+  warnOfWipedStorage,
+} from '../../procedures/backup/lossFindings.ts'
+import { wasResetSince } from '../../procedures/backup/resetNote.ts'
+import { checkPlaybookFitsBackup } from '../../procedures/restore/findings.ts'
+import { checkRestoreStorage } from '../../procedures/restore/storage.ts'
+import type { BackupSet } from '../../products/backupSets/set.ts'
+import { dtrFindingPages } from '../../products/dtr/pages.ts'
+import { listRegistryAccesses } from '../../products/inventory/facts.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
+import { StoreError } from '../../run/store.ts'
+import type { Sessions, World } from '../../run/world.ts'
+import type { ValidPlaybook } from './load.ts'
+import type { Survey } from './survey.ts'
+
+/** Advice for a cluster whose data is missing on the hosts but may be available in a backup. */
+export interface Restorable {
+  readonly finding: Finding
+  /** The command that the user should run next. Set only if the data loss blocks the plan. */
+  readonly next?: string
+  /** The recovery procedure to suggest. Set only if a backup can restore the loss. */
+  readonly recipe?: RecipeName
+}
+
+export interface Connection {
+  readonly world: World
+  readonly sessions: Sessions
+}
+
+/** Returns advice to restore a backup if the plan would install an empty cluster or registry whose data is in a backup. */
+async function findRestorable(
+  playbook: ValidPlaybook,
+  survey: Survey,
+  { world, sessions }: Connection,
+  io: Io,
+): Promise<Restorable | undefined> {
+  const { topology, without } = playbook
+  // These errors mean that the data is not lost, but on hosts or in a storage that the playbook no longer names.
+  const runsElsewhere = survey.findings.some(
+    ({ code, severity }) => ['RB1210', 'RB0848', 'RB1057'].includes(code) && severity === 'error',
+  )
+  if (topology.backup === undefined || runsElsewhere) return undefined
+  const queries = listLossQueries(topology, survey).filter(
+    ({ host }) => !survey.unreachable.has(host) && !without.includes(host),
+  )
+  const facts = new Map([...survey.facts, ...(await readFactsFromHosts(queries, world, sessions)).facts])
+  const losses = findComponentsNeedingRestore(topology, { plan: survey.plan, facts }, without)
+  if (losses.length === 0) return undefined
+
+  const sets = await listSets(topology.backup.store, playbook.folder, { world, sessions }, io)
+  const verdicts = losses.flatMap(loss => judgeLoss(loss, sets, playbook, facts) ?? [])
+  return verdicts.find(({ next }) => next !== undefined) ?? verdicts[0]
+}
+
+export function prependOrReplaceFinding<F extends Pick<Finding, 'code'>>(
+  findings: readonly F[],
+  finding: F,
+): readonly F[] {
+  return [finding, ...findings.filter(({ code }) => code !== finding.code)]
+}
+
+export async function addFindingIfLostDataIsInBackup(
+  playbook: ValidPlaybook,
+  survey: Survey,
+  connection: Connection,
+  io: Io,
+): Promise<Survey> {
+  const restorable = await findRestorable(playbook, survey, connection, io)
+  if (restorable === undefined) return survey
+  // If the user should restore a backup, do not also demand a new backup: lost data cannot be backed up.
+  const isRestoreAdvised = restorable.recipe !== undefined
+  const otherFindings = survey.findings.filter(({ code }) => !isRestoreAdvised || code !== BACKUP_REQUIRED)
+  return { ...survey, restorable, findings: prependOrReplaceFinding(otherFindings, restorable.finding) }
+}
+
+const BACKUP_REQUIRED = 'RB0869'
+
+type Listing = readonly SetSummary[] | { readonly unreadable: string }
+
+export async function listSets(
+  address: StoreAddress,
+  folder: string,
+  { world, sessions }: Connection,
+  { env }: Io,
+): Promise<Listing> {
+  try {
+    // Listing backups decrypts nothing, so only the S3 credentials are read, not the decryption key.
+    const references = listSecretReferences('s3' in address ? address.s3 : [])
+    const secret = await fetchSecrets(references, { env, folder })
+    const masked = (reference: string): string => {
+      world.redact.add(secret(reference))
+      return secret(reference)
+    }
+    return await listBackupSummaries(openStore(address, { folder, secret: masked, sessions, env }))
+  } catch (error) {
+    if (error instanceof Quit && error.exit !== 'unanswered') throw error
+    if (!(error instanceof StoreError || error instanceof Unreachable || error instanceof Quit)) throw error
+    return { unreadable: error.message.replaceAll(/\n\s*/g, ': ') }
+  }
+}
+
+/** Returns the mismatches between the playbook and a backup that would prevent restoring that backup. */
+function findRestoreBlockers(topology: Topology, backupSet: BackupSet, facts: Facts): readonly Finding[] {
+  if (!backupSet.parts.includes('swarm')) return []
+  const findings = [
+    ...checkPlaybookFitsBackup(topology, backupSet, facts),
+    ...checkRestoreStorage(topology, backupSet, facts),
+  ]
+  return findings.filter(({ severity }) => severity === 'error')
+}
+
+function judgeLoss(
+  loss: Loss,
+  sets: Listing,
+  { topology, file }: ValidPlaybook,
+  facts: Facts,
+): Restorable | undefined {
+  const unlessAccepted = (restorable: Restorable): Restorable => {
+    const pages = [...lossPages, ...dtrFindingPages]
+    const [finding = restorable.finding] = downgradeAcceptedFindings(topology, pages, [restorable.finding])
+    return finding.severity === 'error' ? restorable : { finding }
+  }
+  if ('unreadable' in sets) {
+    if (loss.code === 'RB1122' || loss.code === 'RB0550') return undefined
+    // The playbook explicitly accepts starting with an empty cluster, so an unreadable backup store does not matter.
+    if (topology.accepts?.some(({ code }) => code === loss.code)) return undefined
+    const next = `runbook backup list ${quote(file)}`
+    return unlessAccepted({ finding: reportUnreadableBackupStore(loss, sets.unreadable, next), next })
+  }
+  const newest = listCompleteSetsBestFirst(topology, sets).find(
+    ({ set: backupSet }) => backupSet && loss.isRestorableFrom(backupSet),
+  )
+  if (newest === undefined) return undefined
+  if (loss.code === 'RB1122') return { finding: warnOfWipedStorage(loss, newest.name) }
+  const isUninstalled = loss.part === 'cluster' || listRegistryAccesses(topology, facts).length === 0
+  if (loss.code === 'RB1120' && isUninstalled && wasResetSince(topology, facts, newest.name))
+    return { finding: warnOfInstallAfterReset(loss, newest.name) }
+  const restore = `runbook restore ${quote(file)} --set ${quote(newest.name)}`
+  const mismatches = newest.set ? findRestoreBlockers(topology, newest.set, facts) : []
+  const next = mismatches[0] ? `runbook explain ${mismatches[0].code}` : restore
+  return unlessAccepted({
+    finding: reportRestorableBackup(loss, newest, restore, mismatches),
+    next,
+    recipe: loss.recipe,
+  })
+}

@@ -1,0 +1,96 @@
+import { compilePlan, collectFindings, listRequiredFacts } from '../../compile/compile.ts'
+import type { Product } from '../../compile/product.ts'
+import type { LeaseStatus } from '../../hosts/agent/lease.ts'
+import type { Unreachable } from '../../hosts/session.ts'
+import { factKey, type Facts } from '../../plan/fact.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { Digest, FactRef, HostName, Json, Plan } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import type { LeaseSnapshot } from '../../run/lease.ts'
+import { type Observed, readFactsFromHosts } from '../../run/observe.ts'
+import type { Sessions, World } from '../../run/world.ts'
+import type { Restorable } from './restorable.ts'
+
+/** A plan together with the facts that it was compiled from. */
+export interface Survey {
+  readonly plan: Plan
+  readonly facts: Facts
+  readonly refs: readonly FactRef[]
+  readonly unreachable: ReadonlyMap<HostName, Unreachable>
+  readonly findings: readonly Finding[]
+  /** The state of the hosts' locks at the time of the first query. */
+  readonly before?: LeaseSnapshot
+  /** Results of the first round, which includes the queries that were sent along for the caller. */
+  readonly firstRound?: Observed | undefined
+  /** Set if cluster data is missing on the hosts, and the backup store has that data or could not be read. */
+  readonly restorable?: Restorable
+}
+
+/** Limit on the rounds of querying hosts and recompiling the plan. A plan that needs more rounds indicates a bug. */
+const MAX_ROUNDS = 4
+
+/**
+ * Queries the hosts and compiles the plan, repeating until the plan needs no further information.
+ * @param prefetch further queries for the first round. The plan does not see their answers.
+ */
+export async function surveyHosts(
+  topology: Topology,
+  playbook: Digest,
+  products: readonly Product[],
+  world: World,
+  sessions: Sessions,
+  without: readonly HostName[] = [],
+  prefetch: readonly FactRef[] = [],
+): Promise<Survey> {
+  const facts = new Map<string, Json>()
+  let firstRound: Observed | undefined
+  const asked = new Map<string, FactRef>()
+  const unreachable = new Map<HostName, Unreachable>()
+  const leases = new Map<HostName, LeaseStatus>()
+  const before: LeaseSnapshot = { atMs: world.clock.now(), leases }
+  for (let round = 0; round < MAX_ROUNDS; round++) {
+    const plan = compilePlan(topology, playbook, products, facts)
+    const unread = listRequiredFacts(topology, products, plan).filter(ref => !asked.has(factKey(ref)))
+    if (unread.length === 0) {
+      const findings = collectFindings(topology, products, facts)
+      return { plan, facts, refs: [...asked.values()], unreachable, findings, before, firstRound }
+    }
+    for (const ref of unread) asked.set(factKey(ref), ref)
+    const observed = await readFactsFromHosts(
+      [...unread, ...(round === 0 ? prefetch : [])].filter(
+        ref => !unreachable.has(ref.host) && !without.includes(ref.host),
+      ),
+      world,
+      sessions,
+      (host, lease) => {
+        if (!leases.has(host)) leases.set(host, lease)
+      },
+    )
+    firstRound ??= observed
+    for (const [key, value] of observed.facts) if (asked.has(key)) facts.set(key, value)
+    for (const [host, error] of observed.unreachable) unreachable.set(host, error)
+  }
+  throw new Error(`the plan still needs more facts after ${MAX_ROUNDS} rounds of queries`)
+}
+
+/**
+ * Compiles a plan without contacting hosts or reading secrets. Hosts are assumed empty unless `knownFacts` says
+ * otherwise.
+ */
+export function compilePlanOffline(
+  topology: Topology,
+  playbook: Digest,
+  products: readonly Product[],
+  knownFacts: Facts = new Map(),
+): Survey {
+  const facts = new Map<string, Json>(knownFacts)
+  for (let round = 0; round < MAX_ROUNDS; round++) {
+    const plan = compilePlan(topology, playbook, products, facts)
+    const refs = listRequiredFacts(topology, products, plan)
+    const unread = refs.filter(ref => !facts.has(factKey(ref)))
+    if (unread.length === 0)
+      return { plan, facts, refs, unreachable: new Map(), findings: collectFindings(topology, products) }
+    for (const ref of unread) facts.set(factKey(ref), null)
+  }
+  throw new Error(`the plan still needs more facts after ${MAX_ROUNDS} rounds of queries`)
+}

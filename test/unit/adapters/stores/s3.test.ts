@@ -1,0 +1,109 @@
+import { randomBytes } from 'node:crypto'
+import { createServer, type Server } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { afterEach, expect, it } from 'vitest'
+import type { Bytes } from '../../../../src/run/store.ts'
+import { openStore } from '../../../../src/adapters/stores/open.ts'
+import { partSize } from '../../../../src/adapters/stores/s3.ts'
+import { bucket, type Trouble } from './bucket.ts'
+
+const MIB = 1024 * 1024
+const big = randomBytes(18 * MIB)
+let server: Server
+let objects: Map<string, Buffer>
+let asked: string[]
+
+/** A store whose bucket has the given troubles, each once for the first request that it is for. */
+async function open(troubles: readonly (readonly [request: RegExp, Trouble])[], isLocked = false) {
+  const left = [...troubles]
+  objects = new Map()
+  asked = []
+  const trouble = (method: string, url: URL): Trouble => {
+    const request = `${method} ${url.pathname}${url.search}`
+    asked.push(request)
+    const i = left.findIndex(([which]) => which.test(request))
+    return i === -1 ? undefined : left.splice(i, 1)[0]?.[1]
+  }
+  server = createServer(bucket(objects, { trouble, isLocked }))
+  await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
+  const endpoint = `http://127.0.0.1:${String((server.address() as AddressInfo).port)}`
+  const keys = { accessKey: { secret: 'A' }, secretKey: { secret: 'S' } }
+  const s3 = { endpoint, region: 'eu-central-1', bucket: 'b', prefix: '', ...keys }
+  const secret = (name: string): string => (name === 'A' ? 'access' : 'geheim/+=')
+  const sessions = { to: () => Promise.reject(new Error('no host is needed')) } as never
+  return openStore({ s3 }, { folder: '/', secret, sessions })
+}
+afterEach(() => {
+  server.close()
+  server.closeAllConnections()
+})
+
+async function* of(...given: readonly Uint8Array[]): Bytes {
+  await Promise.resolve()
+  yield* given
+}
+async function all(bytes: Bytes): Promise<Buffer> {
+  const parts: Uint8Array[] = []
+  for await (const piece of bytes) parts.push(piece)
+  return Buffer.concat(parts)
+}
+
+it('goes on with an upload after lost connections and two seconds of SlowDown, without sending what is there', async () => {
+  const store = await open([
+    [/partNumber=2/, 'drop'],
+    [/partNumber=3/, 'slow-down'],
+    [/partNumber=3/, 'slow-down'],
+  ])
+  await store.put('set/big.tar', of(big))
+  expect(objects.get('set/big.tar')?.equals(big)).toBe(true)
+  expect(asked.filter(one => one.includes('partNumber=1&'))).toHaveLength(1)
+})
+
+it('knows that a file was put together although the answer was lost', async () => {
+  const store = await open([[/^POST .*uploadId=/, 'done-and-drop']])
+  await store.put('set/big.tar', of(big))
+  expect(objects.get('set/big.tar')?.equals(big)).toBe(true)
+})
+
+it('goes on with a download where it broke off', async () => {
+  const store = await open([
+    [/^GET/, 'break-half-way'],
+    [/^GET/, 'break-half-way'],
+  ])
+  objects.set('set/big.tar', big)
+  expect((await all(store.get('set/big.tar'))).equals(big)).toBe(true)
+  expect(asked).toHaveLength(3)
+})
+
+it('writes into a bucket with Object Lock, in one piece and in parts', async () => {
+  const store = await open([], true)
+  await store.put('set/small.json', of(Buffer.from('{}')))
+  await store.put('set/big.tar', of(big))
+  expect([...objects.keys()]).toEqual(['set/small.json', 'set/big.tar'])
+})
+
+it.each([
+  ['a known size', true],
+  ['an unknown size', false],
+])('needs at most 10,000 parts for 5 TiB of %s', (_, isKnown) => {
+  const total = 5 * 1024 * 1024 * MIB
+  let [parts, cut] = [0, 0]
+  const sizes = new Set<number>()
+  while (cut < total) {
+    const size = partSize(cut, isKnown ? total : undefined)
+    sizes.add(size)
+    cut += size
+    parts++
+  }
+  expect(parts).toBeLessThanOrEqual(10_000)
+  expect(Math.max(...sizes)).toBeLessThan(5 * 1024 * MIB)
+  if (isKnown) expect(sizes.size).toBe(1)
+  expect(partSize(0, 1000)).toBe(8 * MIB)
+})
+
+it('unescapes the names of folders once, also numeric references', async () => {
+  const store = await open([])
+  // The bucket puts its keys into the XML as they are.
+  for (const escaped of ['a&amp;lt;b', 'ann&#39;s', 'c&#x26;d']) objects.set(`${escaped}/x`, Buffer.from(''))
+  expect(await store.folders()).toEqual(['a&lt;b', "ann's", 'c&d'])
+})

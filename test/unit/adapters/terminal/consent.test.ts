@@ -1,0 +1,71 @@
+import { expect, it } from 'vitest'
+import { confirmPlan, requireClusterName } from '../../../../src/adapters/terminal/consent.ts'
+import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
+import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { Quit } from '../../../../src/adapters/terminal/exit.ts'
+import type { Io } from '../../../../src/adapters/terminal/io.ts'
+import { noPaint } from '../../../../src/views/layout.ts'
+import { bare, half, report } from '../../views/sample.ts'
+import { converting } from '../../steps/converting.ts'
+import { captureIo } from '../../../e2e/cli/heard.ts'
+
+/** What is said on stderr when a plan is asked about on a terminal of so many lines. */
+async function asked(answer: string, rows: number, more: Partial<Io> = {}): Promise<string> {
+  const terminal = { stream: { rows }, paint: noPaint, unicode: false } as unknown as Io['terminal']
+  const question = (): Promise<string> => Promise.resolve(answer)
+  const person = captureIo('/', { interactive: true, terminal, question, ...more })
+  const finding = { code: 'RB0999', severity: 'warning', message: 'look', path: [] } as const
+  await confirmPlan(report(half, { findings: [{ finding }] }), person.io)
+  return person.err
+}
+
+it('says once more what a plan comes to where its beginning has left the screen', async () => {
+  expect(await asked('y', 200)).toBe('')
+  expect(await asked('y', 10)).toMatch(/^\nsite: 2 changes[^]*\n1 warning: see the top of the plan\n$/)
+})
+
+it.each(['y', 'Y', 'yes', ' YES '])('takes %j for a yes', async answer => {
+  await expect(asked(answer, 200)).resolves.toBe('')
+})
+
+it.each(['', 'n', 'site'])('takes %j for a no', async answer => {
+  await expect(asked(answer, 200)).rejects.toMatchObject({ exit: 'unanswered' })
+})
+
+it('asks for the name where what cannot be undone runs only because of an earlier step', async () => {
+  await loadStepTools()
+  const { plan, facts } = converting()
+  const questions: string[] = []
+  const question = (text: string): Promise<string> => {
+    questions.push(text)
+    return Promise.resolve('y')
+  }
+  const { io } = captureIo('/', { interactive: true, question })
+  const agreed = confirmPlan({ ...report(bare), plan, facts, outlooks: forecastPlan(plan, facts) }, io)
+  await expect(agreed).rejects.toMatchObject({ exit: 'unanswered' })
+  expect(questions).toEqual(['\nNothing undoes 1 of these steps. Type toy to go on: '])
+})
+
+it('says that nothing was changed when Ctrl-C is the answer', async () => {
+  const question = (): Promise<string> => Promise.reject(new Quit('interrupted', 'no answer'))
+  await expect(asked('', 200, { question })).rejects.toMatchObject({
+    exit: 'interrupted',
+    message: 'not agreed to; nothing was changed',
+  })
+})
+
+it('asks nothing about a plan in which nothing is to run', async () => {
+  const person = captureIo('/')
+  await confirmPlan({ ...report(bare), outlooks: [] }, person.io)
+  expect(person.err).toBe('')
+})
+
+it('advises to name the cluster by a flag that the command knows', async () => {
+  const help = async (args: Parameters<typeof requireClusterName>[2]): Promise<unknown> =>
+    requireClusterName(report(half), 'All goes', args, captureIo('/').io).catch(
+      (error: unknown) => (error as Quit).help,
+    )
+  expect(await help({})).toBe('confirm in advance with --yes-name site')
+  // `resume --replan` of a reset or a restore.
+  expect(await help({ continues: ['run'] })).toBe('confirm in advance with --yes')
+})

@@ -1,0 +1,129 @@
+import { beforeAll, describe, expect, it } from 'vitest'
+import {
+  listBackupQueries,
+  checkBackupRequired,
+  findBackupThatPlanReliesOn,
+  adjustFindingToBackupState,
+} from '../../../../src/procedures/backup/backupRequired.ts'
+import { products } from '../../../../src/procedures/catalog/products.ts'
+import { surveyHosts } from '../../../../src/workflow/survey/survey.ts'
+import { factKey, type Facts } from '../../../../src/plan/fact.ts'
+import type { Finding } from '../../../../src/plan/finding.ts'
+import type { Json, Plan } from '../../../../src/plan/step.ts'
+import type { Topology } from '../../../../src/playbook/topology.ts'
+import { createRedact } from '../../../../src/run/redact.ts'
+import { openSessions } from '../../../../src/run/world.ts'
+import { createVirtualClock } from '../../../../src/twin/clock.ts'
+import { connectTwin } from '../../../../src/twin/connect.ts'
+import { changes, playbooksOf } from '../../../e2e/changes/changes.ts'
+import { example } from '../../../simulation/sweep/examples.ts'
+
+const backup = { store: { directory: '/vault' }, maxAgeSeconds: 3600, spool: '/var/lib/runbook/spool' }
+const finding: Finding = {
+  code: 'RB0830',
+  severity: 'error',
+  path: [],
+  message: 'up it goes',
+  help: 'accept it',
+}
+
+/** Two replicas leave for good: what an apply with --prune of dtr-ha does. */
+let topology: Topology
+let plan: Plan
+let seen: Facts
+
+beforeAll(async () => {
+  const change = changes.find(one => one.name === 'shrink-5-to-3')
+  if (!change) throw new Error('the change is gone')
+  topology = { ...(await playbooksOf(change)).after.topology, backup }
+  const { stage } = await example(change.name)
+  const clock = createVirtualClock(stage.simulation.clockMs)
+  const connect = connectTwin(stage.simulation, stage.models, clock, { guardProbes: true })
+  const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
+  const world = { ...stage, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
+  const found = await surveyHosts(
+    topology,
+    'playbook',
+    products,
+    world,
+    openSessions(topology.hosts, connect),
+  )
+  plan = found.plan
+  seen = found.facts
+})
+
+const set = (ageSeconds: number, more: { readonly [key: string]: Json } = {}): Json => ({
+  set: `s${String(ageSeconds)}`,
+  complete: true,
+  verified: true,
+  parts: ['swarm', 'ucp', 'dtr', 'images'],
+  ageSeconds,
+  ...more,
+})
+const knowing = (sets: Json | undefined): Facts =>
+  new Map([
+    ...seen,
+    ...(sets === undefined ? [] : listBackupQueries(topology).map(ref => [factKey(ref), sets] as const)),
+  ])
+
+describe('what cannot be undone', () => {
+  it.each([
+    ['no set at all', [], 'the managers have no record of a backup'],
+    ['an old one', [set(7200)], 'the newest verified backup is s7200, 2.0 h old'],
+    ['one that nobody verified', [set(60, { verified: false })], 'backup s60 is not complete and verified'],
+    ['one without the registry', [set(60, { parts: ['swarm', 'ucp'] })], 'is not complete and verified'],
+    [
+      'one of before an upgrade',
+      [set(60, { versions: { engine: '', ucp: '3.1.9', dtr: '2.7.6' } })],
+      'backup s60 was made with UCP 3.1.9, which no longer runs',
+    ],
+    [
+      'one of before an upgrade of the registry',
+      [set(60, { versions: { engine: '', ucp: '3.2.6', dtr: '2.6.15' } })],
+      'backup s60 was made with DTR 2.6.15, which no longer runs',
+    ],
+  ] as const)('is refused with %s', (_, sets, words) => {
+    const [found, ...others] = checkBackupRequired(topology, plan, knowing(sets))
+    expect(others).toEqual([])
+    expect(found).toMatchObject({ code: 'RB0869', severity: 'error' })
+    expect(found?.message).toContain(words)
+    expect(found?.help).toContain('runbook backup create')
+  })
+
+  it('is not taken for backed up where no manager could say', () => {
+    const untold = new Map([...seen].filter(([key]) => !key.startsWith('backup.sets@')))
+    expect(checkBackupRequired(topology, plan, untold)[0]?.message).toContain(
+      'could not be read on any manager',
+    )
+  })
+
+  it('is noted with a fresh one, and with an acceptance', () => {
+    const versions = { engine: '19.03.5', ucp: '3.2.6', dtr: '2.7.6' }
+    const facts = knowing([set(7200), set(60, { versions })])
+    expect(checkBackupRequired(topology, plan, facts).map(one => one.severity)).toEqual(['note'])
+    const noted = adjustFindingToBackupState(finding, topology, facts)
+    expect([noted.severity, noted.help]).toEqual(['note', undefined])
+    const accepted = { ...topology, accepts: [{ code: 'RB0869', reason: 'a lab' }] }
+    expect(checkBackupRequired(accepted, plan, knowing([]))).toMatchObject([
+      { severity: 'note', message: expect.stringContaining('(accepted: a lab)') as string },
+    ])
+  })
+
+  it('asks nobody and says nothing where the playbook has no backups made', () => {
+    const { backup: _, ...without } = topology
+    expect(listBackupQueries(without)).toEqual([])
+    expect(checkBackupRequired(without, plan, seen)).toEqual([])
+    expect(adjustFindingToBackupState(finding, without, seen)).toBe(finding)
+  })
+})
+
+it('knows which backup a plan relies on, however its finding is worded', () => {
+  const reworded = checkBackupRequired(topology, plan, knowing([set(60)])).map(note => ({
+    ...note,
+    message: 'in other words',
+  }))
+  expect(findBackupThatPlanReliesOn(topology, reworded)).toBe('s60')
+  expect(
+    findBackupThatPlanReliesOn(topology, checkBackupRequired(topology, plan, knowing([]))),
+  ).toBeUndefined()
+})

@@ -1,0 +1,86 @@
+import { readFileSync } from 'node:fs'
+import { createHash } from 'node:crypto'
+import { fileURLToPath } from 'node:url'
+import { productsForBackup } from '../../../../src/procedures/catalog/forBackup.ts'
+import type { RestoreSource } from '../../../../src/procedures/restore/steps.ts'
+import { productsForRestore } from '../../../../src/procedures/restore/products.ts'
+import { archiveFileName, parseBackupSet } from '../../../../src/products/backupSets/set.ts'
+import { createBareSimulation } from '../../../../src/os/bareHost.ts'
+import type { Product } from '../../../../src/compile/product.ts'
+import { type Survey, surveyHosts } from '../../../../src/workflow/survey/survey.ts'
+import type { StoreAddress } from '../../../../src/plan/step.ts'
+import type { Topology } from '../../../../src/playbook/topology.ts'
+import { createRedact } from '../../../../src/run/redact.ts'
+import { openSessions } from '../../../../src/run/world.ts'
+import { createVirtualClock } from '../../../../src/twin/clock.ts'
+import { connectTwin } from '../../../../src/twin/connect.ts'
+import type { Simulation } from '../../../../src/twin/simulation.ts'
+import type { SimulationSetup } from '../../../../src/twin/play.ts'
+
+const NOW_MS = Date.UTC(2026, 0, 1)
+export const store: StoreAddress = { directory: 'backups' }
+export const SET = '20260101T000000Z'
+
+/** The same cluster with backups that take the images along. */
+export function backedUp(topology: Topology): Topology {
+  return {
+    ...topology,
+    backup: { store, maxAgeSeconds: 86_400, spool: '/var/lib/runbook/backup', images: { kind: 'copy' } },
+  }
+}
+
+export function creating(playbook: string): readonly Product[] {
+  const path = fileURLToPath(new URL(`../../../../playbooks/${playbook}.yml`, import.meta.url))
+  const sha256 = createHash('sha256').update(readFileSync(path)).digest('hex')
+  return productsForBackup(SET, { playbook: { file: `${playbook}.yml`, sha256 } })
+}
+
+/** A plan of these products from what a simulation says. */
+export async function planned(
+  topology: Topology,
+  stage: SimulationSetup,
+  of: readonly Product[],
+): Promise<Survey> {
+  const simulation = structuredClone(stage.simulation)
+  const clock = createVirtualClock(simulation.clockMs)
+  const connect = connectTwin(simulation, stage.models, clock)
+  const world = {
+    hosts: topology.hosts,
+    connect,
+    facts: stage.facts,
+    secret: stage.secret,
+    file: stage.file,
+    ask: () => Promise.reject(new Error('nobody is there')),
+    clock: { now: () => NOW_MS, sleep: (ms: number) => clock.sleep(ms) },
+    redact: createRedact(),
+  }
+  return surveyHosts(topology, 'playbook', of, world, openSessions(topology.hosts, connect))
+}
+
+/** Bare hosts, and nothing left but what is in the store. */
+export function wiped(topology: Topology, simulation: Simulation): Simulation {
+  const bare = createBareSimulation(topology)
+  const { store: kept } = simulation.shared
+  return {
+    ...bare,
+    clockMs: simulation.clockMs,
+    shared: { ...bare.shared, ...(kept !== undefined && { store: kept }) },
+  }
+}
+
+/** The products that restore what a simulation's store holds. */
+export function restoring(simulation: Simulation): readonly Product[] {
+  const kept = simulation.shared['store'] as { readonly [name: string]: string }
+  const set = parseBackupSet(kept[`${SET}/set.json`] ?? '')
+  if (set === undefined) throw new Error('the store holds no set')
+  const sha256 = Object.fromEntries(
+    set.parts.map(part => {
+      const record = JSON.parse(kept[`${SET}/${archiveFileName(part)}.record.json`] ?? '{}') as {
+        sha256: string
+      }
+      return [part, record.sha256]
+    }),
+  )
+  const found: RestoreSource = { set, store, sha256, spool: '/var/lib/runbook/backup' }
+  return productsForRestore(found)
+}

@@ -1,0 +1,103 @@
+import { beforeAll, expect, it } from 'vitest'
+import { CUTOVER_MARKER_PATH } from '../../../../src/procedures/migrate/facts.ts'
+import type { Handover } from '../../../../src/procedures/migrate/handover.ts'
+import { productsForHandover } from '../../../../src/procedures/catalog/forMigration.ts'
+import type { Topology } from '../../../../src/playbook/topology.ts'
+import { planRollback } from '../../../../src/run/undo.ts'
+import type { Simulation } from '../../../../src/twin/simulation.ts'
+import { simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
+import { rehearse } from '../../../../src/twin/rehearse.ts'
+import { checkPlaybook } from '../../../../src/workflow/survey/load.ts'
+import { createFaultSampler } from '../../../../src/workflow/plans/rehearsal.ts'
+import { example, planned } from '../../../simulation/sweep/examples.ts'
+
+const servers = { registry: 'harbor.example.com:443' }
+let managed: Topology
+let unmanaged: Topology
+let installed: SimulationSetup
+
+beforeAll(async () => {
+  const { plan, stage } = await example('dtr-ha')
+  installed = { ...stage, simulation: (await simulateRun(plan, stage, {})).simulation }
+  managed = (await checkPlaybook(new URL('../../../../playbooks/dtr-ha.yml', import.meta.url).pathname))
+    .topology as Topology
+  const { loadBalancer: _, ...rest } = managed
+  unmanaged = rest
+})
+
+function planHandover(
+  topology: Topology,
+  simulation: Simulation,
+  way: Handover['way'],
+  more: Partial<Handover> = {},
+) {
+  const target = { url: 'https://harbor.example.com', members: [] }
+  const products = productsForHandover({ way, target, selection: { except: [] }, quietSeconds: 60, ...more })
+  const fresh = structuredClone(simulation)
+  for (const host of Object.values(fresh.hosts)) host.jobs = {}
+  return planned(way, topology, '0'.repeat(64), { ...installed, simulation: fresh }, products)
+}
+
+async function runHandover(...args: Parameters<typeof planHandover>) {
+  const { plan, stage } = await planHandover(...args)
+  return {
+    plan,
+    kinds: [...new Set(plan.steps.map(({ kind }) => kind))],
+    ...(await simulateRun(plan, stage, {})),
+  }
+}
+
+const isReadOnly = (simulation: Simulation): boolean =>
+  (simulation.shared['dtr'] as { readonly readOnly?: boolean }).readOnly === true
+
+it('leaves DTR read-only under a new name, copies nothing over newer images, and goes back', async () => {
+  const there = await runHandover(managed, installed.simulation, 'cutover')
+  expect(there.kinds).toEqual(['registry.copy', 'dtr.close', 'migrate.note'])
+  expect([there.run.outcome, isReadOnly(there.simulation)]).toEqual(['done', true])
+  await expect(planHandover(managed, there.simulation, 'copy')).rejects.toThrow('RB1250')
+  await expect(
+    planHandover(managed, there.simulation, 'back', { selection: { except: [], map: ['*=a/*'] } }),
+  ).rejects.toThrow('RB1250')
+  expect((await runHandover(managed, there.simulation, 'cutover')).kinds).not.toContain('registry.copy')
+
+  const back = await runHandover(managed, there.simulation, 'back')
+  expect([back.run.outcome, isReadOnly(back.simulation)]).toEqual(['done', false])
+  expect(back.plan.steps.flatMap(({ run }) => run.filter(op => 'copy' in op))).toMatchObject([
+    { reverse: true, keepNewer: true },
+    { reverse: true, keepNewer: true, quietSeconds: 60 },
+  ])
+  expect(back.simulation.hosts['d1']?.files[CUTOVER_MARKER_PATH]).toBeUndefined()
+  await planHandover(managed, back.simulation, 'copy')
+})
+
+it('says what to change where no balancer is managed, and is done only when the engines arrive', async () => {
+  const waiting = await runHandover(unmanaged, installed.simulation, 'cutover', { servers })
+  expect(waiting.plan.steps.at(-1)?.title).toBe(
+    'Wait for you to point dtr.example.com at harbor.example.com:443, in DNS or at your balancer',
+  )
+  expect(waiting.run.steps.get('migrate.arrive@d1')?.failure).toMatchObject({
+    why: 'goal-not-met',
+    seen: { by: 'DTR' },
+  })
+  // The operator may have changed DNS for some clients, so no rollback opens DTR again.
+  expect(planRollback(waiting.plan, waiting.run, waiting.events).plan.steps).toEqual([])
+  waiting.simulation.shared['dtrNameMoved'] = true
+  expect((await runHandover(unmanaged, waiting.simulation, 'cutover', { servers })).run.outcome).toBe('done')
+})
+
+it('switches a managed balancer to a URL and back, also when calls fail', async () => {
+  const there = await runHandover(managed, installed.simulation, 'cutover', { servers })
+  expect(there.run.outcome).toBe('done')
+  expect(there.simulation.hosts['lb1']?.files['/etc/haproxy/haproxy.cfg']?.content).toContain(
+    'server registry harbor.example.com:443',
+  )
+  for (const [simulation, way] of [
+    [installed.simulation, 'cutover'],
+    [there.simulation, 'back'],
+  ] as const) {
+    const { plan, stage } = await planHandover(managed, simulation, way, { servers })
+    const { cases, stuck, diverged } = await rehearse(plan, stage, createFaultSampler(10, 1))
+    expect(cases).toBeGreaterThan(5)
+    expect([stuck, diverged]).toEqual([[], []])
+  }
+})

@@ -1,0 +1,160 @@
+import { beforeAll, describe, expect, it } from 'vitest'
+import { ensureEngineState } from '../../../../src/models/state/docker.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
+import { createBareSimulation, getOsState } from '../../../../src/os/bareHost.ts'
+import { findRecipeByName } from '../../../../src/procedures/recover/recipes.ts'
+import type { RecipeName } from '../../../../src/diagnosis/recipeName.ts'
+import type { Topology } from '../../../../src/playbook/topology.ts'
+import { simulateRun } from '../../../../src/twin/play.ts'
+import type { Simulation } from '../../../../src/twin/simulation.ts'
+import { type Built, built, errors } from './onTwin.ts'
+
+/** Somebody has written newer versions into the playbook, or an upgrade broke off, and then something is lost. */
+let cluster: Built
+beforeAll(async () => {
+  cluster = await built('dtr-ha')
+})
+
+const rebuild = (simulation: Simulation, ...hosts: readonly string[]): void => {
+  const bare = createBareSimulation(cluster.topology)
+  for (const host of hosts) Object.assign(simulation.hosts, { [host]: structuredClone(bare.hosts[host]) })
+}
+const engineOff = (simulation: Simulation, host: string): void => {
+  const unit = getOsState(simulation, host).services['docker']
+  if (unit) unit.active = false
+}
+const oldEngines = (simulation: Simulation): void => {
+  for (const host of cluster.topology.docker.hosts)
+    getOsState(simulation, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
+}
+const registryAt = (simulation: Simulation, version: string, ...hosts: readonly string[]): void => {
+  for (const host of hosts)
+    for (const { labels } of Object.values(ensureEngineState(simulation, host).containers))
+      if (labels['com.docker.dtr.version'] !== undefined) labels['com.docker.dtr.version'] = version
+}
+const idOn = (simulation: Simulation, host: string): string =>
+  Object.entries(getSimulatedDtr(simulation)?.members ?? {}).find(([, one]) => one.host === host)?.[0] ?? ''
+const destroy = (simulation: Simulation, host: string): void => {
+  const { containers, volumes } = ensureEngineState(simulation, host)
+  for (const parts of [containers, volumes])
+    for (const name of Object.keys(parts)) if (name.startsWith('dtr-')) Reflect.deleteProperty(parts, name)
+}
+
+async function recover(
+  name: RecipeName,
+  change: (simulation: Simulation) => void,
+  more: Partial<Topology> = {},
+): Promise<{ readonly refused: readonly string[]; readonly outcome?: string | undefined }> {
+  const simulation = structuredClone(cluster.stage.simulation)
+  change(simulation)
+  const recipe = findRecipeByName(name)
+  if (!recipe) throw new Error(`no recipe ${name}`)
+  const seen = await cluster.look(simulation, recipe.products([]), [], { ...cluster.topology, ...more })
+  const refused = errors(seen)
+  if (refused.length > 0) return { refused }
+  const { run } = await simulateRun(seen.plan, { ...cluster.stage, simulation }, { guardProbes: true })
+  return { refused, outcome: run.outcome }
+}
+const done = { refused: [], outcome: 'done' }
+
+describe('a recovery while the playbook is ahead of what runs', () => {
+  it.each<[RecipeName, (simulation: Simulation) => void]>([
+    [
+      'ucp-manager-loss',
+      simulation => {
+        rebuild(simulation, 'm3')
+      },
+    ],
+    [
+      'dtr-node-loss',
+      simulation => {
+        rebuild(simulation, 'd3')
+      },
+    ],
+  ])('%s brings hosts into the UCP that runs', async (name, change) => {
+    const { ucp } = cluster.topology
+    const ahead = ucp && { ucp: { ...ucp, version: '3.2.7', image: 'docker/ucp:3.2.7' } }
+    expect(await recover(name, change, ahead)).toEqual(done)
+  })
+
+  it.each<[RecipeName, (simulation: Simulation) => void]>([
+    [
+      'ucp-manager-loss',
+      simulation => {
+        engineOff(simulation, 'm3')
+      },
+    ],
+    [
+      'dtr-node-loss',
+      simulation => {
+        engineOff(simulation, 'd3')
+      },
+    ],
+    [
+      'dtr-replica-loss',
+      simulation => {
+        engineOff(simulation, 'd3')
+      },
+    ],
+    [
+      'ucp-quorum-loss',
+      simulation => {
+        rebuild(simulation, 'm2', 'm3')
+      },
+    ],
+  ])('%s takes engines as they are', async (name, change) => {
+    const behind = (simulation: Simulation): void => {
+      oldEngines(simulation)
+      change(simulation)
+    }
+    expect(await recover(name, behind)).toEqual(done)
+  })
+
+  it('dtr-replica-loss leaves the upgrade of the registry alone', async () => {
+    const behind = (simulation: Simulation): void => {
+      registryAt(simulation, '2.7.3', 'd1', 'd2', 'd3')
+      destroy(simulation, 'd3')
+    }
+    expect(await recover('dtr-replica-loss', behind)).toEqual(done)
+  })
+})
+
+describe('a recovery of a registry of two versions', () => {
+  it('repairs from the survivor with a bootstrapper of its own version', async () => {
+    const half = (simulation: Simulation): void => {
+      registryAt(simulation, '2.7.3', 'd2', 'd3')
+      for (const host of ['d2', 'd3']) {
+        simulateReplicaCrash(simulation, idOn(simulation, host))
+        Reflect.deleteProperty(
+          ensureEngineState(simulation, host).volumes,
+          `dtr-rethink-${idOn(simulation, host)}`,
+        )
+      }
+    }
+    const accepts = [{ code: 'RB0863', reason: 'their databases are gone' }]
+    expect(await recover('dtr-majority-loss', half, { accepts })).toEqual(done)
+    const newer = (simulation: Simulation): void => {
+      registryAt(simulation, '2.7.9', 'd1')
+      destroy(simulation, 'd2')
+      destroy(simulation, 'd3')
+    }
+    expect(await recover('dtr-majority-loss', newer)).toEqual(done)
+  })
+
+  it('joins nobody before the upgrade has ended, which is for apply to do', async () => {
+    const half = (simulation: Simulation): void => {
+      registryAt(simulation, '2.7.3', 'd2')
+      destroy(simulation, 'd3')
+    }
+    const { refused } = await recover('dtr-replica-loss', half)
+    expect(refused).toEqual([expect.stringMatching(/^RB0894 .* d3 would join/)])
+  })
+})
+
+it('founds no swarm anew that has a leader, also where its list of nodes could not be told', async () => {
+  const recipe = findRecipeByName('ucp-quorum-loss')
+  const seen = await cluster.look(cluster.stage.simulation, recipe?.products([]) ?? [])
+  const facts = new Map([...seen.facts].filter(([key]) => !key.startsWith('docker.nodes@')))
+  const codes = recipe?.applies({ topology: cluster.topology, facts, lost: [] }).map(({ code }) => code)
+  expect(codes).toEqual(['RB0862'])
+})

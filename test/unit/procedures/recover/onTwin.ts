@@ -1,0 +1,65 @@
+import type { Product } from '../../../../src/compile/product.ts'
+import type { Recipe } from '../../../../src/procedures/recover/recipe.ts'
+import type { HostName } from '../../../../src/plan/step.ts'
+import type { Topology } from '../../../../src/playbook/topology.ts'
+import { createRedact } from '../../../../src/run/redact.ts'
+import { openSessions } from '../../../../src/run/world.ts'
+import { createVirtualClock } from '../../../../src/twin/clock.ts'
+import { connectTwin } from '../../../../src/twin/connect.ts'
+import type { Simulation } from '../../../../src/twin/simulation.ts'
+import { type SimulatedRun, simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
+import { excludeHosts } from '../../../../src/workflow/survey/excludeHosts.ts'
+import { checkPlaybook } from '../../../../src/workflow/survey/load.ts'
+import { type Survey, surveyHosts } from '../../../../src/workflow/survey/survey.ts'
+import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
+import { example } from '../../../simulation/sweep/examples.ts'
+
+/** A cluster that stands as its playbook says, and what planning for it sees. */
+export interface Built {
+  readonly topology: Topology
+  readonly stage: SimulationSetup
+  /** What these products see of a simulation, and their plan for it. */
+  readonly look: (
+    simulation: Simulation,
+    of: readonly Product[],
+    lost?: readonly HostName[],
+    topology?: Topology,
+  ) => Promise<Survey>
+}
+
+export async function built(name: string): Promise<Built> {
+  const { plan, stage } = await example(name)
+  const { topology: whole, digest } = await checkPlaybook(`${findPackageRoot()}/playbooks/${name}.yml`)
+  if (!whole || digest === undefined) throw new Error(`${name} is no good playbook`)
+  const { simulation } = await simulateRun(plan, stage, {})
+  for (const host of Object.values(simulation.hosts)) host.jobs = {}
+  return {
+    topology: whole,
+    stage: { ...stage, simulation },
+    async look(seen, of, lost = [], topology = whole) {
+      const clock = createVirtualClock(seen.clockMs)
+      const connect = connectTwin(structuredClone(seen), stage.models, clock, { guardProbes: true })
+      const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
+      const world = { ...stage, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
+      const sessions = openSessions(topology.hosts, connect)
+      return excludeHosts(await surveyHosts(topology, digest, of, world, sessions, lost), lost)
+    },
+  }
+}
+
+/** What a recipe makes of a simulation: its plan, its findings, and what the simulation is afterwards. */
+export async function recovered(
+  { look, stage }: Built,
+  simulation: Simulation,
+  recipe: Recipe,
+  lost: readonly HostName[] = [],
+): Promise<SimulatedRun & { readonly seen: Survey; readonly stage: SimulationSetup }> {
+  const seen = await look(simulation, recipe.products(lost), lost)
+  const own = { ...stage, simulation }
+  const done = await simulateRun(seen.plan, own, { guardProbes: true })
+  for (const host of Object.values(done.simulation.hosts)) host.jobs = {}
+  return { ...done, seen, stage: own }
+}
+
+export const errors = (seen: Survey): readonly string[] =>
+  seen.findings.filter(one => one.severity === 'error').map(one => `${one.code} ${one.message}`)

@@ -1,0 +1,205 @@
+import { beforeAll, describe, expect, it } from 'vitest'
+import { ensureEngineState, findNodeOfHost, findSwarmOfHost } from '../../../../src/models/state/docker.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
+import { products } from '../../../../src/procedures/catalog/products.ts'
+import { createBareSimulation } from '../../../../src/os/bareHost.ts'
+import {
+  findApplicableRecoveryRecipes,
+  findRecipeByName,
+} from '../../../../src/procedures/recover/recipes.ts'
+import { lockedManagers } from '../../../../src/procedures/recover/lockedManagers.ts'
+import { quorumLoss, planNewManagerCluster } from '../../../../src/procedures/recover/quorumLoss.ts'
+import { replicaLoss } from '../../../../src/procedures/recover/registryMembers.ts'
+import { factKey } from '../../../../src/plan/fact.ts'
+import { forecastPlan } from '../../../../src/plan/preview.ts'
+import type { Simulation } from '../../../../src/twin/simulation.ts'
+import { simulateRun } from '../../../../src/twin/play.ts'
+import { LOCKED } from '../../products/ucp/onTwin.ts'
+import { losses } from './losses.ts'
+import { type Built, built, errors, recovered } from './onTwin.ts'
+
+let cluster: Built
+let plain: Built
+beforeAll(async () => {
+  cluster = await built('dtr-ha')
+  plain = await built('swarm-ha')
+})
+
+/** A recovery that founds the managers anew, broken off behind each of its steps and planned again. */
+describe.each(losses.filter(one => one.does.some(step => step.startsWith('docker.refound@'))))(
+  '$what',
+  ({ from, recipe: name, lost = [], change }) => {
+    it('is resumed by a new plan, wherever an earlier run of it ended', async () => {
+      const own = from === 'swarm-ha' ? plain : cluster
+      const recipe = findRecipeByName(name)
+      if (!recipe) throw new Error(`there is no recipe ${name}`)
+      const simulation = structuredClone(own.stage.simulation)
+      change(simulation, createBareSimulation(own.topology))
+      const { plan } = await own.look(simulation, recipe.products(lost), lost)
+      const founded = plan.steps.findIndex(step => step.kind === 'docker.refound')
+      // Logins work again without their step once their manager has rejoined.
+      const last = plan.steps.findLastIndex(step => step.kind !== 'dtr.login')
+      for (let ended = founded + 1; ended <= last; ended += 1) {
+        const part = { ...plan, steps: plan.steps.slice(0, ended) }
+        const cut = await simulateRun(part, { ...own.stage, simulation }, {})
+        expect(cut.run.outcome).toBe('done')
+        for (const host of Object.values(cut.simulation.hosts)) host.jobs = {}
+        const behind = `behind ${part.steps.at(-1)?.id ?? ''}`
+        const { facts } = await own.look(cut.simulation, products, lost)
+        const [fits, ...others] = findApplicableRecoveryRecipes({
+          topology: own.topology,
+          facts,
+          lost,
+        }).filter(one => one.name !== 'dtr-login-loss')
+        expect(others, behind).toEqual([])
+        // Once another manager has joined, or the lost ones are struck off, what is missing is a manager like any other.
+        const isFounded = part.steps.some(step => /\.(forget|rejoin)$/.test(step.kind))
+        expect([name, ...(isFounded ? [name.replace('quorum', 'manager')] : [])], behind).toContain(
+          fits?.name,
+        )
+        if (!fits) continue
+        const { seen, run, simulation: after } = await recovered(own, cut.simulation, fits, lost)
+        expect(errors(seen), behind).toEqual([])
+        expect(run.outcome, behind).toBe('done')
+        const again = await own.look(after, products, lost)
+        expect(errors(again), behind).toEqual([])
+        expect(
+          forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold'),
+          behind,
+        ).toEqual([])
+      }
+    })
+  },
+)
+
+it('keeps the manager that leads already, also while its databases are off: another one would lead a second swarm', async () => {
+  const { facts } = await cluster.look(cluster.stage.simulation, quorumLoss.products([]))
+  const swarm = (host: string, quorum: boolean) =>
+    [factKey({ fact: 'docker.swarm', host }), { state: 'active', manager: true, quorum }] as const
+  const off = [factKey({ fact: 'docker.containers', host: 'm3', args: { prefix: 'ucp-' } }), {}] as const
+  const half = new Map([...facts, swarm('m1', false), swarm('m2', false), swarm('m3', true), off])
+  const steps = planNewManagerCluster([])({ topology: cluster.topology, facts: half, after: [] })
+  expect(steps[0]).toMatchObject({ kind: 'docker.refound', host: 'm3' })
+})
+
+it('waits for a manager that has joined and is not well yet, when it is resumed', async () => {
+  const simulation: Simulation = structuredClone(cluster.stage.simulation)
+  const bare = createBareSimulation(cluster.topology)
+  for (const host of ['m1', 'm2'])
+    Object.assign(simulation.hosts, { [host]: structuredClone(bare.hosts[host]) })
+  const { run, seen, simulation: after } = await recovered(cluster, simulation, quorumLoss)
+  expect(run.outcome).toBe('done')
+  const joined = findNodeOfHost(after, 'm1')
+  if (joined) joined.node.joinedMs = after.clockMs
+  const steps = seen.plan.steps.filter(({ id }) => id === 'ucp.rejoin@m1').map(one => ({ ...one, needs: [] }))
+  const again = await simulateRun(
+    { ...seen.plan, steps },
+    { ...cluster.stage, simulation: after },
+    { guardProbes: true },
+  )
+  expect(again.run.steps.get('ucp.rejoin@m1')).toMatchObject({ state: 'done' })
+})
+
+it('wipes no manager that is only locked, whatever recipe is named: only who is given up by name', async () => {
+  const simulation: Simulation = structuredClone(cluster.stage.simulation)
+  for (const host of ['m2', 'm3'])
+    ensureEngineState(simulation, host).halted = { state: 'locked', said: LOCKED }
+  simulation.clockMs += 60_000
+  for (const name of ['ucp-quorum-loss', 'ucp-manager-loss', 'ucp-total-loss']) {
+    const recipe = findRecipeByName(name)
+    if (!recipe) throw new Error(`there is no recipe ${name}`)
+    const seen = await cluster.look(simulation, recipe.products([]))
+    expect(errors(seen).length, name).toBeGreaterThan(0)
+    if (name !== 'ucp-manager-loss')
+      expect(errors(seen).join(), name).toContain('RB0810 the swarm on m2 is locked')
+  }
+  const lost = ['m2', 'm3']
+  expect(errors(await cluster.look(simulation, quorumLoss.products(lost), lost))).toEqual([])
+})
+
+it('brings a registry replica back while a manager is locked', async () => {
+  const simulation: Simulation = structuredClone(cluster.stage.simulation)
+  ensureEngineState(simulation, 'm2').halted = { state: 'locked', said: LOCKED }
+  const member = Object.entries(getSimulatedDtr(simulation)?.members ?? {}).find(
+    ([, one]) => one.host === 'd2',
+  )?.[0]
+  simulateReplicaCrash(simulation, member ?? '')
+  simulation.clockMs += 60_000
+  const { facts } = await cluster.look(simulation, products)
+  const fits = findApplicableRecoveryRecipes({ topology: cluster.topology, facts, lost: [] })
+  expect(fits.map(({ name }) => name)).toEqual(['ucp-locked', 'dtr-replica-loss'])
+  const { seen, run } = await recovered(cluster, simulation, replicaLoss)
+  expect(errors(seen)).toEqual([])
+  expect(run.outcome).toBe('done')
+})
+
+it('leaves a locked manager that the others do not list to a person, who knows whose swarm it holds', async () => {
+  const simulation: Simulation = structuredClone(cluster.stage.simulation)
+  const [own, swarm] = [findNodeOfHost(simulation, 'm2')?.id ?? '', findSwarmOfHost(simulation, 'm2')?.swarm]
+  ensureEngineState(simulation, 'm2').halted = { state: 'locked', said: LOCKED }
+  Reflect.deleteProperty(swarm?.nodes ?? {}, own)
+  simulation.clockMs += 60_000
+  const seen = await cluster.look(simulation, products)
+  expect(errors(seen)).toEqual([
+    expect.stringMatching(/^RB0840 host m2 has swarm data that is locked, but it is not a node .*manager m1/),
+  ])
+  expect(findApplicableRecoveryRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] })).toEqual(
+    [],
+  )
+  const steps = forecastPlan(seen.plan, seen.facts).filter(one => one.will !== 'hold')
+  expect(steps.filter(one => one.step.startsWith('ucp.'))).toEqual([])
+})
+
+describe('the last of three managers', () => {
+  const alone = (change: (simulation: Simulation) => void): Simulation => {
+    const simulation: Simulation = structuredClone(cluster.stage.simulation)
+    for (const host of ['m2', 'm3']) Object.assign(simulation.hosts[host] ?? {}, { up: false })
+    change(simulation)
+    simulation.clockMs += 60_000
+    return simulation
+  }
+
+  it('goes on alone also where its engine was restarted meanwhile, and stays unlocked with autolock on', async () => {
+    const simulation = alone(one => {
+      ensureEngineState(one, 'm1').startedAlone = true
+      const swarm = findSwarmOfHost(one, 'm1')?.swarm
+      if (swarm) swarm.unlockKey = `SWMKEY-1-${'k'.repeat(43)}`
+    })
+    const { seen, run, simulation: after } = await recovered(cluster, simulation, quorumLoss, ['m2', 'm3'])
+    expect(seen.facts.get(factKey({ fact: 'docker.swarm', host: 'm1' }))).toMatchObject({ state: 'pending' })
+    expect(errors(seen)).toEqual([])
+    expect(run.outcome).toBe('done')
+    expect(ensureEngineState(after, 'm1').halted).toBeUndefined()
+  })
+
+  it('is not founded anew where UCP could not go on from it', async () => {
+    const simulation = alone(one => {
+      const swarm = findSwarmOfHost(one, 'm1')?.swarm
+      if (swarm) swarm.agents = swarm.agents.filter(({ name }) => name !== 'ucp-auth-store')
+    })
+    const seen = await cluster.look(simulation, quorumLoss.products(['m2', 'm3']), ['m2', 'm3'])
+    expect(errors(seen)).toEqual([
+      expect.stringMatching(/^RB0864 m1 would be kept, and has no ucp-auth-store/),
+    ])
+    const { steps } = seen.plan
+    expect(steps.find(({ kind }) => kind === 'docker.refound')?.requires).toContainEqual(
+      expect.objectContaining({ args: { name: 'ucp-auth-store' } }),
+    )
+  })
+})
+
+it('counts each manager that is unlocked as one that votes again', async () => {
+  const simulation: Simulation = structuredClone(cluster.stage.simulation)
+  for (const host of ['m1', 'm2', 'm3'])
+    ensureEngineState(simulation, host).halted = { state: 'locked', said: LOCKED }
+  simulation.clockMs += 60_000
+  const { plan, facts } = await cluster.look(simulation, lockedManagers.products([]))
+  const raft = forecastPlan(plan, facts).flatMap(one =>
+    one.will === 'hold' ? [] : [one.margins['swarm raft']],
+  )
+  expect(raft.map(margin => [margin?.up, margin?.members])).toEqual([
+    [1, 3],
+    [2, 3],
+    [3, 3],
+  ])
+})

@@ -1,0 +1,123 @@
+import { describe, expect, it } from 'vitest'
+import { ensureEngineState, readEngineState, findSwarmOfHost } from '../../../../src/models/state/docker.ts'
+import { dockerModel } from '../../../../src/models/docker/model.ts'
+import { withSwarmUnlock, unlockKeyFact } from '../../../../src/products/docker/unlock.ts'
+import { getOsState } from '../../../../src/os/bareHost.ts'
+import type { CommandLine } from '../../../../src/hosts/session.ts'
+import type { Topology } from '../../../../src/playbook/topology.ts'
+import type { Simulation } from '../../../../src/twin/simulation.ts'
+import { simulateRun } from '../../../../src/twin/play.ts'
+import { bench } from '../../procedures/sh.ts'
+import { look, planOf, stageOf, standing } from '../ucp/onTwin.ts'
+import { platform } from '../ucp/topology.ts'
+
+const KEY = 'SWMKEY-1-7c37Cc8654o6p38HnroywCi19pllOnGtbdZEgtKxZu8'
+const topology = platform()
+
+/** The platform with autolock on. */
+async function autolocked(): Promise<Simulation> {
+  const simulation = await standing(topology)
+  const swarm = findSwarmOfHost(simulation, 'm1')?.swarm
+  if (swarm) swarm.unlockKey = KEY
+  return simulation
+}
+
+async function applied(wanted: Topology, simulation: Simulation) {
+  const stage = stageOf(wanted, simulation)
+  const heard: CommandLine[] = []
+  const plan = planOf(wanted, await look(wanted, stage))
+  const done = await simulateRun(plan, stage, { heard: (_, line) => heard.push(line) })
+  const failed = [...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure]] : []))
+  return { plan, heard, failed, simulation: done.simulation }
+}
+
+const locked = (simulation: Simulation): readonly string[] =>
+  ['m1', 'm2', 'm3'].filter(host => readEngineState(simulation, host).halted !== undefined)
+
+describe('a swarm with autolock', () => {
+  it('locks a manager whose engine restarts, on the twin as in the field', async () => {
+    const simulation = await autolocked()
+    getOsState(simulation, 'm2').packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
+    const say = (words: string, stdin?: string) =>
+      dockerModel(
+        { argv: words.split(' '), env: {}, ...(stdin === undefined ? {} : { stdin }) },
+        'm2',
+        simulation,
+      )
+    expect(say('docker swarm unlock', KEY)).toMatchObject({ code: 1, stderr: 'Error: swarm is not locked\n' })
+    expect(say('docker swarm unlock-key --quiet')).toMatchObject({ code: 0, stdout: `${KEY}\n` })
+    const stage = stageOf(topology, simulation)
+    for (const one of stage.models)
+      one({ argv: ['systemctl', 'restart', 'docker'], env: {} }, 'm2', simulation)
+    expect(locked(simulation)).toEqual(['m2'])
+    expect(say('docker swarm unlock', 'x')).toMatchObject({ code: 1 })
+    expect(say('docker swarm unlock', `${KEY}\n`)).toMatchObject({ code: 0 })
+    expect(locked(simulation)).toEqual([])
+  })
+
+  it.each([[['m1', 'm2', 'm3']], [['m2']]])(
+    'has every manager unlocked after an upgrade of %j',
+    async hosts => {
+      const simulation = await autolocked()
+      for (const host of hosts)
+        getOsState(simulation, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
+      const { plan, heard, failed, simulation: after } = await applied(topology, simulation)
+      expect(failed).toEqual([])
+      expect(locked(after)).toEqual([])
+      expect(JSON.stringify(plan)).not.toContain(KEY)
+      expect(heard.flatMap(({ argv }) => argv).join(' ')).not.toContain(KEY)
+      expect(heard.some(({ stdin }) => stdin === `${KEY}\n`)).toBe(true)
+    },
+  )
+
+  it('has a manager unlocked whose engine was off, with the key of another', async () => {
+    const simulation = await autolocked()
+    const unit = getOsState(simulation, 'm3').services['docker']
+    if (unit) unit.active = false
+    ensureEngineState(simulation, 'm3').halted = { state: 'locked', said: 'locked' }
+    simulation.clockMs += 60_000
+    const { failed, simulation: after } = await applied(topology, simulation)
+    expect(failed).toEqual([])
+    expect(locked(after)).toEqual([])
+  })
+})
+
+describe('the key', () => {
+  const parse = (code: number, stdout: string, stderr = '') =>
+    unlockKeyFact.parse({ code, stdout, stderr }, undefined)
+  it('is read as a key, as not set, or as unknown', () => {
+    expect(parse(0, `${KEY}\n`)).toEqual({ key: KEY })
+    expect(parse(1, '', 'no unlock key is set\n')).toEqual({ key: '' })
+    expect(parse(1, '', 'Error response from daemon: rpc error: … does not have a leader')).toBeUndefined()
+    expect(parse(0, 'SWMKEY-1-half')).toBeUndefined()
+  })
+})
+
+describe('the script around a command that restarts the engine', () => {
+  const host = (state: string) =>
+    bench({
+      docker: `case "$*" in
+"info "*) cat $BENCH/state ;;
+"swarm unlock") read -r key; echo "$key" >$BENCH/given; [ "$key" = bad ] && { echo 'invalid key provided' >&2; exit 1; }; echo active >$BENCH/state ;;
+esac`,
+      restart: `echo ${state} >$BENCH/state; exit "\${1:-0}"`,
+      sleep: 'exit 0',
+    })
+  it.each([
+    ['locked', KEY, '0', 0, `${KEY}\n`],
+    ['locked', KEY, '3', 3, `${KEY}\n`],
+    ['locked', 'bad', '0', 1, 'bad\n'],
+    ['locked', '', '0', 0, ''],
+    ['active', KEY, '0', 0, ''],
+  ])('engine %s, key %j, command ends with %s: ends with %i', async (state, key, ends, code, given) => {
+    const one = host(state)
+    try {
+      const { argv } = withSwarmUnlock({ argv: ['restart', ends] }, key)
+      const [, , script = '', , ...words] = argv as readonly string[]
+      expect((await one.run(script, words, `${key}\n`)).code).toBe(code)
+      expect((await one.run('cat $1/given 2>/dev/null || true', [one.dir])).stdout).toBe(given)
+    } finally {
+      one.done()
+    }
+  })
+})

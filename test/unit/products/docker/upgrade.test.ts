@@ -1,0 +1,108 @@
+import { describe, expect, it } from 'vitest'
+import { findSwarmOfHost } from '../../../../src/models/state/docker.ts'
+import { checkEngines } from '../../../../src/procedures/apply/docker/findings.ts'
+import { classifyVersionChange } from '../../../../src/products/docker/versions.ts'
+import { getOsState } from '../../../../src/os/bareHost.ts'
+import { showOp } from '../../../../src/plan/show.ts'
+import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { simulateRun } from '../../../../src/twin/play.ts'
+import { rehearse } from '../../../../src/twin/rehearse.ts'
+import { look, planOf, stageOf, standing } from '../ucp/onTwin.ts'
+import { platform } from '../ucp/topology.ts'
+
+async function old(hosts: readonly string[]) {
+  const simulation = await standing(platform())
+  for (const host of hosts) getOsState(simulation, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
+  const topology = platform()
+  const stage = stageOf(topology, simulation)
+  const facts = await look(topology, stage)
+  const plan = planOf(topology, facts)
+  const run = forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')
+  return { simulation, topology, stage, facts, plan, run }
+}
+
+describe('an upgrade of engines', () => {
+  it('compares as many components as the playbook writes, and goes only forward', () => {
+    expect(classifyVersionChange('18.09.9', '19.03')).toBe('upgrade')
+    expect(classifyVersionChange('19.03.5', '19.03')).toBe('stay')
+    expect(classifyVersionChange('19.03.5', '19.03.15')).toBe('upgrade')
+    expect(classifyVersionChange('20.10.7+dfsg1', '19.03')).toBe('downgrade')
+    expect(classifyVersionChange('19.03.15-ce', '19.03.15')).toBe('stay')
+    expect(classifyVersionChange('25.0.8m1', '25.0.8')).toBe('stay')
+    expect(classifyVersionChange('25.0.8', '25.0.8m1')).toBe('upgrade')
+    expect(classifyVersionChange('25.0.8m1', '25.0')).toBe('stay')
+  })
+
+  it('goes one host at a time, managers first, the registry last, each drained first', async () => {
+    const { run, plan, stage, topology } = await old(['m1', 'm2', 'm3', 'w1', 'w2'])
+    expect(run.map(({ step }) => step)).toEqual([
+      'docker.upgrade@m1',
+      'docker.upgrade@m2',
+      'docker.upgrade@m3',
+      'docker.upgrade@w2',
+      'docker.upgrade@w1',
+    ])
+    const lowest = run.flatMap(one =>
+      Object.entries(one.lowest).map(([name, { spare }]) => `${name} ${spare}`),
+    )
+    expect(new Set(lowest)).toEqual(
+      new Set(['swarm raft', 'UCP etcd', 'UCP auth store'].flatMap(name => [`${name} 0`, `${name} 1`])),
+    )
+    const done = await simulateRun(plan, stage, { guardProbes: true })
+    expect([...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure]] : []))).toEqual([])
+    const m1 = plan.steps.find(({ id }) => id === 'docker.upgrade@m1')
+    const words = m1?.run.map(op => `${showOp(op)} ${'exec' in op ? (op.on ?? '') : ''}`)
+    expect(words?.[0]).toContain('docker node update --availability drain')
+    expect(words?.[0]).toMatch(/ m2$/)
+    // Active again before the restart: a drained node's engine leaves containers on overlay networks down.
+    const order = [/--availability active/, /apt-get[^]*install|runbook-apt/, /systemctl restart/].map(part =>
+      words?.findIndex(line => part.test(line)),
+    )
+    expect(order).toEqual([2, expect.any(Number), expect.any(Number)])
+    expect(order).toEqual([...order].sort((a = 0, b = 0) => a - b))
+    const after = await look(topology, stageOf(topology, done.simulation))
+    expect(forecastPlan(planOf(topology, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
+  })
+
+  it('names nodes by their ids, since an old node may have the same name', async () => {
+    const simulation = await standing(platform())
+    const swarm = findSwarmOfHost(simulation, 'm1')?.swarm
+    const w1 = Object.values(swarm?.nodes ?? {}).find(({ hostname }) => hostname === 'w1')
+    if (swarm && w1) swarm.nodes['0ldw1'] = { ...w1 }
+    getOsState(simulation, 'w1').packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
+    const topology = platform()
+    const stage = stageOf(topology, simulation)
+    const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
+    expect([...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure]] : []))).toEqual([])
+    expect(getOsState(done.simulation, 'w1').packages['docker-ee']).toContain('19.03')
+  })
+
+  it('warns of full networks where engines cross 18.09, and nowhere else', async () => {
+    const seen = async (version: string) => {
+      const simulation = await standing(platform())
+      getOsState(simulation, 'w1').packages['docker-ee'] = version
+      const topology = platform()
+      return checkEngines(topology, await look(topology, stageOf(topology, simulation))).map(
+        ({ code }) => code,
+      )
+    }
+    expect(await seen('2:17.06.2~ee-25~3-0~ubuntu')).toEqual(['RB0825'])
+    expect(await seen('5:18.09.9~3-0~ubuntu-bionic')).toEqual([])
+  })
+
+  it('waits for a dead manager before it takes a live one down', async () => {
+    const { stage, topology, simulation } = await old(['m1'])
+    const host = simulation.hosts['m3']
+    if (host) host.up = false
+    const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
+    expect(done.run.outcome).not.toBe('done')
+    expect(getOsState(done.simulation, 'm1').packages['docker-ee']).toContain('18.09')
+  })
+
+  it('survives single faults', { timeout: 30_000 }, async () => {
+    const { plan, stage } = await old(['m2', 'w1'])
+    const swept = await rehearse(plan, stage, ({ at }) => at % 4 === 0)
+    expect([swept.stuck, swept.diverged, swept.unplanned, swept.unfaithful]).toEqual([[], [], [], []])
+    expect(swept.cases).toBeGreaterThan(20)
+  })
+})

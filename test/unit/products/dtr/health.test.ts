@@ -1,0 +1,131 @@
+import { beforeAll, expect, it } from 'vitest'
+import { ensureEngineState } from '../../../../src/models/state/docker.ts'
+import { assessDtrHealth } from '../../../../src/procedures/status/dtrHealth.ts'
+import { products } from '../../../../src/procedures/catalog/products.ts'
+import { getOsState } from '../../../../src/os/bareHost.ts'
+import { findApplicableRecoveryRecipes } from '../../../../src/procedures/recover/recipes.ts'
+import {
+  setSimulatedStore,
+  getSimulatedHostStorage,
+  getSimulatedStore,
+} from '../../../../src/models/state/storage.ts'
+import { sha256 } from '../../../../src/models/ucp/bootstrapper.ts'
+import { getSimulatedUcp } from '../../../../src/models/state/ucp.ts'
+import { type Margin, computeQuorumMargins } from '../../../../src/plan/quorum.ts'
+import type { Simulation } from '../../../../src/twin/simulation.ts'
+import { type Built, built } from '../../procedures/recover/onTwin.ts'
+
+let cluster: Built
+beforeAll(async () => {
+  cluster = await built('dtr-ha')
+})
+
+const URL = 'nfs://198.51.100.40/export/dtr'
+
+/** What `status` says of the registry after something has happened, and what an apply would be told. */
+async function after(change: (simulation: Simulation) => void): Promise<{
+  readonly state: string
+  readonly verdict: readonly string[]
+  readonly recipe: string
+  readonly fits: readonly string[]
+  readonly codes: readonly string[]
+  readonly database: Margin | undefined
+}> {
+  const simulation = structuredClone(cluster.stage.simulation)
+  change(simulation)
+  const { topology } = cluster
+  const { facts, findings, plan } = await cluster.look(simulation, products)
+  const database = computeQuorumMargins(plan.quorums, facts)['DTR database']
+  const { state, verdict, recipe = '' } = assessDtrHealth(topology, facts)
+  const fits = findApplicableRecoveryRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
+  return { state, verdict, recipe, fits, codes: findings.map(({ code }) => code), database }
+}
+
+const cutOff = (simulation: Simulation, host: string): void => {
+  const found = simulation.hosts[host]
+  if (found) found.state['storage'] = { ...getSimulatedHostStorage(simulation, host), cutOff: true }
+}
+
+it.each<[string, string, (simulation: Simulation) => void]>([
+  [
+    'every replica',
+    'unwell',
+    simulation => setSimulatedStore(simulation, URL, { ...getSimulatedStore(simulation, URL), down: true }),
+  ],
+  [
+    'two of three',
+    'unwell',
+    simulation => {
+      cutOff(simulation, 'd2')
+      cutOff(simulation, 'd3')
+    },
+  ],
+  [
+    'one',
+    'degraded',
+    simulation => {
+      cutOff(simulation, 'd2')
+    },
+  ],
+])('sends nobody to drop members where the storage is away for %s', async (_, word, change) => {
+  const said = await after(change)
+  expect(said).toMatchObject({ state: 'degraded', verdict: [word], fits: ['storage-loss'] })
+  expect(said.recipe).toContain('runbook recover storage-loss')
+  expect(said.recipe).not.toMatch(/emergency-repair|dtr-(majority|replica|node)-loss/)
+  expect(said.codes).not.toContain('RB0891')
+  expect(said.database).toEqual({ up: 3, members: 3, spare: 1 })
+})
+
+const withoutContainers = (simulation: Simulation, hosts: readonly string[]): void => {
+  for (const host of hosts) {
+    const { containers } = ensureEngineState(simulation, host)
+    for (const name of Object.keys(containers))
+      if (name.startsWith('dtr-')) Reflect.deleteProperty(containers, name)
+  }
+}
+
+it('does not take a registry for one that never was while its volumes are there', async () => {
+  const said = await after(simulation => {
+    withoutContainers(simulation, ['d1', 'd2', 'd3'])
+  })
+  expect(said).toMatchObject({ state: 'lost', verdict: ['lost majority'], fits: ['dtr-majority-loss'] })
+  // No empty one is installed in its place.
+  expect(said.codes).toContain('RB0891')
+})
+
+it.each<[string, (simulation: Simulation) => void]>([
+  [
+    'do not answer',
+    simulation => {
+      for (const host of ['d1', 'd2', 'd3']) Object.assign(simulation.hosts[host] ?? {}, { up: false })
+    },
+  ],
+  [
+    'answer without their engines',
+    simulation => {
+      for (const host of ['d1', 'd2', 'd3'])
+        Object.assign(getOsState(simulation, host).services['docker'] ?? {}, { active: false })
+    },
+  ],
+  [
+    'do not answer but for one without containers',
+    simulation => {
+      withoutContainers(simulation, ['d3'])
+      for (const host of ['d1', 'd2']) Object.assign(simulation.hosts[host] ?? {}, { up: false })
+    },
+  ],
+])('cannot tell of a registry whose hosts %s', async (_, change) => {
+  const said = await after(change)
+  expect(said).toMatchObject({ state: 'unknown', verdict: ['could not tell'] })
+  expect(said.recipe).not.toContain('install')
+})
+
+it('does not call a majority lost that it could not ask for', async () => {
+  const said = await after(simulation => {
+    const ucp = getSimulatedUcp(simulation)
+    if (ucp) ucp.adminPasswordSha256 = sha256('changed in UCP meanwhile')
+  })
+  expect(said).toMatchObject({ state: 'unknown', verdict: ['could not tell'] })
+  expect(said.recipe).not.toContain('emergency-repair')
+  expect(said.codes).toContain('RB0854')
+})

@@ -1,0 +1,133 @@
+import { createHash } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { createServer, type Server } from 'node:https'
+import type { AddressInfo } from 'node:net'
+import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
+import { imageIntegrityFact, checkImagesScript } from '../../../../src/products/dtr/images.ts'
+import { apiScript, switchStorageScript } from '../../../../src/products/dtr/scripts.ts'
+import { bench } from '../../procedures/sh.ts'
+
+const pem = (name: string) =>
+  readFileSync(new URL(`../../../../playbooks/files/${name}.pem`, import.meta.url))
+const LOGIN = `user = ${JSON.stringify('admin:p"a\\ss')}\n`
+const sha = (text: string) => `sha256:${createHash('sha256').update(text).digest('hex')}`
+const manifest = JSON.stringify({ config: { digest: sha('config') }, layers: [{ digest: sha('layer') }] })
+const index = JSON.stringify({ manifests: [{ digest: sha(manifest) }, { digest: sha('attestation') }] })
+
+/** A registry with two repositories, one of them without a tag, that keeps what is put. */
+let server: Server
+let port = ''
+let settings = ''
+let put: string[] = []
+let failingMethod = ''
+let blobs = new Set<string>()
+
+beforeAll(async () => {
+  server = createServer({ key: pem('dtr-key'), cert: pem('dtr-cert') }, (request, response) => {
+    let body = ''
+    request.on('data', (data: Buffer) => (body += data.toString()))
+    request.on('end', () => {
+      const { pathname } = new URL(request.url ?? '/', 'https://x')
+      const say = (code: number, text = '', headers = {}) => response.writeHead(code, headers).end(text)
+      if (pathname === '/api/v0/admin/settings/registry') {
+        if (request.method === failingMethod)
+          return say(
+            400,
+            '{"errors":[{"code":"INVALID_SETTINGS","detail":"NoSuchBucket: secretkey=k4n4ry"}]}',
+          )
+        if (request.method === 'PUT') put.push(body)
+        return say(request.method === 'PUT' ? 202 : 200, settings)
+      }
+      if (pathname === '/api/v0/repositories')
+        return say(
+          200,
+          '{"repositories":[{"id":"1","namespace":"admin","namespaceType":"user","name":"app"},\n{"name":"none","namespace":"ops"}]}',
+        )
+      if (pathname === '/auth/token') return say(200, '{"token":"t"}')
+      if (request.headers.authorization !== 'Bearer t')
+        return say(401, '{}', {
+          'WWW-Authenticate': 'Bearer realm="https://dtr.example.com/auth/token",service="dtr.example.com"',
+        })
+      if (pathname === '/v2/admin/app/tags/list') return say(200, '{"name":"admin/app","tags":["1.0","2.0"]}')
+      if (pathname === '/v2/ops/none/tags/list') return say(200, '{"name":"ops/none","tags":null}')
+      // Pushed by `docker buildx`, whose lists a registry gives only to who accepts them.
+      if (pathname === '/v2/admin/app/manifests/1.0')
+        return /oci\.image\.index/.test(request.headers.accept ?? '') ? say(200, index) : say(404)
+      if (pathname === `/v2/admin/app/manifests/${sha(manifest)}`) return say(200, manifest)
+      return say(blobs.has(pathname.split('/').at(-1) ?? '') ? 200 : 404)
+    })
+  })
+  await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
+  port = String((server.address() as AddressInfo).port)
+})
+afterAll(() => {
+  server.close()
+})
+beforeEach(() => {
+  put = []
+  failingMethod = ''
+  blobs = new Set([sha('config'), sha('layer')])
+})
+
+const section = '{"delete":{"enabled":true},"s3":{"bucket":"b","secretkey":"a\\"b\\\\c%s"}}'
+
+it.each([
+  ['{"storage":{"filesystem":{"rootdirectory":"/storage"}}}', {}],
+  [
+    '{\n  "log": {"level": "info, {"},\n  "storage" : {"s3": {"secretkey": "x\\"}"}},\n  "keep_metadata": false,\n  "http": [1, {"storage": {}}]\n}',
+    { log: { level: 'info, {' }, http: [1, { storage: {} }] },
+  ],
+])(
+  'puts the settings back with another storage, the tags kept, and all else as it was: %s',
+  async (given, rest) => {
+    settings = given
+    const one = bench()
+    const said = await one.run(switchStorageScript, [port], `${LOGIN}${section}\n`)
+    expect(said).toMatchObject({ code: 0, stderr: '' })
+    expect(put.map(text => JSON.parse(text) as unknown)).toEqual([
+      { keep_metadata: true, storage: JSON.parse(section) as unknown, ...rest },
+    ])
+    one.done()
+  },
+)
+
+it.each(['{"config":{"storage":{"filesystem":{}}}}', '{"storage":null}', '[]', 'nonsense'])(
+  'changes nothing in settings of another form: %s',
+  async given => {
+    settings = given
+    const one = bench()
+    const said = await one.run(switchStorageScript, [port], `${LOGIN}${section}\n`)
+    expect(said.code).toBe(3)
+    expect(said.stderr).toContain('nothing was changed')
+    expect(put).toEqual([])
+    one.done()
+  },
+)
+
+it.each(['GET', 'PUT'])('prints only the codes of a failed %s of the storage settings', async method => {
+  settings = '{"storage":{}}'
+  failingMethod = method
+  const one = bench()
+  const results = [
+    await one.run(switchStorageScript, [port], `${LOGIN}${section}\n`),
+    await one.run(apiScript, [method, port, '/api/v0/admin/settings/registry', '200 202'], LOGIN),
+  ]
+  for (const { code, stdout, stderr } of results) {
+    expect(code).toBe(22)
+    expect(stdout + stderr).not.toContain('k4n4ry')
+    expect(stderr).toContain('HTTP 400 INVALID_SETTINGS NoSuchBucket')
+  }
+  one.done()
+})
+
+it('tells of an image in each repository whether all of it is in the storage', async () => {
+  const one = bench()
+  const look = async () => {
+    const said = await one.run(checkImagesScript, ['dtr.example.com', port, '3'], LOGIN)
+    return imageIntegrityFact.parse({ ...said, code: said.code ?? undefined }, undefined)
+  }
+  expect(await look()).toEqual({ images: { 'admin/app:1.0': true } })
+  blobs.delete(sha('layer'))
+  expect(await look()).toEqual({ images: { 'admin/app:1.0': false } })
+  one.done()
+})

@@ -1,0 +1,67 @@
+import { describe, expect, it } from 'vitest'
+import { createBareHost, getOsState } from '../../../../src/os/bareHost.ts'
+import { os } from '../../../../src/procedures/catalog/os.ts'
+import { writeFileStep, startServiceStep } from '../../../../src/os/steps.ts'
+import type { Plan, Step } from '../../../../src/plan/step.ts'
+import { simulateRun } from '../../../../src/twin/play.ts'
+
+const host = { name: 'h1', address: '10.0.0.1', port: 22, user: 'root', roles: [], sudo: 'no' } as const
+const place = { host: 'h1', section: 'Files', needs: [] }
+
+function stage() {
+  const services = { web: { active: false, enabled: false } }
+  return {
+    simulation: { clockMs: 0, hosts: { h1: createBareHost('h1', '10.0.0.1', { services }) }, shared: {} },
+    models: [os.model],
+    facts: new Map(os.facts.map(fact => [fact.name, fact])),
+    secret: () => 'none',
+    file: () => 'pinned\n',
+    width: 1,
+  }
+}
+
+function planOf(steps: readonly Step[]): Plan {
+  const from = { playbook: '0'.repeat(64), facts: '0'.repeat(64) }
+  return { format: 'runbook.plan/1', name: 'os', from, hosts: { h1: host }, quorums: [], steps }
+}
+
+describe('steps of the operating system', () => {
+  it('put a file in place once, with its mode', async () => {
+    const plan = planOf([
+      writeFileStep(place, { path: '/etc/motd', mode: '0600', content: 'hello\n', title: 'Greet' }),
+    ])
+    const first = await simulateRun(plan, stage(), { guardProbes: true })
+    expect(first.simulation.hosts['h1']?.files['/etc/motd']).toEqual({ content: 'hello\n', mode: '0600' })
+    const again = await simulateRun(plan, { ...stage(), simulation: first.simulation }, {})
+    expect(again.run.steps.get('os.file@h1:/etc/motd')).toMatchObject({ state: 'done', how: 'already' })
+  })
+
+  it('put back a file that somebody changed', async () => {
+    const plan = planOf([
+      writeFileStep(place, { path: '/etc/motd', mode: '0644', content: 'hello\n', title: 'Greet' }),
+    ])
+    const changed = stage()
+    changed.simulation.hosts.h1.files['/etc/motd'] = { content: 'bye\n', mode: '0644' }
+    expect((await simulateRun(plan, changed, {})).simulation.hosts['h1']?.files['/etc/motd']?.content).toBe(
+      'hello\n',
+    )
+  })
+
+  it('start a unit, also at boot', async () => {
+    const plan = planOf([startServiceStep(place, { name: 'web', title: 'Serve' })])
+    const done = await simulateRun(plan, stage(), { guardProbes: true })
+    expect(getOsState(done.simulation, 'h1').services['web']).toEqual({ active: true, enabled: true })
+  })
+
+  it('say what a unit that is not there answers', async () => {
+    const done = await simulateRun(
+      planOf([startServiceStep(place, { name: 'nginx', title: 'Serve' })]),
+      stage(),
+      {},
+    )
+    expect(done.run.steps.get('os.service@h1:nginx')).toMatchObject({
+      state: 'failed',
+      failure: { why: 'exit', code: 5 },
+    })
+  })
+})

@@ -1,0 +1,49 @@
+import { listPushPullTestQueries } from '../../../../src/products/registry/client.ts'
+import { registryHealth, buildRegistryStatusRows } from '../../../../src/procedures/status/registry.ts'
+import { forecastPlan } from '../../../../src/plan/preview.ts'
+import type { Topology } from '../../../../src/playbook/topology.ts'
+import type { Simulation } from '../../../../src/twin/simulation.ts'
+import { simulateRun } from '../../../../src/twin/play.ts'
+import { secret as canary, example, look, planOf, stageOf } from '../dtr/onTwin.ts'
+
+/** The worked example as it is, and in containers on engines that the playbook installs. */
+export function contained() {
+  const asPackage = example('registry-ha')
+  const { registry } = asPackage
+  if (!registry) throw new Error('registry-ha has a registry')
+  const inContainer: Topology = {
+    ...asPackage,
+    docker: {
+      version: '20.10',
+      hosts: registry.hosts,
+      install: { manager: 'apt', packages: ['docker.io'] },
+    },
+    registry: { ...registry, image: 'registry:2.8' },
+  }
+  return { asPackage, registry, inContainer }
+}
+
+/** Applies a playbook: the ids of the steps that had something to do, and what is there afterwards. */
+export async function apply(topology: Topology, before: Simulation, secret = canary) {
+  const stage = { ...stageOf(topology, structuredClone(before)), secret }
+  for (const host of Object.values(stage.simulation.hosts)) host.jobs = {}
+  const facts = await look(topology, stage)
+  const plan = planOf(topology, facts)
+  const outlooks = forecastPlan(plan, facts)
+  const done = await simulateRun(plan, stage, {})
+  return {
+    plan,
+    facts,
+    did: plan.steps.filter((_, i) => outlooks[i]?.will !== 'hold').map(({ id }) => id),
+    failures: [...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure.why]] : [])),
+    simulation: done.simulation,
+  }
+}
+
+/** The rows and the verdict that `status` gives of the registry. */
+export async function statusOf(topology: Topology, simulation: Simulation) {
+  const facts = await look(topology, stageOf(topology, simulation), seen =>
+    listPushPullTestQueries(topology, seen),
+  )
+  return { rows: buildRegistryStatusRows(topology, facts), health: registryHealth(topology, facts) }
+}

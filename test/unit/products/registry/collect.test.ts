@@ -1,0 +1,98 @@
+import { expect, it } from 'vitest'
+import {
+  listStorageMarkerFileQueries,
+  reportHostsBlockingGarbageCollection,
+} from '../../../../src/products/registry/formerMembers.ts'
+import { registryPaths } from '../../../../src/products/registry/paths.ts'
+import { exit } from '../../../../src/os/exit.ts'
+import { factKey } from '../../../../src/plan/fact.ts'
+import type { Json } from '../../../../src/plan/step.ts'
+import { planRollback } from '../../../../src/run/undo.ts'
+import { simulateRun } from '../../../../src/twin/play.ts'
+import { rehearse } from '../../../../src/twin/rehearse.ts'
+import type { CommandModel } from '../../../../src/twin/simulation.ts'
+import { createFaultSampler } from '../../../../src/workflow/plans/rehearsal.ts'
+import { example } from '../../../simulation/sweep/examples.ts'
+import { example as playbook } from '../dtr/onTwin.ts'
+
+const members = ['r1', 'r2', 'r3']
+
+it('closes every member, collects once, and opens every member again', async () => {
+  const { plan, stage } = await example('collect registry-ha')
+  expect(plan.steps.filter(({ kind }) => kind.startsWith('registry')).map(({ id }) => id)).toEqual([
+    ...members.map(host => `registry.close@${host}`),
+    'registry.collect@r1',
+    ...members.map(host => `registry.member@${host}`),
+  ])
+  const open: string[][] = []
+  // Who would take a push while the collector runs.
+  const watching: CommandModel = (line, _, simulation) => {
+    if (line.argv[3] === 'runbook-registry-collect')
+      open.push(
+        members.filter(one => {
+          const read = simulation.hosts[one]?.state['registry'] as { [path: string]: string } | undefined
+          return read?.[registryPaths.config]?.includes('readonly: { enabled: true }') !== true
+        }),
+      )
+    return undefined
+  }
+  const { run, simulation } = await simulateRun(plan, { ...stage, models: [watching, ...stage.models] }, {})
+  expect([...run.steps].filter(([, { failure }]) => failure)).toEqual([])
+  expect(open).toEqual([[]])
+  for (const host of members)
+    expect(simulation.hosts[host]?.files[registryPaths.config]?.content).toContain(
+      'readonly: { enabled: false }',
+    )
+})
+
+it('refuses while a former member may take pushes', () => {
+  const topology = playbook('registry-ha')
+  const [ask] = listStorageMarkerFileQueries(topology)
+  if (!ask) throw new Error('NFS can be looked into')
+  const seen = (marks: object) =>
+    reportHostsBlockingGarbageCollection(topology, new Map([[factKey(ask), { marks } as Json]]))
+  expect(seen({ r1: 'x', r2: 'x' })).toEqual([])
+  expect(seen({ r1: 'x', r4: 'x' })).toMatchObject([
+    { code: 'RB1052', severity: 'error', message: expect.stringMatching(/'r4'/) as string },
+  ])
+})
+
+it('refuses while the markers of former members cannot be read', () => {
+  const topology = playbook('registry-ha')
+  const check = (answer?: Json) => {
+    const keys = listStorageMarkerFileQueries(topology).map(query => factKey(query))
+    const facts = new Map(answer === undefined ? [] : keys.map(key => [key, answer]))
+    return reportHostsBlockingGarbageCollection(topology, facts).map(
+      ({ code, severity }) => `${severity} ${code}`,
+    )
+  }
+  expect(check({ unreadable: 'mount.nfs: Connection refused' })).toEqual(['error RB1052'])
+  expect(check()).toEqual(['error RB1052'])
+  expect(check(null)).toEqual([])
+})
+
+it('has a way back to members that take pushes, wherever it fails', async () => {
+  const { plan, stage } = await example('collect registry-ha')
+  const failing: CommandModel = line =>
+    line.argv[3] === 'runbook-registry-collect' ? exit(1, '', 'no space left on device\n') : undefined
+  const { run, events, simulation } = await simulateRun(
+    plan,
+    { ...stage, models: [failing, ...stage.models] },
+    {},
+  )
+  expect(run.steps.get('registry.collect@r1')?.failure).toMatchObject({ why: 'exit' })
+  const back = planRollback(plan, run, events)
+  expect(back.noReturn).toBeUndefined()
+  const undone = await simulateRun(back.plan, { ...stage, simulation }, {})
+  for (const host of members)
+    expect(undone.simulation.hosts[host]?.files[registryPaths.config]?.content).toContain(
+      'readonly: { enabled: false }',
+    )
+})
+
+it('comes through failures of its calls, and leaves no member closed', async () => {
+  const { plan, stage } = await example('collect registry-ha')
+  const { cases, stuck, diverged } = await rehearse(plan, stage, createFaultSampler(25, 1))
+  expect(cases).toBeGreaterThan(20)
+  expect([stuck, diverged]).toEqual([[], []])
+})

@@ -1,0 +1,56 @@
+import { expect, it } from 'vitest'
+import { findSwarmOfHost } from '../../../../src/models/state/docker.ts'
+import { checkSwarmRestore } from '../../../../src/procedures/restore/findings.ts'
+import { products } from '../../../../src/procedures/catalog/products.ts'
+import { forecastPlan } from '../../../../src/plan/preview.ts'
+import { simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
+import { checkPlaybook } from '../../../../src/workflow/survey/load.ts'
+import { example } from '../../../simulation/sweep/examples.ts'
+import { backedUp, creating, planned, restoring, SET, wiped } from '../../procedures/backup/onTwin.ts'
+import { plainSwarm } from './topology.ts'
+
+it('keeps a swarm without UCP in a set of two parts, and brings it back on bare hosts', async () => {
+  const { topology: whole } = await checkPlaybook('playbooks/swarm-ha.yml')
+  if (!whole) throw new Error('swarm-ha is no good playbook')
+  const topology = backedUp(whole)
+  const { plan, stage } = await example('swarm-ha')
+  const built = await simulateRun(plan, stage, {})
+  const standing: SimulationSetup = { ...stage, simulation: built.simulation }
+  const create = await planned(topology, standing, creating('swarm-ha'))
+  expect(create.findings.filter(({ severity }) => severity === 'error')).toEqual([])
+  expect(create.plan.steps.map(({ id }) => id)).toEqual([
+    'backup.papers@m1',
+    // Never the leader.
+    'backup.swarm@m3',
+    'backup.verify@m1',
+  ])
+  const made = await simulateRun(create.plan, standing, {})
+  expect(made.run.outcome).toBe('done')
+
+  const gone: SimulationSetup = { ...stage, simulation: wiped(topology, made.simulation) }
+  const restore = await planned(topology, gone, restoring(made.simulation))
+  expect(restore.findings.filter(({ severity }) => severity === 'error')).toEqual([])
+  expect(
+    restore.plan.steps.map(({ id }) => id).filter(id => /^(restore|swarm\.(init|join))/.test(id)),
+  ).toEqual(['restore.swarm@m3', 'swarm.join@m1', 'swarm.join@m2', 'swarm.join@w1', 'swarm.join@w2'])
+  const back = await simulateRun(restore.plan, gone, {})
+  expect(back.events.filter(({ kind }) => kind === 'step-failed')).toEqual([])
+  expect(findSwarmOfHost(back.simulation, 'm1')?.id).toBe(findSwarmOfHost(made.simulation, 'm1')?.id)
+  const apply = await planned(topology, { ...stage, simulation: back.simulation }, products)
+  expect(forecastPlan(apply.plan, apply.facts).filter(({ will }) => will !== 'hold')).toEqual([])
+})
+
+it('restores no set of a swarm with UCP into one without', () => {
+  const set = {
+    format: 'runbook.backup/1',
+    set: SET,
+    cluster: 'platform',
+    parts: ['papers', 'swarm', 'ucp'],
+    versions: { engine: '', ucp: '3.2.6', dtr: '' },
+    swarm: { host: 'm1', address: '10.0.0.11', clusterId: '' },
+    ucp: { encrypted: false },
+  } as const
+  expect(checkSwarmRestore(plainSwarm(), set, new Map()).map(({ message }) => message)).toEqual([
+    `set ${SET} is of a swarm with UCP, and the playbook declares one without it`,
+  ])
+})

@@ -1,0 +1,49 @@
+import { beforeAll, expect, it } from 'vitest'
+import { listContainersOnHost, ensureEngineState } from '../../../../src/models/state/docker.ts'
+import { products } from '../../../../src/procedures/catalog/products.ts'
+import { assessUcpHealth } from '../../../../src/procedures/status/ucpHealth.ts'
+import { buildUcpStatusRows } from '../../../../src/procedures/status/ucp.ts'
+import type { Facts } from '../../../../src/plan/fact.ts'
+import { type Built, built } from '../../procedures/recover/onTwin.ts'
+
+let cluster: Built
+beforeAll(async () => {
+  cluster = await built('dtr-ha')
+})
+
+/** What `status` says of UCP after containers of it have ended on managers whose engines run. */
+async function afterStop(hosts: readonly string[], names: readonly string[]) {
+  const simulation = structuredClone(cluster.stage.simulation)
+  for (const host of hosts)
+    for (const name of names) {
+      const found = listContainersOnHost(simulation, host)[name]
+      if (found)
+        ensureEngineState(simulation, host).containers[name] = { ...structuredClone(found), exitCode: 137 }
+    }
+  const { facts } = await cluster.look(simulation, products)
+  return assessUcpHealth(cluster.topology, facts)
+}
+
+it('has containers started that stand still, while the swarm itself has its majority', async () => {
+  const { state, recipe } = await afterStop(['m2', 'm3'], ['ucp-kv'])
+  expect(state).toBe('lost')
+  expect(recipe).toContain('on m2: docker start ucp-kv; on m3: docker start ucp-kv')
+  // That one is for managers without a leader, and refuses here.
+  expect(recipe).not.toContain('ucp-quorum-loss')
+})
+
+it('names what stands still on a manager that is not well, but for what always ends', async () => {
+  const { state, recipe } = await afterStop(['m3'], ['ucp-controller', 'ucp-auth-store'])
+  expect(state).toBe('degraded')
+  expect(recipe).toContain('on m3: docker start ucp-auth-store ucp-controller')
+  expect((await afterStop([], [])).recipe).toBeUndefined()
+})
+
+it('does not say that a worker lacks UCP if its engine could not be asked', async () => {
+  const { facts } = await cluster.look(structuredClone(cluster.stage.simulation), products)
+  const rowWith = (changed: Facts) =>
+    buildUcpStatusRows(cluster.topology, changed).find(({ host }) => host === 'w1')
+  const unknown = new Map([...facts].filter(([key]) => key !== 'ucp.node@w1'))
+  expect(rowWith(unknown)).toMatchObject({ state: 'unknown' })
+  expect(rowWith(unknown.set('ucp.node@w1', null))).toMatchObject({ detail: 'ready, without UCP' })
+})

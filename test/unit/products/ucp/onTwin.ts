@@ -1,0 +1,84 @@
+import { compilePlan, listRequiredFacts } from '../../../../src/compile/compile.ts'
+import { docker } from '../../../../src/procedures/catalog/docker.ts'
+import { images, imagesAhead } from '../../../../src/procedures/catalog/images.ts'
+import { createBareSimulation } from '../../../../src/os/bareHost.ts'
+import { os } from '../../../../src/procedures/catalog/os.ts'
+import type { Product } from '../../../../src/compile/product.ts'
+import { departure } from '../../../../src/procedures/catalog/departure.ts'
+import { swarm } from '../../../../src/procedures/catalog/swarm.ts'
+import { ucp } from '../../../../src/procedures/catalog/ucp.ts'
+import { factKey, type Facts } from '../../../../src/plan/fact.ts'
+import type { Json, Plan } from '../../../../src/plan/step.ts'
+import type { Topology } from '../../../../src/playbook/topology.ts'
+import { readFactsFromHosts } from '../../../../src/run/observe.ts'
+import { createRedact } from '../../../../src/run/redact.ts'
+import { openSessions, type World } from '../../../../src/run/world.ts'
+import { createVirtualClock } from '../../../../src/twin/clock.ts'
+import { connectTwin } from '../../../../src/twin/connect.ts'
+import type { Simulation } from '../../../../src/twin/simulation.ts'
+import { simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
+
+export const products: readonly Product[] = [os, imagesAhead, docker, images, ucp, swarm, departure]
+export const PASSWORD = 'canary-orange-77'
+/** What an engine says of a swarm that waits for its key [moby: daemon/cluster/errors.go]. */
+export const LOCKED =
+  'Swarm is encrypted and needs to be unlocked before it can be used. Please use "docker swarm unlock" to unlock it.'
+export const LICENSE = '{"key_id":"canary","private_key":"canary","authorization":"canary"}'
+
+/** A twin of the platform's hosts; bare unless given. */
+export function stageOf(
+  topology: Topology,
+  simulation: Simulation = createBareSimulation(topology),
+): SimulationSetup {
+  return {
+    simulation,
+    models: products.map(product => product.model),
+    facts: new Map(products.flatMap(product => product.facts).map(fact => [fact.name, fact])),
+    secret: () => PASSWORD,
+    file: () => LICENSE,
+    width: 4,
+  }
+}
+
+/** Everything planning asks, asked of the twin. */
+export async function look(topology: Topology, stage: SimulationSetup): Promise<Facts> {
+  const clock = createVirtualClock(stage.simulation.clockMs)
+  const world: World = {
+    hosts: topology.hosts,
+    connect: connectTwin(stage.simulation, stage.models, clock, { guardProbes: true }),
+    facts: stage.facts,
+    secret: stage.secret,
+    file: stage.file,
+    ask: () => Promise.reject(new Error('nobody is there')),
+    clock,
+    redact: createRedact(),
+  }
+  const facts = new Map<string, Json>()
+  const asked = new Set<string>()
+  // Answers lead to new questions, as in `survey`.
+  for (let round = 0; round < 4; round++) {
+    const open = listRequiredFacts(topology, products, planOf(topology, facts)).filter(
+      ref => !asked.has(factKey(ref)),
+    )
+    if (open.length === 0) return facts
+    for (const ref of open) asked.add(factKey(ref))
+    const seen = await readFactsFromHosts(open, world, openSessions(world.hosts, world.connect))
+    for (const lost of seen.unreachable.values()) if (stage.simulation.hosts[lost.host]?.up) throw lost
+    for (const [key, value] of seen.facts) facts.set(key, value)
+  }
+  throw new Error('the plan asks ever new questions')
+}
+
+/** The whole platform of a playbook on the twin, for what begins from there. */
+export async function standing(topology: Topology): Promise<Simulation> {
+  const stage = stageOf(topology)
+  const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
+  if (done.run.outcome !== 'done') throw new Error(`the platform ended ${done.run.outcome ?? 'nowhere'}`)
+  // Names of jobs belong to that run: the next one is another.
+  for (const host of Object.values(done.simulation.hosts)) host.jobs = {}
+  return done.simulation
+}
+
+export function planOf(topology: Topology, facts: Facts): Plan {
+  return compilePlan(topology, 'f'.repeat(64), products, facts)
+}

@@ -1,0 +1,76 @@
+import { beforeAll, describe, expect, it } from 'vitest'
+import { products } from '../../../../src/procedures/catalog/products.ts'
+import { addSafetyFindings } from '../../../../src/workflow/survey/quorumGuard.ts'
+import { surveyHosts } from '../../../../src/workflow/survey/survey.ts'
+import { canonicalJson } from '../../../../src/plan/canonical.ts'
+import { forecastPlan } from '../../../../src/plan/preview.ts'
+import type { Topology } from '../../../../src/playbook/topology.ts'
+import type { Event } from '../../../../src/run/event.ts'
+import { createRedact } from '../../../../src/run/redact.ts'
+import { openSessions } from '../../../../src/run/world.ts'
+import { createVirtualClock } from '../../../../src/twin/clock.ts'
+import { connectTwin } from '../../../../src/twin/connect.ts'
+import type { Simulation } from '../../../../src/twin/simulation.ts'
+import { simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
+import { renderRunSummary } from '../../../../src/views/summary.ts'
+import { changes, playbooksOf } from '../../../e2e/changes/changes.ts'
+import { example } from '../../../simulation/sweep/examples.ts'
+
+/** Engines are to be upgraded, and one of three managers is dead: with each of the two others the swarm would stand still. */
+const change = changes.find(one => one.name === 'upgrade-engines')
+let topology: Topology
+let stage: SimulationSetup
+
+beforeAll(async () => {
+  if (!change) throw new Error('the change is gone')
+  topology = (await playbooksOf(change)).after.topology
+  const made = await example(change.name)
+  const simulation: Simulation = structuredClone(made.stage.simulation)
+  const dead = simulation.hosts['m3']
+  if (dead) dead.up = false
+  stage = { ...made.stage, simulation }
+})
+
+async function planned(of: Topology) {
+  const clock = createVirtualClock(stage.simulation.clockMs)
+  const connect = connectTwin(structuredClone(stage.simulation), stage.models, clock, { guardProbes: true })
+  const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
+  const world = { ...stage, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
+  const seen = await surveyHosts(of, 'playbook', products, world, openSessions(of.hosts, connect), ['m3'])
+  return addSafetyFindings(seen, ['m3'], of)
+}
+
+describe('a step that would cost a group its majority', () => {
+  it('is refused, with the step, the group and the way to override it', async () => {
+    const { plan, findings } = await planned(topology)
+    const found = findings.filter(one => one.code === 'RB0868')
+    expect(found.map(({ severity }) => severity)).toEqual(found.map(() => 'error'))
+    expect(found[0]?.message).toBe(
+      'step docker.upgrade@m1 would leave swarm raft without a majority: only 1 of 3 members would be up',
+    )
+    expect(found[0]?.help).toContain('accept RB0868')
+    // And nothing does it: the run ends with the step held back.
+    const { run } = await simulateRun(plan, stage, {})
+    expect(run.held?.map(one => one.step)).toContain('docker.upgrade@m1')
+    expect(plan.quorums.every(quorum => quorum.mayBreak === undefined)).toBe(true)
+  })
+
+  it('runs alone where the playbook overrides it, and plan, journal and report say why', async () => {
+    const reason = 'the third manager is replaced next week'
+    const { plan, findings, facts } = await planned({ ...topology, accepts: [{ code: 'RB0868', reason }] })
+    const said = findings.filter(one => one.code === 'RB0868')
+    expect(said.length).toBeGreaterThan(0)
+    for (const one of said) {
+      expect(one.severity).toBe('note')
+      expect(one.message).toContain(`(accepted: ${reason})`)
+    }
+    expect(canonicalJson(plan)).toContain(`"mayBreak":"${reason}"`)
+    expect(forecastPlan(plan, facts).some(one => (one.lowest['swarm raft']?.spare ?? 0) < 0)).toBe(true)
+    const { run, events } = await simulateRun(plan, stage, {})
+    expect(run.held).toBeUndefined()
+    expect(run.steps.get('docker.upgrade@m1')?.state).toBe('done')
+    const began = events.find(event => event.kind === 'run-started') as Event & { overrides?: object[] }
+    expect(began.overrides).toContainEqual({ quorum: 'swarm raft', reason })
+    expect(renderRunSummary({ plan, run, events, next: '' } as never)).toContain(reason)
+  })
+})

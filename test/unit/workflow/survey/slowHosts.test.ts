@@ -1,0 +1,30 @@
+import { expect, it } from 'vitest'
+import { reportSlowHostsDuring } from '../../../../src/workflow/survey/slowHosts.ts'
+import type { Session } from '../../../../src/hosts/session.ts'
+import type { Sessions } from '../../../../src/run/world.ts'
+
+const answers = { probe: () => Promise.resolve([]) } as unknown as Session
+const silent = { probe: () => new Promise(() => undefined) } as unknown as Session
+
+it('names hosts that keep us waiting, and nobody when all answer', async () => {
+  const sessions: Sessions = {
+    to: host => Promise.resolve(host === 'm2' ? silent : answers),
+    closeAll: () => Promise.resolve(),
+  }
+  let said = ''
+  const ask = (hosts: readonly string[]): Promise<unknown> =>
+    reportSlowHostsDuring(
+      sessions,
+      text => void (said += text),
+      watched =>
+        Promise.race([
+          Promise.all(hosts.map(async host => (await watched.to(host)).probe([], { timeoutMs: 1 }))),
+          new Promise(resolve => setTimeout(resolve, 100)),
+        ]),
+      20,
+    )
+  await ask(['m1', 'm3'])
+  expect(said).toBe('')
+  await ask(['m1', 'm2'])
+  expect(said).toBe('waiting for an answer from m2\n')
+})

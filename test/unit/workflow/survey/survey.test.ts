@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest'
+import { usedHosts } from '../../../../src/compile/usedHosts.ts'
+import { createRedact } from '../../../../src/run/redact.ts'
+import { createVirtualClock } from '../../../../src/twin/clock.ts'
+import { connectTwin } from '../../../../src/twin/connect.ts'
+import { simulateRun } from '../../../../src/twin/play.ts'
+import { checkPlaybook } from '../../../../src/workflow/survey/load.ts'
+import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
+import { secondRun } from '../../../e2e/cli/secondRun.ts'
+import { example } from '../../../simulation/sweep/examples.ts'
+
+test.each(['dtr-ha', 'minimal', 'dtr-5-s3', 'multi-site'])(
+  'a second apply of %s asks every host once, runs nothing and asks no more',
+  async name => {
+    const { plan, stage } = await example(name)
+    const { simulation } = await simulateRun(plan, stage, {})
+    const { topology, digest } = await checkPlaybook(`${findPackageRoot()}/playbooks/${name}.yml`)
+    if (!topology || digest === undefined) throw new Error(`${name} is no good playbook`)
+    const clock = createVirtualClock(simulation.clockMs)
+    const connect = connectTwin(simulation, stage.models, clock)
+    const ask = () => Promise.reject(new Error('nobody is there'))
+    const world = { ...stage, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
+    const { done, asked } = await secondRun(topology, digest, world)
+    expect(done).toEqual([])
+    expect(asked).toEqual(Object.fromEntries(usedHosts(topology).map(host => [host, 1])))
+  },
+)
