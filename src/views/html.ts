@@ -5,7 +5,7 @@ import { FACT_COMMANDS_HEADING, listFactCommandsWithTheirHosts } from './factCom
 import { listFindings } from './findings.ts'
 import { formatPlanHeadline, listPlanImpacts } from './impact.ts'
 import { pluralize } from './layout.ts'
-import { escapeMarkup, renderHtmlTable } from './markup.ts'
+import { escapeMarkup, renderHtmlTable, renderHtmlPage } from './markup.ts'
 import { getPlanOutline, type OutlineEntry } from './outline.ts'
 import * as overview from './overview.ts'
 import { describeDeferredHandlers } from './pendingHandlers.ts'
@@ -37,27 +37,15 @@ export function renderPlanHtml(rawReport: PlanReport, playbook: string): string 
     renderRuntimeValues(report),
     renderShellPrograms(programs),
   ]
-  return `<!doctype html>
-<html lang="en">
-<head>
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
-<title>${escapeHtml(`runbook plan, ${title}`)}</title>
-<style>${STYLE}</style>
-</head>
-<body>
-<header>
+  const body = `<header>
 <h1>${escapeHtml(title)}</h1>
 ${impact.length === 0 ? '' : `<ul>${impact.join('')}</ul>`}
 <p class="dim">${escapeHtml(`${overview.describeOmittedStepCounts(report)} ${overview.describeCriticalPathAndEstimateSource(report)}`.trim())} Plan <code>${report.digest}</code> of ${escapeHtml(playbook)}, ${escapeHtml(overview.describePlanSource(report))}.</p>
 </header>
 <main>
 ${sections.filter(section => section !== '').join('\n')}
-</main>
-</body>
-</html>
-`
+</main>`
+  return renderHtmlPage(escapeHtml(`runbook plan, ${title}`), STYLE, body)
 }
 
 const STYLE = `

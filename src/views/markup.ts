@@ -23,3 +23,26 @@ export function renderMarkdownTable(head: Cells, rows: readonly Cells[]): readon
   const renderRow = (cells: Cells): string => `| ${cells.join(' | ')} |`
   return [renderRow(head), `|${'---|'.repeat(head.length)}`, ...rows.map(renderRow)]
 }
+
+/** Renders a self-contained page from a title and body that are already escaped. By default it may load and run nothing. */
+export function renderHtmlPage(
+  title: string,
+  style: string,
+  body: string,
+  contentPolicy = "default-src 'none'; style-src 'unsafe-inline'",
+): string {
+  return `<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta http-equiv="Content-Security-Policy" content="${contentPolicy}">
+<title>${title}</title>
+<style>${style}</style>
+</head>
+<body>
+${body}
+</body>
+</html>
+`
+}

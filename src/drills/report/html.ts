@@ -3,7 +3,7 @@ import { renderCanaryChart, renderQuorumChart, renderTimelineChart, renderTopolo
 import type { DrillReport } from './report.ts'
 import { describeDrillResult, modeDescriptions } from './content.ts'
 import { type Block, buildDrillOutline, buildProvenanceTable, type Cell, type Section } from './outline.ts'
-import { escapeMarkup, renderHtmlTable } from '../../views/markup.ts'
+import { escapeMarkup, renderHtmlTable, renderHtmlPage } from '../../views/markup.ts'
 import { formatDuration } from '../../views/layout.ts'
 
 /** Renders a self-contained HTML page without scripts or external resources, styled for light, dark and print. */
@@ -19,25 +19,13 @@ export function renderDrillHtml(report: DrillReport, events: readonly Event[]): 
     const body = `${chart === undefined ? '' : charts[chart]}${blocks.map(renderBlock).join('')}`
     return body === '' ? '' : `<section><h2>${escapeMarkup(title)}</h2>${body}</section>`
   })
-  return `<!doctype html>
-<html lang="en">
-<head>
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
-<title>${escapeMarkup(`${report.title}: ${describeDrillResult(report)}`)}</title>
-<style>${STYLE}</style>
-</head>
-<body>
-<header>
+  const body = `<header>
 <h1>${escapeMarkup(report.title)}</h1>
 <p class="result ${toCssClass(report.passed)}">${escapeMarkup(describeDrillResult(report))}</p>
 <p>${escapeMarkup(`${modeDescriptions[report.mode]}. ${report.startedAt.slice(0, 19).replace('T', ' ')} UTC, ${formatDuration((Date.parse(report.endedAt) - Date.parse(report.startedAt)) / 1000)}, by ${report.by}`)}</p>
 </header>
-${parts.filter(part => part !== '').join('\n')}
-</body>
-</html>
-`
+${parts.filter(part => part !== '').join('\n')}`
+  return renderHtmlPage(escapeMarkup(`${report.title}: ${describeDrillResult(report)}`), STYLE, body)
 }
 
 const STYLE = `

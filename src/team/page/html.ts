@@ -1,5 +1,5 @@
 import { escapeForDisplay } from '../../plan/visible.ts'
-import { escapeMarkup } from '../../views/markup.ts'
+import { escapeMarkup, renderHtmlPage } from '../../views/markup.ts'
 import type { Entry, TeamPage } from './content.ts'
 
 export const CONTENT_POLICY =
@@ -28,17 +28,7 @@ export function renderTeamPage({ at, warnings, sections }: TeamPage): string {
     ({ title, ifEmpty, entries }) =>
       `<section id="${toAnchor(title)}"><h2>${escapeText(title)}</h2>\n${entries.map(renderEntry).join('\n') || `<p class="dim">${escapeText(ifEmpty)}</p>`}\n</section>`,
   )
-  return `<!doctype html>
-<html lang="en">
-<head>
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<meta http-equiv="Content-Security-Policy" content="${CONTENT_POLICY}">
-<title>runbook team</title>
-<style>${STYLE}</style>
-</head>
-<body>
-<header>
+  const body = `<header>
 <h1>runbook team</h1>
 <p class="dim">As of ${escapeText(at)}</p>
 <nav aria-label="Sections"><ul>${links.join('')}</ul></nav>
@@ -46,10 +36,8 @@ export function renderTeamPage({ at, warnings, sections }: TeamPage): string {
 <main>
 ${warnings.map(warning => `<p class="warning"><strong>Warning:</strong> ${escapeText(warning)}</p>`).join('\n')}
 ${parts.join('\n')}
-</main>
-</body>
-</html>
-`
+</main>`
+  return renderHtmlPage('runbook team', STYLE, body, CONTENT_POLICY)
 }
 
 function renderEntry({
