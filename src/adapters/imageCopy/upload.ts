@@ -4,8 +4,8 @@ import { RegistryError } from '../../run/images.ts'
 import type { RegistryResponse } from './connection.ts'
 import { type CheckedRequest, discardBody, hasStatus, PATH_BASE } from './requests.ts'
 
-/** Timeout for an upload's response. Object stores can take minutes to move a large layer into place. */
-const UPLOAD_TIMEOUT_MS = 900_000
+/** Options of a request that carries data. Object stores can take minutes to move a large layer into place. */
+const UPLOAD_OPTIONS = { timeoutMs: 900_000, isUnsafeToRetry: true } as const
 const MAX_CHUNK_ATTEMPTS = 4
 const CHUNKS_UNSUPPORTED_STATUSES = [400, 405, 411, 415, 416, 501]
 const OCTET_STREAM = { 'content-type': 'application/octet-stream' }
@@ -47,14 +47,7 @@ export function createUploadApi(request: CheckedRequest, url: string, chunkBytes
   const finishUpload = async (session: Session, digest: string, body: Readable | Buffer, bytes?: number) => {
     const at = `${session.location}${session.location.includes('?') ? '&' : '?'}digest=${encodeURIComponent(digest)}`
     const headers = { ...OCTET_STREAM, ...(bytes !== undefined && { 'content-length': String(bytes) }) }
-    const call = {
-      method: 'PUT',
-      at,
-      headers,
-      body,
-      timeoutMs: UPLOAD_TIMEOUT_MS,
-      isUnsafeToRetry: true,
-    } as const
+    const call = { method: 'PUT', at, headers, body, ...UPLOAD_OPTIONS } as const
     await discardBody(request(session.purpose, call, [201]))
   }
   return {
@@ -116,14 +109,7 @@ async function sendChunk(
     const headers = { ...OCTET_STREAM, 'content-range': `${String(start)}-${String(end - 1)}` }
     const body = chunk.subarray(start - offset)
     try {
-      const call = {
-        method: 'PATCH',
-        at,
-        headers,
-        body,
-        timeoutMs: UPLOAD_TIMEOUT_MS,
-        isUnsafeToRetry: true,
-      } as const
+      const call = { method: 'PATCH', at, headers, body, ...UPLOAD_OPTIONS } as const
       session.location = resolveNextUploadUrl(await discardBody(request(purpose, call, [202, 204])), at, url)
       return
     } catch (error) {
