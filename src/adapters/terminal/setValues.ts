@@ -1,3 +1,4 @@
+import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import { quote } from '../../plan/quote.ts'
 
 /** Commands that take `--set NAME=VALUE`. */
@@ -39,6 +40,16 @@ export function rememberSetValues(path: string, named: string, assignments: read
 
 export function getSetValues(path: string): readonly string[] {
   return setValuesByPath.get(path)?.set ?? []
+}
+
+/** Prints an advised command. A playbook is followed by the `--set` values with which it was loaded. */
+export function formatCommand({ verb, subject, file, flags = {} }: AdvisedCommand): string {
+  const options = Object.entries(flags).flatMap(([name, value]) => {
+    if (typeof value === 'boolean' || value === undefined) return value === true ? `--${name}` : []
+    return String(value) === '' ? [] : `--${name} ${quote(String(value))}`
+  })
+  const operands = [subject, file].flatMap(operand => (operand === undefined ? [] : quote(operand)))
+  return ['runbook', verb, ...operands, ...options].join(' ')
 }
 
 export function appendSetFlagsToSuggestedCommands(text: string): string {
