@@ -5,6 +5,7 @@ import { kinds } from './kinds.ts'
 import type { Life } from './life.ts'
 import { listChanges, type OpenList, readOpenList, writeOpenList } from './openList.ts'
 import { getCpuSeconds, knownLives, nameDrawnLife, playNamedLife, shortenLife, writeEvents } from './names.ts'
+import { describeEnding, findVerb } from './story.ts'
 import { time } from './virtualTime.ts'
 
 /** Plays lives of simulated clusters. README.md in this folder explains the options. */
@@ -34,11 +35,15 @@ const { values } = parseArgs({
 const DRAWN_IN_CI = kinds.flatMap(kind => [1, 2].map(seed => nameDrawnLife(kind.name, seed, '10')))
 const NEW_FAULTS = 'faults that are not in open.yml'
 const LIVES_PER_PROGRESS_LINE = 50
+/** A longer wait of a command that fails is counted. It breaks a rule only from five minutes on. */
+const LONG_WAIT_SECONDS = 60
+const LONGEST_WAIT = 's the longest wait in vain'
 
 type Counts = { [name: string]: number }
 
 const counts: Counts = {}
-const count = (name: string, by = 1): void => void (counts[name] = (counts[name] ?? 0) + by)
+const count = (name: string, by = 1): void =>
+  void (counts[name] = name === LONGEST_WAIT ? Math.max(counts[name] ?? 0, by) : (counts[name] ?? 0) + by)
 const shorten = (life: Life, fault: string): Promise<Life> =>
   shortenLife(life, fault, Number(values['shrink-seconds']))
 
@@ -49,6 +54,21 @@ function printStory({ story }: Life): void {
     )
     if (screen && values.screens) console.log(screen.text.replaceAll(/^/gm, '      | '))
   }
+}
+
+/** Prints the long waits of failed commands, and counts the life once for each step at which they end. */
+function countLongWaits(name: string, { story }: Life): void {
+  const endings = new Set<string>()
+  for (const { screen } of story) {
+    if (!screen || screen.code === 0 || screen.hadMishap) continue
+    const [seconds, ending] = [Math.round(screen.longestWaitSeconds), describeEnding(screen)]
+    if (seconds <= LONG_WAIT_SECONDS) continue
+    console.log(`WAITS ${name}: ${findVerb(screen.command)} waits ${seconds} s and ${ending}`)
+    count(LONGEST_WAIT, seconds)
+    endings.add(ending.replace(/^fails /, ''))
+  }
+  count(`wait in vain above ${LONG_WAIT_SECONDS} s`, Math.min(endings.size, 1))
+  for (const ending of endings) count(`wait in vain ${ending}`)
 }
 
 /** Plays a life and counts it. Prints its faults, unless the open list is to tell which of them are news. */
@@ -62,6 +82,7 @@ async function play(name: string): Promise<Life> {
     count(`break "${rule}"`)
   if (isTold) console.log(name)
   if (isTold) printStory(life)
+  countLongWaits(name, life)
   if (isTold || !values.ci)
     for (const [fault, events] of life.faults) console.log(`WRONG ${name}, event ${events}: ${fault}`)
   return life

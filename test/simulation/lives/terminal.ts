@@ -56,6 +56,8 @@ export interface Screen {
   readonly steps: readonly string[]
   /** Duration on the virtual clock. */
   readonly seconds: number
+  /** Longest time in which no command on a host was on its way to success. */
+  readonly longestWaitSeconds: number
   readonly hadMishap: boolean
 }
 
@@ -97,7 +99,6 @@ export class Terminal {
       isUntouched: !wasDamaged && site.playbook === site.wellPlaybook,
     }
     const screen = await time.advanceUntil(this.run(command, controller))
-    const longestWaitSeconds = controller.measureLongestWaitMs() / 1000
     if (this.secondOperator) await time.advanceUntil(this.secondOperator)
     this.secondOperator = undefined
     await this.wait(2_000)
@@ -122,7 +123,7 @@ export class Terminal {
       advisedBy: hadMishap ? undefined : advisedBy,
       hasDoneWork: effects > 0 || hasServed || this.listLocks() !== locks,
       asksPerson: code === exits.inDoubt || (errors.includes('RB0540') && hasTwoSwarms(site)),
-      longestWaitSeconds: hadMishap ? 0 : longestWaitSeconds,
+      longestWaitSeconds: hadMishap ? 0 : screen.longestWaitSeconds,
     })
     if (effects > 0 && (code !== exits.ok || ['reset', 'rollback'].includes(verb))) witness.isDamaged = true
     return screen
@@ -168,6 +169,7 @@ export class Terminal {
       ...listFindingCodes(text, refusal),
       steps: [...controller.steps],
       seconds: Math.round((time.now() - startMs) / 1000),
+      longestWaitSeconds: controller.measureLongestWaitMs() / 1000,
       hadMishap: this.struck > struckBefore,
     }
     this.screens.push(screen)
