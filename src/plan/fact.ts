@@ -69,7 +69,10 @@ export interface Fact<Answer extends Json = Json> {
   shellCheck?(args: Json | undefined, is: Json): ShellCheck | undefined
 }
 
-/** Known or expected answers to host queries, keyed by `factKey`. A missing key means that the answer is unknown. */
+/**
+ * Known or expected answers to host queries, keyed by `factKey`. A missing key means that the answer is unknown.
+ * Conclusions are cached for each map, so make a new map for new answers.
+ */
 export type Facts = ReadonlyMap<string, Json>
 
 /**

@@ -4,7 +4,7 @@ import type { LeaseStatus } from '../../hosts/agent/lease.ts'
 import type { Unreachable } from '../../hosts/session.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
-import type { Digest, FactRef, HostName, Json, Plan } from '../../plan/step.ts'
+import type { Digest, FactRef, HostName, Plan } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { LeaseSnapshot } from '../../run/lease.ts'
 import { type Observed, readFactsFromHosts } from '../../run/observe.ts'
@@ -42,7 +42,7 @@ export async function surveyHosts(
   without: readonly HostName[] = [],
   prefetch: readonly FactRef[] = [],
 ): Promise<Survey> {
-  const facts = new Map<string, Json>()
+  let facts: Facts = new Map()
   let firstRound: Observed | undefined
   const asked = new Map<string, FactRef>()
   const unreachable = new Map<HostName, Unreachable>()
@@ -67,7 +67,7 @@ export async function surveyHosts(
       },
     )
     firstRound ??= observed
-    for (const [key, value] of observed.facts) if (asked.has(key)) facts.set(key, value)
+    facts = new Map([...facts, ...[...observed.facts].filter(([key]) => asked.has(key))])
     for (const [host, error] of observed.unreachable) unreachable.set(host, error)
   }
   throw new Error(`the plan still needs more facts after ${MAX_ROUNDS} rounds of queries`)
@@ -83,14 +83,14 @@ export function compilePlanOffline(
   products: readonly Product[],
   knownFacts: Facts = new Map(),
 ): Survey {
-  const facts = new Map<string, Json>(knownFacts)
+  let facts = knownFacts
   for (let round = 0; round < MAX_ROUNDS; round++) {
     const plan = compilePlan(topology, playbook, products, facts)
     const refs = listRequiredFacts(topology, products, plan)
     const unread = refs.filter(ref => !facts.has(factKey(ref)))
     if (unread.length === 0)
       return { plan, facts, refs, unreachable: new Map(), findings: collectFindings(topology, products) }
-    for (const ref of unread) facts.set(factKey(ref), null)
+    facts = new Map([...facts, ...unread.map(ref => [factKey(ref), null] as const)])
   }
   throw new Error(`the plan still needs more facts after ${MAX_ROUNDS} rounds of queries`)
 }

@@ -65,7 +65,7 @@ export async function look(
     ask: () => Promise.reject(new Error('nobody')),
   }
   // As planning does: answers lead to new questions.
-  const facts = new Map<string, Json>()
+  let facts = new Map<string, Json>()
   const asked = new Set<string>()
   for (let round = 0; round < 4; round++) {
     const open = [
@@ -75,7 +75,7 @@ export async function look(
     if (open.length === 0) return facts
     for (const ref of open) asked.add(factKey(ref))
     const seen = await readFactsFromHosts(open, world, openSessions(topology.hosts, connect))
-    for (const [key, value] of seen.facts) facts.set(key, value)
+    facts = new Map([...facts, ...seen.facts])
   }
   throw new Error('the plan still asks new questions')
 }

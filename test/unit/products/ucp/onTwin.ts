@@ -53,7 +53,7 @@ export async function look(topology: Topology, stage: SimulationSetup): Promise<
     clock,
     redact: createRedact(),
   }
-  const facts = new Map<string, Json>()
+  let facts = new Map<string, Json>()
   const asked = new Set<string>()
   // Answers lead to new questions, as in `survey`.
   for (let round = 0; round < 4; round++) {
@@ -64,7 +64,7 @@ export async function look(topology: Topology, stage: SimulationSetup): Promise<
     for (const ref of open) asked.add(factKey(ref))
     const seen = await readFactsFromHosts(open, world, openSessions(world.hosts, world.connect))
     for (const lost of seen.unreachable.values()) if (stage.simulation.hosts[lost.host]?.up) throw lost
-    for (const [key, value] of seen.facts) facts.set(key, value)
+    facts = new Map([...facts, ...seen.facts])
   }
   throw new Error('the plan asks ever new questions')
 }
