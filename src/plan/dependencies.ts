@@ -20,3 +20,7 @@ export function filterStepsKeepingDependencies(
     return []
   })
 }
+
+export function filterStepsByKind(steps: readonly Step[], kinds: readonly string[]): readonly Step[] {
+  return filterStepsKeepingDependencies(steps, ({ kind }) => kinds.includes(kind))
+}

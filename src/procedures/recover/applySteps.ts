@@ -1,3 +1,5 @@
+import { withRunningUcpVersion, withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
+import { filterStepsByKind } from '../../plan/dependencies.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { parseFactKey } from '../../plan/factChanges.ts'
 import type { Finding } from '../../plan/finding.ts'
@@ -5,7 +7,6 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { swarmNodesQuery } from '../../products/docker/swarmFacts.ts'
 import { products } from '../catalog/products.ts'
-import { withRunningUcpVersion, withoutLostHosts, filterStepsByKind } from '../restore/remainingTopology.ts'
 import type { RecipePart } from './defineRecipe.ts'
 
 /** Codes of the errors that a recovery ignores, such as pending upgrades, changed settings, or members missing from the playbook. */

@@ -1,5 +1,6 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { StepPlanner } from '../../compile/product.ts'
+import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { HostName, Step, Value } from '../../plan/step.ts'
 import { getSwarmNodeOutageState } from '../../products/docker/engineState.ts'
@@ -8,7 +9,7 @@ import { findSwarmUnlockKey, withSwarmUnlock } from '../../products/docker/unloc
 import { isOutsideSwarm } from '../apply/swarm/nodeFindings.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
-import type { Recipe, RecoveryContext, ClusterSection } from './recipe.ts'
+import type { Recipe, ClusterSection } from './recipe.ts'
 import { refuseRecovery, refuseRecoveryForOtherClusterKind } from './verdicts.ts'
 
 const UNLOCK_KEY_PROMPT: Value = { join: [{ secret: 'prompt:Key of the swarm (SWMKEY-1-...)' }, '\n'] }

@@ -5,6 +5,8 @@ import {
   isEngineStopped,
   mayHaveReplicaAtRest,
 } from '../../diagnosis/dtrMembers.ts'
+import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
+import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
@@ -29,10 +31,9 @@ import { buildEmergencyRepairStep, buildRepairAndLoginSteps } from '../apply/dtr
 import { buildVerifyClusterStep } from '../apply/dtr/verify.ts'
 import { dtr } from '../catalog/dtr.ts'
 import { recoveryFinding } from '../catalog/recoverPages.ts'
-import { withoutLostHosts } from '../restore/remainingTopology.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { type RecipePart, defineRecoveryRecipe } from './defineRecipe.ts'
-import type { Recipe, RecoveryContext } from './recipe.ts'
+import type { Recipe } from './recipe.ts'
 import { isNewestSurvivorAmbiguous, rankSurvivorsByLastWrite, type Survivor } from './survivor.ts'
 import {
   getSwarmHealth,

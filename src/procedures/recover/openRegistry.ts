@@ -1,82 +1,23 @@
 import type { RecipeName } from '../../diagnosis/recipeName.ts'
-import { objectOrEmpty } from '../../os/text.ts'
+import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
+import {
+  groupRegistryHostsByState,
+  listStorageMarkerQueries,
+  diagnoseOpenRegistry,
+} from '../../diagnosis/registry.ts'
+import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
-import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { registryMemberQuery } from '../../products/registry/facts.ts'
 import { hasIncompatibleSettings, listRegistryHostsInRestartOrder } from '../../products/registry/rollout.ts'
-import { storageMarkersQuery } from '../../products/storage/facts.ts'
-import { storageStatus } from '../../products/storage/status.ts'
-import { toDirectlyAccessibleStorage, replicaHosts } from '../../products/storage/target.ts'
-import { withoutLostHosts } from '../restore/remainingTopology.ts'
 import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
 import { type RecipePart, defineRecoveryRecipe } from './defineRecipe.ts'
-import type { Recipe, RecoveryContext } from './recipe.ts'
+import type { Recipe } from './recipe.ts'
 import { formatHostList, refuseRecovery } from './verdicts.ts'
 
 const path = ['registry', 'hosts']
 const SOURCE = 'distribution.github.io/distribution/about/deploying'
-
-function groupHostsByState({ topology, facts, lost }: RecoveryContext) {
-  const remainingTopology = withoutLostHosts(topology, lost)
-  const { registry } = remainingTopology
-  if (!registry) return undefined
-  const storageFailures = storageStatus(remainingTopology, facts).filter(({ state }) => state === 'degraded')
-  const members = listRegistryHostsInRestartOrder(remainingTopology, registry, facts)
-  const usesOldEndpoint = (host: HostName) =>
-    members.some(member => member.host === host && member.oldEndpoint)
-  const stateOf = (host: HostName) => lookUpAnswer(registryMemberQuery(registry, host), facts)
-  const lacksStorage = (host: HostName): boolean => {
-    const state = stateOf(host)
-    return !!state && ((!state.serves && state.code !== 0) || storageFailures.some(row => row.host === host))
-  }
-  return {
-    uninstalled: registry.hosts.filter(host => stateOf(host) === null),
-    unresponsive: registry.hosts.filter(host => stateOf(host)?.code === 0 && !usesOldEndpoint(host)),
-    withoutStorage: registry.hosts.filter(lacksStorage),
-    unknown: registry.hosts.filter(host => stateOf(host) === undefined),
-    all: registry.hosts,
-  }
-}
-
-/** True unless the registry is known to be missing from every host. */
-export function isOpenRegistryInstalled(context: RecoveryContext): boolean {
-  const members = groupHostsByState(context)
-  return members !== undefined && members.uninstalled.length < members.all.length
-}
-
-/**
- * Returns queries for the marker files that registry hosts leave in the shared storage.
- * The files tell a host that has lost its registry (it has a marker) from a host that never had one.
- */
-function listStorageMarkerQueries(topology: Topology) {
-  const target = toDirectlyAccessibleStorage(topology.storage)
-  return target ? replicaHosts(topology).map(host => storageMarkersQuery(topology, target, host)) : []
-}
-
-/** Leaves out the registry hosts that were never set up: they have neither the registry nor a marker file in the storage. */
-export function withoutUninstalledRegistryHosts(topology: Topology, facts: Facts): Topology {
-  const { registry } = topology
-  if (!registry) return topology
-  const hostsWithMarker = listStorageMarkerQueries(topology).flatMap(query => {
-    const answers = lookUpAnswer(query, facts)
-    return answers && 'marks' in answers ? Object.keys(objectOrEmpty(answers.marks)) : []
-  })
-  const isUninstalled = (host: HostName): boolean => {
-    const member = lookUpAnswer(registryMemberQuery(registry, host), facts)
-    // A host without a marker file counts as not installed if it has no registry, or if its registry does not answer.
-    // `--prune` leaves a host in the second state: it stops the registry and deletes the marker file.
-    return (
-      (member === null || (member?.code === 0 && hostsWithMarker.length > 0)) &&
-      !hostsWithMarker.includes(host)
-    )
-  }
-  return {
-    ...topology,
-    registry: { ...registry, hosts: registry.hosts.filter(host => !isUninstalled(host)) },
-  }
-}
 
 function refuseRecoveryWithoutRegistryHosts({ topology }: RecoveryContext, recipe: RecipeName) {
   const reason = topology.registry
@@ -99,7 +40,7 @@ function repairUnhealthyMembers(
     ],
     play: context => {
       const { topology, facts } = context
-      const members = groupHostsByState({ topology, facts, lost })
+      const members = groupRegistryHostsByState({ topology, facts, lost })
       const steps = part.play(context)
       // runbook plans once before it queries any host, only to learn which secrets it will need.
       // No facts are known in that pass, so keep every step.
@@ -136,21 +77,18 @@ export const memberLoss: Recipe = defineRecoveryRecipe({
   source: SOURCE,
   applies: context => {
     const { name } = memberLoss
-    const members = groupHostsByState(context)
+    const members = groupRegistryHostsByState(context)
     if (!members) return refuseRecoveryWithoutRegistryHosts(context, name)
-    const { uninstalled, unresponsive, withoutStorage, unknown, all } = members
-    if (withoutStorage.length > 0) {
-      const reason = `${formatHostList(withoutStorage)} cannot use the storage: that is registry-storage-loss`
-      return refuseRecovery(name, reason, path)
+    const state = diagnoseOpenRegistry(context)
+    if (state === 'memberLost') return []
+    const reasons = {
+      unused: "the playbook has no 'registry'",
+      storageFailing: `${formatHostList(members.withoutStorage)} cannot use the storage: that is registry-storage-loss`,
+      absent: 'the registry is on no host: runbook apply installs it',
+      unknown: `${formatHostList(members.unknown)} cannot tell`,
+      serving: `${formatHostList(members.all)} serve, which is enough`,
     }
-    if (uninstalled.length === all.length)
-      return refuseRecovery(name, 'the registry is on no host: runbook apply installs it', path)
-    if (uninstalled.length + unresponsive.length > 0) return []
-    const reason =
-      unknown.length > 0
-        ? `${formatHostList(unknown)} cannot tell`
-        : `${formatHostList(all)} serve, which is enough`
-    return refuseRecovery(name, reason, path)
+    return refuseRecovery(name, reasons[state], path)
   },
   parts: lostHosts =>
     repairUnhealthyMembers(
@@ -174,11 +112,11 @@ export const openRegistryStorageLoss: Recipe = defineRecoveryRecipe({
   beyondApply: true,
   applies: context => {
     const { name } = openRegistryStorageLoss
-    const members = groupHostsByState(context)
+    const members = groupRegistryHostsByState(context)
     if (!members) return refuseRecoveryWithoutRegistryHosts(context, name)
     if (context.topology.storage.kind === 'local')
       return refuseRecovery(name, 'the images are on the disk of the only member', ['storage'])
-    return members.withoutStorage.length > 0
+    return diagnoseOpenRegistry(context) === 'storageFailing'
       ? []
       : refuseRecovery(name, `${formatHostList(members.all)} report no storage failure`, ['storage'])
   },

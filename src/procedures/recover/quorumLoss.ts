@@ -1,6 +1,8 @@
 import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { StepPlanner } from '../../compile/product.ts'
 import { holdsNoSwarmState } from '../../diagnosis/orphans.ts'
+import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
+import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
@@ -30,12 +32,11 @@ import {
   buildRebuildEtcdStep,
 } from '../apply/ucp/repairDatabases.ts'
 import { recoveryFinding } from '../catalog/recoverPages.ts'
-import { withoutLostHosts } from '../restore/remainingTopology.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { type RecipePart, defineRecoveryRecipe } from './defineRecipe.ts'
 import { findLockedManagers } from './lockedManagers.ts'
 import { buildDtrLoginRecoveryPart } from './loginLoss.ts'
-import type { Recipe, RecoveryContext, ClusterSection } from './recipe.ts'
+import type { Recipe, ClusterSection } from './recipe.ts'
 import { checkStateOfGivenUpManagers } from './secondSwarm.ts'
 import {
   isEngineDown,

@@ -1,16 +1,8 @@
 import type { Product } from '../../compile/product.ts'
 import type { RecipeName } from '../../diagnosis/recipeName.ts'
-import type { Facts } from '../../plan/fact.ts'
+import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
-import type { Topology } from '../../playbook/topology.ts'
-
-export interface RecoveryContext {
-  readonly topology: Topology
-  readonly facts: Facts
-  /** Hosts that the operator declared lost. They are never contacted, and their memberships are removed. */
-  readonly lost: readonly HostName[]
-}
 
 export type ClusterSection = 'ucp' | 'swarm'
 

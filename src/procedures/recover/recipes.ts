@@ -1,22 +1,19 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import { findBalancersToStart } from '../../diagnosis/balancer.ts'
+import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
+import { withoutUninstalledRegistryHosts, diagnoseOpenRegistry } from '../../diagnosis/registry.ts'
 import { checkHolds } from '../../plan/check.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { buildPingHealthyCheck } from '../../products/dtr/queries.ts'
-import { findBalancersToStart } from '../apply/dtr/login.ts'
 import { balancerLoss } from './balancerLoss.ts'
 import { lockedManagers, lockedSwarm } from './lockedManagers.ts'
 import { loginLoss } from './loginLoss.ts'
 import { majorityLoss } from './majorityLoss.ts'
 import { managerLoss, swarmManagerLoss } from './managerLoss.ts'
-import {
-  isOpenRegistryInstalled,
-  memberLoss,
-  openRegistryStorageLoss,
-  withoutUninstalledRegistryHosts,
-} from './openRegistry.ts'
+import { memberLoss, openRegistryStorageLoss } from './openRegistry.ts'
 import { powerCut } from './powerCut.ts'
 import { quorumLoss, swarmQuorumLoss } from './quorumLoss.ts'
-import type { Recipe, RecoveryContext } from './recipe.ts'
+import type { Recipe } from './recipe.ts'
 import { nodeLoss, replicaLoss } from './registryMembers.ts'
 import { siteLoss } from './siteLoss.ts'
 import { siteRejoin } from './siteRejoin.ts'
@@ -72,7 +69,7 @@ export function lacksManager({ name }: Recipe, { topology, lost }: Omit<Recovery
 export function findApplicableRecoveryRecipes(context: RecoveryContext): readonly Recipe[] {
   const hasNoCluster =
     getSwarmHealth(context) === 'absent' && (assessDtr(context)?.diagnosis.verdict ?? 'none') === 'none'
-  if (hasNoCluster && !isOpenRegistryInstalled(context)) return []
+  if (hasNoCluster && ['unused', 'absent'].includes(diagnoseOpenRegistry(context))) return []
   const contextWithoutNewHosts = {
     ...context,
     topology: withoutUninstalledRegistryHosts(withoutUnjoinedMembers(context), context.facts),

@@ -1,4 +1,5 @@
 import { describeDtrHealthVerdict } from '../../diagnosis/dtrVerdict.ts'
+import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -6,7 +7,7 @@ import { findReplicasWithStorageErrors } from '../../products/dtr/withoutStorage
 import { checkSwarmOutages } from '../apply/swarm/nodeFindings.ts'
 import { reuseApplySteps, hostSetupKinds, dtrMembershipKinds } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
-import type { Recipe, RecoveryContext } from './recipe.ts'
+import type { Recipe } from './recipe.ts'
 import {
   reportDtrJoinDuringUnfinishedUpgrade,
   findLostReplicaHosts,

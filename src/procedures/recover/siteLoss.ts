@@ -1,10 +1,12 @@
 import type { StepPlanner } from '../../compile/product.ts'
+import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
+import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
+import { filterStepsByKind } from '../../plan/dependencies.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { convergeDtr } from '../apply/dtr/converge.ts'
 import { convergeUcp } from '../apply/ucp/converge.ts'
-import { withoutLostHosts, filterStepsByKind } from '../restore/remainingTopology.ts'
 import { dtrMembershipKinds } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import { buildDtrRepairPart, planDtrRepair, checkRepairPreconditions } from './majorityLoss.ts'
@@ -14,7 +16,7 @@ import {
   planNewManagerCluster,
   checkNewClusterPreconditions,
 } from './quorumLoss.ts'
-import type { Recipe, RecoveryContext } from './recipe.ts'
+import type { Recipe } from './recipe.ts'
 import { refuseRecovery, assessDtr } from './verdicts.ts'
 
 /** True if DTR cannot list its replicas or has too few healthy ones. */

@@ -1,35 +1,19 @@
 import type { StepPlanner } from '../../compile/product.ts'
+import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
+import { isDtrStorageFailing } from '../../diagnosis/storage.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
-import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
-import type { Topology } from '../../playbook/topology.ts'
-import {
-  dtrPingQuery,
-  dtrReplicaQuery,
-  getReplicaRunState,
-  asDtrTopology,
-} from '../../products/dtr/queries.ts'
-import { findReplicasWithStorageErrors } from '../../products/dtr/withoutStorage.ts'
-import { storageStatus } from '../../products/storage/status.ts'
+import { dtrPingQuery, getReplicaRunState, asDtrTopology } from '../../products/dtr/queries.ts'
 import { STORAGE_DIFFERS } from '../apply/dtr/changes.ts'
 import { createDtrContext } from '../apply/dtr/converge.ts'
 import { buildRestartReplicaStep } from '../apply/dtr/restart.ts'
 import { buildVerifyClusterStep } from '../apply/dtr/verify.ts'
-import { withoutLostHosts } from '../restore/remainingTopology.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import { buildDtrRepairPart } from './majorityLoss.ts'
 import type { Recipe } from './recipe.ts'
 import { formatHostList, refuseRecovery } from './verdicts.ts'
-
-/** Returns the DTR hosts that cannot access the image storage. Skips hosts without a replica yet, which may just lack the storage client. */
-function findReplicaHostsWithBrokenStorage(topology: Topology, facts: Facts): readonly HostName[] {
-  return storageStatus(topology, facts).flatMap(({ state, host }) =>
-    state === 'degraded' && host !== undefined && lookUpAnswer(dtrReplicaQuery({ host }), facts)
-      ? [host]
-      : [],
-  )
-}
 
 function planRestartsOfUnhealthyReplicas(lostHosts: readonly HostName[]): StepPlanner {
   return ({ topology, facts, after }) => {
@@ -78,8 +62,7 @@ export const storageLoss: Recipe = defineRecoveryRecipe({
     }
     if (remainingTopology.storage.kind === 'local')
       return refuseRecovery('storage-loss', 'the replicas use local disks, not shared storage', ['storage'])
-    if (findReplicasWithStorageErrors(remainingTopology, facts).length > 0) return []
-    if (findReplicaHostsWithBrokenStorage(remainingTopology, facts).length > 0) return []
+    if (isDtrStorageFailing({ topology, facts, lost })) return []
     const hosts = remainingTopology.dtr?.replicas.map(({ host }) => host) ?? []
     return refuseRecovery('storage-loss', `${formatHostList(hosts)} report no storage failure`, ['storage'])
   },

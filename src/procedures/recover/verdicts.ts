@@ -3,6 +3,7 @@ import type { ProductHealth } from '../../compile/product.ts'
 import { readDtrMembership, type ObservedMember } from '../../diagnosis/dtrMembers.ts'
 import { diagnoseRegistry } from '../../diagnosis/dtrVerdict.ts'
 import type { RecipeName } from '../../diagnosis/recipeName.ts'
+import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { assessSwarm } from '../../diagnosis/swarmHealth.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
@@ -19,7 +20,7 @@ import { classifyNodeState } from '../../products/docker/nodeState.ts'
 import { createDtrFinding } from '../../products/dtr/createFinding.ts'
 import { dtrReplicaQuery, asDtrTopology } from '../../products/dtr/queries.ts'
 import { recoveryFinding } from '../catalog/recoverPages.ts'
-import type { RecoveryContext, ClusterSection } from './recipe.ts'
+import type { ClusterSection } from './recipe.ts'
 
 export function assessDtr({ topology, facts }: RecoveryContext) {
   const dtrTopology = asDtrTopology(topology)

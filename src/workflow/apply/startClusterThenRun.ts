@@ -1,6 +1,6 @@
 import { exits } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { findBalancersToStart } from '../../procedures/apply/dtr/login.ts'
+import { findBalancersToStart } from '../../diagnosis/balancer.ts'
 import { loginLoss } from '../../procedures/recover/loginLoss.ts'
 import { powerCut } from '../../procedures/recover/powerCut.ts'
 import type { Recipe } from '../../procedures/recover/recipe.ts'

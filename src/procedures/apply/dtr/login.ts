@@ -1,12 +1,12 @@
 import type { Context } from '../../../compile/product.ts'
-import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
-import type { Check, HostName, Op, Step, StepId, Value } from '../../../plan/step.ts'
-import type { ReplicaSpec, Topology } from '../../../playbook/topology.ts'
-import { findStoppedBalancers, planBalancerStart } from '../../../products/balancer/managed.ts'
+import { findBalancersToStart } from '../../../diagnosis/balancer.ts'
+import { lookUpAnswer } from '../../../plan/fact.ts'
+import type { Check, Op, Step, StepId, Value } from '../../../plan/step.ts'
+import type { ReplicaSpec } from '../../../playbook/topology.ts'
+import { planBalancerStart } from '../../../products/balancer/managed.ts'
 import {
   findBlockedReplicas,
   getBalancedAddress,
-  isBalancedNameDown,
   isDnsObstacle,
   routeQuery,
 } from '../../../products/balancer/ucpRoute.ts'
@@ -29,11 +29,6 @@ import {
 } from './preconditions.ts'
 import { reconfigureStepDefaults, buildReconfigureOp } from './reconfigure.ts'
 import { willChangeCertificate } from './weakPoint.ts'
-
-/** Returns the stopped balancers that keep DTR's replicas from reaching UCP. */
-export function findBalancersToStart(topology: Topology, facts: Facts): readonly HostName[] {
-  return isBalancedNameDown(topology, facts) ? findStoppedBalancers(topology, facts) : []
-}
 
 /** Plans making failing logins work. A stopped balancer is started first, which usually spares DTR a restart. */
 export function planLoginRepair({ topology, facts, after }: Context, context: DtrContext): readonly Step[] {

@@ -1,11 +1,10 @@
-import { getClusterSpec, type ClusterSpec } from '../../compile/clusterSpec.ts'
-import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
-import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
-import type { Facts } from '../../plan/fact.ts'
-import type { HostName, Step } from '../../plan/step.ts'
-import type { Topology } from '../../playbook/topology.ts'
-import { getUcpVersion } from '../../products/ucp/facts.ts'
-import { ucpSpecAtVersion } from '../../products/ucp/upgradePath.ts'
+import { getClusterSpec, type ClusterSpec } from '../compile/clusterSpec.ts'
+import type { Facts } from '../plan/fact.ts'
+import type { HostName } from '../plan/step.ts'
+import type { Topology } from '../playbook/topology.ts'
+import { getUcpVersion } from '../products/ucp/facts.ts'
+import { ucpSpecAtVersion } from '../products/ucp/upgradePath.ts'
+import { pickPrimaryManager } from './primaryManager.ts'
 
 /** Removes the lost hosts from the cluster description, and lists their swarm nodes and DTR replicas for removal (`absent`). */
 export function withoutLostHosts(topology: Topology, lostHosts: readonly HostName[]): Topology {
@@ -49,8 +48,4 @@ export function withRunningUcpVersion(topology: Topology, facts: Facts): Topolog
   if (!ucp) return topology
   const version = getUcpVersion(pickPrimaryManager(ucp, facts), facts)
   return typeof version === 'string' ? { ...topology, ucp: ucpSpecAtVersion(ucp, version) } : topology
-}
-
-export function filterStepsByKind(steps: readonly Step[], kinds: readonly string[]): readonly Step[] {
-  return filterStepsKeepingDependencies(steps, ({ kind }) => kinds.includes(kind))
 }

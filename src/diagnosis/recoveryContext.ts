@@ -1,0 +1,10 @@
+import type { Facts } from '../plan/fact.ts'
+import type { HostName } from '../plan/step.ts'
+import type { Topology } from '../playbook/topology.ts'
+
+export interface RecoveryContext {
+  readonly topology: Topology
+  readonly facts: Facts
+  /** Hosts that the operator declared lost. They are never contacted, and their memberships are removed. */
+  readonly lost: readonly HostName[]
+}

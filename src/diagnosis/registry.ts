@@ -1,0 +1,78 @@
+import { objectOrEmpty } from '../os/text.ts'
+import { lookUpAnswer, type Facts } from '../plan/fact.ts'
+import type { HostName } from '../plan/step.ts'
+import type { Topology } from '../playbook/topology.ts'
+import { registryMemberQuery } from '../products/registry/facts.ts'
+import { listRegistryHostsInRestartOrder } from '../products/registry/rollout.ts'
+import { storageMarkersQuery } from '../products/storage/facts.ts'
+import { storageStatus } from '../products/storage/status.ts'
+import { toDirectlyAccessibleStorage, replicaHosts } from '../products/storage/target.ts'
+import type { RecoveryContext } from './recoveryContext.ts'
+import { withoutLostHosts } from './remainingTopology.ts'
+
+export function groupRegistryHostsByState({ topology, facts, lost }: RecoveryContext) {
+  const remainingTopology = withoutLostHosts(topology, lost)
+  const { registry } = remainingTopology
+  if (!registry) return undefined
+  const storageFailures = storageStatus(remainingTopology, facts).filter(({ state }) => state === 'degraded')
+  const members = listRegistryHostsInRestartOrder(remainingTopology, registry, facts)
+  const usesOldEndpoint = (host: HostName) =>
+    members.some(member => member.host === host && member.oldEndpoint)
+  const stateOf = (host: HostName) => lookUpAnswer(registryMemberQuery(registry, host), facts)
+  const lacksStorage = (host: HostName): boolean => {
+    const state = stateOf(host)
+    return !!state && ((!state.serves && state.code !== 0) || storageFailures.some(row => row.host === host))
+  }
+  return {
+    uninstalled: registry.hosts.filter(host => stateOf(host) === null),
+    unresponsive: registry.hosts.filter(host => stateOf(host)?.code === 0 && !usesOldEndpoint(host)),
+    withoutStorage: registry.hosts.filter(lacksStorage),
+    unknown: registry.hosts.filter(host => stateOf(host) === undefined),
+    all: registry.hosts,
+  }
+}
+
+/** State of the open registry. 'absent': it is known to be missing from every host that answers. */
+export type RegistryState = 'unused' | 'absent' | 'storageFailing' | 'memberLost' | 'unknown' | 'serving'
+
+export function diagnoseOpenRegistry(context: RecoveryContext): RegistryState {
+  const members = groupRegistryHostsByState(context)
+  if (!members) return context.topology.registry ? 'unknown' : 'unused'
+  const { uninstalled, unresponsive, withoutStorage, unknown, all } = members
+  if (withoutStorage.length > 0) return 'storageFailing'
+  if (uninstalled.length === all.length) return 'absent'
+  if (uninstalled.length + unresponsive.length > 0) return 'memberLost'
+  return unknown.length > 0 ? 'unknown' : 'serving'
+}
+
+/**
+ * Returns queries for the marker files that registry hosts leave in the shared storage.
+ * The files tell a host that has lost its registry (it has a marker) from a host that never had one.
+ */
+export function listStorageMarkerQueries(topology: Topology) {
+  const target = toDirectlyAccessibleStorage(topology.storage)
+  return target ? replicaHosts(topology).map(host => storageMarkersQuery(topology, target, host)) : []
+}
+
+/** Leaves out the registry hosts that were never set up: they have neither the registry nor a marker file in the storage. */
+export function withoutUninstalledRegistryHosts(topology: Topology, facts: Facts): Topology {
+  const { registry } = topology
+  if (!registry) return topology
+  const hostsWithMarker = listStorageMarkerQueries(topology).flatMap(query => {
+    const answers = lookUpAnswer(query, facts)
+    return answers && 'marks' in answers ? Object.keys(objectOrEmpty(answers.marks)) : []
+  })
+  const isUninstalled = (host: HostName): boolean => {
+    const member = lookUpAnswer(registryMemberQuery(registry, host), facts)
+    // A host without a marker file counts as not installed if it has no registry, or if its registry does not answer.
+    // `--prune` leaves a host in the second state: it stops the registry and deletes the marker file.
+    return (
+      (member === null || (member?.code === 0 && hostsWithMarker.length > 0)) &&
+      !hostsWithMarker.includes(host)
+    )
+  }
+  return {
+    ...topology,
+    registry: { ...registry, hosts: registry.hosts.filter(host => !isUninstalled(host)) },
+  }
+}

@@ -1,0 +1,27 @@
+import { lookUpAnswer, type Facts } from '../plan/fact.ts'
+import type { HostName } from '../plan/step.ts'
+import type { Topology } from '../playbook/topology.ts'
+import { dtrReplicaQuery, asDtrTopology } from '../products/dtr/queries.ts'
+import { findReplicasWithStorageErrors } from '../products/dtr/withoutStorage.ts'
+import { storageStatus } from '../products/storage/status.ts'
+import type { RecoveryContext } from './recoveryContext.ts'
+import { withoutLostHosts } from './remainingTopology.ts'
+
+/** Returns the DTR hosts that cannot access the image storage. Skips hosts without a replica yet, which may just lack the storage client. */
+function findReplicaHostsWithBrokenStorage(topology: Topology, facts: Facts): readonly HostName[] {
+  return storageStatus(topology, facts).flatMap(({ state, host }) =>
+    state === 'degraded' && host !== undefined && lookUpAnswer(dtrReplicaQuery({ host }), facts)
+      ? [host]
+      : [],
+  )
+}
+
+/** True if DTR's replicas report that they cannot use their shared storage, or their hosts cannot read it. */
+export function isDtrStorageFailing({ topology, facts, lost }: RecoveryContext): boolean {
+  const remainingTopology = withoutLostHosts(topology, lost)
+  if (!asDtrTopology(remainingTopology) || topology.storage.kind === 'local') return false
+  return (
+    findReplicasWithStorageErrors(remainingTopology, facts).length > 0 ||
+    findReplicaHostsWithBrokenStorage(remainingTopology, facts).length > 0
+  )
+}
