@@ -1,0 +1,140 @@
+import { getOrCompute } from '../plan/cached.ts'
+import { lookUpAnswer, type Facts } from '../plan/fact.ts'
+import type { HostName } from '../plan/step.ts'
+import { engineFact, type Engine } from '../products/docker/facts.ts'
+import { findLaterPeers, findSuccessorPeers } from '../products/docker/peers.ts'
+import { stoppedEngineQuery, type StoppedEngineState } from '../products/docker/stoppedEngine.ts'
+import { swarmNodesQuery, swarmQuery, swarmStateFact, type Swarm } from '../products/docker/swarmFacts.ts'
+
+type Role = 'manager' | 'worker'
+type Containers = StoppedEngineState['containers']
+export type Halt = 'locked' | 'error' | 'pending'
+
+/** The place of a host in a swarm. Peers are managers, as ADDRESS:PORT. */
+type NodeState =
+  /** Could not tell: the host or its engine did not answer, or was not asked. */
+  | { readonly is: 'unknown' }
+  /** Could not tell: the engine is stopped, and its data folder cannot be read. */
+  | { readonly is: 'unreadable' }
+  /** In no swarm. The containers are those of UCP and DTR on the disk of a stopped engine. */
+  | { readonly is: 'empty'; readonly containers?: Containers }
+  /** The engine is stopped, with the state of a swarm node on its disk. */
+  | { readonly is: 'asleep'; readonly role: Role; readonly containers: Containers }
+  /** Out of service, and may hold the last copy of the swarm's state. A pending node is one that a leader lists. */
+  | { readonly is: 'halted'; readonly why: Halt }
+  /** A join timed out, and Docker still retries it. Docker refuses new joins meanwhile. */
+  | { readonly is: 'joining' }
+  /** Waits for its managers, and no leader lists it: there is none, or the node was removed. */
+  | { readonly is: 'waiting' }
+  | { readonly is: 'worker' }
+  /** A manager has later peers if the swarm once went on without it, but all of those have been rebuilt since. */
+  | { readonly is: 'manager'; readonly laterPeers: readonly string[] }
+  /** Runs as a manager of a swarm that has gone on without it, so its state is out of date. */
+  | { readonly is: 'givenUp'; readonly laterPeers: readonly string[] }
+
+export type HostState = NodeState & {
+  readonly engine: 'unknown' | 'none' | 'stopped' | 'running'
+  /** True also if the manager was given up, or is still pending. */
+  readonly runsAsManager: boolean
+  /** True also for a manager that was given up, and has elected a leader with others of its kind. */
+  readonly seesLeader: boolean
+  /** The managers that the running node knows. */
+  readonly peers: readonly string[]
+}
+
+const UNKNOWN: HostState = {
+  is: 'unknown',
+  engine: 'unknown',
+  runsAsManager: false,
+  seesLeader: false,
+  peers: [],
+}
+const statesByFacts = new WeakMap<Facts, ReadonlyMap<HostName, HostState>>()
+
+/** Returns the state of a host, as its own answers and those of the other hosts show it. */
+export function diagnoseHost(facts: Facts, host: HostName): HostState {
+  return getOrCompute(statesByFacts, facts, () => diagnoseHosts(facts)).get(host) ?? UNKNOWN
+}
+
+export function isEngineStopped(facts: Facts, host: HostName): boolean {
+  return diagnoseHost(facts, host).engine === 'stopped'
+}
+
+/** Returns why the host's swarm node is out of service, or undefined if it is not. */
+export function getHalt(facts: Facts, host: HostName): Halt | undefined {
+  const state = diagnoseHost(facts, host)
+  return state.is === 'halted' ? state.why : undefined
+}
+
+function diagnoseHosts(facts: Facts): ReadonlyMap<HostName, HostState> {
+  const engines = new Map<HostName, Engine | null>()
+  const nodes = new Map<HostName, Swarm>()
+  for (const key of facts.keys()) {
+    const [, name, host = ''] = /^(docker\.\w+)@(\S+)/.exec(key) ?? []
+    // The key of this answer includes the wanted version, which has no bearing on whether the engine runs.
+    if (name === engineFact.name) engines.set(host, facts.get(key) as Engine | null)
+    const node = name === swarmStateFact.name && lookUpAnswer(swarmQuery(host), facts)
+    if (node) nodes.set(host, node)
+  }
+  const leaders = [...nodes.keys()].filter(
+    host => nodes.get(host)?.quorum && findSuccessorPeers(facts, host).length === 0,
+  )
+  const listNodes = (host: HostName) => lookUpAnswer(swarmNodesQuery(host), facts)
+  const listsAsManager = (observer: HostName, peer: HostName): boolean | undefined => {
+    const peerId = nodes.get(peer)?.nodeId
+    return peerId
+      ? listNodes(observer)?.some(({ id, role }) => id === peerId && role === 'manager')
+      : undefined
+  }
+  // Managers that `docker swarm init --force-new-cluster` has dropped may elect a leader among themselves. Their node list
+  // still has the manager that dropped them, whose own list lacks them.
+  const findEvictor = (host: HostName): HostName | undefined =>
+    leaders.includes(host)
+      ? leaders.find(peer => listsAsManager(peer, host) === false && listsAsManager(host, peer) === true)
+      : undefined
+  const nodeLists = leaders
+    .flatMap(host => (findEvictor(host) ? [] : [listNodes(host)]))
+    .filter(list => !!list)
+
+  const classifyRunningNode = (host: HostName, { state, nodeId, manager }: Swarm): NodeState => {
+    if (state === 'locked' || state === 'error') return { is: 'halted', why: state }
+    if (manager) {
+      const evictor = findEvictor(host)
+      if (evictor !== undefined) return { is: 'givenUp', laterPeers: nodes.get(evictor)?.managers ?? [] }
+      const successors = findSuccessorPeers(facts, host)
+      if (successors.length > 0) return { is: 'givenUp', laterPeers: successors }
+    }
+    const isListed = nodeLists.flat().some(node => (nodeId ? node.id === nodeId : node.hostname === host))
+    if (state === 'pending' && isListed) return { is: 'halted', why: state }
+    if (manager) return { is: 'manager', laterPeers: findLaterPeers(facts, host) }
+    if (state === 'pending') return { is: nodeId === null && nodeLists.length > 0 ? 'joining' : 'waiting' }
+    return { is: state === 'inactive' ? 'empty' : 'worker' }
+  }
+
+  return new Map(
+    [...new Set([...engines.keys(), ...nodes.keys()])].map((host): [HostName, HostState] => {
+      const node = nodes.get(host)
+      const engine = classifyEngine(engines.get(host))
+      if (!node) return [host, { ...UNKNOWN, engine, ...(engine === 'stopped' && classifyDisk(facts, host)) }]
+      const { manager = false, quorum = false, managers: peers = [] } = node as Partial<Swarm>
+      return [
+        host,
+        { ...classifyRunningNode(host, node), engine, runsAsManager: manager, seesLeader: quorum, peers },
+      ]
+    }),
+  )
+}
+
+function classifyEngine(engine: Engine | null | undefined): HostState['engine'] {
+  if (!engine) return engine === null ? 'none' : 'unknown'
+  return engine.running ? 'running' : 'stopped'
+}
+
+function classifyDisk(facts: Facts, host: HostName): NodeState {
+  const disk = lookUpAnswer(stoppedEngineQuery(host), facts)
+  if (!disk?.readable) return { is: disk ? 'unreadable' : 'unknown' }
+  const { member, manager, containers } = disk
+  return member
+    ? { is: 'asleep', role: manager ? 'manager' : 'worker', containers }
+    : { is: 'empty', containers }
+}

@@ -1,0 +1,125 @@
+import { getClusterSpec } from '../compile/clusterSpec.ts'
+import { listSpareHosts } from '../compile/usedHosts.ts'
+import { getOrCompute } from '../plan/cached.ts'
+import type { Facts } from '../plan/fact.ts'
+import type { HostName } from '../plan/step.ts'
+import type { Topology } from '../playbook/topology.ts'
+import { getSwarmField } from '../products/docker/engineState.ts'
+import { classifyNodeState, type Node } from '../products/docker/nodeState.ts'
+import { namePeer } from '../products/docker/peers.ts'
+import { diagnoseHost, getHalt } from './hosts.ts'
+import { holdsNoSwarmState, isOrphanedNode } from './orphans.ts'
+import { pickPrimaryManager } from './primaryManager.ts'
+import { listSwarmNodes } from './swarmNodes.ts'
+
+/** The playbook's swarm as a whole. */
+export interface SwarmState {
+  /**
+   * - held: a manager that was not given up sees a leader
+   * - lost: a running manager sees no leader, or at least half of the managers are halted
+   * - absent: every manager says that it manages no swarm
+   * - unknown: could not tell, because the leader may be among the managers that did not answer or are asleep
+   */
+  readonly quorum: 'held' | 'lost' | 'absent' | 'unknown'
+  /** The playbook's managers that see the swarm's leader. */
+  readonly withLeader: readonly HostName[]
+  /** The swarm's node list. Empty without a leader. */
+  readonly nodes: readonly Node[]
+  /** The swarm's managers as a running member knows them, whatever their role in the playbook. Empty if no member runs. */
+  readonly voters: readonly HostName[]
+  /** The playbook's managers that the swarm lists as down, or not as managers. Halted ones do not count. Empty without a leader. */
+  readonly downManagers: readonly HostName[]
+  /** The playbook's nodes that the swarm lists as down or not at all. Halted ones do not count. Empty without a leader. */
+  readonly downNodes: readonly HostName[]
+  /** Hosts with the state of a manager that the swarm has gone on without, whether their engines run or not. */
+  readonly givenUp: readonly HostName[]
+  /** Managers of this swarm that wait for its unlock key. */
+  readonly locked: readonly HostName[]
+  /** The playbook's nodes that are halted and that this swarm counts on. */
+  readonly halted: readonly HostName[]
+  /** The playbook's nodes that run in another swarm than the primary manager, or were removed from its swarm. */
+  readonly foreign: readonly HostName[]
+  /** The playbook's nodes whose managers have all lost their state. */
+  readonly orphans: readonly HostName[]
+}
+
+const statesByFacts = new WeakMap<Facts, WeakMap<Topology, SwarmState>>()
+
+export function diagnoseSwarm(topology: Topology, facts: Facts): SwarmState {
+  const states = getOrCompute(statesByFacts, facts, () => new WeakMap())
+  return getOrCompute(states, topology, () => buildSwarmState(topology, facts))
+}
+
+function buildSwarmState(topology: Topology, facts: Facts): SwarmState {
+  const spec = getClusterSpec(topology)
+  const { managers = [], workers = [] } = spec ?? {}
+  const members = [...managers, ...workers]
+  const stateOf = (host: HostName) => diagnoseHost(facts, host)
+  const nodes = spec ? listSwarmNodes(spec, facts) : []
+  const withLeader = managers.filter(host => stateOf(host).seesLeader && stateOf(host).is !== 'givenUp')
+  const managerWitness = managers.find(host => stateOf(host).runsAsManager && stateOf(host).is !== 'givenUp')
+  const witness = managerWitness ?? members.find(host => stateOf(host).is === 'worker')
+  const voters = witness === undefined ? [] : stateOf(witness).peers.map(peer => namePeer(topology, peer))
+
+  const liveNodes = nodes.filter(node => classifyNodeState(node) !== 'down')
+  const isMissingFrom = (live: readonly Node[]) => (host: HostName) =>
+    nodes.length > 0 && !getHalt(facts, host) && !live.some(({ hostname }) => hostname === host)
+  // Without a leader, only a locked host shows that it is outside: just managers are locked, and a running one knows the others.
+  const isCountedOn = (host: HostName): boolean =>
+    nodes.length > 0
+      ? nodes.some(({ hostname }) => hostname === host)
+      : getHalt(facts, host) !== 'locked' || managerWitness === undefined || voters.includes(host)
+  // A host that cannot compare its list of managers with the others is judged by theirs. Nobody can look into a locked one.
+  const isNoLongerVoter = (host: HostName): boolean =>
+    voters.length > 0 &&
+    !voters.includes(host) &&
+    stateOf(host).engine !== 'unknown' &&
+    !stateOf(host).seesLeader &&
+    !['joining', 'waiting'].includes(stateOf(host).is) &&
+    getHalt(facts, host) !== 'locked' &&
+    !holdsNoSwarmState(topology, facts, host)
+  return {
+    quorum: withLeader.length > 0 ? 'held' : classifyLeaderlessManagers(managers, facts),
+    withLeader,
+    nodes,
+    voters,
+    downManagers: managers.filter(isMissingFrom(liveNodes.filter(({ role }) => role === 'manager'))),
+    downNodes: members.filter(isMissingFrom(liveNodes)),
+    givenUp: [...members, ...listSpareHosts(topology)].filter(
+      host => stateOf(host).is === 'givenUp' || (managers.includes(host) && isNoLongerVoter(host)),
+    ),
+    locked: [...new Set([...managers, ...voters])].filter(
+      host => getHalt(facts, host) === 'locked' && isCountedOn(host),
+    ),
+    halted: members.filter(host => getHalt(facts, host) && isCountedOn(host)),
+    foreign: spec
+      ? members.filter(host => isForeign(facts, host, pickPrimaryManager(spec, facts), nodes))
+      : [],
+    orphans: members.filter(host => isOrphanedNode(topology, facts, host)),
+  }
+}
+
+function classifyLeaderlessManagers(managers: readonly HostName[], facts: Facts): SwarmState['quorum'] {
+  const states = managers.map(host => diagnoseHost(facts, host))
+  const halted = states.filter(({ is }) => is === 'halted').length
+  if (states.some(({ runsAsManager }) => runsAsManager)) return 'lost'
+  if (halted > 0) return halted >= managers.length / 2 ? 'lost' : 'unknown'
+  return states.some(({ is, engine }) => is === 'unknown' || engine === 'stopped') ? 'unknown' : 'absent'
+}
+
+function isForeign(facts: Facts, host: HostName, primary: HostName, nodes: readonly Node[]): boolean {
+  const state = diagnoseHost(facts, host)
+  if (['unknown', 'unreadable', 'empty', 'asleep'].includes(state.is)) return false
+  if (host === primary) return state.is === 'worker'
+  // A halted host does not report its swarm, so look for its hostname in the node list.
+  if (state.is === 'halted') return nodes.length > 0 && !nodes.some(node => node.hostname === host)
+  // The playbook's swarm does not exist yet, so this host must be in an unrelated swarm.
+  const { is, engine } = diagnoseHost(facts, primary)
+  if (is === 'empty' && engine !== 'stopped') return true
+  // A manager that was given up still has the swarm's cluster id, and may still be in its list of nodes.
+  if (state.is === 'givenUp' && (state.seesLeader || nodes.length > 0)) return true
+  const [ownId, otherId] = [primary, host].map(name => getSwarmField(facts, name, 'clusterId'))
+  if (ownId && otherId) return ownId !== otherId
+  const id = getSwarmField(facts, host, 'nodeId')
+  return nodes.length > 0 && !!id && !nodes.some(node => node.id === id)
+}
