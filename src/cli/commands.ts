@@ -1,8 +1,9 @@
 import yargs, { type Argv } from 'yargs'
 import { exits } from '../adapters/terminal/exit.ts'
 import { flags } from './flags.ts'
-import { toUsageError, rejectAmbiguousFlags } from './usageErrors.ts'
 import { createProcessIo } from './processIo.ts'
+import { rememberSetOptions } from './setOptions.ts'
+import { toUsageError, rejectAmbiguousFlags } from './usageErrors.ts'
 import type { VerbEntry } from './verbEntry.ts'
 import { getCommandName, verbTable } from './verbTable.ts'
 
@@ -51,6 +52,7 @@ export async function runCommand(
         runMatchedCommand = async () => {
           const verb = await entry.load()
           const io = createProcessIo(parsed['color'] as boolean | undefined, parsed['input'] === false)
+          rememberSetOptions(parsed, set)
           return verb(parsed as never, { ...io, set })
         }
         throw COMMAND_MATCHED

@@ -1,5 +1,6 @@
+import { resolve } from 'node:path'
 import { Quit } from '../adapters/terminal/exit.ts'
-import { COMMANDS_WITH_SET } from '../adapters/terminal/setValues.ts'
+import { COMMANDS_WITH_SET, rememberSetValues } from '../adapters/terminal/setValues.ts'
 
 /** Commands in which `--set NAME` selects a backup by name, unlike `--set NAME=VALUE`, which sets an input. */
 const BACKUP_SET_COMMANDS = ['backup', 'restore']
@@ -37,4 +38,10 @@ export function extractSetOptions(argv: readonly string[]): {
     if (!isJoined) i += 1
   }
   return { words, set }
+}
+
+/** Stores the `--set` values for the command's file, so that advice has them even before the playbook is loaded. */
+export function rememberSetOptions(args: object, set: readonly string[]): void {
+  if ('file' in args && typeof args.file === 'string' && set.length > 0)
+    rememberSetValues(resolve(args.file), args.file, set)
 }

@@ -3,7 +3,7 @@ import { describeVersion, readPrebuiltHelp } from '../adapters/terminal/package.
 import { appendSetFlagsToSuggestedCommands } from '../adapters/terminal/setValues.ts'
 import { handleSignalsAsPid1 } from '../hosts/signals.ts'
 import { parseSimpleArgs } from './plainArgs.ts'
-import { extractSetOptions } from './setOptions.ts'
+import { extractSetOptions, rememberSetOptions } from './setOptions.ts'
 
 /** Runs one command line and returns the exit code. Never throws. */
 export async function start(argv: readonly string[]): Promise<number> {
@@ -24,6 +24,7 @@ export async function start(argv: readonly string[]): Promise<number> {
     const plain = parseSimpleArgs(words)
     if (plain !== undefined) {
       const [verb, { createProcessIo }] = await Promise.all([plain.entry.load(), import('./processIo.ts')])
+      rememberSetOptions(plain.args, set)
       return await verb(plain.args as never, { ...createProcessIo(undefined), set })
     }
     const { runCommand } = await import('./commands.ts')

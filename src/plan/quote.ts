@@ -4,8 +4,3 @@ export function quote(word: string): string {
   if (/^[A-Za-z0-9_@%+=:,./-]+$/.test(word)) return word
   return `'${word.replaceAll("'", `'\\''`)}'`
 }
-
-/** Replaces the placeholder FILE in a suggested command with the playbook's quoted path. */
-export function insertPlaybookPath(advice: string, file: string): string {
-  return advice.replace(/\bFILE\b/g, () => quote(file))
-}

@@ -1,5 +1,5 @@
-import { insertPlaybookPath } from '../../plan/quote.ts'
 import type { Outcome } from '../../run/event.ts'
+import { insertPlaybookPath } from './formatCommand.ts'
 
 /** All exit codes. Scripts rely on them, so codes may be added but never changed. */
 export const exits = {

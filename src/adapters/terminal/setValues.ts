@@ -1,4 +1,3 @@
-import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import { quote } from '../../plan/quote.ts'
 
 /** Commands that take `--set NAME=VALUE`. */
@@ -38,18 +37,11 @@ export function rememberSetValues(path: string, named: string, assignments: read
   if (assignments.length > 0) setValuesByPath.set(path, { named, set: assignments })
 }
 
-export function getSetValues(path: string): readonly string[] {
-  return setValuesByPath.get(path)?.set ?? []
-}
-
-/** Prints an advised command. A playbook is followed by the `--set` values with which it was loaded. */
-export function formatCommand({ verb, subject, file, flags = {} }: AdvisedCommand): string {
-  const options = Object.entries(flags).flatMap(([name, value]) => {
-    if (typeof value === 'boolean' || value === undefined) return value === true ? `--${name}` : []
-    return String(value) === '' ? [] : `--${name} ${quote(String(value))}`
-  })
-  const operands = [subject, file].flatMap(operand => (operand === undefined ? [] : quote(operand)))
-  return ['runbook', verb, ...operands, ...options].join(' ')
+/** Returns the `--set` values of a playbook, given by its absolute path or as it was typed. */
+export function getSetValues(file: string): readonly string[] {
+  const values =
+    setValuesByPath.get(file) ?? [...setValuesByPath.values()].find(({ named }) => named === file)
+  return values?.set ?? []
 }
 
 export function appendSetFlagsToSuggestedCommands(text: string): string {
@@ -60,7 +52,7 @@ export function appendSetFlagsToSuggestedCommands(text: string): string {
     const escapedFlags = /^\s*\{/.test(text) ? JSON.stringify(flags).slice(1, -1) : flags
     const file = quote(named).replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&')
     const command = new RegExp(
-      `(runbook (?:${COMMANDS_WITH_SET.join('|')}) (?:[^\\n\`]*? )?${file})(?=[\\s\`;,)"]|$)`,
+      `(runbook (?:${COMMANDS_WITH_SET.join('|')}) (?:[^\\n\`]*? )?${file})(?=[\\s\`;,)"]|$)(?! --set '?\\w+=)`,
       'g',
     )
     result = result.replace(command, suggested => `${suggested}${escapedFlags}`)

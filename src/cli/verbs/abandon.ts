@@ -1,13 +1,12 @@
 import { resolve } from 'node:path'
 import { exits } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
-import { quote } from '../../plan/quote.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
 import { discardRun, markAbandoned, loadRun } from '../../workflow/runs/runFolder.ts'
 import { getWithoutAndOnlyFlagValues } from '../../workflow/survey/onlyFlag.ts'
 import { requireConfirmation } from './confirm.ts'
-import { formatScopeFlags } from './nextFlags.ts'
 
 interface AbandonArgs {
   readonly run?: string
@@ -29,7 +28,7 @@ export async function abandon(args: AbandonArgs, io: Io): Promise<number> {
   )
   for (const failure of unreachable) io.err(`could not reach ${failure.host} to release its lock\n`)
   const wasStartedByApply = origin.by === undefined
-  const scopeFlags = wasStartedByApply ? formatScopeFlags(getWithoutAndOnlyFlagValues(plan)) : ''
-  io.err(`next: runbook plan ${quote(origin.named)}${scopeFlags}\n`)
+  const flags = wasStartedByApply ? getWithoutAndOnlyFlagValues(plan) : {}
+  io.err(`next: ${formatCommand({ verb: 'plan', file: origin.named, flags })}\n`)
   return unreachable.length > 0 ? exits.unreachable : exits.ok
 }

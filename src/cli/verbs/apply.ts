@@ -1,9 +1,9 @@
 import { resolve } from 'node:path'
 import { confirmPlan, requireTypedPlanConfirmation } from '../../adapters/terminal/consent.ts'
 import { Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
-import { quote } from '../../plan/quote.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { PlanReport } from '../../views/text.ts'
@@ -19,7 +19,7 @@ import { resolveApplyInput, requireSamePlan, describePlanChanges } from '../../w
 import { loadValidPlaybook } from '../../workflow/survey/load.ts'
 import { applyMayFailFlag } from '../../workflow/survey/mayFail.ts'
 import { getWithoutAndOnlyFlagValues } from '../../workflow/survey/onlyFlag.ts'
-import { formatScopeFlags, type PlanScopeFlags } from './nextFlags.ts'
+import { type PlanScopeFlags, pickScopeFlags } from './nextFlags.ts'
 
 export interface ApplyArgs extends RunArgs, PlanScopeFlags {
   readonly file: string
@@ -38,7 +38,7 @@ export async function apply(args: ApplyArgs, io: Io): Promise<number> {
     throw new Quit(
       'usage',
       'nobody is there to say yes: stdin or stderr is no terminal, or CI is set',
-      `runbook apply ${quote(args.file)}${formatScopeFlags(args)} --yes, or --dry-run to see the plan`,
+      `${formatCommand({ verb: 'apply', file: args.file, flags: pickScopeFlags(args) })} --yes, or --dry-run to see the plan`,
     )
   }
   requireValidParallelFlagAndSafeCiJob(args, io)

@@ -1,4 +1,5 @@
 import { exits } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { sshHome } from '../../hosts/login/home.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
@@ -18,6 +19,6 @@ export function approve(
   const approver = args.as ?? localUserName()
   approvePlan(args.plan, savedPlan, approver, args.key ?? `${sshHome(io.env)}/.ssh/id_ed25519`, io)
   io.out(`${approver} approves plan ${savedPlan.digest.slice(0, 12)}: ${approvalsPath(args.plan)}\n`)
-  io.err(`next: runbook apply ${quote(args.plan)}\n`)
+  io.err(`next: ${formatCommand({ verb: 'apply', file: args.plan })}\n`)
   return exits.ok
 }

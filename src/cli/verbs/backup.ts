@@ -3,6 +3,7 @@ import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secre
 import { type SetSummary, listBackupSummaries, readBackupSummary } from '../../adapters/stores/sets.ts'
 import { confirmPlan } from '../../adapters/terminal/consent.ts'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { formatBackupLocation } from '../../plan/show.ts'
 import { formatBytes } from '../../plan/size.ts'
@@ -196,7 +197,7 @@ async function verifyBackupSet(args: BackupArgs, io: Io): Promise<number> {
     throw new Quit(
       'refused',
       `set ${backupSet.name} is refused\n${problems.map(problem => `  ${problem}`).join('\n')}`,
-      `take another: runbook backup create ${args.file}`,
+      `take another: ${formatCommand({ verb: 'backup create', file: args.file })}`,
     )
   } finally {
     await opened.sessions.closeAll()

@@ -1,8 +1,8 @@
 import { dirname, join, relative, resolve } from 'node:path'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { Facts } from '../../plan/fact.ts'
-import { quote } from '../../plan/quote.ts'
 import { formatBytes } from '../../plan/size.ts'
 import { BUNDLE_LIST } from '../../playbook/resolveBundle.ts'
 import { BUNDLED_CHECKOUTS_FOLDER, LOCK_FILE } from '../../playbook/stepLock.ts'
@@ -85,7 +85,7 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
   io.err(
     configuredFolder === undefined
       ? `copy ${displayPath} beside the playbook, and write there: bundle: bundle\n`
-      : `copy ${copied} beside the playbook\nnext: runbook plan ${quote(args.file)}\n`,
+      : `copy ${copied} beside the playbook\nnext: ${formatCommand({ verb: 'plan', file: args.file })}\n`,
   )
   return exits.ok
 }

@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { OutputKind } from '../../adapters/terminal/options.ts'
 import { findOrUnpackExamplesFolder } from '../../adapters/terminal/package.ts'
@@ -65,7 +66,7 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
     printHeading(
       `${Object.keys(topology.hosts).length} bare hosts, pretended, behind real SSH; time runs ${SPEED_FACTOR} times as fast`,
     )
-    printHeading(`runbook plan ${file}`)
+    printHeading(formatCommand({ verb: 'plan', file }))
     requireDemoExitCode(
       await plan(
         { file, format: 'text', offline: false, detailedExitcode: false },
@@ -73,13 +74,13 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
       ),
       exits.ok,
     )
-    printHeading(`runbook apply ${file}   (one vendor command is made to fail)`)
+    printHeading(`${formatCommand({ verb: 'apply', file })}   (one vendor command is made to fail)`)
     requireDemoExitCode(await apply(applyArgs, demoIo), exits.failed)
     printHeading('runbook resume   (goes on; nothing is done twice)')
     requireDemoExitCode(await resume(runArgs, demoIo), exits.ok)
-    printHeading(`runbook apply ${file}   (again)`)
+    printHeading(`${formatCommand({ verb: 'apply', file })}   (again)`)
     requireDemoExitCode(await apply(applyArgs, demoIo), exits.ok)
-    printHeading(`runbook status ${file}`)
+    printHeading(formatCommand({ verb: 'status', file }))
     requireDemoExitCode(await status({ file, json: false }, demoIo), exits.ok)
     const where =
       args.keep === undefined ? 'nothing is left behind' : `playbook and journals are in ${folder}`

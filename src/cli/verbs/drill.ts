@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import { handleInterrupts } from '../../adapters/terminal/signals.ts'
@@ -26,7 +27,6 @@ import { createDrillLogger } from '../../drills/report/lines.ts'
 import { writeDrillReports } from '../../drills/reports.ts'
 import { rehearseDrill } from '../../drills/runSegment.ts'
 import { runTabletopDrill } from '../../drills/tabletop.ts'
-import { quote } from '../../plan/quote.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { startsNewCluster } from '../../procedures/faults/abandonedHosts.ts'
 import type { DrillOutcome } from '../../run/drillEvent.ts'
@@ -94,26 +94,24 @@ export async function drillResume(args: DrillArgs & { readonly drill?: string },
     io.out(`${at.id} is done already${freed === 0 ? '' : `; hosts that it still held are free: ${freed}`}\n`)
     return exits.ok
   }
+  for (const path of [record.playbook, record.file]) rememberSetValues(path, path, record.set)
+  const stop = formatCommand({ verb: 'drill stop', file: record.file })
+  const runAnew = `${formatCommand({ verb: 'drill run', file: record.file })} begins anew`
   if (past.events.some(event => event.kind === 'aborted'))
     throw new Quit(
       'refused',
       `${at.id} was aborted on purpose, so it cannot be resumed`,
       // If injected faults may still be active on the hosts, first suggest `runbook drill stop` to undo them.
-      `${state.ended === undefined || state.faults.length > 0 ? `runbook drill stop ${record.file} undoes the active faults; then ` : ''}runbook recover ${record.playbook} says what is left to repair; runbook drill run ${record.file} begins anew`,
+      `${state.ended === undefined || state.faults.length > 0 ? `${stop} undoes the active faults; then ` : ''}${formatCommand({ verb: 'recover', file: record.playbook })} says what is left to repair; ${runAnew}`,
     )
   if (record.drill.mode === 'rehearse' || record.drill.mode === 'tabletop')
-    throw new Quit(
-      'usage',
-      `${at.id} was a ${record.drill.mode}, so there is nothing to resume`,
-      `runbook drill run ${record.file} begins anew`,
-    )
-  rememberSetValues(record.playbook, record.playbook, record.set)
+    throw new Quit('usage', `${at.id} was a ${record.drill.mode}, so there is nothing to resume`, runAnew)
   const loaded = await loadValidDrill(record.file, io, record.drill.mode)
   if (loaded.identity.file !== record.identity.file)
     throw new Quit(
       'stale',
       `${record.file} was changed since the drill began`,
-      `restore the file; or run runbook drill stop ${record.file}, and start the drill again`,
+      `restore the file; or run ${stop}, and start the drill again`,
     )
   const remainingPhases = loaded.drill.phases.filter(phase => !state.done.has(phase.id))
   requireAnswers({ ...loaded.drill, phases: remainingPhases }, readAnswers(args.answers, io), io)
@@ -170,7 +168,7 @@ function rethrowWithHelpIfJournalUnwritable(
 ): never {
   if (!(error instanceof JournalWriteError)) throw error
   const help = affectsRealHosts(drill)
-    ? `runbook drill stop ${quote(path)} undoes the active faults; or free some disk space, then runbook drill resume ${drillId}`
+    ? `${formatCommand({ verb: 'drill stop', file: path })} undoes the active faults; or free some disk space, then runbook drill resume ${drillId}`
     : 'free some disk space, and start the drill again'
   throw new Quit('inDoubt', error.message, help)
 }
@@ -190,7 +188,7 @@ async function executeDrill(
   const interrupt = handleInterrupts(
     () =>
       io.err(
-        `stops when what runs now has ended; the faults stay on until \`runbook drill stop ${quote(loaded.path)}\` or their timers\n`,
+        `stops when what runs now has ended; the faults stay on until \`${formatCommand({ verb: 'drill stop', file: loaded.path })}\` or their timers\n`,
       ),
     signal => {
       journal.close()
@@ -256,15 +254,17 @@ export function describeRemainingFaults(
   const activeFaults = faults.map(({ fault, host }) => `${fault} on ${host}`).join(', ')
   const next = [
     ...(outcome === 'stopped' || outcome === 'failed' ? [`runbook drill resume ${id}`] : []),
-    ...(outcome === 'stopped' || faults.length > 0 ? [`runbook drill stop ${file}`] : []),
-    ...(off.length > 0 ? [`runbook recover site-rejoin ${playbook.file}`] : []),
+    ...(outcome === 'stopped' || faults.length > 0 ? [formatCommand({ verb: 'drill stop', file })] : []),
+    ...(off.length > 0
+      ? [formatCommand({ verb: 'recover', subject: 'site-rejoin', file: playbook.file })]
+      : []),
   ]
   return [
     ...(activeFaults === '' ? [] : [`still on, until undone by its timer: ${activeFaults}\n`]),
     ...(activeFaults !== '' &&
     events.some(event => event.kind === 'step-started' && startsNewCluster(event.step))
       ? [
-          `a recovery had started to drop members, and undoing the faults does not bring them back; \`runbook drill stop ${file}\` lists them, and shows how to restore them if that recovery failed\n`,
+          `a recovery had started to drop members, and undoing the faults does not bring them back; \`${formatCommand({ verb: 'drill stop', file })}\` lists them, and shows how to restore them if that recovery failed\n`,
         ]
       : []),
     ...(off.length > 0
@@ -298,7 +298,7 @@ async function confirmDrill({ drill, path, playbook }: ValidDrill, io: Io): Prom
     throw new Quit(
       'usage',
       'the drill needs confirmation, but there is no terminal to ask on',
-      `runbook drill run ${quote(path)} --yes, or --mode rehearse`,
+      `${formatCommand({ verb: 'drill run', file: path })} --yes, or --mode rehearse`,
     )
   io.err(
     `${drill.title}, on ${playbook.topology.name}, will inject these faults on real hosts:\n${faultList}\n${questionCount} questions will be asked\n`,

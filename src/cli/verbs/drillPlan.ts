@@ -1,11 +1,11 @@
 import { exits } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { needsHumanAnswer, buildSimulatedOperatorAnswers } from '../../drills/answers.ts'
 import { loadValidDrill } from '../../drills/load.ts'
 import { buildDrillPlanReport, renderDrillPlan } from '../../drills/report/planText.ts'
 import { rehearseDrill } from '../../drills/runSegment.ts'
 import type { Drill } from '../../plan/drill.ts'
-import { quote } from '../../plan/quote.ts'
 import type { Plan } from '../../plan/step.ts'
 import type { Event } from '../../run/event.ts'
 
@@ -34,7 +34,9 @@ export async function drillPlan(
   if (report.stopped !== undefined) return exits.refused
   const manualPhases = loaded.drill.phases.filter(phase => needsHumanAnswer(phase, loaded.drill.mode))
   const answers = manualPhases.length === 0 || io.interactive ? '' : ' --answers FILE'
-  io.err(`next: runbook drill run ${quote(args.file)} --mode ${loaded.drill.mode}${answers}\n`)
+  io.err(
+    `next: ${formatCommand({ verb: 'drill run', file: args.file })} --mode ${loaded.drill.mode}${answers}\n`,
+  )
   if (answers !== '')
     io.err(`these drill phases need answers from a person: ${manualPhases.map(({ id }) => id).join(', ')}\n`)
   return exits.ok

@@ -1,7 +1,9 @@
 import { readdirSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import { countLostWrites, type DrillMetrics, getRtoSeconds } from '../../drills/engine/metrics.ts'
 import { computeDrillState } from '../../drills/engine/state.ts'
 import { readAllDrills, readSavedDrill } from '../../drills/folder.ts'
@@ -43,9 +45,10 @@ export function drillStatus(args: DrillsDirArgs & { readonly drill?: string }, i
   const isAborted = journal.events.some(({ kind }) => kind === 'aborted')
   const mayHaveActiveFaults =
     state.ended === undefined || state.ended === 'stopped' || state.faults.length > 0
+  rememberSetValues(record.file, record.file, record.set)
   const next = [
     ...(isAborted || state.ended === 'done' ? [] : [`runbook drill resume ${at.id}`]),
-    ...(mayHaveActiveFaults ? [`runbook drill stop ${record.file}`] : []),
+    ...(mayHaveActiveFaults ? [formatCommand({ verb: 'drill stop', file: record.file })] : []),
   ]
   if (!isSimulated) for (const command of next) io.err(`next: ${command}\n`)
   return state.faults.length > 0 || isInFaultPhase ? exits.unsteady : exits.ok

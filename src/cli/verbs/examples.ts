@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { copyShippedFiles, listShippedFiles } from '../../adapters/terminal/package.ts'
-import { quote } from '../../plan/quote.ts'
 
 /** Writes the example playbooks and the JSON schemas that they refer to. Never overwrites a file. */
 export function examples({ folder = '.' }: { readonly folder?: string }, io: Io): number {
@@ -18,6 +18,6 @@ export function examples({ folder = '.' }: { readonly folder?: string }, io: Io)
     )
   copyShippedFiles(paths, target)
   io.out(`wrote ${paths.length} files to ${join(folder, 'playbooks')} and ${join(folder, 'schemas')}\n`)
-  io.err(`next: runbook plan ${quote(join(folder, 'playbooks/dtr-ha.yml'))} --offline\n`)
+  io.err(`next: ${formatCommand({ verb: 'plan', file: join(folder, 'playbooks/dtr-ha.yml') })} --offline\n`)
   return exits.ok
 }

@@ -1,6 +1,7 @@
 import { basename, dirname, relative, resolve } from 'node:path'
 import { stringify } from 'yaml'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { loadDrill } from '../../drills/file/read.ts'
 import { importExperiment } from '../../import/chaosToolkit.ts'
@@ -76,7 +77,9 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
   const diagnostics = checked.diagnostics.filter(({ code }) => plays === undefined || code !== 'RB0901')
   printDiagnostics(diagnostics, out, io)
   const needsFixing = hasErrors(checked.diagnostics)
-  io.err(`${needsFixing ? `mend ${quote(out)} first\n` : ''}next: runbook validate ${quote(out)}\n`)
+  io.err(
+    `${needsFixing ? `mend ${quote(out)} first\n` : ''}next: ${formatCommand({ verb: 'validate', file: out })}\n`,
+  )
   return needsFixing ? exits.invalid : exits.ok
 }
 
@@ -94,7 +97,7 @@ function importChaosExperiment(text: string, args: ImportArgs, io: Io): number {
   printImportReport(args.file, imported.said, io)
   const { diagnostics } = loadDrill(path)
   printDiagnostics(diagnostics, outputFile, io)
-  io.err(`next: runbook drill plan ${quote(outputFile)}\n`)
+  io.err(`next: ${formatCommand({ verb: 'drill plan', file: outputFile })}\n`)
   return hasErrors(diagnostics) ? exits.invalid : exits.ok
 }
 

@@ -1,10 +1,10 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { findSchemaUrl, readShippedFile } from '../../adapters/terminal/package.ts'
 import { forecastPlan } from '../../plan/preview.ts'
-import { quote } from '../../plan/quote.ts'
 import { type Draft, renderDraft } from '../../playbook/draft.ts'
 import type { SshDefaults } from '../../playbook/generated/schema.gen.ts'
 import { products } from '../../procedures/catalog/products.ts'
@@ -111,7 +111,7 @@ async function checkGeneratedPlaybook(out: string, io: Io): Promise<number> {
   for (const { code, message } of errors) io.out(`  error ${code}: ${message}\n`)
   for (const [host, error] of survey.unreachable)
     io.err(`host ${host} could not be reached: ${sanitizeOutput(error.message)}\n`)
-  io.err(`next: runbook ${pending.length === 0 ? 'status' : 'plan'} ${quote(out)}\n`)
+  io.err(`next: ${formatCommand({ verb: pending.length === 0 ? 'status' : 'plan', file: out })}\n`)
   if (survey.unreachable.size > 0) return exits.unreachable
   if (errors.length > 0) return exits.refused
   return pending.length === 0 ? exits.ok : exits.changes

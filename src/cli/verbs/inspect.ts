@@ -1,6 +1,6 @@
 import { exits } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { quote } from '../../plan/quote.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { savePlanOrSnapshot } from '../../workflow/plans/planFile.ts'
 import { serializeSnapshot } from '../../workflow/plans/snapshot.ts'
@@ -20,6 +20,8 @@ export async function inspect(
   else savePlanOrSnapshot(args.out, snapshotJson, io)
   requireReachable(survey, playbook.topology.absent?.nodes)
   if (args.out !== undefined)
-    io.err(`next: runbook plan ${quote(args.file)} --offline --from ${quote(args.out)}\n`)
+    io.err(
+      `next: ${formatCommand({ verb: 'plan', file: args.file, flags: { offline: true, from: args.out } })}\n`,
+    )
   return exits.ok
 }

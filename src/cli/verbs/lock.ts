@@ -1,4 +1,5 @@
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'
@@ -27,7 +28,11 @@ interface LockArgs {
 export async function lock(args: LockArgs, io: Io): Promise<number> {
   const { what, reason } = args
   if ((what === 'freeze' || what === 'break') && reason === undefined)
-    throw new Quit('usage', `lock ${what} needs --reason`, `runbook lock ${what} ${args.file} --reason '…'`)
+    throw new Quit(
+      'usage',
+      `lock ${what} needs --reason`,
+      formatCommand({ verb: `lock ${what}`, file: args.file, flags: { reason: '…' } }),
+    )
   const { playbook, sessions } = await connectToPlaybookHosts(args.file, io)
   const hosts = lockableHosts(playbook.topology)
   try {

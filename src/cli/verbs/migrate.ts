@@ -1,4 +1,5 @@
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { formatFlagName, formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { quote } from '../../plan/quote.ts'
 import { buildProductsThatOnlyQueryDtr } from '../../procedures/catalog/forMigration.ts'
@@ -15,11 +16,10 @@ import { compareAndCopy } from '../../workflow/migrate/copyPasses.ts'
 import { type Destination, loadDestination, parseQuietTime } from '../../workflow/migrate/destination.ts'
 import { describeUnmigratedData, listUnmigratedData } from '../../workflow/migrate/leftBehind.ts'
 import {
-  formatFlagName,
-  formatMigrationFlags,
   parseRemoteRegistry,
   parseSelection,
   requireNewFile,
+  pickRepeatedOptions,
 } from '../../workflow/migrate/options.ts'
 import { requireNonMirrorRegistrySection } from '../../workflow/migrate/playbooks.ts'
 import { exportSettings, importSettings } from '../../workflow/migrate/settings.ts'
@@ -61,11 +61,11 @@ export async function migrate(args: MigrateArgs, io: Io): Promise<number> {
   requireDtr(playbook)
   if (to === undefined) {
     if (args.clients === true) return reportClients(playbook, undefined, args, io)
-    const example = `runbook migrate ${quote(file)} --to https://HOST, or --to REGISTRY.yml for the open registry`
+    const example = `${formatCommand({ verb: 'migrate', file })} --to https://HOST, or --to REGISTRY.yml for the open registry`
     throw new Quit('usage', '--to is missing: it must name the registry to migrate to', example)
   }
   const destination = await loadDestination(playbook, to, args, io)
-  const command = `runbook migrate ${quote(file)} --to ${quote(to)}${formatMigrationFlags(args)}`
+  const command = formatCommand({ verb: 'migrate', file, flags: { to, ...pickRepeatedOptions(args) } })
   if (args.clients === true) return reportClients(playbook, destination, args, io)
   if (args.cutover || args.back)
     return switchClients(destination, { ...args, to, way: args.cutover ? 'cutover' : 'back' }, io)
@@ -140,7 +140,7 @@ async function takeOverFrom(
   const code = await compareAndCopy(request, { data: { left: [], untold: [] }, text }, args, io)
   if (!args.dryRun && !isSwitch)
     io.err(
-      `repeat this command as often as you like before the cutover\nnext: runbook migrate ${quote(args.file)} --from ${quote(from)}${formatMigrationFlags(args)} --cutover\n`,
+      `repeat this command as often as you like before the cutover\nnext: ${formatCommand({ verb: 'migrate', file: args.file, flags: { from, ...pickRepeatedOptions(args) } })} --cutover\n`,
     )
   return code
 }

@@ -1,5 +1,3 @@
-import { quote } from '../../plan/quote.ts'
-
 export interface PlanScopeFlags {
   /** If true, the plan also removes cluster members that are no longer in the playbook. */
   readonly prune?: boolean
@@ -11,12 +9,7 @@ export interface PlanScopeFlags {
   readonly mayFail?: number
 }
 
-/** Formats the flags for a suggested follow-up command. Each flag has a leading space. */
-export function formatScopeFlags({ prune, without, only, mayFail }: PlanScopeFlags): string {
-  return [
-    ...(prune === true ? [' --prune'] : []),
-    ...(without === undefined ? [] : [` --without ${quote(without)}`]),
-    ...(only === undefined ? [] : [` --only ${quote(only)}`]),
-    ...(mayFail === undefined ? [] : [` --may-fail ${mayFail}`]),
-  ].join('')
+/** Picks the flags that an advised command repeats. */
+export function pickScopeFlags({ prune, without, only, mayFail }: PlanScopeFlags) {
+  return { prune, without, only, mayFail }
 }

@@ -1,7 +1,8 @@
 import { resolve } from 'node:path'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { quote } from '../../plan/quote.ts'
+import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import { isRehearsalClean, summarizeRehearsal } from '../../plan/rehearsed.ts'
 import { serializeSavedPlan, type SavedPlan } from '../../plan/saved.ts'
 import { products } from '../../procedures/catalog/products.ts'
@@ -30,7 +31,7 @@ import { addValidationAndCertificateFindings } from '../../workflow/survey/playb
 import { addSafetyFindings } from '../../workflow/survey/quorumGuard.ts'
 import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/survey/readHosts.ts'
 import { compilePlanOffline, type Survey } from '../../workflow/survey/survey.ts'
-import { formatScopeFlags, type PlanScopeFlags } from './nextFlags.ts'
+import { type PlanScopeFlags, pickScopeFlags } from './nextFlags.ts'
 
 export interface PlanArgs extends PlanDetailFlags, PlanScopeFlags {
   readonly file: string
@@ -79,19 +80,18 @@ export async function plan(args: PlanArgs, io: Io): Promise<number> {
       'nothing was changed; this is a fault of runbook itself, please report it with the playbook',
     )
   const { run, depend } = countStepsByForecast(report.outlooks)
-  io.err(
-    `next: ${run + depend === 0 ? `runbook status ${quote(args.file)}` : suggestCommandAfterPlan(args, saved)}\n`,
-  )
+  const next = run + depend === 0 ? { verb: 'status', file: args.file } : suggestCommandAfterPlan(args, saved)
+  io.err(`next: ${formatCommand(next)}\n`)
   return args.detailedExitcode && run + depend > 0 ? exits.changes : exits.ok
 }
 
-function suggestCommandAfterPlan(args: PlanArgs, { level: planSource }: SavedPlan): string {
-  const playbook = `${quote(args.file)}${formatScopeFlags(args)}`
-  if (args.out === undefined) return `runbook apply ${playbook}`
+function suggestCommandAfterPlan(args: PlanArgs, { level: planSource }: SavedPlan): AdvisedCommand {
+  const [file, flags] = [args.file, pickScopeFlags(args)]
+  if (args.out === undefined) return { verb: 'apply', file, flags }
   // `apply` refuses a plan that was made offline, so suggest planning again against the real hosts.
-  if (planSource === 'offline') return `runbook plan ${playbook} -o ${quote(args.out)}`
+  if (planSource === 'offline') return { verb: 'plan', file, flags: { ...flags, o: args.out } }
   // The saved plan file records flags such as `--only`, so the suggested command does not repeat them.
-  return `runbook apply ${quote(args.out)}`
+  return { verb: 'apply', file: args.out }
 }
 
 /** Builds the plan from the live hosts, from a snapshot, or from assumed host state when offline. */

@@ -1,6 +1,7 @@
 import { resolve } from 'node:path'
 import { confirmPlan, countIrreversible, requireClusterName } from '../../adapters/terminal/consent.ts'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import { findClosestMatch } from '../../plan/nearest.ts'
@@ -26,7 +27,7 @@ import { loadSavedPlan } from '../../workflow/plans/planFile.ts'
 import { requireSamePlan } from '../../workflow/runs/stale.ts'
 import { loadValidPlaybook } from '../../workflow/survey/load.ts'
 import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/survey/readHosts.ts'
-import { formatScopeFlags } from './nextFlags.ts'
+import { pickScopeFlags } from './nextFlags.ts'
 import { restore } from './restore.ts'
 
 export interface RecoverArgs extends RunArgs {
@@ -157,8 +158,8 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
     },
   }
   const { code, steps } = await planAndRun(request, args, io)
-  const nextFlags = args.out === undefined ? formatScopeFlags(args) : ` --plan ${quote(args.out)}`
+  const flags = args.out === undefined ? pickScopeFlags(args) : { plan: args.out }
   if (args.dryRun && code === exits.ok && (steps > 0 || args.out !== undefined))
-    io.err(`next: runbook recover ${recipe.name} ${quote(file)}${nextFlags}\n`)
+    io.err(`next: ${formatCommand({ verb: 'recover', subject: recipe.name, file, flags })}\n`)
   return code
 }

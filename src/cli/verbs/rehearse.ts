@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { resolve } from 'node:path'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { packageVersion } from '../../adapters/terminal/package.ts'
 import { loadValidDrill } from '../../drills/load.ts'
@@ -8,7 +9,6 @@ import { rehearseDrillFaults } from '../../drills/rehearseFailures.ts'
 import { renderDrillSummary } from '../../drills/report/formats.ts'
 import { renderDrillMarkdown } from '../../drills/report/markdown.ts'
 import { buildDrillReport } from '../../drills/report/report.ts'
-import { quote } from '../../plan/quote.ts'
 import { isRehearsalClean, type RehearsalResult, summarizeRehearsal } from '../../plan/rehearsed.ts'
 import { readText } from '../../playbook/read.ts'
 import { escapeMarkdown } from '../../views/markdownText.ts'
@@ -71,7 +71,7 @@ async function runDrillRehearsal(args: RehearseArgs, io: Io): Promise<number> {
     )
   if (report.outcome !== 'done')
     throw new Quit('failed', `the drill did not finish: ${report.outcomeDetail ?? report.outcome}`)
-  io.err(`next: runbook drill plan ${quote(args.file)}\n`)
+  io.err(`next: ${formatCommand({ verb: 'drill plan', file: args.file })}\n`)
   return report.objectives.some(({ met }) => met === false) ? exits.unsteady : exits.ok
 }
 

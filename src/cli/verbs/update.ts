@@ -1,8 +1,8 @@
 import { readdirSync, statSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { quote } from '../../plan/quote.ts'
 import { readText } from '../../playbook/read.ts'
 import { renderDiagnostics } from '../../playbook/renderDiagnostics.ts'
 import { type GitSource, isSameSource, LOCK_FILE, type Pin } from '../../playbook/stepLock.ts'
@@ -77,8 +77,8 @@ export async function update({ file = '.', dryRun, locked }: UpdateArgs, io: Io)
   if (first !== undefined)
     io.err(
       dryRun
-        ? `${LOCK_FILE} was not changed\nnext: runbook update ${quote(file)}\n`
-        : `${LOCK_FILE} was written: commit it\nnext: runbook plan ${quote(relative(io.cwd, first))}\n`,
+        ? `${LOCK_FILE} was not changed\nnext: ${formatCommand({ verb: 'update', file })}\n`
+        : `${LOCK_FILE} was written: commit it\nnext: ${formatCommand({ verb: 'plan', file: relative(io.cwd, first) })}\n`,
     )
   return code
 }

@@ -1,8 +1,6 @@
-import { resolve } from 'node:path'
 import { exits } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
-import { quote } from '../../plan/quote.ts'
 import { diagnosticsToJson, hasErrors } from '../../playbook/diagnostic.ts'
 import { formatDiagnosticCounts, renderDiagnostics } from '../../playbook/renderDiagnostics.ts'
 import { pluralize } from '../../views/layout.ts'
@@ -26,7 +24,6 @@ export async function validate(
           : `${file}: ${formatDiagnosticCounts(diagnostics)}, ${pluralize(Object.keys(topology?.hosts ?? {}).length, 'host')}\n`,
       )
   if (hasErrors(all)) return exits.invalid
-  rememberSetValues(resolve(io.cwd, args.file), args.file, io.set)
-  if (!args.json && files.length === 1) io.err(`next: runbook plan ${quote(args.file)}\n`)
+  if (!args.json && files.length === 1) io.err(`next: ${formatCommand({ verb: 'plan', file: args.file })}\n`)
   return exits.ok
 }

@@ -1,6 +1,6 @@
 import type { SetSummary } from '../../adapters/stores/sets.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { quote } from '../../plan/quote.ts'
 import { clusterIdentityOf } from '../../products/backupSets/set.ts'
 import { formatCount, formatTagShare } from '../../products/inventory/inventory.ts'
 import { IMAGES_LOST } from '../../products/inventory/pages.ts'
@@ -41,7 +41,7 @@ export async function concludeBackup(file: string, createdName: string | undefin
     const isSound = await quitOnStoreError(reportInventory(store, created, io))
     if (isSound && spec.keep !== undefined) await pruneOlderSets(store, sets, created, spec.keep, io)
     const isMarked = created.assessment?.marked !== undefined
-    io.err(`next: runbook ${isMarked ? 'status' : 'backup list'} ${quote(file)}\n`)
+    io.err(`next: ${formatCommand({ verb: isMarked ? 'status' : 'backup list', file })}\n`)
   } finally {
     await sessions.closeAll()
   }

@@ -8,10 +8,10 @@ import {
   parseChecksumFile,
 } from '../../adapters/stores/sets.ts'
 import { Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { Product } from '../../compile/product.ts'
-import { quote } from '../../plan/quote.ts'
 import { formatBackupLocation } from '../../plan/show.ts'
 import type { BackupSpec } from '../../playbook/topology.ts'
 import { productsForBackup } from '../../procedures/catalog/forBackup.ts'
@@ -137,7 +137,7 @@ export async function verifyBackupForRestore(
     throw new Quit(
       'refused',
       `set ${summary.name} is refused, and nothing was touched\n${problems.map(problem => `  ${problem}`).join('\n')}`,
-      `runbook backup list ${file} lists the other sets; choose one with --set NAME`,
+      `${formatCommand({ verb: 'backup list', file })} lists the other sets; choose one with --set NAME`,
     )
   return {
     set,
@@ -159,7 +159,7 @@ export async function findNamedOrNewestBackupSet(
   name: string | undefined,
   log: (line: string) => void = () => undefined,
 ): Promise<SetSummary> {
-  const listCommand = `runbook backup list ${file}`
+  const listCommand = formatCommand({ verb: 'backup list', file })
   if (name !== undefined) {
     if (!/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name))
       throw new Quit('usage', `'${name}' is not a valid name for a backup set`, listCommand)
@@ -172,7 +172,7 @@ export async function findNamedOrNewestBackupSet(
     if (assessment?.marked !== undefined)
       log(`the newer set ${newer} is taken only with --set, because ${sanitizeOutput(assessment.marked)}`)
   if (best) return best
-  const help = `runbook backup create ${file} makes one`
+  const help = `${formatCommand({ verb: 'backup create', file })} makes one`
   throw new Quit('refused', 'the backup store contains no backup set', help)
 }
 
@@ -195,7 +195,7 @@ export async function requireBackupInStore(set: string, playbook: ValidPlaybook,
   throw new Quit(
     'refused',
     `the plan has irreversible steps, and backup ${set}, which the managers have on record, is incomplete in ${formatBackupLocation(store)}: ${missing.join('; ')}`,
-    `runbook backup create ${quote(playbook.file)}, then run this command again; or accept the finding that names this backup, with the reason why no backup is needed; nothing was changed`,
+    `${formatCommand({ verb: 'backup create', file: playbook.file })}, then run this command again; or accept the finding that names this backup, with the reason why no backup is needed; nothing was changed`,
   )
 }
 

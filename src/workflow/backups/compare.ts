@@ -1,9 +1,9 @@
 import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { listCompleteSetsBestFirst, readBackupSummary } from '../../adapters/stores/sets.ts'
 import { Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
-import { quote } from '../../plan/quote.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { BackupSet } from '../../products/backupSets/set.ts'
 import {
@@ -52,7 +52,7 @@ export async function compareRegistryWithBackup(
   restoredSet: string | undefined,
   io: Io,
 ): Promise<string> {
-  const file = quote(playbook.file)
+  const { file } = playbook
   const [actual, expected] = [
     await listAllTags(playbook, io),
     await readExpectation(playbook, restoredSet, io),
@@ -64,7 +64,7 @@ export async function compareRegistryWithBackup(
     throw new Quit(
       'failed',
       message,
-      `every step has ended, but clients may not be served yet\nnext: runbook status ${file}`,
+      `every step has ended, but clients may not be served yet\nnext: ${formatCommand({ verb: 'status', file })}`,
     )
   }
   const { set, tags = actual.tags } = expected
@@ -80,7 +80,8 @@ export async function compareRegistryWithBackup(
   throw new Quit(
     'failed',
     [`images are missing: ${result}`, ...details.map(line => `  ${line}`)].join('\n'),
-    sanitizeOutput(adviseOnLostTags(set, restoredSet !== undefined, file)) + `\nnext: runbook status ${file}`,
+    sanitizeOutput(adviseOnLostTags(set, restoredSet !== undefined, file)) +
+      `\nnext: ${formatCommand({ verb: 'status', file })}`,
   )
 }
 
@@ -104,8 +105,8 @@ function adviseOnLostTags(set: BackupSet | undefined, wasRestored: boolean, file
   if (images.kind === 'elsewhere')
     return `set ${set.set} has no copy of the images. It says where they are kept: ${images.where}. Put them back into the storage from there`
   if (wasRestored)
-    return `\`runbook status ${file}\` says whether a restore can bring back more. ${otherwise}`
-  return `\`runbook restore ${file} --set ${quote(set.set)}\` may bring them back. ${otherwise}`
+    return `\`${formatCommand({ verb: 'status', file })}\` says whether a restore can bring back more. ${otherwise}`
+  return `\`${formatCommand({ verb: 'restore', file, flags: { set: set.set } })}\` may bring them back. ${otherwise}`
 }
 
 async function readExpectation(

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path'
 import { Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { quote } from '../../plan/quote.ts'
 import { formatBytes } from '../../plan/size.ts'
 import { listPendingSteps } from '../../views/overview.ts'
 import type { PlanReport } from '../../views/text.ts'
@@ -36,6 +36,6 @@ export async function verifyBundleFiles(
   throw new Quit(
     'refused',
     damaged.join('; '),
-    `copy it anew, or make it anew with \`runbook bundle ${quote(file)}\` where there is internet; nothing was changed`,
+    `copy it anew, or make it anew with \`${formatCommand({ verb: 'bundle', file })}\` where there is internet; nothing was changed`,
   )
 }

@@ -1,9 +1,9 @@
 import { dirname, resolve } from 'node:path'
 import { Document } from 'yaml'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
-import { quote } from '../../plan/quote.ts'
 import { readText } from '../../playbook/read.ts'
 import { parseYaml } from '../../playbook/yaml.ts'
 import { buildProductsThatOnlyQueryDtr } from '../../procedures/catalog/forMigration.ts'
@@ -161,6 +161,6 @@ function writeClientPlaybook(
  Kubernetes objects need an image pull secret for ${host}. Change your stack files and manifests, too.`
   writeOutputFile(out, document.toString({ lineWidth: 0 }), io)
   io.err(
-    `${out}: ${pluralize(steps.length, 'step')}; read its first lines\nnext: runbook plan ${quote(out)}\n`,
+    `${out}: ${pluralize(steps.length, 'step')}; read its first lines\nnext: ${formatCommand({ verb: 'plan', file: out })}\n`,
   )
 }

@@ -1,4 +1,5 @@
 import { Quit } from '../../adapters/terminal/exit.ts'
+import { formatFlagName } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import type { Product } from '../../compile/product.ts'
@@ -9,7 +10,7 @@ import { buildRegistryEndpoint, mapRegistryHostsToEndpoints } from '../../proced
 import type { Selection } from '../../products/repositoryNames.ts'
 import type { MigrationOptions } from '../runs/migrationOptions.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../survey/load.ts'
-import { formatFlagName, isUrl, LOGIN_OPTIONS, parseRemoteRegistry, parseSelection } from './options.ts'
+import { isUrl, LOGIN_OPTIONS, parseRemoteRegistry, parseSelection } from './options.ts'
 import { type MigrationPlaybooks, mergeMigrationPlaybooks } from './playbooks.ts'
 
 /** The registry to migrate to. The `--to` flag gives either its URL or its playbook. */

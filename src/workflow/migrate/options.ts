@@ -2,7 +2,6 @@ import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { quote } from '../../plan/quote.ts'
 import type { ImageRegistry } from '../../plan/step.ts'
 import { readText } from '../../playbook/read.ts'
 import {
@@ -24,21 +23,16 @@ const OPTIONS = [
   'preferNew',
 ] as const
 
-export const formatFlagName = (option: string): string =>
-  `--${option.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}`
-
 export function pickMigrationOptions(args: MigrationOptions): MigrationOptions {
   return Object.fromEntries(OPTIONS.flatMap(name => (args[name] ? [[name, args[name]]] : [])))
 }
 
 /**
- * Formats the migration options as flags for the next command, each with a leading space. The decision of a conflict is left
- * out, because it would also decide conflicts that the user has not seen yet.
+ * Picks the migration options that an advised command repeats. The decision of a conflict is left out, because it would
+ * also decide conflicts that the user has not seen yet.
  */
-export function formatMigrationFlags({ preferOld, preferNew, ...args }: MigrationOptions): string {
-  return Object.entries(pickMigrationOptions(args))
-    .map(([name, value]) => ` ${formatFlagName(name)}${value === true ? '' : ` ${quote(String(value))}`}`)
-    .join('')
+export function pickRepeatedOptions({ preferOld, preferNew, ...args }: MigrationOptions) {
+  return { ...pickMigrationOptions(args) }
 }
 
 export const isUrl = (text: string): boolean => text.includes('://')

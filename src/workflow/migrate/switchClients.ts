@@ -2,14 +2,14 @@ import { connectToRegistry } from '../../adapters/imageCopy/connection.ts'
 import { discardBody } from '../../adapters/imageCopy/requests.ts'
 import { confirmPlan } from '../../adapters/terminal/consent.ts'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { quote } from '../../plan/quote.ts'
 import { RegistryError } from '../../run/images.ts'
 import { planAndRun, type RunArgs } from '../apply/planAndRun.ts'
 import type { MigrationOptions } from '../runs/migrationOptions.ts'
 import { checkCustomCertificates } from '../survey/certificates.ts'
 import type { Destination } from './destination.ts'
-import { formatMigrationFlags, pickMigrationOptions } from './options.ts'
+import { pickMigrationOptions, pickRepeatedOptions } from './options.ts'
 import type { MigrationPlaybooks } from './playbooks.ts'
 
 /** Arguments for `migrate --cutover` and `migrate --back`. */
@@ -56,7 +56,8 @@ function describeRemainingWork(
   const { loadBalancer } = dtrPlaybook.topology
   const isBalancerSwitched =
     loadBalancer?.dtr !== undefined && (openRegistry !== undefined || loadBalancer.kind !== 'external')
-  const report = `runbook migrate ${quote(dtrPlaybook.file)} --clients`
+  const formatReportCommand = (flags = {}) =>
+    formatCommand({ verb: 'migrate', file: dtrPlaybook.file, flags: { clients: true, ...flags } })
   if (servers && isBalancerSwitched) {
     if (args.way === 'back')
       return `take 'loadBalancer.dtr.servedBy' out of ${dtrPlaybook.file}, if it is there\n`
@@ -66,8 +67,8 @@ function describeRemainingWork(
   if (args.way === 'back')
     return 'if a client still pushes to the other registry, the same command fetches its images\n'
   return servers
-    ? `DTR stays read-only. To see who still reaches it: ${report}\n`
-    : `DTR stays read-only; clients have to use the new name now. To find and change them:\n  ${report} --to ${quote(args.to)}${formatMigrationFlags(args)} --out clients.yml\n`
+    ? `DTR stays read-only. To see who still reaches it: ${formatReportCommand()}\n`
+    : `DTR stays read-only; clients have to use the new name now. To find and change them:\n  ${formatReportCommand({ to: args.to, ...pickRepeatedOptions(args), out: 'clients.yml' })}\n`
 }
 
 /** Checks that the new registry can serve DTR's host name: it must have a matching certificate and answer requests. */

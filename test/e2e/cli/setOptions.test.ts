@@ -6,12 +6,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { extractSetOptions } from '../../../src/cli/setOptions.ts'
 import { drillVerb } from '../../../src/cli/drillVerb.ts'
 import { getCommandName, verbTable } from '../../../src/cli/verbTable.ts'
+import { formatCommand, insertPlaybookPath } from '../../../src/adapters/terminal/formatCommand.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
-import {
-  COMMANDS_WITH_SET,
-  rememberSetValues,
-  appendSetFlagsToSuggestedCommands,
-} from '../../../src/adapters/terminal/setValues.ts'
+import { COMMANDS_WITH_SET, rememberSetValues } from '../../../src/adapters/terminal/setValues.ts'
 import { shipped } from '../../support/shipped.ts'
 
 describe('--set', () => {
@@ -48,24 +45,28 @@ describe('--set', () => {
 
   it('is repeated in the commands that are advised', () => {
     rememberSetValues('/srv/my site.yml', 'my site.yml', ['release=r 4'])
+    const file = 'my site.yml'
     expect(
-      appendSetFlagsToSuggestedCommands(
-        "next: runbook apply 'my site.yml' --yes, or `runbook plan 'my site.yml'`",
-      ),
-    ).toBe(
-      "next: runbook apply 'my site.yml' --set 'release=r 4' --yes, or `runbook plan 'my site.yml' --set 'release=r 4'`",
+      formatCommand({ verb: 'apply', file, flags: { without: ['a', 'b'], mayFail: 0, yes: true } }),
+    ).toBe("runbook apply 'my site.yml' --set 'release=r 4' --without a,b --may-fail 0 --yes")
+    expect(formatCommand({ verb: 'backup list', file: '/srv/my site.yml' })).toBe(
+      "runbook backup list '/srv/my site.yml' --set 'release=r 4'",
     )
-    for (const other of [
-      "next: runbook apply 'my site.yml.json'",
-      'next: runbook apply plan.json',
-      'my site.yml',
-    ])
-      expect(appendSetFlagsToSuggestedCommands(other)).toBe(other)
+    for (const other of ['my site.yml.json', 'plan.json'])
+      expect(formatCommand({ verb: 'apply', file: other })).not.toContain('--set')
+    expect(formatCommand({ verb: 'resume', file })).toBe("runbook resume 'my site.yml'")
     rememberSetValues('/srv/quoted.yml', 'quoted.yml', ['a="'])
-    const next = JSON.stringify({ next: ['runbook apply quoted.yml'] })
-    expect(JSON.parse(appendSetFlagsToSuggestedCommands(next))).toEqual({
-      next: [`runbook apply quoted.yml --set 'a="'`],
-    })
+    expect(formatCommand({ verb: 'apply', file: 'quoted.yml' })).toBe(`runbook apply quoted.yml --set 'a="'`)
+  })
+
+  it('is repeated in the commands of a help text, where other files keep their placeholder', () => {
+    rememberSetValues('/srv/b.yml', 'b.yml', ['a=FILE'])
+    const help = '`runbook recover power-cut FILE`, runbook plan FILE -o p, runbook resume --from-host h FILE'
+    const filled = insertPlaybookPath(`${help}; give --ca FILE`, 'b.yml')
+    expect(filled).toBe(
+      '`runbook recover power-cut b.yml --set a=FILE`, runbook plan b.yml --set a=FILE -o p, runbook resume --from-host h b.yml; give --ca FILE',
+    )
+    expect(insertPlaybookPath(filled, 'b.yml')).toBe(filled)
   })
 })
 
@@ -84,6 +85,12 @@ steps: [{ name: x, file: { path: /x, content: '\${{ vars.release }}' } }]
   afterAll(() => rmSync(folder, { recursive: true }))
   const run = (...words: readonly string[]) =>
     spawnSync(process.execPath, [shipped, ...words], { cwd: folder, encoding: 'utf8' })
+
+  it('is repeated by a command that ends before it has read the playbook', () => {
+    expect(run('apply', 'toy.yml', '--set', 'release=r4').stderr).toContain(
+      'help: runbook apply toy.yml --set release=r4 --yes,',
+    )
+  })
 
   it('is kept by the saved plan, which is then applied with it', () => {
     expect(run('validate', 'toy.yml')).toMatchObject({ status: 10 })

@@ -1,0 +1,26 @@
+import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
+import { quote } from '../../plan/quote.ts'
+import { COMMANDS_WITH_SET, getSetValues } from './setValues.ts'
+
+/** Spells an option as it is typed: 'mayFail' as '--may-fail', and 'o' as '-o'. */
+export const formatFlagName = (option: string): string =>
+  `${option.length === 1 ? '-' : '--'}${option.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}`
+
+/** Prints an advised command. A playbook is followed by the `--set` values with which it was loaded. */
+export function formatCommand({ verb, subject, file, flags = {} }: AdvisedCommand): string {
+  const operands = [subject, file].flatMap(operand => (operand === undefined ? [] : quote(operand)))
+  const takesSet = COMMANDS_WITH_SET.some(name => `${verb} `.startsWith(`${name} `))
+  const set = takesSet && file !== undefined ? getSetValues(file) : []
+  const options = Object.entries(flags).flatMap(([name, value]) => {
+    if (typeof value === 'boolean' || value === undefined) return value === true ? formatFlagName(name) : []
+    return String(value) === '' ? [] : `${formatFlagName(name)} ${quote(String(value))}`
+  })
+  return ['runbook', verb, ...operands, ...set.map(value => `--set ${quote(value)}`), ...options].join(' ')
+}
+
+/** Completes the commands of a help text that was written without the playbook's path, such as `runbook apply FILE`. */
+export function insertPlaybookPath(help: string, file: string): string {
+  return help.replaceAll(/\brunbook (\S+(?: \S+){0,2}?) FILE\b/g, (_, verb: string) =>
+    formatCommand({ verb, file }),
+  )
+}
