@@ -379,6 +379,17 @@ describe('the majority of a group', () => {
     },
   )
 
+  it('may be lost if the playbook accepts that, but by one step at a time', async () => {
+    const down = { joined: true, up: false }
+    const { quorums, steps, ...rest } = upgrades(['a', 'b', 'c'])
+    const accepted = quorums.map(quorum => ({ ...quorum, mayBreak: 'c is gone for good' }))
+    const plan = { ...rest, quorums: accepted, steps: steps.slice(0, 2) }
+    const stage = setting({ a: obedient(up), b: obedient(up), c: obedient(down) })
+    const played = await go(plan, stage, { seen: { a: up, b: up, c: down } })
+    expect(played.run.outcome).toBe('done')
+    expect(peak(played.events)).toBe(1)
+  })
+
   it('lets the member that is down be mended: that makes nothing worse', async () => {
     const plan = { ...upgrades(['a', 'b', 'c']), steps: [upgrade('c', [])] }
     const c = obedient({ joined: true, up: false })

@@ -2,8 +2,13 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { Unreachable } from '../../../src/hosts/session.ts'
 import type { HostName } from '../../../src/plan/step.ts'
-import { takeLease } from '../../../src/run/lease.ts'
-import { type Holder, type HostLease, readLeases } from '../../../src/run/leaseState.ts'
+import { type Lease, takeLease } from '../../../src/run/lease.ts'
+import {
+  type Holder,
+  type HostLease,
+  deriveLeaseStateFromStatus,
+  readLeases,
+} from '../../../src/run/leaseState.ts'
 import type { Clock, Sessions } from '../../../src/run/world.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { applyLeaseAction } from '../../../src/twin/lease.ts'
@@ -178,4 +183,50 @@ it('who saw free hosts, and reads a plan for long, is kept off by a run that cam
     ...(seen && { before: { atMs, leases: new Map([['h1', seen]]) } }),
   })
   expect(taken).toMatchObject({ blocked: { host: 'h1', state: 'interrupted', holder: { run: 'r1' } } })
+})
+
+/** Locks h1 for a run that is new or resumed, and that a change freeze allows. */
+async function lock(run: Holder, sessions: Sessions, clock: Clock): Promise<Lease> {
+  const taken = await takeLease(['h1'], sessions, run, {
+    nonce: `${run.run} at ${String(clock.now())}`,
+    continues: [run.run],
+    hasProcessExited: () => false,
+    mayBypassFreeze: () => true,
+    waitSeconds: 0,
+    onWait: () => undefined,
+    clock,
+  })
+  if ('blocked' in taken) throw new Error(`h1 is ${taken.blocked.state}`)
+  return taken.lease
+}
+
+const freeze: Holder = { ...holder(''), state: 'frozen', reason: 'audit', ttlSeconds: 3600 }
+
+it('a change freeze comes back after a run that it allowed was interrupted and resumed', async () => {
+  const clock = createVirtualClock(1_000_000)
+  const sessions = hosts(clock).from([1])
+  await lock(freeze, sessions, clock)
+  await (await lock(holder('r1'), sessions, clock)).end({ how: 'left', at: '', who: 'r1' }, {})
+  await (await lock(holder('r1'), sessions, clock)).end({ how: 'released', at: '', who: 'r1' }, {})
+  const { seen } = await readLeases(['h1'], sessions)
+  expect(seen).toMatchObject([{ state: 'frozen', holder: { reason: 'audit' } }])
+})
+
+it("a timed change freeze runs out by the host's uptime after a reboot", () => {
+  const status = { epoch: 1, nonce: 'n', record: JSON.stringify(freeze), ageSeconds: undefined }
+  const readAfter = (upSeconds: number) => deriveLeaseStateFromStatus('h1', { ...status, upSeconds })
+  expect(readAfter(600)).toMatchObject({ state: 'frozen', leftSeconds: 3000 })
+  expect(readAfter(3601)).toMatchObject({ state: 'free' })
+})
+
+it('a resume trusts the records of its jobs only if no later lock could hide a reboot', async () => {
+  const listTrusted = async (...later: HostLeaseState['leases']): Promise<readonly HostName[]> => {
+    const clock = createVirtualClock(1_000_000)
+    const { custody, from } = hosts(clock)
+    custody.get('h1')?.leases.push(leftBy('r1'), ...later)
+    return [...(await lock(holder('r1'), from([1]), clock)).continued]
+  }
+  const withdrawn = JSON.stringify({ how: 'withdrawn', at: '', who: 'r2', before: holder('r1') })
+  expect(await listTrusted()).toEqual(['h1'])
+  expect(await listTrusted({ ...leftBy('r2'), ended: withdrawn })).toEqual([])
 })

@@ -129,6 +129,31 @@ describe.skipIf(missing !== undefined)('the last pass', () => {
     }
   })
 
+  it('waits for every replica, also if the first already refuses pushes', async () => {
+    const [first, second, young] = [new RealRegistry(), new RealRegistry(), new RealRegistry()]
+    try {
+      const filesystem = { rootdirectory: `${second.dir}/images` }
+      const readOnly = { storage: { filesystem, maintenance: { readonly: { enabled: true } } } }
+      await Promise.all([first.start(readOnly), second.start(), young.start()])
+      await second.push('team/app', '1')
+      const real = createSteadyClock()
+      const sleep = async (): Promise<void> => {
+        await second.push('team/app', 'late')
+        await second.stop()
+        await second.start(readOnly)
+      }
+      const done = await createImageCopier({ ...real, now: () => real.now(), sleep })({
+        copy: { url: first.url, members: [first, second].map(({ port }) => `127.0.0.1:${String(port)}`) },
+        into: { url: young.url, members: [`127.0.0.1:${String(young.port)}`] },
+        ...{ also: [], except: [], last: true as const },
+      })
+      expect(done).toMatchObject({ images: 2, copied: 2 })
+      expect(await young.isWhole('team/app', 'late')).toBe(true)
+    } finally {
+      await Promise.all([first.done(), second.done(), young.done()])
+    }
+  })
+
   it('the way back waits until the target takes pushes again', async () => {
     const [old, young] = [new RealRegistry(), new RealRegistry()]
     try {

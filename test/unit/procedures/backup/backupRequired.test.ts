@@ -1,4 +1,10 @@
 import { beforeAll, describe, expect, it } from 'vitest'
+import { simulateReplicaWipe } from '../../../../src/models/dtr/repair.ts'
+import { getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
+import { factKey, type Facts } from '../../../../src/plan/fact.ts'
+import type { Finding } from '../../../../src/plan/finding.ts'
+import type { Json, Plan } from '../../../../src/plan/step.ts'
+import type { Topology } from '../../../../src/playbook/topology.ts'
 import {
   listBackupQueries,
   checkBackupRequired,
@@ -6,17 +12,14 @@ import {
   adjustFindingToBackupState,
 } from '../../../../src/procedures/backup/backupRequired.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
-import { surveyHosts } from '../../../../src/workflow/survey/survey.ts'
-import { factKey, type Facts } from '../../../../src/plan/fact.ts'
-import type { Finding } from '../../../../src/plan/finding.ts'
-import type { Json, Plan } from '../../../../src/plan/step.ts'
-import type { Topology } from '../../../../src/playbook/topology.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
 import { openSessions } from '../../../../src/run/world.ts'
 import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
+import type { Simulation } from '../../../../src/twin/simulation.ts'
+import { surveyHosts } from '../../../../src/workflow/survey/survey.ts'
 import { changes, playbooksOf } from '../../../e2e/changes/changes.ts'
-import { example } from '../../../simulation/sweep/examples.ts'
+import { type Example, example } from '../../../simulation/sweep/examples.ts'
 
 const backup = { store: { directory: '/vault' }, maxAgeSeconds: 3600, spool: '/var/lib/runbook/spool' }
 const finding: Finding = {
@@ -31,26 +34,24 @@ const finding: Finding = {
 let topology: Topology
 let plan: Plan
 let seen: Facts
+let shrinking: Example['stage']
 
 beforeAll(async () => {
   const change = changes.find(one => one.name === 'shrink-5-to-3')
   if (!change) throw new Error('the change is gone')
   topology = { ...(await playbooksOf(change)).after.topology, backup }
-  const { stage } = await example(change.name)
+  ;({ stage: shrinking } = await example(change.name))
+  ;({ plan, facts: seen } = await survey(shrinking.simulation))
+})
+
+function survey(simulation: Simulation) {
+  const stage = { ...shrinking, simulation }
   const clock = createVirtualClock(stage.simulation.clockMs)
   const connect = connectTwin(stage.simulation, stage.models, clock, { guardProbes: true })
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const world = { ...stage, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
-  const found = await surveyHosts(
-    topology,
-    'playbook',
-    products,
-    world,
-    openSessions(topology.hosts, connect),
-  )
-  plan = found.plan
-  seen = found.facts
-})
+  return surveyHosts(topology, 'playbook', products, world, openSessions(topology.hosts, connect))
+}
 
 const set = (ageSeconds: number, more: { readonly [key: string]: Json } = {}): Json => ({
   set: `s${String(ageSeconds)}`,
@@ -88,6 +89,23 @@ describe('what cannot be undone', () => {
     expect(found).toMatchObject({ code: 'RB0869', severity: 'error' })
     expect(found?.message).toContain(words)
     expect(found?.help).toContain('runbook backup create')
+  })
+
+  it('is refused for a living replica, although a dead one may be removed without a backup', async () => {
+    const simulation = structuredClone(shrinking.simulation)
+    const members = Object.entries(getSimulatedDtr(simulation)?.members ?? {})
+    const [dead = '', living = ''] = ['d3', 'd5'].map(
+      name => members.find(([, { host }]) => host === name)?.[0],
+    )
+    simulateReplicaWipe(simulation, 'd3', dead)
+    const found = await survey(simulation)
+    const listSeverities = (id: string): readonly string[] => {
+      const steps = found.plan.steps.filter(step => step.kind === 'dtr.remove' && step.id.endsWith(id))
+      expect(steps).toHaveLength(1)
+      const alone = { ...found.plan, steps: steps.map(step => ({ ...step, needs: [] })) }
+      return checkBackupRequired(topology, alone, found.facts).map(({ severity }) => severity)
+    }
+    expect([listSeverities(dead), listSeverities(living)]).toEqual([[], ['error']])
   })
 
   it('is not taken for backed up where no manager could say', () => {

@@ -22,6 +22,7 @@ import { promisify } from 'node:util'
 import { execFile } from 'node:child_process'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
+import { matchesSubset } from '../../../../src/plan/check.ts'
 import { showValue } from '../../../../src/plan/show.ts'
 import type { Command, Json } from '../../../../src/plan/step.ts'
 import type { ActionSpec, DownloadSpec } from '../../../../src/playbook/steps.ts'
@@ -108,6 +109,19 @@ describe('what comes from the web', () => {
     expect(await apply(download('a', { sha256, mode: '0750' }))).toBe('done')
     expect([readFileSync(path, 'utf8'), statSync(path).mode & 0o777]).toEqual(['new', 0o750])
     expect(readdirSync(`${root}/srv`)).toEqual(['a'])
+  })
+
+  it('is not done while its mode or owner is wrong, even without a digest', async () => {
+    serve('plain', Buffer.from('text'))
+    const spec = download('plain', { path: `${root}/made/plain`, mode: '0600' })
+    const isDone = async (wanted: DownloadSpec): Promise<boolean> => {
+      const answers = await holds(wanted)
+      return made(wanted).goal.every(({ is }, i) => matchesSubset(is, answers[i] ?? null))
+    }
+    expect(await apply(spec)).toBe('done')
+    expect(await isDone(spec)).toBe(true)
+    expect(await isDone({ ...spec, mode: '0644' })).toBe(false)
+    expect(await isDone({ ...spec, owner: 'daemon' })).toBe(false)
   })
 
   it('may be one file of an archive', async () => {

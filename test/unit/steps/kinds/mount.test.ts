@@ -95,6 +95,15 @@ describe('a mount', () => {
     expect((await gone.apply()).how).toEqual({ 'step.mount@m1:try-it': 'already' })
   })
 
+  it('is not absent while /etc/fstab would mount it at the next start', async () => {
+    const stage = stageOf(topologyOf([step(mount({ state: 'absent' }))]))
+    const files = stage.simulation.hosts['m1']?.files ?? {}
+    const root = '/dev/sda1 / ext4 defaults 0 1\n'
+    files['/etc/fstab'] = { content: `${root}nas:/export/data /mnt/data nfs rw 0 0\n`, mode: '0644' }
+    expect((await stage.apply()).how).toEqual({ 'step.mount@m1:try-it': 'changed' })
+    expect(files['/etc/fstab'].content).toBe(root)
+  })
+
   it('does not hold while the kernel has other NFS options than /etc/fstab', () => {
     const options = 'rw,lookupcache=positive,actimeo=3'
     const holdsWith = (inForce: string): boolean => {

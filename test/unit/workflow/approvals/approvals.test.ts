@@ -3,14 +3,19 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
+import type { Io } from '../../../../src/adapters/terminal/io.ts'
 import { digest } from '../../../../src/plan/canonical.ts'
 import { serializeSavedPlan, createSavedPlan } from '../../../../src/plan/saved.ts'
-import { approvalsPath, approvePlan, requireApprovals } from '../../../../src/workflow/approvals/approvals.ts'
+import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
+import {
+  approvalsPath,
+  approvePlan,
+  countApprovals,
+  requireApprovals,
+} from '../../../../src/workflow/approvals/approvals.ts'
 import { loadSavedPlan } from '../../../../src/workflow/plans/planFile.ts'
-import type { Io } from '../../../../src/adapters/terminal/io.ts'
-import { converting } from '../../steps/converting.ts'
 import { captureIo } from '../../../e2e/cli/heard.ts'
+import { converting } from '../../steps/converting.ts'
 import { bare, plan } from '../../views/sample.ts'
 
 /** Real keys, real signatures, a real repository. The sample's plan has an irreversible step. */
@@ -121,6 +126,22 @@ describe('approvals', () => {
     save('converts.json', made.steps, facts)
     sign('bob', 'bob', 'converts.json')
     expect(() => check('converts.json')).toThrow(/irreversible: 1 of 2/)
+  })
+
+  it.each([
+    ['none', []],
+    ['interrupts', ['interrupts']],
+    ['irreversible', ['interrupts', 'irreversible']],
+  ] as const)('for the risk %s are wanted by its own rule and by those of lesser risks', (risk, names) => {
+    const rule = { count: 1, of: ['ann'] }
+    const approvals = { changes: rule, interrupts: rule, irreversible: rule }
+    save(
+      'risk.json',
+      plan.steps.map(step => ({ ...step, risk })),
+    )
+    const saved = loadSavedPlan('risk.json', io())
+    const { unmet } = countApprovals({ people: { ann: key('ann') }, approvals }, undefined, saved, io())
+    expect(unmet.map(line => line.trim().split(':')[0])).toEqual(['changes', ...names])
   })
 
   it('are judged by the rules of the base branch, whatever the change says', () => {

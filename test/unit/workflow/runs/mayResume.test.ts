@@ -1,0 +1,36 @@
+import { expect, it } from 'vitest'
+import type { Holder } from '../../../../src/run/leaseState.ts'
+import type { Sessions } from '../../../../src/run/world.ts'
+import { requireNoLaterRun } from '../../../../src/workflow/runs/mayResume.ts'
+import type { StoredRun } from '../../../../src/workflow/runs/runFolder.ts'
+
+const stopped = { at: { id: 'mine', folder: '/runs/mine' } } as StoredRun
+
+/** Checks the resume of a run after which the host's audit log shows another run, with this last entry. */
+function checkResume(ending: object, kind: object = {}): Promise<void> {
+  const log = [
+    { run: 'mine', did: 'began' },
+    { run: 'other', did: 'began', ...kind },
+    { run: 'other', ...kind, ...ending },
+  ]
+  const audit = (): Promise<string> => Promise.resolve(log.map(entry => JSON.stringify(entry)).join('\n'))
+  const sessions: Sessions = {
+    to: () => Promise.resolve({ audit } as never),
+    closeAll: () => Promise.resolve(),
+  }
+  const lease = { host: 'h1', state: 'free', epoch: 2, holder: { run: 'other' } as Holder } as const
+  return requireNoLaterRun(stopped, [lease], sessions, '/')
+}
+
+it('allows a resume after a run that never got all its locks, and after a completed backup', async () => {
+  await expect(checkResume({ did: 'stepped back' })).resolves.toBeUndefined()
+  await expect(checkResume({ did: 'released', result: 'ok' }, { backup: true })).resolves.toBeUndefined()
+})
+
+it('refuses a resume after any other run, and after a failed backup', async () => {
+  const stale = { exit: 'stale' }
+  await expect(checkResume({ did: 'released', result: 'ok' })).rejects.toMatchObject(stale)
+  await expect(checkResume({ did: 'released', result: 'failed' }, { backup: true })).rejects.toMatchObject(
+    stale,
+  )
+})
