@@ -27,6 +27,30 @@
   life: dead members are removed without a backup
   rule: title
 
+- name: a plan whose only risk is irreversible skips the approvers of the interrupts rule
+  area: guards
+  blind: true
+  right: changingSteps.some(step => step.risk !== 'none')
+  wrong: changingSteps.some(step => step.risk === 'interrupts')
+  test: approvals.test.ts
+  title: are wanted by its own rule and by those of lesser risks
+
+- name: while any member is dead, a living replica is removed for good without the required backup
+  area: guards
+  blind: true
+  right: REMOVAL_KINDS.includes(step.kind) && deadIds.some(id => step.id.endsWith(`:${id}`))
+  wrong: REMOVAL_KINDS.includes(step.kind) && deadIds.length > 0
+  test: backupRequired.test.ts
+  title: is refused for a living replica
+
+- name: resume is refused as stale because of another run that never got its locks and changed nothing
+  area: guards
+  blind: true
+  right: return !neverGotAllLocks && !wasCompletedBackup
+  wrong: return !wasCompletedBackup
+  test: mayResume.test.ts
+  title: allows a resume after a run that never got all its locks
+
 - name: an owed restart is noted after the change, and not before it
   area: goals
   right: '[...run.slice(0, index), markerOp, ...run.slice(index)]'
@@ -47,6 +71,30 @@
   wrong: ''
   test: runStep.test.ts
   title: fails when all went well and the goal does not show
+
+- name: an unmounted file system that is still in fstab counts as absent, and returns at the next boot
+  area: goals
+  blind: true
+  right: 'is: { now: null, boot: null } }],'
+  wrong: 'is: { now: null } }],'
+  test: mount.test.ts
+  title: is not absent while /etc/fstab would mount it
+
+- name: a download without a checksum counts as done although its mode or owner is wrong
+  area: goals
+  blind: true
+  right: "{ fact: pathFact.name, host, args: { path }, is: { kind: 'file', ...expectedAttributes(target) } }"
+  wrong: "{ fact: pathFact.name, host, args: { path }, is: { kind: 'file' } }"
+  test: download.test.ts
+  title: is not done while its mode or owner is wrong
+
+- name: a changed login shell is never applied to a user who already exists
+  area: goals
+  blind: true
+  right: ...(shell !== undefined && { shell }),
+  wrong: ...{},
+  test: user.test.ts
+  title: is what the playbook says of it, and other groups stay
 
 - name: the backup set of another cluster may be restored
   area: restore
@@ -77,6 +125,30 @@
   test: lostImages.test.ts
   title: fail a restore that cannot bring them back
 
+- name: a backup that holds its own copy of the images is refused when restored onto new storage
+  area: restore
+  blind: true
+  right: "!backedUpStorage || backupSet.images?.kind === 'copy') return []"
+  wrong: '!backedUpStorage) return []'
+  test: restoreStorage.test.ts
+  title: restores onto another storage only a set that has its own copy
+
+- name: a set with one archive that differs from its verified checksum is offered as complete for restore
+  area: restore
+  blind: true
+  right: parts.some(({ part, record }) => record && listed.get(
+  wrong: parts.length > 0 && parts.every(({ part, record }) => record && listed.get(
+  test: cli/backup.test.ts
+  title: a set that is
+
+- name: restore goes ahead although a manager with a stopped engine still holds the old swarm
+  area: restore
+  blind: true
+  right: if (isStopped && dataFolder?.readable && !dataFolder.member) return []
+  wrong: if (isStopped && dataFolder?.readable) return []
+  test: restoreFindings.test.ts
+  title: is stopped and still in a swarm
+
 - name: the last copy of a cutover does not wait until DTR refuses pushes
   area: cutover
   right: 'const last = buildCopyImagesStep(replica.host, { ...transfer, last: true }, [closed.id])'
@@ -90,6 +162,30 @@
   wrong: '...({ reverse: true } as const),'
   test: handover.test.ts
   title: copies nothing over newer images
+
+- name: the last copy starts while other replicas still accept pushes, so late images are left behind
+  area: cutover
+  blind: true
+  right: for (const member of registry.members) {
+  wrong: for (const member of registry.members.slice(0, 1)) {
+  test: copyImages.test.ts
+  title: waits for every replica
+
+- name: an external balancer is given the new registry servers without checking that they are ready
+  area: cutover
+  blind: true
+  right: "'add', after, before).map(step => ({ ...step, requires })),"
+  wrong: "'add', after, before),"
+  test: cutover.test.ts
+  title: gives an external balancer the new servers only if they are ready
+
+- name: on the way back, --prefer-old and --prefer-new are swapped and the wrong image wins the tag
+  area: cutover
+  blind: true
+  right: "return prefersOld === (request.reverse === true) ? 'target' : 'source'"
+  wrong: "return prefersOld ? 'source' : 'target'"
+  test: migrateLastPush.test.ts
+  title: where both have moved a tag
 
 - name: a resume takes the lock of a run whose process still lives
   area: locks
@@ -112,11 +208,35 @@
   test: runLocked.test.ts
   title: where another run came and went
 
+- name: a timed change freeze never expires on a host that has rebooted, so runs stay refused
+  area: locks
+  blind: true
+  right: ttlSeconds - (ageSeconds ?? upSeconds ?? 0)
+  wrong: ttlSeconds - (ageSeconds ?? 0)
+  test: run/lease.test.ts
+  title: a timed change freeze runs out
+
+- name: a change freeze is lost when a run allowed during it is interrupted and then resumed
+  area: locks
+  blind: true
+  right: 'const record = JSON.stringify({ ...holder, ...(freeze && { frozen: freeze }) })'
+  wrong: const record = JSON.stringify(holder)
+  test: run/lease.test.ts
+  title: a change freeze comes back after a run
+
+- name: a resume trusts old job records on a host that rebooted before another process briefly locked it
+  area: locks
+  blind: true
+  right: 'before.run === holder.run && !since && '
+  wrong: 'before.run === holder.run && '
+  test: run/lease.test.ts
+  title: a resume trusts the records of its jobs only if
+
 - name: a secret's file may be read by its group
   area: secrets
   right: if ((mode & 0o077) === 0) return undefined
   wrong: if ((mode & 0o007) === 0) return undefined
-  test: reach/secrets.test.ts
+  test: secrets.test.ts
   title: names all that are missing in one go
 
 - name: a single line of a secret of several lines is not masked
@@ -125,6 +245,22 @@
   wrong: for (const part of [secret]) {
   test: redact.test.ts
   title: masks every line of a key
+
+- name: a password in the url of a package source is not treated as a secret and is shown in clear
+  area: secrets
+  blind: true
+  right: if (kind !== 'step.download' && kind !== 'step.packageSource') return []
+  wrong: if (kind !== 'step.download') return []
+  test: urlPasswords.test.ts
+  title: warns of each step with a password in a URL
+
+- name: a password manager that fails after printing something has that text used as the password
+  area: secrets
+  blind: true
+  right: '  if (status !== 0)'
+  wrong: "  if (status !== 0 && stdout === '')"
+  test: secretCommand.test.ts
+  title: says why there is none, and never what was printed
 
 - name: a member that is down counts towards the majority
   area: quorums
@@ -153,3 +289,27 @@
   wrong: findQuorumThatStepWouldBreak(step, [], this.plan, this.context.cache)
   test: execute.test.ts
   title: counts a step in doubt as under way
+
+- name: with the quorum risk accepted, several members are taken down at once instead of one alone
+  area: quorums
+  blind: true
+  right: quorum.mayBreak === undefined || outagesOfActiveSteps.length > 0
+  wrong: quorum.mayBreak === undefined
+  test: execute.test.ts
+  title: may be lost if the playbook accepts that
+
+- name: a manager joins while one listed after it is still down, which can lose the quorum for good
+  area: quorums
+  blind: true
+  right: spec.managers.slice(0, spec.managers.indexOf(joining)).includes(name) &&
+  wrong: spec.managers.slice(spec.managers.indexOf(joining)).includes(name) &&
+  test: newcomers.test.ts
+  title: says nothing where the majority can spare the newcomer
+
+- name: an engine upgrade is refused with four of five managers up, although the quorum would hold
+  area: quorums
+  blind: true
+  right: upHosts.length - 1 >= majority
+  wrong: upHosts.length - 1 > majority
+  test: upgradeRegistry.test.ts
+  title: is refused by name where a member is down already
