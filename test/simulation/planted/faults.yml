@@ -259,7 +259,7 @@
   blind: true
   right: '  if (status !== 0)'
   wrong: "  if (status !== 0 && stdout === '')"
-  test: secretCommand.test.ts
+  test: secrets/command.test.ts
   title: says why there is none, and never what was printed
 
 - name: a member that is down counts towards the majority
