@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { exitMeanings, exits } from '../src/adapters/terminal/exit.ts'
-import { codePages, factPages, kindPages } from '../src/cli/verbs/explainPages.ts'
 import { flags } from '../src/cli/flags.ts'
-import { supportLines } from '../src/procedures/catalog/support.ts'
 import type { VerbEntry } from '../src/cli/verbEntry.ts'
 import { verbTable } from '../src/cli/verbTable.ts'
-import type { RulePage } from '../src/plan/finding.ts'
+import { codePages, factPages, kindPages } from '../src/cli/verbs/explainPages.ts'
+import type { RulePage } from '../src/findings/registry.ts'
+import { supportLines } from '../src/procedures/catalog/support.ts'
 
 const made =
   '<!-- Made by `npm run generate` from the texts of `runbook explain`, `--help` and the schema. Do not edit. -->'

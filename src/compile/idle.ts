@@ -10,15 +10,12 @@ export const emptyProduct: Omit<Product, 'name' | 'wanted'> = {
   status: () => [],
   rules: () => [],
   findings: () => [],
-  pages: [],
   kinds: [],
   model: () => undefined,
 }
 
 /** Returns a copy of a product plugin that plans no steps, but keeps its query definitions, help pages and simulator. */
-export function disableProduct(
-  product: Pick<Product, 'name' | 'facts' | 'pages' | 'kinds' | 'model'>,
-): Product {
-  const { name, facts, pages, kinds, model } = product
-  return { ...emptyProduct, name, facts, pages, kinds, model, wanted: () => false }
+export function disableProduct(product: Pick<Product, 'name' | 'facts' | 'kinds' | 'model'>): Product {
+  const { name, facts, kinds, model } = product
+  return { ...emptyProduct, name, facts, kinds, model, wanted: () => false }
 }

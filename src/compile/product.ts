@@ -1,5 +1,5 @@
+import type { Finding } from '../findings/finding.ts'
 import type { Fact, Facts } from '../plan/fact.ts'
-import type { Finding, RulePage } from '../plan/finding.ts'
 import type { KindPage } from '../plan/kind.ts'
 import type { Check, FactRef, ChangeHandler, Json, Quorum, Step, StepId } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
@@ -71,7 +71,6 @@ export interface Product {
   rules(topology: Topology): readonly Finding[]
   /** Reports problems found in host facts (too little memory, a foreign swarm, missing curl). */
   findings(topology: Topology, facts: Facts): readonly Finding[]
-  readonly pages: readonly RulePage[]
   /** A help page for each kind of step that the product creates. */
   readonly kinds: readonly KindPage[]
   readonly model: CommandModel

@@ -1,24 +1,12 @@
+import { factsAfterChecksPass, updateFactsAsIfChecksPass } from './assumeChecks.ts'
 import { checkHolds } from './check.ts'
 import { factKey, type Facts } from './fact.ts'
-import type { RulePage } from './finding.ts'
 import { forecastPlan } from './preview.ts'
-import { factsAfterChecksPass, updateFactsAsIfChecksPass } from './assumeChecks.ts'
 import { countQuorum } from './quorum.ts'
 import type { Plan, Quorum, Step, StepId } from './step.ts'
 
 /** A playbook that lists this code under `accept:` allows a step to make the cluster lose its quorum. */
 export const MAJORITY_LOSS_CODE = 'RB0868'
-
-export const majorityPages: readonly RulePage[] = [
-  {
-    code: MAJORITY_LOSS_CODE,
-    severity: 'error',
-    title: 'A step would make the cluster lose its quorum',
-    acceptable: true,
-    why: 'One cluster member is already down, or an earlier step stops it, and this step would take down another. The cluster would lose its quorum and stop serving, and writes in progress could be lost. A healthy cluster of only one or two members always loses its quorum when a member stops, so for such a cluster runbook only shows the risk.',
-    fix: 'Bring the member back first: after a step that stops it, by a step that starts it again. If that is impossible, accept this finding with your reason (`accept: [{code: RB0868, reason: …}]`). The step then runs alone, and the plan, the journal and the report give the reason.',
-  },
-]
 
 export interface BrokenQuorum {
   readonly quorum: Quorum

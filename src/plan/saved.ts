@@ -1,9 +1,9 @@
-import { groupByKey } from './collections.ts'
 import { canonicalJson, digest, planDigest } from './canonical.ts'
+import { groupByKey } from './collections.ts'
 import type { Facts } from './fact.ts'
-import type { Finding } from './finding.ts'
-import type { Paces } from './pace.ts'
 import { parseFactKey } from './factChanges.ts'
+import type { StoredFinding } from './finding.ts'
+import type { Paces } from './pace.ts'
 import type { RehearsalResult } from './rehearsed.ts'
 import type { Digest, HostName, Json, Plan } from './step.ts'
 
@@ -35,7 +35,7 @@ export interface SavedPlan {
   readonly perHost: { readonly [host: HostName]: Digest }
   /** The plan's errors and warnings. `inherited` is set if the previously applied playbook had the same problem. */
   readonly findings: readonly {
-    readonly finding: Finding
+    readonly finding: StoredFinding
     readonly place?: string
     readonly inherited?: true
   }[]

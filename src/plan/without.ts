@@ -1,26 +1,8 @@
-import { groupByKey, visitNestedObjects } from './collections.ts'
 import { checkHolds, isObject } from './check.ts'
+import { groupByKey, visitNestedObjects } from './collections.ts'
 import { factKey, type Facts } from './fact.ts'
-import type { RulePage } from './finding.ts'
 import { comesFromPlaybook } from './only.ts'
 import type { Check, HostName, Plan, Quorum, Step, StepId } from './step.ts'
-
-export const withoutPages: readonly RulePage[] = [
-  {
-    code: 'RB0860',
-    severity: 'warning',
-    title: 'Hosts are left out',
-    why: 'runbook leaves out hosts that you excluded with `--without` or `--only`. A backup also leaves out unreachable hosts that it does not need. These hosts are not contacted or changed, and quorum checks count them as down.',
-    fix: 'When they are back, run the same command without `--without` or `--only`: it does the rest.',
-  },
-  {
-    code: 'RB0861',
-    severity: 'error',
-    title: 'Without the excluded hosts, the cluster could lose its quorum',
-    why: 'Without the hosts that were left out, too few cluster members remain for a quorum. Changing a cluster that has no quorum can lose data.',
-    fix: 'Bring back enough of the hosts, or first remove those that are gone for good from the playbook (`absent:`), in a plan of its own.',
-  },
-]
 
 /** A cluster that has no majority without the excluded hosts, together with a planned step that would affect its members. */
 export interface EndangeredQuorum {

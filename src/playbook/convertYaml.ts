@@ -1,4 +1,5 @@
 import { type Document, isAlias, isMap, isScalar, isSeq, type Node, type Pair } from 'yaml'
+import type { Code } from '../findings/registry.ts'
 import { type Lines, offsetToPosition } from './lines.ts'
 import type { LocatedNode, Range } from './placed.ts'
 import type { Problem } from './problem.ts'
@@ -18,7 +19,7 @@ interface Converted {
 }
 
 type Members = Map<string, { key: Range; node: LocatedNode }>
-type Report = (code: string, range: Range, message: string, help: string) => void
+type Report = (code: Code, range: Range, message: string, help: string) => void
 
 export interface Parsed {
   /** The parsed value. Absent if the text is empty or not valid YAML. */

@@ -1,4 +1,5 @@
-import type { Finding } from '../plan/finding.ts'
+import type { Finding } from '../findings/finding.ts'
+import type { Code } from '../findings/registry.ts'
 import { SECRET_WORDS } from '../plan/secretNames.ts'
 import { URL_PASSWORD } from '../plan/urlPasswords.ts'
 import { escapeForDisplay } from '../plan/visible.ts'
@@ -8,7 +9,7 @@ import type { Range } from './placed.ts'
 /** A problem and its position in a file, for display in a terminal or an editor. */
 export interface Diagnostic {
   /** Error or warning code, such as 'RB0122'. Codes are never reused. */
-  readonly code: string
+  readonly code: Code
   readonly severity: Finding['severity']
   /** File path as the user typed it. */
   readonly file: string

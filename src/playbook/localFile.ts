@@ -69,7 +69,7 @@ function extractSignedLicense(licenseText: string): string | undefined {
 }
 
 function findContentProblem(text: string, file: string, kind: LocalFileKind): UnlocatedProblem | undefined {
-  const problem = (fault: string, help: string) => ({
+  const problem = (fault: string, help: string): UnlocatedProblem => ({
     code: 'RB0205',
     message: `file '${file}' ${fault}`,
     help,

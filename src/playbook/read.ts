@@ -13,9 +13,10 @@ import {
   statSync,
 } from 'node:fs'
 import { basename, dirname, isAbsolute, join, sep } from 'node:path'
+import type { Finding } from '../findings/finding.ts'
+import { getPage } from '../findings/registry.ts'
 import { digest } from '../plan/canonical.ts'
 import { toUtf8, detectUtf16Order } from '../plan/encoding.ts'
-import type { Finding } from '../plan/finding.ts'
 import type { Digest } from '../plan/step.ts'
 import {
   type Diagnostic,
@@ -26,7 +27,6 @@ import {
 } from './diagnostic.ts'
 import { findLineStarts } from './lines.ts'
 import type { ReadLocal, TreeEntry } from './localFile.ts'
-import { getSeverityOfErrorCode } from './pages.ts'
 import { type LocatedNode, findHighlightRangeForKeyPath } from './placed.ts'
 import type { UnlocatedProblem } from './problem.ts'
 import { resolvePlaybook } from './resolve.ts'
@@ -100,7 +100,7 @@ export function readPlaybook(
     ({ code, range }) => !isAmbiguousScalar(code) || !schemaErrorOffsets.has(range.start),
   )
   const placed = [...fromText, ...shape.problems].map(problem =>
-    createDiagnostic(origin, problem.range, { ...problem, severity: getSeverityOfErrorCode(problem.code) }),
+    createDiagnostic(origin, problem.range, { ...problem, severity: getPage(problem.code).severity }),
   )
   const mainSource = { ...origin, root: root ?? EMPTY_NODE }
   if (shape.playbook === undefined) {

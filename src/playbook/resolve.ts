@@ -1,10 +1,8 @@
-import { createFindingFactory } from '../plan/finder.ts'
-import type { Finding } from '../plan/finding.ts'
+import { type Finding, createFinding } from '../findings/finding.ts'
 import type { Host, HostName, Json } from '../plan/step.ts'
 import type { FactSpec as WrittenFact, Playbook, SshDefaults } from './generated/schema.gen.ts'
 import { type LocalFileKind, type ReadLocal, inspectLocalFile } from './localFile.ts'
 import { withoutNfsNegativeCache } from './nfsOptions.ts'
-import { playbookPages } from './pages.ts'
 import type { Path } from './placed.ts'
 import type { ReportFinding } from './problem.ts'
 import { validateHostReferences } from './references.ts'
@@ -26,8 +24,6 @@ import { Sources } from './sources.ts'
 import type { FactSpec } from './steps.ts'
 import type { LocalFile, SshSpec, Topology } from './topology.ts'
 import { resolveValues, type Values } from './values.ts'
-
-const createFinding = createFindingFactory(playbookPages)
 
 /** Inputs other than the playbook itself that are needed to resolve it. */
 export interface ResolveContext {

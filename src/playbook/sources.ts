@@ -1,11 +1,11 @@
 import { dirname, join, normalize } from 'node:path'
+import { getPage } from '../findings/registry.ts'
 import { getOrCompute } from '../plan/cached.ts'
 import { decodeText } from '../plan/encoding.ts'
 import { type Diagnostic, createDiagnostic } from './diagnostic.ts'
 import { type Lines, findLineStarts } from './lines.ts'
 import { type ReadLocal, inspectLocalFile } from './localFile.ts'
 import { findFilesMatchingPathTemplate } from './matchingFiles.ts'
-import { getSeverityOfErrorCode } from './pages.ts'
 import type { Path, LocatedNode } from './placed.ts'
 import type { ReportFinding, UnlocatedProblem } from './problem.ts'
 import { type GitSource, locateCheckout } from './stepLock.ts'
@@ -106,7 +106,7 @@ export class Sources {
     const { root, problems } = parseYaml(source)
     for (const problem of problems.filter(({ code }) => code !== EMPTY_FILE_CODE))
       this.diagnostics.push(
-        createDiagnostic(at, problem.range, { ...problem, severity: getSeverityOfErrorCode(problem.code) }),
+        createDiagnostic(at, problem.range, { ...problem, severity: getPage(problem.code).severity }),
       )
     return root && { ...at, root }
   }

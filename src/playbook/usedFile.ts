@@ -1,15 +1,15 @@
 import { basename, dirname, join } from 'node:path'
+import { getPage, type Code } from '../findings/registry.ts'
 import { suggestName } from '../plan/nearest.ts'
+import type { NamedValues } from '../plan/valuesByFile.ts'
 import { createDiagnostic } from './diagnostic.ts'
-import { getSeverityOfErrorCode } from './pages.ts'
+import type { OwnStep } from './generated/schema.gen.ts'
 import { findKeyRange, type Path } from './placed.ts'
 import type { LocalFileAccess } from './resolveActions.ts'
-import type { OwnStep } from './generated/schema.gen.ts'
 import { describeSchemaErrors, MINIMAL_PLAYBOOK } from './shape.ts'
 import type { Source, Sources } from './sources.ts'
-import validate from './generated/validate.gen.js'
-import type { NamedValues } from '../plan/valuesByFile.ts'
 import { loadSectionLayers, mergeLayers, type VariableSection, type LoadContext } from './varsFiles.ts'
+import validate from './generated/validate.gen.js'
 
 /** A step file that a playbook includes with `uses`. */
 export interface UsedFile {
@@ -74,9 +74,9 @@ function validateStepFile(
 ): (VariableSection & Pick<UsedFile, 'steps'>) | undefined {
   const { root } = source
   const value = root.value as VariableSection & { readonly steps?: readonly OwnStep[] }
-  const report = (code: string, message: string, help: string, range = { start: 0, end: 1 }): void => {
+  const report = (code: Code, message: string, help: string, range = { start: 0, end: 1 }): void => {
     sources.diagnostics.push(
-      createDiagnostic(source, range, { code, severity: getSeverityOfErrorCode(code), message, help }),
+      createDiagnostic(source, range, { code, severity: getPage(code).severity, message, help }),
     )
   }
   if (root.members === undefined || !Array.isArray(value.steps)) {

@@ -1,3 +1,4 @@
+import type { Code } from '../findings/registry.ts'
 import type { Json } from '../plan/step.ts'
 import type { Path, LocatedNode } from './placed.ts'
 import { resolveStepActions, type LocalFileAccess } from './resolveActions.ts'
@@ -7,7 +8,7 @@ import validate from './generated/validate.gen.js'
 
 /** A validation error in an action that was computed from an expression. */
 export interface ActionError {
-  readonly code: string
+  readonly code: Code
   readonly path: Path
   readonly message: string
   readonly help: string | undefined

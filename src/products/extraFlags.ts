@@ -1,46 +1,4 @@
-import { createFindingFactory } from '../plan/finder.ts'
-import type { Finding, RulePage } from '../plan/finding.ts'
-
-export const extraFlagPages: readonly RulePage[] = [
-  {
-    code: 'RB0341',
-    severity: 'error',
-    title: '`extraFlags` repeats an installer flag that runbook already sets',
-    why: 'runbook derives this installer flag from a playbook key. Repeating it in `extraFlags` would pass two conflicting values.',
-    fix: 'Delete the flag and use the key that the message names.',
-  },
-  {
-    code: 'RB0342',
-    severity: 'error',
-    title: "A secret would be passed on the installer's command line",
-    why: "Every user of the host can read a command line with `ps`. The secret would also be stored in the plan and the run's journal.",
-    fix: 'Delete the flag: runbook passes secrets in the environment or on standard input.',
-    sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/backup.md'],
-  },
-  {
-    code: 'RB0343',
-    severity: 'error',
-    title: 'An installer flag in `extraFlags` can cause data loss',
-    why: '`--unsafe-join` adds a DTR replica even if other replicas are unhealthy, which can split the database and lose data. Do not use it in production.',
-    fix: 'Delete it. If a member is unhealthy, remove that member first.',
-    acceptable: true,
-    sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/join.md'],
-  },
-  {
-    code: 'RB0344',
-    severity: 'warning',
-    title: "A flag in `extraFlags` disables one of the installer's checks",
-    why: "The flag turns off one of the installer's checks of certificates, networks, ports or sizes. Any such problem then appears later, with a less clear error.",
-    fix: 'Delete the flag, or accept the finding with a reason.',
-    acceptable: true,
-    sources: [
-      'https://github.com/docker/docs/commits/main/reference/ucp/3.2/cli/install.md',
-      'https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/join.md',
-    ],
-  },
-]
-
-const createFinding = createFindingFactory(extraFlagPages)
+import { type Finding, createFinding } from '../findings/finding.ts'
 
 /** Flags that runbook sets itself, mapped to the playbook key to use instead. */
 const managedFlags: { readonly [product in 'ucp' | 'dtr']: { readonly [flag: string]: string } } = {

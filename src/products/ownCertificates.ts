@@ -1,7 +1,6 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { downgradeAcceptedFindings } from '../compile/accept.ts'
-import { createFindingFactory } from '../plan/finder.ts'
-import type { Finding, RulePage } from '../plan/finding.ts'
+import { type Finding, createFinding } from '../findings/finding.ts'
 import { isIpAddress } from '../plan/ip.ts'
 import type { Topology } from '../playbook/topology.ts'
 
@@ -44,7 +43,7 @@ export function checkCertificates(
       ...checkValidityDates(supplied.path, [...chain, ...authorities], nowMs),
     ]
   })
-  return downgradeAcceptedFindings(topology, certificateRulePages, findings)
+  return downgradeAcceptedFindings(topology, findings)
 }
 
 function listSuppliedCertificates(
@@ -247,43 +246,3 @@ function formatSubject(certificate: X509Certificate): string {
 function formatCommonName(distinguished: string): string {
   return `'${/^CN=(.+)$/m.exec(distinguished)?.[1] ?? distinguished.replaceAll('\n', ', ')}'`
 }
-
-const pageDefaults = { severity: 'error', acceptable: true } as const
-const WARNING_ONLY_NOTE =
-  'This is only a warning if the cluster already uses this certificate, or if no certificate will be installed.'
-
-export const certificateRulePages: readonly RulePage[] = [
-  {
-    ...pageDefaults,
-    code: 'RB0215',
-    title: 'A certificate chain does not reach its certificate authority',
-    why: `The \`cert\` file must hold the server certificate followed by its intermediate certificates, in order, forming a chain to a CA in \`ca\`. Without the intermediates, Docker fails with "certificate signed by unknown authority". ${WARNING_ONLY_NOTE}`,
-    fix: 'In the `cert` file, put the server certificate first, then each intermediate certificate after the one it signed. Put the root certificate into `ca`.',
-    sources: [
-      'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/use-your-own-tls-certificates.md',
-    ],
-  },
-  {
-    ...pageDefaults,
-    code: 'RB0216',
-    title: 'A certificate does not cover the host name that clients use',
-    why: `Clients reject a certificate unless its subject alternative names include the host name that they connect to. DTR's certificate must include the names of the load balancer and of 'dtr.externalUrl'. UCP's certificate must include the load balancer's name. If DTR is installed, it also needs each manager's address. ${WARNING_ONLY_NOTE} A plan that adds a manager whose address is missing is still refused.`,
-    fix: 'Have the certificate issued for all of these names. If something in front of the cluster shows another certificate, accept the finding.',
-  },
-  {
-    ...pageDefaults,
-    code: 'RB0217',
-    title: 'A certificate has expired or is not yet valid',
-    why: `Clients reject a certificate that has expired or is not yet valid, and so do UCP and the registry. ${WARNING_ONLY_NOTE}`,
-    fix: 'Get a new certificate, or correct the clock of this machine.',
-  },
-  {
-    ...pageDefaults,
-    code: 'RB0218',
-    title: 'A private key does not match its certificate',
-    why: `A server cannot start if its private key does not match its certificate. \`runbook validate\` checks keys that are stored in files; other keys are checked before a run makes its first change. ${WARNING_ONLY_NOTE}`,
-    fix: 'Name the key that the certificate was requested with, in PEM form and without a passphrase.',
-  },
-]
-
-const createFinding = createFindingFactory(certificateRulePages)

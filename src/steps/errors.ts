@@ -1,4 +1,5 @@
-import type { Finding } from '../plan/finding.ts'
+import type { Finding } from '../findings/finding.ts'
+import type { Code } from '../findings/registry.ts'
 import type { FactRef } from '../plan/step.ts'
 
 /** A position in the playbook as YAML keys and list indexes, such as ['steps', 3, 'file']. */
@@ -7,13 +8,13 @@ export type KeyPath = Finding['path']
 /** An error in a playbook step. It is reported to the user, and the step is left out of the plan. */
 export class StepError extends Error {
   override readonly name = 'StepError'
-  readonly code: string
+  readonly code: Code
   /** Key path relative to the step, such as ['file', 'mode']. Empty for the step as a whole. */
   readonly path: KeyPath
   readonly help: string | undefined
   /** The position of the faulty variable in the playbook, if the error comes from a variable that the step uses. */
   readonly variablePath: KeyPath | undefined
-  constructor(code: string, path: KeyPath, message: string, help?: string, variablePath?: KeyPath) {
+  constructor(code: Code, path: KeyPath, message: string, help?: string, variablePath?: KeyPath) {
     super(message)
     this.code = code
     this.path = path

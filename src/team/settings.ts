@@ -1,21 +1,21 @@
 import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
-import schema from '../../schemas/team.schema.json' with { type: 'json' }
-import { createDiagnostic, sortDiagnostics } from '../playbook/diagnostic.ts'
-import { formatDiagnosticCounts, renderDiagnostics } from '../playbook/renderDiagnostics.ts'
-import { findLineStarts } from '../playbook/lines.ts'
-import { getSeverityOfErrorCode } from '../playbook/pages.ts'
-import { readText } from '../playbook/read.ts'
-import type { Schema } from '../playbook/schemaAt.ts'
-import { describeSchemaErrors } from '../playbook/shape.ts'
-import type { TeamFile } from '../playbook/generated/team.gen.ts'
-import validate from '../playbook/generated/validateTeam.gen.js'
-import { parseYaml } from '../playbook/yaml.ts'
-import { isAncestor, readCommittedFile, tryGitCommand, resolveCommit } from '../workflow/approvals/git.ts'
 import { Quit } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
+import { getPage } from '../findings/registry.ts'
+import { createDiagnostic, sortDiagnostics } from '../playbook/diagnostic.ts'
+import type { TeamFile } from '../playbook/generated/team.gen.ts'
+import { findLineStarts } from '../playbook/lines.ts'
+import { readText } from '../playbook/read.ts'
+import { formatDiagnosticCounts, renderDiagnostics } from '../playbook/renderDiagnostics.ts'
+import type { Schema } from '../playbook/schemaAt.ts'
+import { describeSchemaErrors } from '../playbook/shape.ts'
+import { parseYaml } from '../playbook/yaml.ts'
+import { isAncestor, readCommittedFile, tryGitCommand, resolveCommit } from '../workflow/approvals/git.ts'
 import { parseCron } from './cron.ts'
+import schema from '../../schemas/team.schema.json' with { type: 'json' }
+import validate from '../playbook/generated/validateTeam.gen.js'
 
 export const TEAM_FILE = 'team.yml'
 
@@ -144,7 +144,7 @@ function parseTeamFile(source: string, file: string, io: SettingsIo): Omit<TeamS
     const at = { file, source, lines: findLineStarts(source) }
     const diagnostics = sortDiagnostics(
       all.map(problem =>
-        createDiagnostic(at, problem.range, { ...problem, severity: getSeverityOfErrorCode(problem.code) }),
+        createDiagnostic(at, problem.range, { ...problem, severity: getPage(problem.code).severity }),
       ),
     )
     io.err(`${renderDiagnostics(diagnostics, io.coloured.err)}\n`)

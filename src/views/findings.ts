@@ -1,11 +1,11 @@
-import type { Finding } from '../plan/finding.ts'
+import type { StoredFinding } from '../plan/finding.ts'
 import { formatHostRanges } from './hostRanges.ts'
 import { pluralize } from './layout.ts'
-import type { PlacedFinding, PlanReport } from './text.ts'
 import { groupBy, compareSeverity } from './lists.ts'
+import type { PlacedFinding, PlanReport } from './text.ts'
 
 /** A validation finding, prepared for display. Findings that differ only in their host are merged into one entry. */
-export interface FindingEntry extends Pick<Finding, 'code' | 'severity' | 'message' | 'help'> {
+export interface FindingEntry extends Pick<StoredFinding, 'code' | 'severity' | 'message' | 'help'> {
   /** The host and the position in the playbook, if known. */
   readonly where: string
 }
@@ -51,9 +51,9 @@ export function summarizePreexistingFindings({ findings }: PlanReport): string {
 
 export function markPreexistingFindings(
   findings: readonly PlacedFinding[],
-  earlier: readonly Finding[],
+  earlier: readonly StoredFinding[],
 ): readonly PlacedFinding[] {
-  const toKey = ({ code, severity, message, host }: Finding): string =>
+  const toKey = ({ code, severity, message, host }: StoredFinding): string =>
     JSON.stringify([code, severity, message, host])
   const earlierKeys = new Set(earlier.map(toKey))
   return findings.map(placed =>

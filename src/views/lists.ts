@@ -1,4 +1,4 @@
-import type { Finding } from '../plan/finding.ts'
+import type { StoredFinding } from '../plan/finding.ts'
 
 /** Groups items by key, in the order in which the keys first occur. */
 export function groupBy<T>(items: readonly T[], getKey: (item: T) => string): [T, ...T[]][] {
@@ -22,7 +22,10 @@ export function maxBy<T>(items: readonly (T | undefined)[], getValue: (item: T) 
 
 const SEVERITY_RANK = { error: 0, warning: 1, note: 2 }
 
-export function compareSeverity(a: Pick<Finding, 'severity'>, b: Pick<Finding, 'severity'>): number {
+export function compareSeverity(
+  a: Pick<StoredFinding, 'severity'>,
+  b: Pick<StoredFinding, 'severity'>,
+): number {
   return SEVERITY_RANK[a.severity] - SEVERITY_RANK[b.severity]
 }
 

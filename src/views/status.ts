@@ -1,6 +1,6 @@
 import type { ProductHealth, StatusRow } from '../compile/product.ts'
+import type { StoredFinding } from '../plan/finding.ts'
 import { canonicalJson } from '../plan/canonical.ts'
-import type { Finding } from '../plan/finding.ts'
 import type { Margin } from '../plan/quorum.ts'
 import { escapeStringsDeep, escapeInvisibleInJson } from '../plan/visible.ts'
 import { pluralize, truncate, noPaint, prefixWithHost, type Paint, alignColumns, wrapText } from './layout.ts'
@@ -20,7 +20,7 @@ export interface StatusReport {
     readonly will: 'run' | 'depend'
   }[]
   /** Problems found on the hosts. Mistakes in the playbook itself are reported by `validate`. */
-  readonly findings: readonly Pick<Finding, 'code' | 'severity' | 'message' | 'help' | 'host'>[]
+  readonly findings: readonly Pick<StoredFinding, 'code' | 'severity' | 'message' | 'help' | 'host'>[]
   readonly unreachable: { readonly [host: string]: string }
   readonly recipes?: readonly string[]
   /** Disaster-recovery drills that have not run on real hosts within their required interval. */

@@ -1,5 +1,5 @@
 import type { Facts } from '../plan/fact.ts'
-import type { Finding } from '../plan/finding.ts'
+import type { StoredFinding } from '../plan/finding.ts'
 import type { StepDescriber } from '../plan/kind.ts'
 import type { Paces } from '../plan/pace.ts'
 import type { StepForecast } from '../plan/preview.ts'
@@ -27,7 +27,7 @@ import { renderRuntimeValues } from './unknowns.ts'
 
 /** A validation error, warning or note, with its location in the playbook as `file:line:column`. */
 export interface PlacedFinding {
-  readonly finding: Finding
+  readonly finding: StoredFinding
   readonly place?: string
   /** True if the previous version of the playbook already had this problem. */
   readonly inherited?: true

@@ -41,7 +41,7 @@ const folder = (path: string): string => (path === 'src/main.ts' ? 'cli' : (path
 
 /** The floors of ARCHITECTURE.md, from the bottom. A folder may import itself and the folders before it. */
 const floors =
-  'plan playbook hosts run twin os compile steps products models diagnosis procedures import views adapters workflow drills team cli'.split(
+  'plan findings playbook hosts run twin os compile steps products models diagnosis procedures import views adapters workflow drills team cli'.split(
     ' ',
   )
 /** Folders that may import less than all below them; `type` entries only by `import type`. */
@@ -51,17 +51,17 @@ const onlyMay: {
   hosts: { any: ['plan'] },
   run: { any: ['plan', 'hosts'] },
   twin: { any: ['plan', 'hosts'] },
-  os: { any: ['plan'], type: ['playbook', 'hosts', 'twin'] },
-  compile: { any: ['plan'], type: ['playbook', 'twin'] },
-  steps: { any: ['plan', 'os'], type: ['playbook', 'twin'] },
-  products: { any: ['plan', 'os', 'compile', 'steps'], type: ['playbook', 'twin'] },
-  models: { any: ['plan', 'os', 'steps', 'products'], type: ['hosts', 'twin'] },
-  diagnosis: { any: ['plan', 'os', 'compile', 'products'], type: ['playbook'] },
+  os: { any: ['plan', 'findings'], type: ['playbook', 'hosts', 'twin'] },
+  compile: { any: ['plan', 'findings'], type: ['playbook', 'twin'] },
+  steps: { any: ['plan', 'findings', 'os'], type: ['playbook', 'twin'] },
+  products: { any: ['plan', 'findings', 'os', 'compile', 'steps'], type: ['playbook', 'twin'] },
+  models: { any: ['plan', 'findings', 'os', 'steps', 'products'], type: ['hosts', 'twin'] },
+  diagnosis: { any: ['plan', 'findings', 'os', 'compile', 'products'], type: ['playbook'] },
   procedures: {
-    any: ['plan', 'os', 'compile', 'steps', 'products', 'models', 'diagnosis'],
+    any: ['plan', 'findings', 'os', 'compile', 'steps', 'products', 'models', 'diagnosis'],
     type: ['playbook', 'twin'],
   },
-  import: { any: ['plan', 'os', 'steps'], type: ['playbook'] },
+  import: { any: ['plan', 'findings', 'os', 'steps'], type: ['playbook'] },
   views: { any: ['plan', 'run/fold.ts'], type: ['run', 'compile'] },
 }
 /** Single files that may do a little more than their folder. */

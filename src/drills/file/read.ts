@@ -1,6 +1,7 @@
 import schema from '../../../schemas/drill.schema.json' with { type: 'json' }
+import type { Finding } from '../../findings/finding.ts'
+import { getPage } from '../../findings/registry.ts'
 import { digest } from '../../plan/canonical.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { Digest } from '../../plan/step.ts'
 import {
   type Diagnostic,
@@ -10,13 +11,12 @@ import {
 } from '../../playbook/diagnostic.ts'
 import type { DrillFile } from '../../playbook/generated/drill.gen.ts'
 import { findLineStarts } from '../../playbook/lines.ts'
-import { getSeverityOfErrorCode } from '../../playbook/pages.ts'
 import { type LocatedNode, findHighlightRangeForKeyPath } from '../../playbook/placed.ts'
 import { readText } from '../../playbook/read.ts'
 import type { Schema } from '../../playbook/schemaAt.ts'
 import { describeSchemaErrors } from '../../playbook/shape.ts'
-import validate from '../../playbook/generated/validateDrill.gen.js'
 import { parseYaml } from '../../playbook/yaml.ts'
+import validate from '../../playbook/generated/validateDrill.gen.js'
 
 /** Result of parsing a drill file. The parsed content is absent if any value has the wrong type. */
 export interface ParsedDrill {
@@ -55,7 +55,7 @@ export function readDrill(source: string, path: string): ParsedDrill {
     [...problems, ...shape.problems].map(problem =>
       createDiagnostic(sourceFile, problem.range, {
         ...problem,
-        severity: getSeverityOfErrorCode(problem.code),
+        severity: getPage(problem.code).severity,
       }),
     ),
   )

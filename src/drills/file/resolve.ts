@@ -1,3 +1,5 @@
+import type { Finding } from '../../findings/finding.ts'
+import type { Code } from '../../findings/registry.ts'
 import { getOwn } from '../../plan/collections.ts'
 import {
   type AbortRule,
@@ -6,7 +8,6 @@ import {
   type Phase,
   pickDrillComplianceFields,
 } from '../../plan/drill.ts'
-import type { Finding } from '../../plan/finding.ts'
 import { suggestName } from '../../plan/nearest.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { DrillFile, Fault, Hosts } from '../../playbook/generated/drill.gen.ts'
@@ -14,7 +15,7 @@ import type { Topology } from '../../playbook/topology.ts'
 
 type Path = readonly (string | number)[]
 type PhaseFile = DrillFile['phases'][number]
-type ReportError = (code: string, path: Path, message: string, help: string) => void
+type ReportError = (code: Code, path: Path, message: string, help: string) => void
 type SelectHosts = (selector: Hosts | undefined, path: Path) => readonly HostName[]
 
 const secondsPerUnit: { readonly [unit: string]: number } = { s: 1, m: 60, h: 3600, d: 86_400 }
@@ -134,7 +135,7 @@ function resolveAbortRules(
 
 function checkSelectorNames(selector: Hosts, path: Path, topology: Topology, report: ReportError): void {
   const reportIfUnknown = (
-    code: string,
+    code: Code,
     key: string,
     noun: string,
     name: string | undefined,

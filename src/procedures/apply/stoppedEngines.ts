@@ -1,8 +1,8 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
+import type { Finding } from '../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { engineQuery, findManagersWithQuorum, getSwarmField } from '../../products/docker/engineState.ts'
@@ -151,23 +151,3 @@ function listReplicaDifferences(topology: Topology, facts: Facts): readonly stri
   )
   return [...others, ...missing.map(({ id, host }) => `${host} does not have replica ${id}`)]
 }
-
-const startEnginesAdvice =
-  '`runbook apply FILE` starts the engines and replicas that are there, reads the hosts again, and shows a second plan for the rest. With saved plans, run `runbook recover power-cut FILE` first, then make the plan.'
-
-export const stoppedEnginePages: readonly RulePage[] = [
-  {
-    code: 'RB1101',
-    title: 'Docker is stopped on the hosts, and the data on their disks does not match the playbook',
-    severity: 'error',
-    why: 'Docker is stopped, so runbook cannot list the members of the swarm or of DTR. The data on the disks also differs from the playbook. A plan made now could install a second cluster beside the stopped one.',
-    fix: startEnginesAdvice,
-  },
-  {
-    code: 'RB1102',
-    title: 'Docker is stopped on the hosts, so the plan cannot inspect the cluster',
-    severity: 'warning',
-    why: "Docker is stopped, but the data on the hosts' disks matches the playbook, so starting Docker should bring the cluster back. runbook can compare the cluster's settings only after that.",
-    fix: startEnginesAdvice,
-  },
-]

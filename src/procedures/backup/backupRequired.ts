@@ -8,35 +8,14 @@ import {
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
+import type { Finding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
 import { forecastPlan } from '../../plan/preview.ts'
 import type { FactRef, Plan } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { classifyNodeState } from '../../products/docker/nodeState.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { planInterleavedUpgrade } from '../upgrade/interleaved.ts'
-import { lossPages } from './lossFindings.ts'
-
-export const backupRequiredPages: readonly RulePage[] = [
-  {
-    code: 'RB0869',
-    severity: 'error',
-    title: 'The plan makes an irreversible change, and there is no recent backup',
-    acceptable: true,
-    why: "Before an irreversible change, runbook requires a verified backup of the running versions. The backup must be newer than `backup.maxAgeHours`. Without a `backup:` section in the playbook, only a switch of the registry's storage requires a backup.",
-    fix: '`runbook backup create FILE`, then repeat the command. Or accept the finding with the reason why no backup is needed.',
-    sources: ['https://github.com/docker/docs/commits/main/ee/admin/restore/restore-ucp.md'],
-  },
-  {
-    code: 'RB0539',
-    severity: 'error',
-    title: 'The managers are not healthy enough for a backup',
-    why: 'A backup needs a healthy swarm manager, and briefly stops Docker on one manager. With unhealthy managers, the backup would fail or make the swarm lose its quorum.',
-    fix: 'Repair the managers as `runbook status FILE` advises, then make a new backup.',
-  },
-  ...lossPages,
-]
 
 /** The upgrade steps of UCP and DTR. They have their own check for a recent backup, so the general check skips them. */
 const UPGRADE_KINDS = ['ucp.upgrade', 'ucp.upgradeWorker', 'dtr.upgrade']
@@ -173,7 +152,7 @@ export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts
     /^(swarm|ucp)\.(leave|strike|strikeLeft|sweep)$/.test(kind),
   )
   if (adjusted.severity !== 'error' || !onlyRemovesNodes || !isBackupBlockedByDeadManager(topology, facts))
-    return downgradeAcceptedFindings(topology, backupRequiredPages, [adjusted])
+    return downgradeAcceptedFindings(topology, [adjusted])
   const help =
     'no backup is possible until this plan has removed the manager that is down: make one afterwards'
   return [{ ...adjusted, severity: 'warning', help }]

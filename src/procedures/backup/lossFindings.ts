@@ -1,40 +1,5 @@
 import type { Loss } from '../../diagnosis/loss.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
-
-export const lossPages: readonly RulePage[] = [
-  {
-    code: 'RB1120',
-    severity: 'error',
-    title: 'The cluster or its images are lost, but can be restored from a backup',
-    acceptable: true,
-    why: 'The cluster or its registry images are gone, but a complete backup exists. `runbook apply` does not restore backups: it would install a new, empty cluster. That cluster would block a later restore, and its backups would replace the good ones. After `runbook reset` this is only a warning.',
-    fix: 'Run the `runbook restore` command that the finding names. If the images are only not mounted, mount them first. To start empty, accept the finding with the reason, and delete that entry after the install: it would hide the next loss.',
-  },
-  {
-    code: 'RB0550',
-    severity: 'error',
-    title: 'The remaining DTR replicas are older than the newest backup',
-    acceptable: true,
-    why: 'DTR has lost its majority, and every remaining replica stopped writing before the newest backup was made, for example because it was removed while its host was off. An emergency repair would lose more data than a restore.',
-    fix: 'Run the `runbook restore` command that the finding names: it deletes these replicas and restores the backup. To keep their older data instead, accept the finding and run `runbook recover dtr-majority-loss FILE`.',
-    sources: ['https://docs.mirantis.com/msr/2.9/ops/disaster-recovery/repair-a-cluster/'],
-  },
-  {
-    code: 'RB1121',
-    severity: 'error',
-    title: 'The hosts are empty, and runbook cannot read the backup store to look for a backup',
-    acceptable: true,
-    why: 'The hosts are empty, which means either a first installation or the loss of the whole cluster. runbook tells the two apart by looking for backups, but it could not read the backup store.',
-    fix: 'Make the store readable from this machine; `runbook backup list FILE` tries it. For a first install, accept the finding with the reason, and delete that entry afterwards.',
-  },
-  {
-    code: 'RB1122',
-    severity: 'warning',
-    title: "The registry's storage may have been wiped, and clients have pushed new images since",
-    why: "runbook keeps test images in the registry's repository `runbook/check`. They are all gone, although other images exist. Either somebody deleted that repository, or the storage was wiped and clients have pushed new images since.",
-    fix: 'Pull an image that is older than the backup set. If it is gone, `runbook explain RB0536` shows how to restore the set and keep the new images. If it is there, `runbook apply FILE` pushes the test images again.',
-  },
-]
+import type { Finding } from '../../findings/finding.ts'
 
 export function warnOfWipedStorage({ code, symptom }: Loss, set: string): Finding {
   return {

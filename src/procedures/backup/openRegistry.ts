@@ -1,17 +1,13 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import { createFindingFactory } from '../../plan/finder.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { BackupSpec, RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { type BackupSet, nameStorage } from '../../products/backupSets/set.ts'
 import { getStorageFolder } from '../../products/registry/config.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
 import { runningQuery } from '../../products/registry/running.ts'
-import { backupPages, restorePages } from './pages.ts'
-
-const createFinding = createFindingFactory([...backupPages, ...restorePages])
 
 /** What to back up of the open-source registry, and from which of its hosts. */
 export interface RegistryBackup {

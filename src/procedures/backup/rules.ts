@@ -1,13 +1,7 @@
 import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
-import { createFindingFactory } from '../../plan/finder.ts'
-import type { Finding } from '../../plan/finding.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { backupPages } from './pages.ts'
-
-export { backupPages as pages } from './pages.ts'
-
-const createFinding = createFindingFactory(backupPages)
 
 export function checkBackupSpec(topology: Topology): readonly Finding[] {
   const { backup, ucp, dtr, storage } = topology

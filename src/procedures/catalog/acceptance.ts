@@ -1,9 +1,9 @@
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product, StatusRow } from '../../compile/product.ts'
+import type { Finding } from '../../findings/finding.ts'
 import { acceptanceModel } from '../../models/acceptance.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { Check } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import {
@@ -50,15 +50,6 @@ export const acceptance: Product = {
   listStatusQueries: (topology, facts) => [buildClientPullQuery(topology, facts) ?? []].flat(),
   listExpectedStatusQueries: topology => [buildClientPullQuery(topology, new Map(), () => true) ?? []].flat(),
   findings: (topology, facts) => (hasOrWillGetLicense({ topology, facts }) ? [] : [NO_LICENSE_FINDING]),
-  pages: [
-    {
-      code: 'RB0877',
-      title: 'Images cannot be pushed because DTR has no licence',
-      severity: 'warning',
-      why: 'DTR has no licence, so it rejects every push with HTTP 402 ("DTR doesn\'t have a license"). DTR copies its licence from UCP when it is installed.',
-      fix: 'Give the licence file as ucp.license.',
-    },
-  ],
   kinds: acceptanceStepKinds,
   model: acceptanceModel,
 }

@@ -3,8 +3,7 @@ import { listBackupRecordQueries } from '../../diagnosis/backupFreshness.ts'
 import { backupModel } from '../../models/backup/model.ts'
 import { backupFacts } from '../../products/backupSets/facts.ts'
 import { backupStepKinds } from '../backup/kinds.ts'
-import { restorePages } from '../backup/pages.ts'
-import { pages, checkBackupSpec } from '../backup/rules.ts'
+import { checkBackupSpec } from '../backup/rules.ts'
 import { buildBackupStatusRows } from '../status/backup.ts'
 
 /** The backup plugin: host queries, help pages and simulator. Backup and restore steps are planned in `creating.ts` and `restoring.ts`. */
@@ -19,7 +18,6 @@ export const backup: Product = {
   status: buildBackupStatusRows,
   rules: checkBackupSpec,
   findings: () => [],
-  pages: [...pages, ...restorePages],
   kinds: backupStepKinds,
   model: backupModel,
 }

@@ -8,10 +8,10 @@ import { listKeepalivedQueries } from '../../products/balancer/formerBalancers.t
 import { buildBalancerHealthChecks } from '../../products/balancer/health.ts'
 import { balancerStepKinds } from '../../products/balancer/kinds.ts'
 import { listPortListenerQueries } from '../../products/balancer/ports.ts'
-import { balancerRulePages, checkBalancerSpec } from '../../products/balancer/rules.ts'
+import { checkBalancerSpec } from '../../products/balancer/rules.ts'
 import { balancerStatus } from '../../products/balancer/status.ts'
 import { convergeBalancer } from '../apply/balancer/converge.ts'
-import { checkBalancerState, balancerFindingPages } from '../apply/balancer/findings.ts'
+import { checkBalancerState } from '../apply/balancer/findings.ts'
 import { listBalancerMembers } from '../apply/balancer/members.ts'
 
 /** The plugin for the load balancer in front of UCP, DTR or the registry. runbook either installs it or controls an external one. */
@@ -36,7 +36,6 @@ export const loadBalancer: Product = {
   status: balancerStatus,
   rules: checkBalancerSpec,
   findings: checkBalancerState,
-  pages: [...balancerRulePages, ...balancerFindingPages],
   kinds: balancerStepKinds,
   model: balancerModel,
 }

@@ -10,20 +10,16 @@ import { engineQuery, listDockerPreflightQueries } from '../../products/docker/e
 import { dockerFacts } from '../../products/docker/facts.ts'
 import { nodeCountFact, raftSnapshotFact, swarmObjectsFact } from '../../products/docker/forceNewCluster.ts'
 import { dockerStepKinds } from '../../products/docker/kinds.ts'
-import { dockerRulePages, checkDockerSpec } from '../../products/docker/rules.ts'
+import { checkDockerSpec } from '../../products/docker/rules.ts'
 import { stoppedEngineFact } from '../../products/docker/stoppedEngine.ts'
 import { unlockKeyFact } from '../../products/docker/unlock.ts'
 import { convergeEngines, ensureEnginesRunning } from '../apply/docker/converge.ts'
-import { checkEngines, dockerPreflightPages } from '../apply/docker/findings.ts'
+import { checkEngines } from '../apply/docker/findings.ts'
 import { listEngineMembers } from '../apply/docker/members.ts'
-import { checkStoppedEngines, stoppedEnginePages } from '../apply/stoppedEngines.ts'
-import {
-  checkFormerManagers,
-  formerManagersPage,
-  listQueriesToDetectFormerManagers,
-} from '../apply/swarm/formerManagers.ts'
-import { checkGivenUpSpareHosts, checkOnlyGivenUpManagersRun, givenUpPages } from '../apply/swarm/givenUp.ts'
-import { checkUpgradeKeepsQuorum, upgradeQuorumPage } from '../upgrade/engineQuorum.ts'
+import { checkStoppedEngines } from '../apply/stoppedEngines.ts'
+import { checkFormerManagers, listQueriesToDetectFormerManagers } from '../apply/swarm/formerManagers.ts'
+import { checkGivenUpSpareHosts, checkOnlyGivenUpManagersRun } from '../apply/swarm/givenUp.ts'
+import { checkUpgradeKeepsQuorum } from '../upgrade/engineQuorum.ts'
 
 export const docker: Product = {
   name: 'docker',
@@ -54,14 +50,6 @@ export const docker: Product = {
     ...checkFormerManagers(topology, facts),
     ...checkOnlyGivenUpManagersRun(topology, facts),
     ...checkGivenUpSpareHosts(topology, facts),
-  ],
-  pages: [
-    ...dockerRulePages,
-    ...dockerPreflightPages,
-    upgradeQuorumPage,
-    ...stoppedEnginePages,
-    formerManagersPage,
-    ...givenUpPages,
   ],
   kinds: dockerStepKinds,
   model: dockerModel,

@@ -13,7 +13,6 @@ import { dtrStepKinds } from '../../products/dtr/kinds.ts'
 import { loginAddressFact } from '../../products/dtr/loginAddress.ts'
 import { lastWriteFact, majorityFact, databaseWorksFact } from '../../products/dtr/lossFacts.ts'
 import { mountFact } from '../../products/dtr/mount.ts'
-import { dtrFindingPages } from '../../products/dtr/pages.ts'
 import {
   dtrMemberQuery,
   dtrPingQuery,
@@ -24,7 +23,7 @@ import {
   asDtrTopology,
   HEALTHY_MEMBER,
 } from '../../products/dtr/queries.ts'
-import { dtrRulePages as rulePages, checkDtrSpec } from '../../products/dtr/rules.ts'
+import { checkDtrSpec } from '../../products/dtr/rules.ts'
 import { serviceImagesFact } from '../../products/dtr/serviceImages.ts'
 import { storeKeyFact } from '../../products/dtr/storeKey.ts'
 import { findReplicasWithStorageErrors } from '../../products/dtr/withoutStorage.ts'
@@ -69,7 +68,6 @@ export const dtr: Product = {
   listExpectedStatusQueries: topology => listDtrStatusQueries(topology, new Map()),
   rules: checkDtrSpec,
   findings: listDtrFindings,
-  pages: [...rulePages, ...dtrFindingPages],
   kinds: dtrStepKinds,
   model: dtrModel,
 }

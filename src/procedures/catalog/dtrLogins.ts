@@ -1,7 +1,6 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
-import { dtrFindingPages } from '../../products/dtr/pages.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { planBalancedLogins } from '../apply/dtr/balanceLogins.ts'
 import { checkLoginWeakPoint, listWeakPointQueries } from '../apply/dtr/weakPoint.ts'
@@ -19,6 +18,6 @@ export const dtrLogins: Product = {
   findings(topology, facts) {
     const dtrTopology = asDtrTopology(topology)
     const findings = dtrTopology ? checkLoginWeakPoint(dtrTopology, facts) : []
-    return downgradeAcceptedFindings(topology, dtrFindingPages, findings)
+    return downgradeAcceptedFindings(topology, findings)
   },
 }

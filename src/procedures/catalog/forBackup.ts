@@ -1,10 +1,9 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { disableProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import { createFindingFactory } from '../../plan/finder.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { buildArchiveUploadedCheck } from '../../products/backupSets/facts.ts'
@@ -14,7 +13,6 @@ import { dtrPingQuery, getReplicaRunState } from '../../products/dtr/queries.ts'
 import { ucpPingQuery } from '../../products/ucp/facts.ts'
 import { type CreateBackupArgs, buildBackupSteps } from '../backup/create.ts'
 import { checkRegistryBackup, planRegistryBackup } from '../backup/openRegistry.ts'
-import { restorePages } from '../backup/pages.ts'
 import { createBackupContext } from '../backup/plan.ts'
 import { products } from './products.ts'
 
@@ -73,8 +71,6 @@ function listQueriesOfBackedUpProducts(topology: Topology): readonly FactRef[] {
     .filter(product => names.includes(product.name) && product.wanted(topology))
     .flatMap(product => product.listPlanningQueries(topology))
 }
-
-const createFinding = createFindingFactory(restorePages)
 
 /** Reports that there is nothing to back up if every manager says that it belongs to no swarm. */
 function checkSwarmExists(topology: Topology, facts: Facts): readonly Finding[] {

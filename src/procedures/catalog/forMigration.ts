@@ -1,7 +1,7 @@
 import { disableProduct } from '../../compile/idle.ts'
 import type { StepPlanner, Product } from '../../compile/product.ts'
+import type { Finding } from '../../findings/finding.ts'
 import { factQuery, type Facts } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { balancerQuery, externalMembersQuery } from '../../products/balancer/facts.ts'

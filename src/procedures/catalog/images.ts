@@ -3,8 +3,7 @@ import type { Product } from '../../compile/product.ts'
 import { imagesModel } from '../../models/images.ts'
 import { releaseImagesFact } from '../../products/images/facts.ts'
 import { imageStepKinds } from '../../products/images/kinds.ts'
-import { imageFindingPages } from '../../products/images/pages.ts'
-import { bundleRulePages, checkBundleHasReleases } from '../../products/images/rules.ts'
+import { checkBundleHasReleases } from '../../products/images/rules.ts'
 import { fetchImagesAfterEngines, fetchImagesBeforeEngines } from '../apply/images/converge.ts'
 import { checkBundleAgainstHosts } from '../apply/images/findings.ts'
 
@@ -18,7 +17,6 @@ export const images: Product = {
   plays: { converge: fetchImagesAfterEngines },
   rules: checkBundleHasReleases,
   findings: checkBundleAgainstHosts,
-  pages: [...bundleRulePages, ...imageFindingPages],
   kinds: imageStepKinds,
   model: imagesModel,
 }

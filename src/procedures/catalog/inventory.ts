@@ -2,7 +2,6 @@ import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { inventoryModel } from '../../models/inventory.ts'
 import { inventoryFacts, listSampleQueries } from '../../products/inventory/facts.ts'
-import { inventoryPages } from '../../products/inventory/pages.ts'
 import { buildSampleRows, checkSample } from '../../products/inventory/status.ts'
 
 /** The users' own images in DTR or the open registry, of which `status` pulls a few. */
@@ -15,6 +14,5 @@ export const inventory: Product = {
   listExpectedStatusQueries: topology => listSampleQueries(topology, new Map()),
   status: buildSampleRows,
   findings: checkSample,
-  pages: inventoryPages,
   model: inventoryModel,
 }

@@ -4,7 +4,6 @@ import { exit } from '../../os/exit.ts'
 import type { KindPage } from '../../plan/kind.ts'
 import { MIGRATED_POOL } from '../../products/balancer/pools.ts'
 import type { CommandModel } from '../../twin/simulation.ts'
-import { activeBackendPages } from '../migrate/activeBackend.ts'
 import {
   balancerClientsFact,
   kubernetesFact,
@@ -12,7 +11,6 @@ import {
   servicesFact,
 } from '../migrate/clientFacts.ts'
 import { answeredByFact, CUTOVER_MARKER_PATH, cutoverMarkerFact } from '../migrate/facts.ts'
-import { handoverPages } from '../migrate/handover.ts'
 
 const migrationKinds: readonly KindPage[] = [
   {
@@ -72,7 +70,6 @@ export const migration: Product = disableProduct({
     servicesFact,
     kubernetesFact,
   ],
-  pages: [...activeBackendPages, ...handoverPages],
   kinds: migrationKinds,
   model: migrationModel,
 })

@@ -5,7 +5,7 @@ import { osFacts } from '../../os/facts.ts'
 import { listenerFact, listenerModel } from '../../os/listener.ts'
 import { firewallFact } from '../../products/firewall/fact.ts'
 import { cgroupsFact } from '../apply/os/cgroups.ts'
-import { listOsPreflightQueries, checkOperatingSystems, osFindingPages } from '../apply/os/findings.ts'
+import { listOsPreflightQueries, checkOperatingSystems } from '../apply/os/findings.ts'
 import { packagingFact } from '../apply/os/packaging.ts'
 
 /** Operating system facts that all products use: machine, files, services and packages. Plans no steps. */
@@ -16,6 +16,5 @@ export const os: Product = {
   facts: [...osFacts, listenerFact, cgroupsFact, packagingFact, firewallFact],
   listPlanningQueries: listOsPreflightQueries,
   findings: checkOperatingSystems,
-  pages: osFindingPages,
   model: (...call) => listenerModel(...call) ?? osModel(...call),
 }

@@ -5,30 +5,27 @@ import { accountFact, accountQuery } from '../../products/registry/account.ts'
 import { clientFact, listPushPullTestQueries } from '../../products/registry/client.ts'
 import {
   listQueriesForPreinstalledEngines,
-  enginePages,
   reportHostsWithoutEngine,
 } from '../../products/registry/containerRules.ts'
 import { registryMemberQuery, registryFacts } from '../../products/registry/facts.ts'
 import {
   belongsQuery,
   belongsFact,
-  formerMemberPages,
   listHostsToRemoveRegistryFrom,
   reportFormerRegistryHostsLeftRunning,
 } from '../../products/registry/formerMembers.ts'
-import { garbageFact, garbagePages } from '../../products/registry/garbage.ts'
+import { garbageFact } from '../../products/registry/garbage.ts'
 import { registryStepKinds } from '../../products/registry/kinds.ts'
 import {
   listUpstreamQueries,
   mirrorModel,
   upstreamFact,
   listUpstreamFindings,
-  upstreamPages,
 } from '../../products/registry/mirror.ts'
-import { registryRulePages, checkRegistrySpec } from '../../products/registry/rules.ts'
+import { checkRegistrySpec } from '../../products/registry/rules.ts'
 import { runningQuery, runningFact } from '../../products/registry/running.ts'
 import { convergeRegistry } from '../apply/registry/converge.ts'
-import { listRegistryFindings, registryFindingPages } from '../apply/registry/findings.ts'
+import { listRegistryFindings } from '../apply/registry/findings.ts'
 import { listRegistryMembers } from '../apply/registry/members.ts'
 import { registryHealth, buildRegistryStatusRows } from '../status/registry.ts'
 
@@ -77,14 +74,6 @@ export const registry: Product = {
     ...reportFormerRegistryHostsLeftRunning(topology, facts),
     ...reportHostsWithoutEngine(topology, facts),
     ...listUpstreamFindings(topology, facts),
-  ],
-  pages: [
-    ...registryRulePages,
-    ...registryFindingPages,
-    ...formerMemberPages,
-    ...garbagePages,
-    ...enginePages,
-    ...upstreamPages,
   ],
   kinds: registryStepKinds,
   model: (...call) => mirrorModel(...call) ?? registryModel(...call),

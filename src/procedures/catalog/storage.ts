@@ -3,11 +3,11 @@ import type { Product } from '../../compile/product.ts'
 import { storageModel } from '../../models/storage.ts'
 import { storageFacts, buildSharedStorageChecks, storageToolsQuery } from '../../products/storage/facts.ts'
 import { storageStepKinds } from '../../products/storage/kinds.ts'
-import { storageRulePages, listStorageRuleFindings } from '../../products/storage/rules.ts'
+import { listStorageRuleFindings } from '../../products/storage/rules.ts'
 import { storageStatus } from '../../products/storage/status.ts'
 import { toDirectlyAccessibleStorage, replicaHosts } from '../../products/storage/target.ts'
 import { convergeStorage } from '../apply/storage/converge.ts'
-import { checkSharedStorage, storageFindingPages } from '../apply/storage/findings.ts'
+import { checkSharedStorage } from '../apply/storage/findings.ts'
 
 /** The plugin that checks the image storage which all registry hosts share. */
 export const storage: Product = {
@@ -27,7 +27,6 @@ export const storage: Product = {
   status: storageStatus,
   rules: listStorageRuleFindings,
   findings: checkSharedStorage,
-  pages: [...storageRulePages, ...storageFindingPages],
   kinds: storageStepKinds,
   model: storageModel,
 }

@@ -1,4 +1,3 @@
-import type { RulePage } from '../../plan/finding.ts'
 import { compareVersions, coversVersion } from '../../plan/version.ts'
 import type { SupportOverride, SupportedProduct } from '../../playbook/topology.ts'
 import { engineReleaseLines } from '../../products/docker/support.ts'
@@ -70,14 +69,3 @@ function listReleaseLinesWithSupportDates(
   )
   return [...fromPlaybook, ...builtIn].sort((a, b) => compareVersions(a.line, b.line))
 }
-
-export const supportPages: readonly RulePage[] = [
-  {
-    code: 'RB0818',
-    severity: 'warning',
-    title: 'Vendor support for an installed version has ended or ends soon',
-    why: 'After the end of support, the vendor publishes no more fixes for this version, not even security fixes. `runbook status` shows a note 180 days before that date, and a warning 30 days before. Neither affects the exit code of the command.',
-    fix: 'Write a later version into the playbook; `runbook plan` shows the upgrade. If the vendor has moved the date, write it under `support`. docs/reference/support.md has all dates with their sources.',
-    acceptable: true,
-  },
-]

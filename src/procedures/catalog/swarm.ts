@@ -5,9 +5,9 @@ import { collectEngineVersions, assessSwarm } from '../../diagnosis/swarmHealth.
 import { buildSwarmManagerChecks, buildSwarmWorkerChecks } from '../../products/swarm/checks.ts'
 import { swarmSettingsFact } from '../../products/swarm/facts.ts'
 import { swarmStepKinds } from '../../products/swarm/kinds.ts'
-import { swarmRulePages, checkSwarmSpec } from '../../products/swarm/rules.ts'
+import { checkSwarmSpec } from '../../products/swarm/rules.ts'
 import { convergeSwarm } from '../apply/swarm/converge.ts'
-import { listSwarmPreflightQueries, checkSwarm, swarmFindingPages } from '../apply/swarm/findings.ts'
+import { listSwarmPreflightQueries, checkSwarm } from '../apply/swarm/findings.ts'
 import { buildSwarmStatusRows } from '../status/swarm.ts'
 
 /** Manages a swarm of plain Docker Engines, without UCP. The swarm's quorum and simulation are defined in the docker module. */
@@ -34,6 +34,5 @@ export const swarm: Product = {
   }),
   rules: checkSwarmSpec,
   findings: checkSwarm,
-  pages: [...swarmRulePages, ...swarmFindingPages],
   kinds: swarmStepKinds,
 }

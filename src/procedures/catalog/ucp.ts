@@ -12,9 +12,8 @@ import {
 } from '../../products/ucp/cluster.ts'
 import { ucpFacts } from '../../products/ucp/facts.ts'
 import { ucpStepKinds } from '../../products/ucp/kinds.ts'
-import { ucpFindingPages } from '../../products/ucp/pages.ts'
 import { etcdHealthFact } from '../../products/ucp/repair.ts'
-import { ucpRulePages as rulePages, checkUcpSpec } from '../../products/ucp/rules.ts'
+import { checkUcpSpec } from '../../products/ucp/rules.ts'
 import { convergeUcp } from '../apply/ucp/converge.ts'
 import { listUcpPreflightQueries, checkUcp } from '../apply/ucp/findings.ts'
 import { buildUcpStatusRows } from '../status/ucp.ts'
@@ -35,7 +34,6 @@ export const ucp: Product = {
   listExpectedStatusQueries: topology => listUcpStatusQueries(topology, new Map()),
   rules: checkUcpSpec,
   findings: checkUcp,
-  pages: [...rulePages, ...ucpFindingPages],
   kinds: ucpStepKinds,
   model: ucpModel,
 }

@@ -1,5 +1,5 @@
+import type { Finding } from '../../findings/finding.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { balancerQuery, externalMembersQuery } from '../../products/balancer/facts.ts'
 import { MIGRATED_POOL } from '../../products/balancer/pools.ts'
@@ -59,16 +59,6 @@ function findActiveBackend(
   if (usesRegistry.has(undefined)) return undefined
   return usesRegistry.size === 2 ? 'both' : usesRegistry.has(true) ? 'the open registry' : 'DTR'
 }
-
-export const activeBackendPages: readonly RulePage[] = [
-  {
-    code: 'RB1062',
-    severity: 'error',
-    title: 'The migration would copy images from a registry that clients no longer push to',
-    why: 'Images must be copied from the registry that clients currently push to. Copying in the other direction would overwrite newer images with older ones. runbook sees which registry is in use from the load balancer configuration.',
-    fix: 'If clients already use the open registry, there is nothing left to copy; `--back` returns them to DTR. If a switch of the load balancers was interrupted, `runbook resume` finishes it.',
-  },
-]
 
 /** Reports an error unless clients currently use the registry that the migration copies from. */
 export function checkActiveBackend(

@@ -1,7 +1,7 @@
 import type { Context } from '../../compile/product.ts'
+import type { Finding } from '../../findings/finding.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef, ImageRegistry, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { type CutoverSteps, planCutover } from '../../products/balancer/cutover.ts'
@@ -267,16 +267,6 @@ function formatMigrationTargetArgs({
 function listCutoverMarkers({ dtr }: DtrTopology, facts: Facts): readonly CutoverMarker[] {
   return dtr.replicas.flatMap(({ host }) => lookUpAnswer(cutoverMarkerQuery(host), facts) ?? [])
 }
-
-export const handoverPages: readonly RulePage[] = [
-  {
-    code: 'RB1250',
-    severity: 'error',
-    title: 'Clients were already switched to another registry, so this migration is refused',
-    why: `Clients were already switched from DTR to another registry, as recorded in the file ${CUTOVER_MARKER_PATH} on the DTR hosts. Copying from DTR again would overwrite newer images with older ones. To switch back, use the same registry names as in that earlier migration.`,
-    fix: 'Return to DTR with `--back` and the same `--to`, `--map` and `--keep-name` as in the cutover. If DTR was installed again since, delete the note on its hosts.',
-  },
-]
 
 /** Refuses a migration that conflicts with an earlier switch of DTR's clients, as recorded in a file on DTR's hosts. */
 export function checkCutoverMarkers(

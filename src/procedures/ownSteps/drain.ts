@@ -1,4 +1,4 @@
-import type { Finding } from '../../plan/finding.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import {
   buildOpToClearPendingHandler,
   buildOpToMarkHandlersPending,
@@ -22,7 +22,6 @@ import type { HostContext } from '../../steps/kinds/stepKind.ts'
 import { buildCommand } from '../../steps/language/commandLine.ts'
 import type { ValueReader } from '../../steps/language/reader.ts'
 import { buildSlugs } from '../../steps/language/slug.ts'
-import { stepFinding } from '../../steps/pages.ts'
 import type { ExpandedEntry } from './expand.ts'
 
 /** Timeout of the user's own commands that take a host out of a load balancer and put it back. */
@@ -143,7 +142,9 @@ export function validateDrain({ spec, path, groups }: StepEntry, topology: Topol
   const { drain, name } = spec
   if (drain === undefined) return warnIfGroupLacksDrain({ spec, path, groups }, topology)
   if (drain === false) return []
-  const reject = (message: string, help: string) => [stepFinding('RB0903', [...path, 'drain'], message, help)]
+  const reject = (message: string, help: string) => [
+    createFinding('RB0903', [...path, 'drain'], message, help),
+  ]
   if (drain === true && !spec.hosts.some(host => isPoolMember(topology, host)))
     return reject(
       `none of the hosts of '${name}' stands behind a 'loadBalancer' of this playbook`,
@@ -173,7 +174,9 @@ function warnIfGroupLacksDrain({ spec, path, groups }: StepEntry, topology: Topo
   if (changesNothing || balancedHosts.length === 0) return []
   const verb = balancedHosts.length === 1 ? 'stays' : 'stay'
   const message = `${balancedHosts.join(', ')} ${verb} in the load balancer while '${name}' changes something there`
-  return [stepFinding('RB0922', path, message, "write 'drain: true', or 'drain: false' if that is intended")]
+  return [
+    createFinding('RB0922', path, message, "write 'drain: true', or 'drain: false' if that is intended"),
+  ]
 }
 
 function listStepsThatChangeHost(entries: readonly ExpandedEntry[], host: HostName): readonly Step[] {

@@ -1,5 +1,5 @@
+import type { Finding } from '../../findings/finding.ts'
 import { groupByKey } from '../../plan/collections.ts'
-import type { Finding } from '../../plan/finding.ts'
 
 /** Merges errors and warnings with the same code and playbook position, so that a problem on several hosts is reported once. */
 export function mergeDuplicateFindings(findings: readonly Finding[]): readonly Finding[] {

@@ -1,8 +1,8 @@
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { machineQuery } from '../../os/facts.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import { lookUpAnswer, type Fact, type Facts } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { Check, FactRef, HostName, Json, Step, StepId } from '../../plan/step.ts'
 import type { ActionSpec, StepSpec } from '../../playbook/steps.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -46,7 +46,6 @@ import { readMachineFacts, type Scope } from '../../steps/language/scope.ts'
 import { findMentionedSecrets } from '../../steps/language/secretReferences.ts'
 import { buildSlugs } from '../../steps/language/slug.ts'
 import type { RawVars } from '../../steps/language/variables.ts'
-import { stepFinding } from '../../steps/pages.ts'
 import { assembleStep } from './assembleStep.ts'
 import { splitIntoBatches } from './batches.ts'
 import { listPathsCreatedOnHost } from './createdPaths.ts'
@@ -233,7 +232,7 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
 /** Codes that start with RB09 belong to playbook steps and have their own severity. Other codes are schema errors. */
 function toFinding(stepPath: KeyPath, error: StepError, help: string | undefined): Finding {
   const { code, variablePath: path = stepPath, message } = error
-  if (code.startsWith('RB09')) return stepFinding(code, path, message, help)
+  if (code.startsWith('RB09')) return createFinding(code, path, message, help)
   return { code, severity: 'error', path, message, ...(help !== undefined && { help }) }
 }
 

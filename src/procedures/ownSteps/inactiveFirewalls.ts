@@ -1,8 +1,7 @@
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { getProperty } from '../../os/text.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
 import { type FirewallState, firewallFact } from '../../steps/kinds/firewall.ts'
-import { stepFinding } from '../../steps/pages.ts'
 import type { ExpandedEntry } from './expand.ts'
 
 /** Reports `firewall` steps on hosts whose firewall is off, unless a step enables it. */
@@ -21,6 +20,6 @@ export function findInactiveFirewalls(expanded: readonly ExpandedEntry[], facts:
     handledHosts.add(host)
     const message = `no firewall is active on ${host}, so all its ports are reachable`
     const help = "install ufw or firewalld, and write 'enable: true'"
-    return [{ ...stepFinding('RB0923', path, message, help), host }]
+    return [{ ...createFinding('RB0923', path, message, help), host }]
   })
 }

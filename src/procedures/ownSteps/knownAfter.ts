@@ -1,13 +1,12 @@
 import type { ProductSteps } from '../../compile/product.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { factKey } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
 import { suggestName } from '../../plan/nearest.ts'
 import type { FactRef, HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listStepEntries, listGroupEntries, isNamedWithinScopeOf } from '../../steps/entries.ts'
 import { StepError } from '../../steps/errors.ts'
 import { listFactQueries } from '../../steps/language/playbookFacts.ts'
-import { stepFinding } from '../../steps/pages.ts'
 import type { ExpandedEntry } from './expand.ts'
 import { findReachable, type Placement } from './place.ts'
 
@@ -52,7 +51,7 @@ export function linkRuntimeFacts(
     })
     return unavailable.slice(0, 1).map(fact => {
       const message = `'${name}' uses 'facts.${fact.name}', which is known only after '${fact.after}', and does not come after that`
-      return stepFinding('RB0921', path, message, `put it after '${fact.after}'`)
+      return createFinding('RB0921', path, message, `put it after '${fact.after}'`)
     })
   })
   const steps = allSteps.map(step => {
@@ -76,7 +75,7 @@ function reportUnknownAfterTargetsOfFacts(
     if (after === undefined || names.includes(after)) return []
     const message = `no step, group or product is called '${after}'`
     const help = suggestName(after, names, 'names here')
-    return [stepFinding('RB0921', ['facts', fact, 'after'], message, help)]
+    return [createFinding('RB0921', ['facts', fact, 'after'], message, help)]
   })
 }
 

@@ -1,11 +1,10 @@
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { getProperty, formatJsonValue, requireStringArg } from '../../os/text.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import { groupByKey } from '../../plan/collections.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { Check } from '../../plan/step.ts'
 import { applyEdit } from '../../steps/kinds/editFile.ts'
 import { compileLinePattern } from '../../steps/language/pattern.ts'
-import { stepFinding } from '../../steps/pages.ts'
 import type { ExpandedEntry } from './expand.ts'
 
 /** Reports edits that undo each other, or that change a file which another step overwrites. */
@@ -27,7 +26,7 @@ export function findLineConflicts(expanded: readonly ExpandedEntry[]): readonly 
   const editsByFile = groupByKey(edits, edit => edit.place)
   const findings = new Map<ExpandedEntry, Finding>()
   const report = (entry: ExpandedEntry, message: string, help: string): void => {
-    if (!findings.has(entry)) findings.set(entry, stepFinding('RB0916', entry.path, message, help))
+    if (!findings.has(entry)) findings.set(entry, createFinding('RB0916', entry.path, message, help))
   }
   for (const { entry, check, place } of edits) {
     const path = requireStringArg(check.args, 'path')
@@ -60,7 +59,7 @@ export function findLineConflicts(expanded: readonly ExpandedEntry[]): readonly 
     const names = repeated.map(({ entry }) => `'${entry.name}'`).join(' and ')
     const message = `${names} would change ${requireStringArg(last.check.args, 'path')} on every apply, because the edits of that file undo each other`
     const help = "give each edit its own 'match' or 'marker'"
-    const finding = stepFinding('RB0916', last.entry.path, message, help)
+    const finding = createFinding('RB0916', last.entry.path, message, help)
     findings.set(last.entry, { ...finding, severity: 'warning' })
   }
   return [...findings.values()]

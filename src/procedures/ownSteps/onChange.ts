@@ -1,5 +1,5 @@
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { getOrCompute } from '../../plan/cached.ts'
-import type { Finding } from '../../plan/finding.ts'
 import { buildOpToMarkHandlersPending, type MarkerName, markerPresentCheck } from '../../plan/markers.ts'
 import { suggestName } from '../../plan/nearest.ts'
 import type { Change, Check, HostName, Op, Step } from '../../plan/step.ts'
@@ -7,7 +7,6 @@ import type { StepSpec } from '../../playbook/steps.ts'
 import { type StepEntry, isNamedWithinScopeOf, listActions } from '../../steps/entries.ts'
 import type { ChangeTrigger } from '../../steps/kinds/stepKind.ts'
 import { VALIDATE_SCRIPT_NAME } from '../../steps/kinds/validatedWrite.ts'
-import { stepFinding } from '../../steps/pages.ts'
 import type { ExpandedEntry } from './expand.ts'
 
 const PASSIVE_KINDS: readonly string[] = ['waitFor', 'pause']
@@ -148,7 +147,7 @@ export function validateOnChange(entry: StepEntry, entries: readonly StepEntry[]
   if (spec.onChange === undefined) return []
   const findings: Finding[] = []
   const reject = (message: string, help: string) =>
-    findings.push(stepFinding('RB0903', [...path, 'onChange'], message, help))
+    findings.push(createFinding('RB0903', [...path, 'onChange'], message, help))
   if (action?.kind === 'service' && !restarts)
     reject(
       `'onChange' goes with a service that is restarted or reloaded, not with '${action.state}'`,
@@ -162,7 +161,7 @@ export function validateOnChange(entry: StepEntry, entries: readonly StepEntry[]
   const earlier = entries.slice(0, entries.indexOf(entry))
   for (const [i, name] of spec.onChange.entries()) {
     const report = (message: string, help: string) =>
-      findings.push(stepFinding('RB0917', [...path, 'onChange', i], message, help))
+      findings.push(createFinding('RB0917', [...path, 'onChange', i], message, help))
     const causes = earlier.filter(other => isNamedWithinScopeOf(other, name, entry))
     const [triggeringEntry] = causes
     if (triggeringEntry === undefined) {

@@ -4,14 +4,13 @@
  */
 import type { Member } from '../../compile/member.ts'
 import type { Product } from '../../compile/product.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { updateFactsAsIfChecksPass } from '../../plan/assumeChecks.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import type { Facts } from '../../plan/fact.ts'
-import { createFindingFactory } from '../../plan/finder.ts'
-import type { Finding } from '../../plan/finding.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import { sortByDependencies } from '../../plan/order.ts'
 import { forecastPlan } from '../../plan/preview.ts'
@@ -19,7 +18,7 @@ import type { Check, Op, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { buildReviveOp } from '../../steps/kinds/restart.ts'
 import type { ExpandedEntry } from './expand.ts'
-import { findOutages, outagePages, type Outage, type Surroundings } from './outages.ts'
+import { findOutages, type Outage, type Surroundings } from './outages.ts'
 import { findReachable, type Placement } from './place.ts'
 
 const PEERS_SECONDS = 300
@@ -232,7 +231,7 @@ function reportGroupsLeftEmpty(
   return listPeers(outage, earlier)
     .filter(({ group, all, staying }) => !group.needsMajority && all.length > 0 && staying.length === 0)
     .map(({ group }) =>
-      createFindingFactory(outagePages)(
+      createFinding(
         'RB1251',
         path,
         `after '${name}' all of ${group.name} are down at the same time, and no client is served`,

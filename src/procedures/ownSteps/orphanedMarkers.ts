@@ -1,11 +1,10 @@
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { lookUpAnswer, factQuery, type Facts, type TypedQuery } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
 import { buildOpToClearPendingHandler, markerAbsentCheck } from '../../plan/markers.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listStepEntries } from '../../steps/entries.ts'
 import { type PendingMarkers, allMarkersFact, leftoverMarkersFact } from '../../steps/kinds/markerFacts.ts'
-import { stepFinding } from '../../steps/pages.ts'
 import { expandSteps } from './expand.ts'
 
 /** Returns a query per host for the `onChange` steps that an earlier run triggered but did not run. */
@@ -43,7 +42,7 @@ function findOrphanedMarkers(
 export function reportOrphanedMarkers(topology: Topology, facts: Facts): readonly Finding[] {
   return findOrphanedMarkers(topology, facts).map(({ host, step, run }) => {
     const message = `'${step.replace('@', "' on ")} has been pending since run ${run}, but the playbook no longer has an onChange step of that name there`
-    return { ...stepFinding('RB0918', ['steps'], message, 'restart the affected service yourself'), host }
+    return { ...createFinding('RB0918', ['steps'], message, 'restart the affected service yourself'), host }
   })
 }
 

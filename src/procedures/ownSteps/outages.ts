@@ -4,21 +4,9 @@ import { checkHolds, contradictsExpectedJson } from '../../plan/check.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import { getMember } from '../../plan/effects.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
-import type { RulePage } from '../../plan/finding.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { Disruption, UnitEffect } from '../../steps/kinds/disruptions.ts'
 import type { ExpandedEntry } from './expand.ts'
-
-export const outagePages: readonly RulePage[] = [
-  {
-    code: 'RB1251',
-    severity: 'warning',
-    title: "The playbook's own steps stop all load balancers, or all members of the registry",
-    why: 'runbook takes the members of a group down one at a time. That is impossible if a step stops them and no later step starts them again, or only after all of them were stopped. No client is served meanwhile.',
-    fix: 'Restart the unit instead, or start it again in a later step. The steps between the two must run on the same hosts. If the outage is intended, accept this finding.',
-    acceptable: true,
-  },
-]
 
 /** The cluster as a step finds it: after the built-in steps that it waits for. */
 export interface Surroundings {

@@ -1,10 +1,9 @@
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { getProperty, formatJsonValue } from '../../os/text.ts'
 import { isObject } from '../../plan/check.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import { isInFolder } from '../../plan/commandPaths.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { Check, Json } from '../../plan/step.ts'
-import { stepFinding } from '../../steps/pages.ts'
 import type { ExpandedEntry } from './expand.ts'
 
 interface PathGoal extends Pick<Check, 'host' | 'is'> {
@@ -91,7 +90,7 @@ function findAttributeConflicts(goals: readonly PathGoal[]): readonly Finding[] 
       if (before === undefined) first.set(key, pathGoal)
       else if (before.entry !== entry && other !== value && !findings.has(entry)) {
         const message = `it wants ${path} with ${attribute} ${formatJsonValue(value)}, and '${before.entry.name}' with ${formatJsonValue(other)}: each apply would change it twice`
-        findings.set(entry, stepFinding('RB0916', entry.path, message, 'set it in one step only'))
+        findings.set(entry, createFinding('RB0916', entry.path, message, 'set it in one step only'))
       }
     }
   return [...findings.values()]
@@ -113,7 +112,7 @@ function findRemovalConflicts(goals: readonly PathGoal[]): readonly Finding[] {
       if (remover === undefined || findings.has(remover.entry)) continue
       const message = `it removes ${ancestor}, and '${entry.name}' makes ${path}: each apply would do both`
       const help = 'delete one of the two; what is needed only for a while is made and removed by one command'
-      findings.set(remover.entry, stepFinding('RB0916', remover.entry.path, message, help))
+      findings.set(remover.entry, createFinding('RB0916', remover.entry.path, message, help))
     }
   }
   return [...findings.values()]

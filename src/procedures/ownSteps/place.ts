@@ -1,9 +1,9 @@
 import type { ProductSteps } from '../../compile/product.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
+import type { Code } from '../../findings/registry.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import { groupByKey } from '../../plan/collections.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
-import { stepFinding } from '../../steps/pages.ts'
 import { createBarrierStep } from './barrier.ts'
 import { orderByBatch } from './batches.ts'
 import type { ExpandedEntry } from './expand.ts'
@@ -43,8 +43,8 @@ export function insertPlaybookSteps(
   for (const group of ordered) {
     const [first] = group
     if (first === undefined) continue
-    const reportOnGroup = (code: string, key: string, message: string, help?: string): readonly Finding[] =>
-      group.map(({ path }) => stepFinding(code, [...path, key], message, help))
+    const reportOnGroup = (code: Code, key: string, message: string, help?: string): readonly Finding[] =>
+      group.map(({ path }) => createFinding(code, [...path, key], message, help))
     const windows = { after: {} as InsertionWindow, before: {} as InsertionWindow }
     const problems = (['after', 'before'] as const).flatMap(key => {
       const anchorName = first.spec[key]

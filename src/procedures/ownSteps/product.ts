@@ -8,13 +8,12 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { buildProductSteps } from '../../compile/compile.ts'
 import type { Product, ProductSteps } from '../../compile/product.ts'
+import type { Finding } from '../../findings/finding.ts'
 import { simulatePlaybookCommand } from '../../models/ownSteps.ts'
 import type { Facts } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { playbookStepFacts, playbookStepKindPages } from '../../steps/kinds/kindTable.ts'
 import { hasStepTools } from '../../steps/language/interpreters.ts'
-import { playbookStepPages } from '../../steps/pages.ts'
 import { decidedFact, listQueriesNeededToBuildSteps, expandSteps } from './expand.ts'
 import { linkRuntimeFacts } from './knownAfter.ts'
 import { takeMembersDownOneAtATime } from './oneAtATime.ts'
@@ -23,7 +22,6 @@ import {
   buildMarkerCleanupSteps,
   reportOrphanedMarkers,
 } from './orphanedMarkers.ts'
-import { outagePages } from './outages.ts'
 import { insertPlaybookSteps, type Placement } from './place.ts'
 import { checkStepsAgainstFacts, validatePlaybookSteps } from './rules.ts'
 import { listUnselectedHandlers } from './unselectedHandlers.ts'
@@ -45,7 +43,7 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
     healthy: () => [],
     status: () => [],
     rules: topology =>
-      downgradeAcceptedFindings(topology, playbookStepPages, [
+      downgradeAcceptedFindings(topology, [
         ...validatePlaybookSteps(topology),
         ...(hasStepTools() ? findStepOrderingErrors(topology, placeSteps) : []),
       ]),
@@ -54,11 +52,9 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
       ...(topology.only === undefined ? reportOrphanedMarkers(topology, facts) : []),
       ...downgradeAcceptedFindings(
         topology,
-        outagePages,
         placeSteps(topology, facts).findings.filter(({ code }) => code === 'RB0912' || code === 'RB1251'),
       ),
     ],
-    pages: [...playbookStepPages, ...outagePages],
     kinds: playbookStepKindPages,
     model: simulatePlaybookCommand,
     place: ({ topology, facts }, stepsByProduct) => [

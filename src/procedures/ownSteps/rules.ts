@@ -1,7 +1,8 @@
+import { type Finding, createFinding } from '../../findings/finding.ts'
+import type { Code } from '../../findings/registry.ts'
 import { serviceFact } from '../../os/facts.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { Check } from '../../plan/step.ts'
 import { listUrlPasswords } from '../../plan/urlPasswords.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
@@ -27,7 +28,6 @@ import {
   createVisibleSecretError,
 } from '../../steps/language/reader.ts'
 import { hasExpression } from '../../steps/language/variables.ts'
-import { stepFinding } from '../../steps/pages.ts'
 import { validateDrain } from './drain.ts'
 import { findingKey } from './duplicateFindings.ts'
 import {
@@ -117,14 +117,14 @@ function findContentConflicts(expanded: readonly ExpandedEntry[]): readonly Find
         if (firstWrite === undefined) firstWriteByFile.set(fileKey, { entry, text })
         else if (firstWrite.text !== text && firstWrite.entry !== entry && !findings.has(entry)) {
           const message = `it writes another text to ${path} than '${firstWrite.entry.spec.name}': each apply would change the file twice`
-          findings.set(entry, stepFinding('RB0916', entry.path, message, 'write the file in one step'))
+          findings.set(entry, createFinding('RB0916', entry.path, message, 'write the file in one step'))
         }
       }
   return [...findings.values()]
 }
 
 function toFinding(error: StepError, path = error.path): Finding {
-  return stepFinding(error.code, path, error.message, error.help)
+  return createFinding(error.code, path, error.message, error.help)
 }
 
 function pathKey(path: KeyPath): string {
@@ -146,7 +146,7 @@ function reportExpressionsMissingDollar(
         const { written, intended } = bare
         const message = `'${written}' is no expression and would stay as it is`
         const help = `write \${{ ${intended} }}, or \${{ "${written}" }} where another program reads it`
-        const finding = stepFinding('RB0907', [...entry.path, ...valuePath], message, help)
+        const finding = createFinding('RB0907', [...entry.path, ...valuePath], message, help)
         // Report `{{ name }}` without `$` only as a warning, because it may be meant for another tool. `{{ vars.NAME }}` is always an error.
         return [/^\{\{ *vars\.\w+ *\}\}$/.test(written) ? finding : { ...finding, severity: 'warning' }]
       })
@@ -164,7 +164,7 @@ function findInvalidNames({ vars = {}, hostVars = {}, facts = {} }: Topology): r
       .filter(name => !/^[A-Za-z_][A-Za-z0-9_]*$/.test(name))
       .map(name => {
         const message = `'${name}' cannot be the name of a ${path[0] === 'facts' ? 'fact' : 'variable'}`
-        return stepFinding('RB0907', [...path, name], message, 'letters, digits and _')
+        return createFinding('RB0907', [...path, name], message, 'letters, digits and _')
       }),
   )
 }
@@ -206,7 +206,7 @@ export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readon
       const help = chosen.includes(asked)
         ? `see that ${asked} answers, then plan again`
         : `--only leaves ${asked} out, which has to answer: name it too`
-      return { ...stepFinding('RB0909', path, `${why}, and it did not say`, help), host }
+      return { ...createFinding('RB0909', path, `${why}, and it did not say`, help), host }
     })
   return [
     ...errors.filter(finding => !staticErrors.has(findingKey(finding))),
@@ -238,7 +238,7 @@ function checkUnitCanBeEnabled(check: Check, path: KeyPath, host: string, facts:
       ? ['it has no unit file of its own', "write one for it; 'enabled: false' would disable it at boot"]
       : ['other units start it', "write 'enabled: false'"]
   const message = `${unit} is ${unitFileState} on ${host}: it cannot be enabled, ${reason}`
-  return [{ ...stepFinding('RB0915', [...path, 'service'], message, help), host }]
+  return [{ ...createFinding('RB0915', [...path, 'service'], message, help), host }]
 }
 
 /** Reports a step whose id, which is derived from its name, would be empty or the same as another step's id. */
@@ -250,7 +250,7 @@ function findIdCollisions(expanded: readonly ExpandedEntry[]): readonly Finding[
     const namePath = [...path, 'name']
     if (slug === '') {
       const message = `'${name}' has no letter and no digit, of which the step's id is made`
-      return [stepFinding('RB0902', namePath, message, 'add a word')]
+      return [createFinding('RB0902', namePath, message, 'add a word')]
     }
     const earlier = bySlug.get(slug)
     if (earlier === undefined) {
@@ -267,13 +267,13 @@ function findIdCollisions(expanded: readonly ExpandedEntry[]): readonly Finding[
       reported.add(usesGroup)
       const message = `a 'uses' before it is called '${usesGroup.name}' already, and so would its steps be`
       const help = "give this one a 'name' of its own"
-      return [stepFinding('RB0902', [...path.slice(0, 2 * (usesDepth + 1)), 'name'], message, help)]
+      return [createFinding('RB0902', [...path.slice(0, 2 * (usesDepth + 1)), 'name'], message, help)]
     }
     const message =
       earlier.name === name
         ? `a step before it is called '${earlier.name}' already`
         : `'${earlier.name}' before it comes to the same id: only letters and digits count`
-    return [stepFinding('RB0902', namePath, message, 'give it a name of its own')]
+    return [createFinding('RB0902', namePath, message, 'give it a name of its own')]
   })
 }
 
@@ -282,7 +282,7 @@ function findUrlPasswords(expanded: readonly ExpandedEntry[]): readonly Finding[
     .filter(({ steps }) => steps.some(step => listUrlPasswords(step).length > 0))
     .map(({ name, path }) => {
       const message = `a URL of step '${name}' contains a password, which saved plans and all users of the host can see`
-      return stepFinding('RB0963', path, message, 'runbook explain RB0963 shows how to pass it as a secret')
+      return createFinding('RB0963', path, message, 'runbook explain RB0963 shows how to pass it as a secret')
     })
 }
 
@@ -292,14 +292,14 @@ function rejectStepOnlyKeysOnGroup(group: StepSpec, path: KeyPath): readonly Fin
   if (misplacedKey === undefined) return []
   const message = `'${group.name}' is a group of steps, so it cannot have '${misplacedKey}'`
   return [
-    stepFinding('RB0901', [...path, misplacedKey], message, `write '${misplacedKey}' on one of its steps`),
+    createFinding('RB0901', [...path, misplacedKey], message, `write '${misplacedKey}' on one of its steps`),
   ]
 }
 
 function validateStepShape(spec: StepSpec, path: KeyPath): readonly Finding[] {
   const findings: Finding[] = []
-  const report = (code: string, keys: KeyPath, message: string, help?: string) =>
-    findings.push(stepFinding(code, [...path, ...keys], message, help))
+  const report = (code: Code, keys: KeyPath, message: string, help?: string) =>
+    findings.push(createFinding(code, [...path, ...keys], message, help))
   const kinds = listActions(spec).map(({ kind }) => kind)
   const [action] = spec.actions
   const { name } = spec

@@ -1,8 +1,7 @@
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { getProperty, formatJsonValue } from '../../os/text.ts'
 import { isObject } from '../../plan/check.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { Check, Json } from '../../plan/step.ts'
-import { stepFinding } from '../../steps/pages.ts'
 import type { ExpandedEntry } from './expand.ts'
 
 interface Setting {
@@ -52,7 +51,7 @@ export function findSettingConflicts(expanded: readonly ExpandedEntry[]): readon
         if (difference === undefined || findings.has(entry)) continue
         const message = `'${entry.name}' wants ${subject} ${difference[0]}, and '${other.entry.name}' wants it ${difference[1]}: each apply would change it twice`
         const help = "set it in one step, or give each step a 'when'"
-        const finding = stepFinding('RB0916', entry.path, message, help)
+        const finding = createFinding('RB0916', entry.path, message, help)
         findings.set(entry, { ...finding, severity: 'warning' })
       }
       earlier.set(key, [...(earlier.get(key) ?? []), { entry, wanted }])

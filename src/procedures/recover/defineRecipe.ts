@@ -1,12 +1,11 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { disableProduct } from '../../compile/idle.ts'
 import type { StepPlanner, Product } from '../../compile/product.ts'
+import type { Finding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { FactRef, HostName, Quorum, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { products } from '../catalog/products.ts'
-import { recoverPages } from '../catalog/recoverPages.ts'
 import type { Recipe } from './recipe.ts'
 
 /** Removes the Docker Engine version checks from a step. A recovery never upgrades Docker, so they might never pass. */
@@ -60,9 +59,7 @@ function buildRecoveryProducts(
       quorums: part.quorums ?? (() => []),
       findings: (topology, facts) => [
         ...(part.findings?.(topology, facts) ?? []),
-        ...(isLastPart
-          ? downgradeAcceptedFindings(topology, recoverPages, applies({ topology, facts, lost }))
-          : []),
+        ...(isLastPart ? downgradeAcceptedFindings(topology, applies({ topology, facts, lost })) : []),
       ],
     }
   })

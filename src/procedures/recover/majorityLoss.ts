@@ -8,9 +8,9 @@ import {
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import { getSwarmField } from '../../products/docker/engineState.ts'
 import { stoppedEngineQuery } from '../../products/docker/stoppedEngine.ts'
@@ -30,7 +30,6 @@ import { checkReplicaPorts } from '../apply/dtr/placementFindings.ts'
 import { buildEmergencyRepairStep, buildRepairAndLoginSteps } from '../apply/dtr/repair.ts'
 import { buildVerifyClusterStep } from '../apply/dtr/verify.ts'
 import { dtr } from '../catalog/dtr.ts'
-import { recoveryFinding } from '../catalog/recoverPages.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { type RecipePart, defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
@@ -142,7 +141,7 @@ export function checkRepairPreconditions(
   const assessment = assessDtr(context)
   if (!dtrTopology || !assessment)
     return topology.dtr
-      ? [recoveryFinding('RB0864', path, 'no host of a replica is left', 'dtr-total-loss restores a backup')]
+      ? [createFinding('RB0864', path, 'no host of a replica is left', 'dtr-total-loss restores a backup')]
       : refuseRecovery(recipe, 'the playbook has no registry', ['dtr'])
   const responses = dtrTopology.dtr.replicas.map(replica =>
     lookUpAnswer(dtrClusterQuery(dtrTopology, replica), facts),
@@ -181,7 +180,7 @@ export function checkRepairPreconditions(
   if (candidates.length === 0) {
     const message = 'no host that answers holds the database of a replica'
     const help = 'bring one back with its disk; else dtr-total-loss restores a backup'
-    return [recoveryFinding('RB0864', path, message, help)]
+    return [createFinding('RB0864', path, message, help)]
   }
   return listRepairRisks(context, candidates)
 }
@@ -194,19 +193,19 @@ function listRepairRisks(context: RecoveryContext, candidates: readonly Survivor
   if (startable.length > 0) {
     const message = `replicas on ${formatHostList(startable)} could be started, and with them the registry would have its majority`
     const help = 'run `runbook apply FILE` to start them; pass permanently lost hosts with --without'
-    findings.push(recoveryFinding('RB0863', path, message, help))
+    findings.push(createFinding('RB0863', path, message, help))
   }
   if (isNewestSurvivorAmbiguous(candidates)) {
     const message = `${formatHostList(candidates.map(({ replica }) => replica.host))} hold the database, and which of them is newest could not be told: ${candidates[0]?.replica.host ?? ''} is kept`
     const help =
       'compare the newest files in /var/lib/docker/volumes/dtr-rethink-ID/_data, ignoring log_file and metadata; exclude a host with --without HOST'
-    findings.push(recoveryFinding('RB0867', path, message, help))
+    findings.push(createFinding('RB0867', path, message, help))
   }
   if (gone.length > 0) {
     const message = `${formatHostList(gone)} must not come back by ${gone.length === 1 ? 'itself' : 'themselves'} with the old registry data`
     const help =
       'keep Docker stopped on these hosts; `runbook recover site-rejoin` resets and rejoins them one at a time'
-    findings.push(recoveryFinding('RB0865', path, message, help))
+    findings.push(createFinding('RB0865', path, message, help))
   }
   return findings
 }

@@ -4,10 +4,10 @@ import { holdsNoSwarmState } from '../../diagnosis/orphans.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { findManagersWithQuorum, getSwarmField } from '../../products/docker/engineState.ts'
@@ -31,7 +31,6 @@ import {
   type DatabaseRepairContext,
   buildRebuildEtcdStep,
 } from '../apply/ucp/repairDatabases.ts'
-import { recoveryFinding } from '../catalog/recoverPages.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { type RecipePart, defineRecoveryRecipe } from './defineRecipe.ts'
 import { findLockedManagers } from './lockedManagers.ts'
@@ -200,7 +199,7 @@ export function checkNewClusterPreconditions(
   if (survivingManagers.length === 0) {
     const message = 'no reachable host is a swarm manager'
     const help = `start Docker on a manager; if all managers are permanently lost, ${getClusterSectionName(topology)}-total-loss restores a backup`
-    return [recoveryFinding('RB0864', path, message, help)]
+    return [createFinding('RB0864', path, message, help)]
   }
   const survivor = chooseSurvivingManager(context)
   const containers = survivor && lookUpAnswer(containersQuery(survivor, 'ucp-'), context.facts)
@@ -209,7 +208,7 @@ export function checkNewClusterPreconditions(
     const message = `${formatHostList([survivor ?? ''])} would be kept, and has no ${missing.join(' and no ')}, so UCP cannot be recovered from that manager`
     const help =
       'bring another manager back, or keep another one with --without; else ucp-total-loss restores a backup'
-    return [recoveryFinding('RB0864', path, message, help)]
+    return [createFinding('RB0864', path, message, help)]
   }
   const known = listKnownManagers(topology, context.facts)
   const voters = known.length > 0 ? known : allManagers
@@ -238,13 +237,13 @@ export function checkNewClusterPreconditions(
   if (!isResuming && startable.length > 0 && wouldHaveQuorum) {
     const message = `the engines of ${formatHostList(startable)} could be started, and with them the managers would have their majority`
     const help = 'run `runbook apply FILE` to start them; pass permanently lost hosts with --without'
-    findings.push(recoveryFinding('RB0863', path, message, help))
+    findings.push(createFinding('RB0863', path, message, help))
   }
   if (gone.length > 0) {
     const message = `${formatHostList(gone)} must not come back by ${gone.length === 1 ? 'itself' : 'themselves'}: ${gone.length === 1 ? 'it still believes' : 'they still believe'} in the old group of managers`
     const help =
       'keep Docker stopped on these hosts; `runbook recover site-rejoin` resets and rejoins them one at a time'
-    findings.push(recoveryFinding('RB0865', path, message, help))
+    findings.push(createFinding('RB0865', path, message, help))
   }
   return findings
 }

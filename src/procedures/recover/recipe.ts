@@ -1,7 +1,7 @@
 import type { Product } from '../../compile/product.ts'
 import type { RecipeName } from '../../diagnosis/recipeName.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
-import type { Finding } from '../../plan/finding.ts'
+import type { Finding } from '../../findings/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 
 export type ClusterSection = 'ucp' | 'swarm'

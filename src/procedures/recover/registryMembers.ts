@@ -1,7 +1,7 @@
 import { describeDtrHealthVerdict } from '../../diagnosis/dtrVerdict.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
+import type { Finding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { findReplicasWithStorageErrors } from '../../products/dtr/withoutStorage.ts'
 import { checkSwarmOutages } from '../apply/swarm/nodeFindings.ts'

@@ -1,14 +1,13 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { getClusterSectionName } from '../../compile/clusterSpec.ts'
 import { holdsNoSwarmState } from '../../diagnosis/orphans.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getSwarmField } from '../../products/docker/engineState.ts'
 import { swarmObjectsQuery } from '../../products/docker/forceNewCluster.ts'
 import { namePeer } from '../../products/docker/peers.ts'
-import { createGivenUpFinding, givenUpPages } from '../apply/swarm/givenUp.ts'
 
 /** Returns the running managers of the swarm in which this host sees a leader, or none if it sees no leader. */
 export function listManagersOfOwnSwarm(
@@ -38,15 +37,15 @@ export function checkStateOfGivenUpManagers(
     const obstacle = secondSwarm.length > 0 && describeObstacle(facts, primary, host, secondSwarm)
     if (!obstacle) {
       const message = `${host} still has the swarm state from when it was given up. Anything that clients have written to that old swarm since is discarded`
-      return [{ ...createGivenUpFinding('RB0542', path, message), host }]
+      return [{ ...createFinding('RB0542', path, message), host }]
     }
     const hosts = secondSwarm.join(', ')
     const message = `a second swarm runs on ${hosts}, and ${obstacle}`
     const help = `create what you still need in the swarm of ${primary}. If the rest may be discarded, run docker swarm leave --force on ${hosts}. Then repeat this command`
-    return [createGivenUpFinding('RB0540', path, message, help)]
+    return [createFinding('RB0540', path, message, help)]
   })
   const distinct = new Map(findings.map(finding => [finding.message, finding]))
-  return downgradeAcceptedFindings(topology, givenUpPages, [...distinct.values()])
+  return downgradeAcceptedFindings(topology, [...distinct.values()])
 }
 
 function describeObstacle(

@@ -5,6 +5,7 @@ import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { withRunningUcpVersion, withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
+import { createFinding } from '../../findings/finding.ts'
 import { chainSteps, filterStepsByKind } from '../../plan/dependencies.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Step } from '../../plan/step.ts'
@@ -21,7 +22,6 @@ import { convergeSwarm } from '../apply/swarm/converge.ts'
 import { buildRemoveDeadNodeSteps } from '../apply/swarm/depart.ts'
 import { buildLeaveStaleSwarmOp, buildRejoinManagerStep } from '../apply/swarm/forceNewCluster.ts'
 import { convergeUcp } from '../apply/ucp/converge.ts'
-import { recoveryFinding } from '../catalog/recoverPages.ts'
 import { reuseApplySteps, hostSetupKinds, dtrMembershipKinds } from './applySteps.ts'
 import { defineRecoveryRecipe, type RecipePart } from './defineRecipe.ts'
 import { buildDtrRepairPart } from './majorityLoss.ts'
@@ -219,7 +219,7 @@ export const siteRejoin: Recipe = defineRecoveryRecipe({
     if (running.length > 1) {
       const message = `${formatHostList(running)} run at once and believe in the old group of managers: the first step stops all but one`
       const help = 'stop Docker on all but one of these hosts now: systemctl stop docker.socket docker'
-      findings.push(recoveryFinding('RB0865', path, message, help))
+      findings.push(createFinding('RB0865', path, message, help))
     }
     return findings
   },

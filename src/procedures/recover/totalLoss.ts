@@ -1,10 +1,10 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
+import { createFinding } from '../../findings/finding.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
 import { storedImagesQuery } from '../../products/backupSets/facts.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { checkSwarmOutages } from '../apply/swarm/nodeFindings.ts'
-import { recoveryFinding } from '../catalog/recoverPages.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import { buildDtrRepairPart } from './majorityLoss.ts'
@@ -20,7 +20,7 @@ import {
 } from './verdicts.ts'
 
 const backupRequiredFindings = (recipe: Recipe['name']) => () => [
-  recoveryFinding(
+  createFinding(
     'RB0866',
     [],
     `${recipe} restores a backup`,

@@ -6,8 +6,8 @@ import type { RecipeName } from '../../diagnosis/recipeName.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { assessSwarm } from '../../diagnosis/swarmHealth.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import {
@@ -17,9 +17,7 @@ import {
   getSwarmField,
 } from '../../products/docker/engineState.ts'
 import { classifyNodeState } from '../../products/docker/nodeState.ts'
-import { createDtrFinding } from '../../products/dtr/createFinding.ts'
 import { dtrReplicaQuery, asDtrTopology } from '../../products/dtr/queries.ts'
-import { recoveryFinding } from '../catalog/recoverPages.ts'
 import type { ClusterSection } from './recipe.ts'
 
 export function assessDtr({ topology, facts }: RecoveryContext) {
@@ -64,7 +62,7 @@ export function reportDtrJoinDuringUnfinishedUpgrade(context: RecoveryContext): 
   if (joining.length === 0) return []
   const message = `a DTR upgrade was interrupted, and ${formatHostList(joining.map(({ host }) => host))} would join DTR before that upgrade is finished`
   const help = `runbook apply FILE removes the lost replicas, finishes the upgrade and joins them again. If a replica is running but unhealthy, first list it in the playbook: 'absent: {replicas: ["${joining[0]?.id ?? ''}"]}'`
-  return [createDtrFinding('RB0894', ['dtr', 'replicas'], message, help)]
+  return [createFinding('RB0894', ['dtr', 'replicas'], message, help)]
 }
 
 export function getSwarmHealth({ topology, facts }: RecoveryContext): ProductHealth['state'] {
@@ -154,7 +152,7 @@ export function refuseRecovery(
 ): readonly Finding[] {
   const message = `${recipe} does not match the state of the hosts: ${reason}`
   const help = 'runbook recover FILE lists the recipes and marks the one that fits'
-  return [recoveryFinding('RB0862', path, message, help)]
+  return [createFinding('RB0862', path, message, help)]
 }
 
 export function formatHostList(hosts: readonly string[]): string {

@@ -1,12 +1,11 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
+import type { Finding } from '../../findings/finding.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { swarmNodesQuery, swarmQuery, swarmServicesFact } from '../../products/docker/swarmFacts.ts'
 import { ucpNodeQuery, ucpPingQuery } from '../../products/ucp/facts.ts'
-import { ucpFindingPages } from '../../products/ucp/pages.ts'
 import { checkForeignSwarms } from '../apply/swarm/foreign.ts'
 import { checkDuplicateNodeNames } from '../apply/swarm/identity.ts'
 import { listSwarmHosts, pickActiveManager, listUnknownManagersBlockingUninstall } from './plays.ts'
@@ -37,7 +36,7 @@ export function checkReset(topology: Topology, facts: Facts): readonly Finding[]
     spec.managers
       .map(host => lookUpAnswer(factQuery(swarmServicesFact, host), facts))
       .find(services => services) ?? []
-  return downgradeAcceptedFindings(topology, ucpFindingPages, [
+  return downgradeAcceptedFindings(topology, [
     ...checkForeignSwarms(topology, spec, manager, facts).map((finding): Finding =>
       finding.code === 'RB0840' ? finding : { ...finding, code: 'RB0835', severity: 'error', help },
     ),

@@ -1,8 +1,7 @@
 import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { machineQuery } from '../../os/facts.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import { createFindingFactory } from '../../plan/finder.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/set.ts'
@@ -12,11 +11,8 @@ import { swarmQuery } from '../../products/docker/swarmFacts.ts'
 import { classifyVersionChange } from '../../products/docker/versions.ts'
 import { dtrReplicaQuery } from '../../products/dtr/queries.ts'
 import { ucpNodeQuery, getUcpVersion } from '../../products/ucp/facts.ts'
-import { restorePages } from '../backup/pages.ts'
 import { findNodesToClear } from './leaveLostSwarm.ts'
 import { hasDtrSurvived, hasUcpSurvived } from './scope.ts'
-
-export const createFinding = createFindingFactory(restorePages)
 
 export function listRestoreQueries(topology: Topology): readonly FactRef[] {
   const spec = getClusterSpec(topology)

@@ -1,8 +1,8 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { Context, StepPlanner } from '../../compile/product.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { FactRef, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { storedImagesFact, storedImagesQuery } from '../../products/backupSets/facts.ts'
@@ -14,7 +14,6 @@ import { registryMemberQuery } from '../../products/registry/facts.ts'
 import { findOutdatedNfsExport, planNfsMount } from '../../products/registry/mount.ts'
 import { folderScript, registryScriptOp, unmountScript } from '../../products/registry/scripts.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../backup/verify.ts'
-import { createFinding } from './findings.ts'
 import { buildSnapshotSteps, inspectSnapshotTarget, listSnapshotTargetQueries } from './openSnapshot.ts'
 import {
   buildFetchArchiveOp,

@@ -1,11 +1,9 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/set.ts'
-import { createDtrFinding } from '../../products/dtr/createFinding.ts'
-import { dtrFindingPages } from '../../products/dtr/pages.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { buildStorageLocationSettings } from '../../products/dtr/storageLocation.ts'
 import { isSameStorageLocation, STORAGE_DIFFERS } from '../apply/dtr/changes.ts'
@@ -27,11 +25,11 @@ export function checkRestoreStorage(
     ({ containers }) => containers > 0,
   )
   if (isDtrStillInstalled || isSameStorageLocation(topology.storage, backedUpStorage)) return []
-  const finding = createDtrFinding(
+  const finding = createFinding(
     STORAGE_DIFFERS,
     ['storage'],
     `the images of backup set ${backupSet.set} were stored in ${describeStorage(backedUpStorage)}, but the playbook names ${describeStorage(buildStorageLocationSettings(topology.storage))}`,
     `set the original storage in the playbook. If the images were copied to the new storage, accept ${STORAGE_DIFFERS} instead, and give that as the reason`,
   )
-  return downgradeAcceptedFindings(topology, dtrFindingPages, [finding])
+  return downgradeAcceptedFindings(topology, [finding])
 }

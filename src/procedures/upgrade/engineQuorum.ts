@@ -2,8 +2,8 @@ import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { isOrphanedNode } from '../../diagnosis/orphans.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import {
@@ -14,15 +14,6 @@ import {
 import { classifyNodeState } from '../../products/docker/nodeState.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { findOutdatedEngineHosts } from './engine.ts'
-
-export const upgradeQuorumPage: RulePage = {
-  code: 'RB0824',
-  title: 'An engine upgrade would make the swarm or the registry lose quorum',
-  severity: 'error',
-  why: 'Upgrading Docker Engine stops all containers on the host for minutes. Another cluster member is already down, so the cluster could lose its quorum. All members must be healthy before an upgrade.',
-  fix: 'Set docker.version to the installed version and apply until all members are healthy. Then set the new version.',
-  sources: ['https://github.com/docker/docs/commits/main/ee/upgrade.md'],
-}
 
 interface Voter {
   readonly host: HostName
@@ -55,10 +46,9 @@ export function checkUpgradeKeepsQuorum(topology: Topology, facts: Facts): reado
 }
 
 function createUnsafeUpgradeFinding(host: HostName, message: string): Finding {
-  const { code, severity } = upgradeQuorumPage
   const help =
     'set docker.version back to the installed version, run apply until all cluster members are healthy, then set the new version again'
-  return { code, severity, message, path: ['docker', 'version'], host, help }
+  return createFinding('RB0824', ['docker', 'version'], message, help, host)
 }
 
 /** Finds a host that needs a Docker upgrade and belongs to a swarm or DTR cluster whose members cannot be listed. */

@@ -1,6 +1,6 @@
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
+import type { Finding } from '../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { formatCompatibilityRule } from '../../products/compatibility.ts'

@@ -1,6 +1,6 @@
+import type { Finding } from '../../findings/finding.ts'
 import { requireStringArg } from '../../os/text.ts'
 import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import { holdsAddressQuery, networkSurveyQuery } from './addressFacts.ts'
 import type { SharedAddressSpec } from './addressSteps.ts'
@@ -8,20 +8,6 @@ import { keepalivedPaths } from './keepalivedConfig.ts'
 
 const ADVICE =
   "allow the address for all balancers at the provider (OpenStack: allowed address pairs), or use the provider's load balancer and delete 'address'"
-
-export const undeliveredPage: RulePage = {
-  code: 'RB0638',
-  severity: 'error',
-  title: 'This network does not let the shared IP address move between hosts',
-  why: 'The load balancers fail over by moving a shared IP address to another host, which most cloud networks do not allow. Once keepalived is set up, runbook tests the address in every plan. Before keepalived is set up, it reports an error on AWS, Azure and Google Cloud, and a warning on some other providers.',
-  fix: "Allow the address for all balancers at the provider (OpenStack: allowed address pairs). Or use the provider's load balancer in front of the balancers, or a DNS name with health checks. Accept the finding if something of yours changes the provider's tables; the address is then not tried.",
-  acceptable: true,
-  sources: [
-    'https://learn.microsoft.com/en-us/azure/virtual-network/virtual-networks-faq',
-    'https://cloud.google.com/architecture/patterns-for-floating-ip-addresses-in-compute-engine',
-    'https://bosh.cloudfoundry.org/docs/openstack-vrrp/',
-  ],
-}
 
 /**
  * Script that tests whether this host can connect to the load balancers' shared IP address. Arguments: IP PORT.
@@ -51,7 +37,7 @@ export const deliveryFact: Fact<{ readonly isDropped: boolean }> = {
   volatile: true,
   reason: (answer, host) =>
     answer?.isDropped
-      ? `${host} reaches the other balancers, but not the shared address (${undeliveredPage.code}): ${ADVICE}`
+      ? `${host} reaches the other balancers, but not the shared address (RB0638): ${ADVICE}`
       : undefined,
   probe(args) {
     const [ip, port] = [requireStringArg(args, 'ip'), requireStringArg(args, 'port')]
@@ -94,7 +80,7 @@ export function findUndeliveredAddress(spec: SharedAddressSpec, facts: Facts): r
   const cutOff = listBalancersCutOffFromSharedIp(spec, facts)
   return spec.hosts.flatMap((host): readonly Finding[] => {
     const report = (severity: Finding['severity'], message: string): readonly Finding[] => [
-      { code: undeliveredPage.code, severity, path, host, message, help: ADVICE },
+      { code: 'RB0638', severity, path, host, message, help: ADVICE },
     ]
     if (cutOff.includes(host))
       return report('error', `${host} reaches the other balancers, but not ${ip}, which one of them has`)

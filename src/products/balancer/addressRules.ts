@@ -1,37 +1,8 @@
-import { createFindingFactory } from '../../plan/finder.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { parseIpBytes, isSameIp } from '../../plan/ip.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listFrontends, hasSharedAddress } from './addressSteps.ts'
 import { bindIncludes } from './bindAddress.ts'
-
-export const addressRulePages: readonly RulePage[] = [
-  {
-    code: 'RB0631',
-    severity: 'error',
-    title: 'The shared IP address is invalid or already belongs to a host',
-    why: 'The shared IP address moves between the load balancers on failover. It must not be the permanent address of any host, or two machines would answer for it.',
-    fix: "Take a free IP address of the balancers' network.",
-  },
-  {
-    code: 'RB0632',
-    severity: 'warning',
-    title: 'A shared IP address is configured, but there is only one load balancer',
-    why: 'No other host can take over the shared address when the only balancer fails.',
-    fix: 'Name a second host under `loadBalancer.hosts`.',
-    acceptable: true,
-  },
-  {
-    code: 'RB0633',
-    severity: 'warning',
-    title: 'The load balancer does not listen on the shared IP address',
-    why: "`bind` in the playbook's `loadBalancer` section names an address other than the shared IP address, so the load balancer would refuse connections to the shared address.",
-    fix: 'Delete `bind`, or write the shared address there.',
-    acceptable: true,
-  },
-]
-
-const createFinding = createFindingFactory(addressRulePages)
 
 export function listAddressRuleFindings({ hosts, loadBalancer: spec }: Topology): readonly Finding[] {
   if (!hasSharedAddress(spec)) return []

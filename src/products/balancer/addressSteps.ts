@@ -6,7 +6,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { parseIpBytes, isSameIp } from '../../plan/ip.ts'
 import type { Check, FactRef, HostName, Op, Step } from '../../plan/step.ts'
 import type { AddressSpec, Topology } from '../../playbook/topology.ts'
-import { addressDeliveryQuery, undeliveredPage } from './addressDelivery.ts'
+import { addressDeliveryQuery } from './addressDelivery.ts'
 import {
   keepalivedQuery,
   holdsAddressQuery,
@@ -214,7 +214,7 @@ function buildConfigureKeepalivedStep(
   const isNew =
     keepalived === undefined ? !checkHolds(hasConfig, facts) : order.isFresh || keepalived === null
   const isJoining = host !== order.holder && isNew
-  const shouldTestDelivery = isJoining && !topology.accepts?.some(({ code }) => code === undeliveredPage.code)
+  const shouldTestDelivery = isJoining && !topology.accepts?.some(({ code }) => code === 'RB0638')
   return {
     ...stepDefaults,
     id: addressStepId(host),

@@ -1,6 +1,6 @@
+import type { Finding } from '../../findings/finding.ts'
 import { listenerQuery, describeListener } from '../../os/listener.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { isWildcardBind } from './bindAddress.ts'
@@ -9,15 +9,6 @@ import { nginxPaths } from './nginxConfig.ts'
 import { type ManagedSpec, listPools } from './pools.ts'
 import { balancerPrograms } from './programs.ts'
 import { renderBalancerConfig } from './renderConfig.ts'
-
-export const takenPortPage: RulePage = {
-  code: 'RB0641',
-  title: 'Another program listens on a port that the load balancer needs',
-  severity: 'error',
-  acceptable: true,
-  why: 'The load balancer cannot start while another program uses its port. The conflict is only a warning if the load balancer listens on a single address, or if this run may move the other program.',
-  fix: 'Stop that program, or give the balancer another `port` or `bind`. Accept the finding if the port will be free in time.',
-}
 
 /** Lists the ports that the balancer binds, each with the playbook key that configures it. */
 function listBalancerPorts(topology: Topology, spec: ManagedSpec) {
@@ -63,7 +54,7 @@ export function findTakenPorts(topology: Topology, spec: ManagedSpec, facts: Fac
           : 'run the load balancer on another host'
         return [
           {
-            code: takenPortPage.code,
+            code: 'RB0641',
             severity: bindsAllAddresses && !isMember ? 'error' : 'warning',
             path,
             host,

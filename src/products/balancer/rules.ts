@@ -1,96 +1,12 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
-import { createFindingFactory } from '../../plan/finder.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import type { LoadBalancerSpec, Topology } from '../../playbook/topology.ts'
 import { interlockPorts, listUcpPorts } from '../ports.ts'
-import { addressRulePages, listAddressRuleFindings } from './addressRules.ts'
+import { listAddressRuleFindings } from './addressRules.ts'
 import { bindsOverlap } from './bindAddress.ts'
 import type { ManagedSpec } from './pools.ts'
 import { balancerPrograms } from './programs.ts'
-import { externalUrlPages, checkExternalUrl } from './urlRules.ts'
-
-const ownPages: readonly RulePage[] = [
-  {
-    code: 'RB0601',
-    severity: 'error',
-    title: 'UCP and DTR use the same address and port on the load balancer',
-    why: 'The load balancer passes TLS through without decrypting it, so it cannot tell UCP connections from DTR connections on the same port.',
-    fix: 'Give one of them another port, or each its own address with `bind`.',
-    sources: [
-      'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/join-nodes/use-a-load-balancer.md',
-      'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/use-a-load-balancer.md',
-    ],
-  },
-  {
-    code: 'RB0602',
-    severity: 'error',
-    title: "The load balancer's port is already used on its host",
-    why: "The load balancer runs on a cluster host where UCP, DTR or UCP's layer 7 routing (Interlock) already listens on the same port.",
-    fix: 'Put the balancer on its own host, or on another port.',
-    sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/system-requirements.md'],
-  },
-  {
-    code: 'RB0603',
-    severity: 'warning',
-    title: "The load balancer runs on one of the cluster's own hosts",
-    why: "If a host is both the load balancer and a cluster member, its failure also cuts clients off from all other members. The vendor's reference architecture uses separate load balancer hosts.",
-    fix: 'Put the balancer on its own host.',
-    acceptable: true,
-    sources: ["Docker's knowledge base: Docker EE best practices"],
-  },
-  {
-    code: 'RB0611',
-    severity: 'warning',
-    title: 'DTR has several replicas but no load balancer',
-    why: 'Clients connect to a single registry name. Without a load balancer, they lose access when the replica behind that name fails, even though the other replicas work.',
-    fix: 'Add a `loadBalancer` with a name for the registry; none of the products includes one. For a balancer that runbook does not manage, use kind `external`.',
-    acceptable: true,
-    sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/use-a-load-balancer.md'],
-  },
-  {
-    code: 'RB0612',
-    severity: 'note',
-    title: 'UCP has several managers but no load balancer',
-    why: 'Without a load balancer, clients must connect to one specific UCP manager, and get no failover.',
-    fix: 'Add a `ucp` name to the balancer.',
-    sources: [
-      'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/join-nodes/use-a-load-balancer.md',
-    ],
-  },
-  {
-    code: 'RB0613',
-    severity: 'note',
-    title: 'NGINX does not check the health of replicas',
-    why: 'Open-source NGINX has no active health checks for TCP: a replica that accepts connections but fails its health check stays in the pool.',
-    fix: 'Use haproxy if you can.',
-  },
-  {
-    code: 'RB0614',
-    severity: 'error',
-    title: 'A command for the external load balancer does not name the server',
-    why: 'runbook runs the commands of an external load balancer once for each server, so each command must contain the placeholder {host} or {address}. If the load balancer serves both UCP and DTR, the command must also contain {product}.',
-    fix: 'Add these placeholders to the command.',
-  },
-  {
-    code: 'RB0615',
-    severity: 'note',
-    title: 'Only one balancer host',
-    why: 'If the only load balancer fails, clients cannot reach the cluster, even though all its members work.',
-    fix: 'Name two hosts and give them one `address`, or let DNS lead to either.',
-    sources: ['https://github.com/HewlettPackard/Docker-SimpliVity'],
-  },
-  {
-    code: 'RB0616',
-    severity: 'warning',
-    title: 'The load balancer serves a product that is not in the playbook',
-    why: 'The `loadBalancer` section has an entry for UCP or DTR, but the playbook does not install that product. The load balancer would listen on a port with no server behind it.',
-    fix: 'Delete the name, or add the product.',
-  },
-]
-
-export const balancerRulePages: readonly RulePage[] = [...ownPages, ...externalUrlPages, ...addressRulePages]
-
-const createFinding = createFindingFactory(ownPages)
+import { checkExternalUrl } from './urlRules.ts'
 
 export function checkBalancerSpec(topology: Topology): readonly Finding[] {
   const { loadBalancer: balancer } = topology
@@ -104,7 +20,7 @@ export function checkBalancerSpec(topology: Topology): readonly Finding[] {
     if (balancer.kind === 'external') findings.push(...checkCommandPlaceholders(balancer))
     else findings.push(...checkBalancerHosts(topology, balancer))
   }
-  return downgradeAcceptedFindings(topology, balancerRulePages, findings)
+  return downgradeAcceptedFindings(topology, findings)
 }
 
 function checkBalancerMissing({ ucp, dtr, registry, loadBalancer }: Topology): readonly Finding[] {

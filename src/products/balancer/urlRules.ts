@@ -1,51 +1,6 @@
-import { createFindingFactory } from '../../plan/finder.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
-import type { Topology } from '../../playbook/topology.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { parseIpv4 } from '../../plan/ip.ts'
-
-export const externalUrlPages: readonly RulePage[] = [
-  {
-    code: 'RB0604',
-    severity: 'error',
-    title: "DTR's external URL uses a different port than the load balancer",
-    why: 'At the end of its installation DTR contacts itself at its external URL. If nothing answers on that port, the installation never ends.',
-    fix: 'Make the port in `dtr.externalUrl` and `loadBalancer.dtr.port` match.',
-    acceptable: true,
-    sources: ['https://github.com/docker/docs/issues/1928'],
-  },
-  {
-    code: 'RB0605',
-    severity: 'warning',
-    title: "DTR's external URL uses a different host name than the load balancer",
-    why: "The TLS certificate is issued for the host name in the external URL. Clients that connect with the load balancer's name get a certificate error.",
-    fix: 'Use one name. If both names lead to the balancer and the certificate has both, accept the finding.',
-    acceptable: true,
-    sources: ['https://github.com/docker/docs/issues/4646'],
-  },
-  {
-    code: 'RB0606',
-    severity: 'error',
-    title: 'The external URL uses a different port than the DTR replica',
-    why: "Without a load balancer, `dtr.externalUrl` points directly to the DTR replica, so it must use that replica's port. Otherwise the installation hangs.",
-    fix: "Make the port in `dtr.externalUrl` and the replica's `httpsPort` match.",
-    acceptable: true,
-    sources: [
-      'https://github.com/docker/docs/issues/1928',
-      'https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/install.md',
-    ],
-  },
-  {
-    code: 'RB0610',
-    severity: 'warning',
-    title: "DTR's external URL has an IP address instead of a DNS name",
-    why: "`dtr.externalUrl` should use a DNS name, which can later be moved to another host. DTR's HSTS headers also work only with DNS names.",
-    fix: 'Use a fully qualified name.',
-    acceptable: true,
-    sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/install.md'],
-  },
-]
-
-const createFinding = createFindingFactory(externalUrlPages)
+import type { Topology } from '../../playbook/topology.ts'
 
 /** Checks that DTR's external URL matches the name and port of the balancer, or of the replica if there is no balancer. */
 export function checkExternalUrl({ dtr, loadBalancer, hosts }: Topology): readonly Finding[] {

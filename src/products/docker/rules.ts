@@ -1,74 +1,12 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
-import { createFindingFactory } from '../../plan/finder.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { parseIpv4 } from '../../plan/ip.ts'
 import type { Topology } from '../../playbook/topology.ts'
 
-export const dockerRulePages: readonly RulePage[] = [
-  {
-    code: 'RB0331',
-    severity: 'error',
-    title: 'Two hosts in the playbook have the same address',
-    why: 'Every node needs its own fixed IP address. If two hosts have the same address, either one machine is listed twice or an address is mistyped.',
-    fix: 'Correct the address, or merge the two entries.',
-    acceptable: true,
-    sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/plan-installation.md'],
-  },
-  {
-    code: 'RB0332',
-    severity: 'error',
-    title: 'Two hosts in the playbook have the same name',
-    why: 'Host names must be unique in a cluster. Names are compared ignoring case and domain, so m1 and m1.example.com count as the same name.',
-    fix: 'Rename one of the two hosts, both in the playbook and on the machine.',
-    sources: [
-      'https://github.com/Mirantis/launchpad/blob/1ae2ea4057b1280fa00754a228cb539bc165687e/pkg/product/mke/phase/validate_hosts.go',
-    ],
-  },
-  {
-    code: 'RB0333',
-    severity: 'warning',
-    title: 'Short and full host names are mixed',
-    why: 'Node names should be all short or all fully qualified, because tools look nodes up by the name that `docker node ls` shows.',
-    fix: 'Use either short or fully qualified names for all nodes.',
-    acceptable: true,
-    sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/plan-installation.md'],
-  },
-  {
-    code: 'RB0334',
-    severity: 'warning',
-    title: 'A node has no static IP address',
-    why: 'UCP requires a static IP address for every node, because its installer advertises an IP address to the other nodes, not a DNS name.',
-    fix: 'Replace the DNS name in the address of the host with its IP address.',
-    acceptable: true,
-    sources: [
-      'https://github.com/docker/docs/commits/main/ee/ucp/admin/install/plan-installation.md',
-      'https://github.com/docker/docs/commits/main/reference/ucp/3.2/cli/install.md',
-    ],
-  },
-  {
-    code: 'RB0335',
-    severity: 'error',
-    title: "A host's address is not a valid IPv4 address",
-    why: 'An IPv4 address consists of four numbers from 0 to 255.',
-    fix: 'Correct the IP address of the host in the playbook.',
-  },
-  {
-    code: 'RB0406',
-    severity: 'warning',
-    title: 'The Docker package version differs from docker.version',
-    why: 'All nodes must run the same Docker Engine version, but the listed package would install a different version than docker.version.',
-    fix: 'Make `docker.version` and the version in `docker.install.packages` match.',
-    acceptable: true,
-    sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/index.md'],
-  },
-]
-
-const createFinding = createFindingFactory(dockerRulePages)
-
 /** Validates host names, addresses and engine packages without contacting any host. */
 export function checkDockerSpec(topology: Topology): readonly Finding[] {
-  return downgradeAcceptedFindings(topology, dockerRulePages, [
+  return downgradeAcceptedFindings(topology, [
     ...checkHostAddresses(topology),
     ...(getClusterSpec(topology) === undefined ? [] : checkHostNames(topology)),
     ...checkPackageVersions(topology),

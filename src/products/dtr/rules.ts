@@ -1,129 +1,18 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
-import { createFindingFactory } from '../../plan/finder.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
+import type { Code } from '../../findings/registry.ts'
 import { rangeContains, rangesOverlap, parseCidr, parseIpv4, formatCidr } from '../../plan/ip.ts'
 import type { DtrSpec, Topology } from '../../playbook/topology.ts'
-import { extraFlagPages, checkExtraFlags, findFlagValue } from '../extraFlags.ts'
+import { checkExtraFlags, findFlagValue } from '../extraFlags.ts'
 import { interlockPorts, listUcpPorts } from '../ports.ts'
 import { findSiteWhoseLossBreaksQuorum } from '../spread.ts'
-import { networkPages } from '../swarm/networkRules.ts'
-import { checkDtrVersion, versionPages } from '../versions.ts'
-
-const ownPages: readonly RulePage[] = [
-  {
-    code: 'RB0310',
-    severity: 'error',
-    title: 'The registry needs UCP',
-    why: 'DTR requires UCP: it runs on UCP worker nodes and gets its users and licence from UCP. It cannot be installed on a standalone Docker Engine.',
-    fix: 'Add a `ucp` section.',
-    sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/install/system-requirements.md'],
-  },
-  {
-    code: 'RB0311',
-    severity: 'error',
-    title: 'Two replicas',
-    why: 'With two DTR replicas, every write needs both. So the registry survives no failure, and may be slower than with one replica. Use two only temporarily, while growing from one replica to three.',
-    fix: 'Use 1 replica, or 3 to tolerate one failure.',
-    acceptable: true,
-    sources: [
-      'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/set-up-high-availability.md',
-    ],
-  },
-  {
-    code: 'RB0312',
-    severity: 'error',
-    title: 'DTR has an even number of replicas',
-    why: 'The DTR database needs more than half of its replicas. Four replicas therefore tolerate only one failure, the same as three. An even number can also split into two equal halves, which is very hard to repair.',
-    fix: 'Use 1, 3, 5 or 7 replicas.',
-    acceptable: true,
-    sources: [
-      'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/set-up-high-availability.md',
-      'https://github.com/docker/docs/commits/main/datacenter/dtr/2.1/guides/high-availability/index.md',
-    ],
-  },
-  {
-    code: 'RB0313',
-    severity: 'error',
-    title: 'More than seven replicas',
-    why: 'Every DTR replica adds replication work. The DTR installer recommends at most seven replicas, and larger clusters are not documented.',
-    fix: 'Use at most 7 replicas.',
-    sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/join.md'],
-  },
-  {
-    code: 'RB0314',
-    severity: 'error',
-    title: 'Two DTR replicas are on the same host',
-    why: 'Two DTR replicas on one host would need the same ports, and a failure of that host would stop both.',
-    fix: 'Give each replica its own host.',
-    sources: ['https://github.com/docker/docs/commits/main/ee/dtr/architecture.md'],
-  },
-  {
-    code: 'RB0315',
-    severity: 'error',
-    title: 'A DTR replica is placed on a manager node',
-    why: 'DTR should run on worker nodes. Its installer allows a manager with a warning, but users report that replicas on managers are unstable and stay down after Docker restarts.',
-    fix: 'Move the replica to a worker node.',
-    acceptable: true,
-    sources: [
-      "Output of DTR's bootstrapper, captured by its users",
-      'https://github.com/docker/docs/issues/5799',
-    ],
-  },
-  {
-    code: 'RB0316',
-    severity: 'note',
-    title: 'Only one replica',
-    why: 'DTR has only one replica. If it fails, the registry is down until it is restored.',
-    fix: 'Three replicas tolerate the loss of one.',
-    sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/disaster-recovery/index.md'],
-  },
-  {
-    code: 'RB0319',
-    severity: 'warning',
-    title: 'Most of the DTR replicas are in a single site',
-    why: 'If the site with most of the replicas fails, the registry stops and needs an emergency repair.',
-    fix: 'Spread 3 replicas as 1-1-1, 5 as 2-2-1.',
-    acceptable: true,
-    sources: [
-      'https://github.com/docker/docs/commits/main/ee/dtr/admin/disaster-recovery/repair-a-cluster.md',
-    ],
-  },
-  {
-    code: 'RB0706',
-    severity: 'error',
-    title: "The subnet of DTR's overlay network is already in use",
-    why: "The subnet of DTR's overlay network (dtr-ol) must not overlap with the addresses of any DTR host, or with the Kubernetes pod range.",
-    fix: 'Choose a free range for `--overlay-subnet`.',
-    sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/install.md'],
-  },
-  {
-    code: 'RB0708',
-    severity: 'error',
-    title: 'A DTR replica has the same port for HTTP and HTTPS',
-    why: 'A DTR replica listens on both an HTTP and an HTTPS port, so the two ports must differ.',
-    fix: 'Change httpPort or httpsPort of the replica.',
-    sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/install.md'],
-  },
-  {
-    code: 'RB0710',
-    severity: 'warning',
-    title: "DTR uses a port that UCP's layer 7 routing (Interlock) also needs",
-    why: "When UCP's layer 7 routing is enabled, it publishes ports 8080 and 8443 on every node, which would conflict with the registry.",
-    fix: 'Choose other ports. If layer 7 routing stays off, accept the finding.',
-    acceptable: true,
-    sources: ['`docker service ls` of UCP 3.2.5, captured by a user'],
-  },
-]
-
-export const dtrRulePages: readonly RulePage[] = [...ownPages, ...versionPages, ...extraFlagPages]
-
-const createFinding = createFindingFactory([...ownPages, ...networkPages])
+import { checkDtrVersion } from '../versions.ts'
 
 /** Validates the playbook's DTR settings without contacting any host. */
 export function checkDtrSpec(topology: Topology): readonly Finding[] {
   const { dtr } = topology
   if (dtr === undefined) return []
-  return downgradeAcceptedFindings(topology, dtrRulePages, [
+  return downgradeAcceptedFindings(topology, [
     ...checkHasUcp(topology),
     ...checkReplicaCount(dtr.replicas.length),
     ...checkDtrSurvivesSiteLoss(topology, dtr),
@@ -141,7 +30,7 @@ function checkHasUcp({ ucp }: Topology): readonly Finding[] {
 }
 
 function checkReplicaCount(count: number): readonly Finding[] {
-  const report = (code: string, message: string, help: string) => [
+  const report = (code: Code, message: string, help: string) => [
     createFinding(code, ['dtr', 'replicas'], message, help),
   ]
   if (count === 1)
@@ -199,7 +88,7 @@ function checkPortConflicts({ ucp, accepts }: Topology, { replicas }: DtrSpec): 
         ? { ...listUcpPorts(ucp.version, 'manager'), [ucp.controllerPort]: 'its controller' }
         : listUcpPorts(ucp?.version ?? '3', 'worker')
     const findings: Finding[] = []
-    const report = (code: string, key: string, message: string, help: string) =>
+    const report = (code: Code, key: string, message: string, help: string) =>
       findings.push(createFinding(code, ['dtr', 'replicas', i, key], message, help))
     if (httpPort === httpsPort) {
       const message = `the replica on '${host}' has HTTP and HTTPS on port ${httpPort}`

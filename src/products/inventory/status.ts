@@ -1,14 +1,11 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import type { StatusRow } from '../../compile/product.ts'
+import { IMAGES_LOST } from '../../findings/backups.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
-import { createFindingFactory } from '../../plan/finder.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getSample, listSampleQueries } from './facts.ts'
 import { formatTagShare, listBrokenTags, nameSomeTags } from './inventory.ts'
-import { IMAGES_LOST, inventoryPages } from './pages.ts'
-
-const createFinding = createFindingFactory(inventoryPages)
 
 export const SAMPLE_ITEM = 'own images'
 
@@ -32,9 +29,7 @@ export function checkSample(topology: Topology, facts: Facts): readonly Finding[
   if (message === undefined) return []
   const help =
     'see whether the storage is mounted and has its files; else push these tags again, or delete them'
-  return downgradeAcceptedFindings(topology, inventoryPages, [
-    createFinding(IMAGES_LOST, ['storage'], message, help),
-  ])
+  return downgradeAcceptedFindings(topology, [createFinding(IMAGES_LOST, ['storage'], message, help)])
 }
 
 export function buildSampleRows(topology: Topology, facts: Facts): readonly StatusRow[] {

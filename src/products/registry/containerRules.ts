@@ -1,47 +1,9 @@
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import { createFindingFactory } from '../../plan/finder.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import { isVersionAtLeast, coversVersion } from '../../plan/version.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { engineQuery } from '../docker/engineState.ts'
-
-export const containerPages: readonly RulePage[] = [
-  {
-    code: 'RB1009',
-    severity: 'error',
-    title: 'This registry version no longer supports Swift storage',
-    why: 'The storage drivers for Swift and OSS were removed in version 3 of the registry.',
-    fix: "Stay with 2.8, or use the storage through Swift's S3 API: `kind: s3` with its `endpoint`. Images that the Swift driver wrote have to be copied there.",
-    sources: ['https://github.com/distribution/distribution/pull/3982'],
-  },
-  {
-    code: 'RB1010',
-    severity: 'error',
-    title: 'The tag of `registry.image` does not match `registry.version`',
-    why: 'The tag of `registry.image` and `registry.version` name different versions, so runbook cannot tell which version to run.',
-    fix: 'Make the two agree.',
-  },
-  {
-    code: 'RB1011',
-    severity: 'error',
-    title: 'The registry container cannot listen on a port below 1024',
-    why: "The registry container uses the host's network and does not run as root. Only root may listen on ports below 1024 there, and Docker cannot grant that right to another user.",
-    fix: 'Use a port from 1024 on. Clients may still use 443: the balancer has that.',
-  },
-]
-
-export const enginePages: readonly RulePage[] = [
-  {
-    code: 'RB1053',
-    severity: 'error',
-    title: 'The registry should run in a container, but Docker is not installed',
-    why: '`registry.image` makes the registry run in a container, which needs Docker Engine on the host.',
-    fix: 'Add `docker` with a package source, and runbook installs the engine. Or delete `registry.image`: Debian and Ubuntu have the registry as a package.',
-  },
-]
-
-const createFinding = createFindingFactory([...containerPages, ...enginePages])
 
 export function listContainerRuleFindings({ storage }: Topology, spec: RegistrySpec): readonly Finding[] {
   const { image, version, port, uid } = spec

@@ -1,32 +1,14 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'
+import type { Finding } from '../../findings/finding.ts'
+import type { Code } from '../../findings/registry.ts'
 import { objectOrEmpty, requireStringArg, getProperty } from '../../os/text.ts'
 import { lookUpAnswer, factQuery, type Fact, type Facts, type TypedQuery } from '../../plan/fact.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { storageMarkersQuery } from '../storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../storage/target.ts'
 import { belongsScript } from './scripts.ts'
-
-export const formerMemberPages: readonly RulePage[] = [
-  {
-    code: 'RB1052',
-    severity: 'error',
-    title: 'A former registry host may still accept pushes',
-    why: 'A host was removed from the playbook, but its registry may still be running and writing to the shared storage. Garbage collection cannot make that host read-only, so it could delete layers that are being pushed there. runbook finds such hosts by their marker files in the shared folder, and also refuses garbage collection if those files are unreadable.',
-    fix: 'Keep the host under `hosts`, and let `runbook apply FILE --prune` stop its registry. If the machine is gone, delete its marker, as the message names it.',
-    acceptable: true,
-  },
-  {
-    code: 'RB1054',
-    severity: 'warning',
-    title: 'The registry may still be running on a host that was removed from the playbook',
-    why: 'Removing a host from `registry.hosts` does not stop its registry, which keeps its old users and can still write to the shared storage. runbook can only stop that registry while the host is still listed under `hosts`.',
-    fix: 'Keep the host under `hosts` for one `runbook apply FILE --prune`, which stops its registry. If the machine is gone, delete its marker, as the message names it.',
-    acceptable: true,
-  },
-]
 
 /** Returns the query that lists the marker files which registry hosts leave in the shared storage. Empty if hosts cannot read the storage. */
 export function listStorageMarkerFileQueries(topology: Topology) {
@@ -48,7 +30,7 @@ export function reportHostsBlockingGarbageCollection(topology: Topology, facts: 
   const findings = findFormerRegistryHosts(topology, facts).map(host =>
     reportFormerRegistryHost(topology, host, 'RB1052', 'error'),
   )
-  return downgradeAcceptedFindings(topology, formerMemberPages, [
+  return downgradeAcceptedFindings(topology, [
     ...findings,
     ...reportUnreadableStorageMarkers(topology, facts),
   ])
@@ -73,13 +55,13 @@ export function reportFormerRegistryHostsLeftRunning(topology: Topology, facts: 
   const findings = findFormerRegistryHosts(topology, facts)
     .filter(host => !listHostsToRemoveRegistryFrom(topology).includes(host))
     .map(host => reportFormerRegistryHost(topology, host, 'RB1054', 'warning'))
-  return downgradeAcceptedFindings(topology, formerMemberPages, findings)
+  return downgradeAcceptedFindings(topology, findings)
 }
 
 function reportFormerRegistryHost(
   topology: Topology,
   host: HostName,
-  code: string,
+  code: Code,
   severity: Finding['severity'],
 ): Finding {
   const addHostAdvice = topology.hosts[host] === undefined ? `put ${host} back under 'hosts', then ` : ''

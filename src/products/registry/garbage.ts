@@ -1,6 +1,6 @@
+import type { Finding } from '../../findings/finding.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact, type Facts, lookUpAnswer } from '../../plan/fact.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { loadedCopyPath, registryPaths, REGISTRY_UNIT } from './paths.ts'
 
@@ -83,23 +83,6 @@ export function listGarbageQueries({ registry }: Topology) {
     factQuery(garbageFact, host, { uid: String(registry.uid), inContainer: registry.image !== undefined }),
   ]
 }
-
-export const garbagePages: readonly RulePage[] = [
-  {
-    code: 'RB1063',
-    severity: 'note',
-    title: 'Garbage collection deletes these blobs',
-    why: "The registry's own collector has listed, without deleting anything, the blobs that no image names: layers of deleted images and of unfinished pushes. Clients go on pushing and deleting until the run, so its list can differ.",
-    fix: 'Nothing needs fixing. Only a backup brings a deleted blob back.',
-  },
-  {
-    code: 'RB1064',
-    severity: 'warning',
-    title: 'runbook cannot tell what garbage collection will delete',
-    why: `The dry run of the registry's collector failed, or took longer than ${DRY_RUN_SECONDS} seconds, as it does in a large storage. The collection itself may take hours, and says what it has deleted.`,
-    fix: `For the list, run \`garbage-collect --dry-run ${CONFIG}\` with the registry's program on its first host.`,
-  },
-]
 
 /** Says what a garbage collection would delete now, or that this is unknown. */
 export function reportGarbage(topology: Topology, facts: Facts): readonly Finding[] {

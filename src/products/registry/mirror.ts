@@ -1,10 +1,9 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { exit } from '../../os/exit.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
 import { requireStringArg } from '../../os/text.ts'
 import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.ts'
-import { createFindingFactory } from '../../plan/finder.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef, HostName, Op } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
@@ -67,26 +66,6 @@ export const upstreamFact: Fact<{ readonly auth: string }> = {
   },
 }
 
-export const upstreamPages: readonly RulePage[] = [
-  {
-    code: 'RB1146',
-    severity: 'error',
-    title: "The mirror's upstream registry requires basic authentication",
-    why: 'A mirror running registry version 2 can only log in to its upstream through a token server, not with basic authentication. The mirror would start, but answer every pull with 404.',
-    fix: "Use version 3 (`version: '3'`, `image: registry:3`), or give the upstream a `tokenServer`.",
-  },
-  {
-    code: 'RB1147',
-    severity: 'warning',
-    title: "The mirror's upstream registry is unreachable",
-    why: 'A registry mirror cannot start while its upstream registry is down, although a running mirror keeps serving cached images. `runbook apply` therefore stops instead of restarting the mirror.',
-    fix: 'Wait until the upstream is back, or correct `mirrorOf.url`, DNS or the firewall. Do not reboot members meanwhile.',
-    acceptable: true,
-  },
-]
-
-const createFinding = createFindingFactory(upstreamPages)
-
 export function listUpstreamQueries({ registry }: Topology): readonly FactRef[] {
   const url = registry?.mirrorOf?.url
   return url === undefined ? [] : (registry?.hosts ?? []).map(host => factQuery(upstreamFact, host, { url }))
@@ -109,7 +88,7 @@ export function listUpstreamFindings(topology: Topology, facts: Facts): readonly
     const message = `${cutOff.join(', ')} cannot reach ${url}, and a mirror does not start without it`
     findings.push(createFinding('RB1147', path, message, `try there: curl ${url}/v2/`))
   }
-  return downgradeAcceptedFindings(topology, upstreamPages, findings)
+  return downgradeAcceptedFindings(topology, findings)
 }
 
 /** A registry mirror cannot start without its upstream, so these operations test the upstream before the mirror is restarted. */

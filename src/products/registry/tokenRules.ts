@@ -1,28 +1,6 @@
-import { createFindingFactory } from '../../plan/finder.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { RegistrySpec } from '../../playbook/topology.ts'
-
-export const tokenPages: readonly RulePage[] = [
-  {
-    code: 'RB1012',
-    severity: 'error',
-    title: 'The registry has both `users` and a `tokenServer`',
-    why: 'A registry can use only one authentication method: either its own list of users, or a token server.',
-    fix: 'Delete `registry.users` or `registry.tokenServer`.',
-    sources: ['https://distribution.github.io/distribution/about/configuration/'],
-  },
-  {
-    code: 'RB1013',
-    severity: 'error',
-    title: 'The registry has no certificate or key to verify login tokens with',
-    why: 'To verify login tokens, the registry needs the certificates of the keys that sign them. Registry version 3 and later also accepts the public keys themselves (`jwks`).',
-    fix: 'Give `registry.tokenServer.rootCertBundle`.',
-    sources: ['https://distribution.github.io/distribution/about/configuration/'],
-  },
-]
-
-const createFinding = createFindingFactory(tokenPages)
 const ADD = "add 'rootCertBundle'"
 
 export function checkTokenServerSpec({ tokenServer, users, version }: RegistrySpec): readonly Finding[] {

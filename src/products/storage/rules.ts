@@ -1,105 +1,11 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
-import { createFindingFactory } from '../../plan/finder.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { s3Pages, checkS3Endpoint } from './s3Rules.ts'
-
-export const storageRulePages: readonly RulePage[] = [
-  {
-    code: 'RB0501',
-    severity: 'error',
-    title: 'DTR has several replicas but no shared storage',
-    why: 'DTR replicates metadata but not images. With local storage on each host, an image can only be pulled from the replica that it was pushed to.',
-    fix: 'Use nfs, s3, azure, gcs, swift, or a path on a shared file system.',
-    sources: [
-      'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/set-up-high-availability.md',
-    ],
-  },
-  {
-    code: 'RB0502',
-    severity: 'error',
-    title: 'DTR 2.6.0 to 2.6.3 erases tags on NFS',
-    why: 'In DTR 2.6.0 to 2.6.3, running `reconfigure` or `restore` with `--nfs-storage-url` erases all image tags, regardless of other options.',
-    fix: 'Use 2.6.4 or later, or mount the share yourself and use a path.',
-    sources: [
-      'https://github.com/docker/docs/commits/main/reference/dtr/2.6/cli/reconfigure.md',
-      'https://github.com/docker/docs/commits/main/ee/dtr/release-notes.md',
-    ],
-  },
-  {
-    code: 'RB0503',
-    severity: 'error',
-    title: 'The storage URL is not a valid NFS URL',
-    why: 'The DTR installer accepts NFS URLs only in the form `nfs://host/export/path`.',
-    fix: 'Write it in that form.',
-    sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/external-storage/nfs.md'],
-  },
-  {
-    code: 'RB0504',
-    severity: 'error',
-    title: 'NFS mount options require DTR 2.6 or later',
-    why: 'The installer flag `--nfs-options` was added in DTR 2.6.',
-    fix: 'Delete the options, use 2.6.4 or later, or mount the share yourself and use a path.',
-    sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.6/cli/install.md'],
-  },
-  {
-    code: 'RB0506',
-    severity: 'note',
-    title: 'A storage path works only if it is a file system shared by all DTR hosts',
-    why: 'All DTR replicas must see the same files, so the storage path must be a network or cluster file system on every host. runbook tests this by writing a file on one host and reading it on the others.',
-    fix: 'Mount the file system on every replica host, in /etc/fstab so that it is there after a restart.',
-    sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/external-storage/index.md'],
-  },
-  {
-    code: 'RB0507',
-    severity: 'error',
-    title: 'The scheme of the storage endpoint contradicts the `secure` setting',
-    why: 'An object store that uses plain HTTP cannot be reached over HTTPS, and vice versa.',
-    fix: 'Set `secure` to match the endpoint: true for https, false for http.',
-  },
-  {
-    code: 'RB0508',
-    severity: 'error',
-    title: 'MSR 2.10 does not support Swift storage',
-    why: 'The MSR 2.10 documentation no longer lists Swift as a supported storage back end.',
-    fix: 'Use another back end; many Swift stores speak S3.',
-    acceptable: true,
-    sources: ['https://docs.mirantis.com/msr/2.10/compat-matrix/msr-compatibility-matrix/'],
-  },
-  {
-    code: 'RB0509',
-    severity: 'warning',
-    title: 'TLS certificate verification is disabled for the object store',
-    why: 'With `skipVerify`, an attacker between the registry and the object store can read the credentials and change images.',
-    fix: 'Give the store a certificate that the hosts trust, or accept the finding with a reason.',
-    acceptable: true,
-  },
-  {
-    code: 'RB0510',
-    severity: 'warning',
-    title: "The NFS server runs on one of the cluster's own hosts",
-    why: "The health check of every DTR replica includes the storage, so all replicas fail if the NFS server's host fails.",
-    fix: 'Use a server outside the cluster, with a fixed address.',
-    acceptable: true,
-    sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/use-a-load-balancer.md'],
-  },
-  {
-    code: 'RB0511',
-    severity: 'warning',
-    title: 'Amazon EFS requires NFS version 4 in the mount options',
-    why: 'Amazon EFS supports only NFS 4.0 and 4.1. DTR mounts the export as a Docker volume, which uses NFS 3 unless `nfsvers` is set, so the mount fails.',
-    fix: 'Write `storage.options`, as the message shows them (DTR 2.6 and later).',
-    acceptable: true,
-    sources: ['https://docs.aws.amazon.com/efs/latest/ug/mounting-fs-old.html'],
-  },
-  ...s3Pages,
-]
-
-const createFinding = createFindingFactory(storageRulePages)
+import { checkS3Endpoint } from './s3Rules.ts'
 
 export function listStorageRuleFindings(topology: Topology): readonly Finding[] {
-  return downgradeAcceptedFindings(topology, storageRulePages, checkStorageSpec(topology))
+  return downgradeAcceptedFindings(topology, checkStorageSpec(topology))
 }
 
 function checkStorageSpec(topology: Topology): readonly Finding[] {

@@ -1,7 +1,7 @@
-import { createFindingFactory } from '../../plan/finder.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
-import type { Topology, UcpSpec } from '../../playbook/topology.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
+import type { Code } from '../../findings/registry.ts'
 import { rangeContains, rangesOverlap, parseCidr, parseIpv4, formatCidr, isIpAddress } from '../../plan/ip.ts'
+import type { Topology, UcpSpec } from '../../playbook/topology.ts'
 import { findFlagValue } from '../extraFlags.ts'
 import { listUcpPorts } from '../ports.ts'
 
@@ -10,101 +10,6 @@ const DEFAULT_SWARM_POOL = '10.0.0.0/8'
 const LIKELY_OVERLAY_RANGES = ['10.0.0.0/16', '10.1.0.0/24']
 const DOCKER_BRIDGE_SUBNETS = ['172.17.0.0/16', '172.18.0.0/16']
 const DEFAULT_KUBERNETES_SERVICE_RANGE = '10.96.0.0/16'
-
-export const networkPages: readonly RulePage[] = [
-  {
-    code: 'RB0701',
-    severity: 'error',
-    title: "Pod addresses overlap with a host's address",
-    why: 'The Kubernetes pod range (`ucp.podCidr`) contains the address of a host. Pods could not reach that host, and a pod might get the same address.',
-    fix: 'Choose a range for `ucp.podCidr` that contains no host.',
-    sources: ['https://github.com/docker/docs/commits/main/reference/ucp/3.2/cli/install.md'],
-  },
-  {
-    code: 'RB0702',
-    severity: 'error',
-    title: 'Pod and overlay network addresses overlap',
-    why: "The Kubernetes pod range (`ucp.podCidr`) must not overlap the swarm's address pool, which is 10.0.0.0/8 by default. Otherwise the UCP installation hangs, or loses its SSH connection after about twenty minutes.",
-    fix: 'Choose a range outside 10.0.0.0/8. If the swarm already exists and has another pool, accept the finding.',
-    acceptable: true,
-    sources: ['https://github.com/Mirantis/launchpad'],
-  },
-  {
-    code: 'RB0703',
-    severity: 'error',
-    title: 'Pod and service addresses overlap',
-    why: 'Kubernetes assigns service addresses from 10.96.0.0/16, or from `--service-cluster-ip-range`. That range must not overlap with the pod address range.',
-    fix: 'Choose pod and service address ranges that do not overlap.',
-    sources: ['https://github.com/docker/docs/commits/main/reference/ucp/3.2/cli/install.md'],
-  },
-  {
-    code: 'RB0704',
-    severity: 'warning',
-    title: "Pod addresses overlap with Docker's bridge networks",
-    why: "By default, Docker's bridge networks docker0 and docker_gwbridge use 172.17.0.0/16 and 172.18.0.0/16, so pods cannot use these ranges.",
-    fix: 'Choose another range. If the bridges were moved, accept the finding.',
-    acceptable: true,
-    sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/plan-installation.md'],
-  },
-  {
-    code: 'RB0705',
-    severity: 'error',
-    title: 'An address range in the playbook is not valid CIDR notation',
-    why: 'An address range must be written in CIDR notation, such as 192.168.0.0/16.',
-    fix: 'Correct `ucp.podCidr` as the message suggests.',
-  },
-  {
-    code: 'RB0707',
-    severity: 'warning',
-    title: "A host's address may clash with overlay networks",
-    why: "The swarm takes the subnets of its overlay networks from the start of 10.0.0.0/8. Containers may be unable to reach a host whose address is in such a subnet. runbook warns about hosts in 10.0.0.0/16. DTR hosts should also avoid 10.1.0.0/24, which DTR's overlay network may use.",
-    fix: 'Create the swarm with another pool: `swarm.defaultAddrPool`, or for UCP `docker swarm init --default-addr-pool` before the first apply. For 10.1.0.0/24, give the registry another `--overlay-subnet`. If you have done so, accept the finding.',
-    acceptable: true,
-    sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/install.md'],
-  },
-  {
-    code: 'RB0709',
-    severity: 'error',
-    title: 'The port in `ucp.controllerPort` is reserved by another UCP component',
-    why: 'UCP reserves these ports on every node: 2376, 2377, 6443, 6444, 7946, 9099, 10250 and 12376 to 12390. Version 3.3 adds 9091 and 9094, and version 3.7 adds 9055, 9100 and 10248.',
-    fix: 'Set `ucp.controllerPort` to a port that UCP does not reserve.',
-    sources: [
-      'https://github.com/docker/docs/commits/main/ee/ucp/admin/install/system-requirements.md',
-      'https://docs.mirantis.com/mke/3.7/install/predeployment/configure-networking/open-ports.html',
-    ],
-  },
-  {
-    code: 'RB0711',
-    severity: 'error',
-    title: 'The Kubernetes pod range does not match the Azure subnet of the hosts',
-    why: "With `--cloud-provider=Azure`, pods get their addresses from the Azure virtual network. All nodes must be in one subnet, and `ucp.podCidr` must be that subnet's range.",
-    fix: 'Set `ucp.podCidr` to the subnet of the hosts.',
-    acceptable: true,
-    sources: [
-      'https://github.com/docker/docs/commits/main/ee/ucp/admin/install/cloudproviders/install-on-azure.md',
-    ],
-  },
-  {
-    code: 'RB0712',
-    severity: 'error',
-    title: 'A node has an IPv6 address',
-    why: 'Nodes can join a swarm over IPv6, but overlay networks carry no traffic between such nodes. DTR and other services that use an overlay network then work on only one host.',
-    fix: "Write the host's IPv4 address. If your engine carries overlay networks over IPv6, accept the finding.",
-    acceptable: true,
-    sources: ['https://github.com/moby/moby/issues/41691'],
-  },
-  {
-    code: 'RB0713',
-    severity: 'warning',
-    title: '--data-path-addr is an IP address, which is valid on only one node',
-    why: 'The flag --data-path-addr applies to every node, so it should name a network interface. An IP address exists on only one node, and all other nodes would ignore the flag.',
-    fix: 'Write the name of the interface, as in `--data-path-addr=eth1`, which has to be the same on all nodes.',
-    acceptable: true,
-    sources: ['https://docs.docker.com/reference/cli/docker/swarm/join/'],
-  },
-]
-
-const createFinding = createFindingFactory(networkPages)
 
 export function checkUcpNetwork(topology: Topology, ucp: UcpSpec): readonly Finding[] {
   return [
@@ -148,7 +53,7 @@ function checkDataPathAddress(ucp: UcpSpec): readonly Finding[] {
 }
 
 function checkPodCidr({ hosts, docker }: Topology, { podCidr, extraFlags }: UcpSpec): readonly Finding[] {
-  const report = (code: string, message: string, help: string) =>
+  const report = (code: Code, message: string, help: string) =>
     createFinding(code, ['ucp', 'podCidr'], message, help)
   const podRange = parseCidr(podCidr)
   if (podRange === undefined) {

@@ -1,16 +1,14 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
+import type { Finding } from '../../findings/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { checkIpv6Nodes, checkHostAddressesInOverlayRanges, networkPages } from './networkRules.ts'
-import { checkManagerCount, checkSwarmSurvivesSiteLoss, sizingPages } from './sizing.ts'
-
-export const swarmRulePages: readonly RulePage[] = [...sizingPages, ...networkPages]
+import { checkIpv6Nodes, checkHostAddressesInOverlayRanges } from './networkRules.ts'
+import { checkManagerCount, checkSwarmSurvivesSiteLoss } from './sizing.ts'
 
 export function checkSwarmSpec(topology: Topology): readonly Finding[] {
   const { swarm } = topology
   if (!swarm) return []
   const path = ['swarm', 'managers']
-  return downgradeAcceptedFindings(topology, swarmRulePages, [
+  return downgradeAcceptedFindings(topology, [
     ...checkManagerCount(path, swarm.managers.length),
     ...checkSwarmSurvivesSiteLoss(topology, path, swarm.managers),
     ...checkHostAddressesInOverlayRanges(topology),

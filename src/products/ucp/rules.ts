@@ -1,45 +1,16 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
-import { createFindingFactory } from '../../plan/finder.ts'
-import type { Finding, RulePage } from '../../plan/finding.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
-import { extraFlagPages, checkExtraFlags } from '../extraFlags.ts'
-import { networkPages, checkUcpNetwork } from '../swarm/networkRules.ts'
-import {
-  checkManagerCount,
-  checkSwarmSurvivesSiteLoss,
-  sizingPages as managerPages,
-} from '../swarm/sizing.ts'
-import { checkUcpVersion, versionPages } from '../versions.ts'
-
-const sizingPages: readonly RulePage[] = [
-  {
-    code: 'RB0325',
-    severity: 'warning',
-    title: 'Only one of UCP and the registry is highly available',
-    why: 'The smallest layout that survives the loss of any host has 3 dedicated managers and 3 dedicated registry workers.',
-    fix: 'Use three managers and three registry replicas, or accept the finding with a reason.',
-    acceptable: true,
-    sources: [
-      'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/set-up-high-availability.md',
-    ],
-  },
-]
-
-export const ucpRulePages: readonly RulePage[] = [
-  ...managerPages,
-  ...sizingPages,
-  ...networkPages,
-  ...versionPages,
-  ...extraFlagPages,
-]
-
-const createFinding = createFindingFactory(sizingPages)
+import { checkExtraFlags } from '../extraFlags.ts'
+import { checkUcpNetwork } from '../swarm/networkRules.ts'
+import { checkManagerCount, checkSwarmSurvivesSiteLoss } from '../swarm/sizing.ts'
+import { checkUcpVersion } from '../versions.ts'
 
 /** Validates the `ucp` section of the playbook without contacting any host. */
 export function checkUcpSpec(topology: Topology): readonly Finding[] {
   const { ucp } = topology
   if (ucp === undefined) return []
-  return downgradeAcceptedFindings(topology, ucpRulePages, [
+  return downgradeAcceptedFindings(topology, [
     ...checkManagerAndReplicaRedundancy(topology, ucp),
     ...checkUcpNetwork(topology, ucp),
     ...checkUcpVersion(topology),

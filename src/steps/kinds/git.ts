@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { exit } from '../../os/exit.ts'
 import {
   scriptOp,
@@ -10,11 +11,9 @@ import {
 } from '../../os/scriptCall.ts'
 import { requireStringArg } from '../../os/text.ts'
 import { lookUpAnswer, type Fact, type Facts, factQuery } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { Check, FactRef } from '../../plan/step.ts'
 import type { GitSpec } from '../../playbook/steps.ts'
 import { invalidKeys, invalidValue, UndecidedError, type KeyPath } from '../errors.ts'
-import { stepFinding } from '../pages.ts'
 import { readAccountName, readPath } from './paths.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 
@@ -194,7 +193,7 @@ export function warnIfBranchCommitIsUnknown(check: Check, path: KeyPath): readon
   const { host } = check
   const message = `git is not installed on ${host} yet, so the commit of '${version.slice(REMOTE_BRANCH.length)}' is known only when the step runs`
   const help = 'install git in an earlier step, or set `version` to a fixed commit or tag'
-  return [{ ...stepFinding('RB0961', path, message, help), host }]
+  return [{ ...createFinding('RB0961', path, message, help), host }]
 }
 
 /** Simulates a git checkout by writing only the repository's HEAD file, with the URL and the revision as its content. */

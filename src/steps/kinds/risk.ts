@@ -1,9 +1,8 @@
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { isInFolder, normalizePath } from '../../plan/commandPaths.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { Step } from '../../plan/step.ts'
 import type { ActionSpec, CommandSpec, StepSpec } from '../../playbook/steps.ts'
 import type { StepEntry } from '../entries.ts'
-import { stepFinding } from '../pages.ts'
 import { deletesData } from './kindTable.ts'
 import type { StepDraft } from './stepKind.ts'
 
@@ -30,7 +29,7 @@ export function reportUnderstatedRiskOfDeletion({ spec, path }: StepEntry): read
   const { risk, name, actions } = spec
   if (risk === undefined || risk === 'irreversible' || !actions.some(deletesData)) return []
   const message = `step '${name}' deletes data, so it is irreversible although it says 'risk: ${risk}'`
-  return [stepFinding('RB0960', [...path, 'risk'], message, "delete 'risk'")]
+  return [createFinding('RB0960', [...path, 'risk'], message, "delete 'risk'")]
 }
 
 /** Temporary and cache folders. Deleting files there does not count as data loss. */

@@ -1,14 +1,13 @@
 /** Lists the commands of a playbook's `facts:` section in the plan. Reviewers would miss them otherwise, as they belong to no step. */
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { visitNestedObjects } from '../../plan/collections.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
 import { parseFactKey } from '../../plan/factChanges.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { StepDescriber } from '../../plan/kind.ts'
 import { showCommand } from '../../plan/show.ts'
 import type { FactRef, Json, Plan } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { StepError } from '../errors.ts'
-import { stepFinding } from '../pages.ts'
 import { LATER_FACT } from './data.ts'
 import { listFactQueries, playbookFact, secretPlaybookFact } from './playbookFacts.ts'
 
@@ -47,7 +46,10 @@ export function reportFactCommandsWithoutResult(topology: Topology, facts: Facts
     }
     return [...unanswered.values()].map(({ host, args }) => {
       const message = `the command of 'facts.${name}' gave no answer on ${host}: ${showCommand(playbookFact.probe(args))}`
-      return { ...stepFinding('RB0964', ['facts', name], message, 'it must finish within 30 seconds'), host }
+      return {
+        ...createFinding('RB0964', ['facts', name], message, 'it must finish within 30 seconds'),
+        host,
+      }
     })
   })
 }

@@ -1,5 +1,6 @@
 import { text as readText } from 'node:stream/consumers'
 import { areOfSameRegistry, listBackupSummaries, type SetSummary } from '../../adapters/stores/sets.ts'
+import { IMAGES_LOST } from '../../findings/backups.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import {
   ASSESSMENT_FILE,
@@ -8,7 +9,6 @@ import {
   INVENTORY_FILE,
 } from '../../products/backupSets/assessment.ts'
 import { type Inventory, parseInventory, type Unlisted } from '../../products/inventory/inventory.ts'
-import { IMAGES_LOST } from '../../products/inventory/pages.ts'
 import { type Store, StoreError, streamText } from '../../run/store.ts'
 
 /** Reads the tags of a backup set. Returns undefined for a set that has no inventory. @throws StoreError */

@@ -4,8 +4,8 @@ import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { describeVersion, packageVersion } from '../../adapters/terminal/package.ts'
 import { withoutVolatileOrSecretFacts } from '../../compile/compile.ts'
+import type { Finding } from '../../findings/finding.ts'
 import { decodeText } from '../../plan/encoding.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { Paces } from '../../plan/pace.ts'
 import { forecastPlan } from '../../plan/preview.ts'
 import type { RehearsalResult } from '../../plan/rehearsed.ts'
@@ -46,7 +46,9 @@ export function buildSavedPlan(
   } = {},
 ): SavedPlan {
   const places = Object.keys(playbook.topology.hosts).flatMap((host): [string, string][] => {
-    const [placed] = playbook.place([{ code: '', severity: 'note', message: '', path: ['hosts', host] }])
+    const [placed] = playbook.place([
+      { code: 'RB0860', severity: 'note', message: '', path: ['hosts', host] },
+    ])
     return placed?.place === undefined ? [] : [[host, placed.place]]
   })
   return createSavedPlan({

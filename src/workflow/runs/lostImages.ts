@@ -1,6 +1,6 @@
 import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import type { Finding } from '../../plan/finding.ts'
+import type { Finding } from '../../findings/finding.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { loadValidPlaybook } from '../survey/load.ts'
 import { getWithoutAndOnlyFlagValues } from '../survey/onlyFlag.ts'

@@ -1,12 +1,11 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import type { ProductHealth, StatusRow } from '../../compile/product.ts'
-import type { Finding } from '../../plan/finding.ts'
+import type { Finding } from '../../findings/finding.ts'
 import type { SupportedProduct, Topology } from '../../playbook/topology.ts'
 import {
   findEndOfSupport,
   listNewerReleaseLinesSupportedAfter,
   type SupportEnd,
-  supportPages,
 } from '../../procedures/catalog/support.ts'
 import { DAY_MS, daysUntil, describeExpiry } from '../../views/expiry.ts'
 
@@ -44,7 +43,7 @@ export function reportSupportDates(
       findings.push(...checkSupportEnd(product, section, end, topology.support, nowMs))
     }
   }
-  return { rows, findings: downgradeAcceptedFindings(topology, supportPages, findings) }
+  return { rows, findings: downgradeAcceptedFindings(topology, findings) }
 }
 
 function buildEndOfSupportRow(

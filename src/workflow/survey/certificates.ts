@@ -1,7 +1,7 @@
 import { listSecretReferences } from '../../adapters/secrets/secrets.ts'
+import type { Finding } from '../../findings/finding.ts'
 import { toUtf8 } from '../../plan/encoding.ts'
 import type { Facts } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
 import { forecastPlan } from '../../plan/preview.ts'
 import type { Step } from '../../plan/step.ts'
 import { createLocalFileReader } from '../../playbook/read.ts'

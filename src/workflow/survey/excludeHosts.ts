@@ -1,5 +1,5 @@
 import { Quit } from '../../adapters/terminal/exit.ts'
-import type { Finding } from '../../plan/finding.ts'
+import type { Finding } from '../../findings/finding.ts'
 import { findClosestMatch } from '../../plan/nearest.ts'
 import { listMissingHosts } from '../../plan/only.ts'
 import type { HostName } from '../../plan/step.ts'

@@ -1,6 +1,6 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
-import type { Finding } from '../../plan/finding.ts'
-import { findQuorumBreakingSteps, MAJORITY_LOSS_CODE, majorityPages } from '../../plan/majority.ts'
+import type { Finding } from '../../findings/finding.ts'
+import { findQuorumBreakingSteps, MAJORITY_LOSS_CODE } from '../../plan/majority.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { checkBackupRequired } from '../../procedures/backup/backupRequired.ts'
@@ -29,6 +29,6 @@ export function addSafetyFindings<S extends Pick<Survey, 'plan' | 'facts' | 'fin
     })),
   )
   const backupFindings = needsBackup ? checkBackupRequired(topology, reduced.plan, reduced.facts) : []
-  const afterAcceptances = downgradeAcceptedFindings(topology, majorityPages, quorumFindings)
+  const afterAcceptances = downgradeAcceptedFindings(topology, quorumFindings)
   return { ...reduced, findings: [...reduced.findings, ...afterAcceptances, ...backupFindings] }
 }

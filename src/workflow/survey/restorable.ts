@@ -10,14 +10,13 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { findComponentsNeedingRestore, type Loss, listLossQueries } from '../../diagnosis/loss.ts'
 import type { RecipeName } from '../../diagnosis/recipeName.ts'
+import type { Finding } from '../../findings/finding.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { Facts } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
 import { quote } from '../../plan/quote.ts'
 import type { StoreAddress } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import {
-  lossPages,
   reportRestorableBackup,
   reportUnreadableBackupStore,
   warnOfInstallAfterReset,
@@ -27,7 +26,6 @@ import { wasResetSince } from '../../procedures/backup/resetNote.ts'
 import { checkPlaybookFitsBackup } from '../../procedures/restore/findings.ts'
 import { checkRestoreStorage } from '../../procedures/restore/storage.ts'
 import type { BackupSet } from '../../products/backupSets/set.ts'
-import { dtrFindingPages } from '../../products/dtr/pages.ts'
 import { listRegistryAccesses } from '../../products/inventory/facts.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { StoreError } from '../../run/store.ts'
@@ -74,7 +72,7 @@ async function findRestorable(
   return verdicts.find(({ next }) => next !== undefined) ?? verdicts[0]
 }
 
-export function prependOrReplaceFinding<F extends Pick<Finding, 'code'>>(
+export function prependOrReplaceFinding<F extends { readonly code: string }>(
   findings: readonly F[],
   finding: F,
 ): readonly F[] {
@@ -138,8 +136,7 @@ function judgeLoss(
   facts: Facts,
 ): Restorable | undefined {
   const unlessAccepted = (restorable: Restorable): Restorable => {
-    const pages = [...lossPages, ...dtrFindingPages]
-    const [finding = restorable.finding] = downgradeAcceptedFindings(topology, pages, [restorable.finding])
+    const [finding = restorable.finding] = downgradeAcceptedFindings(topology, [restorable.finding])
     return finding.severity === 'error' ? restorable : { finding }
   }
   if ('unreadable' in sets) {

@@ -97,7 +97,7 @@ it('has a page for every code that stands anywhere in the sources', () => {
 it('gives no code two pages, neither in `explain` nor in the sources', () => {
   const findRepeated = (codes: readonly string[]) => codes.filter((code, i) => codes.indexOf(code) !== i)
   expect(findRepeated(codePages.map(({ code }) => code))).toEqual([])
-  const page = /code: '(RB\d{4})',\n(?:\s+(?:severity|acceptable): .*\n)*\s+title:/g
+  const page = /^  (RB\d{4}): \{$/gm
   const written = sources('').flatMap(text => [...text.matchAll(page)].map(([, code = '']) => code))
   expect(written.length).toBeGreaterThan(250)
   expect(findRepeated(written)).toEqual([])

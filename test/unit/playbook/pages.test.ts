@@ -1,15 +1,9 @@
-import { readdirSync, readFileSync } from 'node:fs'
-import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
-import { playbookPages } from '../../../src/playbook/pages.ts'
+import { listPages, readerPages, rulePages } from '../../../src/findings/registry.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
-import { loadBalancer } from '../../../src/procedures/catalog/balancer.ts'
-import { recoverPages } from '../../../src/procedures/catalog/recoverPages.ts'
-import { rulePages } from '../../../src/procedures/catalog/rules.ts'
-import { certificateRulePages } from '../../../src/products/ownCertificates.ts'
 import { corpus } from './corpus.ts'
 
-const all = [...playbookPages, ...rulePages]
+const all = listPages().filter(({ code }) => code in readerPages || code in rulePages)
 const codes = all.map(({ code }) => code)
 /** Of the file as a whole; test/unit/playbook/read.test.ts has one of each. */
 const ofFiles = ['RB0101', 'RB0102', 'RB0103', 'RB0104']
@@ -36,34 +30,4 @@ it('every page is of a code that a broken playbook earns, with the severity it s
   for (const { code, severity } of all) if (seen.has(code)) expect(seen.get(code), code).toBe(severity)
   expect([...seen.keys()].filter(code => !codes.includes(code))).toEqual([])
   expect(loadPlaybook('nowhere.yml').diagnostics.map(({ code }) => code)).toEqual(['RB0101'])
-})
-
-it('every code written in the sources of reader and rules has a page', () => {
-  const sources = [
-    'src/playbook/',
-    'src/products/',
-    'src/procedures/catalog/',
-    ...['docker', 'swarm', 'ucp', 'dtr', 'storage', 'balancer', 'registry'].flatMap(name => [
-      `src/products/${name}/`,
-      `src/procedures/apply/${name}/`,
-    ]),
-  ]
-  const written = new Set(
-    sources.flatMap(folder => {
-      const path = fileURLToPath(new URL(`../../../${folder}`, import.meta.url))
-      const files = readdirSync(path).filter(name => name.endsWith('.ts') && !name.includes('.gen.'))
-      return files.flatMap(name =>
-        [...readFileSync(path + name, 'utf8').matchAll(/'(RB(?:0[1-7]\d|10[0-4])\d)'/g)].map(
-          match => match[1] ?? '',
-        ),
-      )
-    }),
-  )
-  expect(written.size).toBeGreaterThan(70)
-  // Files of certificates and the balancers' hosts are needed for these.
-  const known = [
-    ...codes,
-    ...[...certificateRulePages, ...loadBalancer.pages, ...recoverPages].map(({ code }) => code),
-  ]
-  expect([...written].filter(code => !known.includes(code))).toEqual([])
 })

@@ -130,7 +130,7 @@ describe('reading', () => {
       nothing,
     )
     const at = (...path: (string | number)[]) => {
-      const [one] = place([{ code: 'RB0800', severity: 'note', message: '', path }])
+      const [one] = place([{ code: 'RB0801', severity: 'note', message: '', path }])
       return `${one?.line}:${one?.column}-${one?.endColumn}`
     }
     expect(at('docker', 'version')).toBe('6:12-19')

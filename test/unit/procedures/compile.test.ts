@@ -24,7 +24,6 @@ const product = (name: string, changes: Partial<Product> = {}): Product => ({
   status: () => [],
   rules: () => [],
   findings: () => [],
-  pages: [],
   kinds: [],
   model: toyModel,
   ...changes,
@@ -47,7 +46,7 @@ describe('the order of products', () => {
   })
   it('leaves out what the playbook does not ask for, its findings and questions too', () => {
     const loud = {
-      rules: () => [{ code: 'X', severity: 'error' as const, message: '', path: [] }],
+      rules: () => [{ code: 'RB0801' as const, severity: 'error' as const, message: '', path: [] }],
       listPlanningQueries: () => [{ fact: 'f', host: 'a' }],
       facts: [member],
     }

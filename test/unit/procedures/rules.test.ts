@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { checkPlaybookRules, rulePages } from '../../../src/procedures/catalog/rules.ts'
+import { listPages } from '../../../src/findings/registry.ts'
 import { readPlaybook } from '../../../src/playbook/read.ts'
+import { checkPlaybookRules } from '../../../src/procedures/catalog/rules.ts'
 
 /** A cluster of so many managers and replicas that nothing else is wrong with it. */
 function cluster(managers: number, replicas: number, more = ''): string {
@@ -153,7 +154,9 @@ describe('one port of one address', () => {
 })
 
 it('pages say which findings may be accepted, and only those of judgement may', () => {
-  const acceptable = rulePages.filter(page => page.acceptable === true).map(({ code }) => code)
+  const acceptable = listPages()
+    .filter(page => page.acceptable === true)
+    .map(({ code }) => code)
   expect(acceptable).toContain('RB0312')
   for (const never of ['RB0313', 'RB0314', 'RB0501', 'RB0502', 'RB0601'])
     expect(acceptable).not.toContain(never)

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../src/compile/compile.ts'
 import { products } from '../../../src/procedures/catalog/products.ts'
 import { expandSteps } from '../../../src/procedures/ownSteps/expand.ts'
-import { playbookStepPages } from '../../../src/steps/pages.ts'
+import { ownStepsPages } from '../../../src/findings/ownSteps.ts'
 import { checkPlaybook } from '../../../src/workflow/survey/load.ts'
 import { machine } from './toy.ts'
 
@@ -284,8 +284,7 @@ describe('own steps that are wrong', () => {
   })
 
   it('have a page each', () => {
-    expect(new Set(playbookStepPages.map(({ code }) => code)).size).toBe(playbookStepPages.length)
-    for (const { code, why, fix } of playbookStepPages) {
+    for (const [code, { why, fix }] of Object.entries(ownStepsPages)) {
       expect(code).toMatch(/^RB09\d\d$/)
       expect(why.length + fix.length).toBeGreaterThan(80)
     }

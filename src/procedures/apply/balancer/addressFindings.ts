@@ -1,12 +1,11 @@
+import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { serviceRunningCheck } from '../../../os/steps.ts'
 import { checkHolds } from '../../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
-import { createFindingFactory } from '../../../plan/finder.ts'
-import type { Finding, RulePage } from '../../../plan/finding.ts'
 import { parseIpBytes, isSameIp } from '../../../plan/ip.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { findUndeliveredAddress, undeliveredPage } from '../../../products/balancer/addressDelivery.ts'
+import { findUndeliveredAddress } from '../../../products/balancer/addressDelivery.ts'
 import {
   keepalivedQuery,
   holdsAddressQuery,
@@ -22,57 +21,6 @@ import {
 } from '../../../products/balancer/addressSteps.ts'
 import { listFormerBalancers } from '../../../products/balancer/formerBalancers.ts'
 import type { ManagedSpec } from '../../../products/balancer/pools.ts'
-
-export const addressFindingPages: readonly RulePage[] = [
-  {
-    code: 'RB0634',
-    severity: 'error',
-    title: "The shared IP address is outside the load balancers' subnet",
-    why: 'The shared IP address must be in the same subnet as the load balancers. Otherwise the network never delivers its traffic to them.',
-    fix: 'Take a free address of the network that all balancers are in. If the network is right and only routed there, name the `interface`.',
-  },
-  {
-    code: 'RB0635',
-    severity: 'error',
-    title: "The load balancers' shared IP address is already in use",
-    why: "The load balancers' shared IP address is already assigned to a machine. Client connections would go at random to that machine or to the active load balancer.",
-    fix: 'Choose a free address, or remove this one from the machine that has it. `runbook apply FILE --prune` removes it from a former balancer that is still listed under `hosts`.',
-  },
-  {
-    code: 'RB0636',
-    severity: 'error',
-    title: 'The VRRP router ID is already used by other machines on the network',
-    why: 'keepalived identifies each shared IP address by a VRRP router ID from 1 to 255, which must be unique in the network. Other machines already use the ID that runbook would assign.',
-    fix: 'Set `loadBalancer.address.routerId` to a free number.',
-  },
-  {
-    code: 'RB0637',
-    severity: 'warning',
-    title: 'keepalived has a configuration that runbook did not write',
-    why: 'The host already has a keepalived.conf that runbook did not write. `runbook apply` replaces the whole file, so any other virtual addresses in it are lost.',
-    fix: 'Look at the difference in the plan. The old file is kept beside the new one as `keepalived.conf.before-runbook`.',
-    acceptable: true,
-  },
-  undeliveredPage,
-  {
-    code: 'RB0639',
-    severity: 'error',
-    title: 'A host that is no longer a load balancer could still claim the shared IP address',
-    why: 'A host that was removed from the load balancers still runs keepalived. When it stops getting heartbeats, it assumes that the other load balancers have failed, and claims the shared IP address too. If the playbook has no `address` any more, this is a warning.',
-    fix: '`runbook apply FILE --prune` takes keepalived away there first. If the host is gone for good, accept the finding.',
-    acceptable: true,
-  },
-  {
-    code: 'RB0640',
-    severity: 'warning',
-    title: "A DNS name does not resolve to the load balancers' shared IP address",
-    why: "The DNS name does not point to the load balancers' shared IP address, so clients that use it get no failover. runbook looked the name up on a load balancer; clients may use a different DNS server.",
-    fix: 'Let the name lead to the shared address in DNS.',
-    acceptable: true,
-  },
-]
-
-const createFinding = createFindingFactory(addressFindingPages)
 const path = ['loadBalancer', 'address']
 
 export function checkSharedAddress(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {

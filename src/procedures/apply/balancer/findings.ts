@@ -1,7 +1,7 @@
 import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
+import type { Finding } from '../../../findings/finding.ts'
 import { machineQuery, fileFact, packageFact, serviceFact } from '../../../os/facts.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
-import type { Finding, RulePage } from '../../../plan/finding.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { balancerQuery, haproxyQuery } from '../../../products/balancer/facts.ts'
 import {
@@ -10,11 +10,11 @@ import {
 } from '../../../products/balancer/haproxyReleases.ts'
 import { nginxFact } from '../../../products/balancer/nginx.ts'
 import { type ManagedSpec, MIGRATED_POOL, listPools } from '../../../products/balancer/pools.ts'
-import { findTakenPorts, takenPortPage } from '../../../products/balancer/ports.ts'
+import { findTakenPorts } from '../../../products/balancer/ports.ts'
 import type { ServerStates } from '../../../products/balancer/program.ts'
 import type { ProgramName } from '../../../products/balancer/programs.ts'
 import { renderBalancerConfig, sha256Hex } from '../../../products/balancer/renderConfig.ts'
-import { checkSharedAddress, addressFindingPages } from './addressFindings.ts'
+import { checkSharedAddress } from './addressFindings.ts'
 
 type StateCheck = (topology: Topology, spec: ManagedSpec, facts: Facts) => readonly Finding[]
 
@@ -30,7 +30,7 @@ const CHECKS_BY_PROGRAM: Readonly<Record<ProgramName, readonly StateCheck[]>> = 
 export function checkBalancerState(topology: Topology, facts: Facts): readonly Finding[] {
   const spec = topology.loadBalancer
   if (spec === undefined || spec.kind === 'external') return []
-  return downgradeAcceptedFindings(topology, balancerFindingPages, [
+  return downgradeAcceptedFindings(topology, [
     ...findOverwrittenConfigs(topology, spec, facts),
     ...findTakenPorts(topology, spec, facts),
     ...checkSharedAddress(topology, spec, facts),
@@ -161,55 +161,3 @@ function listDtrHostsUpInBalancer(servers: ServerStates): readonly string[] {
   const upHosts = hostStates.filter(([, state]) => state === 'up').map(([host]) => host)
   return [...new Set(upHosts)].sort()
 }
-
-export const balancerFindingPages: readonly RulePage[] = [
-  ...addressFindingPages,
-  takenPortPage,
-  {
-    code: 'RB0642',
-    title: 'HAProxy keeps crashing',
-    severity: 'warning',
-    why: 'HAProxy keeps crashing. systemd restarts it each time, so the service looks active while clients lose their connections. runbook considers HAProxy healthy once it has stayed up for ten seconds.',
-    fix: 'Read `journalctl -u haproxy` on the host. apply writes the configuration again, and fails if HAProxy still crashes.',
-  },
-  {
-    code: 'RB0816',
-    title: 'HAProxy is too old for the configuration that runbook generates',
-    severity: 'error',
-    acceptable: true,
-    why: 'HAProxy before 1.8 cannot reload without closing its listening sockets, and rejects the generated configuration. CentOS and RHEL 7 ship HAProxy 1.5, and Ubuntu 16.04 ships 1.6.',
-    fix: 'Install HAProxy 1.8 or later, use a host with a newer distribution, or write `kind: nginx`. If HAProxy is not installed yet and your own package source has a newer one, accept the finding.',
-  },
-  {
-    code: 'RB0876',
-    title: 'The load balancer serves a registry that is not in the playbook',
-    severity: 'error',
-    acceptable: true,
-    why: "The playbook has no `dtr:` section, so `runbook apply` would remove the registry from the load balancer's configuration. The registry would keep running, but no client could reach it.",
-    fix: 'Keep the `dtr:` section. If clients should no longer reach the registry, accept the finding with the reason.',
-  },
-  {
-    code: 'RB1061',
-    title:
-      'Clients were migrated from DTR to the open-source registry, but the playbook still routes them to DTR',
-    severity: 'error',
-    acceptable: true,
-    why: 'A migration has switched the clients of DTR to the open-source registry. Without `loadBalancer.dtr.servedBy` in the playbook, `runbook apply` would send them back to DTR, which lacks every image pushed since then.',
-    fix: 'Write `servedBy` under `loadBalancer.dtr` with the members of the open registry, or go back with `runbook migrate FILE --to NEW --back`, which copies those images first.',
-  },
-  {
-    code: 'RB0873',
-    title: "The load balancer's configuration has lines that runbook did not write",
-    severity: 'warning',
-    acceptable: true,
-    why: "runbook replaces the load balancer's whole configuration file. The next `runbook apply` removes manual changes, including any other services that were configured there.",
-    fix: 'Look at the difference in the plan. Move what has to stay to another balancer, or keep this one and write `kind: external`.',
-  },
-  {
-    code: 'RB0875',
-    title: 'A server is drained in the load balancer',
-    severity: 'warning',
-    why: 'The server was drained by hand or by an interrupted upgrade, so the load balancer sends it no new connections. `runbook apply` re-enables it.',
-    fix: 'Finish the work on that host first, then run apply.',
-  },
-]

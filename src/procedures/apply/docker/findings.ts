@@ -1,6 +1,6 @@
 import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
+import type { Finding } from '../../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
-import type { Finding, RulePage } from '../../../plan/finding.ts'
 import type { HostName } from '../../../plan/step.ts'
 import { isVersionAtLeast } from '../../../plan/version.ts'
 import type { Topology } from '../../../playbook/topology.ts'
@@ -30,7 +30,7 @@ export function checkEngines(topology: Topology, facts: Facts): readonly Finding
     }
     if (!firstHostByVersion.has(version)) firstHostByVersion.set(version, host)
   }
-  return downgradeAcceptedFindings(topology, dockerPreflightPages, [
+  return downgradeAcceptedFindings(topology, [
     ...findings,
     ...checkPackagesMatchRunningEngine(topology, firstHostByVersion),
     ...checkOverlayAddressSpace(topology, facts),
@@ -96,40 +96,3 @@ function reportImpossibleEngineVersionChange(
   const message = `${host} has Docker Engine ${version}, the playbook wants ${docker.version}`
   return [{ code: 'RB0822', severity: 'error', message, path: VERSION_PATH, host, help }]
 }
-
-export const dockerPreflightPages: readonly RulePage[] = [
-  {
-    code: 'RB0821',
-    title: 'Docker Engine is missing and cannot be installed',
-    severity: 'error',
-    why: 'UCP and DTR run in containers, so each of their hosts needs Docker Engine.',
-    fix: 'Give docker.install a package source and the packages with their versions.',
-    sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/index.md'],
-  },
-  {
-    code: 'RB0822',
-    title: 'The installed Docker Engine version differs from the playbook',
-    severity: 'error',
-    why: 'runbook upgrades an older Docker Engine one host at a time, if the playbook names a package source in `docker.install`. A newer Docker Engine is kept, because it cannot be downgraded.',
-    fix: 'Set docker.version to the installed version, or add a package source for the newer version to docker.install.',
-    sources: ['https://github.com/docker/docs/commits/main/ee/upgrade.md'],
-  },
-  {
-    code: 'RB0823',
-    title: 'Hosts run different Docker Engine versions',
-    severity: 'warning',
-    acceptable: true,
-    why: 'All nodes of a cluster should run the same Docker Engine version.',
-    fix: 'Upgrade the older engines, or set docker.version to a full version number.',
-    sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/index.md'],
-  },
-  {
-    code: 'RB0825',
-    title: 'Overlay networks may run out of addresses',
-    severity: 'warning',
-    acceptable: true,
-    why: 'From Docker Engine 18.09 on, each node uses one IP address in every overlay network. The upgrade can therefore fill a nearly full network. No new task can start on a full network, so services that were moved off a drained node stay down.',
-    fix: 'Run docker/ip-util-check on a manager, as the message says, and give the networks that it names a larger subnet. If it names none, accept the finding.',
-    sources: ['https://github.com/docker/docs/commits/main/ee/upgrade.md'],
-  },
-]

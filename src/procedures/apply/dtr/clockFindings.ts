@@ -1,8 +1,7 @@
 import type { DtrMembership } from '../../../diagnosis/dtrMembers.ts'
+import { type Finding, createFinding } from '../../../findings/finding.ts'
 import type { Facts } from '../../../plan/fact.ts'
-import type { Finding } from '../../../plan/finding.ts'
 import { MAX_REPORT_AGE_SECONDS } from '../../../products/dtr/clusterStatus.ts'
-import { createDtrFinding } from '../../../products/dtr/createFinding.ts'
 import type { DtrTopology } from '../../../products/dtr/queries.ts'
 import { findSkewedClocks, formatClockSkew } from '../os/findings.ts'
 
@@ -17,7 +16,7 @@ export function checkClockSkew(
   if (installed.length === 0) return []
   const hosts = dtr.replicas.map(({ host }) => host)
   return findSkewedClocks(hosts, facts, MAX_REPORT_AGE_SECONDS / 2).map(({ host, seconds }) =>
-    createDtrFinding(
+    createFinding(
       'RB0897',
       ['hosts', host],
       `the clock of ${host} is about ${formatClockSkew(seconds)}, so the health of the DTR replicas cannot be determined`,

@@ -3,9 +3,9 @@ import { usedHosts } from '../../../compile/usedHosts.ts'
 import { findNewestDtrBackupOfThisSwarm } from '../../../diagnosis/backupFreshness.ts'
 import { isDtrGone, readDtrMembership } from '../../../diagnosis/dtrMembers.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
+import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { clockFact } from '../../../os/facts.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
-import type { Finding } from '../../../plan/finding.ts'
 import type { FactRef } from '../../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../../playbook/topology.ts'
 import { listStoppedBalancerQueries } from '../../../products/balancer/managed.ts'
@@ -16,11 +16,9 @@ import {
   listUnassignedHostsToSearchForDtr,
 } from '../../../products/docker/stoppedEngine.ts'
 import { queryStorageCopyComparison } from '../../../products/dtr/copyComparison.ts'
-import { createDtrFinding } from '../../../products/dtr/createFinding.ts'
 import { adviseOnDtrInstallerContainer } from '../../../products/dtr/facts.ts'
 import { loginAddressQuery } from '../../../products/dtr/loginAddress.ts'
 import { mountQuery } from '../../../products/dtr/mount.ts'
-import { dtrFindingPages } from '../../../products/dtr/pages.ts'
 import {
   queryUcpManagerUsedForDtrLogins,
   dtrClusterQuery,
@@ -100,7 +98,7 @@ export function listDtrFindings(topology: Topology, facts: Facts): readonly Find
   // If no DTR replica listens on the port that the playbook gives, DTR's state is unknown. Report the ports and stop here.
   const portFindings = checkReplicaPorts(dtrTopology, changes, facts)
   if (portFindings.length > 0) return portFindings
-  return downgradeAcceptedFindings(topology, dtrFindingPages, [
+  return downgradeAcceptedFindings(topology, [
     ...dtrTopology.dtr.replicas.flatMap((replica, i) => checkReplicaHost(changes, replica, i, facts)),
     ...usedHosts(topology)
       .sort()
@@ -135,7 +133,7 @@ function checkLostRegistryBackup(
   const backupSet = topology.backup && findNewestDtrBackupOfThisSwarm(topology, facts)
   if (backupSet === undefined) return []
   return [
-    createDtrFinding(
+    createFinding(
       'RB0806',
       ['dtr'],
       `no host has the registry that backup set ${backupSet} contains, so apply would install an empty registry`,
@@ -157,7 +155,7 @@ function checkWebCertificateCa(
   if (!certificates || changesCertificate || !currentCaSha256 || currentCaSha256 === certificates.ca.sha256)
     return []
   return [
-    createDtrFinding(
+    createFinding(
       'RB0879',
       ['dtr', 'certificates', 'ca'],
       `the CA certificate that the registry gives to clients differs from ${certificates.ca.file}`,
@@ -176,7 +174,7 @@ function checkReplicasBothWantedAndAbsent(
     if (!replica || !isHealthy) return []
     const message = `replica ${id} is listed as absent, but is kept: it is healthy, and 'dtr.replicas' lists it on ${replica.host}`
     return [
-      createDtrFinding(
+      createFinding(
         'RB0878',
         ['absent', 'replicas', i],
         message,
@@ -195,7 +193,7 @@ function warnIfDtrKeepsOldLicense(
   const newExpiry = getPlaybookLicenseExpiryIfLater(ucp, facts, pickPrimaryManager(ucp, facts))
   if (newExpiry === undefined || membership.version === undefined) return []
   return [
-    createDtrFinding(
+    createFinding(
       'RB0898',
       ['ucp', 'license'],
       `UCP gets a new licence that expires on ${newExpiry.slice(0, 10)}, but the registry keeps the licence that it was installed with`,
@@ -207,7 +205,7 @@ function warnIfDtrKeepsOldLicense(
 function checkUcpCaChange({ ucp }: DtrTopology, { caRotation }: DtrChanges): readonly Finding[] {
   if (!caRotation || !('why' in caRotation)) return []
   return [
-    createDtrFinding(
+    createFinding(
       'RB0833',
       ['ucp', 'certificates'],
       `DTR trusts UCP's current CA, and cannot be switched safely to the CA in ${ucp.certificates?.ca.file ?? 'the playbook'}: ${caRotation.why}`,
@@ -228,7 +226,7 @@ function checkReplicaHost(
   if (replicasOnHost === null && lookUpAnswer(dtrPingQuery(replica), facts)) {
     const message = `a program other than DTR is listening on port ${replica.httpsPort} of ${host}`
     const help = 'stop that program, or set another httpPort and httpsPort for the replica'
-    return [createDtrFinding('RB0853', path, message, help, host)]
+    return [createFinding('RB0853', path, message, help, host)]
   }
   const toBeRemoved = [
     ...changes.unhealthyToRemove,
@@ -240,7 +238,7 @@ function checkReplicaHost(
     .map(otherId => {
       const message = `${host} carries parts of replica ${otherId}, but the playbook expects replica ${id} on that host`
       const help = `to keep replica ${otherId}, write 'id: "${otherId}"'; to remove it, list it under 'absent: {replicas: […]}' or use --prune`
-      return createDtrFinding('RB0850', path, message, help, host)
+      return createFinding('RB0850', path, message, help, host)
     })
 }
 
@@ -248,7 +246,7 @@ function checkHelperContainer(host: string, facts: Facts): readonly Finding[] {
   const helper = lookUpAnswer(dtrHelperContainerQuery({ host }), facts)
   if (helper?.running)
     return [
-      createDtrFinding(
+      createFinding(
         'RB0892',
         ['dtr'],
         `the DTR installer is already running on ${host}`,
@@ -258,7 +256,7 @@ function checkHelperContainer(host: string, facts: Facts): readonly Finding[] {
     ]
   if (!helper?.left) return []
   return [
-    createDtrFinding(
+    createFinding(
       'RB0852',
       ['dtr'],
       `an interrupted DTR installer left its container dtr-phase2 on ${host}`,
@@ -278,7 +276,7 @@ function checkAdminLogin(dtrTopology: DtrTopology, facts: Facts): readonly Findi
   const refused = responses.find(({ code }) => code === 401 || code === 403)
   if (!refused) return []
   return [
-    createDtrFinding(
+    createFinding(
       'RB0854',
       ['ucp', 'adminPassword'],
       `the registry on ${refused.host} answers ${String(refused.code)} to its administrator`,

@@ -1,12 +1,11 @@
 import { findUnlistedInstalledReplicas, mayHaveReplicaAtRest } from '../../../diagnosis/dtrMembers.ts'
 import { describeDtrHealthVerdict, ADVICE_BY_VERDICT, type Verdict } from '../../../diagnosis/dtrVerdict.ts'
+import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
-import type { Finding } from '../../../plan/finding.ts'
 import type { FactRef } from '../../../plan/step.ts'
 import { compareVersions } from '../../../plan/version.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { engineQuery } from '../../../products/docker/engineState.ts'
-import { createDtrFinding } from '../../../products/dtr/createFinding.ts'
 import {
   interruptedRunQuery,
   dtrReplicaQuery,
@@ -55,13 +54,13 @@ function checkLostMajority(
       : ADVICE_BY_VERDICT.lost
   if (stoppedHosts.length > 0) {
     const message = `the registry has lost its majority; ${stoppedHosts.join(', ')} can be started, which apply tries first`
-    return [createDtrFinding('RB0884', path, message, help)]
+    return [createFinding('RB0884', path, message, help)]
   }
   const message =
     volumeHosts.length > 0
       ? `the containers of the registry are gone, and its data is still in volumes on ${volumeHosts.join(', ')}`
       : 'the registry has lost its majority, and no reachable host has a stopped replica to start'
-  return [createDtrFinding('RB0891', path, message, help)]
+  return [createFinding('RB0891', path, message, help)]
 }
 
 function checkUnknownMembers(
@@ -80,7 +79,7 @@ function checkUnknownMembers(
   if (!hasListedReplica && unlisted.length > 0) {
     const message = `a registry is there already (${unlisted.join(', ')}) and none of the playbook's replicas belongs to it`
     const help = `if that registry is this playbook's, ${listAgain}, with these ids, until the new replicas have joined. If you changed \`name:\`, restore it: replica ids are derived from the name`
-    findings.push(createDtrFinding('RB0888', path, message, help))
+    findings.push(createFinding('RB0888', path, message, help))
   }
   if (database === 'listed') return findings
   if (hasListedReplica && unlisted.length > 0) {
@@ -88,13 +87,13 @@ function checkUnknownMembers(
     const help = installed.some(({ containers, running, half }) => containers > 0 && !running && !half)
       ? '`runbook apply FILE` first starts every replica that is stopped, then plans again'
       : `${listAgain} until the registry works again, or leave out a host whose replica is obsolete with --without`
-    findings.push(createDtrFinding('RB0893', path, message, help))
+    findings.push(createFinding('RB0893', path, message, help))
   }
   const stoppedEngineHosts = hostsWithStoppedEngine(dtrTopology, facts)
   if (allowsRemovingMembers(dtrTopology.topology) && stoppedEngineHosts.length > 0) {
     const message = `the registry does not say who its members are, and any of them may be on ${stoppedEngineHosts.join(', ')}, where the engine is off`
     const help = '`runbook apply FILE` first starts the engines, then plans again'
-    findings.push(createDtrFinding('RB0893', path, message, help))
+    findings.push(createFinding('RB0893', path, message, help))
   }
   return findings
 }
@@ -104,7 +103,7 @@ function checkPortChangeDuringUpgrade({ membership, portChanges }: DtrChanges): 
   if (!membership.hasMixedVersions || portChanges.length === 0) return []
   const message = 'the playbook changes the ports of DTR replicas, but a DTR upgrade is still unfinished'
   const help = 'set the current ports in the playbook and apply to finish the upgrade, then change the ports'
-  return [createDtrFinding('RB0894', path, message, help)]
+  return [createFinding('RB0894', path, message, help)]
 }
 
 function checkUnlistedReplicas({ dtr }: DtrTopology, changes: DtrChanges): readonly Finding[] {
@@ -113,12 +112,12 @@ function checkUnlistedReplicas({ dtr }: DtrTopology, changes: DtrChanges): reado
     if (changes.membership.members.some(member => member.id === id)) {
       const message = `the registry has a member ${id}${onHost} that is not in the playbook`
       const help = `to keep the replica, add its id and host to the playbook; to remove it, list it under 'absent: {replicas: ["${id}"]}' or use --prune`
-      return [createDtrFinding('RB0855', path, message, help)]
+      return [createFinding('RB0855', path, message, help)]
     }
     if (dtr.replicas.some(replica => replica.host === host)) return []
     const message = `found leftovers of replica ${id}${onHost}, which is not a member of the registry`
     const help = `name it under 'absent: {replicas: ["${id}"]}' or use --prune to delete its containers and volumes`
-    return [createDtrFinding('RB0883', path, message, help)]
+    return [createFinding('RB0883', path, message, help)]
   })
 }
 
@@ -132,7 +131,7 @@ function checkDatabaseMatchesHosts(
     if (diagnosis.vanishedIds.includes(id)) {
       const message = `the registry lists replica ${id} as a member, but ${host} has no part of it (a ghost)`
       const help = 'apply removes the id through a healthy replica, then joins it again'
-      return [createDtrFinding('RB0856', [...path, index], message, help, host)]
+      return [createFinding('RB0856', [...path, index], message, help, host)]
     }
     if (!membership.leftovers.some(leftover => leftover.id === id && leftover.host === host)) return []
     const willBeDestroyed = leftoversToDestroy.some(leftover => leftover.id === id)
@@ -140,7 +139,7 @@ function checkDatabaseMatchesHosts(
     const message = `replica ${id} exists on ${host}, but the registry does not list it as a member (a stray)`
     const help =
       'its data is no longer in use: `runbook recover site-rejoin FILE`, or apply with --prune, deletes it and joins a new replica'
-    return [createDtrFinding('RB0857', [...path, index], message, help, host)]
+    return [createFinding('RB0857', [...path, index], message, help, host)]
   })
 }
 
@@ -150,9 +149,7 @@ function checkShrinkToOneReplica({ dtr }: DtrTopology, changes: DtrChanges): rea
   const shrinksToOne = removesReplicas && dtr.replicas.length === 1
   if (!shrinksToOne || version === undefined || compareVersions(version, '2.6.1') >= 0) return []
   const message = `DTR ${version} cannot shrink from two replicas to one`
-  return [
-    createDtrFinding('RB0890', path, message, 'upgrade to 2.6.1 or later first, or keep three replicas'),
-  ]
+  return [createFinding('RB0890', path, message, 'upgrade to 2.6.1 or later first, or keep three replicas')]
 }
 
 /** Reports the first planned step that is unsafe, given the health that DTR is expected to have when that step starts. */
@@ -173,7 +170,7 @@ export function checkForbiddenSteps(
       // If DTR is out of service right now, report that state, not the state predicted for later in the plan.
       const { verdict: current } = changes.diagnosis
       const verdict = ['lost', 'unknown', 'unwell', 'no-login'].includes(current) ? current : predicted
-      return createDtrFinding(
+      return createFinding(
         'RB0885',
         ['dtr'],
         `${step.id} (${operation}) is not allowed while the registry is ${describeDtrHealthVerdict(verdict)}`,

@@ -1,8 +1,7 @@
 import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
+import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
-import type { Finding } from '../../../plan/finding.ts'
 import { isMemberHealthy } from '../../../products/dtr/clusterStatus.ts'
-import { createDtrFinding } from '../../../products/dtr/createFinding.ts'
 import {
   dtrClusterQuery,
   dtrReplicaQuery,
@@ -27,7 +26,7 @@ export function checkRegistryOnUnlistedNodes(
   )
   if (unlistedNodes.length === 0 || !mayHaveDtrNetwork(ucp, facts)) return []
   return [
-    createDtrFinding(
+    createFinding(
       'RB0888',
       ['dtr', 'replicas'],
       `a registry may run on ${unlistedNodes.map(({ hostname }) => hostname).join(', ')}, which the playbook does not name: an empty one would be installed`,
@@ -57,7 +56,7 @@ export function checkReplicaPorts(
       ? 'set the current port in the playbook; to change the port of a single replica, use the DTR command `reconfigure --replica-https-port`'
       : 'keep one replica on its current port and apply, then change its port too and apply again'
   return [
-    createDtrFinding(
+    createFinding(
       'RB0817',
       ['dtr', 'replicas'],
       `replicas run (${running.map(({ host, currentPort }) => `${host} at ${currentPort}`).join(', ')}), but none of them listens on its port in the playbook`,
@@ -83,7 +82,7 @@ export function checkMovedReplicas(
         : isMemberHealthy(members?.[id]) && replicaSettings?.[id]?.node
     if (!currentHost || instances.some(replica => replica.host === host) || currentHost === host) return []
     return [
-      createDtrFinding(
+      createFinding(
         'RB0874',
         ['dtr', 'replicas', i],
         `replica ${id} is on ${currentHost}, the playbook wants it on ${host}`,

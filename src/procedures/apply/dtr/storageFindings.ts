@@ -1,6 +1,6 @@
+import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { formatJsonValue } from '../../../os/text.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
-import type { Finding } from '../../../plan/finding.ts'
 import { isIpAddress } from '../../../plan/ip.ts'
 import type { Json } from '../../../plan/step.ts'
 import type { StorageSpec } from '../../../playbook/topology.ts'
@@ -9,7 +9,6 @@ import {
   canCompareOldAndNewStorage,
   type CopyComparison,
 } from '../../../products/dtr/copyComparison.ts'
-import { createDtrFinding } from '../../../products/dtr/createFinding.ts'
 import { mountQuery } from '../../../products/dtr/mount.ts'
 import { dtrSettingsQuery, chooseContactReplica, type DtrTopology } from '../../../products/dtr/queries.ts'
 import type { SettingsAnswer, StorageSettings } from '../../../products/dtr/settings.ts'
@@ -58,11 +57,11 @@ export function checkStorageSettings(
   const help = isLocal
     ? 'set the storage that the registry currently uses in the playbook'
     : `upgrade to ${minVersionKeepingTags(target)} or later first`
-  return [mismatch, createDtrFinding('RB0887', path, message, help, contactReplica.host)]
+  return [mismatch, createFinding('RB0887', path, message, help, contactReplica.host)]
 }
 
 function reportOtherStorage(current: StorageSettings, target: StorageSpec, host: string): Finding {
-  return createDtrFinding(
+  return createFinding(
     STORAGE_DIFFERS,
     path,
     `the registry keeps its images in ${describeStorage(current)}, the playbook says ${describeStorage(buildStorageLocationSettings(target))}`,
@@ -108,7 +107,7 @@ export function checkLocalImageLoss(
   if (toBeRemoved.length === 0 || settings?.empty || settings?.storage?.kind !== 'local') return []
   const names = toBeRemoved.map(({ id, host }) => (host === undefined ? id : `${id} on ${host}`)).join(', ')
   return [
-    createDtrFinding(
+    createFinding(
       'RB0807',
       ['dtr', 'replicas'],
       `${names} would be removed, along with images that exist only on its local disk`,
@@ -136,7 +135,7 @@ function checkStorageConnection(
     if (current?.kind !== target.kind || observed === '' || observed === formatJsonValue(value)) return []
     const message = `the registry reaches its ${target.kind} storage with ${key} ${observed}, the playbook says ${formatJsonValue(value)}`
     return [
-      createDtrFinding(
+      createFinding(
         'RB0899',
         [...path, key],
         message,
@@ -155,7 +154,7 @@ function checkStorageAccessKey(dtrTopology: DtrTopology, facts: Facts): readonly
   const query = s3AccessKeyQuery(dtrTopology, contactReplica)
   if (!query || lookUpAnswer(query, facts)?.key !== 'other') return []
   return [
-    createDtrFinding(
+    createFinding(
       'RB0899',
       [...path, 'accessKey'],
       "the access key that the registry uses for its s3 storage differs from the playbook's",
@@ -174,7 +173,7 @@ function checkMountOptions(
   const { storage } = topology
   if (!changesMountOptions || canMigrateStorage(dtr.version, storage)) return []
   return [
-    createDtrFinding(
+    createFinding(
       'RB0899',
       [...path, 'options'],
       `the registry's NFS mount options differ from the playbook, and in DTR ${dtr.version} changing them erases every tag`,
@@ -199,14 +198,14 @@ function checkMigrationReadiness(
   if (missing !== undefined) {
     const message = `the copy of the images is incomplete: ${missing}`
     const help = 'copy what the registry has mounted at /storage, with the folders in it, then try again'
-    findings.push(createDtrFinding('RB0859', path, message, help, contactReplica.host))
+    findings.push(createFinding('RB0859', path, message, help, contactReplica.host))
   }
   if (settings?.readOnly === false) {
     const message =
       'the registry still accepts pushes, so images pushed after the copy would be lost in the storage switch'
     const help =
       'make it read-only (POST /api/v0/meta/settings {"readOnlyRegistry": true}), copy the images again, then retry; apply allows pushes again after the switch'
-    findings.push(createDtrFinding('RB0895', path, message, help, contactReplica.host))
+    findings.push(createFinding('RB0895', path, message, help, contactReplica.host))
   }
   return findings
 }
@@ -219,7 +218,7 @@ function describeMissingFiles(observed: CopyComparison | undefined): string | un
 function checkReadOnlyMode(settings: SettingsAnswer, host: string): readonly Finding[] {
   if (!settings?.readOnly) return []
   return [
-    createDtrFinding(
+    createFinding(
       'RB0896',
       ['dtr'],
       'the registry is read-only: every push is refused',

@@ -1,8 +1,7 @@
+import { type Finding, createFinding } from '../../../findings/finding.ts'
 import type { Facts } from '../../../plan/fact.ts'
-import type { Finding } from '../../../plan/finding.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { findRuntimeApi } from '../../../products/balancer/programs.ts'
-import { createDtrFinding } from '../../../products/dtr/createFinding.ts'
 import { chooseHealthyManager, type DtrTopology } from '../../../products/dtr/queries.ts'
 import { willEnforceContentTrust } from '../../../products/ucp/trust.ts'
 import { adjustFindingToBackupState } from '../../backup/backupRequired.ts'
@@ -25,26 +24,26 @@ export function checkDtrUpgrade(
       ? `an upgrade of the registry from DTR ${from} to ${newest} stopped half way`
       : `the registry is DTR ${from}`
     const message = `${description}, the playbook says ${to}`
-    return [createDtrFinding('RB0880', path, message, `write ${newest}, or later`)]
+    return [createFinding('RB0880', path, message, `write ${newest}, or later`)]
   }
   if (upgradePath.kind === 'no-station') {
     const { line: minorVersion } = upgradePath
     const message = `from ${from} to ${to} the upgrade must pass through ${minorVersion}, but runbook knows no ${minorVersion} release`
     return [
-      createDtrFinding('RB0881', path, message, `upgrade to a ${minorVersion} version of your choice first`),
+      createFinding('RB0881', path, message, `upgrade to a ${minorVersion} version of your choice first`),
     ]
   }
   const { versions } = upgradePath
   if (versions.length === 0) return []
   const summary = `the registry is DTR ${from}, the playbook says ${to}: ${versions.length} upgrade${versions.length === 1 ? '' : 's'}, ${[from, ...versions].join(' → ')}`
-  const backupFinding = createDtrFinding(
+  const backupFinding = createFinding(
     'RB0882',
     path,
     'an upgrade can only be undone by restoring a backup',
     "back up the registry's metadata and its images by hand, then accept this finding with the place and time of the backup as its reason",
   )
   return [
-    createDtrFinding('RB0851', path, summary, 'an upgrade cannot be undone'),
+    createFinding('RB0851', path, summary, 'an upgrade cannot be undone'),
     adjustFindingToBackupState(backupFinding, dtrTopology.topology, facts),
     ...checkContentTrust(dtrTopology, facts),
     ...checkBalancerHasHealthChecks(dtrTopology.topology),
@@ -56,7 +55,7 @@ function checkContentTrust(dtrTopology: DtrTopology, facts: Facts): readonly Fin
   const message = 'UCP enforces content trust, so it would reject the images of the new DTR version'
   const help =
     'turn content trust off in UCP, or add ucp.config: {trust_configuration: {require_content_trust: false}} to the playbook, which runbook applies before the upgrade'
-  return [createDtrFinding('RB0886', ['ucp'], message, help)]
+  return [createFinding('RB0886', ['ucp'], message, help)]
 }
 
 function checkBalancerHasHealthChecks({ loadBalancer }: Topology): readonly Finding[] {
@@ -65,5 +64,5 @@ function checkBalancerHasHealthChecks({ loadBalancer }: Topology): readonly Find
     'replicas restart one by one, and this load balancer does not notice: requests to a restarting replica fail for some seconds'
   const help =
     'use haproxy, which checks the health of each replica; with another load balancer, upgrade at a quiet time'
-  return [createDtrFinding('RB0889', ['loadBalancer'], message, help)]
+  return [createFinding('RB0889', ['loadBalancer'], message, help)]
 }

@@ -1,6 +1,6 @@
+import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { checkHolds } from '../../../plan/check.ts'
 import { factQuery, type Facts, lookUpAnswer } from '../../../plan/fact.ts'
-import type { Finding } from '../../../plan/finding.ts'
 import type { FactRef } from '../../../plan/step.ts'
 import { buildBalancerHealthChecks } from '../../../products/balancer/health.ts'
 import {
@@ -11,7 +11,6 @@ import {
   OBSTACLES,
   routeCaFact,
 } from '../../../products/balancer/ucpRoute.ts'
-import { createDtrFinding } from '../../../products/dtr/createFinding.ts'
 import { findDangerToLoginAddress, readLoginAddress } from '../../../products/dtr/loginAddress.ts'
 import type { DtrTopology } from '../../../products/dtr/queries.ts'
 import { ucpCaFact, ucpWebCertificateQuery } from '../../../products/ucp/facts.ts'
@@ -73,7 +72,7 @@ export function checkLoginWeakPoint(dtrTopology: DtrTopology, facts: Facts): rea
   if (staysBalanced) {
     const message = `the registry checks logins at ${current.at}, which the playbook does not name: without that address, pushes and private pulls fail`
     const help = address === undefined ? "name it as 'loadBalancer.ucp'" : `${cause.why}: ${cause.help}`
-    return [createDtrFinding('RB1126', path, message, help)]
+    return [createFinding('RB1126', path, message, help)]
   }
   if (ucp.managers.length < 2) return []
   const manager = current?.manager === undefined ? 'one manager' : `${current.manager} alone`
@@ -81,7 +80,7 @@ export function checkLoginWeakPoint(dtrTopology: DtrTopology, facts: Facts): rea
     current === null && address !== undefined
       ? `the registry may check logins with one manager, without which pushes and private pulls fail: ${cause.why}`
       : `the registry checks logins with ${manager}, and pushes and private pulls fail while that manager is down: ${cause.why}`
-  return [createDtrFinding('RB1125', path, message, cause.help)]
+  return [createFinding('RB1125', path, message, cause.help)]
 }
 
 /** Returns why `apply` cannot point DTR at UCP's balanced name; undefined if nothing is known to prevent it. */

@@ -1,17 +1,13 @@
 import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
+import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
-import { createFindingFactory } from '../../../plan/finder.ts'
-import type { Finding } from '../../../plan/finding.ts'
 import { formatBytes } from '../../../plan/size.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { engineQuery } from '../../../products/docker/engineState.ts'
 import { findBundledArchive, BUNDLE_HELP, findBundleProblem } from '../../../products/images/bundled.ts'
-import { imageFindingPages } from '../../../products/images/pages.ts'
 import { findOutdatedEngineHosts } from '../../upgrade/engine.ts'
 import { freeDataMb } from '../os/findings.ts'
 import { listNeededReleases } from './wanted.ts'
-
-const createFinding = createFindingFactory(imageFindingPages)
 
 /** Reports archives missing from the offline bundle, and hosts without enough disk space for the images. */
 export function checkBundleAgainstHosts(topology: Topology, facts: Facts): readonly Finding[] {
@@ -32,7 +28,7 @@ export function checkBundleAgainstHosts(topology: Topology, facts: Facts): reado
     const help = `make room on ${host}: \`docker system df\` says what fills it`
     return [{ ...createFinding('RB0232', ['hosts', host], message, help), host }]
   })
-  return downgradeAcceptedFindings(topology, imageFindingPages, [
+  return downgradeAcceptedFindings(topology, [
     ...bundleProblems.map(message => createFinding('RB0231', ['bundle'], message, BUNDLE_HELP)),
     ...diskFindings,
   ])

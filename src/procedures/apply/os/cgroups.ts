@@ -1,6 +1,5 @@
+import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../../plan/fact.ts'
-import { createFindingFactory } from '../../../plan/finder.ts'
-import type { Finding, RulePage } from '../../../plan/finding.ts'
 import type { FactRef, HostName } from '../../../plan/step.ts'
 import { isVersionAtLeast } from '../../../plan/version.ts'
 import type { Topology } from '../../../playbook/topology.ts'
@@ -19,18 +18,6 @@ export const cgroupsFact: Fact<{ readonly onlyV2: boolean }> = {
   parse: ({ code, stdout }) =>
     code === 0 && /^v[12]\n/.test(stdout) ? { onlyV2: stdout.startsWith('v2') } : undefined,
 }
-
-export const cgroupPage: RulePage = {
-  code: 'RB1144',
-  title: 'This Docker Engine version does not support cgroup v2',
-  severity: 'error',
-  acceptable: true,
-  why: 'Docker Engine supports cgroup v2 from 20.10 on. Debian 11, Ubuntu 21.10, RHEL 9 and their successors use only cgroup v2, so an older Docker Engine cannot start any container there.',
-  fix: 'Use engine 20.10 or later, or add `systemd.unified_cgroup_hierarchy=0` to the kernel command line and reboot. If steps of the playbook do that first, accept the finding.',
-  sources: ['https://docs.docker.com/engine/containers/runmetrics/'],
-}
-
-const createFinding = createFindingFactory([cgroupPage])
 
 function listHostsWithOldEngine({ docker }: Topology): readonly HostName[] {
   // Docker Engine supports cgroup v2 from 20.10 on. The test uses '20', because a playbook may write version 20.10 as just '20'.

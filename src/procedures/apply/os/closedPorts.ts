@@ -1,24 +1,11 @@
+import type { Finding } from '../../../findings/finding.ts'
 import { getOrCompute } from '../../../plan/cached.ts'
 import { factQuery, lookUpAnswer, type Facts } from '../../../plan/fact.ts'
-import type { Finding, RulePage } from '../../../plan/finding.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { type ClosedPort, firewallFact } from '../../../products/firewall/fact.ts'
 import { listStepEntries } from '../../../steps/entries.ts'
 import { listNeededPorts } from './neededPorts.ts'
-
-export const closedPortPage: RulePage = {
-  code: 'RB1230',
-  title: "A host's firewall closes ports that the playbook needs",
-  severity: 'warning',
-  acceptable: true,
-  why: "The host's firewall blocks a port that the cluster needs, so nodes may fail to join or load balancers may not reach their servers. runbook checks the host's nftables and iptables rules, and reports only ports that are certainly blocked. It cannot see firewalls between hosts. Ports that Docker publishes may be reachable anyway.",
-  fix: 'Add the `firewall` step that the finding offers, or open the ports yourself. Accept the finding if the ports are closed on purpose.',
-  sources: [
-    'https://docs.docker.com/engine/swarm/swarm-tutorial/',
-    'https://github.com/docker/docs/commits/main/ee/ucp/admin/install/system-requirements.md',
-  ],
-}
 
 export function listFirewallQueries(topology: Topology) {
   const addressOf = (host: HostName): string => topology.hosts[host]?.address ?? host
@@ -61,7 +48,7 @@ export function findClosedPorts(topology: Topology, facts: Facts): readonly Find
         : `add under 'steps', with 'from: NETWORK' beside 'ports' to let only that network in: ${step}`
     const message = `${by} on ${hosts.join(', ')} blocks ${subject}`
     return {
-      code: closedPortPage.code,
+      code: 'RB1230',
       severity: 'warning',
       path: ['hosts', first],
       host: first,

@@ -1,14 +1,15 @@
 import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
 import { getClusterSpec } from '../../../compile/clusterSpec.ts'
 import { usedHosts } from '../../../compile/usedHosts.ts'
+import type { Finding } from '../../../findings/finding.ts'
+import type { Code } from '../../../findings/registry.ts'
 import { machineQuery, clockFact, diskFact } from '../../../os/facts.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
-import type { Finding, RulePage } from '../../../plan/finding.ts'
 import type { FactRef, HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { listCgroupQueries, checkCgroupSupport, cgroupPage } from './cgroups.ts'
-import { listFirewallQueries, closedPortPage, findClosedPorts } from './closedPorts.ts'
-import { listPackagingQueries, findPackagingProblems, packagingPages } from './packaging.ts'
+import { listCgroupQueries, checkCgroupSupport } from './cgroups.ts'
+import { listFirewallQueries, findClosedPorts } from './closedPorts.ts'
+import { listPackagingQueries, findPackagingProblems } from './packaging.ts'
 
 const MAX_CLOCK_SKEW_SECONDS = 1
 const ENGINE_DATA_PATH = '/var'
@@ -37,7 +38,7 @@ export function freeDataMb(facts: Facts, host: HostName): number | undefined {
 export function checkOperatingSystems(topology: Topology, facts: Facts): readonly Finding[] {
   const hosts = usedHosts(topology)
   const hasSwarm = getClusterSpec(topology) !== undefined
-  return downgradeAcceptedFindings(topology, osFindingPages, [
+  return downgradeAcceptedFindings(topology, [
     ...findMissingCurl(topology, facts),
     ...findNonRootLogins(topology, facts),
     ...checkCgroupSupport(topology, facts),
@@ -83,7 +84,7 @@ function findHostnameProblems(
   for (const host of hosts) {
     const hostname = lookUpAnswer(machineQuery(host), facts)?.hostname
     if (hostname === undefined) continue
-    const report = (code: string, message: string, help: string) =>
+    const report = (code: Code, message: string, help: string) =>
       problems.push({ code, severity: 'error', message, path: ['hosts', host], host, help })
     const other = hostByHostname.get(hostname)
     if (other !== undefined)
@@ -151,58 +152,3 @@ function checkClockSkew(hosts: readonly HostName[], facts: Facts): readonly Find
     help: `check that NTP is running on ${host} (timedatectl status, chronyc tracking)`,
   }))
 }
-
-export const osFindingPages: readonly RulePage[] = [
-  {
-    code: 'RB0801',
-    title: 'curl is missing on a host',
-    severity: 'error',
-    why: 'runbook needs curl on each host for health checks and for calls to the Docker and UCP APIs. curl reads join tokens and passwords from standard input, which keeps them off the command line.',
-    fix: 'Install curl from the distribution.',
-  },
-  {
-    code: 'RB0802',
-    title: 'Two hosts have the same hostname',
-    severity: 'error',
-    why: 'Hostnames must be unique in a cluster. A duplicate often means that one machine is listed twice, or that two machines were cloned from one image. Clones also share the Docker Engine key, so they stay in the Pending state.',
-    fix: 'Give each machine its own hostname. On clones, also delete /etc/docker/key.json before the engine first starts.',
-    sources: [
-      'https://github.com/Mirantis/launchpad/blob/1ae2ea4057b1280fa00754a228cb539bc165687e/pkg/product/mke/phase/validate_hosts.go',
-      'https://github.com/docker/docs/commits/main/ee/ucp/admin/install/plan-installation.md',
-    ],
-  },
-  {
-    code: 'RB0803',
-    title: "A host's name in the playbook differs from its actual hostname",
-    severity: 'error',
-    why: "Docker names each swarm node after the machine's hostname. runbook passes the host's name from the playbook to the DTR installer (--ucp-node), so the two names must be equal.",
-    fix: 'Use the hostname in the playbook. If the host is in no swarm yet, you can change its hostname instead.',
-    sources: [
-      'https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/install.md',
-      'https://github.com/moby/moby/issues/23414',
-    ],
-  },
-  {
-    code: 'RB0804',
-    title: "The hosts' clocks differ by more than a second",
-    severity: 'warning',
-    acceptable: true,
-    why: 'Clock skew triggers leader elections, makes health reports look stale and breaks TLS. runbook allows one second of skew, after accounting for network delay.',
-    fix: 'Run NTP on all hosts and check again.',
-    sources: [
-      'https://github.com/docker/docs/commits/main/ee/ucp/admin/install/plan-installation.md',
-      "Docker's knowledge base: Docker EE best practices",
-    ],
-  },
-  {
-    code: 'RB0805',
-    title: "runbook's commands do not run as root on a host",
-    severity: 'warning',
-    acceptable: true,
-    why: 'runbook needs root to install and start Docker Engine, and to install the licence and certificates. For everything else, membership in the group docker is enough.',
-    fix: "Log in as root, or set sudo for the host: 'nopasswd', or a password by reference.",
-  },
-  cgroupPage,
-  closedPortPage,
-  ...packagingPages,
-]

@@ -1,7 +1,6 @@
+import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { HAS_APT } from '../../../os/rpm.ts'
 import { factQuery, lookUpAnswer, type Fact, type Facts } from '../../../plan/fact.ts'
-import { createFindingFactory } from '../../../plan/finder.ts'
-import type { Finding, RulePage } from '../../../plan/finding.ts'
 import type { FactRef, HostName } from '../../../plan/step.ts'
 import type { PackageManager, Topology } from '../../../playbook/topology.ts'
 import { balancerQuery } from '../../../products/balancer/facts.ts'
@@ -33,36 +32,6 @@ export const packagingFact: Fact<Packaging> = {
     return { managers: MANAGERS.filter(name => lines.includes(name)), readOnly }
   },
 }
-
-export const packagingPages: readonly RulePage[] = [
-  {
-    code: 'RB1231',
-    title: 'A host lacks the package manager that the playbook names',
-    severity: 'error',
-    acceptable: true,
-    why: '`docker.install` in the playbook names one package manager for all hosts that need Docker Engine, and this host does not have it.',
-    fix: "Set `docker.install.manager` and `packages` for the hosts' family. With hosts of several families, install Docker Engine on the others yourself.",
-  },
-  {
-    code: 'RB1232',
-    title: 'Packages cannot be installed on a read-only system',
-    severity: 'error',
-    acceptable: true,
-    why: 'The host runs a read-only system such as SLE Micro, openSUSE MicroOS, Fedora CoreOS or RHEL in image mode. New packages take effect there only after a reboot, which runbook does not support.',
-    fix: 'Install the packages with `transactional-update pkg install` or `rpm-ostree install`, or in the image, and reboot. Then accept the finding if it remains.',
-    sources: ['https://github.com/openSUSE/transactional-update', 'https://coreos.github.io/rpm-ostree/'],
-  },
-  {
-    code: 'RB1233',
-    title: 'runbook cannot install the open-source registry or NGINX on this Linux distribution',
-    severity: 'error',
-    acceptable: true,
-    why: 'runbook can install the open-source registry as a package only on Debian and Ubuntu. It can set up NGINX as a load balancer only on Debian-based and Red Hat-based systems.',
-    fix: 'Run the registry in a container (`registry.image`). On SUSE use `loadBalancer.kind: haproxy`.',
-  },
-]
-
-const createFinding = createFindingFactory(packagingPages)
 
 function listBalancerHosts({ loadBalancer }: Topology): readonly HostName[] {
   return loadBalancer === undefined || loadBalancer.kind === 'external' ? [] : loadBalancer.hosts

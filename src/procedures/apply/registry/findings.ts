@@ -1,8 +1,8 @@
 import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
+import type { Finding } from '../../../findings/finding.ts'
 import { listenerQuery, describeListener } from '../../../os/listener.ts'
 import { checkHolds } from '../../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
-import type { Finding, RulePage } from '../../../plan/finding.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../../playbook/topology.ts'
 import { accountQuery } from '../../../products/registry/account.ts'
@@ -21,52 +21,11 @@ import { buildHostSeesMarkerFilesCheck } from '../../../products/storage/facts.t
 import { toDirectlyAccessibleStorage } from '../../../products/storage/target.ts'
 import { RESTART_SECONDS } from './member.ts'
 
-export const registryFindingPages: readonly RulePage[] = [
-  {
-    code: 'RB1051',
-    severity: 'warning',
-    title: 'A registry is read-only',
-    why: 'The registry is read-only: pulls work, but every push fails with HTTP 405. Garbage collection turns this mode on, and leaves it on if it is interrupted.',
-    fix: 'If a collection is running, let it end. Otherwise `runbook resume` finishes it, or apply has the members take pushes again.',
-  },
-  {
-    code: 'RB1055',
-    severity: 'error',
-    title: "Another program already listens on the registry's port",
-    why: 'The registry cannot start while another program uses its port, and clients would reach that program instead. If that program is an older registry, it serves different images and users.',
-    fix: 'Stop the other program for good, or give the registry another `port`.',
-  },
-  {
-    code: 'RB1056',
-    severity: 'warning',
-    title: "The registry's user id (uid) belongs to a person's login account",
-    why: "The registry runs under the user id in `registry.uid`, which belongs to a login account on the host. That user could read the registry's private key and secrets, and change its images.",
-    fix: 'Choose a `uid` that no member uses. Images that are stored already have to be given to the new number.',
-    acceptable: true,
-  },
-  {
-    code: 'RB1057',
-    severity: 'error',
-    title: 'The registry would switch to new storage that does not contain its images',
-    why: 'The playbook names a different storage than the registry uses now, and `apply` does not copy images. After the switch, clients would find an empty registry. If all members are new machines, runbook looks in the storage for the markers of the members that the balancers remember.',
-    fix: 'Stop pushes and copy all of the old storage, with owners and with the files `.runbook-*`, then apply. Where there are no such files, or the registry shall begin empty, accept this finding.',
-    acceptable: true,
-  },
-  {
-    code: 'RB1058',
-    severity: 'warning',
-    title: 'Applying this plan can make requests to the registry fail for a short time',
-    why: 'Requests to the registry can fail briefly while the plan is applied. runbook normally avoids that by restarting one host at a time behind the load balancer. This is impossible with a single host, without a load balancer, or when the secret, URL scheme, storage or its mount options change.',
-    fix: 'Choose a quiet time. A push that failed can be repeated; no image that was acknowledged is lost.',
-    acceptable: true,
-  },
-]
-
 export function listRegistryFindings(topology: Topology, facts: Facts): readonly Finding[] {
   const { registry: spec } = topology
   if (!spec) return []
   const order = listRegistryHostsInRestartOrder(topology, spec, facts)
-  return downgradeAcceptedFindings(topology, registryFindingPages, [
+  return downgradeAcceptedFindings(topology, [
     ...spec.hosts.flatMap(host => [
       ...reportReadOnlyRegistry(spec, facts, host),
       ...reportTakenRegistryPort(spec, facts, host),

@@ -1,13 +1,13 @@
 import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
+import type { Finding } from '../../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
-import type { Finding, RulePage } from '../../../plan/finding.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { storageMarkersQuery, storageToolsQuery } from '../../../products/storage/facts.ts'
 import { toDirectlyAccessibleStorage, replicaHosts } from '../../../products/storage/target.ts'
 import { canTestStorage } from './converge.ts'
 
 export function checkSharedStorage(topology: Topology, facts: Facts): readonly Finding[] {
-  return downgradeAcceptedFindings(topology, storageFindingPages, [
+  return downgradeAcceptedFindings(topology, [
     ...reportOtherClustersInStorage(topology, facts),
     ...findUnreadableStorage(topology, facts),
   ])
@@ -55,31 +55,3 @@ function findUnreadableStorage(topology: Topology, facts: Facts): readonly Findi
     return [{ ...warning, message, help }]
   })
 }
-
-export const storageFindingPages: readonly RulePage[] = [
-  {
-    code: 'RB0872',
-    title: 'Another registry uses the same storage',
-    severity: 'error',
-    acceptable: true,
-    why: "Two registries that share a storage delete each other's images, because garbage collection removes every image that its own registry does not know. This usually happens when a playbook is copied without changing its `storage:`.",
-    fix: 'Give each cluster its own storage. If the other cluster no longer exists, delete its markers.',
-  },
-  {
-    code: 'RB0870',
-    title: 'The shared storage cannot be tested until the registry is running',
-    severity: 'note',
-    why: 'runbook normally checks in advance that all DTR hosts see the same storage. Azure, GCS and Swift storage can only be checked once DTR is running. The same applies to S3 with an instance role, with version 2 signatures, or with curl older than 7.87.',
-    fix: 'Nothing. The last steps of apply push one image and pull it by digest through every replica.',
-    sources: [
-      'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/set-up-high-availability.md',
-    ],
-  },
-  {
-    code: 'RB0871',
-    title: 'A host cannot read the shared storage',
-    severity: 'warning',
-    why: 'If a host cannot reach the storage, its DTR replica fails the health check (503 on /_ping) and cannot serve pulls.',
-    fix: 'Test it on the host: showmount -e SERVER and a trial mount for NFS; curl to the endpoint for S3; ls for a path. Then run apply again.',
-  },
-]

@@ -1,13 +1,12 @@
 import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
 import { findHostsToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
+import type { Finding } from '../../../findings/finding.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
-import type { Finding, RulePage } from '../../../plan/finding.ts'
 import type { FactRef } from '../../../plan/step.ts'
 import type { SwarmSpec, Topology } from '../../../playbook/topology.ts'
 import { swarmNodesQuery, swarmQuery, swarmMembersFact } from '../../../products/docker/swarmFacts.ts'
 import { swarmSettingsQuery } from '../../../products/swarm/facts.ts'
-import { ucpFindingPages } from '../../../products/ucp/pages.ts'
 import { checkForeignSwarms } from './foreign.ts'
 import { checkRenamedHosts, checkDuplicateNodeNames, checkManagerAddresses } from './identity.ts'
 import { checkJoinKeepsQuorum } from './joinQuorum.ts'
@@ -17,18 +16,6 @@ import {
   checkOneManagerRemains,
   checkQuorumCanReturn,
 } from './nodeFindings.ts'
-
-export const swarmFindingPages: readonly RulePage[] = [
-  {
-    code: 'RB0813',
-    title: 'The swarm was created with network settings that differ from the playbook',
-    severity: 'error',
-    acceptable: true,
-    why: 'The address ranges and the port for container traffic are fixed when a swarm is created, and cannot be changed later.',
-    fix: 'Set the key to the current value shown in the message, or delete the key. Other settings need a new swarm: `runbook reset`, then apply, which stops all workloads of the current cluster.',
-    sources: ['https://docs.docker.com/reference/cli/docker/swarm/init/'],
-  },
-]
 
 export function listSwarmPreflightQueries(topology: Topology): readonly FactRef[] {
   const { swarm } = topology
@@ -63,7 +50,7 @@ export function checkSwarm(topology: Topology, facts: Facts): readonly Finding[]
     ...checkJoinKeepsQuorum(topology, swarm, facts),
     ...checkImmutableSettings(swarm, facts),
   ]
-  return downgradeAcceptedFindings(topology, [...ucpFindingPages, ...swarmFindingPages], findings)
+  return downgradeAcceptedFindings(topology, findings)
 }
 
 function checkImmutableSettings(swarm: SwarmSpec, facts: Facts): readonly Finding[] {

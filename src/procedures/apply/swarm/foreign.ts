@@ -2,8 +2,8 @@ import { type ClusterSpec, getClusterSectionName, getClusterSpec } from '../../.
 import { isInKeepNodes, findNodesToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { holdsNoSwarmState } from '../../../diagnosis/orphans.ts'
 import { isLinuxNode } from '../../../diagnosis/swarmNodes.ts'
+import type { Finding } from '../../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
-import type { Finding } from '../../../plan/finding.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import {

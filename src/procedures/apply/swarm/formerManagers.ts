@@ -2,23 +2,14 @@ import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
 import { getClusterSectionName, getClusterSpec } from '../../../compile/clusterSpec.ts'
 import { listSpareHosts } from '../../../compile/usedHosts.ts'
 import { holdsNoSwarmState } from '../../../diagnosis/orphans.ts'
+import type { Finding } from '../../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
-import type { Finding, RulePage } from '../../../plan/finding.ts'
 import type { FactRef, HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { engineQuery, getSwarmField, getSwarmNodeOutageState } from '../../../products/docker/engineState.ts'
 import { wasGivenUp } from '../../../products/docker/peers.ts'
 import { stoppedEngineQuery } from '../../../products/docker/stoppedEngine.ts'
 import { swarmQuery } from '../../../products/docker/swarmFacts.ts'
-
-export const formerManagersPage: RulePage = {
-  code: 'RB1210',
-  title: "The swarm's only managers are hosts that the playbook no longer lists as managers",
-  severity: 'error',
-  acceptable: true,
-  why: 'None of the managers in the playbook manages a swarm, but other hosts in the playbook do. That swarm may be your cluster, still intact. Creating a new swarm or restoring a backup would start a second cluster beside it.',
-  fix: 'List one of these hosts among the managers and apply, so that the new managers join through it. Then take it out again. If these hosts manage an unrelated swarm, accept this finding.',
-}
 
 export function listQueriesToDetectFormerManagers(topology: Topology): readonly FactRef[] {
   return listSpareHosts(topology).flatMap(host => [
@@ -53,11 +44,11 @@ export function checkFormerManagers(topology: Topology, facts: Facts): readonly 
   if (former.length === 0) return []
   const section = getClusterSectionName(topology)
   const finding: Finding = {
-    code: formerManagersPage.code,
+    code: 'RB1210',
     severity: 'error',
     path: [section, 'managers'],
     message: `none of the playbook's managers manages a swarm, but one is still managed by ${former.join(', ')}`,
     help: `list ${former.join(', ')} under ${section}.managers in the playbook until the new managers have joined`,
   }
-  return downgradeAcceptedFindings(topology, [formerManagersPage], [finding])
+  return downgradeAcceptedFindings(topology, [finding])
 }

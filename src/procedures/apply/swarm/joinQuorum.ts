@@ -1,8 +1,8 @@
 import { type ClusterSpec, getClusterSectionName } from '../../../compile/clusterSpec.ts'
 import { findNodesToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
+import type { Finding } from '../../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
-import type { Finding } from '../../../plan/finding.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import {

@@ -1,8 +1,8 @@
 import { type ClusterSpec, getClusterSectionName, getClusterSpec } from '../../../compile/clusterSpec.ts'
 import { holdsNoSwarmState } from '../../../diagnosis/orphans.ts'
 import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
+import type { Finding } from '../../../findings/finding.ts'
 import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
-import type { Finding } from '../../../plan/finding.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import {
@@ -38,17 +38,17 @@ export function checkSwarmOutages(topology: Topology, facts: Facts): readonly Fi
     const errorSuffix = error ? `: ${error}` : ''
     const { code, message, help } = {
       pending: {
-        code: 'RB0812',
+        code: 'RB0812' as const,
         message: `${host} is a swarm node, but has not reconnected to the swarm yet (its state is pending)`,
         help: `try again in half a minute. If the node is still pending, check that host ${host} can reach port 2377 on the managers, and read its Docker log: journalctl -u docker`,
       },
       locked: {
-        code: 'RB0810',
+        code: 'RB0810' as const,
         message: `the swarm on ${host} is locked${errorSuffix}`,
         help: `unlock the swarm with runbook recover ${getClusterSectionName(topology)}-locked FILE, or by hand on host ${host}: docker swarm unlock`,
       },
       error: {
-        code: 'RB0811',
+        code: 'RB0811' as const,
         message: `the swarm on ${host} is in an error state${errorSuffix}`,
         help: `find the cause with journalctl -u docker on ${host}; after fixing it, run systemctl restart docker`,
       },

@@ -1,8 +1,8 @@
 import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
 import { findHostsToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
+import type { Finding } from '../../../findings/finding.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
-import type { Finding } from '../../../plan/finding.ts'
 import { isIpAddress } from '../../../plan/ip.ts'
 import type { FactRef, HostName } from '../../../plan/step.ts'
 import { compareVersions } from '../../../plan/version.ts'
@@ -25,7 +25,6 @@ import {
 } from '../../../products/ucp/facts.ts'
 import { parseLicenseExpiryMs } from '../../../products/ucp/license.ts'
 import { ownCertificateQuery } from '../../../products/ucp/ownCertificate.ts'
-import { ucpFindingPages } from '../../../products/ucp/pages.ts'
 import { willEnforceContentTrust } from '../../../products/ucp/trust.ts'
 import { getOldestUcpVersion, planUcpUpgradePath } from '../../../products/ucp/upgradePath.ts'
 import { listBackupQueries, adjustFindingToBackupState } from '../../backup/backupRequired.ts'
@@ -71,7 +70,7 @@ export function checkUcp(topology: Topology, facts: Facts): readonly Finding[] {
   const { ucp } = topology
   if (!ucp) return []
   const primary = pickPrimaryManager(ucp, facts)
-  return downgradeAcceptedFindings(topology, ucpFindingPages, [
+  return downgradeAcceptedFindings(topology, [
     ...checkSwarmOutages(topology, facts),
     ...checkQuorumCanReturn(topology, ucp, facts),
     ...checkForeignSwarms(topology, ucp, primary, facts),

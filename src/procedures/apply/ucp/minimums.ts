@@ -1,6 +1,6 @@
+import type { Finding } from '../../../findings/finding.ts'
 import { machineQuery } from '../../../os/facts.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
-import type { Finding } from '../../../plan/finding.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology, UcpSpec } from '../../../playbook/topology.ts'
 import { dtrReplicaQuery } from '../../../products/dtr/queries.ts'

@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest'
+import type { Finding } from '../../../../src/findings/finding.ts'
 import { simulateReplicaWipe } from '../../../../src/models/dtr/repair.ts'
 import { getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
 import { factKey, type Facts } from '../../../../src/plan/fact.ts'
-import type { Finding } from '../../../../src/plan/finding.ts'
 import type { Json, Plan } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import {

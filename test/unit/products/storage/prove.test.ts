@@ -1,22 +1,23 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { getPage } from '../../../../src/findings/registry.ts'
+import { factKey } from '../../../../src/plan/fact.ts'
+import type { Json } from '../../../../src/plan/step.ts'
+import type { StorageSpec, Topology } from '../../../../src/playbook/topology.ts'
+import { convergeStorage } from '../../../../src/procedures/apply/storage/converge.ts'
+import { checkSharedStorage } from '../../../../src/procedures/apply/storage/findings.ts'
 import {
   markersFact,
   storageMarkersQuery,
   storageToolsFact,
   storageToolsQuery,
 } from '../../../../src/products/storage/facts.ts'
-import { checkSharedStorage, storageFindingPages } from '../../../../src/procedures/apply/storage/findings.ts'
 import { markerText, parseMarkerFileListing } from '../../../../src/products/storage/markers.ts'
-import { convergeStorage } from '../../../../src/procedures/apply/storage/converge.ts'
 import {
   toDirectlyAccessibleStorage,
   parseNfsUrl,
   writeMarkerFileCommand,
 } from '../../../../src/products/storage/target.ts'
-import { factKey } from '../../../../src/plan/fact.ts'
-import type { Json } from '../../../../src/plan/step.ts'
-import type { StorageSpec, Topology } from '../../../../src/playbook/topology.ts'
 import { example } from '../dtr/onTwin.ts'
 
 const exit = (code: number, stdout = '', stderr = '') => ({ code, stdout, stderr })
@@ -137,7 +138,7 @@ describe('answers', () => {
   })
 
   it('know which curl signs', () => {
-    expect(storageFindingPages.find(({ code }) => code === 'RB0870')?.why).toContain('older than 7.87')
+    expect(getPage('RB0870').why).toContain('older than 7.87')
     const seen = (text: string) => storageToolsFact.parse(exit(0, text), undefined)
     expect(seen('nfs=yes curl=7.88.1\n')).toEqual({ nfs: true, curl: true, sigv4: true })
     expect(seen('nfs=no curl=7.58.0\n')).toEqual({ nfs: false, curl: true, sigv4: false })

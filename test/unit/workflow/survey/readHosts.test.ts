@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest'
-import type { Finding } from '../../../../src/plan/finding.ts'
+import type { Quit } from '../../../../src/adapters/terminal/exit.ts'
+import type { Finding } from '../../../../src/findings/finding.ts'
+import type { Code } from '../../../../src/findings/registry.ts'
 import { loginRefusedError } from '../../../../src/hosts/login/refusal.ts'
 import { requireNoErrorFindings, requireReachable } from '../../../../src/workflow/survey/readHosts.ts'
-import type { Quit } from '../../../../src/adapters/terminal/exit.ts'
 
-const found = (code: string, severity: Finding['severity'], host?: string): Finding => ({
+const found = (code: Code, severity: Finding['severity'], host?: string): Finding => ({
   code,
   severity,
   path: [],

@@ -1,208 +1,179 @@
-import type { RulePage } from '../plan/finding.ts'
+import type { Pages } from './page.ts'
 
-/** Pages for `runbook explain` about YAML syntax and schema errors (RB01xx). */
-export const textPages: readonly RulePage[] = [
-  {
-    code: 'RB0101',
+/** The pages about YAML syntax and schema errors. */
+export const textPages = {
+  RB0101: {
     severity: 'error',
     title: 'The playbook does not exist',
     why: 'No playbook file exists at the path that was given to the command.',
     fix: 'Check the path. `runbook init` writes a first playbook.',
   },
-  {
-    code: 'RB0102',
+  RB0102: {
     severity: 'error',
     title: 'The playbook cannot be read',
     why: 'The playbook path points to a directory, a device, or a file that you have no permission to read.',
     fix: 'Give a regular file that you may read.',
   },
-  {
-    code: 'RB0103',
+  RB0103: {
     severity: 'error',
     title: 'The playbook is too big',
     why: 'The file is far larger than any real playbook, so it is probably the wrong file. Even a playbook with 20,000 hosts has only 1.3 MB.',
     fix: 'Give the playbook, not a log or an archive.',
   },
-  {
-    code: 'RB0104',
+  RB0104: {
     severity: 'error',
     title: 'The playbook is not UTF-8',
     why: 'A playbook must be encoded as UTF-8, or as UTF-16 with a byte order mark. In any other encoding, names and paths could be misread.',
     fix: 'Save it as UTF-8, for example with `iconv -t utf-8`.',
   },
-  {
-    code: 'RB0105',
+  RB0105: {
     severity: 'error',
     title: 'The playbook is empty',
     why: 'The playbook file is empty, so there is nothing to plan or apply.',
     fix: 'Start with `runbook: 1`, or copy `playbooks/minimal.yml`.',
   },
-  {
-    code: 'RB0106',
+  RB0106: {
     severity: 'error',
     title: 'Not valid YAML',
     why: 'The file is not valid YAML 1.2, so it cannot be parsed reliably.',
     fix: "Check the line shown and the one above it: indentation, quotes, brackets, a ':' inside a value.",
   },
-  {
-    code: 'RB0107',
+  RB0107: {
     severity: 'error',
     title: 'The file contains more than one YAML document',
     why: "A '---' line in the middle of the file starts a second YAML document. Everything after it would be silently ignored.",
     fix: 'Keep one document per file.',
   },
-  {
-    code: 'RB0108',
+  RB0108: {
     severity: 'error',
     title: 'The playbook contains a YAML directive',
     why: "A YAML directive such as `%YAML 1.1` or `%TAG` changes how values are read. For example, 'no' would become false and 0644 an octal number. Playbooks are always read as YAML 1.2.",
     fix: 'Delete the line.',
   },
-  {
-    code: 'RB0109',
+  RB0109: {
     severity: 'error',
     title: 'The same key twice',
     why: 'A key appears twice in the same YAML map. Only one value would be used, and YAML parsers disagree on which.',
     fix: 'Delete one of them.',
   },
-  {
-    code: 'RB0110',
+  RB0110: {
     severity: 'error',
     title: 'Unknown YAML tag',
     why: 'YAML tags such as `!foo` select custom types, which playbooks do not support.',
     fix: 'Delete the tag.',
   },
-  {
-    code: 'RB0111',
+  RB0111: {
     severity: 'error',
     title: 'A YAML alias refers to the value that contains it',
     why: 'A YAML alias (`*name`) is used inside the value that it refers to (`&name`), so it would expand endlessly.',
     fix: 'Write out the value in place of the alias.',
   },
-  {
-    code: 'RB0112',
+  RB0112: {
     severity: 'error',
     title: 'YAML aliases expand to too many values',
     why: 'A few lines of nested YAML aliases in a playbook can expand to billions of values and exhaust the memory.',
     fix: 'Write out the values, or share smaller parts.',
   },
-  {
-    code: 'RB0113',
+  RB0113: {
     severity: 'error',
     title: 'A YAML alias refers to an undefined anchor',
     why: 'The alias `*name` refers to an earlier value marked with the anchor `&name`, but no such anchor exists.',
     fix: 'Mark the value with `&name` above the alias.',
   },
-  {
-    code: 'RB0114',
+  RB0114: {
     severity: 'error',
     title: 'An unquoted number would lose its leading or trailing zeros',
     why: 'YAML drops the zeros of unquoted numbers: the version `1.10` is read as 1.1, and the file mode `0644` as 644 (or 420 in YAML 1.1).',
     fix: 'Quote it if the zero matters; drop the zero if it does not.',
   },
-  {
-    code: 'RB0115',
+  RB0115: {
     severity: 'warning',
     title: 'yes, no, on and off are read as strings, not as booleans',
     why: 'YAML 1.1 reads yes, no, on and off as booleans, but playbooks use YAML 1.2, which reads them as strings.',
     fix: 'Write true or false, or quote the word.',
   },
-  {
-    code: 'RB0116',
+  RB0116: {
     severity: 'error',
     title: 'The YAML merge key `<<` needs a map as its value',
     why: 'The merge key `<<` copies entries into the current map, so its value must be a map or a list of maps.',
     fix: 'Give it an alias of a map: `<<: *defaults`.',
   },
-  {
-    code: 'RB0117',
+  RB0117: {
     severity: 'error',
     title: 'A YAML key is a list or a map instead of a string',
     why: 'Every key in a playbook must be a string, although YAML itself also allows lists and maps as keys.',
     fix: 'Write a name before the colon, as in `key: value`.',
   },
-  {
-    code: 'RB0118',
+  RB0118: {
     severity: 'error',
     title: 'Nested too deeply',
     why: 'The YAML is nested far more deeply than the five or so levels that a playbook needs, which suggests a mistake or a malicious file.',
     fix: 'Look for brackets that are never closed.',
   },
-  {
-    code: 'RB0119',
+  RB0119: {
     severity: 'error',
     title: 'A string contains a NUL character',
     why: 'Commands, environment variables, paths and names end at a NUL character, so the host would receive a truncated value.',
     fix: 'Delete it (`\\0` or `\\x00` in double quotes). For a file with such bytes, use `file.source`.',
   },
-  {
-    code: 'RB0121',
+  RB0121: {
     severity: 'error',
     title: 'A value has the wrong type',
     why: 'YAML reads an unquoted version as a number instead of a string: `19.03` becomes the number 19.03, and `2.10` becomes 2.1.',
     fix: 'Change the value to the type that the error message names. Put it in quotes to make it a string.',
   },
-  {
-    code: 'RB0122',
+  RB0122: {
     severity: 'error',
     title: 'Unknown key',
     why: 'The playbook contains a key that runbook does not know. This is an error, because ignoring the key could hide a typing mistake.',
     fix: 'Use the similar key that the message names, or delete it.',
   },
-  {
-    code: 'RB0123',
+  RB0123: {
     severity: 'error',
     title: 'A key is missing',
     why: 'A required key is missing from the playbook, and runbook has no safe default for it.',
     fix: 'Add the key.',
   },
-  {
-    code: 'RB0124',
+  RB0124: {
     severity: 'error',
     title: 'A playbook key has a value that is not allowed',
     why: 'The playbook key accepts only a fixed set of values, and the given value is not one of them.',
     fix: 'Use one of the values that the error message lists.',
   },
-  {
-    code: 'RB0125',
+  RB0125: {
     severity: 'error',
     title: 'A value has the wrong format',
     why: 'A value in the playbook has the right type, but not the format that its key requires.',
     fix: 'Follow the example in the message.',
   },
-  {
-    code: 'RB0126',
+  RB0126: {
     severity: 'error',
     title: 'A number is out of range',
     why: 'A number in the playbook is too small or too large for its key. For example, a port must be between 1 and 65535.',
     fix: 'Choose a value within the range.',
   },
-  {
-    code: 'RB0127',
+  RB0127: {
     severity: 'error',
     title: 'A list is empty or has duplicates',
     why: 'A list in the playbook needs at least one entry, and no entry twice. With an empty list of hosts, for example, nothing would be installed.',
     fix: 'Name at least one entry, and each only once.',
   },
-  {
-    code: 'RB0129',
+  RB0129: {
     severity: 'error',
     title: 'Not a valid name',
     why: 'A name in the playbook contains characters that are not allowed. runbook passes names of hosts, users, labels and settings on to other programs, such as Docker, which would reject it.',
     fix: "Use the characters that the message lists. For a host: letters, digits, '-' and '.', with a letter or digit at the beginning and the end.",
   },
-  {
-    code: 'RB0130',
+  RB0130: {
     severity: 'error',
     title: 'Unknown playbook format',
     why: 'The number after `runbook:` is the version of the playbook format. This release supports only version 1.',
     fix: 'Write `runbook: 1`, or use a release that knows the format.',
   },
-  {
-    code: 'RB0131',
+  RB0131: {
     severity: 'error',
     title: 'The playbook contains a secret in plain text',
     why: 'A secret must not be written directly in the playbook, because playbooks are kept in version control, reviewed and printed.',
     fix: 'Write `env:NAME` or `file:PATH` instead. If the secret was real, change it.',
   },
-]
+} satisfies Pages

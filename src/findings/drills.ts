@@ -1,74 +1,65 @@
-import type { RulePage } from '../../plan/finding.ts'
+import type { Pages } from './page.ts'
 
-export const drillPages: readonly RulePage[] = [
-  {
-    code: 'RB0950',
+/** The pages about drills. */
+export const drillsPages = {
+  RB0950: {
     severity: 'error',
     title: 'The drill names a host that is not in its playbook',
     why: 'Injecting a fault on a host outside the tested cluster would either break an unrelated system or test nothing.',
     fix: 'Name a host of the playbook given under `cluster`.',
   },
-  {
-    code: 'RB0951',
+  RB0951: {
     severity: 'error',
     title: 'The drill names a role that is not in its playbook',
     why: 'Valid roles are manager, worker, dtr, registry and loadBalancer, plus any custom roles defined in the playbook.',
     fix: 'Use one of these roles, or name hosts.',
   },
-  {
-    code: 'RB0952',
+  RB0952: {
     severity: 'error',
     title: 'The drill names a site (data centre) that is not in its playbook',
     why: 'A drill can only name a site (data centre) that at least one host in the playbook has as its `site`.',
     fix: "Give the hosts their 'site', or name hosts.",
   },
-  {
-    code: 'RB0953',
+  RB0953: {
     severity: 'error',
     title: "The drill's host selection matches no host",
     why: "No host matches the drill's selection, so the drill would pass without testing anything.",
     fix: 'Name a role and a site that have hosts in common, or name hosts.',
   },
-  {
-    code: 'RB0954',
+  RB0954: {
     severity: 'error',
     title: 'Two phases of the drill have the same name',
     why: 'Phase names must be unique, because a drill stores its results by phase name.',
     fix: "Give one of them another 'id'.",
   },
-  {
-    code: 'RB0955',
+  RB0955: {
     severity: 'error',
     title: 'The drill names an unknown recovery procedure',
     why: 'The drill names a recovery procedure (recipe) that does not exist. `runbook recover` lists the valid names.',
     fix: '`runbook recover FILE` lists the recipes. `apply` means applying the playbook.',
   },
-  {
-    code: 'RB0956',
+  RB0956: {
     severity: 'warning',
     title: "The drill's test clients (`canaries`) run on a host that the drill breaks",
     why: 'If the drill breaks the host that runs the test client, requests fail even while the registry works, so the measured outage would be too long.',
     fix: "Name another host as 'canaries.from'.",
   },
-  {
-    code: 'RB0957',
+  RB0957: {
     severity: 'error',
     title: 'The cluster that the drill tests has no registry',
     why: 'A drill measures recovery time and data loss by pushing to and pulling from a registry.',
     fix: "Name a playbook with a 'dtr' or 'registry' section.",
   },
-  {
-    code: 'RB0958',
+  RB0958: {
     severity: 'error',
     title: "A drill's `abortWhen` rule has both `quorum` and `canary`, or neither",
     why: 'An `abortWhen` rule stops a drill early, and watches exactly one thing. `quorum` watches how many cluster members are up. `canary` watches whether a test client fails.',
     fix: 'Write { canary: pull, for: 10m } or { quorum: swarm raft, below: 2 }.',
   },
-  {
-    code: 'RB0959',
+  RB0959: {
     severity: 'error',
     title: "A drill's network partition names only one of its two sides",
     why: 'A network partition in a drill cuts the selected hosts off from a second group of hosts. That second group must be listed under `from`. Administrators can still reach all hosts.',
     fix: "Add 'from', as in from: { role: dtr }.",
   },
-]
+} satisfies Pages

@@ -1,17 +1,15 @@
-import { createFindingFactory } from '../../plan/finder.ts'
-import type { RulePage } from '../../plan/finding.ts'
+import type { Pages } from './page.ts'
 
-export const recoverPages: readonly RulePage[] = [
-  {
-    code: 'RB0862',
+/** The pages about recoveries. */
+export const recoveryPages = {
+  RB0862: {
     severity: 'error',
     title: "The chosen recovery procedure does not match the cluster's actual failure",
     why: 'The hosts do not show the failure that the chosen recovery procedure repairs. Running the wrong procedure does harm: an emergency repair, for example, would drop healthy cluster members.',
     fix: '`runbook recover FILE` lists the recipes and marks the one that fits. Right after a failure the hosts may still report the state before it: try again after half a minute. If you know better, accept this finding and say how you know; each step still checks the state right before it acts.',
     acceptable: true,
   },
-  {
-    code: 'RB0863',
+  RB0863: {
     severity: 'error',
     title: 'This recovery may be unnecessary, because stopped members can be started again',
     why: 'Some cluster members are only stopped, and their hosts are reachable. Starting them would restore the quorum without losing data. The chosen recovery procedure would instead discard those members and their data.',
@@ -22,36 +20,30 @@ export const recoverPages: readonly RulePage[] = [
       'https://github.com/docker/docs/commits/main/ee/admin/disaster-recovery.md',
     ],
   },
-  {
-    code: 'RB0864',
+  RB0864: {
     severity: 'error',
     title: 'No surviving cluster member has the data needed to rebuild the cluster',
     why: 'Recovering from a lost quorum needs the data of one surviving cluster member, but none of the reachable hosts has that data.',
     fix: 'Bring one host back with its disk, or use the recipe for a total loss, which restores a backup.',
   },
-  {
-    code: 'RB0865',
+  RB0865: {
     severity: 'warning',
     title: 'Hosts that were declared lost could split the cluster if they start again',
     why: 'A manager that was declared lost still has the old cluster state on its disk. If two such managers start again, they can form a second cluster beside the recovered one (split brain). A lost DTR replica that starts again blocks ports and container names.',
     fix: "Keep their engines off: power, network or `systemctl disable docker`. If a drill stopped them, run `runbook drill stop FILE` before the recovery: it brings them back with nothing lost, while after the recovery the drill's timers would start them together. Otherwise bring them back with `runbook recover site-rejoin`, which clears them one at a time.",
     sources: ['https://github.com/dockerpac/dr'],
   },
-  {
-    code: 'RB0866',
+  RB0866: {
     severity: 'error',
     title: 'No cluster member survived, so the recovery needs a backup',
     why: 'No cluster member survived, so the cluster must be restored from backups, in this order: swarm, UCP, registry.',
     fix: 'See `runbook backup list FILE` and `runbook restore FILE`. For backups made in another way, restore by hand in that order, with the same versions.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/disaster-recovery.md'],
   },
-  {
-    code: 'RB0867',
+  RB0867: {
     severity: 'warning',
     title: 'runbook cannot tell which surviving cluster member has the newest data',
     why: 'The repair keeps the data of only one cluster member, normally the one that wrote its database last. The timestamps on the surviving hosts do not show which member that is. runbook therefore keeps a running member, or else the first one in the playbook.',
     fix: 'If it matters, compare them by hand: the newest file below /var/lib/docker/volumes/dtr-rethink-ID/_data. Exclude the hosts that should not be chosen with `--without`.',
   },
-]
-
-export const recoveryFinding = createFindingFactory(recoverPages)
+} satisfies Pages

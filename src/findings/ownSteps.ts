@@ -1,236 +1,201 @@
 import { ACTION_KINDS } from '../plan/actionKinds.ts'
-import { createFindingFactory } from '../plan/finder.ts'
-import type { RulePage } from '../plan/finding.ts'
+import type { Pages } from './page.ts'
 
-/** The `runbook explain` pages for errors and warnings about playbook steps: RB0901 to RB0949 and RB0960 to RB0979. */
-export const playbookStepPages: readonly RulePage[] = [
-  {
-    code: 'RB0901',
+/** The pages about the playbook’s own steps. */
+export const ownStepsPages = {
+  RB0901: {
     severity: 'error',
     title: 'A step has no action, or more than one',
     why: 'Each step in a playbook must have exactly one action, such as `command` or `file`. If a step with two actions failed, runbook could not tell which action had finished.',
     fix: `Name exactly one of ${ACTION_KINDS.slice(0, -1).join(', ')} and ${ACTION_KINDS.at(-1) ?? ''}. For two actions, write two steps.`,
   },
-  {
-    code: 'RB0902',
+  RB0902: {
     severity: 'error',
     title: 'A step in the playbook has no unique name',
     why: 'runbook identifies each step by its name in plans and resumed runs, so names must be unique. Names that differ only in case or punctuation count as the same. Letters of any alphabet are allowed.',
     fix: 'Give each step a unique name with a letter or digit in it.',
   },
-  {
-    code: 'RB0903',
+  RB0903: {
     severity: 'error',
     title: 'A step lacks a required key, or has keys that exclude each other',
     why: 'Some keys of a step cannot be combined. A `command` step takes either `argv` or `shell`. A `file` step takes either `content` or `source`. A `waitFor` step takes exactly one condition.',
     fix: 'Add or remove the keys that the error message names.',
   },
-  {
-    code: 'RB0904',
+  RB0904: {
     severity: 'error',
     title: 'An expression is not valid',
     why: 'Conditions and placeholders in a playbook are written in the Common Expression Language (CEL), and are type-checked before any host is contacted. They can use the variables `host`, `hosts`, `roles`, `vars`, `facts` and `machine` (system details), and the function `secret("env:NAME")`.',
     fix: 'Check the names and types in the message. Whole numbers and decimals are different types: 1 + 1.0 is an error, double(1) + 1.0 is not.',
   },
-  {
-    code: 'RB0905',
+  RB0905: {
     severity: 'error',
     title: 'An expression is undefined on a host, or has the wrong type there',
     why: 'An expression in the playbook has no value on this host, or a value of the wrong type. For example, it reads `host.site`, which is not set. runbook stops instead of using an empty string.',
     fix: 'Test with has() for what may be missing, join lists, and convert with int() and string().',
   },
-  {
-    code: 'RB0906',
+  RB0906: {
     severity: 'error',
     title: 'A secret would be visible to others',
     why: 'Every user of a host can read the arguments of a running command, and plans, journals and logs show them too. A secret may reach a host only on standard input, in the environment or in a file.',
     fix: "Write ${{ secret(\"env:NAME\") }} only in a command's env or stdin, a file's content or a template's variables. Never write the secret itself.",
   },
-  {
-    code: 'RB0907',
+  RB0907: {
     severity: 'error',
     title: 'A value in a step has an invalid format',
     why: 'A path, file mode or name in this step has an invalid format. runbook refuses it before anything runs, because it would become part of a command that runs as root.',
     fix: 'Write it in the form that the message shows.',
   },
-  {
-    code: 'RB0908',
+  RB0908: {
     severity: 'error',
     title: 'A template cannot be rendered',
     why: 'A template fails if it uses an unknown variable or filter. Dates and random values are not available, because plans must be reproducible. Filters cannot be applied to secrets, because the plan does not know their values.',
     fix: 'Add what is missing under variables, or remove it from the template. What may be missing has a default: `{{ port | default: 80 }}`.',
   },
-  {
-    code: 'RB0909',
+  RB0909: {
     severity: 'error',
     title: 'A step needs information about a host that runbook could not read',
     why: 'The step uses a variable under `machine` or `facts`, but runbook could not read its value from the host. runbook does not guess missing values.',
     fix: 'Make sure that the host can be reached and answers, then plan again.',
   },
-  {
-    code: 'RB0910',
+  RB0910: {
     severity: 'error',
     title: "A step's `before` or `after` key names an unknown component or step type",
     why: 'The keys `before` and `after` set when a step runs. Each must name either a product that the playbook installs, such as UCP, or a type of step. With an unknown name, the step would be silently skipped.',
     fix: 'Use one of the names in the message, or neither: the step then comes last.',
   },
-  {
-    code: 'RB0911',
+  RB0911: {
     severity: 'error',
     title: "A step's `before` and `after` keys contradict each other",
     why: 'The step must run after one step and before another, but those two run in the opposite order. No position in the plan satisfies both `after` and `before`.',
     fix: 'Delete before or after, or swap them.',
   },
-  {
-    code: 'RB0912',
+  RB0912: {
     severity: 'note',
     title: 'A step is skipped because its `before` or `after` key names a step that is not in this plan',
     why: 'The step is set to run `before` or `after` a type of step that this plan does not contain, so it is skipped.',
     fix: 'Nothing, if that is intended. Otherwise name the product, which is always there.',
   },
-  {
-    code: 'RB0913',
+  RB0913: {
     severity: 'warning',
     title: 'A command has no check, so it runs on every apply',
     why: 'The step has none of the keys `goal`, `creates` or `unless`, so runbook cannot check whether its command is needed. The command runs on every apply. After a lost connection, you must confirm whether it ran.',
     fix: 'Add goal (a command that checks, and what it prints), creates (a path) or unless (a command that checks).',
     acceptable: true,
   },
-  {
-    code: 'RB0914',
+  RB0914: {
     severity: 'warning',
     title: 'A step applies to no host',
     why: 'No host has any of the roles that the step lists under `hosts:`, so the step never runs.',
     fix: 'Name another role or host, or delete the step.',
   },
-  {
-    code: 'RB0915',
+  RB0915: {
     severity: 'error',
     title: 'A systemd unit cannot be enabled',
     why: 'Static, generated and indirect systemd units are started by other units, timers, sockets or init scripts. `systemctl enable` does not change them, so the step would fail each time.',
     fix: 'Write `enabled: false` to have it run now; what starts it decides whether it also starts at boot. Or enable that timer or socket instead. An init script (generated) needs a unit file: `enabled: false` would take it out of the boot.',
   },
-  {
-    code: 'RB0916',
+  RB0916: {
     severity: 'error',
     title: 'Two steps undo each other',
     why: 'Two steps set different states for the same file, service, package or other setting. Every apply would change it twice, and trigger its `onChange` steps again. If the conflict could be intentional, runbook only warns.',
     fix: 'Let one step alone decide on it, or give the steps different hosts.',
   },
-  {
-    code: 'RB0917',
+  RB0917: {
     severity: 'error',
     title: "A step's `onChange` key names a step that can never trigger it",
     why: '`onChange` runs a step after another step has changed something. It must name an earlier step that can make changes; otherwise this step would never run.',
     fix: 'Use one of the names in the message, and put the step that follows after those that it names.',
   },
-  {
-    code: 'RB0918',
+  RB0918: {
     severity: 'warning',
     title: 'A step was renamed or deleted while its `onChange` action was still pending',
     why: 'An earlier run triggered an `onChange` step, such as a restart, but ended before running it. That step has since been renamed or deleted, so it will never run. The next apply discards the pending action.',
     fix: 'If the service still has to take over the change, restart it yourself, or give the step its old name back.',
   },
-  {
-    code: 'RB0919',
+  RB0919: {
     severity: 'warning',
     title: 'A download has no checksum',
     why: 'The download step has no `sha256` checksum, so runbook installs whatever the URL returns. Once the file exists on the host, it is never downloaded again, even if the URL has a newer one.',
     fix: 'Add `sha256`, as the publisher states it or as sha256sum prints it.',
     acceptable: true,
   },
-  {
-    code: 'RB0920',
+  RB0920: {
     severity: 'error',
     title: "A command in the playbook's `facts:` section failed or gave unusable output",
     why: 'A command under `facts:` in the playbook failed, or its output does not have the declared `format`. Steps that use its result cannot be planned for that host.',
     fix: 'Correct the command, or give the fact a `default`: its value where the command fails.',
   },
-  {
-    code: 'RB0921',
+  RB0921: {
     severity: 'error',
     title: "A step uses a value from the playbook's `facts:` section before it is available",
     why: 'An entry under `facts:` that has the key `after` is read only during the run, once the named step has finished. Earlier steps cannot use its value. Paths, names and `forEach` lists cannot use it either, because the plan must know them in advance.',
     fix: "Put the step after the one that the fact names. Use the fact in `when`, a command's argv, env and stdin, a file's content or a template's variables.",
   },
-  {
-    code: 'RB0922',
+  RB0922: {
     severity: 'note',
     title: 'Hosts keep getting traffic from the load balancer while they are being changed',
     why: 'This group of steps changes its hosts in batches (`atOnce`), but does not set `drain`. The load balancer therefore keeps sending clients to a host while it is being changed.',
     fix: 'Write `drain: true` on the group: each host leaves the balancer before its first change and comes back after the last step. `drain: false` says that it is to stay.',
   },
-  {
-    code: 'RB0931',
-    severity: 'error',
-    title: 'A `forEach` loop creates steps without unique names',
-    why: 'A `forEach` loop creates one step for each item, and each of these steps needs a unique name. runbook identifies steps by name, so that removing one item does not affect the others.',
-    fix: 'Say in the name of the step what tells the items apart, as in `Account ${{ item.name }}`.',
-  },
-  {
-    code: 'RB0962',
-    severity: 'error',
-    title: "A check in the playbook rejects a variable's value or a host",
-    why: 'An expression in the playbook stopped the plan by calling the function `refuse` or `oneOf`. `runbook import` adds these calls where it could not fully convert an Ansible task, so that an unsupported value is not silently ignored.',
-    fix: 'Change the value, or write the step that this case needs and remove the call.',
-  },
-  {
-    code: 'RB0930',
-    severity: 'error',
-    title: 'Variables refer to each other in a cycle',
-    why: 'Each variable in the cycle needs the value of another one, so none of them can be evaluated.',
-    fix: 'Give one of the variables a literal value.',
-  },
-  {
-    code: 'RB0923',
+  RB0923: {
     severity: 'note',
     title: 'A `firewall` step runs on a host whose firewall is off',
     why: "The host has no active firewall, so all its ports are open and the step's rules have no effect. If ufw or firewalld is installed, the rules are stored and apply once it is enabled.",
     fix: 'To filter connections, install ufw or firewalld and write `enable: true` on the step that opens the SSH port.',
   },
-  {
-    code: 'RB0924',
+  RB0924: {
     severity: 'error',
     title: 'Enabling the firewall would block SSH',
     why: 'Once the firewall is on, it blocks every port that has no rule. There is no rule for SSH, so neither runbook nor you could log in again.',
     fix: "Add the host's SSH port to the `ports` of the step that has `enable: true`.",
   },
-  {
-    code: 'RB0925',
+  RB0925: {
     severity: 'error',
     title: "A host has no matching variable file in the playbook's `varsFiles` list",
     why: "An entry in the playbook's `varsFiles` list names a different variable file for each host, and the file for this host does not exist.",
     fix: 'Write the file, or make the entry a list of names that ends with a default file. The first file that exists is used.',
   },
-  {
-    code: 'RB0960',
+  RB0930: {
+    severity: 'error',
+    title: 'Variables refer to each other in a cycle',
+    why: 'Each variable in the cycle needs the value of another one, so none of them can be evaluated.',
+    fix: 'Give one of the variables a literal value.',
+  },
+  RB0931: {
+    severity: 'error',
+    title: 'A `forEach` loop creates steps without unique names',
+    why: 'A `forEach` loop creates one step for each item, and each of these steps needs a unique name. runbook identifies steps by name, so that removing one item does not affect the others.',
+    fix: 'Say in the name of the step what tells the items apart, as in `Account ${{ item.name }}`.',
+  },
+  RB0960: {
     severity: 'note',
     title: 'A step deletes data, but its `risk:` key does not say irreversible',
     why: "`runbook rollback` cannot bring back a deleted file, folder, user, group or package. runbook therefore treats a step that deletes one as irreversible, even if the step's `risk:` key says otherwise.",
     fix: 'Delete `risk:` from the step.',
   },
-  {
-    code: 'RB0961',
+  RB0961: {
     severity: 'warning',
     title: 'The plan cannot pin the branch to a commit, because git is not installed on the host yet',
     why: 'The plan cannot look up the newest commit of the git branch, because git is not installed on the host yet. The step checks out whichever commit is newest when it runs, so hosts may end up with different commits.',
     fix: 'Nothing, if an earlier step installs git. To review the commit first, apply that step alone with `--only`, or name the commit under `version`.',
   },
-  {
-    code: 'RB0963',
+  RB0962: {
+    severity: 'error',
+    title: "A check in the playbook rejects a variable's value or a host",
+    why: 'An expression in the playbook stopped the plan by calling the function `refuse` or `oneOf`. `runbook import` adds these calls where it could not fully convert an Ansible task, so that an unsupported value is not silently ignored.',
+    fix: 'Change the value, or write the step that this case needs and remove the call.',
+  },
+  RB0963: {
     severity: 'warning',
     title: 'A URL contains a password',
     why: "runbook hides the password in the text of a plan, in logs and in journals. The password is still visible in the playbook, in saved plans, and in the plan formats `json`, `bash` and `runbook.md`. Every user of the host can read it in the arguments of the download, or in the package source's file.",
     fix: 'Remove the password from the URL. For apt, write the login to a file in /etc/apt/auth.conf.d with a `file` step and `secret(…)`. For a download, use a `command` step that gets the secret in `env` or `stdin`.',
     acceptable: true,
   },
-  {
-    code: 'RB0964',
+  RB0964: {
     severity: 'warning',
     title: "A command in the playbook's `facts:` section returned no result",
     why: 'A command under `facts:` in the playbook returned no result, so the plan does not list it. The command timed out, the connection was lost, or the snapshot of the hosts was made without it.',
     fix: 'Make the command end within 30 seconds, or delete the fact.',
   },
-]
-
-export const stepFinding = createFindingFactory(playbookStepPages)
+} satisfies Pages

@@ -1,201 +1,171 @@
-import type { RulePage } from '../plan/finding.ts'
-import { textPages } from './textPages.ts'
+import type { Pages } from './page.ts'
 
-/** Help pages that `runbook explain` shows for playbook errors, such as bad syntax or unknown host names. */
-export const playbookPages: readonly RulePage[] = [
-  ...textPages,
-  {
-    code: 'RB0201',
+/** The pages about names, references and defaults that the playbook’s reader cannot resolve. */
+export const referencesPages = {
+  RB0201: {
     severity: 'error',
     title: 'No such host',
     why: 'The playbook refers to a host that is not defined under `hosts`.',
     fix: 'Use the nearest name, which the message shows, or add the host.',
   },
-  {
-    code: 'RB0202',
+  RB0202: {
     severity: 'error',
     title: 'Unknown jump host',
     why: '`jump` must name another host of the playbook, which is used as the SSH jump host.',
     fix: 'Use a name under `hosts`.',
   },
-  {
-    code: 'RB0203',
+  RB0203: {
     severity: 'error',
     title: 'SSH jump hosts refer to each other in a loop',
     why: 'The `jump` settings in the playbook form a cycle, so no host in that cycle can be reached over SSH.',
     fix: 'Make one of them reachable directly.',
   },
-  {
-    code: 'RB0204',
+  RB0204: {
     severity: 'error',
     title: 'A file that the playbook refers to cannot be read',
     why: 'runbook reads the licence, certificates and keys when it loads the playbook, so that the plan shows exactly what will be installed.',
     fix: 'Check the path, which is relative to the playbook, and the size: at most 1 MiB, or 2 GiB for what a step copies by `file.source`.',
   },
-  {
-    code: 'RB0205',
+  RB0205: {
     severity: 'error',
     title: 'A certificate or key file has the wrong content',
     why: 'A certificate file must be in PEM format. A private key must be given as a secret reference, and must not be inside a certificate file.',
     fix: 'The message says what was found.',
   },
-  {
-    code: 'RB0219',
-    severity: 'warning',
-    title: 'A script or template has Windows line endings',
-    why: 'The file has Windows line endings (CRLF), and runbook copies it to the hosts unchanged. On Linux, a script then fails to find its interpreter, and configuration values end in an invisible character.',
-    fix: 'Save the file with LF line ends. If Git makes the others on checkout, write `* text=auto eol=lf` into `.gitattributes`.',
-  },
-  {
-    code: 'RB0206',
+  RB0206: {
     severity: 'error',
     title: 'A host appears twice in the same list',
     why: 'A host is listed twice. The second entry has no effect, and may be a typing mistake for another host.',
     fix: 'Delete one of the two.',
   },
-  {
-    code: 'RB0207',
+  RB0207: {
     severity: 'error',
     title: 'Two DTR replicas have the same id',
     why: 'Each DTR replica needs a unique id, because the database identifies replicas only by id.',
     fix: 'Give each its own id, or none: ids are then derived from playbook and host name.',
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/join.md'],
   },
-  {
-    code: 'RB0208',
+  RB0208: {
     severity: 'error',
     title: 'sudo needs a password, but none is given',
     why: 'The playbook sets `sudo: password`, but does not name the secret that holds the sudo password.',
     fix: 'Add `sudoPassword: env:NAME`.',
   },
-  {
-    code: 'RB0211',
+  RB0211: {
     severity: 'note',
     title: 'A host is defined in the playbook but never used',
     why: 'The host is listed under `hosts`, but nothing else in the playbook uses it. runbook would connect to it and do nothing.',
     fix: 'Name it in the section where it belongs, or delete it.',
   },
-  {
-    code: 'RB0213',
-    severity: 'error',
-    title: 'A host lists a built-in role under `roles`',
-    why: 'The roles manager, worker, dtr and loadBalancer are assigned automatically from the playbook sections `ucp`, `swarm`, `dtr` and `loadBalancer`.',
-    fix: 'Name the host in that section.',
-  },
-  {
-    code: 'RB0214',
-    severity: 'error',
-    title: 'A node is listed both for removal and as a cluster member',
-    why: 'A node under `absent.nodes` is not removed if the playbook also lists it as a cluster member or under `keepNodes`.',
-    fix: 'To remove it, delete it from the managers, workers, replicas or `keepNodes`. To keep it, delete it from `absent.nodes`.',
-  },
-  {
-    code: 'RB0244',
-    severity: 'error',
-    title: '`swarm.nodes` names a host that is not part of the swarm',
-    why: '`swarm.nodes` in the playbook can set labels and availability only for hosts that are swarm managers or workers.',
-    fix: 'Use the similar name that the message shows, or name the host under `swarm.workers`.',
-  },
-  {
-    code: 'RB0245',
-    severity: 'error',
-    title: 'The playbook has both a `ucp` and a `swarm` section',
-    why: '`ucp` starts a swarm with UCP on it, and `swarm` starts one without UCP. A host can be in only one swarm.',
-    fix: 'Keep either the `ucp` section or the `swarm` section, and delete the other.',
-  },
-  {
-    code: 'RB0220',
-    severity: 'warning',
-    title: 'A role has variables, but no host has that role',
-    why: 'The playbook defines variables for a role that no host has, so they are never used. The role name may be misspelt.',
-    fix: 'Use the name that stands under `roles` of a host, or delete the entry.',
-  },
-  {
-    code: 'RB0221',
-    severity: 'error',
-    title: 'Two roles of a host set the same variable to different values',
-    why: 'A host gets the variables of all its roles. No role takes precedence, so they must not set conflicting values.',
-    fix: 'Set the value on the host itself, or in only one of the roles.',
-  },
-  {
-    code: 'RB0222',
-    severity: 'error',
-    title: 'A value is missing',
-    why: 'A variable that is declared under `vars` without a value must get one from a host, a role or `--set`.',
-    fix: 'Write the value, set it on hosts or roles, or give it with `--set NAME=VALUE`.',
-  },
-  {
-    code: 'RB0223',
-    severity: 'error',
-    title: '--set names a variable that the playbook does not use',
-    why: '`--set` names a variable that the playbook never reads, so it would have no effect.',
-    fix: 'Use the similar name that the message shows, or add the name under `vars`; it may be left empty there.',
-  },
-  {
-    code: 'RB0224',
-    severity: 'error',
-    title: 'A step inside a group has its own `before` or `after`',
-    why: 'The keys `before` and `after` set when a whole group of steps runs. Put them on the group, not on a step inside it.',
-    fix: 'Write them on the group, or take the step out of it.',
-  },
-  {
-    code: 'RB0225',
-    severity: 'error',
-    title: 'Step files include each other in a loop',
-    why: 'Files that include each other with `uses` would expand to an endless list of steps.',
-    fix: 'Let one of them do without the other.',
-  },
-  {
-    code: 'RB0240',
-    severity: 'error',
-    title: 'Steps included from a git repository are not pinned to a commit',
-    why: 'A git tag or branch can move to another commit. runbook therefore pins included steps to one commit in `runbook.lock`, so that everybody runs the same steps.',
-    fix: "Run `runbook update` in the playbook's folder, review what it shows, and commit `runbook.lock`.",
-  },
-  {
-    code: 'RB0241',
-    severity: 'error',
-    title: 'The steps that the playbook includes from git have not been downloaded',
-    why: 'Steps included from git are read from the folder `runbook.steps` beside the playbook, or from the offline bundle. Only `runbook update` and `runbook bundle` download them.',
-    fix: "Run `runbook update --locked` in the playbook's folder. It fetches exactly the pinned commits. If you commit `runbook.steps`, nobody else has to.",
-  },
-  {
-    code: 'RB0242',
-    severity: 'error',
-    title: 'Fetched steps were changed',
-    why: 'Step files that were downloaded from git no longer match their checksum in `runbook.lock`. A file was edited, added or removed, or its executable bit or line endings changed.',
-    fix: 'Run `runbook update --locked` to fetch them again. To change the steps, change their repository, or copy them and name the copy under `uses`.',
-  },
-  {
-    code: 'RB0243',
-    severity: 'error',
-    title: 'A step included from git refers to a file outside its repository',
-    why: 'Steps included from git may only use files of their own repository, because `runbook.lock` pins only those. Any other file could differ between machines, or be private.',
-    fix: 'Put the file into the repository, or let the steps take its text as a value under `with`.',
-  },
-  {
-    code: 'RB0226',
-    severity: 'error',
-    title: 'The parameters passed under `with` do not match the included step file',
-    why: 'A step file declares its parameters under `vars`. Parameters without a default must be passed under `with`.',
-    fix: 'Give under `with` what the message names.',
-  },
-  {
-    code: 'RB0228',
-    severity: 'error',
-    title: 'A folder cannot be copied because it is empty or has too many files',
-    why: 'When a step copies a folder, each file is planned separately. The folder must therefore contain between 1 and 1000 files.',
-    fix: 'Do what the message says. An archive of the folder is copied as one file, and unpacked with `extract`.',
-  },
-  {
-    code: 'RB0212',
+  RB0212: {
     severity: 'error',
     title: 'A host is both manager and worker',
     why: 'A swarm node is either a manager or a worker, never both.',
     fix: 'Name it in only one of the two lists.',
   },
-  {
-    code: 'RB0317',
+  RB0213: {
+    severity: 'error',
+    title: 'A host lists a built-in role under `roles`',
+    why: 'The roles manager, worker, dtr and loadBalancer are assigned automatically from the playbook sections `ucp`, `swarm`, `dtr` and `loadBalancer`.',
+    fix: 'Name the host in that section.',
+  },
+  RB0214: {
+    severity: 'error',
+    title: 'A node is listed both for removal and as a cluster member',
+    why: 'A node under `absent.nodes` is not removed if the playbook also lists it as a cluster member or under `keepNodes`.',
+    fix: 'To remove it, delete it from the managers, workers, replicas or `keepNodes`. To keep it, delete it from `absent.nodes`.',
+  },
+  RB0219: {
+    severity: 'warning',
+    title: 'A script or template has Windows line endings',
+    why: 'The file has Windows line endings (CRLF), and runbook copies it to the hosts unchanged. On Linux, a script then fails to find its interpreter, and configuration values end in an invisible character.',
+    fix: 'Save the file with LF line ends. If Git makes the others on checkout, write `* text=auto eol=lf` into `.gitattributes`.',
+  },
+  RB0220: {
+    severity: 'warning',
+    title: 'A role has variables, but no host has that role',
+    why: 'The playbook defines variables for a role that no host has, so they are never used. The role name may be misspelt.',
+    fix: 'Use the name that stands under `roles` of a host, or delete the entry.',
+  },
+  RB0221: {
+    severity: 'error',
+    title: 'Two roles of a host set the same variable to different values',
+    why: 'A host gets the variables of all its roles. No role takes precedence, so they must not set conflicting values.',
+    fix: 'Set the value on the host itself, or in only one of the roles.',
+  },
+  RB0222: {
+    severity: 'error',
+    title: 'A value is missing',
+    why: 'A variable that is declared under `vars` without a value must get one from a host, a role or `--set`.',
+    fix: 'Write the value, set it on hosts or roles, or give it with `--set NAME=VALUE`.',
+  },
+  RB0223: {
+    severity: 'error',
+    title: '--set names a variable that the playbook does not use',
+    why: '`--set` names a variable that the playbook never reads, so it would have no effect.',
+    fix: 'Use the similar name that the message shows, or add the name under `vars`; it may be left empty there.',
+  },
+  RB0224: {
+    severity: 'error',
+    title: 'A step inside a group has its own `before` or `after`',
+    why: 'The keys `before` and `after` set when a whole group of steps runs. Put them on the group, not on a step inside it.',
+    fix: 'Write them on the group, or take the step out of it.',
+  },
+  RB0225: {
+    severity: 'error',
+    title: 'Step files include each other in a loop',
+    why: 'Files that include each other with `uses` would expand to an endless list of steps.',
+    fix: 'Let one of them do without the other.',
+  },
+  RB0226: {
+    severity: 'error',
+    title: 'The parameters passed under `with` do not match the included step file',
+    why: 'A step file declares its parameters under `vars`. Parameters without a default must be passed under `with`.',
+    fix: 'Give under `with` what the message names.',
+  },
+  RB0228: {
+    severity: 'error',
+    title: 'A folder cannot be copied because it is empty or has too many files',
+    why: 'When a step copies a folder, each file is planned separately. The folder must therefore contain between 1 and 1000 files.',
+    fix: 'Do what the message says. An archive of the folder is copied as one file, and unpacked with `extract`.',
+  },
+  RB0240: {
+    severity: 'error',
+    title: 'Steps included from a git repository are not pinned to a commit',
+    why: 'A git tag or branch can move to another commit. runbook therefore pins included steps to one commit in `runbook.lock`, so that everybody runs the same steps.',
+    fix: "Run `runbook update` in the playbook's folder, review what it shows, and commit `runbook.lock`.",
+  },
+  RB0241: {
+    severity: 'error',
+    title: 'The steps that the playbook includes from git have not been downloaded',
+    why: 'Steps included from git are read from the folder `runbook.steps` beside the playbook, or from the offline bundle. Only `runbook update` and `runbook bundle` download them.',
+    fix: "Run `runbook update --locked` in the playbook's folder. It fetches exactly the pinned commits. If you commit `runbook.steps`, nobody else has to.",
+  },
+  RB0242: {
+    severity: 'error',
+    title: 'Fetched steps were changed',
+    why: 'Step files that were downloaded from git no longer match their checksum in `runbook.lock`. A file was edited, added or removed, or its executable bit or line endings changed.',
+    fix: 'Run `runbook update --locked` to fetch them again. To change the steps, change their repository, or copy them and name the copy under `uses`.',
+  },
+  RB0243: {
+    severity: 'error',
+    title: 'A step included from git refers to a file outside its repository',
+    why: 'Steps included from git may only use files of their own repository, because `runbook.lock` pins only those. Any other file could differ between machines, or be private.',
+    fix: 'Put the file into the repository, or let the steps take its text as a value under `with`.',
+  },
+  RB0244: {
+    severity: 'error',
+    title: '`swarm.nodes` names a host that is not part of the swarm',
+    why: '`swarm.nodes` in the playbook can set labels and availability only for hosts that are swarm managers or workers.',
+    fix: 'Use the similar name that the message shows, or name the host under `swarm.workers`.',
+  },
+  RB0245: {
+    severity: 'error',
+    title: 'The playbook has both a `ucp` and a `swarm` section',
+    why: '`ucp` starts a swarm with UCP on it, and `swarm` starts one without UCP. A host can be in only one swarm.',
+    fix: 'Keep either the `ucp` section or the `swarm` section, and delete the other.',
+  },
+  RB0317: {
     severity: 'warning',
     title: 'A DTR host is also listed as a worker for applications',
     why: 'A highly available DTR needs dedicated hosts, so that applications cannot use up its CPU, memory or disk.',
@@ -204,8 +174,7 @@ export const playbookPages: readonly RulePage[] = [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/set-up-high-availability.md',
     ],
   },
-  {
-    code: 'RB0404',
+  RB0404: {
     severity: 'warning',
     title: "The vendor's image repository lacks the requested UCP or DTR version",
     why: "The vendor's images moved from docker/ to mirantis/ starting with UCP 3.1.15, 3.2.8, 3.3.2 and 3.4, and DTR 2.6.15, 2.7.8, 2.8.2 and 2.9. MSR 2.10 is at registry.mirantis.com/msr.",
@@ -216,34 +185,25 @@ export const playbookPages: readonly RulePage[] = [
       'https://docs.mirantis.com/msr/2.10/cli-ref.html',
     ],
   },
-  {
-    code: 'RB0505',
+  RB0505: {
     severity: 'error',
     title: "Only one of the object store's access key and secret key is set",
     why: "An object store needs both an access key and a secret key. If neither is set, the cloud instance's role is used.",
     fix: 'Add the other key, or delete both.',
     sources: ['Public install scripts'],
   },
-  {
-    code: 'RB0607',
+  RB0607: {
     severity: 'error',
     title: 'DTR has several replicas but no external URL',
     why: 'DTR uses its external URL in its TLS certificate and in redirects. Without one, the certificate is only valid for 172.17.0.1, and logins fail.',
     fix: 'Add `dtr.externalUrl`, or a balancer with a `dtr` name.',
     sources: ['https://github.com/docker/docs/issues/4646'],
   },
-  {
-    code: 'RB0608',
+  RB0608: {
     severity: 'warning',
     title: 'No external URL',
     why: 'Without an external URL, DTR uses the address of its first replica in its TLS certificate, so clients must connect to that address.',
     fix: 'Add `dtr.externalUrl` with a name that can move to another host later.',
     sources: ['https://github.com/docker/docs/issues/4646'],
   },
-]
-
-export function getSeverityOfErrorCode(code: string): RulePage['severity'] {
-  const page = playbookPages.find(candidate => candidate.code === code)
-  if (page === undefined) throw new Error(`problem ${code} has no help page`)
-  return page.severity
-}
+} satisfies Pages

@@ -1,0 +1,63 @@
+import type { Pages } from './page.ts'
+
+/** The code of lost images. A playbook accepts it to say that they were deleted on purpose. */
+export const IMAGES_LOST = 'RB1123'
+
+/** The pages about missing backups and lost data. */
+export const backupsPages = {
+  RB0539: {
+    severity: 'error',
+    title: 'The managers are not healthy enough for a backup',
+    why: 'A backup needs a healthy swarm manager, and briefly stops Docker on one manager. With unhealthy managers, the backup would fail or make the swarm lose its quorum.',
+    fix: 'Repair the managers as `runbook status FILE` advises, then make a new backup.',
+  },
+  RB0550: {
+    severity: 'error',
+    title: 'The remaining DTR replicas are older than the newest backup',
+    acceptable: true,
+    why: 'DTR has lost its majority, and every remaining replica stopped writing before the newest backup was made, for example because it was removed while its host was off. An emergency repair would lose more data than a restore.',
+    fix: 'Run the `runbook restore` command that the finding names: it deletes these replicas and restores the backup. To keep their older data instead, accept the finding and run `runbook recover dtr-majority-loss FILE`.',
+    sources: ['https://docs.mirantis.com/msr/2.9/ops/disaster-recovery/repair-a-cluster/'],
+  },
+  RB0869: {
+    severity: 'error',
+    title: 'The plan makes an irreversible change, and there is no recent backup',
+    acceptable: true,
+    why: "Before an irreversible change, runbook requires a verified backup of the running versions. The backup must be newer than `backup.maxAgeHours`. Without a `backup:` section in the playbook, only a switch of the registry's storage requires a backup.",
+    fix: '`runbook backup create FILE`, then repeat the command. Or accept the finding with the reason why no backup is needed.',
+    sources: ['https://github.com/docker/docs/commits/main/ee/admin/restore/restore-ucp.md'],
+  },
+  RB1120: {
+    severity: 'error',
+    title: 'The cluster or its images are lost, but can be restored from a backup',
+    acceptable: true,
+    why: 'The cluster or its registry images are gone, but a complete backup exists. `runbook apply` does not restore backups: it would install a new, empty cluster. That cluster would block a later restore, and its backups would replace the good ones. After `runbook reset` this is only a warning.',
+    fix: 'Run the `runbook restore` command that the finding names. If the images are only not mounted, mount them first. To start empty, accept the finding with the reason, and delete that entry after the install: it would hide the next loss.',
+  },
+  RB1121: {
+    severity: 'error',
+    title: 'The hosts are empty, and runbook cannot read the backup store to look for a backup',
+    acceptable: true,
+    why: 'The hosts are empty, which means either a first installation or the loss of the whole cluster. runbook tells the two apart by looking for backups, but it could not read the backup store.',
+    fix: 'Make the store readable from this machine; `runbook backup list FILE` tries it. For a first install, accept the finding with the reason, and delete that entry afterwards.',
+  },
+  RB1122: {
+    severity: 'warning',
+    title: "The registry's storage may have been wiped, and clients have pushed new images since",
+    why: "runbook keeps test images in the registry's repository `runbook/check`. They are all gone, although other images exist. Either somebody deleted that repository, or the storage was wiped and clients have pushed new images since.",
+    fix: 'Pull an image that is older than the backup set. If it is gone, `runbook explain RB0536` shows how to restore the set and keep the new images. If it is there, `runbook apply FILE` pushes the test images again.',
+  },
+  RB1123: {
+    severity: 'error',
+    title: 'Images cannot be pulled, or have gone since the last backup',
+    acceptable: true,
+    why: 'The registry runs, but lists tags whose manifests or layers are missing, or has lost most tags of the last backup. A backup of this state is marked: `restore` takes it only with --set, and no older set is pruned for it.',
+    fix: 'If the storage is only not mounted, mount it. If a backup has the images, restore it: `runbook status FILE` names the set. Push other broken tags again, or delete them. If the images are meant to be gone, accept the finding, make a backup, and delete that entry: it would hide the next loss.',
+  },
+  RB1124: {
+    severity: 'note',
+    title: "The users' own images were not checked",
+    why: "runbook lists the registry's repositories and pulls some of their tags with the playbook's login. The registry did not list them, so lost images would go unnoticed, and backups have no inventory. Or the registry has no images, and the backup store, which would show whether it had any, cannot be read.",
+    fix: 'With a token server, give its account the scope `registry:catalog:*`, and the right to pull from all repositories. Otherwise repair the registry as `runbook status FILE` advises.',
+  },
+} satisfies Pages

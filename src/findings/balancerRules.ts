@@ -1,0 +1,127 @@
+import type { Pages } from './page.ts'
+
+/** The pages about the playbook’s load balancer and external URLs. */
+export const balancerRulesPages = {
+  RB0601: {
+    severity: 'error',
+    title: 'UCP and DTR use the same address and port on the load balancer',
+    why: 'The load balancer passes TLS through without decrypting it, so it cannot tell UCP connections from DTR connections on the same port.',
+    fix: 'Give one of them another port, or each its own address with `bind`.',
+    sources: [
+      'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/join-nodes/use-a-load-balancer.md',
+      'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/use-a-load-balancer.md',
+    ],
+  },
+  RB0602: {
+    severity: 'error',
+    title: "The load balancer's port is already used on its host",
+    why: "The load balancer runs on a cluster host where UCP, DTR or UCP's layer 7 routing (Interlock) already listens on the same port.",
+    fix: 'Put the balancer on its own host, or on another port.',
+    sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/system-requirements.md'],
+  },
+  RB0603: {
+    severity: 'warning',
+    title: "The load balancer runs on one of the cluster's own hosts",
+    why: "If a host is both the load balancer and a cluster member, its failure also cuts clients off from all other members. The vendor's reference architecture uses separate load balancer hosts.",
+    fix: 'Put the balancer on its own host.',
+    acceptable: true,
+    sources: ["Docker's knowledge base: Docker EE best practices"],
+  },
+  RB0604: {
+    severity: 'error',
+    title: "DTR's external URL uses a different port than the load balancer",
+    why: 'At the end of its installation DTR contacts itself at its external URL. If nothing answers on that port, the installation never ends.',
+    fix: 'Make the port in `dtr.externalUrl` and `loadBalancer.dtr.port` match.',
+    acceptable: true,
+    sources: ['https://github.com/docker/docs/issues/1928'],
+  },
+  RB0605: {
+    severity: 'warning',
+    title: "DTR's external URL uses a different host name than the load balancer",
+    why: "The TLS certificate is issued for the host name in the external URL. Clients that connect with the load balancer's name get a certificate error.",
+    fix: 'Use one name. If both names lead to the balancer and the certificate has both, accept the finding.',
+    acceptable: true,
+    sources: ['https://github.com/docker/docs/issues/4646'],
+  },
+  RB0606: {
+    severity: 'error',
+    title: 'The external URL uses a different port than the DTR replica',
+    why: "Without a load balancer, `dtr.externalUrl` points directly to the DTR replica, so it must use that replica's port. Otherwise the installation hangs.",
+    fix: "Make the port in `dtr.externalUrl` and the replica's `httpsPort` match.",
+    acceptable: true,
+    sources: [
+      'https://github.com/docker/docs/issues/1928',
+      'https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/install.md',
+    ],
+  },
+  RB0610: {
+    severity: 'warning',
+    title: "DTR's external URL has an IP address instead of a DNS name",
+    why: "`dtr.externalUrl` should use a DNS name, which can later be moved to another host. DTR's HSTS headers also work only with DNS names.",
+    fix: 'Use a fully qualified name.',
+    acceptable: true,
+    sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/install.md'],
+  },
+  RB0611: {
+    severity: 'warning',
+    title: 'DTR has several replicas but no load balancer',
+    why: 'Clients connect to a single registry name. Without a load balancer, they lose access when the replica behind that name fails, even though the other replicas work.',
+    fix: 'Add a `loadBalancer` with a name for the registry; none of the products includes one. For a balancer that runbook does not manage, use kind `external`.',
+    acceptable: true,
+    sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/use-a-load-balancer.md'],
+  },
+  RB0612: {
+    severity: 'note',
+    title: 'UCP has several managers but no load balancer',
+    why: 'Without a load balancer, clients must connect to one specific UCP manager, and get no failover.',
+    fix: 'Add a `ucp` name to the balancer.',
+    sources: [
+      'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/join-nodes/use-a-load-balancer.md',
+    ],
+  },
+  RB0613: {
+    severity: 'note',
+    title: 'NGINX does not check the health of replicas',
+    why: 'Open-source NGINX has no active health checks for TCP: a replica that accepts connections but fails its health check stays in the pool.',
+    fix: 'Use haproxy if you can.',
+  },
+  RB0614: {
+    severity: 'error',
+    title: 'A command for the external load balancer does not name the server',
+    why: 'runbook runs the commands of an external load balancer once for each server, so each command must contain the placeholder {host} or {address}. If the load balancer serves both UCP and DTR, the command must also contain {product}.',
+    fix: 'Add these placeholders to the command.',
+  },
+  RB0615: {
+    severity: 'note',
+    title: 'Only one balancer host',
+    why: 'If the only load balancer fails, clients cannot reach the cluster, even though all its members work.',
+    fix: 'Name two hosts and give them one `address`, or let DNS lead to either.',
+    sources: ['https://github.com/HewlettPackard/Docker-SimpliVity'],
+  },
+  RB0616: {
+    severity: 'warning',
+    title: 'The load balancer serves a product that is not in the playbook',
+    why: 'The `loadBalancer` section has an entry for UCP or DTR, but the playbook does not install that product. The load balancer would listen on a port with no server behind it.',
+    fix: 'Delete the name, or add the product.',
+  },
+  RB0631: {
+    severity: 'error',
+    title: 'The shared IP address is invalid or already belongs to a host',
+    why: 'The shared IP address moves between the load balancers on failover. It must not be the permanent address of any host, or two machines would answer for it.',
+    fix: "Take a free IP address of the balancers' network.",
+  },
+  RB0632: {
+    severity: 'warning',
+    title: 'A shared IP address is configured, but there is only one load balancer',
+    why: 'No other host can take over the shared address when the only balancer fails.',
+    fix: 'Name a second host under `loadBalancer.hosts`.',
+    acceptable: true,
+  },
+  RB0633: {
+    severity: 'warning',
+    title: 'The load balancer does not listen on the shared IP address',
+    why: "`bind` in the playbook's `loadBalancer` section names an address other than the shared IP address, so the load balancer would refuse connections to the shared address.",
+    fix: 'Delete `bind`, or write the shared address there.',
+    acceptable: true,
+  },
+} satisfies Pages

@@ -1,0 +1,203 @@
+import type { Pages } from './page.ts'
+
+const WARNING_ONLY_NOTE =
+  'This is only a warning if the cluster already uses this certificate, or if no certificate will be installed.'
+
+/** The pages about operating systems, engines, certificates and the hosts that a plan needs. */
+export const hostsPages = {
+  RB0215: {
+    severity: 'error',
+    acceptable: true,
+    title: 'A certificate chain does not reach its certificate authority',
+    why: `The \`cert\` file must hold the server certificate followed by its intermediate certificates, in order, forming a chain to a CA in \`ca\`. Without the intermediates, Docker fails with "certificate signed by unknown authority". ${WARNING_ONLY_NOTE}`,
+    fix: 'In the `cert` file, put the server certificate first, then each intermediate certificate after the one it signed. Put the root certificate into `ca`.',
+    sources: [
+      'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/use-your-own-tls-certificates.md',
+    ],
+  },
+  RB0216: {
+    severity: 'error',
+    acceptable: true,
+    title: 'A certificate does not cover the host name that clients use',
+    why: `Clients reject a certificate unless its subject alternative names include the host name that they connect to. DTR's certificate must include the names of the load balancer and of 'dtr.externalUrl'. UCP's certificate must include the load balancer's name. If DTR is installed, it also needs each manager's address. ${WARNING_ONLY_NOTE} A plan that adds a manager whose address is missing is still refused.`,
+    fix: 'Have the certificate issued for all of these names. If something in front of the cluster shows another certificate, accept the finding.',
+  },
+  RB0217: {
+    severity: 'error',
+    acceptable: true,
+    title: 'A certificate has expired or is not yet valid',
+    why: `Clients reject a certificate that has expired or is not yet valid, and so do UCP and the registry. ${WARNING_ONLY_NOTE}`,
+    fix: 'Get a new certificate, or correct the clock of this machine.',
+  },
+  RB0218: {
+    severity: 'error',
+    acceptable: true,
+    title: 'A private key does not match its certificate',
+    why: `A server cannot start if its private key does not match its certificate. \`runbook validate\` checks keys that are stored in files; other keys are checked before a run makes its first change. ${WARNING_ONLY_NOTE}`,
+    fix: 'Name the key that the certificate was requested with, in PEM form and without a passphrase.',
+  },
+  RB0231: {
+    severity: 'error',
+    title: 'The offline bundle lacks images that the hosts need',
+    why: 'The playbook sets `bundle`, so hosts get their images only from that offline folder. An image archive there is missing, damaged or of the wrong version. runbook refuses the plan before it changes any host.',
+    fix: 'Run `runbook bundle FILE` where there is internet, for an upgrade with `--after OLD`, which adds all versions on the way. Then copy the whole folder beside the playbook.',
+  },
+  RB0232: {
+    severity: 'error',
+    title: 'A host does not have enough free disk space for the images',
+    why: 'While Docker loads an archive, the host needs space for the archive, its unpacked content and the stored layers at the same time. A disk that fills up stops everything on the host.',
+    fix: 'Make room under /var: `docker system df` says what fills it. Accept the finding if /var/lib/docker has a disk of its own with room enough.',
+    acceptable: true,
+    sources: [
+      'https://github.com/moby/moby/blob/033750cf80b3609c0f59d638df0fae25aa25e12f/image/tarexport/load.go',
+    ],
+  },
+  RB0801: {
+    title: 'curl is missing on a host',
+    severity: 'error',
+    why: 'runbook needs curl on each host for health checks and for calls to the Docker and UCP APIs. curl reads join tokens and passwords from standard input, which keeps them off the command line.',
+    fix: 'Install curl from the distribution.',
+  },
+  RB0802: {
+    title: 'Two hosts have the same hostname',
+    severity: 'error',
+    why: 'Hostnames must be unique in a cluster. A duplicate often means that one machine is listed twice, or that two machines were cloned from one image. Clones also share the Docker Engine key, so they stay in the Pending state.',
+    fix: 'Give each machine its own hostname. On clones, also delete /etc/docker/key.json before the engine first starts.',
+    sources: [
+      'https://github.com/Mirantis/launchpad/blob/1ae2ea4057b1280fa00754a228cb539bc165687e/pkg/product/mke/phase/validate_hosts.go',
+      'https://github.com/docker/docs/commits/main/ee/ucp/admin/install/plan-installation.md',
+    ],
+  },
+  RB0803: {
+    title: "A host's name in the playbook differs from its actual hostname",
+    severity: 'error',
+    why: "Docker names each swarm node after the machine's hostname. runbook passes the host's name from the playbook to the DTR installer (--ucp-node), so the two names must be equal.",
+    fix: 'Use the hostname in the playbook. If the host is in no swarm yet, you can change its hostname instead.',
+    sources: [
+      'https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/install.md',
+      'https://github.com/moby/moby/issues/23414',
+    ],
+  },
+  RB0804: {
+    title: "The hosts' clocks differ by more than a second",
+    severity: 'warning',
+    acceptable: true,
+    why: 'Clock skew triggers leader elections, makes health reports look stale and breaks TLS. runbook allows one second of skew, after accounting for network delay.',
+    fix: 'Run NTP on all hosts and check again.',
+    sources: [
+      'https://github.com/docker/docs/commits/main/ee/ucp/admin/install/plan-installation.md',
+      "Docker's knowledge base: Docker EE best practices",
+    ],
+  },
+  RB0805: {
+    title: "runbook's commands do not run as root on a host",
+    severity: 'warning',
+    acceptable: true,
+    why: 'runbook needs root to install and start Docker Engine, and to install the licence and certificates. For everything else, membership in the group docker is enough.',
+    fix: "Log in as root, or set sudo for the host: 'nopasswd', or a password by reference.",
+  },
+  RB0818: {
+    severity: 'warning',
+    title: 'Vendor support for an installed version has ended or ends soon',
+    why: 'After the end of support, the vendor publishes no more fixes for this version, not even security fixes. `runbook status` shows a note 180 days before that date, and a warning 30 days before. Neither affects the exit code of the command.',
+    fix: 'Write a later version into the playbook; `runbook plan` shows the upgrade. If the vendor has moved the date, write it under `support`. docs/reference/support.md has all dates with their sources.',
+    acceptable: true,
+  },
+  RB0821: {
+    title: 'Docker Engine is missing and cannot be installed',
+    severity: 'error',
+    why: 'UCP and DTR run in containers, so each of their hosts needs Docker Engine.',
+    fix: 'Give docker.install a package source and the packages with their versions.',
+    sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/index.md'],
+  },
+  RB0822: {
+    title: 'The installed Docker Engine version differs from the playbook',
+    severity: 'error',
+    why: 'runbook upgrades an older Docker Engine one host at a time, if the playbook names a package source in `docker.install`. A newer Docker Engine is kept, because it cannot be downgraded.',
+    fix: 'Set docker.version to the installed version, or add a package source for the newer version to docker.install.',
+    sources: ['https://github.com/docker/docs/commits/main/ee/upgrade.md'],
+  },
+  RB0823: {
+    title: 'Hosts run different Docker Engine versions',
+    severity: 'warning',
+    acceptable: true,
+    why: 'All nodes of a cluster should run the same Docker Engine version.',
+    fix: 'Upgrade the older engines, or set docker.version to a full version number.',
+    sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/index.md'],
+  },
+  RB0825: {
+    title: 'Overlay networks may run out of addresses',
+    severity: 'warning',
+    acceptable: true,
+    why: 'From Docker Engine 18.09 on, each node uses one IP address in every overlay network. The upgrade can therefore fill a nearly full network. No new task can start on a full network, so services that were moved off a drained node stay down.',
+    fix: 'Run docker/ip-util-check on a manager, as the message says, and give the networks that it names a larger subnet. If it names none, accept the finding.',
+    sources: ['https://github.com/docker/docs/commits/main/ee/upgrade.md'],
+  },
+  RB0860: {
+    severity: 'warning',
+    title: 'Hosts are left out',
+    why: 'runbook leaves out hosts that you excluded with `--without` or `--only`. A backup also leaves out unreachable hosts that it does not need. These hosts are not contacted or changed, and quorum checks count them as down.',
+    fix: 'When they are back, run the same command without `--without` or `--only`: it does the rest.',
+  },
+  RB0861: {
+    severity: 'error',
+    title: 'Without the excluded hosts, the cluster could lose its quorum',
+    why: 'Without the hosts that were left out, too few cluster members remain for a quorum. Changing a cluster that has no quorum can lose data.',
+    fix: 'Bring back enough of the hosts, or first remove those that are gone for good from the playbook (`absent:`), in a plan of its own.',
+  },
+  RB0868: {
+    severity: 'error',
+    title: 'A step would make the cluster lose its quorum',
+    acceptable: true,
+    why: 'One cluster member is already down, or an earlier step stops it, and this step would take down another. The cluster would lose its quorum and stop serving, and writes in progress could be lost. A healthy cluster of only one or two members always loses its quorum when a member stops, so for such a cluster runbook only shows the risk.',
+    fix: 'Bring the member back first: after a step that stops it, by a step that starts it again. If that is impossible, accept this finding with your reason (`accept: [{code: RB0868, reason: …}]`). The step then runs alone, and the plan, the journal and the report give the reason.',
+  },
+  RB1144: {
+    title: 'This Docker Engine version does not support cgroup v2',
+    severity: 'error',
+    acceptable: true,
+    why: 'Docker Engine supports cgroup v2 from 20.10 on. Debian 11, Ubuntu 21.10, RHEL 9 and their successors use only cgroup v2, so an older Docker Engine cannot start any container there.',
+    fix: 'Use engine 20.10 or later, or add `systemd.unified_cgroup_hierarchy=0` to the kernel command line and reboot. If steps of the playbook do that first, accept the finding.',
+    sources: ['https://docs.docker.com/engine/containers/runmetrics/'],
+  },
+  RB1230: {
+    title: "A host's firewall closes ports that the playbook needs",
+    severity: 'warning',
+    acceptable: true,
+    why: "The host's firewall blocks a port that the cluster needs, so nodes may fail to join or load balancers may not reach their servers. runbook checks the host's nftables and iptables rules, and reports only ports that are certainly blocked. It cannot see firewalls between hosts. Ports that Docker publishes may be reachable anyway.",
+    fix: 'Add the `firewall` step that the finding offers, or open the ports yourself. Accept the finding if the ports are closed on purpose.',
+    sources: [
+      'https://docs.docker.com/engine/swarm/swarm-tutorial/',
+      'https://github.com/docker/docs/commits/main/ee/ucp/admin/install/system-requirements.md',
+    ],
+  },
+  RB1231: {
+    title: 'A host lacks the package manager that the playbook names',
+    severity: 'error',
+    acceptable: true,
+    why: '`docker.install` in the playbook names one package manager for all hosts that need Docker Engine, and this host does not have it.',
+    fix: "Set `docker.install.manager` and `packages` for the hosts' family. With hosts of several families, install Docker Engine on the others yourself.",
+  },
+  RB1232: {
+    title: 'Packages cannot be installed on a read-only system',
+    severity: 'error',
+    acceptable: true,
+    why: 'The host runs a read-only system such as SLE Micro, openSUSE MicroOS, Fedora CoreOS or RHEL in image mode. New packages take effect there only after a reboot, which runbook does not support.',
+    fix: 'Install the packages with `transactional-update pkg install` or `rpm-ostree install`, or in the image, and reboot. Then accept the finding if it remains.',
+    sources: ['https://github.com/openSUSE/transactional-update', 'https://coreos.github.io/rpm-ostree/'],
+  },
+  RB1233: {
+    title: 'runbook cannot install the open-source registry or NGINX on this Linux distribution',
+    severity: 'error',
+    acceptable: true,
+    why: 'runbook can install the open-source registry as a package only on Debian and Ubuntu. It can set up NGINX as a load balancer only on Debian-based and Red Hat-based systems.',
+    fix: 'Run the registry in a container (`registry.image`). On SUSE use `loadBalancer.kind: haproxy`.',
+  },
+  RB1251: {
+    severity: 'warning',
+    title: "The playbook's own steps stop all load balancers, or all members of the registry",
+    why: 'runbook takes the members of a group down one at a time. That is impossible if a step stops them and no later step starts them again, or only after all of them were stopped. No client is served meanwhile.',
+    fix: 'Restart the unit instead, or start it again in a later step. The steps between the two must run on the same hosts. If the outage is intended, accept this finding.',
+    acceptable: true,
+  },
+} satisfies Pages

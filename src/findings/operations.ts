@@ -1,0 +1,63 @@
+import type { Pages } from './page.ts'
+
+const startEnginesAdvice =
+  '`runbook apply FILE` starts the engines and replicas that are there, reads the hosts again, and shows a second plan for the rest. With saved plans, run `runbook recover power-cut FILE` first, then make the plan.'
+
+/** The pages about single operations: a start after a shutdown, an upgrade of engines, a test push, a garbage collection, a migration. */
+export const operationsPages = {
+  RB0824: {
+    title: 'An engine upgrade would make the swarm or the registry lose quorum',
+    severity: 'error',
+    why: 'Upgrading Docker Engine stops all containers on the host for minutes. Another cluster member is already down, so the cluster could lose its quorum. All members must be healthy before an upgrade.',
+    fix: 'Set docker.version to the installed version and apply until all members are healthy. Then set the new version.',
+    sources: ['https://github.com/docker/docs/commits/main/ee/upgrade.md'],
+  },
+  RB0877: {
+    title: 'Images cannot be pushed because DTR has no licence',
+    severity: 'warning',
+    why: 'DTR has no licence, so it rejects every push with HTTP 402 ("DTR doesn\'t have a license"). DTR copies its licence from UCP when it is installed.',
+    fix: 'Give the licence file as ucp.license.',
+  },
+  RB1053: {
+    severity: 'error',
+    title: 'The registry should run in a container, but Docker is not installed',
+    why: '`registry.image` makes the registry run in a container, which needs Docker Engine on the host.',
+    fix: 'Add `docker` with a package source, and runbook installs the engine. Or delete `registry.image`: Debian and Ubuntu have the registry as a package.',
+  },
+  RB1062: {
+    severity: 'error',
+    title: 'The migration would copy images from a registry that clients no longer push to',
+    why: 'Images must be copied from the registry that clients currently push to. Copying in the other direction would overwrite newer images with older ones. runbook sees which registry is in use from the load balancer configuration.',
+    fix: 'If clients already use the open registry, there is nothing left to copy; `--back` returns them to DTR. If a switch of the load balancers was interrupted, `runbook resume` finishes it.',
+  },
+  RB1063: {
+    severity: 'note',
+    title: 'Garbage collection deletes these blobs',
+    why: "The registry's own collector has listed, without deleting anything, the blobs that no image names: layers of deleted images and of unfinished pushes. Clients go on pushing and deleting until the run, so its list can differ.",
+    fix: 'Nothing needs fixing. Only a backup brings a deleted blob back.',
+  },
+  RB1064: {
+    severity: 'warning',
+    title: 'runbook cannot tell what garbage collection will delete',
+    why: `The dry run of the registry's collector failed, or took longer than 25 seconds, as it does in a large storage. The collection itself may take hours, and says what it has deleted.`,
+    fix: `For the list, run \`garbage-collect --dry-run /run/docker-registry/config.yml\` with the registry's program on its first host.`,
+  },
+  RB1101: {
+    title: 'Docker is stopped on the hosts, and the data on their disks does not match the playbook',
+    severity: 'error',
+    why: 'Docker is stopped, so runbook cannot list the members of the swarm or of DTR. The data on the disks also differs from the playbook. A plan made now could install a second cluster beside the stopped one.',
+    fix: startEnginesAdvice,
+  },
+  RB1102: {
+    title: 'Docker is stopped on the hosts, so the plan cannot inspect the cluster',
+    severity: 'warning',
+    why: "Docker is stopped, but the data on the hosts' disks matches the playbook, so starting Docker should bring the cluster back. runbook can compare the cluster's settings only after that.",
+    fix: startEnginesAdvice,
+  },
+  RB1250: {
+    severity: 'error',
+    title: 'Clients were already switched to another registry, so this migration is refused',
+    why: 'Clients were already switched from DTR to another registry, as recorded in the file /etc/runbook-dtr-moved on the DTR hosts. Copying from DTR again would overwrite newer images with older ones. To switch back, use the same registry names as in that earlier migration.',
+    fix: 'Return to DTR with `--back` and the same `--to`, `--map` and `--keep-name` as in the cutover. If DTR was installed again since, delete the note on its hosts.',
+  },
+} satisfies Pages

@@ -1,0 +1,80 @@
+import type { Pages } from './page.ts'
+
+/** The pages about restores. */
+export const restorePages = {
+  RB0531: {
+    title: "The backup's cluster name or versions do not match the playbook",
+    severity: 'error',
+    why: 'A backup can only be restored with the UCP and DTR versions that created it, and not with an older Docker Engine. Other versions reject or misread the backup.',
+    fix: 'Set the playbook to the versions in the backup, restore, then upgrade. The original playbook is in the backup set, in papers.tar.',
+    sources: [
+      'https://github.com/docker/docs/commits/main/ee/admin/restore/restore-swarm.md',
+      'https://github.com/docker/docs/commits/main/ee/admin/restore/restore-ucp.md',
+      'https://github.com/docker/docs/commits/main/ee/dtr/admin/disaster-recovery/restore-from-backup.md',
+    ],
+  },
+  RB0532: {
+    title: "The backup's host, IP address or DTR replica id does not match the playbook",
+    severity: 'error',
+    why: 'A swarm backup can only be restored on a manager with the same IP address. A DTR backup can only be restored with the same replica id, because the id is part of the volume names.',
+    fix: 'In the playbook, use the host name, address and replica id from the time of the backup.',
+    sources: ['https://github.com/docker/docs/commits/main/ee/admin/backup/back-up-swarm.md'],
+  },
+  RB0533: {
+    title: 'Restoring this DTR version on NFS would erase all image tags',
+    severity: 'error',
+    why: 'DTR 2.6.0 to 2.6.3 lose all tags when they are restored with --nfs-storage-url.',
+    fix: 'Mount the share yourself and restore onto that path: storage: {kind: path}.',
+    sources: ['https://github.com/docker/docs/commits/main/ee/dtr/release-notes.md'],
+  },
+  RB0534: {
+    title: 'The backup cannot be restored while a swarm or UCP is running',
+    severity: 'error',
+    why: 'Restoring a backup while a swarm is running would create a second, separate swarm. UCP also cannot be restored over an existing UCP installation.',
+    fix: 'Remove what is there (`runbook reset FILE`), or repair it instead: `runbook status FILE` says what it is.',
+    sources: ['https://github.com/docker/docs/commits/main/ee/admin/restore/restore-ucp.md'],
+  },
+  RB0535: {
+    title: 'The image snapshot is not restored, because the registry still exists',
+    severity: 'warning',
+    why: 'The backup includes a snapshot of the image storage, but the registry still exists. Restoring the snapshot would delete every image pushed since the backup, and leave its tags broken.',
+    fix: 'Nothing, unless you want the registry to go back in time. Then run the command of `backup.images.snapshot.restore` by hand, while nobody pushes or pulls.',
+  },
+  RB0536: {
+    title: "Images cannot be restored because the registry's storage is not empty",
+    severity: 'error',
+    why: 'Images are only restored into empty storage. Restoring over existing images would bring back tags that were deleted or changed after the backup.',
+    fix: 'If these are all its images, only members are lost, and `runbook apply FILE` brings them back. If clients pushed them into an empty registry after a loss, keep both: (1) `systemctl stop docker-registry` on every member; (2) in the storage folder of one member, as the user who owns it, `mv docker docker.new`; (3) `runbook restore FILE --set NAME`, with a set from before the loss; (4) in that folder, `cp -a docker.new/. docker/ && rm -r docker.new`. A tag that is in both then names the image that was pushed after the loss.',
+  },
+  RB0537: {
+    title: 'There is nothing to back up',
+    severity: 'error',
+    why: "The backup would be empty: none of the playbook's managers is in a swarm, or the open-source registry is not installed on any host.",
+    fix: 'If the cluster was never made, `runbook apply FILE` makes it. If it was lost, `runbook restore FILE` brings it back.',
+  },
+  RB0538: {
+    title: 'The registry host chosen for the backup is not working',
+    severity: 'error',
+    why: "DTR's metadata is read through one replica: the one in `backup.replica`, or else a healthy one. That replica is stopped or has no working database, so the backup could not complete. The open-source registry is read through a member that accepts pushes.",
+    fix: 'Repair the registry as `runbook status FILE` advises, then make a new backup.',
+  },
+  RB0543: {
+    title: 'The swarm is restored with a newer Docker Engine than its backup',
+    severity: 'warning',
+    why: 'The manual asks for the engine version that made the backup. A newer engine reads the old swarm state as it does after an upgrade, so runbook goes on: hosts that outlived the managers may have the newer engine already, and cannot go back.',
+    fix: 'If no host has the newer engine yet, you can set docker.version to the version of the backup, restore, and then upgrade.',
+    sources: ['https://github.com/docker/docs/commits/main/ee/admin/restore/restore-swarm.md'],
+  },
+  RB0551: {
+    severity: 'warning',
+    title: 'DTR has outlived UCP, and the restore leaves it as it is',
+    why: 'Hosts still have replicas of DTR, whose data is newer than the backup. They differ from the playbook, or some are missing. Without UCP, DTR cannot list its members, so no change to it can be planned yet.',
+    fix: 'Let the restore bring back swarm and UCP. Then follow the advice of `runbook status FILE`.',
+  },
+  RB0552: {
+    severity: 'warning',
+    title: 'The backup was made of another storage than the playbook names',
+    why: 'The restore fills the storage in the playbook with the images of the backup. If the earlier storage has survived, it also has the images that were pushed since.',
+    fix: 'If the earlier storage is gone, go on. Otherwise name it under `storage` and run `runbook apply FILE`.',
+  },
+} satisfies Pages
