@@ -24,7 +24,7 @@ export const REBOOT_MARKER_FOLDER = '/run/runbook/owed'
  * Shell script that writes files to mark `onChange` steps as pending. Each file contains the id of the current run.
  * An existing file is not overwritten, so it keeps the id of the run that first triggered the step.
  */
-const WRITE_MARKERS_SCRIPT = `${SET_MARKER_FOLDER}
+export const WRITE_MARKERS_SCRIPT = `${SET_MARKER_FOLDER}
 run=$1 cause=$2
 shift 2
 umask 077
@@ -34,7 +34,7 @@ for step do
 done`
 export const WRITE_MARKERS_SCRIPT_NAME = 'runbook-owed-note'
 
-const CLEAR_MARKERS_SCRIPT = `${SET_MARKER_FOLDER}
+export const CLEAR_MARKERS_SCRIPT = `${SET_MARKER_FOLDER}
 rm -rf -- "$runbook_owed/$1"`
 export const CLEAR_MARKERS_SCRIPT_NAME = 'runbook-owed-forget'
 

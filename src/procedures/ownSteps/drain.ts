@@ -5,6 +5,8 @@ import {
   markerAbsentCheck,
   type MarkerName,
   markerPresentCheck,
+  WRITE_MARKERS_SCRIPT,
+  CLEAR_MARKERS_SCRIPT,
 } from '../../plan/markers.ts'
 import type { Check, Command, HostName, Op, Step } from '../../plan/step.ts'
 import type { CommandLine, DrainSpec, StepSpec } from '../../playbook/steps.ts'
@@ -15,9 +17,10 @@ import {
   hostDrainedChecks,
   isPoolMember,
 } from '../../products/balancer/drain.ts'
+import { haproxySetStateScript } from '../../products/balancer/scripts.ts'
 import type { StepEntry } from '../../steps/entries.ts'
 import { StepError, UndecidedError } from '../../steps/errors.ts'
-import { serverStateCheck, buildSetServerStateOp } from '../../steps/kinds/haproxyDrain.ts'
+import { serverStateCheck, buildSetServerStateOp, SET_STATE_SCRIPT } from '../../steps/kinds/haproxyDrain.ts'
 import type { HostContext } from '../../steps/kinds/stepKind.ts'
 import { buildCommand } from '../../steps/language/commandLine.ts'
 import type { ValueReader } from '../../steps/language/reader.ts'
@@ -27,12 +30,21 @@ import type { ExpandedEntry } from './expand.ts'
 /** Timeout of the user's own commands that take a host out of a load balancer and put it back. */
 const USER_COMMAND_SECONDS = 120
 
-/**
- * Returns the user-written commands of a step that drains a host from a load balancer.
- * They are recognized by their timeout, because runbook's own commands in that step have other timeouts.
- */
+/** The scripts that runbook itself runs in a drain step. A user's command may share a script's name, so the text decides. */
+const OWN_SCRIPTS: readonly unknown[] = [
+  WRITE_MARKERS_SCRIPT,
+  CLEAR_MARKERS_SCRIPT,
+  SET_STATE_SCRIPT,
+  haproxySetStateScript,
+]
+
+/** Returns the user-written commands of a step that drains a host from a load balancer. */
 export function listUserDrainCommands({ run }: Step): readonly Command[] {
-  return run.flatMap(op => ('exec' in op && op.timeoutSeconds === USER_COMMAND_SECONDS ? [op.exec] : []))
+  // NGINX is drained by writing and loading another configuration, which takes no command of the user.
+  if (run.some(op => 'write' in op)) return []
+  return run
+    .flatMap(op => ('exec' in op ? [op.exec] : []))
+    .filter(({ argv }) => !(argv[0] === 'sh' && argv[1] === '-c' && OWN_SCRIPTS.includes(argv[2])))
 }
 
 /** Step kinds that change nothing, so a host is not drained for them. */

@@ -7,6 +7,7 @@ import {
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { DrainSpec, StepSpec } from '../../../../src/playbook/steps.ts'
+import { listUserDrainCommands } from '../../../../src/procedures/ownSteps/drain.ts'
 import { stageOf, step, topologyOf } from '../toy.ts'
 import { writtenPlaybooks } from '../written.ts'
 
@@ -200,5 +201,41 @@ loadBalancer: { kind: haproxy, hosts: [lb], ucp: { name: ucp.example.com, port: 
     expect(await codes(patch('drain: true,', '[w1]'))).toEqual([
       "RB0903 none of the hosts of 'Patch' stands behind a 'loadBalancer' of this playbook",
     ])
+  })
+})
+
+describe('the commands that a plan shows for a drain', () => {
+  const { planned } = writtenPlaybooks(`runbook: 1
+name: toy
+hosts:
+  m1: { address: 198.51.100.1 }
+  lb: { address: 198.51.100.4 }
+docker: { version: '19.03' }
+ucp: { version: 3.2.6, managers: [m1], adminUsername: admin, adminPassword: env:PW }
+`)
+  const lookalike = ['sh', '-c', 'back', 'runbook-owed-forget']
+
+  it.each([
+    ['haproxy', 'true', []],
+    ['nginx', 'true', []],
+    ['haproxy', '{ on: [lb], haproxy: app }', []],
+    [
+      'haproxy',
+      `{ on: [lb], out: { argv: [out] }, back: { argv: ${JSON.stringify(lookalike)} } }`,
+      [['out'], lookalike],
+    ],
+  ])('are the user’s own, whatever their timeout: %s, drain: %s', async (kind, drain, shown) => {
+    const steps =
+      await planned(`loadBalancer: { kind: ${kind}, hosts: [lb], ucp: { name: ucp.example.com, port: 8443 } }
+steps: [{ name: Patch, hosts: [m1], drain: ${drain}, steps: [{ name: Words, file: { path: /x, content: x } }] }]
+`)
+    const drains = steps.filter(one => one.kind === 'steps.drain')
+    expect(drains).toHaveLength(2)
+    for (const timeoutSeconds of [120, 7]) {
+      const commands = drains.flatMap(one =>
+        listUserDrainCommands({ ...one, run: one.run.map(op => ({ ...op, timeoutSeconds })) }),
+      )
+      expect(commands.map(({ argv }) => argv)).toEqual(shown)
+    }
   })
 })
