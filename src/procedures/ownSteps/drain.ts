@@ -17,10 +17,10 @@ import {
   hostDrainedChecks,
   isPoolMember,
 } from '../../products/balancer/drain.ts'
-import { haproxySetStateScript } from '../../products/balancer/scripts.ts'
+import { haproxyFact } from '../../products/balancer/haproxy.ts'
 import type { StepEntry } from '../../steps/entries.ts'
 import { StepError, UndecidedError } from '../../steps/errors.ts'
-import { serverStateCheck, buildSetServerStateOp, SET_STATE_SCRIPT } from '../../steps/kinds/haproxyDrain.ts'
+import { serverStateCheck, buildSetServerStateOp, balancerFact } from '../../steps/kinds/haproxyDrain.ts'
 import type { HostContext } from '../../steps/kinds/stepKind.ts'
 import { buildCommand } from '../../steps/language/commandLine.ts'
 import type { ValueReader } from '../../steps/language/reader.ts'
@@ -30,21 +30,18 @@ import type { ExpandedEntry } from './expand.ts'
 /** Timeout of the user's own commands that take a host out of a load balancer and put it back. */
 const USER_COMMAND_SECONDS = 120
 
-/** The scripts that runbook itself runs in a drain step. A user's command may share a script's name, so the text decides. */
-const OWN_SCRIPTS: readonly unknown[] = [
-  WRITE_MARKERS_SCRIPT,
-  CLEAR_MARKERS_SCRIPT,
-  SET_STATE_SCRIPT,
-  haproxySetStateScript,
-]
+const HAPROXY_FACTS = [balancerFact.name, haproxyFact.name]
+/** The scripts that keep a drain's marker files. A user's command may share a script's name, so the text decides. */
+const MARKER_SCRIPTS: readonly unknown[] = [WRITE_MARKERS_SCRIPT, CLEAR_MARKERS_SCRIPT]
 
-/** Returns the user-written commands of a step that drains a host from a load balancer. */
-export function listUserDrainCommands({ run }: Step): readonly Command[] {
-  // NGINX is drained by writing and loading another configuration, which takes no command of the user.
-  if (run.some(op => 'write' in op)) return []
-  return run
-    .flatMap(op => ('exec' in op ? [op.exec] : []))
-    .filter(({ argv }) => !(argv[0] === 'sh' && argv[1] === '-c' && OWN_SCRIPTS.includes(argv[2])))
+/**
+ * Returns the user-written commands of a step that drains a host from a load balancer. There are none if runbook drives
+ * the balancer itself: then the step checks HAProxy's server states, or writes NGINX's configuration.
+ */
+export function listUserDrainCommands({ goal, run }: Step): readonly Command[] {
+  const checks = [...goal, ...run.flatMap(op => ('await' in op ? op.await : []))]
+  if (checks.some(({ fact }) => HAPROXY_FACTS.includes(fact)) || run.some(op => 'write' in op)) return []
+  return run.flatMap(op => ('exec' in op && !MARKER_SCRIPTS.includes(op.exec.argv[2]) ? [op.exec] : []))
 }
 
 /** Step kinds that change nothing, so a host is not drained for them. */

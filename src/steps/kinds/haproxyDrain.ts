@@ -34,7 +34,7 @@ const STATE_SCRIPT_NAME = 'runbook-step-balancer'
  * The other arguments identify the server: backend, name and address.
  * Draining waits up to 30 s for open sessions to end. HAProxy replies with an empty line on success.
  */
-export const SET_STATE_SCRIPT = `state=$1
+const SET_STATE_SCRIPT = `state=$1
 shift
 ${FIND_SERVERS}
 [ -n "$servers" ] || { echo "the balancer has no server $2 ($3) in $1" >&2; exit 1; }
