@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { sleep } from './command.ts'
+import { until } from './command.ts'
 import { labDown } from './harness.ts'
 import { whyNoLab } from './machine.ts'
 import { RegistryClient } from './registryClient.ts'
@@ -21,7 +21,9 @@ describe.skipIf(reason !== undefined)('registry-ha.yml as it ships', () => {
   test('is installed on plain Debian, serves a client outside, and a second apply changes nothing', async () => {
     await site.done('apply', site.file, '--yes')
     const client = new RegistryClient(site)
-    const { pushes, pulls } = await client.during('installed', () => sleep(0))
+    const { pushes, pulls } = await client.during('installed', () =>
+      until('three pushes', 60_000, () => Promise.resolve(client.acknowledged[2])),
+    )
     expect({ ...pushes.reasons, ...pulls.reasons }).toEqual({})
     expect(client.acknowledged.length).toBeGreaterThan(2)
     expect(await client.findLost()).toEqual([])
