@@ -17,7 +17,7 @@ const longLabFiles = {
   registry: ['registry'],
   changes: ['registryChanges'],
   container: ['registryContainer'],
-  migrate: ['migrate', 'migrateAnywhere'],
+  migrate: ['migrateAnywhere'],
   swarm: ['swarm'],
   everyday: ['everyday'],
   library: ['library'],

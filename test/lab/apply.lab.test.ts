@@ -5,17 +5,19 @@ import { connectWorld } from '../../src/workflow/survey/connect.ts'
 import { secondRun } from '../e2e/cli/secondRun.ts'
 import { admPassword } from './access.ts'
 import { until } from './command.ts'
+import { awaitFirstPull, findLostImages, type PushedImage, pushImages } from './dtrClient.ts'
 import { estateOf } from './estate.ts'
 import type { Lab } from './harness.ts'
 import { labDown } from './harness.ts'
-import { sampleImage } from './images.ts'
 import { whyNoLab } from './machine.ts'
+import { followAdvice, typeCommand } from './operator.ts'
 import { stopAtFirstFailure } from './ordered.ts'
-import { adminPassword, registryName, sudoVariable } from './playbook.ts'
+import { describeOutage } from './outage.ts'
+import { adminPassword, sudoVariable } from './playbook.ts'
 import { layLines } from './roundTrips.ts'
 import type { RunbookEnd } from './run.ts'
-import { raiseExample, type Site } from './shipped.ts'
-import { clusterStatus, dtr, get, healthy } from './vendor.ts'
+import { loseEverything, raiseExample, type Site } from './shipped.ts'
+import { healthy, replicasHealthy } from './vendor.ts'
 
 const reason = await whyNoLab()
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
@@ -23,7 +25,8 @@ if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab
 /** What a reader needs first: logs are cut at the front and reports at the back. */
 const whyFailed = (end: RunbookEnd): string => `exit ${String(end.code)}: ${end.err.slice(-1500)}`
 
-const joinSeen = /Starting UCP connectivity test/
+const isRepair = (command: string): boolean =>
+  /^runbook (recover [a-z-]+|restore|resume) (?!.*--dry-run)/.test(command)
 
 describe.skipIf(reason !== undefined)(
   'dtr-ha.yml as it ships, by a user who becomes root by password',
@@ -31,6 +34,7 @@ describe.skipIf(reason !== undefined)(
     let lab: Lab
     stopAtFirstFailure()
     let site: Site
+    let pushed: readonly PushedImage[]
     beforeAll(async () => {
       // To save time: one worker beside the replicas, which are workers too.
       site = await raiseExample('dtr-ha.yml', { quick: true, without: ['w2'], sudoByPassword: true })
@@ -42,17 +46,18 @@ describe.skipIf(reason !== undefined)(
       site.discard()
     })
 
-    const replicaIds = async (): Promise<readonly string[]> =>
-      Object.keys((await clusterStatus(lab, 'd1'))?.replica_health ?? {}).sort()
-
-    const allWell = (count: number): Promise<true> =>
-      until(`${String(count)} healthy replicas`, 120_000, async () => {
-        const status = await clusterStatus(lab, 'd1')
-        const words = Object.values(status?.replica_health ?? {})
-        const tables = status?.rethink_system_tables.table_status ?? []
-        const ready = tables.length > 0 && tables.every(table => table.status['all_replicas_ready'] === true)
-        return words.length === count && words.every(word => word === 'OK') && ready ? true : undefined
-      })
+    /** Types what is advised until a repair succeeds, while a client tries to pull. Then pulls every image. */
+    async function endOutage(name: string, expected: string): Promise<void> {
+      const beganMs = Date.now()
+      const client = lab.host('w1')
+      const firstPull = awaitFirstPull(client, pushed)
+      const typed = await followAdvice(site, last => last.code === 0 && isRepair(last.command))
+      expect(typed.map(each => each.command).join('\n')).toContain(expected)
+      expect(await findLostImages(client, pushed)).toEqual([])
+      const { atMs, failedTries } = await firstPull
+      expect(failedTries, 'the client noticed the loss').toBeGreaterThan(0)
+      console.info(`${name}: ${describeOutage(site.directory, [beganMs, atMs])}`)
+    }
 
     test('a dry run, and an apply with a wrong sudo password, change nothing on bare hosts', async () => {
       const before = await estateOf(lab)
@@ -73,7 +78,7 @@ describe.skipIf(reason !== undefined)(
       console.info(`apply from bare hosts: ${((Date.now() - began) / 1000).toFixed(0)} s`)
       expect(done.code, whyFailed(done)).toBe(0)
       for (const host of ['m1', 'm2', 'm3', 'd1', 'd2', 'd3']) await healthy(lab, host)
-      expect(await replicaIds()).toHaveLength(3)
+      await replicasHealthy(lab, 3)
       for (const password of [adminPassword, admPassword]) expect(done.out + done.err).not.toContain(password)
     })
 
@@ -102,73 +107,6 @@ describe.skipIf(reason !== undefined)(
       }
     })
 
-    test('through the balancer: push, and pull while one replica is off', async () => {
-      const auth = `-u 'admin:${adminPassword}'`
-      const made = await get(
-        lab,
-        `https://${registryName}/api/v0/repositories/admin`,
-        `${auth} -d '{"name":"sample"}'`,
-      )
-      expect(made.status).toBe(201)
-      const image = `${registryName}/admin/sample:1`
-      const login = `export DOCKER_CONFIG=/tmp/login; echo '${adminPassword}' | docker login -u admin --password-stdin ${registryName}`
-      const pushed = await lab
-        .host('w1')
-        .exec(`${login} && docker tag ${sampleImage} ${image} && docker push ${image}`)
-      expect(pushed.code, pushed.err).toBe(0)
-      await lab.host('d1').kill()
-      await until('a pull through the balancer', 60_000, async () => {
-        const pulled = await lab
-          .host('w1')
-          .exec(`${login} && docker rmi -f ${image}; docker pull ${image}`, { timeoutMs: 30_000 })
-        return pulled.code === 0 && pulled.out.includes('Digest: sha256:') ? true : undefined
-      })
-      await lab.host('d1').start()
-      // Engines do not always bring all of a replica up again (moby/moby#32607): apply sees it and starts what is left. While the
-      // engine is still at it the cluster moves under the plan, which is refused with 13 and the advice to run it again.
-      const mended = await until('an apply that finds the cluster at rest', 120_000, async () => {
-        const end = await site.run(['apply', site.file, '--yes'])
-        return end.code === 13 ? undefined : end
-      })
-      expect(mended.code, whyFailed(mended)).toBe(0)
-      await allWell(3)
-    })
-
-    test('kill -9 of runbook in the middle of a join, then resume: one join happened, the cluster is whole', async () => {
-      const [keep = ''] = (
-        await lab.host('d1').exec(`docker ps --filter name=dtr-rethinkdb- --format '{{.Names}}'`)
-      ).out
-        .trim()
-        .split('-')
-        .slice(-1)
-      const victim = (
-        await lab.host('d3').exec(`docker ps --filter name=dtr-rethinkdb- --format '{{.Names}}'`)
-      ).out
-        .trim()
-        .slice(-12)
-      const removed = await dtr(lab, 'm1', `remove --existing-replica-id ${keep} --replica-ids ${victim}`)
-      expect(removed.code, removed.err).toBe(0)
-      await allWell(2)
-      const since = (await lab.host('d3').exec('date +%s')).out.trim()
-
-      const killed = await site.run(['apply', site.file, '--yes'], { killAt: joinSeen })
-      expect(killed.code).toBeUndefined()
-      expect(killed.err).toMatch(joinSeen)
-      expect(killed.err).not.toContain('Join is complete')
-
-      const resumed = await site.run(['resume'])
-      expect(resumed.code, whyFailed(resumed)).toBe(0)
-      await allWell(3)
-      expect(await replicaIds()).toContain(victim)
-      const filters = `--filter type=container --filter container=dtr-phase2 --filter event=start`
-      const starts = await lab
-        .host('d3')
-        .exec(`docker events --since ${since} --until "$(date +%s)" ${filters}`)
-      expect(starts.out.trim().split('\n')).toHaveLength(1)
-      const names = await lab.host('d3').exec(`docker ps --filter name=-${victim} --format '{{.Names}}'`)
-      expect(names.out.trim().split('\n')).toHaveLength(9)
-    })
-
     test('status pulls and pushes through the balancer', async () => {
       const { out } = await site.run(['status', site.file])
       expect(out).toMatch(/client: pull .* the login works/)
@@ -183,6 +121,29 @@ describe.skipIf(reason !== undefined)(
       expect(again.code, again.err.slice(-3000)).toBe(0)
       expect(again.out).toMatch(/\b0 changes\b/)
       expect(await estateOf(lab)).toEqual(before)
+    })
+
+    test('a client pushes four tags, which the backup lists', async () => {
+      pushed = await pushImages(site, 'w1', ['1', '2'])
+      site.set('backup', { to: { directory: 'backups' }, images: { copy: true } })
+      const { code, printed } = await typeCommand(site, `runbook backup create ${site.file}`)
+      expect(code).toBe(0)
+      expect(printed).toContain('4 of 4 tags can be pulled')
+    })
+
+    test('two of three managers are lost: the advice recovers the last one, and every image can be pulled', async () => {
+      await Promise.all(['m2', 'm3'].map(host => lab.host(host).kill()))
+      // The last one believes in its leader for some seconds more.
+      await until('a swarm without a leader', 60_000, async () =>
+        (await lab.host('m1').exec('docker node ls')).code === 0 ? undefined : true,
+      )
+      await endOutage('lost majority', 'runbook recover ucp-quorum-loss')
+    })
+
+    test('all hosts and the storage are lost: the advice restores the backup, and every image can be pulled', async () => {
+      await loseEverything(site)
+      await endOutage('total loss', 'runbook restore')
+      await replicasHealthy(lab, 3)
     })
   },
 )

@@ -8,15 +8,15 @@ import { whyNoLab } from './machine.ts'
 import { stopAtFirstFailure } from './ordered.ts'
 import { writePlaybook } from './playbook.ts'
 import { runbook } from './run.ts'
-import { clusterStatus } from './vendor.ts'
+import { clusterStatus, dtr, replicasHealthy } from './vendor.ts'
 
 const reason = await whyNoLab()
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
 
 const inDoubt = 17
+const joinSeen = /Starting UCP connectivity test/
 
-/** The second phase of a join stands still for ever. Whoever sees it has the screen, and no other help. */
-describe.skipIf(reason !== undefined)('a join that hangs, on real hosts', () => {
+describe.skipIf(reason !== undefined)('a join that is interrupted, on real hosts', () => {
   let lab: Lab
   let directory: string
   stopAtFirstFailure()
@@ -37,7 +37,8 @@ describe.skipIf(reason !== undefined)('a join that hangs, on real hosts', () => 
     return words.split(' ')
   }
 
-  test('abort, resume, done', async () => {
+  // The second phase of a join stands still for ever. Whoever sees it has the screen, and no other help.
+  test('it hangs: abort, resume, done', async () => {
     const frozen = lab
       .host('d2')
       .exec('until docker kill --signal STOP dtr-phase2 >/dev/null 2>&1; do sleep 0.2; done', {
@@ -62,5 +63,40 @@ describe.skipIf(reason !== undefined)('a join that hangs, on real hosts', () => 
     console.info(`resume: exit ${String(resumed.code)}, ${((Date.now() - began) / 1000).toFixed(0)} s`)
     expect(resumed.code, `${resumed.out.slice(-3000)}\n${resumed.err.slice(-3000)}`).toBe(0)
     expect(Object.values((await clusterStatus(lab, 'd1'))?.replica_health ?? {})).toEqual(['OK', 'OK', 'OK'])
+  })
+
+  test('kill -9 of runbook in the middle of a join, then resume: one join happened, the cluster is whole', async () => {
+    const [keep = ''] = (
+      await lab.host('d1').exec(`docker ps --filter name=dtr-rethinkdb- --format '{{.Names}}'`)
+    ).out
+      .trim()
+      .split('-')
+      .slice(-1)
+    const victim = (
+      await lab.host('d3').exec(`docker ps --filter name=dtr-rethinkdb- --format '{{.Names}}'`)
+    ).out
+      .trim()
+      .slice(-12)
+    const removed = await dtr(lab, 'm1', `remove --existing-replica-id ${keep} --replica-ids ${victim}`)
+    expect(removed.code, removed.err).toBe(0)
+    await replicasHealthy(lab, 2)
+    const since = (await lab.host('d3').exec('date +%s')).out.trim()
+
+    const killed = await runbook(directory, ['apply', 'lab.yml', '--yes'], joinSeen)
+    expect(killed.code).toBeUndefined()
+    expect(killed.err).toMatch(joinSeen)
+    expect(killed.err).not.toContain('Join is complete')
+
+    const resumed = await runbook(directory, ['resume'])
+    expect(resumed.code, resumed.err.slice(-3000)).toBe(0)
+    await replicasHealthy(lab, 3)
+    expect(Object.keys((await clusterStatus(lab, 'd1'))?.replica_health ?? {})).toContain(victim)
+    const filters = `--filter type=container --filter container=dtr-phase2 --filter event=start`
+    const starts = await lab
+      .host('d3')
+      .exec(`docker events --since ${since} --until "$(date +%s)" ${filters}`)
+    expect(starts.out.trim().split('\n')).toHaveLength(1)
+    const names = await lab.host('d3').exec(`docker ps --filter name=-${victim} --format '{{.Names}}'`)
+    expect(names.out.trim().split('\n')).toHaveLength(9)
   })
 })

@@ -61,6 +61,8 @@ describe.skipIf(reason !== undefined)('from DTR to the open registry on real hos
   stopAtFirstFailure()
   let directory: string
   const pushed: Pushed[] = []
+  /** The words of the last `next:`. */
+  let advised = ''
 
   beforeAll(async () => {
     await labDown()
@@ -123,6 +125,7 @@ describe.skipIf(reason !== undefined)('from DTR to the open registry on real hos
     console.info(`runbook ${words.join(' ')}: ${((Date.now() - began) / 1000).toFixed(0)} s`)
     expect(end.code, `${end.err.slice(-3000)}\n${end.out.slice(-3000)}`).toBe(0)
     expect(end.out + end.err).not.toContain(adminPassword)
+    advised = /^next: runbook (.*)$/m.exec(end.err)?.[1] ?? advised
     return end.out
   }
   /** What a client saw that pushed and pulled all the time while `work` was done. */
@@ -224,8 +227,9 @@ done`)
   })
 
   test('clients go over while they push, and no image is lost', async () => {
+    expect(advised).toMatch(/ --cutover$/)
     await meanwhile(async () => {
-      console.info(await done('migrate', 'lab.yml', '--to', 'open/open.yml', '--cutover', '--yes'))
+      console.info(await done(...advised.split(' '), '--yes'))
     })
     const config = await lab.host('lb1').exec('cat /etc/haproxy/haproxy.cfg')
     expect(config.out).toContain(`server r1 ${lab.host('d2').address}:5000`)

@@ -37,15 +37,20 @@ export async function typeCommand(site: Site, command: string): Promise<Typed> {
 
 /**
  * Types `status`, then the first `next:` of each screen that does something, until `status` finds all well and no drift.
+ * @param isMended ends it earlier, after the command for which it is true
  * @throws if the advice does not come to an end
  */
-export async function followAdvice(site: Site): Promise<readonly Typed[]> {
+export async function followAdvice(
+  site: Site,
+  isMended?: (last: Typed) => boolean,
+): Promise<readonly Typed[]> {
   const status = `runbook status ${site.file}`
   const typed: Typed[] = []
   for (let command = status; typed.length < MOST_COMMANDS;) {
     const last = await typeCommand(site, command)
     if (command === status && last.code === 0 && last.printed.includes('Drift: none')) return typed
     typed.push(last)
+    if (isMended?.(last) === true) return typed
     const advised = [...last.printed.matchAll(/^next: (.*)$/gm)].map(([, next = '']) => next)
     command = advised.find(next => !/^runbook (plan|explain|drill|backup list)/.test(next)) ?? status
   }

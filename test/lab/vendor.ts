@@ -129,6 +129,16 @@ export async function clusterStatus(
   return answer.status === 200 ? (JSON.parse(answer.body) as ClusterStatus) : undefined
 }
 
+/** Waits until d1 knows exactly so many replicas, all healthy and with every table ready. */
+export const replicasHealthy = (lab: Lab, count: number): Promise<true> =>
+  until(`${String(count)} healthy replicas`, 120_000, async () => {
+    const status = await clusterStatus(lab, 'd1')
+    const words = Object.values(status?.replica_health ?? {})
+    const tables = status?.rethink_system_tables.table_status ?? []
+    const ready = tables.length > 0 && tables.every(table => table.status['all_replicas_ready'] === true)
+    return words.length === count && words.every(word => word === 'OK') && ready ? true : undefined
+  })
+
 /**
  * A shell line for an application host: has the registry's name lead to `to`, logs in and runs docker words with the
  * login in a directory of its own.
