@@ -11,6 +11,8 @@ import { getSwarmField } from '../products/docker/engineState.ts'
 import { isStoppedAndEmpty } from '../products/docker/stoppedEngine.ts'
 import { asDtrTopology } from '../products/dtr/queries.ts'
 import { registryMemberQuery, buildSeesTestImageCheck } from '../products/registry/facts.ts'
+import { registryStepKinds } from '../products/registry/kinds.ts'
+import { planNfsMount, findOutdatedNfsExport } from '../products/registry/mount.ts'
 import { listEarlierMembers } from '../products/registry/newMembers.ts'
 import { storageMarkersQuery } from '../products/storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../products/storage/target.ts'
@@ -24,113 +26,110 @@ import {
   listReplicaAgeQueries,
 } from './outdatedReplicas.ts'
 import type { RecipeName } from './recipeName.ts'
+import type { RecoveryContext } from './recoveryContext.ts'
 
-/** A component (swarm, UCP, DTR or images) that is missing on the hosts and may have to be restored from a backup. */
+/** A component that is missing on the hosts and may have to be restored from a backup. */
 export interface Loss {
+  readonly part: 'cluster' | 'dtr' | 'openRegistry'
+  /** 'outdated': what is left may be older than a backup. 'refilled': the storage was wiped, but has new images since. */
+  readonly is: 'gone' | 'outdated' | 'refilled'
   readonly recipe: RecipeName
-  /** The code under which the loss is reported. RB1122 is only a warning: the storage was wiped, but has new images since. */
   readonly code: 'RB0550' | 'RB0806' | 'RB1120' | 'RB1122'
-  /** What is missing, such as 'no manager has UCP'. The error message starts with this text. */
+  /** The missing thing, such as 'no manager has UCP'. The error message starts with this text. */
   readonly symptom: string
-  readonly part: 'cluster' | 'registry'
+  /** The kinds of steps that would hide the loss, by installing anew or by backing up what is left. */
+  readonly hiddenBy: readonly string[]
   readonly isRestorableFrom: (backupSet: BackupSet) => boolean
 }
 
-interface PlanWithFacts {
-  readonly plan: Plan
-  readonly facts: Facts
-}
-
-/**
- * Finds the components that are gone from the hosts, and that the plan would reinstall empty.
- * They are returned in the order in which they must be restored.
- */
-export function findComponentsNeedingRestore(
-  topology: Topology,
-  planWithFacts: PlanWithFacts,
-  excludedHosts: readonly HostName[],
-): readonly Loss[] {
+/** Finds the components that are gone from the hosts, in the order in which they must be restored. */
+export function findLosses({ topology, facts, lost }: RecoveryContext): readonly Loss[] {
   return [
-    findLostSwarmToRestore(topology, planWithFacts, excludedHosts),
-    findLostUcpToRestore(topology, planWithFacts),
-    findDtrLoss(topology, planWithFacts),
-    findOutdatedDtr(topology, planWithFacts),
-    findImageLoss(topology, planWithFacts),
+    findLostSwarmToRestore(topology, facts, lost),
+    findLostUcpToRestore(topology, facts),
+    findDtrLoss(topology, facts),
+    findOutdatedDtr(topology, facts),
+    findImageLoss(topology, facts),
   ].filter(loss => loss !== undefined)
 }
 
 /** Returns the extra host queries needed to detect that the registry's data was lost. Empty if the registry is healthy. */
-export function listLossQueries(topology: Topology, planWithFacts: PlanWithFacts): readonly FactRef[] {
-  const registry = findPossiblyWipedRegistry(topology, planWithFacts)
+export function listLossQueries(topology: Topology, facts: Facts): readonly FactRef[] {
+  const registry = findPossiblyWipedRegistry(topology, facts)
   return [
     ...(registry?.hosts.flatMap(host =>
       [storedImagesQuery(topology, '', host) ?? [], anyStoredImagesQuery(topology, host) ?? []].flat(),
     ) ?? []),
-    ...listReplicaAgeQueries(listRemainsOfBrokenDtr(topology, planWithFacts.facts)),
+    ...(registry?.hosts.flatMap(host => planNfsMount(topology, host)?.change.goal ?? []) ?? []),
+    ...listReplicaAgeQueries(listRemainsOfBrokenDtr(topology, facts)),
   ]
 }
 
-function wouldRunStepOfKind({ plan, facts }: PlanWithFacts, kindPattern: RegExp): boolean {
+/** True if the plan would hide the loss. Steps that it leaves out for a host count too: a plan that is resumed may have them. */
+export function wouldHideLoss({ hiddenBy, part }: Loss, plan: Plan, facts: Facts): boolean {
   const forecasts = forecastPlan(plan, facts)
-  const stepsToRun = plan.steps.filter((_, index) => forecasts[index]?.will !== 'hold')
-  return stepsToRun.some(step => kindPattern.test(step.kind))
+  const leftOut = part === 'openRegistry' ? (plan.without?.left ?? []) : []
+  return (
+    plan.steps.some(({ kind }, index) => hiddenBy.includes(kind) && forecasts[index]?.will !== 'hold') ||
+    leftOut.some(({ step }) => hiddenBy.includes(step.slice(0, step.indexOf('@'))))
+  )
 }
 
 function findLostSwarmToRestore(
   topology: Topology,
-  planWithFacts: PlanWithFacts,
+  facts: Facts,
   excludedHosts: readonly HostName[],
 ): Loss | undefined {
   const managers = (getClusterSpec(topology)?.managers ?? []).filter(host => !excludedHosts.includes(host))
-  const { facts } = planWithFacts
   // A node that is no manager may belong to a swarm that still runs elsewhere.
   const isGone = managers.every(host =>
     getSwarmField(facts, host, 'nodeId')
       ? isOrphanedNode(topology, facts, host)
       : holdsNoSwarmState(topology, facts, host),
   )
-  if (managers.length === 0 || !isGone || !wouldRunStepOfKind(planWithFacts, /^(ucp\.install|swarm\.init)$/))
-    return undefined
+  if (managers.length === 0 || !isGone) return undefined
   return {
     recipe: `${getClusterSectionName(topology)}-total-loss`,
     code: 'RB1120',
     symptom: 'no manager belongs to a swarm',
     part: 'cluster',
+    is: 'gone',
+    hiddenBy: ['ucp.install', 'swarm.init'],
     isRestorableFrom: backupSet => backupSet.parts.includes('swarm'),
   }
 }
 
 /** Detects a half-finished restore: the swarm has been restored, but UCP has not. */
-function findLostUcpToRestore(topology: Topology, planWithFacts: PlanWithFacts): Loss | undefined {
-  const { facts } = planWithFacts
+function findLostUcpToRestore(topology: Topology, facts: Facts): Loss | undefined {
   const swarmIds = listSwarmIds(topology, facts)
   const lacksUcp = (host: HostName): boolean =>
     lookUpAnswer(ucpNodeQuery(host), facts) === null || isStoppedAndEmpty(topology, facts, host)
   const isGone = topology.ucp?.managers.every(lacksUcp) === true
-  if (swarmIds.length === 0 || !isGone || !wouldRunStepOfKind(planWithFacts, /^ucp\.install$/))
-    return undefined
+  if (swarmIds.length === 0 || !isGone) return undefined
   return {
     recipe: 'ucp-total-loss',
     code: 'RB1120',
     symptom: 'no manager has UCP',
     part: 'cluster',
+    is: 'gone',
+    hiddenBy: ['ucp.install'],
     isRestorableFrom: backupSet =>
       backupSet.parts.includes('ucp') && swarmIds.includes(backupSet.swarm.clusterId),
   }
 }
 
-function findDtrLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | undefined {
-  const { facts } = planWithFacts
+function findDtrLoss(topology: Topology, facts: Facts): Loss | undefined {
   const dtrTopology = asDtrTopology(topology)
   const swarmIds = listSwarmIds(topology, facts)
   if (!dtrTopology || swarmIds.length === 0) return undefined
   if (!isDtrGone(dtrTopology, readDtrMembership(dtrTopology, facts), facts)) return undefined
-  if (!wouldRunStepOfKind(planWithFacts, /^dtr\.install$/)) return undefined
   return {
     recipe: 'dtr-total-loss',
     code: 'RB0806',
     symptom: 'no host has a replica of DTR',
-    part: 'registry',
+    part: 'dtr',
+    is: 'gone',
+    hiddenBy: ['dtr.install'],
     // Only a backup of this same swarm can restore DTR into it.
     isRestorableFrom: backupSet =>
       backupSet.parts.includes('dtr') && swarmIds.includes(backupSet.swarm.clusterId),
@@ -138,45 +137,34 @@ function findDtrLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | u
 }
 
 /** Detects that a backup may have newer data than all replicas that are left of DTR. */
-function findOutdatedDtr(topology: Topology, planWithFacts: PlanWithFacts): Loss | undefined {
-  const { facts } = planWithFacts
+function findOutdatedDtr(topology: Topology, facts: Facts): Loss | undefined {
   const hosts = listRemainsOfBrokenDtr(topology, facts).map(({ host }) => host)
-  if (hosts.length === 0 || !wouldRunStepOfKind(planWithFacts, /^dtr\.(install|join|repair)$/))
-    return undefined
+  if (hosts.length === 0) return undefined
   return {
     recipe: 'dtr-total-loss',
     code: 'RB0550',
     symptom: `DTR has a replica only on ${hosts.join(', ')}`,
-    part: 'registry',
+    part: 'dtr',
+    is: 'outdated',
+    hiddenBy: ['dtr.install', 'dtr.join', 'dtr.repair'],
     isRestorableFrom: backupSet =>
       listSwarmIds(topology, facts).includes(backupSet.swarm.clusterId) &&
       findReplicasOlderThanBackup(topology, facts, backupSet).length > 0,
   }
 }
 
-/**
- * Returns the registry's settings if its storage may have been wiped: no host finds the test image that runbook pushed.
- * Returns undefined if the plan would neither change the registry nor back it up.
- */
-function findPossiblyWipedRegistry(
-  topology: Topology,
-  planWithFacts: PlanWithFacts,
-): RegistrySpec | undefined {
+/** Returns the registry's settings if its storage may have been wiped: no host finds the test image that runbook pushed. */
+function findPossiblyWipedRegistry(topology: Topology, facts: Facts): RegistrySpec | undefined {
   const { registry } = topology
   if (!registry || registry.mirrorOf) return undefined
   const findsTestImage = (host: HostName): boolean =>
-    checkHolds(buildSeesTestImageCheck(topology, registry, host, host), planWithFacts.facts)
-  if (registry.hosts.some(findsTestImage)) return undefined
-  // The steps that a plan leaves out for an excluded host count too: an older plan that is resumed may have them.
-  const leavesOutSteps = planWithFacts.plan.without?.left.some(({ step }) => step.startsWith('registry.'))
-  return leavesOutSteps === true || wouldRunStepOfKind(planWithFacts, /^(registry|backup)\./)
-    ? registry
-    : undefined
+    checkHolds(buildSeesTestImageCheck(topology, registry, host, host), facts)
+  return registry.hosts.some(findsTestImage) ? undefined : registry
 }
 
-function findImageLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | undefined {
-  const registry = findPossiblyWipedRegistry(topology, planWithFacts)
-  const storage = registry && classifyStorage(topology, registry, planWithFacts)
+function findImageLoss(topology: Topology, facts: Facts): Loss | undefined {
+  const registry = findPossiblyWipedRegistry(topology, facts)
+  const storage = registry && classifyStorage(topology, registry, facts)
   if (storage === undefined) return undefined
   return {
     recipe: 'registry-total-loss',
@@ -187,7 +175,9 @@ function findImageLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss |
       refilled: "the registry's storage has images, but has lost the test images of all members",
       unseen: 'no host has the registry or sees its storage yet',
     }[storage],
-    part: 'registry',
+    part: 'openRegistry',
+    is: storage === 'refilled' ? 'refilled' : 'gone',
+    hiddenBy: [...registryStepKinds.map(({ kind }) => kind), 'backup.verify'],
     // Restoring a snapshot would overwrite surviving images, so a snapshot is usable only if the storage is empty.
     isRestorableFrom: ({ registry: backedUp, images }) =>
       backedUp !== undefined &&
@@ -199,12 +189,11 @@ function findImageLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss |
 function classifyStorage(
   topology: Topology,
   registry: RegistrySpec,
-  { plan, facts }: PlanWithFacts,
+  facts: Facts,
 ): 'empty' | 'partial' | 'refilled' | 'unseen' | undefined {
   const isMounted = (host: HostName): boolean =>
-    plan.steps
-      .filter(step => step.kind === 'registry.mount' && step.host === host)
-      .every(({ goal }) => goal.every(check => checkHolds(check, facts)))
+    findOutdatedNfsExport(topology, facts, host) !== undefined ||
+    (planNfsMount(topology, host)?.change.goal ?? []).every(check => checkHolds(check, facts))
   const folders = registry.hosts.map(host => {
     const query = storedImagesQuery(topology, '', host)
     return { isMounted: isMounted(host), images: query && lookUpAnswer(query, facts) }

@@ -8,3 +8,11 @@ export interface RecoveryContext {
   /** Hosts that the operator declared lost. They are never contacted, and their memberships are removed. */
   readonly lost: readonly HostName[]
 }
+
+/** True if both a manager and a replica of DTR are among the lost hosts. */
+export function isSiteLost({ topology: { ucp, dtr }, lost }: RecoveryContext): boolean {
+  return (
+    lost.some(host => ucp?.managers.includes(host)) &&
+    dtr?.replicas.some(({ host }) => lost.includes(host)) === true
+  )
+}

@@ -21,6 +21,8 @@ export interface StatusReport {
   }[]
   /** Problems found on the hosts. Mistakes in the playbook itself are reported by `validate`. */
   readonly findings: readonly Pick<StoredFinding, 'code' | 'severity' | 'message' | 'help' | 'host'>[]
+  /** Further errors with which repairs would be refused. They say nothing about the cluster's health. */
+  readonly refusals?: StatusReport['findings']
   readonly unreachable: { readonly [host: string]: string }
   readonly recipes?: readonly string[]
   /** Disaster-recovery drills that have not run on real hosts within their required interval. */
@@ -77,7 +79,8 @@ export function renderStatusText(rawReport: StatusReport, paint: Paint = noPaint
     ...renderSection('Quorums', alignColumns(Object.entries(report.quorums).map(formatQuorumRow)), paint),
     ...renderStatusRows(report.rows, paint),
     ...renderDriftFromPlaybook(report.drift, paint),
-    ...renderFindings(report.findings, paint),
+    ...renderFindings('Findings', report.findings, paint),
+    ...renderFindings('Errors that refuse the repair', report.refusals ?? [], paint),
     ...renderOverdueDrills(report.overdue ?? [], paint),
     ...renderRecoveryAdvice(report.health, paint),
     ...renderSection('Recipe that fits', recipeLines, paint),
@@ -102,6 +105,14 @@ export function renderStatusLine(rawReport: StatusReport): string {
       : [pluralize(report.drift.length, 'change') + ' needed to match the playbook']
   const headline = `${report.at} ${report.name}: ${getOverallState(report)}`
   return [headline, ...verdicts, ...quorumCounts, ...drift].join('; ')
+}
+
+/** Renders the `next:` lines. If silent hosts leave nothing to type, says so. */
+export function renderNextCommands({ next, unreachable }: StatusReport): string {
+  const silent = Object.keys(unreachable).sort()
+  return next.length === 0 && silent.length > 0
+    ? `no command helps while ${silent.join(', ')} cannot be asked: bring the host back, or put a new machine under its name\n`
+    : next.map(command => `next: ${command}\n`).join('')
 }
 
 export function renderStatusJson(report: StatusReport): string {
@@ -192,7 +203,7 @@ function renderDriftFromPlaybook(drift: StatusReport['drift'], paint: Paint): re
   ]
 }
 
-function renderFindings(findings: StatusReport['findings'], paint: Paint): readonly string[] {
+function renderFindings(title: string, findings: StatusReport['findings'], paint: Paint): readonly string[] {
   const colours = { error: paint.red, warning: paint.yellow, note: paint.cyan }
   const lines = findings.flatMap(({ severity, code, message, help }) => {
     const [firstLine = '', ...moreLines] = wrapText(
@@ -203,7 +214,7 @@ function renderFindings(findings: StatusReport['findings'], paint: Paint): reado
     const helpLines = help === undefined ? [] : wrapText(`    = help: ${help}`, paint.columns, '      ')
     return [firstLine.replace(severity, colours[severity](severity)), ...moreLines, ...helpLines]
   })
-  return renderSection(`Findings (${findings.length})`, lines, paint)
+  return renderSection(`${title} (${findings.length})`, lines, paint)
 }
 
 function renderOverdueDrills(drills: readonly OverdueDrill[], paint: Paint): readonly string[] {

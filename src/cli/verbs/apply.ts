@@ -10,7 +10,7 @@ import type { PlanReport } from '../../views/text.ts'
 import {
   planAndRun,
   type PlanRequest,
-  requireValidParallelFlagAndSafeCiJob,
+  requireRunnable,
   type RunArgs,
 } from '../../workflow/apply/planAndRun.ts'
 import { startClusterThenRun } from '../../workflow/apply/startClusterThenRun.ts'
@@ -41,7 +41,7 @@ export async function apply(args: ApplyArgs, io: Io): Promise<number> {
       `${formatCommand({ verb: 'apply', file: args.file, flags: pickScopeFlags(args) })} --yes, or --dry-run to see the plan`,
     )
   }
-  requireValidParallelFlagAndSafeCiJob(args, io)
+  requireRunnable(args, io)
   const { playbook, saved } = resolveApplyInput(args, io)
   const prune = args.prune === true || saved?.prune === true
   const savedScope = saved && getWithoutAndOnlyFlagValues(saved.plan)

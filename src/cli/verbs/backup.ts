@@ -12,7 +12,7 @@ import { chooseTestAccount } from '../../products/registry/facts.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import {
   planAndRun,
-  requireValidParallelFlagAndSafeCiJob,
+  requireRunnable,
   type RunArgs,
   type PlanRequest,
 } from '../../workflow/apply/planAndRun.ts'
@@ -40,7 +40,7 @@ export async function backup(args: BackupArgs, io: Io): Promise<number> {
 }
 
 async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
-  requireValidParallelFlagAndSafeCiJob(args, io)
+  requireRunnable(args, io)
   const playbook = await loadValidPlaybook(args.file, io)
   requireBackupSpec(playbook)
   const setName = await chooseSetName(args, io)

@@ -4,7 +4,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { collectProducts } from '../../procedures/catalog/forCollect.ts'
 import {
   planAndRun,
-  requireValidParallelFlagAndSafeCiJob,
+  requireRunnable,
   type RunArgs,
   type PlanRequest,
 } from '../../workflow/apply/planAndRun.ts'
@@ -20,7 +20,7 @@ export interface CollectArgs extends RunArgs {
  * does not stay read-only.
  */
 export async function collect(args: CollectArgs, io: Io): Promise<number> {
-  requireValidParallelFlagAndSafeCiJob(args, io)
+  requireRunnable(args, io)
   const playbook = await loadValidPlaybook(args.file, io)
   if (playbook.topology.registry === undefined)
     throw new Quit(

@@ -4,7 +4,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { quote } from '../../plan/quote.ts'
 import { buildProductsThatOnlyQueryDtr } from '../../procedures/catalog/forMigration.ts'
 import { buildRegistryEndpoint, TEST_IMAGE_REPOSITORY } from '../../procedures/migrate/registries.ts'
-import { requireValidParallelFlagAndSafeCiJob, type RunArgs } from '../../workflow/apply/planAndRun.ts'
+import { requireRunnable, type RunArgs } from '../../workflow/apply/planAndRun.ts'
 import {
   loadDtrAccess,
   loadRegistryCredentials,
@@ -53,7 +53,7 @@ const EXCLUSIVE_FLAGS = [
 
 /** Migrates DTR's images, settings and clients to another registry, or copies images into the open-source registry. */
 export async function migrate(args: MigrateArgs, io: Io): Promise<number> {
-  requireValidParallelFlagAndSafeCiJob(args, io)
+  requireRunnable(args, io)
   requireCompatibleMigrateFlags(args)
   const { file, to, from } = args
   const playbook = await loadValidPlaybook(file, io)

@@ -27,7 +27,7 @@ import { readRecentDurations } from '../../workflow/runs/durations.ts'
 import { excludeHosts } from '../../workflow/survey/excludeHosts.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/survey/load.ts'
 import { applyMayFailFlag } from '../../workflow/survey/mayFail.ts'
-import { addValidationAndCertificateFindings } from '../../workflow/survey/playbookFindings.ts'
+import { addPlaybookFindings } from '../../workflow/survey/playbookFindings.ts'
 import { addSafetyFindings } from '../../workflow/survey/quorumGuard.ts'
 import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/survey/readHosts.ts'
 import { compilePlanOffline, type Survey } from '../../workflow/survey/survey.ts'
@@ -110,20 +110,17 @@ async function buildPlan(
       )
     const snapshot = readSnapshot(args.from, io)
     const survey = compilePlanFromSnapshot(playbook.topology, playbook.digest, snapshot)
-    const seen = addValidationAndCertificateFindings(
-      addSafetyFindings(survey, playbook.without, playbook.topology),
-      playbook,
-    )
+    const seen = addPlaybookFindings(addSafetyFindings(survey, playbook.without, playbook.topology), playbook)
     return { seen, saved: buildSavedPlan(playbook, seen, 'snapshot', { at: snapshot.seen.at }) }
   }
   if (args.offline && after !== undefined) {
     const { seen: simulated, ...extras } = await planAfter(playbook, after)
-    const seen = addValidationAndCertificateFindings(simulated, playbook)
+    const seen = addPlaybookFindings(simulated, playbook)
     return { seen, saved: buildSavedPlan(playbook, seen, 'offline', { after: after.file, ...extras }) }
   }
   if (args.offline) {
     const survey = compilePlanOffline(playbook.topology, playbook.digest, products)
-    const seen = addValidationAndCertificateFindings(excludeHosts(survey, playbook.without), playbook)
+    const seen = addPlaybookFindings(excludeHosts(survey, playbook.without), playbook)
     return { seen, saved: buildSavedPlan(playbook, seen, 'offline') }
   }
   const { seen, world, sessions, hostKeys } = await readHosts(playbook, products, 'look', io)

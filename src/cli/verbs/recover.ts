@@ -9,7 +9,6 @@ import { quote } from '../../plan/quote.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { Recipe } from '../../procedures/recover/recipe.ts'
 import {
-  findApplicableRecoveryRecipes,
   findRecipeByName,
   lacksManager,
   recipes,
@@ -18,13 +17,14 @@ import {
 import { renderRecipeList } from '../../views/recipes.ts'
 import {
   planAndRun,
-  requireValidParallelFlagAndSafeCiJob,
+  requireRunnable,
   type RunArgs,
   type PlanRequest,
 } from '../../workflow/apply/planAndRun.ts'
 import { requireApprovals } from '../../workflow/approvals/approvals.ts'
 import { loadSavedPlan } from '../../workflow/plans/planFile.ts'
 import { requireSamePlan } from '../../workflow/runs/stale.ts'
+import { adviseNextCommands } from '../../workflow/status/nextCommands.ts'
 import { loadValidPlaybook } from '../../workflow/survey/load.ts'
 import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/survey/readHosts.ts'
 import { pickScopeFlags } from './nextFlags.ts'
@@ -75,7 +75,9 @@ async function recoverFromBackup(recipe: Recipe, file: string, args: RecoverArgs
         `runbook recover ${recipe.name} ${quote(file)}`,
       )
   const playbook = await loadValidPlaybook(file, io)
-  const { seen, sessions } = await readHosts(playbook, recipe.products([]), 'look', io)
+  const { seen, sessions } = await readHosts(playbook, recipe.products([]), 'look', io, {
+    purpose: 'restore',
+  })
   await sessions.closeAll()
   requireReachable(seen)
   requireNoErrorFindings({ findings: seen.findings.filter(({ code }) => code !== 'RB0866') })
@@ -88,28 +90,19 @@ async function recoverFromBackup(recipe: Recipe, file: string, args: RecoverArgs
 /** Prints all recovery procedures and marks those that fit the cluster's state. Unreachable hosts count as lost. */
 async function listRecipes(file: string, without: string | undefined, io: Io): Promise<number> {
   const playbook = await loadValidPlaybook(file, io, false, without)
-  const { seen, sessions } = await readHosts(playbook, products, 'look', io)
-  await sessions.closeAll()
-  const silent = [...seen.unreachable.values()].map(({ host, message }) => ({ host, message }))
-  const lost = [...new Set([...playbook.without, ...silent.map(({ host }) => host)])].sort()
-  const scene = { topology: playbook.topology, facts: seen.facts, lost }
-  const { recipe, next } = seen.restorable ?? {}
-  const fits = recipe === undefined ? findApplicableRecoveryRecipes(scene) : [{ name: recipe }]
+  const hosts = await readHosts(playbook, products, 'look', io)
+  const { seen: survey } = hosts
+  const look = { playbook, survey, restorable: survey.restorable, connection: hosts, io }
+  const advice = await adviseNextCommands(look, survey.facts, []).finally(() => hosts.sessions.closeAll())
   const recipeList = {
     name: playbook.topology.name,
     recipes: listRecoveryRecipesForTopology(playbook.topology),
-    fits: fits.map(({ name }) => name),
-    silent,
+    fits: advice.recipes,
+    silent: [...survey.unreachable.values()].map(({ host, message }) => ({ host, message })),
   }
   io.out(renderRecipeList(recipeList, io.outPaint))
-  if (next !== undefined) {
-    io.err(`next: ${next}\n`)
-    return exits.ok
-  }
-  const withoutFlag = lost.length === 0 ? '' : ` --without ${lost.join(',')}`
-  for (const { name } of fits)
-    io.err(`next: runbook recover ${name} ${quote(file)}${withoutFlag} --dry-run\n`)
-  if (fits.length === 0) io.err(`next: runbook status ${quote(file)}\n`)
+  const next = advice.recipes.length > 0 && advice.next.length > 0 ? advice.next : [{ verb: 'status', file }]
+  for (const command of next) io.err(`next: ${formatCommand(command)}\n`)
   return exits.ok
 }
 
@@ -121,7 +114,7 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
       `runbook recover ${recipe.name} ${quote(file)} --yes, or --dry-run to see the plan`,
     )
   }
-  requireValidParallelFlagAndSafeCiJob(args, io)
+  requireRunnable(args, io)
   const saved = args.plan === undefined ? undefined : loadSavedPlan(args.plan, io)
   const without = args.without ?? saved?.plan.without?.hosts.join(',')
   rememberSetValues(resolve(io.cwd, file), file, saved?.set)

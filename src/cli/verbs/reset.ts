@@ -4,7 +4,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { canReset, resetProducts } from '../../procedures/reset/index.ts'
 import {
   planAndRun,
-  requireValidParallelFlagAndSafeCiJob,
+  requireRunnable,
   type RunArgs,
   type PlanRequest,
 } from '../../workflow/apply/planAndRun.ts'
@@ -18,7 +18,7 @@ export interface ResetArgs extends RunArgs {
 
 /** Removes the registry, UCP and the swarm, in that order, after the user confirms with the cluster's name. */
 export async function reset(args: ResetArgs, io: Io): Promise<number> {
-  requireValidParallelFlagAndSafeCiJob(args, io)
+  requireRunnable(args, io)
   const playbook = await loadValidPlaybook(args.file, io)
   const { name } = playbook.topology
   if (!canReset(playbook.topology))

@@ -5,7 +5,7 @@ import { productsForRestore } from '../../procedures/restore/products.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
 import {
   planAndRun,
-  requireValidParallelFlagAndSafeCiJob,
+  requireRunnable,
   type RunArgs,
   type PlanRequest,
 } from '../../workflow/apply/planAndRun.ts'
@@ -21,7 +21,7 @@ export interface RestoreArgs extends RunArgs {
 
 /** Rebuilds a cluster from a backup set. Verifies the whole set before it shows the plan and asks for confirmation. */
 export async function restore(args: RestoreArgs, io: Io): Promise<number> {
-  requireValidParallelFlagAndSafeCiJob(args, io)
+  requireRunnable(args, io)
   const { playbook, restoreSource } = await openVerifiedBackupSet(args, io)
   const { set } = restoreSource.set
   const request: PlanRequest = {

@@ -1,24 +1,22 @@
-import { resolve } from 'node:path'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { RUNS_DIR } from '../../adapters/terminal/options.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import { handleInterrupts } from '../../adapters/terminal/signals.ts'
 import { findOverdueDrills } from '../../drills/overdue.ts'
 import { products } from '../../procedures/catalog/products.ts'
-import { renderStatusJson, type StatusReport, renderStatusText } from '../../views/status.ts'
-import { adviseOnLostImages } from '../../workflow/backups/advice.ts'
-import { adviseRestore } from '../../workflow/status/restoreAdvice.ts'
+import {
+  renderStatusJson,
+  type StatusReport,
+  renderStatusText,
+  renderNextCommands,
+} from '../../views/status.ts'
 import {
   statusExitCode,
-  buildStatusReport,
   listExpectedStatusQueries,
-  readStatusFacts,
+  reportStatus,
 } from '../../workflow/status/statusReport.ts'
-import { addUnfinishedRun } from '../../workflow/status/unfinishedRun.ts'
 import { watchStatus } from '../../workflow/status/watch.ts'
 import { loadValidPlaybook } from '../../workflow/survey/load.ts'
-import { readHosts } from '../../workflow/survey/readHosts.ts'
-import { addFindingIfLostDataIsInBackup } from '../../workflow/survey/restorable.ts'
+import { readHosts, guardPlan } from '../../workflow/survey/readHosts.ts'
 import { type Survey, surveyHosts } from '../../workflow/survey/survey.ts'
 
 export interface StatusArgs {
@@ -46,29 +44,15 @@ export async function status(args: StatusArgs, io: Io): Promise<number> {
   const collectReport = async (): Promise<StatusReport> => {
     const survey =
       unusedFirstSurvey ??
-      (await addFindingIfLostDataIsInBackup(
-        playbook,
+      (await guardPlan(
         await surveyHosts(topology, digest, products, world, sessions, [], prefetch),
+        playbook,
+        'apply',
         firstRead,
         io,
       ))
     unusedFirstSurvey = undefined
-    const seen = await readStatusFacts(topology, survey, firstRead)
-    const report = buildStatusReport(topology, survey, seen, args.file, world.clock.now(), overdue)
-    return addUnfinishedRun(
-      survey.restorable?.next === undefined
-        ? await adviseOnLostImages(
-            adviseRestore(report, survey.restorable),
-            playbook,
-            seen.facts,
-            firstRead,
-            io,
-          )
-        : adviseRestore(report, survey.restorable),
-      survey,
-      args.file,
-      resolve(io.cwd, RUNS_DIR),
-    )
+    return reportStatus({ ...playbook, topology }, survey, firstRead, io, overdue)
   }
   try {
     if (args.watch === true) {
@@ -87,7 +71,7 @@ export async function status(args: StatusArgs, io: Io): Promise<number> {
     }
     const report = await collectReport()
     io.out(args.json ? renderStatusJson(report) : renderStatusText(report, io.outPaint))
-    if (!args.json) for (const command of report.next) io.err(`next: ${command}\n`)
+    if (!args.json) io.err(renderNextCommands(report))
     return statusExitCode(report)
   } finally {
     await sessions.closeAll()

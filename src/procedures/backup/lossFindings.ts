@@ -1,6 +1,8 @@
 import type { Loss } from '../../diagnosis/loss.ts'
 import type { Finding } from '../../findings/finding.ts'
 
+const nameLostPart = ({ part }: Loss): string => (part === 'cluster' ? part : 'registry')
+
 export function warnOfWipedStorage({ code, symptom }: Loss, set: string): Finding {
   return {
     code,
@@ -11,12 +13,13 @@ export function warnOfWipedStorage({ code, symptom }: Loss, set: string): Findin
   }
 }
 
-export function warnOfInstallAfterReset({ code, symptom, part }: Loss, set: string): Finding {
+export function warnOfInstallAfterReset(loss: Loss, set: string): Finding {
+  const { code, symptom } = loss
   return {
     code,
     severity: 'warning',
     path: ['backup'],
-    message: `${symptom}, because \`runbook reset\` removed it. apply makes a new, empty ${part}`,
+    message: `${symptom}, because \`runbook reset\` removed it. apply makes a new, empty ${nameLostPart(loss)}`,
     help: `to bring back the old one instead, run \`runbook restore FILE --set ${set}\``,
   }
 }
@@ -26,22 +29,23 @@ export function warnOfInstallAfterReset({ code, symptom, part }: Loss, set: stri
  * @param mismatches differences between the playbook and the backup, which the user must fix first
  */
 export function reportRestorableBackup(
-  { code, symptom, part }: Loss,
+  loss: Loss,
   set: { readonly name: string; readonly keptAt?: string },
   restoreCommand: string,
   mismatches: readonly Finding[],
 ): Finding {
+  const { code, symptom } = loss
   const edits = mismatches.map(({ code, message, help = '' }) => `${message} (${code}): ${help}. `).join('')
   const firstEdit = edits === '' ? '' : `first make the playbook fit the backup, because ${edits}Then `
   const creationTime =
     set.keptAt === undefined ? '' : ` (made ${set.keptAt.slice(0, 16).replace('T', ' ')} UTC)`
   const backup = `backup set ${set.name}${creationTime}`
   const [risk, alternative] =
-    code === 'RB0550'
+    loss.is === 'outdated'
       ? [`Its data is older than ${backup}`, 'repair DTR from the older data']
       : [
-          `apply would make a new, empty installation, although ${backup} can restore the lost ${part}`,
-          `start with an empty ${part}`,
+          `apply would make a new, empty installation, although ${backup} can restore the lost ${nameLostPart(loss)}`,
+          `start with an empty ${nameLostPart(loss)}`,
         ]
   return {
     code,
@@ -52,16 +56,12 @@ export function reportRestorableBackup(
   }
 }
 
-export function reportUnreadableBackupStore(
-  { symptom, part }: Loss,
-  reason: string,
-  listCommand: string,
-): Finding {
+export function reportUnreadableBackupStore(loss: Loss, reason: string, listCommand: string): Finding {
   return {
     code: 'RB1121',
     severity: 'error',
     path: ['backup', 'to'],
-    message: `${symptom}. runbook could not read the backup store to see whether the ${part} can be restored: ${reason}`,
+    message: `${loss.symptom}. runbook could not read the backup store to see whether the ${nameLostPart(loss)} can be restored: ${reason}`,
     help: `make the backup store readable, and test it with \`${listCommand}\`. If this is a first installation, accept RB1121 in the playbook`,
   }
 }

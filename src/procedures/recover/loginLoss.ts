@@ -45,7 +45,6 @@ export const loginLoss: Recipe = defineRecoveryRecipe({
     'if the manager is permanently lost: the recipe ucp-manager-loss moves the logins and removes the manager',
   ],
   source: 'docker/docs reference/dtr/2.7/cli/reconfigure.md',
-  beyondApply: true,
   applies: context => {
     const membership = assessDtr(context)?.membership
     if (membership?.database !== 'no-login')

@@ -109,7 +109,6 @@ export const openRegistryStorageLoss: Recipe = defineRecoveryRecipe({
     'its content is gone: the images of a backup set (`runbook restore`)',
   ],
   source: SOURCE,
-  beyondApply: true,
   applies: context => {
     const { name } = openRegistryStorageLoss
     const members = groupRegistryHostsByState(context)

@@ -21,8 +21,6 @@ export interface Recipe {
   readonly restores?: true
   /** True if the loss or its repair can cost images. The recovery then ends by comparing the registry with its inventory. */
   readonly mayLoseImages?: true
-  /** True if only this recovery procedure can repair the loss, and `runbook apply` cannot. */
-  readonly beyondApply?: true
   /** Recovery procedures that are part of this one. They are not suggested separately when this one matches. */
   readonly includes?: readonly RecipeName[]
   /** Returns the errors and warnings against running this recovery procedure; empty if it suits the state of the hosts. */

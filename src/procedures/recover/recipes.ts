@@ -1,11 +1,9 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
-import { findBalancersToStart } from '../../diagnosis/balancer.ts'
+import { listRepairs } from '../../diagnosis/next.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
-import { withoutUninstalledRegistryHosts, diagnoseOpenRegistry } from '../../diagnosis/registry.ts'
-import { checkHolds } from '../../plan/check.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { buildPingHealthyCheck } from '../../products/dtr/queries.ts'
 import { balancerLoss } from './balancerLoss.ts'
+import { withoutNewcomers, diagnose } from './diagnose.ts'
 import { lockedManagers, lockedSwarm } from './lockedManagers.ts'
 import { loginLoss } from './loginLoss.ts'
 import { majorityLoss } from './majorityLoss.ts'
@@ -19,7 +17,6 @@ import { siteLoss } from './siteLoss.ts'
 import { siteRejoin } from './siteRejoin.ts'
 import { storageLoss } from './storageLoss.ts'
 import { managersTotalLoss, openRegistryTotalLoss, dtrTotalLoss, swarmTotalLoss } from './totalLoss.ts'
-import { getSwarmHealth, assessDtr, withoutUnjoinedMembers } from './verdicts.ts'
 
 /** All recovery procedures, ordered from the smallest loss to the largest. */
 export const recipes: readonly Recipe[] = [
@@ -50,53 +47,38 @@ export function findRecipeByName(name: string): Recipe | undefined {
   return recipes.find(recipe => recipe.name === name)
 }
 
+const ucpRecipes = [lockedManagers, managerLoss, quorumLoss, managersTotalLoss]
+const plainSwarmRecipes = [lockedSwarm, swarmManagerLoss, swarmQuorumLoss, swarmTotalLoss]
+const openRegistryRecipes = [memberLoss, openRegistryStorageLoss, openRegistryTotalLoss]
+
 export function listRecoveryRecipesForTopology({ swarm, ucp, registry }: Topology): readonly Recipe[] {
-  const excludedPrefix = swarm ? 'ucp-' : 'swarm-'
-  return recipes.filter(({ name }) => {
-    if (name.startsWith('registry-')) return registry !== undefined
-    if (registry && !swarm && !ucp) return name === 'lb-loss'
-    return !name.startsWith(excludedPrefix)
-  })
+  if (registry && !swarm && !ucp) return [balancerLoss, ...openRegistryRecipes]
+  const unfit = [...(swarm ? ucpRecipes : plainSwarmRecipes), ...(registry ? [] : openRegistryRecipes)]
+  return recipes.filter(recipe => !unfit.includes(recipe))
 }
 
 /** True if the recipe works through a swarm manager, and every manager of the playbook is lost. */
-export function lacksManager({ name }: Recipe, { topology, lost }: Omit<RecoveryContext, 'facts'>): boolean {
-  const needsManager = !['power-cut', 'lb-loss'].includes(name) && !name.startsWith('registry-')
+export function lacksManager(recipe: Recipe, { topology, lost }: Omit<RecoveryContext, 'facts'>): boolean {
+  const needsManager = ![powerCut, balancerLoss, ...openRegistryRecipes].includes(recipe)
   return needsManager && getClusterSpec(topology)?.managers.every(host => lost.includes(host)) === true
 }
 
-/** Returns the recovery procedures that suit the hosts' state. Omits a procedure that is part of another suitable one. */
-export function findApplicableRecoveryRecipes(context: RecoveryContext): readonly Recipe[] {
-  const hasNoCluster =
-    getSwarmHealth(context) === 'absent' && (assessDtr(context)?.diagnosis.verdict ?? 'none') === 'none'
-  if (hasNoCluster && ['unused', 'absent'].includes(diagnoseOpenRegistry(context))) return []
-  const contextWithoutNewHosts = {
-    ...context,
-    topology: withoutUninstalledRegistryHosts(withoutUnjoinedMembers(context), context.facts),
-  }
-  const matching = listRecoveryRecipesForTopology(context.topology).filter(
-    recipe =>
-      recipe.restores !== true &&
-      !lacksManager(recipe, context) &&
-      recipe.applies(contextWithoutNewHosts).every(({ severity }) => severity !== 'error'),
+/** True if the recipe's own guards let it run on these hosts. */
+export function doesRecipeFit(recipe: Recipe, look: RecoveryContext): boolean {
+  return (
+    !lacksManager(recipe, look) &&
+    recipe.applies(withoutNewcomers(look)).every(({ severity }) => severity !== 'error')
   )
-  const mendsLogins = matching.includes(balancerLoss) && isOnlyBalancerStopped(context)
-  const notPartOfAnother = matching.filter(
-    recipe =>
-      !(mendsLogins && recipe === loginLoss) &&
-      !matching.some(other => other.includes?.includes(recipe.name)),
-  )
-  // DTR's procedures need a working UCP and hosts that are in the swarm. A load balancer needs something to serve.
-  const needsSwarmRepair = notPartOfAnother.includes(quorumLoss) || notPartOfAnother.includes(siteRejoin)
-  const rank = ({ name }: Recipe): number =>
-    name === 'lb-loss' && context.topology.ucp ? 2 : Number(needsSwarmRepair && name.startsWith('dtr-'))
-  return notPartOfAnother.toSorted((a, b) => rank(a) - rank(b))
 }
 
-/** True if a stopped balancer explains failing logins, and no replica needs a repair, which could not be planned without a login. */
-function isOnlyBalancerStopped({ topology, facts }: RecoveryContext): boolean {
-  return (
-    findBalancersToStart(topology, facts).length > 0 &&
-    (topology.dtr?.replicas ?? []).every(replica => checkHolds(buildPingHealthyCheck(replica), facts))
-  )
+/** Returns the recipes that a diagnosis calls for and that fit. Omits one that is part of another. */
+export function findApplicableRecoveryRecipes(
+  look: RecoveryContext,
+  diagnosis = diagnose(look),
+): readonly Recipe[] {
+  const fitting = listRepairs(diagnosis).flatMap(repair => {
+    const recipe = repair.verb === 'recover' ? findRecipeByName(repair.recipe) : undefined
+    return recipe && doesRecipeFit(recipe, look) ? recipe : []
+  })
+  return fitting.filter(({ name }) => !fitting.some(other => other.includes?.includes(name)))
 }

@@ -1,5 +1,5 @@
 import type { StepPlanner } from '../../compile/product.ts'
-import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
+import { type RecoveryContext, isSiteLost } from '../../diagnosis/recoveryContext.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { filterStepsByKind } from '../../plan/dependencies.ts'
 import type { HostName } from '../../plan/step.ts'
@@ -80,13 +80,9 @@ export const siteLoss: Recipe = defineRecoveryRecipe({
     'dtr-replica-loss',
   ],
   applies: context => {
-    const { topology, lost: lostHosts } = context
-    const includesManagerAndReplica =
-      lostHosts.some(host => topology.ucp?.managers.includes(host)) &&
-      lostHosts.some(host => topology.dtr?.replicas.some(replica => replica.host === host))
-    if (!includesManagerAndReplica) {
+    if (!isSiteLost(context)) {
       const reason =
-        lostHosts.length === 0
+        context.lost.length === 0
           ? 'no site was named with --without'
           : 'the lost hosts do not include both a manager and a DTR replica'
       return refuseRecovery('dc-loss', reason)

@@ -63,14 +63,14 @@ function isConnectedToPlaybookManager(topology: Topology, host: HostName, facts:
   return getSwarmField(facts, host, 'managers')?.some(manager => managerAddresses.includes(manager)) === true
 }
 
-function findRemovedWorkersStillConnected(context: RecoveryContext): readonly HostName[] {
+export function findRemovedWorkersStillConnected(context: RecoveryContext): readonly HostName[] {
   const { topology, facts } = context
   return findNodesMissingFromSwarm(context, 'workers').filter(host =>
     isConnectedToPlaybookManager(topology, host, facts),
   )
 }
 
-function findReplicaHostsMissingFromDtr(context: RecoveryContext): readonly HostName[] {
+export function findReplicaHostsMissingFromDtr(context: RecoveryContext): readonly HostName[] {
   const assessment = assessDtr(context)
   if (assessment?.membership.database !== 'listed') return []
   return (context.topology.dtr?.replicas ?? [])

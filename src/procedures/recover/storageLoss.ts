@@ -51,7 +51,6 @@ export const storageLoss: Recipe = defineRecoveryRecipe({
     'its content is gone: the images of a backup set (`runbook restore`); metadata without blobs gives pulls that fail',
   ],
   source: 'docker/docs ee/dtr/admin/configure/external-storage/nfs.md, use-a-load-balancer.md',
-  beyondApply: true,
   applies: ({ topology, facts, lost }) => {
     const remainingTopology = withoutLostHosts(topology, lost)
     if (!asDtrTopology(remainingTopology)) {

@@ -38,8 +38,13 @@ import { excludeUnneededUnreachable } from '../survey/excludeHosts.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
 import { excludeTolerableUnreachable, listSkippedUnreachable } from '../survey/mayFail.ts'
 import { formatOnlyFlagValueForHosts } from '../survey/onlyFlag.ts'
-import { type HostsRead, readHosts, requireNoErrorFindings, requireReachable } from '../survey/readHosts.ts'
-import { addFindingIfLostDataIsInBackup } from '../survey/restorable.ts'
+import {
+  type HostsRead,
+  readHosts,
+  requireNoErrorFindings,
+  requireReachable,
+  type Purpose,
+} from '../survey/readHosts.ts'
 import type { Survey } from '../survey/survey.ts'
 
 /** Options shared by all commands that show a plan and run it. */
@@ -65,6 +70,8 @@ export interface PlanRequest {
   readonly products: readonly Product[]
   /** The command that requested the plan, stored so that a resume can plan again. Undefined means `runbook apply`. */
   readonly by?: PlanCommand
+  /** Default: the verb of `by`. */
+  readonly purpose?: Purpose
   readonly pins?: PinnedHostKeys
   /** Hosts that are allowed to be unreachable. If undefined, every host must respond. */
   readonly optionalHosts?: readonly string[]
@@ -86,7 +93,8 @@ export interface PlanRequest {
   readonly requireApproval: (report: PlanReport, current: SavedPlan) => Promise<void> | void
 }
 
-export function requireValidParallelFlagAndSafeCiJob({ dryRun, parallel }: RunArgs, io: Io): void {
+/** Refuses to begin with a wrong `--parallel`, or in a CI job that must not change hosts. */
+export function requireRunnable({ dryRun, parallel }: RunArgs, io: Io): void {
   if (!Number.isInteger(parallel) || parallel < 1)
     throw new Quit('usage', '--parallel takes a whole number of 1 or more')
   if (!dryRun) refusePullRequestTargetJob(io.env)
@@ -112,15 +120,18 @@ export async function planAndRun(
     choosePlanStream(args, io)(renderPlanBeforeRun(report, { ...args, brief: request.brief === true }, io))
     io.simulation?.onPlan(report)
     if (request.out !== undefined) savePlanOrSnapshot(request.out, serializeSavedPlan(saved), io)
-    await rejectPlanIfItHasErrors(request, hosts, args)
+    await requirePlanWithoutErrors(request, hosts, args)
     request.compare?.(saved, choosePlanStream(args, io))
     await requireReadableBackups(request.playbook, hosts, report, args, io)
     if (args.dryRun) return { code: exits.ok, steps: countPendingSteps(report) }
-    await requireFreeLocksValidBundleAndBackup(request, hosts, report, args, io)
+    requireUnlockedBeforePrompt(request, hosts.seen, report, args, io)
+    if (request.playbook.topology.bundle)
+      await (await import('../bundle/verify.ts')).verifyBundleFiles(request.playbook, report, io)
+    await requireBackupThatPlanReliesOn(request.playbook, hosts.seen, io)
     await request.requireApproval(report, saved)
     const code = await runPlan(request, hosts, report, args, io)
     return {
-      code: failIfHostsSkipped(request, hosts, code, io),
+      code: reportSkippedHosts(request, hosts, code, io),
       steps: countPendingSteps(report),
     }
   } catch (error) {
@@ -134,18 +145,14 @@ export async function planAndRun(
 async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): Promise<HostsRead> {
   const { playbook, optionalHosts } = request
   const hosts = await readHosts(playbook, request.products, args.dryRun ? 'look' : 'change', io, {
+    purpose: request.purpose ?? request.by?.verb ?? 'apply',
     pins: request.pins,
   })
   try {
-    // Check whether the hosts have lost data that could still be restored from a backup. Without this check, a recovery,
-    // garbage collection or new backup would succeed on the empty hosts, and nobody would notice the loss.
-    const surveyed = ['recover', 'collect', 'backup'].includes(request.by?.verb ?? '')
-      ? await addFindingIfLostDataIsInBackup(playbook, hosts.seen, hosts, io)
-      : hosts.seen
     const reachable =
       request.skipsUnneededHosts === true
-        ? excludeUnneededUnreachable(surveyed)
-        : excludeTolerableUnreachable(surveyed)
+        ? excludeUnneededUnreachable(hosts.seen)
+        : excludeTolerableUnreachable(hosts.seen)
     const seen = {
       ...reachable,
       findings: reachable.findings.map(finding => request.rewordFinding?.(finding) ?? finding),
@@ -185,7 +192,11 @@ function choosePlanStream({ output, dryRun }: RunArgs, io: Io): (text: string) =
  * Throws if the plan has errors. If another run has locked the hosts, throws an error about that lock instead, because that
  * run's unfinished changes are the likely cause.
  */
-async function rejectPlanIfItHasErrors(request: PlanRequest, hosts: HostsRead, args: RunArgs): Promise<void> {
+async function requirePlanWithoutErrors(
+  request: PlanRequest,
+  hosts: HostsRead,
+  args: RunArgs,
+): Promise<void> {
   const { seen: survey, sessions } = hosts
   try {
     requireNoErrorFindings(survey)
@@ -220,28 +231,27 @@ async function requireReadableBackups(
   }
 }
 
-/** Fails before asking for approval if the hosts are locked, the bundle is incomplete, or a required backup is gone. */
-async function requireFreeLocksValidBundleAndBackup(
-  { playbook, by: command }: PlanRequest,
-  { seen: survey }: HostsRead,
+/** Fails before a person is asked to approve a plan whose hosts are locked. */
+function requireUnlockedBeforePrompt(
+  { by }: PlanRequest,
+  { plan, before }: Survey,
   report: PlanReport,
   args: RunArgs,
   io: Io,
-): Promise<void> {
-  const mayIgnoreFreeze = createFreezeExemption({ ...args, backup: command?.verb === 'backup' })
+): void {
   const willPrompt = io.interactive && countPendingSteps(report) > 0
-  if (willPrompt && survey.before !== undefined && !hasLockTimeout(args))
-    requireUnlockedInLeaseSnapshot(
-      listHostsToLock(survey.plan),
-      survey.before,
-      args.continues,
-      mayIgnoreFreeze,
-    )
-  if (playbook.topology.bundle)
-    await (await import('../bundle/verify.ts')).verifyBundleFiles(playbook, report, io)
-  const backupName = findBackupThatPlanReliesOn(playbook.topology, survey.findings)
-  if (backupName !== undefined)
-    await (await import('../backups/backups.ts')).requireBackupInStore(backupName, playbook, io)
+  if (!willPrompt || before === undefined || hasLockTimeout(args)) return
+  const mayIgnoreFreeze = createFreezeExemption({ ...args, backup: by?.verb === 'backup' })
+  requireUnlockedInLeaseSnapshot(listHostsToLock(plan), before, args.continues, mayIgnoreFreeze)
+}
+
+async function requireBackupThatPlanReliesOn(
+  playbook: ValidPlaybook,
+  { findings }: Survey,
+  io: Io,
+): Promise<void> {
+  const set = findBackupThatPlanReliesOn(playbook.topology, findings)
+  if (set !== undefined) await (await import('../backups/backups.ts')).requireBackupInStore(set, playbook, io)
 }
 
 function createRun(
@@ -319,7 +329,7 @@ async function runPlan(
   return code
 }
 
-function failIfHostsSkipped(request: PlanRequest, hosts: HostsRead, exitCode: number, io: Io): number {
+function reportSkippedHosts(request: PlanRequest, hosts: HostsRead, exitCode: number, io: Io): number {
   const skippedHosts = request.skipsUnneededHosts === true ? [] : listSkippedUnreachable(hosts.seen)
   if (exitCode !== exits.ok || skippedHosts.length === 0) return exitCode
   const isApply = request.by === undefined

@@ -17,7 +17,7 @@ import type { BackupSpec } from '../../playbook/topology.ts'
 import { productsForBackup } from '../../procedures/catalog/forBackup.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
-import { listSetFiles } from '../../products/backupSets/set.ts'
+import { listSetFiles, type BackupSet } from '../../products/backupSets/set.ts'
 import { readRecord, type Store, StoreError } from '../../run/store.ts'
 import { verifyArchive } from '../../run/verifyArchive.ts'
 import { openSessions, type Sessions } from '../../run/world.ts'
@@ -139,6 +139,10 @@ export async function verifyBackupForRestore(
       `set ${summary.name} is refused, and nothing was touched\n${problems.map(problem => `  ${problem}`).join('\n')}`,
       `${formatCommand({ verb: 'backup list', file })} lists the other sets; choose one with --set NAME`,
     )
+  return describeRestoreSource(spec, summary, set)
+}
+
+export function describeRestoreSource(spec: BackupSpec, summary: SetSummary, set: BackupSet): RestoreSource {
   return {
     set,
     store: spec.store,

@@ -63,7 +63,9 @@ export async function reportClients(
     requireNewFile(out, args.force === true && resolve(io.cwd, out) !== playbook.path, io)
   }
   const search = { sinceSeconds: parseDurationFlag(since, '--since'), kubectlHost: kubectlOn }
-  const { sessions, seen } = await readHosts(playbook, buildProductsThatOnlyQueryDtr(search), 'look', io)
+  const { sessions, seen } = await readHosts(playbook, buildProductsThatOnlyQueryDtr(search), 'look', io, {
+    purpose: 'migrate',
+  })
   await sessions.closeAll()
   if (seen.facts.size === 0) requireReachable(seen)
   const found = buildClientReport(dtrTopology, search, seen.facts)

@@ -11,7 +11,7 @@ import { products } from '../../procedures/catalog/products.ts'
 import { openSessions } from '../../run/world.ts'
 import { excludeHosts } from '../survey/excludeHosts.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
-import { addValidationAndCertificateFindings } from '../survey/playbookFindings.ts'
+import { addPlaybookFindings } from '../survey/playbookFindings.ts'
 import { type Survey, surveyHosts, compilePlanOffline } from '../survey/survey.ts'
 import { readCurrentFiles } from './currentFiles.ts'
 import { createSimulatedHosts, createSimulatedPlanningEnvironment } from './rehearsal.ts'
@@ -37,10 +37,7 @@ export async function planAfter(
   const corrections = assumed.filter(check => queriedKeys.has(factKey(check)))
   const facts = new Map(observed.facts)
   updateFactsAsIfChecksPass(facts, corrections)
-  const before = addValidationAndCertificateFindings(
-    compilePlanOffline(earlier.topology, earlier.digest, products),
-    earlier,
-  )
+  const before = addPlaybookFindings(compilePlanOffline(earlier.topology, earlier.digest, products), earlier)
   const unverifiable = listChecksOfNewIrreversibleSteps(observed.plan, before.plan).filter(check =>
     checkHolds(check, facts),
   )

@@ -43,11 +43,11 @@ export async function requireImagesNotLost(run: StoredRun, io: Io): Promise<void
       `the storage in ${origin.named} was changed after run ${at.id} began, so runbook cannot tell whether the storage of that run still has its images`,
       "nothing was changed. Put the previous 'storage' setting back, then resume",
     )
-  const { recipe, finding, next = '' } = seen.restorable ?? {}
-  if (recipe !== 'registry-total-loss' || !finding) return
+  const { data, finding } = seen.restorable ?? {}
+  if (data?.is !== 'lost' || data.part !== 'openRegistry' || !finding) return
   throw new Quit(
     'refused',
     `${finding.code}: ${finding.message}`,
-    `nothing was changed. Give up this run, then restore: ${next}\nnext: runbook abandon ${formatRunArgument(at, io.cwd)}`,
+    `nothing was changed. Give up this run, then, ${finding.help ?? ''}\nnext: runbook abandon ${formatRunArgument(at, io.cwd)}`,
   )
 }

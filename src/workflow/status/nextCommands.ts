@@ -1,56 +1,99 @@
-import { findRecipeByName } from '../../procedures/recover/recipes.ts'
-import { getOverallState, type StatusReport } from '../../views/status.ts'
+import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
+import { type Repair, listRepairs } from '../../diagnosis/next.ts'
+import type { RecipeName } from '../../diagnosis/recipeName.ts'
+import type { Finding } from '../../findings/finding.ts'
+import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
+import type { Facts } from '../../plan/fact.ts'
+import { diagnose } from '../../procedures/recover/diagnose.ts'
+import { findApplicableRecoveryRecipes, findRecipeByName } from '../../procedures/recover/recipes.ts'
+import { type Look, listSilentHosts, listDrift, foreseeRepair } from './foresee.ts'
 
-/** Codes of the errors that an upgrade of UCP or DTR needs a recent backup. */
-const UPGRADE_BACKUP_CODES = ['RB0830', 'RB0882']
+const BACKUP_CODES = ['RB0830', 'RB0882', 'RB0869']
 
-/** Suggests commands for a status report, most urgent first. Returns none if the cluster matches the playbook. */
-export function suggestNextCommands(report: Omit<StatusReport, 'next'>, file: string): readonly string[] {
-  const unreachableHosts = Object.keys(report.unreachable).sort()
-  const withoutFlag = unreachableHosts.length === 0 ? '' : ` --without ${unreachableHosts.join(',')}`
-  const commandOf = (name: string): string => `runbook recover ${name} ${file}${withoutFlag} --dry-run`
-  const recipes = report.recipes ?? []
-  // After a power cut, `apply` must restart the stopped services before other failures can be diagnosed.
-  if (recipes.includes('power-cut')) return [`runbook apply ${file}${withoutFlag}`]
-  const recoveries = recipes.map(commandOf)
-  const states = report.health.map(({ state }) => state)
-  // If a quorum has lost its majority, suggest the recovery commands first, because `apply` would refuse to run.
-  if (states.includes('lost')) return [...recoveries, ...suggestExplainOrApply(report, file + withoutFlag)]
-  const isDegraded = states.includes('degraded')
-  const isBackedUp = !report.rows.some(({ item, state }) => item === 'backup' && state === 'degraded')
-  const errors = report.findings.filter(({ severity }) => severity === 'error')
-  // If only a backup is missing for an upgrade, `apply` repairs the rest afterwards. But a backup needs all managers.
-  const needsOnlyBackup = errors.length > 0 && errors.every(({ code }) => UPGRADE_BACKUP_CODES.includes(code))
-  const mustPrecedeApply = (name: string): boolean =>
-    findRecipeByName(name)?.beyondApply ??
-    (needsOnlyBackup ? name.endsWith('manager-loss') : errors.length > 0)
-  const first = recipes.filter(mustPrecedeApply).map(commandOf)
-  const backup = `runbook backup create ${file}`
-  const commands = [
-    ...first,
-    ...(needsOnlyBackup && isDegraded && !isBackedUp ? [backup] : []),
-    ...suggestExplainOrApply(report, file + withoutFlag),
-    ...(isDegraded ? recoveries.filter(command => !first.includes(command)) : []),
-    ...(isDegraded || isBackedUp ? [] : [backup]),
-  ]
-  const [overdueDrill] = report.overdue ?? []
-  // If the cluster is healthy and a recovery drill is overdue, suggest `runbook drill plan`, which changes nothing.
-  return commands.length === 0 && overdueDrill !== undefined && getOverallState(report) === 'ok'
-    ? [`runbook drill plan ${overdueDrill.file} --mode live`]
-    : commands
+export interface Advice {
+  /** The commands to type, most urgent first. Empty if there is nothing to do, or nothing can be done yet. */
+  readonly next: readonly AdvisedCommand[]
+  /** The recipes that fit, and that are not known to have nothing to do. */
+  readonly recipes: readonly RecipeName[]
+  /** The errors with which repairs would be refused. */
+  readonly refusals: readonly Finding[]
 }
 
-function suggestExplainOrApply(report: Omit<StatusReport, 'next'>, target: string): readonly string[] {
-  const errorCodes = report.findings.flatMap(({ severity, code }) => (severity === 'error' ? code : []))
-  // Suggest `runbook explain` for each error. Suggesting `runbook plan` is useless, as the same errors would block it.
-  if (errorCodes.length > 0) return [...new Set(errorCodes)].map(code => `runbook explain ${code}`)
-  if (hasDriftOnReachableHosts(report)) return [`runbook plan ${target}`, `runbook apply ${target}`]
-  return []
+/**
+ * Diagnoses a look, and keeps those of the repairs for that state which would be accepted and have something to do.
+ * @param facts the survey's facts, and those that only `status` reads
+ * @param knownErrors errors about these facts, which speak against `apply` too
+ */
+export async function adviseNextCommands(
+  look: Look,
+  facts: Facts,
+  knownErrors: readonly { readonly code: string }[],
+): Promise<Advice> {
+  const { playbook, survey, restorable } = look
+  const { topology, file } = playbook
+  const context = { topology, facts, lost: listSilentHosts(look) }
+  const hasDrift = listDrift(survey).length > 0
+  const ofApply = hasDrift ? await foreseeRepair({ verb: 'apply' }, look) : undefined
+  const diagnosis = diagnose(context, {
+    data: restorable?.data ?? { is: 'intact' },
+    hasDrift,
+    isBackupRequired:
+      ofApply?.errors.length !== 0 &&
+      ofApply?.errors.every(({ code }) => BACKUP_CODES.includes(code)) === true,
+  })
+  const advised: Repair[] = []
+  const idle: Repair[] = []
+  const refused: { readonly repair: Repair; readonly errors: readonly Finding[] }[] = []
+  for (const repair of listRepairs(diagnosis)) {
+    if (advised.some(earlier => includesRepair(earlier, repair))) continue
+    const { errors, hasWork } = (repair.verb === 'apply' && ofApply) || (await foreseeRepair(repair, look))
+    if (errors.length === 0) (hasWork ? advised : idle).push(repair)
+    else refused.push({ repair, errors })
+  }
+  // Beside a repair that works, the refusal of a recovery or a backup does not matter yet.
+  const refusals = refused.flatMap(({ repair: { verb }, errors }) =>
+    advised.length === 0 || verb === 'apply' || verb === 'restore' ? errors : [],
+  )
+  // The errors of a cluster that is stopped or emptied say no more than that.
+  const isCauseKnown = advised.length > 0 && (diagnosis.isAsleep || diagnosis.data.is !== 'intact')
+  const codes = isCauseKnown ? [] : [...knownErrors, ...refusals].map(({ code }) => code)
+  const fitting = findApplicableRecoveryRecipes(context, diagnosis).map(({ name }) => name)
+  return {
+    next: [
+      ...advised.flatMap(repair => toCommands(repair, diagnosis, file)),
+      ...[...new Set(codes)].map(code => ({ verb: 'explain', subject: code })),
+    ],
+    recipes: [
+      ...fitting.filter(name => !idle.some(repair => repair.verb === 'recover' && repair.recipe === name)),
+      ...(diagnosis.data.is === 'lost' && diagnosis.data.recipe ? [diagnosis.data.recipe] : []),
+    ],
+    refusals: [...new Map(refusals.map(error => [error.message, error])).values()],
+  }
 }
 
-/** True if `apply` could change something. Differences on unreachable hosts do not count, since `apply` must skip those hosts. */
-function hasDriftOnReachableHosts({ drift, unreachable }: Omit<StatusReport, 'next'>): boolean {
-  if (Object.keys(unreachable).length === 0) return drift.length > 0
-  const getHost = (stepId: string): string => /@([^:]+)/.exec(stepId)?.[1] ?? ''
-  return drift.some(({ step, will }) => will === 'run' && !(getHost(step) in unreachable))
+function includesRepair(whole: Repair, part: Repair): boolean {
+  if (part.verb !== 'recover') return false
+  if (whole.verb === 'apply') return part.recipe === 'power-cut' || part.recipe === 'lb-loss'
+  return whole.verb === 'recover' && findRecipeByName(whole.recipe)?.includes?.includes(part.recipe) === true
+}
+
+function toCommands(
+  repair: Repair,
+  { silent: without, isAsleep }: Diagnosis,
+  file: string,
+): readonly AdvisedCommand[] {
+  const { verb } = repair
+  switch (repair.verb) {
+    case 'apply':
+      // A stopped cluster cannot show its plan yet.
+      return (isAsleep ? [verb] : ['plan', verb]).map(verb => ({ verb, file, flags: { without } }))
+    case 'recover':
+      return [{ verb, subject: repair.recipe, file, flags: { without, 'dry-run': true } }]
+    case 'restore':
+      return [{ verb, file, flags: { set: repair.set } }]
+    case 'explain':
+      return [{ verb, subject: repair.code }]
+    default:
+      return [{ verb, file }]
+  }
 }

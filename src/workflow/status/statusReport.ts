@@ -1,21 +1,28 @@
+import { resolve } from 'node:path'
 import { exits } from '../../adapters/terminal/exit.ts'
-import { insertPlaybookPath } from '../../adapters/terminal/formatCommand.ts'
+import { insertPlaybookPath, formatCommand } from '../../adapters/terminal/formatCommand.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { RUNS_DIR } from '../../adapters/terminal/options.ts'
+import type { ProductHealth, StatusRow } from '../../compile/product.ts'
+import type { Finding } from '../../findings/finding.ts'
 import { factKey } from '../../plan/fact.ts'
-import { forecastPlan } from '../../plan/preview.ts'
 import { computeQuorumMargins } from '../../plan/quorum.ts'
-import { quote } from '../../plan/quote.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { products } from '../../procedures/catalog/products.ts'
-import { findApplicableRecoveryRecipes } from '../../procedures/recover/recipes.ts'
+import { SAMPLE_ITEM } from '../../products/inventory/status.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { degradeStatusRowIfExpiringSoon } from '../../views/expiry.ts'
 import { getOverallState, type OverdueDrill, type StatusReport } from '../../views/status.ts'
-import type { Connection } from '../survey/restorable.ts'
+import { findLostImages } from '../backups/lostImages.ts'
+import type { ValidPlaybook } from '../survey/load.ts'
+import { type Connection, type Restorable, prependOrReplaceFinding } from '../survey/restorable.ts'
 import type { Survey } from '../survey/survey.ts'
-import { suggestNextCommands } from './nextCommands.ts'
+import { listDrift } from './foresee.ts'
+import { adviseNextCommands } from './nextCommands.ts'
 import { reportSupportDates } from './support.ts'
+import { addUnfinishedRun } from './unfinishedRun.ts'
 
 /** Returns the exit code of `runbook status`. A healthy cluster gives 0, even if it differs from the playbook. */
 export function statusExitCode(report: StatusReport): number {
@@ -32,7 +39,7 @@ export function listExpectedStatusQueries(topology: Topology): readonly FactRef[
 }
 
 /** Adds to a survey the facts that only `status` reads. */
-export async function readStatusFacts(
+async function readStatusFacts(
   topology: Topology,
   { facts: planned, unreachable, firstRound }: Survey,
   { world, sessions }: Connection,
@@ -52,22 +59,68 @@ export async function readStatusFacts(
   }
 }
 
-export function buildStatusReport(
+/** Reads what `status` needs beyond a survey, and reports the cluster's health with the commands to type next. */
+export async function reportStatus(
+  playbook: ValidPlaybook,
+  survey: Survey,
+  connection: Connection,
+  io: Io,
+  overdue: readonly OverdueDrill[] = [],
+): Promise<StatusReport> {
+  const { topology, file } = playbook
+  const seen = await readStatusFacts(topology, survey, connection)
+  const isDataMissing = survey.restorable !== undefined && survey.restorable.data.is !== 'intact'
+  const lostImages = isDataMissing ? undefined : await findLostImages(playbook, seen.facts, connection, io)
+  const health = describeHealth(topology, survey, seen, file, connection.world.clock.now())
+  const described = [survey.restorable, lostImages].reduce(showMissingData, health)
+  const report = addUnfinishedRun(
+    { ...described, ...(overdue.length > 0 && { overdue }), next: [] },
+    survey,
+    file,
+    resolve(io.cwd, RUNS_DIR),
+  )
+  if (report.run) return report
+  const look = { playbook, survey, restorable: lostImages ?? survey.restorable, connection, io }
+  const errors = report.findings.filter(({ severity }) => severity === 'error')
+  const advice = await adviseNextCommands(look, seen.facts, errors)
+  const refusals = advice.refusals.filter(({ code }) => !errors.some(error => error.code === code))
+  // `drill plan` changes nothing, and names the command that runs the drill.
+  const drills = getOverallState(report) === 'ok' ? overdue.slice(0, 1) : []
+  const next =
+    advice.next.length > 0
+      ? advice.next
+      : drills.map(({ file }) => ({ verb: 'drill plan', file, flags: { mode: 'live' } }))
+  return {
+    ...report,
+    ...(advice.recipes.length > 0 && { recipes: advice.recipes }),
+    ...(refusals.length > 0 && { refusals: refusals.map(toReportedFinding) }),
+    next: next.map(formatCommand),
+  }
+}
+
+type Health = Omit<StatusReport, 'next'>
+
+function toReportedFinding({
+  code,
+  severity,
+  message,
+  help,
+  host,
+}: Finding): StatusReport['findings'][number] {
+  return { code, severity, message, ...(help !== undefined && { help }), ...(host !== undefined && { host }) }
+}
+
+function describeHealth(
   topology: Topology,
-  { plan, facts: planned, unreachable }: Survey,
-  { facts, unreachable: allUnreachable }: Pick<Survey, 'facts' | 'unreachable'>,
+  survey: Survey,
+  { facts, unreachable }: Pick<Survey, 'facts' | 'unreachable'>,
   file: string,
   nowMs: number,
-  overdue: readonly OverdueDrill[] = [],
-): StatusReport {
+): Health {
   const wanted = products.filter(product => product.wanted(topology))
-  const steps = new Map(plan.steps.map(step => [step.id, step]))
-  // When choosing which recovery procedures to suggest, assume that the unreachable hosts are permanently lost.
-  const lost = [...unreachable.keys()].sort()
-  const recipes = findApplicableRecoveryRecipes({ topology, facts, lost }).map(({ name }) => name)
   const health = wanted.flatMap(product => product.health?.(topology, facts) ?? [])
   const support = reportSupportDates(topology, health, nowMs)
-  const report = {
+  return {
     name: topology.name,
     at: new Date(nowMs).toISOString(),
     health: health.map(product =>
@@ -81,28 +134,36 @@ export function buildStatusReport(
         .map(row => degradeStatusRowIfExpiringSoon(row, nowMs)),
       ...support.rows,
     ],
-    quorums: computeQuorumMargins(plan.quorums, facts),
-    drift: forecastPlan(plan, planned).flatMap(({ step: id, will, changedBy, because }) => {
-      const step = steps.get(id)
-      // Drift means that a host differs from the playbook. So leave out the steps that run every time, and those that run
-      // only because another step changes something.
-      const isAsWanted = will === 'hold' || changedBy !== undefined || because !== undefined
-      return isAsWanted || step === undefined || step.opaque ? [] : [{ step: id, title: step.title, will }]
-    }),
+    quorums: computeQuorumMargins(survey.plan.quorums, facts),
+    drift: listDrift(survey),
     findings: [...wanted.flatMap(product => product.findings(topology, facts)), ...support.findings].map(
-      ({ code, severity, message, help, host }) => ({
-        code,
-        severity,
-        message,
-        ...(help !== undefined && { help: insertPlaybookPath(help, file) }),
-        ...(host !== undefined && { host }),
-      }),
+      finding =>
+        toReportedFinding({
+          ...finding,
+          ...(finding.help !== undefined && { help: insertPlaybookPath(finding.help, file) }),
+        }),
     ),
     unreachable: Object.fromEntries(
-      [...allUnreachable].map(([host, error]) => [host, sanitizeOutput(error.message)]),
+      [...unreachable].map(([host, error]) => [host, sanitizeOutput(error.message)]),
     ),
-    ...(recipes.length > 0 && { recipes }),
-    ...(overdue.length > 0 && { overdue }),
   }
-  return { ...report, next: suggestNextCommands(report, quote(file)) }
+}
+
+/** Adds the finding about missing data, and takes back what the products say without knowing of the backup. */
+function showMissingData(report: Health, restorable: Restorable | undefined): Health {
+  if (restorable === undefined) return report
+  const { finding, data } = restorable
+  const findings = prependOrReplaceFinding(report.findings, toReportedFinding(finding))
+  if (data.is === 'intact') return { ...report, findings }
+  const areImagesLost = data.is === 'lost' && data.part === 'images'
+  const health = report.health.map((product): ProductHealth => {
+    if (areImagesLost && ['DTR', 'registry'].includes(product.product) && product.state === 'healthy')
+      return { ...product, state: 'degraded', verdict: ['degraded'] }
+    const isGone = !areImagesLost && product.state === 'absent' && product.recipe !== undefined
+    return isGone ? { ...product, recipe: `do not install it anew: see ${finding.code} above` } : product
+  })
+  const rows = report.rows.map((row): StatusRow =>
+    areImagesLost && row.item === SAMPLE_ITEM ? { ...row, state: 'degraded', detail: finding.message } : row,
+  )
+  return { ...report, findings, health, rows }
 }

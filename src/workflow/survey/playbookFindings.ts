@@ -3,7 +3,7 @@ import { addCertificateFindings } from './certificates.ts'
 import type { ValidPlaybook } from './load.ts'
 import type { Survey } from './survey.ts'
 
-export function addValidationAndCertificateFindings<S extends Pick<Survey, 'plan' | 'facts' | 'findings'>>(
+export function addPlaybookFindings<S extends Pick<Survey, 'plan' | 'facts' | 'findings'>>(
   surveyed: S,
   playbook: Pick<ValidPlaybook, 'topology' | 'folder' | 'findings'>,
   secret?: (reference: string) => string,

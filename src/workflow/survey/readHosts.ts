@@ -5,17 +5,17 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import type { Product } from '../../compile/product.ts'
 import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
 import type { FactRef } from '../../plan/step.ts'
-import { products as whole } from '../../procedures/catalog/products.ts'
 import { openSessions, type Sessions, type World } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { prefixWithHost } from '../../views/layout.ts'
 import { groupBy } from '../../views/lists.ts'
+import type { PlanCommand } from '../runs/runFolder.ts'
 import { connectWorld, indexFactDefinitions } from './connect.ts'
 import { excludeHosts } from './excludeHosts.ts'
 import type { ValidPlaybook } from './load.ts'
-import { addValidationAndCertificateFindings } from './playbookFindings.ts'
+import { addPlaybookFindings } from './playbookFindings.ts'
 import { addSafetyFindings } from './quorumGuard.ts'
-import { addFindingIfLostDataIsInBackup } from './restorable.ts'
+import { addLostDataFinding, type Connection } from './restorable.ts'
 import { reportSlowHostsDuring } from './slowHosts.ts'
 import { compilePlanOffline, type Survey, surveyHosts } from './survey.ts'
 
@@ -27,7 +27,15 @@ export interface HostsRead {
   readonly hostKeys: PinnedHostKeys
 }
 
+/** The purpose of a plan: its command, or 'start' for the plan with which `apply` starts a stopped cluster. */
+export type Purpose = PlanCommand['verb'] | 'apply' | 'start'
+
+/** Plans that would succeed on emptied hosts, so that nobody would notice the loss. */
+const MAY_HIDE_LOSS: readonly Purpose[] = ['apply', 'recover', 'collect', 'backup']
+
 interface ReadOptions {
+  /** Default: 'apply'. */
+  readonly purpose?: Purpose
   readonly pins?: PinnedHostKeys | undefined
   /** Data with further secret references to load. */
   readonly alsoNeeded?: unknown
@@ -44,7 +52,7 @@ export async function readHosts(
   products: readonly Product[],
   access: 'look' | 'change',
   io: Io,
-  { pins, alsoNeeded, prefetch }: ReadOptions = {},
+  { purpose = 'apply', pins, alsoNeeded, prefetch }: ReadOptions = {},
 ): Promise<HostsRead> {
   const { topology, folder, without } = playbook
   const { hosts } = topology
@@ -63,22 +71,39 @@ export async function readHosts(
   const seen = await reportSlowHostsDuring(sessions, io.err, watched =>
     surveyHosts(topology, playbook.digest, products, world, watched, without, prefetch),
   )
-  const guarded = addValidationAndCertificateFindings(
-    addSafetyFindings(seen, without, topology, products === whole),
+  const connection = { world, sessions }
+  const guarded = await guardPlan(
+    seen,
     playbook,
+    purpose,
+    connection,
+    io,
     access === 'change' ? secret : undefined,
   )
-  const checked =
-    products === whole
-      ? await addFindingIfLostDataIsInBackup(playbook, guarded, { world, sessions }, io)
-      : guarded
+  return { ...connection, seen: guarded, hostKeys: await collectHostKeys(seen, sessions) }
+}
+
+/** Drops the steps of excluded hosts, and adds the findings that depend on the whole plan. */
+export async function guardPlan(
+  survey: Survey,
+  playbook: ValidPlaybook,
+  purpose: Purpose,
+  connection: Connection,
+  io: Io,
+  secret?: (reference: string) => string,
+): Promise<Survey> {
+  const safe = addSafetyFindings(survey, playbook.without, playbook.topology, purpose === 'apply')
+  const guarded = addPlaybookFindings(safe, playbook, secret)
+  const checked = MAY_HIDE_LOSS.includes(purpose)
+    ? await addLostDataFinding(playbook, guarded, connection, io)
+    : guarded
   // Insert the playbook's path into the commands that the help texts suggest, so that they can be copied and run.
   const findings = checked.findings.map(finding =>
     finding.help === undefined
       ? finding
       : { ...finding, help: insertPlaybookPath(finding.help, playbook.file) },
   )
-  return { world, sessions, seen: { ...checked, findings }, hostKeys: await collectHostKeys(seen, sessions) }
+  return { ...checked, findings }
 }
 
 async function collectHostKeys({ refs, unreachable }: Survey, sessions: Sessions): Promise<PinnedHostKeys> {

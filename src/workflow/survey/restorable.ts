@@ -6,14 +6,14 @@ import {
   listBackupSummaries,
 } from '../../adapters/stores/sets.ts'
 import { Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
-import { findComponentsNeedingRestore, type Loss, listLossQueries } from '../../diagnosis/loss.ts'
-import type { RecipeName } from '../../diagnosis/recipeName.ts'
+import type { DataState } from '../../diagnosis/diagnosis.ts'
+import { type Loss, listLossQueries, findLosses, wouldHideLoss } from '../../diagnosis/loss.ts'
 import type { Finding } from '../../findings/finding.ts'
 import { Unreachable } from '../../hosts/session.ts'
-import type { Facts } from '../../plan/fact.ts'
-import { quote } from '../../plan/quote.ts'
+import { type Facts, factKey } from '../../plan/fact.ts'
 import type { StoreAddress } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import {
@@ -33,13 +33,12 @@ import type { Sessions, World } from '../../run/world.ts'
 import type { ValidPlaybook } from './load.ts'
 import type { Survey } from './survey.ts'
 
-/** Advice for a cluster whose data is missing on the hosts but may be available in a backup. */
+/** The state of data that is missing on the hosts, with the finding that reports it. */
 export interface Restorable {
   readonly finding: Finding
-  /** The command that the user should run next. Set only if the data loss blocks the plan. */
-  readonly next?: string
-  /** The recovery procedure to suggest. Set only if a backup can restore the loss. */
-  readonly recipe?: RecipeName
+  readonly data: DataState
+  /** The set that has the data. */
+  readonly source?: SetSummary
 }
 
 export interface Connection {
@@ -60,16 +59,21 @@ async function findRestorable(
     ({ code, severity }) => ['RB1210', 'RB0848', 'RB1057'].includes(code) && severity === 'error',
   )
   if (topology.backup === undefined || runsElsewhere) return undefined
-  const queries = listLossQueries(topology, survey).filter(
-    ({ host }) => !survey.unreachable.has(host) && !without.includes(host),
+  const queries = listLossQueries(topology, survey.facts).filter(
+    query =>
+      !survey.unreachable.has(query.host) &&
+      !without.includes(query.host) &&
+      !survey.facts.has(factKey(query)),
   )
   const facts = new Map([...survey.facts, ...(await readFactsFromHosts(queries, world, sessions)).facts])
-  const losses = findComponentsNeedingRestore(topology, { plan: survey.plan, facts }, without)
+  const losses = findLosses({ topology, facts, lost: without }).filter(loss =>
+    wouldHideLoss(loss, survey.plan, facts),
+  )
   if (losses.length === 0) return undefined
 
   const sets = await listSets(topology.backup.store, playbook.folder, { world, sessions }, io)
   const verdicts = losses.flatMap(loss => judgeLoss(loss, sets, playbook, facts) ?? [])
-  return verdicts.find(({ next }) => next !== undefined) ?? verdicts[0]
+  return verdicts.find(({ data }) => data.is !== 'intact') ?? verdicts[0]
 }
 
 export function prependOrReplaceFinding<F extends { readonly code: string }>(
@@ -79,7 +83,7 @@ export function prependOrReplaceFinding<F extends { readonly code: string }>(
   return [finding, ...findings.filter(({ code }) => code !== finding.code)]
 }
 
-export async function addFindingIfLostDataIsInBackup(
+export async function addLostDataFinding(
   playbook: ValidPlaybook,
   survey: Survey,
   connection: Connection,
@@ -88,7 +92,7 @@ export async function addFindingIfLostDataIsInBackup(
   const restorable = await findRestorable(playbook, survey, connection, io)
   if (restorable === undefined) return survey
   // If the user should restore a backup, do not also demand a new backup: lost data cannot be backed up.
-  const isRestoreAdvised = restorable.recipe !== undefined
+  const isRestoreAdvised = restorable.data.is === 'lost'
   const otherFindings = survey.findings.filter(({ code }) => !isRestoreAdvised || code !== BACKUP_REQUIRED)
   return { ...survey, restorable, findings: prependOrReplaceFinding(otherFindings, restorable.finding) }
 }
@@ -129,6 +133,8 @@ function findRestoreBlockers(topology: Topology, backupSet: BackupSet, facts: Fa
   return findings.filter(({ severity }) => severity === 'error')
 }
 
+const INTACT: DataState = { is: 'intact' }
+
 function judgeLoss(
   loss: Loss,
   sets: Listing,
@@ -137,29 +143,32 @@ function judgeLoss(
 ): Restorable | undefined {
   const unlessAccepted = (restorable: Restorable): Restorable => {
     const [finding = restorable.finding] = downgradeAcceptedFindings(topology, [restorable.finding])
-    return finding.severity === 'error' ? restorable : { finding }
+    return finding.severity === 'error' ? restorable : { finding, data: INTACT }
   }
   if ('unreadable' in sets) {
-    if (loss.code === 'RB1122' || loss.code === 'RB0550') return undefined
+    if (loss.is !== 'gone') return undefined
     // The playbook explicitly accepts starting with an empty cluster, so an unreadable backup store does not matter.
     if (topology.accepts?.some(({ code }) => code === loss.code)) return undefined
-    const next = `runbook backup list ${quote(file)}`
-    return unlessAccepted({ finding: reportUnreadableBackupStore(loss, sets.unreadable, next), next })
+    const list = formatCommand({ verb: 'backup list', file })
+    return unlessAccepted({
+      finding: reportUnreadableBackupStore(loss, sets.unreadable, list),
+      data: { is: 'unknown' },
+    })
   }
   const newest = listCompleteSetsBestFirst(topology, sets).find(
     ({ set: backupSet }) => backupSet && loss.isRestorableFrom(backupSet),
   )
   if (newest === undefined) return undefined
-  if (loss.code === 'RB1122') return { finding: warnOfWipedStorage(loss, newest.name) }
+  if (loss.is === 'refilled') return { finding: warnOfWipedStorage(loss, newest.name), data: INTACT }
   const isUninstalled = loss.part === 'cluster' || listRegistryAccesses(topology, facts).length === 0
-  if (loss.code === 'RB1120' && isUninstalled && wasResetSince(topology, facts, newest.name))
-    return { finding: warnOfInstallAfterReset(loss, newest.name) }
-  const restore = `runbook restore ${quote(file)} --set ${quote(newest.name)}`
+  if (loss.part !== 'dtr' && isUninstalled && wasResetSince(topology, facts, newest.name))
+    return { finding: warnOfInstallAfterReset(loss, newest.name), data: INTACT }
+  const restore = formatCommand({ verb: 'restore', file, flags: { set: newest.name } })
   const mismatches = newest.set ? findRestoreBlockers(topology, newest.set, facts) : []
-  const next = mismatches[0] ? `runbook explain ${mismatches[0].code}` : restore
+  const wayBack = mismatches[0] ? { explain: mismatches[0].code } : { set: newest.name }
   return unlessAccepted({
     finding: reportRestorableBackup(loss, newest, restore, mismatches),
-    next,
-    recipe: loss.recipe,
+    data: { is: 'lost', part: loss.part, recipe: loss.recipe, wayBack },
+    source: newest,
   })
 }

@@ -32,6 +32,7 @@ const MAX_ROUNDS = 4
 /**
  * Queries the hosts and compiles the plan, repeating until the plan needs no further information.
  * @param prefetch further queries for the first round. The plan does not see their answers.
+ * @param earlier a look at the same hosts, whose queries are not sent again
  */
 export async function surveyHosts(
   topology: Topology,
@@ -41,11 +42,13 @@ export async function surveyHosts(
   sessions: Sessions,
   without: readonly HostName[] = [],
   prefetch: readonly FactRef[] = [],
+  earlier?: Pick<Survey, 'facts' | 'refs' | 'unreachable'>,
 ): Promise<Survey> {
   let facts: Facts = new Map()
   let firstRound: Observed | undefined
   const asked = new Map<string, FactRef>()
-  const unreachable = new Map<HostName, Unreachable>()
+  const answered = new Set(earlier?.refs.map(factKey))
+  const unreachable = new Map<HostName, Unreachable>(earlier?.unreachable)
   const leases = new Map<HostName, LeaseStatus>()
   const before: LeaseSnapshot = { atMs: world.clock.now(), leases }
   for (let round = 0; round < MAX_ROUNDS; round++) {
@@ -58,7 +61,7 @@ export async function surveyHosts(
     for (const ref of unread) asked.set(factKey(ref), ref)
     const observed = await readFactsFromHosts(
       [...unread, ...(round === 0 ? prefetch : [])].filter(
-        ref => !unreachable.has(ref.host) && !without.includes(ref.host),
+        ref => !unreachable.has(ref.host) && !without.includes(ref.host) && !answered.has(factKey(ref)),
       ),
       world,
       sessions,
@@ -67,7 +70,10 @@ export async function surveyHosts(
       },
     )
     firstRound ??= observed
-    facts = new Map([...facts, ...[...observed.facts].filter(([key]) => asked.has(key))])
+    facts = new Map([
+      ...facts,
+      ...[...(earlier?.facts ?? []), ...observed.facts].filter(([key]) => asked.has(key)),
+    ])
     for (const [host, error] of observed.unreachable) unreachable.set(host, error)
   }
   throw new Error(`the plan still needs more facts after ${MAX_ROUNDS} rounds of queries`)

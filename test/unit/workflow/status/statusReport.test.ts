@@ -2,26 +2,30 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { beforeAll, describe, expect, it } from 'vitest'
-import { products } from '../../../../src/procedures/catalog/products.ts'
+import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
+import type { Connect } from '../../../../src/hosts/session.ts'
 import { ensureEngineState, findSwarmOfHost } from '../../../../src/models/state/docker.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
-import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
-import { suggestNextCommands } from '../../../../src/workflow/status/nextCommands.ts'
-import {
-  statusExitCode,
-  buildStatusReport,
-  readStatusFacts,
-  listExpectedStatusQueries,
-} from '../../../../src/workflow/status/statusReport.ts'
-import { surveyHosts } from '../../../../src/workflow/survey/survey.ts'
-import type { Connect } from '../../../../src/hosts/session.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
+import { products } from '../../../../src/procedures/catalog/products.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
 import { openSessions } from '../../../../src/run/world.ts'
 import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import { renderStatusJson, type StatusReport, renderStatusText } from '../../../../src/views/status.ts'
+import {
+  renderStatusJson,
+  type StatusReport,
+  renderStatusText,
+  type OverdueDrill,
+} from '../../../../src/views/status.ts'
+import {
+  statusExitCode,
+  listExpectedStatusQueries,
+  reportStatus,
+} from '../../../../src/workflow/status/statusReport.ts'
+import { surveyHosts } from '../../../../src/workflow/survey/survey.ts'
+import { captureIo } from '../../../e2e/cli/heard.ts'
 import { built, playbook, stageOf } from '../../../simulation/matrix/pairs.ts'
 import { starts } from '../../../simulation/matrix/starts.ts'
 import { LOCKED } from '../../products/ucp/onTwin.ts'
@@ -38,6 +42,7 @@ async function reported(
   of: Topology = topology,
   prefetch = listExpectedStatusQueries(of),
   askedHosts: string[] = [],
+  overdue: readonly OverdueDrill[] = [],
 ): Promise<StatusReport> {
   const stage = stageOf(simulation)
   const clock = createVirtualClock(simulation.clockMs)
@@ -55,8 +60,15 @@ async function reported(
   const world = { ...stage, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
   const sessions = openSessions(of.hosts, connect)
   const survey = await surveyHosts(of, 'x', products, world, sessions, [], prefetch)
-  const seen = await readStatusFacts(of, survey, { world, sessions })
-  return buildStatusReport(of, survey, seen, 'site.yml', clock.now())
+  const loaded = { file: 'site.yml', path: '/site.yml', folder: '/', digest: 'x', set: [], without: [] }
+  const { io } = captureIo('/')
+  return await reportStatus(
+    { ...loaded, topology: of, place: () => [] },
+    survey,
+    { world, sessions },
+    io,
+    overdue,
+  )
 }
 
 /** The whole cluster after one of the matrix's changes, some time later: self-reports have grown old by then. */
@@ -104,7 +116,8 @@ describe('reportOf', () => {
     expect(report.next).toEqual([])
     const overdue = [{ drill: 'storage-loss', file: 'drills/storage-loss.yml', everyDays: 90 }]
     // Typed out of habit it breaks nothing: the plan names the command that does.
-    expect(suggestNextCommands({ ...report, overdue }, 'site.yml')).toEqual([
+    const later = { ...structuredClone(whole), clockMs: whole.clockMs + 40_000 }
+    expect((await reported(later, topology, undefined, [], overdue)).next).toEqual([
       'runbook drill plan drills/storage-loss.yml --mode live',
     ])
     const replicas = report.rows.filter(row => row.item.startsWith('DTR replica'))
@@ -184,12 +197,13 @@ describe('reportOf', () => {
     expect(validate(JSON.parse(renderStatusJson(report))), JSON.stringify(validate.errors)).toBe(true)
   })
 
-  it('names a recipe before apply where apply would only wait', async () => {
+  it('names apply before a recipe whose work apply does too', async () => {
     const report = await after('three, one stopped')
-    const next = (recipe: string): string | undefined =>
-      suggestNextCommands({ ...report, findings: [], recipes: [recipe] }, 'site.yml')[0]
-    expect(next('storage-loss')).toBe('runbook recover storage-loss site.yml --dry-run')
-    expect(next('dtr-replica-loss')).toBe('runbook plan site.yml')
+    expect(report.next).toEqual([
+      'runbook plan site.yml',
+      'runbook apply site.yml',
+      'runbook recover dtr-replica-loss site.yml --dry-run',
+    ])
   })
 
   it('is never well beside an error', async () => {

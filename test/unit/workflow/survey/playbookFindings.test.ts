@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { checkPlaybookRules } from '../../../../src/procedures/catalog/rules.ts'
 import { readPlaybook } from '../../../../src/playbook/read.ts'
-import { addValidationAndCertificateFindings } from '../../../../src/workflow/survey/playbookFindings.ts'
+import { addPlaybookFindings } from '../../../../src/workflow/survey/playbookFindings.ts'
 import { compilePlanOffline } from '../../../../src/workflow/survey/survey.ts'
 
 const PLAYBOOK = `runbook: 1
@@ -24,7 +24,7 @@ it('gives a plan every finding of validate, once', () => {
     checkPlaybookRules,
   )
   if (!topology || !digest || !findings) throw new Error(JSON.stringify(diagnostics))
-  const seen = addValidationAndCertificateFindings(compilePlanOffline(topology, digest, products), {
+  const seen = addPlaybookFindings(compilePlanOffline(topology, digest, products), {
     topology,
     findings,
     folder: '.',

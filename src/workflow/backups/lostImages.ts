@@ -1,5 +1,6 @@
 import { listCompleteSetsBestFirst, type SetSummary } from '../../adapters/stores/sets.ts'
 import { Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { listSwarmIds } from '../../diagnosis/backupFreshness.ts'
 import { IMAGES_LOST } from '../../findings/backups.ts'
@@ -11,11 +12,10 @@ import { wasResetSince } from '../../procedures/backup/resetNote.ts'
 import { substituteSetName, type BackupSet } from '../../products/backupSets/set.ts'
 import { getSample } from '../../products/inventory/facts.ts'
 import { formatCount, listBrokenTags, type ListedTag } from '../../products/inventory/inventory.ts'
-import { explainBrokenImages, SAMPLE_ITEM } from '../../products/inventory/status.ts'
+import { explainBrokenImages } from '../../products/inventory/status.ts'
 import { StoreError } from '../../run/store.ts'
-import type { StatusReport } from '../../views/status.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
-import { type Connection, listSets, prependOrReplaceFinding } from '../survey/restorable.ts'
+import { type Connection, listSets, type Restorable } from '../survey/restorable.ts'
 import { acceptsLostImages, readInventory } from './assessedSets.ts'
 import { openBackups } from './backups.ts'
 
@@ -23,51 +23,37 @@ import { openBackups } from './backups.ts'
  * Looks for a backup if the users' images cannot be pulled, or if the registry has none. Only a backup tells a registry that
  * was emptied from one that nobody has pushed to.
  */
-export async function adviseOnLostImages(
-  report: StatusReport,
+export async function findLostImages(
   playbook: ValidPlaybook,
   facts: Facts,
   connection: Connection,
   io: Io,
-): Promise<StatusReport> {
+): Promise<Restorable | undefined> {
   const { topology, folder, file } = playbook
   const sample = getSample(topology, facts)
   const symptom = explainBrokenImages(topology, facts)
   const isEmpty = sample?.tags?.length === 0 && sample.isWhole === true && !acceptsLostImages(topology)
-  if (!topology.backup || (symptom === undefined && !isEmpty)) return report
+  if (!topology.backup || (symptom === undefined && !isEmpty)) return undefined
   const listing = await listSets(topology.backup.store, folder, connection, io)
   if ('unreadable' in listing)
     return isEmpty
-      ? { ...report, findings: [...report.findings, reportUnreadableStore(listing.unreadable, file)] }
-      : report
+      ? { finding: reportUnreadableStore(listing.unreadable, file), data: { is: 'intact' } }
+      : undefined
   const sets = listSetsOfRegistry(topology, facts, listing)
   const lastCounted = sets.find(({ assessment }) => assessment?.tags !== undefined)
   const earlierTags = lastCounted?.assessment?.tags ?? 0
-  if (isEmpty && earlierTags === 0) return report
+  if (isEmpty && earlierTags === 0) return undefined
   const source = sets.find(({ set }) => set?.images?.kind !== 'elsewhere') ?? sets[0]
   const broken = listBrokenTags({ tags: sample?.tags ?? [] })
-  if (!source?.set || (!isEmpty && (await lacksAll(playbook, source, broken, io)))) return report
+  if (!source?.set || (!isEmpty && (await lacksAll(playbook, source, broken, io)))) return undefined
   const message =
     symptom ??
     `the registry has no images, but had ${formatCount(earlierTags)} tags when set ${lastCounted?.name ?? ''} was made: its storage was emptied`
-  const { help, next } = chooseWayBack(topology, source.set, isEmpty, quote(file))
+  const { help, wayBack } = chooseWayBack(topology, source.set, isEmpty, file)
   return {
-    ...report,
-    health: report.health.map(product =>
-      ['DTR', 'registry'].includes(product.product) && product.state === 'healthy'
-        ? { ...product, state: 'degraded', verdict: ['degraded'] }
-        : product,
-    ),
-    rows: report.rows.map(row =>
-      row.item === SAMPLE_ITEM ? { ...row, state: 'degraded', detail: message } : row,
-    ),
-    findings: prependOrReplaceFinding(report.findings, {
-      code: IMAGES_LOST,
-      severity: 'error',
-      message,
-      help,
-    }),
-    next: [...(report.recipes ? report.next.slice(0, 1) : []), next],
+    finding: { code: IMAGES_LOST, severity: 'error', path: [], message, help },
+    data: { is: 'lost', part: 'images', wayBack },
+    source,
   }
 }
 
@@ -115,19 +101,14 @@ async function lacksAll(
   }
 }
 
-function chooseWayBack(
-  { dtr }: Topology,
-  { set, images }: BackupSet,
-  isEmpty: boolean,
-  file: string,
-): { readonly help: string; readonly next: string } {
-  const restore = `runbook restore ${file} --set ${quote(set)}`
-  const byHand = (help: string) => ({ help, next: `runbook explain ${IMAGES_LOST}` })
+function chooseWayBack({ dtr }: Topology, { set, images }: BackupSet, isEmpty: boolean, file: string) {
+  const restore = formatCommand({ verb: 'restore', file, flags: { set } })
+  const byHand = (help: string) => ({ help, wayBack: { explain: IMAGES_LOST } })
   if (images?.kind === 'elsewhere')
     return byHand(`set ${set} has no copy of the images. It says where they are kept: ${images.where}`)
   // The open registry is restored only into an empty storage, and a snapshot never below a DTR that runs.
   if (dtr ? images?.kind === 'copy' : isEmpty)
-    return { help: `set ${set} has the images: run \`${restore}\``, next: restore }
+    return { help: `set ${set} has the images: run \`${restore}\``, wayBack: { set } }
   if (images?.kind !== 'snapshot')
     return byHand(
       `set ${set} has the images; \`runbook explain RB0536\` shows how to restore it beside the others`,

@@ -1,0 +1,54 @@
+import type { AdvisedCommand } from '../plan/advisedCommand.ts'
+import type { HostName } from '../plan/step.ts'
+import type { BalancerState } from './balancer.ts'
+import type { Verdict } from './dtrVerdict.ts'
+import type { RecipeName } from './recipeName.ts'
+import type { RegistryState } from './registry.ts'
+
+/** Whether the users' data is on the hosts. Only the backup store tells lost data from data that never was. */
+export type DataState =
+  /** Nothing is missing that a backup has, or the playbook accepts the loss. */
+  | { readonly is: 'intact' }
+  /** Could not tell: data may be missing, and the backup store cannot be read. */
+  | { readonly is: 'unknown' }
+  | {
+      readonly is: 'lost'
+      /** 'images': the registry runs, but its users' images cannot be pulled. */
+      readonly part: 'cluster' | 'dtr' | 'openRegistry' | 'images'
+      readonly recipe?: RecipeName
+      /** The set that has the data, or the code of the page that says what a person must do first. */
+      readonly wayBack: { readonly set: string } | { readonly explain: string }
+    }
+
+/** What the facts of one look at the hosts mean. A member that has never joined is not lost. */
+export interface Diagnosis {
+  /** A run that holds the hosts, with the command that its state calls for. */
+  readonly run?: { readonly next?: AdvisedCommand | undefined } | undefined
+  /** Hosts that do not answer or were declared lost. */
+  readonly silent: readonly HostName[]
+  readonly section: 'ucp' | 'swarm'
+  /** True if stopped engines or replicas keep the cluster from working. */
+  readonly isAsleep: boolean
+  readonly swarm: 'unused' | 'absent' | 'unknown' | 'noQuorum' | 'degraded' | 'healthy'
+  /** The mishaps that the swarm's nodes show. A site is lost if a manager and a replica are silent. */
+  readonly nodes: {
+    readonly areLocked: boolean
+    readonly isSiteLost: boolean
+    readonly isManagerLost: boolean
+    readonly isReplicaHostLost: boolean
+    /** True if hosts answer that the swarm has removed or given up. */
+    readonly areRemovedBack: boolean
+  }
+  /** 'noBalancer': the replicas work, and logins fail only because their balancer is stopped. */
+  readonly dtr: 'unused' | Verdict | 'noBalancer'
+  /** True if a host answers whose replica DTR has removed. */
+  readonly isRemovedReplicaBack: boolean
+  readonly isDtrStorageFailing: boolean
+  readonly registry: RegistryState
+  readonly balancer: BalancerState
+  readonly data: DataState
+  /** 'required': `apply` is refused without a new backup. */
+  readonly backup: 'unused' | 'fresh' | 'due' | 'required' | 'unknown'
+  /** True if the hosts differ from the playbook. */
+  readonly hasDrift: boolean
+}

@@ -1,0 +1,124 @@
+import type { Io } from '../../adapters/terminal/io.ts'
+import type { Product } from '../../compile/product.ts'
+import type { Repair } from '../../diagnosis/next.ts'
+import type { Finding } from '../../findings/finding.ts'
+import { forecastPlan } from '../../plan/preview.ts'
+import type { HostName } from '../../plan/step.ts'
+import { productsForBackup } from '../../procedures/catalog/forBackup.ts'
+import { products } from '../../procedures/catalog/products.ts'
+import { findRecipeByName, doesRecipeFit } from '../../procedures/recover/recipes.ts'
+import { productsForRestore } from '../../procedures/restore/products.ts'
+import type { StatusReport } from '../../views/status.ts'
+import { chooseStarter } from '../apply/startClusterThenRun.ts'
+import { describeRestoreSource } from '../backups/backups.ts'
+import { indexFactDefinitions } from '../survey/connect.ts'
+import { excludeUnneededUnreachable } from '../survey/excludeHosts.ts'
+import type { ValidPlaybook } from '../survey/load.ts'
+import { type Purpose, guardPlan } from '../survey/readHosts.ts'
+import type { Restorable, Connection } from '../survey/restorable.ts'
+import { type Survey, surveyHosts } from '../survey/survey.ts'
+
+/** One look at the hosts, whose connection is still open. */
+export interface Look {
+  readonly playbook: ValidPlaybook
+  /** The plan of `apply`. */
+  readonly survey: Survey
+  readonly restorable: Restorable | undefined
+  readonly connection: Connection
+  readonly io: Io
+}
+
+/** The outcome of planning a command. It is worth typing if it has work and no errors. */
+export interface Prospect {
+  readonly errors: readonly Finding[]
+  readonly hasWork: boolean
+}
+
+const IDLE: Prospect = { errors: [], hasWork: false }
+
+export function listSilentHosts({
+  playbook,
+  survey,
+}: Pick<Look, 'playbook' | 'survey'>): readonly HostName[] {
+  return [...new Set([...playbook.without, ...survey.unreachable.keys()])].sort()
+}
+
+/** Plans a repair as its command would, so that none is advised that is then refused or has nothing to do. Changes nothing. */
+export async function foreseeRepair(repair: Repair, look: Look): Promise<Prospect> {
+  const { playbook, survey, restorable } = look
+  const { topology } = playbook
+  const silent = listSilentHosts(look)
+  switch (repair.verb) {
+    case 'apply': {
+      const starter = chooseStarter({ topology, facts: survey.facts, lost: silent })
+      if (starter) return judgePlan(await planAgain(look, starter.products(silent), 'start', silent))
+      const planned = silent.length === 0 ? survey : await planAgain(look, products, 'apply', silent)
+      // A step whose goal could not be read may be due, unless a silent host is the reason.
+      const hasWork = listDrift(planned).some(({ will }) => will === 'run' || silent.length === 0)
+      return { ...judgePlan(planned), hasWork }
+    }
+    case 'recover': {
+      const recipe = findRecipeByName(repair.recipe)
+      if (!recipe || !doesRecipeFit(recipe, { topology, facts: survey.facts, lost: silent })) return IDLE
+      return judgePlan(await planAgain(look, recipe.products(silent), 'recover', silent))
+    }
+    case 'restore': {
+      const { source } = restorable ?? {}
+      if (!topology.backup || !source?.set) return IDLE
+      const restoring = productsForRestore(describeRestoreSource(topology.backup, source, source.set))
+      return judgePlan(await planAgain(look, restoring, 'restore'))
+    }
+    case 'backup create': {
+      const backingUp = productsForBackup(
+        'foreseen',
+        { playbook: { file: playbook.file, sha256: playbook.digest } },
+        false,
+      )
+      return judgePlan(excludeUnneededUnreachable(await planAgain(look, backingUp, 'backup')))
+    }
+    case 'backup list':
+    case 'explain':
+      return { errors: [], hasWork: true }
+  }
+}
+
+/** Makes another plan from the same look. Only the queries that the look lacks are sent. */
+async function planAgain(
+  { playbook, survey, connection, io }: Look,
+  involved: readonly Product[],
+  purpose: Purpose,
+  without: readonly HostName[] = [],
+): Promise<Survey> {
+  const { topology, digest } = playbook
+  const world = { ...connection.world, facts: indexFactDefinitions(involved) }
+  const planned = await surveyHosts(
+    topology,
+    digest,
+    involved,
+    world,
+    connection.sessions,
+    without,
+    [],
+    survey,
+  )
+  return guardPlan(planned, { ...playbook, without }, purpose, connection, io)
+}
+
+function judgePlan({ plan, facts, findings, refs, unreachable }: Survey): Prospect {
+  const excluded = plan.without?.hosts ?? []
+  if (refs.some(({ host }) => unreachable.has(host) && !excluded.includes(host))) return IDLE
+  return {
+    errors: findings.filter(({ severity }) => severity === 'error'),
+    hasWork: forecastPlan(plan, facts).some(({ will }) => will !== 'hold'),
+  }
+}
+
+/** Lists the steps by which the hosts differ from the playbook: not those that run every time, or only because another does. */
+export function listDrift({ plan, facts }: Pick<Survey, 'plan' | 'facts'>): StatusReport['drift'] {
+  const steps = new Map(plan.steps.map(step => [step.id, step]))
+  return forecastPlan(plan, facts).flatMap(({ step: id, will, changedBy, because }) => {
+    const step = steps.get(id)
+    const isAsWanted = will === 'hold' || changedBy !== undefined || because !== undefined
+    return isAsWanted || step === undefined || step.opaque ? [] : [{ step: id, title: step.title, will }]
+  })
+}
