@@ -61,7 +61,7 @@ no backup is planned through a stopped replica:
   - 'dtr-ha: next-run killed 6 6; backup create; stop-replica d1; stop-replica d3'
   - backup create 137; 12 RB0538
 no manager joins while UCP's certificate lacks its address:
-  - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.managers ["m1","m2","m3","m4","m5"]'
+  - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.managers ["m1","m2","m3","m4","m5"]; apply'
   - 12 RB0216; ucp.join@m4; never RB0216 ucp.join
 no restore is advised that the playbook does not fit:
   - 'swarm-ha: set swarm.managers ["m1","m2","m4"]; apply --prune; lose-all-hosts'
@@ -170,7 +170,7 @@ a restore clears a removed manager that outlived the others:
   - restore 0 restore.leave@m3
 the writes of a second swarm are not discarded unasked:
   - 'swarm-ha: power-off m1; power-off m2; follow-advice; power-on m1; power-on m2'
-  - recover site-rejoin 12 RB0540; person discards; never swarm.rejoin
+  - status RB0540; person discards; never swarm.rejoin
 the plan says that a second swarm without a leader may have writes:
   - 'swarm-ha: power-off m1; power-off m2; follow-advice; power-on m1; power-on m2; stop m2 docker'
   - recover site-rejoin 0 RB0542 swarm.rejoin@m1
