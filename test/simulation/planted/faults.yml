@@ -138,8 +138,8 @@
   blind: true
   right: parts.some(({ part, record }) => record && listed.get(
   wrong: parts.length > 0 && parts.every(({ part, record }) => record && listed.get(
-  test: cli/backup.test.ts
-  title: a set that is
+  test: sets.test.ts
+  title: if a single archive differs from its verified checksum
 
 - name: restore goes ahead although a manager with a stopped engine still holds the old swarm
   area: restore
@@ -213,8 +213,8 @@
   blind: true
   right: ttlSeconds - (ageSeconds ?? upSeconds ?? 0)
   wrong: ttlSeconds - (ageSeconds ?? 0)
-  test: run/lease.test.ts
-  title: a timed change freeze runs out
+  test: agent/lease.test.ts
+  title: a freeze for a time ends also where the host was started anew
 
 - name: a change freeze is lost when a run allowed during it is interrupted and then resumed
   area: locks

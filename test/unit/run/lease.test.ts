@@ -3,12 +3,7 @@ import { expect, it } from 'vitest'
 import { Unreachable } from '../../../src/hosts/session.ts'
 import type { HostName } from '../../../src/plan/step.ts'
 import { type Lease, takeLease } from '../../../src/run/lease.ts'
-import {
-  type Holder,
-  type HostLease,
-  deriveLeaseStateFromStatus,
-  readLeases,
-} from '../../../src/run/leaseState.ts'
+import { type Holder, type HostLease, readLeases } from '../../../src/run/leaseState.ts'
 import type { Clock, Sessions } from '../../../src/run/world.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { applyLeaseAction } from '../../../src/twin/lease.ts'
@@ -210,13 +205,6 @@ it('a change freeze comes back after a run that it allowed was interrupted and r
   await (await lock(holder('r1'), sessions, clock)).end({ how: 'released', at: '', who: 'r1' }, {})
   const { seen } = await readLeases(['h1'], sessions)
   expect(seen).toMatchObject([{ state: 'frozen', holder: { reason: 'audit' } }])
-})
-
-it("a timed change freeze runs out by the host's uptime after a reboot", () => {
-  const status = { epoch: 1, nonce: 'n', record: JSON.stringify(freeze), ageSeconds: undefined }
-  const readAfter = (upSeconds: number) => deriveLeaseStateFromStatus('h1', { ...status, upSeconds })
-  expect(readAfter(600)).toMatchObject({ state: 'frozen', leftSeconds: 3000 })
-  expect(readAfter(3601)).toMatchObject({ state: 'free' })
 })
 
 it('a resume trusts the records of its jobs only if no later lock could hide a reboot', async () => {
