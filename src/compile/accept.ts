@@ -2,7 +2,10 @@ import type { Finding } from '../findings/finding.ts'
 import { getPage } from '../findings/registry.ts'
 import type { Topology } from '../playbook/topology.ts'
 
-/** Turns errors and warnings into notes if the playbook lists their code under `accept`. Not every rule can be accepted. */
+/**
+ * Turns errors and warnings into notes if the playbook lists their code under `accept`. Not every rule can be accepted.
+ * The collectors of findings call this. Products and their checks do not.
+ */
 export function downgradeAcceptedFindings(
   topology: Topology,
   findings: readonly Finding[],
@@ -13,4 +16,9 @@ export function downgradeAcceptedFindings(
       return finding
     return { ...finding, severity: 'note', message: `${finding.message} (accepted: ${accepted.reason})` }
   })
+}
+
+/** True for an error that the playbook does not accept. */
+export function isRefusal(topology: Topology, finding: Finding): boolean {
+  return downgradeAcceptedFindings(topology, [finding])[0]?.severity === 'error'
 }

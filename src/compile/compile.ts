@@ -8,6 +8,7 @@ import { sortByDependencies } from '../plan/order.ts'
 import { listPlanQueries, uniqueQueries } from '../plan/refs.ts'
 import type { Digest, FactRef, Plan, Step, StepId } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
+import { downgradeAcceptedFindings } from './accept.ts'
 import type { Product, ProductSteps } from './product.ts'
 
 /** Compiles a playbook and host facts into a plan. The same input always gives the same bytes. */
@@ -104,7 +105,8 @@ export function collectFindings(
   products: readonly Product[],
   facts?: Facts,
 ): readonly Finding[] {
-  return products
+  const findings = products
     .filter(product => product.wanted(topology))
     .flatMap(product => [...product.rules(topology), ...(facts ? product.findings(topology, facts) : [])])
+  return downgradeAcceptedFindings(topology, findings)
 }

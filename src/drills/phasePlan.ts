@@ -1,4 +1,5 @@
 import type { Product } from '../compile/product.ts'
+import { means } from '../findings/finding.ts'
 import type { Drill, Phase } from '../plan/drill.ts'
 import { listPlanQueries } from '../plan/refs.ts'
 import type { Plan, Step } from '../plan/step.ts'
@@ -65,14 +66,14 @@ export async function buildPhasePlan(
     }))
     return { plan, observed: { facts: new Map(), refs: listPlanQueries(plan) }, faults }
   }
-  const planWith = (subject: string, involved: readonly Product[], ignoredCode?: string) =>
-    surveyAndPlan(playbook, phase, subject, involved, world, sessions, ignoredCode)
+  const planWith = (subject: string, involved: readonly Product[]) =>
+    surveyAndPlan(playbook, phase, subject, involved, world, sessions)
   if (phase.kind === 'backup') return planWith('the backup', createBackupProducts(playbook, drillId))
   if (phase.kind !== 'recover' && phase.kind !== 'failback')
     throw new Error(`the phase ${phase.id} has no plan`)
   const { recipe, hosts: lost } = phase
-  const planRecovery = async (involved: readonly Product[], ignoredCode?: string): Promise<PhasePlan> => {
-    const planned = await planWith(`the recipe ${recipe}`, involved, ignoredCode)
+  const planRecovery = async (involved: readonly Product[]): Promise<PhasePlan> => {
+    const planned = await planWith(`the recipe ${recipe}`, involved)
     const abandonedHosts = listAbandonedHosts(planned.plan, topology)
     const { facts } = await readHostFaults(abandonedHosts, world, sessions)
     const faults = listActiveFaults(facts, abandonedHosts)
@@ -82,7 +83,7 @@ export async function buildPhasePlan(
   if (findRecipeByName(recipe)?.restores !== true) return planRecovery(recipeProducts)
   // Plan the recovery once without a backup, as a quick check: planning fails if the cluster does not need a restore. Only
   // then is the backup verified, which is slow.
-  await planRecovery(recipeProducts, 'RB0866')
+  await planRecovery(recipeProducts)
   const spec = requireBackupSpec(playbook)
   const store = world.openStore?.(spec.store, sessions)
   if (store === undefined) throw new Error('no backup store is available')
@@ -94,11 +95,6 @@ export async function buildPhasePlan(
   )
 }
 
-/**
- * Error codes that may be temporary, because hosts report outdated state for a few seconds after a failure. For
- * example, a swarm may still list its old leader.
- */
-const staleStateCodes = ['RB0862', 'RB0828']
 const STALE_STATE_TIMEOUT_MS = 120_000
 const RETRY_INTERVAL_MS = 5_000
 
@@ -110,13 +106,11 @@ async function surveyAndPlan(
   involved: readonly Product[],
   world: World,
   sessions: Sessions,
-  ignoredCode?: string,
 ): Promise<PhasePlan> {
   const lost = phase.kind === 'recover' || phase.kind === 'failback' ? phase.hosts : []
   const runSurvey = async (): Promise<Survey> =>
     excludeHosts(await surveyHosts(topology, digest, involved, world, sessions, lost), lost)
-  const isSettled = ({ findings }: Survey): boolean =>
-    !findings.some(({ code }) => staleStateCodes.includes(code))
+  const isSettled = ({ findings }: Survey): boolean => !findings.some(finding => means(finding, 'mayBeStale'))
   let surveyed = await runSurvey()
   const untilMs = monotonicMs(world.clock) + STALE_STATE_TIMEOUT_MS
   while (!isSettled(surveyed) && monotonicMs(world.clock) < untilMs) {
@@ -128,9 +122,7 @@ async function surveyAndPlan(
     throw new Error(
       `${unreachable.join(', ')} cannot be reached; list lost hosts under 'on' of the phase ${phase.id}`,
     )
-  const errors = surveyed.findings.filter(
-    ({ severity, code }) => severity === 'error' && code !== ignoredCode,
-  )
+  const errors = surveyed.findings.filter(({ severity }) => severity === 'error')
   if (errors.length > 0)
     throw new Error(
       `${subject} is refused: ${errors.map(finding => `${finding.code} ${finding.message}`).join('; ')}`,

@@ -21,6 +21,7 @@ export const backupsPages = {
   },
   RB0869: {
     severity: 'error',
+    means: 'backupRequired',
     title: 'The plan makes an irreversible change, and there is no recent backup',
     acceptable: true,
     why: "Before an irreversible change, runbook requires a verified backup of the running versions. The backup must be newer than `backup.maxAgeHours`. Without a `backup:` section in the playbook, only a switch of the registry's storage requires a backup.",

@@ -1,4 +1,4 @@
-import type { Pages } from './page.ts'
+import type { HostPages } from './page.ts'
 
 const swarmAdminGuide = ['https://docs.docker.com/engine/swarm/admin_guide/']
 
@@ -6,6 +6,7 @@ const swarmAdminGuide = ['https://docs.docker.com/engine/swarm/admin_guide/']
 export const clusterPages = {
   RB0540: {
     severity: 'error',
+    blocks: ['recover'],
     title: 'Managers that were given up have formed a second swarm with its own data',
     acceptable: true,
     why: 'Managers that were given up have returned together and elected a leader among themselves. Clients may have written to this second swarm. Two swarms cannot be merged, so rejoining these managers discards those writes.',
@@ -14,6 +15,7 @@ export const clusterPages = {
   },
   RB0541: {
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     title: 'The only managers that answer were given up, and their state is old',
     acceptable: true,
     why: 'The other nodes no longer list these hosts as managers: the swarm went on without them. Rebuilding the swarm from them would undo all later changes. The finding is only a warning if all later managers have lost their state.',
@@ -38,6 +40,7 @@ export const clusterPages = {
   RB0808: {
     title: 'The disk of a running node is nearly full',
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     acceptable: true,
     why: "The disk that holds /var is nearly full. Below 4 GB free, Kubernetes evicts pods from a manager, and runbook warns. Below 200 MB, runbook reports an error, because UCP's databases cannot write to a full disk.",
     fix: 'Make room: old images (`docker image prune`), container logs, other files under /var. If a plan must go on first, accept the finding.',
@@ -46,12 +49,14 @@ export const clusterPages = {
   RB0809: {
     title: 'The swarm has lost its quorum, and too few managers are left to regain it',
     severity: 'error',
+    blocks: ['apply', 'restore'],
     why: "At least half of the swarm's managers are missing: they were rebuilt, are unreachable or left out, or are stopped and were removed from the playbook. The remaining managers cannot elect a leader, and no node can join a swarm without a leader.",
     fix: 'Bring back the managers that still exist. If that is not enough, run `runbook recover FILE`. It names the recipe that rebuilds the swarm from a surviving manager.',
   },
   RB0810: {
     title: 'The swarm on a host is locked',
     severity: 'error',
+    blocks: ['apply', 'restore'],
     why: 'With autolock on, a manager whose engine was restarted stays locked until it is given the unlock key. No data is lost, but a locked manager cannot vote. If most managers are locked, the swarm has no leader.',
     fix: 'Run `runbook recover ucp-locked FILE` (without UCP: `swarm-locked`): it reads the key from a manager at work, or from `unlockKey` of the playbook, or asks you. By hand: `docker swarm unlock` on the host; any manager that is not locked tells the key with `docker swarm unlock-key`.',
     sources: ['https://docs.docker.com/engine/swarm/swarm_manager_locking/'],
@@ -59,18 +64,21 @@ export const clusterPages = {
   RB0811: {
     title: 'The swarm on a host is in an error state',
     severity: 'error',
+    blocks: ['apply', 'restore'],
     why: "Docker is running on the host but cannot start swarm mode. Either its Raft log is unreadable, or its certificate has expired. runbook does not remove or rejoin the host, because it may hold the only copy of the swarm's data.",
     fix: 'See `journalctl -u docker` on the host, fix the cause, and restart the engine. Until then `--without HOST` leaves the host out of a plan. If the host cannot be repaired and the other managers have quorum, remove it: `runbook recover ucp-manager-loss FILE --without HOST` (without UCP: `swarm-manager-loss`).',
   },
   RB0812: {
     title: 'A node has not reconnected to its swarm yet',
     severity: 'error',
+    blocks: ['apply', 'restore'],
     why: 'After Docker starts, a swarm node is pending for a few seconds until it reaches a manager. The node is still a member of the swarm, so runbook neither rejoins it nor treats it as lost.',
     fix: 'Run the command again in half a minute. If the node stays pending, see whether it reaches port 2377 of the managers. If it cannot come back, run `docker swarm leave --force` on it: `runbook apply` then removes the old node and joins the host again. A manager may only be given up while the others have their majority.',
   },
   RB0813: {
     title: 'The swarm was created with network settings that differ from the playbook',
     severity: 'error',
+    blocks: ['apply'],
     acceptable: true,
     why: 'The address ranges and the port for container traffic are fixed when a swarm is created, and cannot be changed later.',
     fix: 'Set the key to the current value shown in the message, or delete the key. Other settings need a new swarm: `runbook reset`, then apply, which stops all workloads of the current cluster.',
@@ -79,6 +87,7 @@ export const clusterPages = {
   RB0814: {
     title: 'The cluster is not healthy enough for a multi-stage upgrade',
     severity: 'error',
+    blocks: ['apply', 'restore'],
     why: 'This upgrade has several stages, which upgrade Docker Engine, UCP and DTR in turns. All managers and DTR replicas must be healthy before it starts. To repair them first, set the playbook back to the versions that are running now.',
     fix: 'Set the playbook to the running versions and run `runbook apply` to repair the cluster. Then set the new versions again.',
     sources: ['https://github.com/docker/docs/blob/master/ee/ucp/admin/install/upgrade.md'],
@@ -86,6 +95,7 @@ export const clusterPages = {
   RB0815: {
     title: 'The requested versions cannot be reached by any supported upgrade order',
     severity: 'error',
+    blocks: ['apply', 'restore'],
     acceptable: true,
     why: 'runbook upgrades Docker Engine, UCP and DTR in turns, so that their versions stay compatible throughout. For the requested versions, every possible order would pass through an incompatible combination.',
     fix: 'Often an engine between the old and the new one is missing: write it in docker.upgrade.through. If you accept the finding, all engines are upgraded first, then UCP, then DTR.',
@@ -97,6 +107,7 @@ export const clusterPages = {
   RB0826: {
     title: "A manager's address in the swarm differs from its address in the playbook",
     severity: 'warning',
+    blocks: ['apply', 'restore'],
     acceptable: true,
     why: 'A swarm manager keeps the IP address with which it joined, and the playbook now names a different one. This is a warning while the host still has the old address. Otherwise it is an error, because the other managers cannot reach the host.',
     fix: 'If the host has both addresses, accept the finding. To change the address, let the manager leave and join again, while all others are reachable: move it from `managers` to `absent.nodes` and apply, then move it back and apply again. Change one manager at a time. The only manager must keep its address until others have joined.',
@@ -105,6 +116,7 @@ export const clusterPages = {
   RB0827: {
     title: 'A manager would join while another one is down',
     severity: 'error',
+    blocks: ['apply', 'restore', 'joinManager'],
     acceptable: true,
     why: 'A joining manager counts towards the quorum before it is up. If another manager is down, the swarm loses its quorum during the join, and permanently if the join fails. A dead manager must therefore be removed before a new one joins.',
     fix: 'Bring the dead manager back, or name it under `absent.nodes`: it is then removed before the new one joins.',
@@ -115,6 +127,8 @@ export const clusterPages = {
   },
   RB0828: {
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
+    means: 'mayBeStale',
     title: "Another machine in the swarm already uses this host's name",
     why: "Another running node of the swarm already has this host's name. Either the playbook is missing a machine, or it points to the wrong cluster.",
     fix: 'Correct the address of the host that belongs to another cluster. If the host was rebuilt, wait a minute: its old node then counts as down.',
@@ -122,6 +136,7 @@ export const clusterPages = {
   RB0829: {
     title: "UCP's pod address range differs from the playbook",
     severity: 'error',
+    blocks: ['apply'],
     acceptable: true,
     why: "`podCidr` can only be set when UCP is installed. Pods, routes and the hosts' network rules depend on that range, so it cannot be changed later.",
     fix: 'Set `ucp.podCidr` to the range that UCP currently uses. Another range needs a new cluster, or `runbook reset` and an apply, which stops all workloads of the current cluster.',
@@ -130,6 +145,8 @@ export const clusterPages = {
   RB0830: {
     title: 'UCP would be upgraded without a verified backup',
     severity: 'error',
+    blocks: ['apply', 'restore'],
+    means: 'backupRequired',
     acceptable: true,
     why: 'UCP managers cannot be downgraded. The only way to undo the upgrade is to restore swarm and UCP from a backup of the old version.',
     fix: 'With `backup:` in the playbook, run `runbook backup create FILE`: a complete, verified set younger than backup.maxAgeHours turns this into a note. Without it, back up, verify, and accept the finding, giving the place of the backups as the reason. From 3.3 on, UCP also looks for a recent backup of its own: write ucp.upgrade.forceRecentBackup if yours was made in another way.',
@@ -141,6 +158,7 @@ export const clusterPages = {
   RB0831: {
     title: 'A swarm node that the playbook lists is drained',
     severity: 'warning',
+    blocks: ['apply', 'restore'],
     acceptable: true,
     why: 'A drained node runs no tasks. Somebody may have drained it on purpose, or an engine upgrade was interrupted and not resumed.',
     fix: 'Make the node active again, or accept the finding with the reason why it is drained.',
@@ -148,6 +166,7 @@ export const clusterPages = {
   RB0832: {
     title: 'UCP would be upgraded while it enforces content trust',
     severity: 'error',
+    blocks: ['apply', 'restore'],
     why: 'With content trust enforced, UCP runs only signed images, so it would reject the images of the new version halfway through the upgrade.',
     fix: 'Write ucp.config: {trust_configuration: {require_content_trust: false}}. It is applied before the first upgrade. Switch it on again when everything is upgraded.',
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/upgrade.md'],
@@ -155,18 +174,21 @@ export const clusterPages = {
   RB0834: {
     title: 'The nodes to be removed run a DTR registry that is not in the playbook',
     severity: 'error',
+    blocks: ['apply', 'restore', 'rebuild'],
     acceptable: true,
     why: "DTR replicas communicate through the swarm, so pulls and pushes fail once their nodes have left it. Without a `dtr:` section in the playbook, runbook also cannot protect DTR's quorum.",
     fix: 'Keep the `dtr:` section. If the registry should go, back it up and accept the finding, giving the place of the backup as the reason.',
   },
   RB0835: {
     severity: 'error',
+    blocks: ['reset'],
     title: 'A reset would remove nodes that the playbook does not name',
     why: 'A reset uninstalls UCP from every node and dissolves the whole swarm, including nodes that are not in the playbook. runbook refuses to destroy nodes that the playbook does not list.',
     fix: 'Name the nodes in the playbook (under `absent.nodes` if they are gone for good), or take them out of the swarm first. Then reset.',
   },
   RB0836: {
     severity: 'error',
+    blocks: ['reset'],
     title: "Cannot tell whether UCP's uninstaller can run",
     acceptable: true,
     why: "Docker does not respond on one manager, so runbook cannot tell whether UCP's uninstaller can run there. A reset uses that uninstaller if possible, and otherwise cleans up each host itself.",
@@ -176,12 +198,14 @@ export const clusterPages = {
   RB0837: {
     title: 'The swarm still lists a renamed host under its old name',
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     why: 'The host was renamed, but the swarm learns a new hostname only when Docker restarts. Until then, runbook would take the host for a different node, and wrongly rejoin or remove it.',
     fix: 'Give the host its old name back, by which UCP and DTR know it. Or restart the engines, one host after another, and check their UCP and DTR containers afterwards.',
   },
   RB0838: {
     title: 'UCP does not listen on the port in the playbook',
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     why: 'UCP does not answer on the port in `ucp.controllerPort`, so runbook would wrongly conclude that it is not installed. The port cannot be changed after UCP is installed.',
     fix: 'Set `ucp.controllerPort` to the port that UCP was installed with.',
     sources: ['https://github.com/docker/docs/commits/main/reference/ucp/3.2/cli/install.md'],
@@ -196,12 +220,16 @@ export const clusterPages = {
   RB0840: {
     title: 'A host belongs to another swarm',
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
+    means: 'nodeOfOtherCluster',
     why: 'A node can belong to only one swarm. Removing this host from its current swarm could make that swarm lose its quorum and its services.',
     fix: 'Find out who owns the other swarm. Then make the host leave that swarm, or remove the host from the playbook.',
   },
   RB0841: {
     title: 'The installed UCP version differs from the playbook',
     severity: 'error',
+    blocks: ['apply', 'restore'],
+    means: 'nodeOfOtherCluster',
     why: 'The UCP installer must have the same version as the cluster, except during an upgrade. UCP managers cannot be downgraded.',
     fix: 'Set ucp.version to the installed version, or to a newer version to upgrade.',
     sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/upgrade.md'],
@@ -209,12 +237,14 @@ export const clusterPages = {
   RB0842: {
     title: "A container named 'ucp' already exists",
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     why: "The UCP installer always runs in a container named 'ucp', so a second installer on the same node fails with a name conflict. A stopped container of that name is left over from an interrupted run.",
     fix: 'If the container is running, wait for it to finish. If it is stopped, read its log, then remove it with docker rm ucp.',
   },
   RB0843: {
     title: 'A host has less memory, CPU or disk space than UCP requires',
     severity: 'error',
+    blocks: ['apply', 'restore', 'rebuild'],
     why: 'UCP managers need 8 GB of memory, 2 processors and at least 6 GB free under /var (10 GB recommended). Workers need 4 GB of memory and 500 MB free. The UCP installer refuses a smaller host. DTR hosts should have 8 to 16 GB of memory, but that is not enforced.',
     fix: "Use larger hosts. To try things out, add '--force-minimums' to ucp.extraFlags: this then becomes a warning.",
     sources: [
@@ -225,6 +255,7 @@ export const clusterPages = {
   RB0844: {
     title: "A node's role in the swarm differs from its role in the playbook",
     severity: 'error',
+    blocks: ['apply', 'restore', 'rebuild'],
     why: 'Changing the role of a swarm node means promoting or demoting it. UCP then needs several minutes to add or remove its controller on that node.',
     fix: 'Promote first, one node at a time, and wait each time until its UCP answers. Then demote, one at a time, only while all other managers are reachable. Then apply.',
     sources: [
@@ -235,12 +266,14 @@ export const clusterPages = {
   RB0845: {
     title: "UCP refuses the administrator's password",
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     why: 'runbook could not log in to UCP with the administrator password from the playbook. That password is only set when UCP is installed, so somebody may have changed it in UCP since.',
     fix: 'Point ucp.adminPassword to the current password of the UCP administrator.',
   },
   RB0846: {
     title: 'The swarm has nodes that the playbook does not name',
     severity: 'warning',
+    blocks: ['apply', 'restore'],
     acceptable: true,
     why: 'The UCP installer installs UCP on every node of the swarm, including nodes that are not in the playbook. runbook does not manage those nodes afterwards.',
     fix: 'Add the nodes to the playbook, or remove them from the swarm. List nodes that should stay unmanaged, such as Windows workers, in `keepNodes`.',
@@ -249,6 +282,7 @@ export const clusterPages = {
   RB0847: {
     title: 'The UCP installer needs an IP address, not a DNS name',
     severity: 'error',
+    blocks: ['apply', 'restore'],
     why: "The installer's '--host-address' must be an IP address or a network interface of the host, because it is advertised to all other nodes.",
     fix: 'Replace the DNS name in the address of the host with its IP address.',
     sources: ['https://github.com/docker/docs/commits/main/reference/ucp/3.2/cli/install.md'],
@@ -256,6 +290,8 @@ export const clusterPages = {
   RB0848: {
     title: 'The playbook would remove every manager of the swarm',
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
+    means: 'dataElsewhere',
     why: 'At least one existing manager must stay, so that new managers can join and old nodes can be removed. Otherwise a second UCP would be installed beside the first.',
     fix: 'Keep one of the old managers until the new ones have joined, then name it in absent.nodes.',
     sources: ['https://docs.docker.com/engine/swarm/admin_guide/'],
@@ -263,6 +299,7 @@ export const clusterPages = {
   RB0849: {
     title: 'The upgrade would skip a minor version of UCP',
     severity: 'error',
+    blocks: ['apply', 'restore'],
     why: 'UCP must be upgraded one minor version at a time. This upgrade must pass through a minor version for which runbook does not know which patch release to install.',
     fix: 'Upgrade to a release of the intermediate minor version first, then to the target version.',
     sources: [
@@ -272,6 +309,7 @@ export const clusterPages = {
   RB1145: {
     title: 'MKE 3.8 can restart the containers of all workers at once',
     severity: 'warning',
+    blocks: ['apply', 'restore'],
     acceptable: true,
     why: 'MKE 3.8 ships Kubernetes 1.31, which computes container hashes differently and therefore restarts running containers. The vendor recommends upgrading the workers in batches.',
     fix: 'Write `ucp.upgrade.workersAtOnce`: workers are then upgraded in waves of that size.',
@@ -280,8 +318,10 @@ export const clusterPages = {
   RB1210: {
     title: "The swarm's only managers are hosts that the playbook no longer lists as managers",
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
+    means: 'dataElsewhere',
     acceptable: true,
     why: 'None of the managers in the playbook manages a swarm, but other hosts in the playbook do. That swarm may be your cluster, still intact. Creating a new swarm or restoring a backup would start a second cluster beside it.',
     fix: 'List one of these hosts among the managers and apply, so that the new managers join through it. Then take it out again. If these hosts manage an unrelated swarm, accept this finding.',
   },
-} satisfies Pages
+} satisfies HostPages

@@ -1,16 +1,18 @@
-import type { Pages } from './page.ts'
+import type { HostPages } from './page.ts'
 
 /** The pages about the state of DTR. */
 export const dtrPages = {
   RB0806: {
     title: 'The registry is lost, but can be restored from a backup',
     severity: 'error',
+    blocks: ['apply', 'recover'],
     acceptable: true,
     why: 'DTR is missing from all hosts, but a complete backup exists. `runbook apply` does not restore backups: it would install an empty registry. An installed registry blocks a later restore, and new backups of the empty registry would replace the good ones.',
     fix: '`runbook restore FILE`, or `runbook resume` if a restore was interrupted. If you want an empty registry, accept the finding with the reason.',
   },
   RB0807: {
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     title: 'Removing a replica would delete the images on its local disk',
     acceptable: true,
     why: 'Without shared storage, each replica keeps the images pushed to it only on its own disk. Removing the replica deletes those images. Their tags remain listed, but can no longer be pulled.',
@@ -20,6 +22,7 @@ export const dtrPages = {
   RB0817: {
     title: 'The registry does not listen on any of the ports in the playbook',
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover', 'repairDtr'],
     why: 'runbook cannot reach any DTR replica on the ports in the playbook, so a healthy registry would look lost. This happens when the playbook changes the ports of all replicas at once. At least one replica must keep its port while the others change.',
     fix: 'Leave one replica at its port, apply, then move that one too.',
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/reconfigure.md'],
@@ -27,6 +30,7 @@ export const dtrPages = {
   RB0833: {
     title: "UCP's certificate moves to a new CA, but DTR cannot be switched to that CA safely",
     severity: 'error',
+    blocks: ['apply', 'restore'],
     why: 'When UCP gets a certificate from a new CA, DTR logins fail until DTR trusts that CA. To avoid that outage, `runbook apply` points DTR at a UCP manager that already has the new certificate. This needs at least two managers, and DTR must report which manager it uses.',
     fix: 'Join a second manager first. Or do it by hand in a quiet hour; nobody can log in to DTR between the two steps. 1. On one manager after another, put ca.pem, cert.pem and key.pem into the volume ucp-controller-server-certs and restart ucp-controller. 2. At once, with the new CA in CA: docker run --rm -e UCP_USERNAME -e UCP_PASSWORD DTR_IMAGE reconfigure --ucp-url https://MANAGER --ucp-ca "$CA" --existing-replica-id ID. Then apply finds everything as declared.',
     sources: [
@@ -36,12 +40,14 @@ export const dtrPages = {
   RB0850: {
     title: 'The host has containers or volumes of a different DTR replica',
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     why: "A host can run only one DTR replica, and this host has containers or volumes of another one. A new replica would conflict with them over ports. runbook does not delete them, because they may hold the only copy of DTR's metadata.",
     fix: 'To keep it, write its id in the playbook. To drop it, destroy that id on its host (after `remove`, if the database still knows it).',
   },
   RB0851: {
     title: 'The plan upgrades the registry to a newer DTR version',
     severity: 'warning',
+    blocks: ['apply', 'restore'],
     why: 'The playbook names a newer DTR version than the running one. DTR is upgraded one minor version at a time (patch versions may be skipped), and the upgrade cannot be undone.',
     fix: 'Check the versions in between in the plan. To stay where you are, write the version that runs.',
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/upgrade.md'],
@@ -49,6 +55,7 @@ export const dtrPages = {
   RB0852: {
     title: 'An interrupted DTR installer left its helper container behind',
     severity: 'warning',
+    blocks: ['apply', 'restore', 'recover', 'repairDtr'],
     why: 'The DTR installer uses a helper container named dtr-phase2 for every install and join. If a stopped container of that name is left over, the next installer run fails with a name conflict.',
     fix: 'apply shows the end of its log and removes it. It touches nothing that is running.',
     sources: ["Output of DTR's bootstrapper, captured by its users"],
@@ -56,18 +63,22 @@ export const dtrPages = {
   RB0853: {
     title: 'A port that the DTR replica needs is already in use',
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     why: "The DTR installer needs the replica's HTTP and HTTPS ports to be free. One of them is in use, so the installation would fail.",
     fix: 'Stop the program that listens on the port, or set httpPort and httpsPort of that replica.',
   },
   RB0854: {
     title: "The registry rejects the administrator's login",
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover', 'repairDtr'],
+    means: 'followsFromLostUcp',
     why: "runbook could not log in to DTR, which it must do before adding a replica. DTR passes logins on to UCP. Either the administrator's password is wrong, or DTR does not trust UCP's certificate.",
     fix: "Check adminUsername and adminPassword. If UCP accepts that login, `runbook recover dtr-login-loss FILE` makes DTR trust UCP's current certificate.",
   },
   RB0855: {
     title: 'DTR has a replica that is not listed in the playbook',
     severity: 'error',
+    blocks: ['apply', 'restore'],
     why: 'DTR has a replica that is not under `dtr.replicas` in the playbook, so the plan would miscalculate the quorum. runbook never removes a replica just because the playbook omits it.',
     fix: 'Add it to the playbook with its id, or remove it: `absent: {replicas: [ID]}` in the playbook, or `--prune`.',
   },
@@ -81,12 +92,14 @@ export const dtrPages = {
   RB0857: {
     title: "A host has a DTR replica that DTR's database does not list",
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     why: 'The host has containers or volumes of a replica that is not a member of the DTR cluster. The replica was removed while its host was off, was dropped by an emergency repair, or failed to join.',
     fix: 'Resume the interrupted run, or apply: what a run of runbook left is cleared and the replica joins again. Anything else is deleted only by `runbook recover site-rejoin FILE` or by --prune.',
   },
   RB0858: {
     title: "The registry's current storage differs from the storage in the playbook",
     severity: 'error',
+    blocks: ['apply', 'restore', 'repairStorage'],
     why: 'From DTR 2.6 on, switching to another storage erases all image tags, unless DTR is told that the images were copied (--storage-migrated or keep_metadata).',
     fix: 'To stay, set the storage that the registry currently uses in the playbook. To move: make the registry read-only, copy everything it has mounted at /storage, run `runbook backup create FILE`, then accept this finding, giving where and when you copied as the reason. apply switches and keeps the tags. If both storages are folders, it first checks that every file is there, and afterwards that images that were complete still are. In an object store, missing files only show after the switch.',
     acceptable: true,
@@ -98,11 +111,13 @@ export const dtrPages = {
   RB0859: {
     title: 'The images were not completely copied to the new storage',
     severity: 'error',
+    blocks: ['apply', 'restore'],
     why: 'Some image files are missing from the new storage or have a different size, although the playbook confirms the copy by accepting RB0858. Pulls of those images would fail after the switch.',
     fix: 'Copy again, including the folders below /storage (rsync -a), then repeat the command. Every file is checked again right before the switch.',
   },
   RB0874: {
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     title: 'A replica moved to another host in the playbook but kept its id',
     why: 'A DTR replica cannot move to another host under the same id. The new replica cannot join while the old one has that id, and removing the old one first would put the quorum at risk.',
     fix: 'Delete `id` at the new replica, so that it gets its own, and name the old id under `absent.replicas`. The new one then joins before the old one goes.',
@@ -115,6 +130,7 @@ export const dtrPages = {
   },
   RB0879: {
     severity: 'warning',
+    blocks: ['apply', 'restore'],
     acceptable: true,
     title: 'The registry publishes a different CA certificate than the playbook specifies',
     why: "Clients download the CA certificate from DTR's /ca endpoint, and DTR serves a different one than the playbook names. `runbook apply` cannot fix this, because DTR changes its CA only when its server certificate changes, and that certificate is already correct.",
@@ -124,6 +140,7 @@ export const dtrPages = {
   RB0880: {
     title: 'The playbook names an older DTR version than the running one',
     severity: 'error',
+    blocks: ['apply', 'restore'],
     why: 'DTR cannot be downgraded, because its database has already been migrated to the newer version.',
     fix: 'Set the running version in the playbook. An older version can only be restored from a backup.',
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/upgrade.md'],
@@ -131,6 +148,7 @@ export const dtrPages = {
   RB0881: {
     title: 'The upgrade would skip a minor version of the registry',
     severity: 'error',
+    blocks: ['apply', 'restore'],
     why: 'DTR must be upgraded one minor version at a time. This upgrade must pass through a minor version for which runbook does not know which patch release to install.',
     fix: 'Set a release of the intermediate minor version and apply, then set the target version and apply again.',
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/upgrade.md'],
@@ -138,6 +156,8 @@ export const dtrPages = {
   RB0882: {
     title: 'The registry would be upgraded without a backup',
     severity: 'error',
+    blocks: ['apply', 'restore'],
+    means: 'backupRequired',
     why: 'An upgrade can only be undone by restoring a backup, and that backup must be of the version before the upgrade.',
     fix: 'With `backup:` in the playbook, run `runbook backup create FILE`: a complete, verified set younger than backup.maxAgeHours turns this into a note. Without it, back up the metadata (`docker run … backup`) and the images, then accept this finding, giving place and time as the reason.',
     acceptable: true,
@@ -146,6 +166,7 @@ export const dtrPages = {
   RB0883: {
     title: 'A host has leftovers of a replica that is not part of the DTR cluster',
     severity: 'warning',
+    blocks: ['apply', 'restore'],
     why: 'The host has DTR containers or volumes that belong to no current replica, and they block ports and container names. They are left by a failed join, or by a replica that was removed while its host was off.',
     fix: '`absent: {replicas: [ID]}` or `--prune`: apply asks the registry once more, then destroys them.',
   },
@@ -161,6 +182,7 @@ export const dtrPages = {
   RB0885: {
     title: 'DTR replicas cannot be added or removed while a replica is unhealthy',
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     why: 'Adding a DTR replica while another is unhealthy can split the cluster. Removing a healthy replica while another is unhealthy can lose the quorum.',
     fix: 'Follow the advice printed with the finding, then run the command again.',
     sources: [
@@ -170,6 +192,7 @@ export const dtrPages = {
   RB0886: {
     title: 'The registry would be upgraded while UCP enforces content trust',
     severity: 'error',
+    blocks: ['apply', 'restore'],
     why: 'With content trust enforced, UCP refuses to run unsigned images, so the DTR upgrade would stop halfway.',
     fix: 'Switch require_content_trust off in UCP, upgrade, and switch it on again.',
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/upgrade.md'],
@@ -177,6 +200,7 @@ export const dtrPages = {
   RB0887: {
     title: "Switching the registry's storage would erase all image tags",
     severity: 'error',
+    blocks: ['apply', 'restore'],
     why: 'This DTR version would erase all image tags when its storage is switched. Keeping the tags needs DTR 2.6.4 or later, or 2.6.6 for object stores. The tags are always lost in DTR 2.6.0 to 2.6.3, in DTR 2.5 with online garbage collection, and when any version switches back to a local disk.',
     fix: 'Upgrade DTR first, then switch the storage.',
     sources: [
@@ -188,6 +212,7 @@ export const dtrPages = {
   RB0888: {
     title: 'DTR is installed, but none of its replicas is listed in the playbook',
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     why: 'DTR is already installed, and installing it again could create a second, separate registry. To add replicas instead, list at least one existing replica under `dtr.replicas`.',
     fix: 'Keep at least one of its replicas, with its id, in the playbook.',
     sources: [
@@ -198,6 +223,7 @@ export const dtrPages = {
   RB0889: {
     title: 'The load balancer does not run health checks on the DTR replicas',
     severity: 'warning',
+    blocks: ['apply', 'restore'],
     why: 'Upgrades and configuration changes restart the DTR replicas one by one. Without active health checks, the load balancer keeps sending clients to a replica while it restarts.',
     fix: 'Use haproxy, or choose a quiet hour.',
     sources: [
@@ -207,6 +233,7 @@ export const dtrPages = {
   RB0890: {
     title: 'This DTR version cannot shrink to one replica',
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     why: 'Before DTR 2.6.1, a cluster of two replicas can only be reduced to one replica by force.',
     fix: 'Upgrade DTR to 2.6.1 or later first, or keep three replicas.',
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/release-notes.md'],
@@ -214,6 +241,8 @@ export const dtrPages = {
   RB0891: {
     title: 'DTR has lost its quorum: half or more of its replicas are down',
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
+    means: 'followsFromLostUcp',
     why: "Half or more of the DTR replicas are gone, so DTR's database can neither read nor write. `runbook apply` cannot repair this, because the replicas are lost and not just stopped. Adding or removing a replica now would make things worse.",
     fix: 'Bring nodes back: engine, network, disk. If they are gone for good: emergency-repair from the survivor with the newest report, then join.',
     sources: [
@@ -223,6 +252,7 @@ export const dtrPages = {
   RB0892: {
     title: 'Another DTR installer is running',
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover', 'repairDtr'],
     why: "The DTR installer's container, dtr-phase2, is already running. A second installer would conflict with it over the container name and the database lock.",
     fix: 'Wait until it has ended: a run takes some minutes. The message says since when it runs. If `docker logs dtr-phase2` on that host says nothing new, it hangs: `docker rm --force dtr-phase2` there ends it, and the next apply clears what it left.',
     sources: ["Output of DTR's bootstrapper, captured by its users"],
@@ -230,12 +260,14 @@ export const dtrPages = {
   RB0893: {
     title: 'Cannot tell whether DTR replicas that are not in the playbook belong to this registry',
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     why: 'Some hosts run DTR replicas that the playbook does not list. runbook cannot tell whether they belong to this DTR cluster, so it cannot calculate the quorum.',
     fix: 'Add these replicas to the playbook, apply to bring the registry back, then remove them.',
   },
   RB0894: {
     title: 'An unfinished upgrade left the DTR replicas on two different versions',
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     why: 'The DTR installer must have the same version as the cluster, but the replicas run two different versions. Make all replicas healthy and finish the interrupted upgrade first.',
     fix: 'Run apply: it removes lost members, finishes the upgrade, then lets members join and leave. What the message names has to wait for that.',
     sources: [
@@ -245,6 +277,7 @@ export const dtrPages = {
   RB0895: {
     title: 'The storage would be switched while the registry still accepts pushes',
     severity: 'error',
+    blocks: ['apply', 'restore'],
     why: 'The registry still accepts pushes while its storage is being moved. Images pushed after the copy would exist only in the old storage.',
     fix: 'Make the registry read-only, then copy: curl -u ADMIN -X POST https://DTR/api/v0/meta/settings -H "content-type: application/json" -d \'{"readOnlyRegistry": true}\'. apply allows pushes again after the switch. Or accept the finding with the reason why nobody pushes.',
     acceptable: true,
@@ -261,6 +294,7 @@ export const dtrPages = {
   },
   RB0897: {
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover', 'repairDtr'],
     title: "The hosts' clocks differ too much to tell which replicas are healthy",
     why: "runbook judges a DTR replica by the time of its last health report. If a host's clock is off by minutes, a healthy replica looks dead and could be removed. An emergency repair could also misjudge which replica has the newest data.",
     fix: 'Correct the clock of that host, then repeat the command.',
@@ -268,6 +302,7 @@ export const dtrPages = {
   },
   RB0898: {
     severity: 'warning',
+    blocks: ['apply', 'restore'],
     acceptable: true,
     title: 'DTR keeps its old licence when UCP gets a new one',
     why: "DTR copies UCP's licence only at installation. A new licence must be uploaded to DTR by hand, because its documented API can neither read nor set it. Without a valid licence, pushes fail with status 402.",
@@ -278,6 +313,7 @@ export const dtrPages = {
   },
   RB0899: {
     severity: 'warning',
+    blocks: ['apply', 'restore'],
     acceptable: true,
     title: "The registry's storage settings differ from the playbook",
     why: 'DTR uses the storage that the playbook names, but with different settings, such as the access key or the mount options. `runbook apply` does not change these settings, because reconfiguring the storage can erase every image tag. The S3 access key is the only credential that runbook compares.',
@@ -302,4 +338,4 @@ export const dtrPages = {
     why: "DTR checks logins at an address that is neither a manager's nor that of 'loadBalancer.ucp'. It may be a balancer that you run yourself, or one that has left the playbook. runbook leaves it so while logins work. Any change of DTR's settings points DTR at one manager, and runbook cannot point it back.",
     fix: "If the balancer stays, name it as 'loadBalancer.ucp', with `kind: external` if you run it yourself. If it is to go, switch it off in a quiet hour and run `runbook apply`: logins fail until DTR is pointed at a manager.",
   },
-} satisfies Pages
+} satisfies HostPages

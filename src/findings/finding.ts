@@ -1,5 +1,6 @@
 import type { StoredFinding } from '../plan/finding.ts'
-import { type Code, getPage } from './registry.ts'
+import type { Meaning, Work } from './page.ts'
+import { type Code, getPage, isCode } from './registry.ts'
 
 /** An error, warning or note that this version reports. Its code has a page. */
 export type Finding = StoredFinding<Code>
@@ -21,4 +22,16 @@ export function createFinding(
     ...(help !== undefined && { help }),
     ...(host !== undefined && { host }),
   }
+}
+
+export function means({ code }: Pick<StoredFinding, 'code'>, meaning: Meaning): boolean {
+  return isCode(code) && getPage(code).means === meaning
+}
+
+/** Keeps those findings of `apply` that concern other work too. Without a list on its page, a finding may only warn of it. */
+export function selectFindingsFor(work: readonly Work[], findings: readonly Finding[]): readonly Finding[] {
+  return findings.filter(({ code, severity }) => {
+    const { blocks = severity === 'error' ? [] : ['restore', 'recover'] } = getPage(code)
+    return work.some(name => blocks.includes(name))
+  })
 }

@@ -1,4 +1,4 @@
-import type { Pages } from './page.ts'
+import type { HostPages } from './page.ts'
 
 const WARNING_ONLY_NOTE =
   'This is only a warning if the cluster already uses this certificate, or if no certificate will be installed.'
@@ -7,6 +7,7 @@ const WARNING_ONLY_NOTE =
 export const hostsPages = {
   RB0215: {
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     acceptable: true,
     title: 'A certificate chain does not reach its certificate authority',
     why: `The \`cert\` file must hold the server certificate followed by its intermediate certificates, in order, forming a chain to a CA in \`ca\`. Without the intermediates, Docker fails with "certificate signed by unknown authority". ${WARNING_ONLY_NOTE}`,
@@ -17,6 +18,7 @@ export const hostsPages = {
   },
   RB0216: {
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     acceptable: true,
     title: 'A certificate does not cover the host name that clients use',
     why: `Clients reject a certificate unless its subject alternative names include the host name that they connect to. DTR's certificate must include the names of the load balancer and of 'dtr.externalUrl'. UCP's certificate must include the load balancer's name. If DTR is installed, it also needs each manager's address. ${WARNING_ONLY_NOTE} A plan that adds a manager whose address is missing is still refused.`,
@@ -24,6 +26,7 @@ export const hostsPages = {
   },
   RB0217: {
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     acceptable: true,
     title: 'A certificate has expired or is not yet valid',
     why: `Clients reject a certificate that has expired or is not yet valid, and so do UCP and the registry. ${WARNING_ONLY_NOTE}`,
@@ -31,6 +34,7 @@ export const hostsPages = {
   },
   RB0218: {
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     acceptable: true,
     title: 'A private key does not match its certificate',
     why: `A server cannot start if its private key does not match its certificate. \`runbook validate\` checks keys that are stored in files; other keys are checked before a run makes its first change. ${WARNING_ONLY_NOTE}`,
@@ -38,12 +42,14 @@ export const hostsPages = {
   },
   RB0231: {
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     title: 'The offline bundle lacks images that the hosts need',
     why: 'The playbook sets `bundle`, so hosts get their images only from that offline folder. An image archive there is missing, damaged or of the wrong version. runbook refuses the plan before it changes any host.',
     fix: 'Run `runbook bundle FILE` where there is internet, for an upgrade with `--after OLD`, which adds all versions on the way. Then copy the whole folder beside the playbook.',
   },
   RB0232: {
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     title: 'A host does not have enough free disk space for the images',
     why: 'While Docker loads an archive, the host needs space for the archive, its unpacked content and the stored layers at the same time. A disk that fills up stops everything on the host.',
     fix: 'Make room under /var: `docker system df` says what fills it. Accept the finding if /var/lib/docker has a disk of its own with room enough.',
@@ -55,12 +61,14 @@ export const hostsPages = {
   RB0801: {
     title: 'curl is missing on a host',
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     why: 'runbook needs curl on each host for health checks and for calls to the Docker and UCP APIs. curl reads join tokens and passwords from standard input, which keeps them off the command line.',
     fix: 'Install curl from the distribution.',
   },
   RB0802: {
     title: 'Two hosts have the same hostname',
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     why: 'Hostnames must be unique in a cluster. A duplicate often means that one machine is listed twice, or that two machines were cloned from one image. Clones also share the Docker Engine key, so they stay in the Pending state.',
     fix: 'Give each machine its own hostname. On clones, also delete /etc/docker/key.json before the engine first starts.',
     sources: [
@@ -71,6 +79,7 @@ export const hostsPages = {
   RB0803: {
     title: "A host's name in the playbook differs from its actual hostname",
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     why: "Docker names each swarm node after the machine's hostname. runbook passes the host's name from the playbook to the DTR installer (--ucp-node), so the two names must be equal.",
     fix: 'Use the hostname in the playbook. If the host is in no swarm yet, you can change its hostname instead.',
     sources: [
@@ -106,6 +115,7 @@ export const hostsPages = {
   RB0821: {
     title: 'Docker Engine is missing and cannot be installed',
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     why: 'UCP and DTR run in containers, so each of their hosts needs Docker Engine.',
     fix: 'Give docker.install a package source and the packages with their versions.',
     sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/index.md'],
@@ -113,6 +123,7 @@ export const hostsPages = {
   RB0822: {
     title: 'The installed Docker Engine version differs from the playbook',
     severity: 'error',
+    blocks: ['apply', 'restore'],
     why: 'runbook upgrades an older Docker Engine one host at a time, if the playbook names a package source in `docker.install`. A newer Docker Engine is kept, because it cannot be downgraded.',
     fix: 'Set docker.version to the installed version, or add a package source for the newer version to docker.install.',
     sources: ['https://github.com/docker/docs/commits/main/ee/upgrade.md'],
@@ -120,6 +131,7 @@ export const hostsPages = {
   RB0823: {
     title: 'Hosts run different Docker Engine versions',
     severity: 'warning',
+    blocks: ['apply', 'restore'],
     acceptable: true,
     why: 'All nodes of a cluster should run the same Docker Engine version.',
     fix: 'Upgrade the older engines, or set docker.version to a full version number.',
@@ -141,12 +153,14 @@ export const hostsPages = {
   },
   RB0861: {
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     title: 'Without the excluded hosts, the cluster could lose its quorum',
     why: 'Without the hosts that were left out, too few cluster members remain for a quorum. Changing a cluster that has no quorum can lose data.',
     fix: 'Bring back enough of the hosts, or first remove those that are gone for good from the playbook (`absent:`), in a plan of its own.',
   },
   RB0868: {
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     title: 'A step would make the cluster lose its quorum',
     acceptable: true,
     why: 'One cluster member is already down, or an earlier step stops it, and this step would take down another. The cluster would lose its quorum and stop serving, and writes in progress could be lost. A healthy cluster of only one or two members always loses its quorum when a member stops, so for such a cluster runbook only shows the risk.',
@@ -155,6 +169,7 @@ export const hostsPages = {
   RB1144: {
     title: 'This Docker Engine version does not support cgroup v2',
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     acceptable: true,
     why: 'Docker Engine supports cgroup v2 from 20.10 on. Debian 11, Ubuntu 21.10, RHEL 9 and their successors use only cgroup v2, so an older Docker Engine cannot start any container there.',
     fix: 'Use engine 20.10 or later, or add `systemd.unified_cgroup_hierarchy=0` to the kernel command line and reboot. If steps of the playbook do that first, accept the finding.',
@@ -174,6 +189,7 @@ export const hostsPages = {
   RB1231: {
     title: 'A host lacks the package manager that the playbook names',
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     acceptable: true,
     why: '`docker.install` in the playbook names one package manager for all hosts that need Docker Engine, and this host does not have it.',
     fix: "Set `docker.install.manager` and `packages` for the hosts' family. With hosts of several families, install Docker Engine on the others yourself.",
@@ -181,6 +197,7 @@ export const hostsPages = {
   RB1232: {
     title: 'Packages cannot be installed on a read-only system',
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     acceptable: true,
     why: 'The host runs a read-only system such as SLE Micro, openSUSE MicroOS, Fedora CoreOS or RHEL in image mode. New packages take effect there only after a reboot, which runbook does not support.',
     fix: 'Install the packages with `transactional-update pkg install` or `rpm-ostree install`, or in the image, and reboot. Then accept the finding if it remains.',
@@ -189,6 +206,7 @@ export const hostsPages = {
   RB1233: {
     title: 'runbook cannot install the open-source registry or NGINX on this Linux distribution',
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     acceptable: true,
     why: 'runbook can install the open-source registry as a package only on Debian and Ubuntu. It can set up NGINX as a load balancer only on Debian-based and Red Hat-based systems.',
     fix: 'Run the registry in a container (`registry.image`). On SUSE use `loadBalancer.kind: haproxy`.',
@@ -200,4 +218,4 @@ export const hostsPages = {
     fix: 'Restart the unit instead, or start it again in a later step. The steps between the two must run on the same hosts. If the outage is intended, accept this finding.',
     acceptable: true,
   },
-} satisfies Pages
+} satisfies HostPages

@@ -1,4 +1,4 @@
-import type { Pages } from './page.ts'
+import type { HostPages } from './page.ts'
 
 /** The pages about the state of the open registry and of the image storage. */
 export const openRegistryPages = {
@@ -20,6 +20,7 @@ export const openRegistryPages = {
   RB0872: {
     title: 'Another registry uses the same storage',
     severity: 'error',
+    blocks: ['apply', 'restore'],
     acceptable: true,
     why: "Two registries that share a storage delete each other's images, because garbage collection removes every image that its own registry does not know. This usually happens when a playbook is copied without changing its `storage:`.",
     fix: 'Give each cluster its own storage. If the other cluster no longer exists, delete its markers.',
@@ -32,6 +33,7 @@ export const openRegistryPages = {
   },
   RB1052: {
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     title: 'A former registry host may still accept pushes',
     why: 'A host was removed from the playbook, but its registry may still be running and writing to the shared storage. Garbage collection cannot make that host read-only, so it could delete layers that are being pushed there. runbook finds such hosts by their marker files in the shared folder, and also refuses garbage collection if those files are unreadable.',
     fix: 'Keep the host under `hosts`, and let `runbook apply FILE --prune` stop its registry. If the machine is gone, delete its marker, as the message names it.',
@@ -39,6 +41,7 @@ export const openRegistryPages = {
   },
   RB1054: {
     severity: 'warning',
+    blocks: ['apply', 'restore'],
     title: 'The registry may still be running on a host that was removed from the playbook',
     why: 'Removing a host from `registry.hosts` does not stop its registry, which keeps its old users and can still write to the shared storage. runbook can only stop that registry while the host is still listed under `hosts`.',
     fix: 'Keep the host under `hosts` for one `runbook apply FILE --prune`, which stops its registry. If the machine is gone, delete its marker, as the message names it.',
@@ -46,6 +49,7 @@ export const openRegistryPages = {
   },
   RB1055: {
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     title: "Another program already listens on the registry's port",
     why: 'The registry cannot start while another program uses its port, and clients would reach that program instead. If that program is an older registry, it serves different images and users.',
     fix: 'Stop the other program for good, or give the registry another `port`.',
@@ -59,6 +63,8 @@ export const openRegistryPages = {
   },
   RB1057: {
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
+    means: 'dataElsewhere',
     title: 'The registry would switch to new storage that does not contain its images',
     why: 'The playbook names a different storage than the registry uses now, and `apply` does not copy images. After the switch, clients would find an empty registry. If all members are new machines, runbook looks in the storage for the markers of the members that the balancers remember.',
     fix: 'Stop pushes and copy all of the old storage, with owners and with the files `.runbook-*`, then apply. Where there are no such files, or the registry shall begin empty, accept this finding.',
@@ -73,6 +79,7 @@ export const openRegistryPages = {
   },
   RB1146: {
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     title: "The mirror's upstream registry requires basic authentication",
     why: 'A mirror running registry version 2 can only log in to its upstream through a token server, not with basic authentication. The mirror would start, but answer every pull with 404.',
     fix: "Use version 3 (`version: '3'`, `image: registry:3`), or give the upstream a `tokenServer`.",
@@ -84,4 +91,4 @@ export const openRegistryPages = {
     fix: 'Wait until the upstream is back, or correct `mirrorOf.url`, DNS or the firewall. Do not reboot members meanwhile.',
     acceptable: true,
   },
-} satisfies Pages
+} satisfies HostPages

@@ -1,4 +1,4 @@
-import type { Pages } from './page.ts'
+import type { HostPages } from './page.ts'
 
 const startEnginesAdvice =
   '`runbook apply FILE` starts the engines and replicas that are there, reads the hosts again, and shows a second plan for the rest. With saved plans, run `runbook recover power-cut FILE` first, then make the plan.'
@@ -8,6 +8,7 @@ export const operationsPages = {
   RB0824: {
     title: 'An engine upgrade would make the swarm or the registry lose quorum',
     severity: 'error',
+    blocks: ['apply', 'restore'],
     why: 'Upgrading Docker Engine stops all containers on the host for minutes. Another cluster member is already down, so the cluster could lose its quorum. All members must be healthy before an upgrade.',
     fix: 'Set docker.version to the installed version and apply until all members are healthy. Then set the new version.',
     sources: ['https://github.com/docker/docs/commits/main/ee/upgrade.md'],
@@ -20,12 +21,14 @@ export const operationsPages = {
   },
   RB1053: {
     severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
     title: 'The registry should run in a container, but Docker is not installed',
     why: '`registry.image` makes the registry run in a container, which needs Docker Engine on the host.',
     fix: 'Add `docker` with a package source, and runbook installs the engine. Or delete `registry.image`: Debian and Ubuntu have the registry as a package.',
   },
   RB1062: {
     severity: 'error',
+    blocks: ['migrate'],
     title: 'The migration would copy images from a registry that clients no longer push to',
     why: 'Images must be copied from the registry that clients currently push to. Copying in the other direction would overwrite newer images with older ones. runbook sees which registry is in use from the load balancer configuration.',
     fix: 'If clients already use the open registry, there is nothing left to copy; `--back` returns them to DTR. If a switch of the load balancers was interrupted, `runbook resume` finishes it.',
@@ -45,19 +48,22 @@ export const operationsPages = {
   RB1101: {
     title: 'Docker is stopped on the hosts, and the data on their disks does not match the playbook',
     severity: 'error',
+    blocks: ['apply', 'restore'],
     why: 'Docker is stopped, so runbook cannot list the members of the swarm or of DTR. The data on the disks also differs from the playbook. A plan made now could install a second cluster beside the stopped one.',
     fix: startEnginesAdvice,
   },
   RB1102: {
     title: 'Docker is stopped on the hosts, so the plan cannot inspect the cluster',
     severity: 'warning',
+    blocks: ['apply', 'restore'],
     why: "Docker is stopped, but the data on the hosts' disks matches the playbook, so starting Docker should bring the cluster back. runbook can compare the cluster's settings only after that.",
     fix: startEnginesAdvice,
   },
   RB1250: {
     severity: 'error',
+    blocks: ['migrate'],
     title: 'Clients were already switched to another registry, so this migration is refused',
     why: 'Clients were already switched from DTR to another registry, as recorded in the file /etc/runbook-dtr-moved on the DTR hosts. Copying from DTR again would overwrite newer images with older ones. To switch back, use the same registry names as in that earlier migration.',
     fix: 'Return to DTR with `--back` and the same `--to`, `--map` and `--keep-name` as in the cutover. If DTR was installed again since, delete the note on its hosts.',
   },
-} satisfies Pages
+} satisfies HostPages

@@ -17,6 +17,7 @@ export const ownStepsPages = {
   },
   RB0903: {
     severity: 'error',
+    means: 'invalidAction',
     title: 'A step lacks a required key, or has keys that exclude each other',
     why: 'Some keys of a step cannot be combined. A `command` step takes either `argv` or `shell`. A `file` step takes either `content` or `source`. A `waitFor` step takes exactly one condition.',
     fix: 'Add or remove the keys that the error message names.',
@@ -29,6 +30,7 @@ export const ownStepsPages = {
   },
   RB0905: {
     severity: 'error',
+    means: 'failsOnOneHost',
     title: 'An expression is undefined on a host, or has the wrong type there',
     why: 'An expression in the playbook has no value on this host, or a value of the wrong type. For example, it reads `host.site`, which is not set. runbook stops instead of using an empty string.',
     fix: 'Test with has() for what may be missing, join lists, and convert with int() and string().',
@@ -41,6 +43,7 @@ export const ownStepsPages = {
   },
   RB0907: {
     severity: 'error',
+    means: 'invalidAction',
     title: 'A value in a step has an invalid format',
     why: 'A path, file mode or name in this step has an invalid format. runbook refuses it before anything runs, because it would become part of a command that runs as root.',
     fix: 'Write it in the form that the message shows.',
@@ -53,6 +56,7 @@ export const ownStepsPages = {
   },
   RB0909: {
     severity: 'error',
+    means: 'unanswered',
     title: 'A step needs information about a host that runbook could not read',
     why: 'The step uses a variable under `machine` or `facts`, but runbook could not read its value from the host. runbook does not guess missing values.',
     fix: 'Make sure that the host can be reached and answers, then plan again.',
@@ -71,6 +75,7 @@ export const ownStepsPages = {
   },
   RB0912: {
     severity: 'note',
+    means: 'skippedStep',
     title: 'A step is skipped because its `before` or `after` key names a step that is not in this plan',
     why: 'The step is set to run `before` or `after` a type of step that this plan does not contain, so it is skipped.',
     fix: 'Nothing, if that is intended. Otherwise name the product, which is always there.',

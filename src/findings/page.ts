@@ -1,9 +1,58 @@
 import type { StoredFinding } from '../plan/finding.ts'
 
+/**
+ * Work that shares the host checks of `apply`, or has some of its own. A recovery counts as `recover`, and in addition
+ * as the narrower kinds that describe it.
+ */
+export type Work =
+  | 'apply'
+  | 'restore'
+  | 'reset'
+  | 'migrate'
+  /** Any recovery that relies on the product, even without changing it. */
+  | 'recover'
+  /** A recovery that runs steps of the product. */
+  | 'rebuild'
+  /** A recovery that joins a manager. */
+  | 'joinManager'
+  /** A recovery of a DTR that is broken as a whole. Most of DTR's errors are its symptoms, so `recover` does not count. */
+  | 'repairDtr'
+  /** The repair of DTR after its storage was away. */
+  | 'repairStorage'
+
+/** The facts about a finding on which the program decides. No decision compares codes. */
+export type Meaning =
+  /** The data is not lost, but on hosts or in a storage that the playbook no longer names. */
+  | 'dataElsewhere'
+  /** A fresh backup ends the finding. */
+  | 'backupRequired'
+  /** Hosts report the earlier state for some seconds after a failure, so the finding may end by itself. */
+  | 'mayBeStale'
+  /** Another host has or may take the balancers' shared address. */
+  | 'addressClaimed'
+  /** DTR shows this for as long as UCP is missing. */
+  | 'followsFromLostUcp'
+  /** The node has the swarm or the UCP version of another installation. */
+  | 'nodeOfOtherCluster'
+  /** The host did not answer a query. */
+  | 'unanswered'
+  /** An expression failed with the values of one host, and may work on another. */
+  | 'failsOnOneHost'
+  /** The keys or values of a step's action are wrong. */
+  | 'invalidAction'
+  /** A step is left out of this plan, and may be in another. */
+  | 'skippedStep'
+
 /** The help page that `runbook explain` prints for an error or warning code. */
 export interface Page {
   readonly title: string
   readonly severity: StoredFinding['severity']
+  /**
+   * The work that the finding refuses as an error, and in whose plan it is shown otherwise. An error in the playbook needs
+   * no list, since it refuses every command. Nor does an error that only the refused command itself reports.
+   */
+  readonly blocks?: readonly Work[]
+  readonly means?: Meaning
   readonly why: string
   readonly fix: string
   /** True if a playbook may downgrade this error or warning to a note, by listing its code and a reason under `accept:`. */
@@ -13,3 +62,9 @@ export interface Page {
 }
 
 export type Pages = { readonly [code: `RB${number}`]: Page }
+
+/** Pages of what the products find on hosts. Each error must say what it blocks. */
+export type HostPages = {
+  readonly [code: `RB${number}`]: Page &
+    ({ readonly severity: 'warning' | 'note' } | Required<Pick<Page, 'blocks'>>)
+}

@@ -4,6 +4,7 @@ import type { Pages } from './page.ts'
 export const recoveryPages = {
   RB0862: {
     severity: 'error',
+    means: 'mayBeStale',
     title: "The chosen recovery procedure does not match the cluster's actual failure",
     why: 'The hosts do not show the failure that the chosen recovery procedure repairs. Running the wrong procedure does harm: an emergency repair, for example, would drop healthy cluster members.',
     fix: '`runbook recover FILE` lists the recipes and marks the one that fits. Right after a failure the hosts may still report the state before it: try again after half a minute. If you know better, accept this finding and say how you know; each step still checks the state right before it acts.',

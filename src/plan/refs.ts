@@ -1,5 +1,5 @@
 import { factKey } from './fact.ts'
-import type { Check, FactRef, Plan } from './step.ts'
+import type { Change, Check, FactRef, Plan, Step } from './step.ts'
 
 /** Returns the distinct host queries that a plan's checks need, in a stable order. Values read at run time are not included. */
 export function listPlanQueries(plan: Pick<Plan, 'steps' | 'quorums'>): readonly FactRef[] {
@@ -16,4 +16,26 @@ export function uniqueQueries(queries: readonly FactRef[]): readonly FactRef[] {
     byKey.set(factKey(query), query)
   }
   return [...byKey.values()]
+}
+
+/** Returns the step with each of its checks replaced, those that its ops await included. */
+export function mapChecks(step: Step, replace: (check: Check) => Check): Step {
+  const mapAll = <C extends Check>(checks: readonly C[]) =>
+    checks.map(check => ({ ...check, ...replace(check) }))
+  const mapChange = ({ goal, run }: Change) => ({
+    goal: mapAll(goal),
+    run: run.map(op => ('await' in op ? { ...op, await: mapAll(op.await) } : op)),
+  })
+  const { requires, during, afterwards, leaves, onlyFor, mayFollow, undo } = step
+  return {
+    ...step,
+    ...mapChange(step),
+    requires: mapAll(requires),
+    during: mapAll(during),
+    ...(afterwards && { afterwards: mapAll(afterwards) }),
+    ...(leaves && { leaves: mapAll(leaves) }),
+    ...(onlyFor && { onlyFor: mapAll(onlyFor) }),
+    ...(mayFollow && { mayFollow: { ...mayFollow, checks: mapAll(mayFollow.checks) } }),
+    ...(undo && { undo: { ...undo, ...mapChange(undo) } }),
+  }
 }

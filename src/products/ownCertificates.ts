@@ -1,5 +1,4 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
-import { downgradeAcceptedFindings } from '../compile/accept.ts'
 import { type Finding, createFinding } from '../findings/finding.ts'
 import { isIpAddress } from '../plan/ip.ts'
 import type { Topology } from '../playbook/topology.ts'
@@ -26,7 +25,7 @@ export function checkCertificates(
   readers: ContentReaders,
   nowMs: number,
 ): readonly Finding[] {
-  const findings = listSuppliedCertificates(topology, readers).flatMap(supplied => {
+  return listSuppliedCertificates(topology, readers).flatMap(supplied => {
     const [chain, authorities] = [
       parseCertificatesOrError(supplied.cert),
       parseCertificatesOrError(supplied.ca),
@@ -43,7 +42,6 @@ export function checkCertificates(
       ...checkValidityDates(supplied.path, [...chain, ...authorities], nowMs),
     ]
   })
-  return downgradeAcceptedFindings(topology, findings)
 }
 
 function listSuppliedCertificates(

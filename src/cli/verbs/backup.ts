@@ -59,7 +59,7 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
     by: { verb: 'backup', set: setName },
     // Skip unreachable hosts that the backup does not need, so that one dead worker node cannot block the backup.
     skipsUnneededHosts: true,
-    rewordFinding: finding => (finding.code === 'RB0860' ? { ...finding, help } : finding),
+    excludedHostsHelp: help,
     requireApproval: report => (args.yes ? undefined : confirmPlan(report, io)),
   }
   const { code, steps } = await planAndRun(request, args, io)

@@ -80,7 +80,7 @@ async function recoverFromBackup(recipe: Recipe, file: string, args: RecoverArgs
   })
   await sessions.closeAll()
   requireReachable(seen)
-  requireNoErrorFindings({ findings: seen.findings.filter(({ code }) => code !== 'RB0866') })
+  requireNoErrorFindings(seen)
   return await restore(
     { ...args, file, ...(args.yes && args.yesName === undefined && { yesName: playbook.topology.name }) },
     io,
@@ -133,7 +133,7 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
     by: { verb: 'recover', recipe: recipe.name },
     ...(saved?.hostKeys && { pins: saved.hostKeys }),
     optionalHosts: playbook.without,
-    rewordFinding: finding => (finding.code === 'RB0860' ? { ...finding, help } : finding),
+    excludedHostsHelp: help,
     ...(args.out !== undefined && { out: args.out }),
     compare(now) {
       if (saved !== undefined) requireSamePlan(saved, now)

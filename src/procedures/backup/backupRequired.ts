@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import {
   listBackupRecordQueries,
@@ -22,6 +21,10 @@ const UPGRADE_KINDS = ['ucp.upgrade', 'ucp.upgradeWorker', 'dtr.upgrade']
 /** These steps delete only configuration that a playbook can write again, so no backup would help. */
 const STATELESS_KINDS = ['registry.remove', 'loadBalancer.addressGone']
 const REMOVAL_KINDS = ['ucp.strike', 'swarm.strike', 'dtr.remove']
+const NODE_REMOVAL_KINDS = ['leave', 'strike', 'strikeLeft', 'sweep'].flatMap(name => [
+  `swarm.${name}`,
+  `ucp.${name}`,
+])
 /** Switching DTR's storage can lose all tags, so it needs a backup even without a `backup` section. */
 const STORAGE_SWITCH_KIND = 'dtr.migrate'
 
@@ -148,11 +151,9 @@ export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts
         : 'accept RB0869 with the reason why no backup is needed',
   }
   const adjusted = adjustFindingToBackupState(finding, topology, facts)
-  const onlyRemovesNodes = steps.every(({ kind }) =>
-    /^(swarm|ucp)\.(leave|strike|strikeLeft|sweep)$/.test(kind),
-  )
+  const onlyRemovesNodes = steps.every(({ kind }) => NODE_REMOVAL_KINDS.includes(kind))
   if (adjusted.severity !== 'error' || !onlyRemovesNodes || !isBackupBlockedByDeadManager(topology, facts))
-    return downgradeAcceptedFindings(topology, [adjusted])
+    return [adjusted]
   const help =
     'no backup is possible until this plan has removed the manager that is down: make one afterwards'
   return [{ ...adjusted, severity: 'warning', help }]

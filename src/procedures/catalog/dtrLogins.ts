@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
@@ -17,7 +16,6 @@ export const dtrLogins: Product = {
   plays: { converge: planBalancedLogins },
   findings(topology, facts) {
     const dtrTopology = asDtrTopology(topology)
-    const findings = dtrTopology ? checkLoginWeakPoint(dtrTopology, facts) : []
-    return downgradeAcceptedFindings(topology, findings)
+    return dtrTopology ? checkLoginWeakPoint(dtrTopology, facts) : []
   },
 }

@@ -1,3 +1,4 @@
+import { isRefusal } from '../../compile/accept.ts'
 import { disableProduct } from '../../compile/idle.ts'
 import type { Context, Product } from '../../compile/product.ts'
 import {
@@ -27,7 +28,7 @@ export const collectProducts: readonly Product[] = products.map(product => {
   if (product.name !== 'loadBalancer') return disableProduct(product)
   // Changes to the balancers that `apply` would refuse are left out, so that they do not block a collection.
   const isRefused = ({ topology, facts }: Context): boolean =>
-    product.findings(topology, facts).some(({ severity }) => severity === 'error')
+    product.findings(topology, facts).some(finding => isRefusal(topology, finding))
   return {
     ...product,
     plays: { converge: context => (isRefused(context) ? [] : product.plays.converge(context)) },

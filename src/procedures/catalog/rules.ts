@@ -1,3 +1,4 @@
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { ownStepsPages } from '../../findings/ownSteps.ts'
 import { getPage, hostPages, isCode, rulePages } from '../../findings/registry.ts'
@@ -30,7 +31,7 @@ export function checkPlaybookRules(
   customStepFindings: readonly Finding[] = [],
 ): readonly Finding[] {
   const findings = [...productRules.flatMap(rules => rules(topology)), ...customStepFindings]
-  return [...findings, ...checkAcceptances(topology, findings)]
+  return [...downgradeAcceptedFindings(topology, findings), ...checkAcceptances(topology, findings)]
 }
 
 function checkAcceptances({ accepts = [] }: Topology, findings: readonly Finding[]): readonly Finding[] {

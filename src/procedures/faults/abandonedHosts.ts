@@ -20,7 +20,8 @@ const newClusterSteps: Record<string, { marker: string; listMembers: typeof list
 
 /** True if the step rebuilds a cluster from one member. Once such a step has started, the old members must stay switched off. */
 export function startsNewCluster(step: StepId): boolean {
-  return Object.keys(newClusterSteps).some(kind => step.startsWith(`${kind}@`))
+  // A journal's events have only the id. The id of these steps is KIND@HOST.
+  return Object.hasOwn(newClusterSteps, step.split('@')[0] ?? step)
 }
 
 /**

@@ -1,4 +1,4 @@
-import { type Finding, createFinding } from '../../findings/finding.ts'
+import { type Finding, createFinding, means } from '../../findings/finding.ts'
 import { machineQuery } from '../../os/facts.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import { groupByKey } from '../../plan/collections.ts'
@@ -229,11 +229,9 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
   }
 }
 
-/** Codes that start with RB09 belong to playbook steps and have their own severity. Other codes are schema errors. */
 function toFinding(stepPath: KeyPath, error: StepError, help: string | undefined): Finding {
   const { code, variablePath: path = stepPath, message } = error
-  if (code.startsWith('RB09')) return createFinding(code, path, message, help)
-  return { code, severity: 'error', path, message, ...(help !== undefined && { help }) }
+  return createFinding(code, path, message, help)
 }
 
 function isPruneStep({ spec }: StepEntry): boolean {
@@ -361,7 +359,7 @@ function draftStepToleratingMissingValue(
     const listVariables = (text: string): readonly string[] => text.match(/\bvars\.\w+/g) ?? []
     const tested = listVariables(undecidedConditions.join())
     const isGuarded =
-      /^RB090[37]$/.test(error.code) &&
+      means(error, 'invalidAction') &&
       listVariables(JSON.stringify(action)).some(name => tested.includes(name))
     if (isGuarded || error instanceof MissingValueError) return undefined
     throw error

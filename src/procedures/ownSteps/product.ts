@@ -5,10 +5,9 @@
  * 3. `place.ts` orders those steps among the built-in steps, and `oneAtATime.ts` keeps their outages apart.
  * 4. `rules.ts` reports errors in the playbook, and `pages.ts` explains them.
  */
-import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { buildProductSteps } from '../../compile/compile.ts'
 import type { Product, ProductSteps } from '../../compile/product.ts'
-import type { Finding } from '../../findings/finding.ts'
+import { type Finding, means } from '../../findings/finding.ts'
 import { simulatePlaybookCommand } from '../../models/ownSteps.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -28,7 +27,7 @@ import { listUnselectedHandlers } from './unselectedHandlers.ts'
 
 /** Gives the playbook's `steps:` the same interface as the installers of Docker or UCP. Await `loadStepTools()` before use. */
 export function createPlaybookStepsProduct(products: readonly Product[]): Product {
-  const placeSteps = (topology: Topology, facts: Facts): Placement =>
+  const placeSteps = (topology: Topology, facts: Facts): GuardedPlacement =>
     insertUserStepsAmongBuiltInSteps(topology, facts, buildProductSteps(topology, products, facts), products)
   return {
     name: 'steps',
@@ -42,18 +41,14 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
     quorums: () => [],
     healthy: () => [],
     status: () => [],
-    rules: topology =>
-      downgradeAcceptedFindings(topology, [
-        ...validatePlaybookSteps(topology),
-        ...(hasStepTools() ? findStepOrderingErrors(topology, placeSteps) : []),
-      ]),
+    rules: topology => [
+      ...validatePlaybookSteps(topology),
+      ...(hasStepTools() ? findStepOrderingErrors(topology, placeSteps) : []),
+    ],
     findings: (topology, facts) => [
       ...checkStepsAgainstFacts(topology, facts),
       ...(topology.only === undefined ? reportOrphanedMarkers(topology, facts) : []),
-      ...downgradeAcceptedFindings(
-        topology,
-        placeSteps(topology, facts).findings.filter(({ code }) => code === 'RB0912' || code === 'RB1251'),
-      ),
+      ...selectFindingsOfThisPlan(placeSteps(topology, facts)),
     ],
     kinds: playbookStepKindPages,
     model: simulatePlaybookCommand,
@@ -72,18 +67,25 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
   }
 }
 
+type GuardedPlacement = Placement & { readonly outages: readonly Finding[] }
+
 function insertUserStepsAmongBuiltInSteps(
   topology: Topology,
   facts: Facts,
   stepsByProduct: readonly ProductSteps[],
   products: readonly Product[],
-): Placement {
+): GuardedPlacement {
   const { selectedEntries: expanded } = expandSteps(topology, facts)
   const listStepKinds = (): ReadonlySet<string> => listBuiltInStepKinds(topology, products)
   const { steps, findings } = insertPlaybookSteps(stepsByProduct, expanded, listStepKinds)
   const linked = linkRuntimeFacts(steps, expanded, stepsByProduct, topology, listStepKinds)
   const guarded = takeMembersDownOneAtATime(linked.steps, expanded, topology, facts, products)
-  return { steps: guarded.steps, findings: [...findings, ...linked.findings, ...guarded.findings] }
+  return { steps: guarded.steps, findings: [...findings, ...linked.findings], outages: guarded.findings }
+}
+
+/** Selects the findings that depend on the hosts. Validation has reported the others. */
+function selectFindingsOfThisPlan({ findings, outages }: GuardedPlacement): readonly Finding[] {
+  return [...findings.filter(finding => means(finding, 'skippedStep')), ...outages]
 }
 
 function listBuiltInStepKinds(topology: Topology, products: readonly Product[]): ReadonlySet<string> {
@@ -97,7 +99,7 @@ function findStepOrderingErrors(
   placeSteps: (topology: Topology, facts: Facts) => Placement,
 ): readonly Finding[] {
   try {
-    return placeSteps(topology, new Map()).findings.filter(({ code }) => code !== 'RB1251')
+    return placeSteps(topology, new Map()).findings
   } catch {
     // Planning can throw if the playbook has other errors. Other validation rules report those, so report nothing here.
     return []

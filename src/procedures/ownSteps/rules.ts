@@ -1,4 +1,4 @@
-import { type Finding, createFinding } from '../../findings/finding.ts'
+import { type Finding, createFinding, means } from '../../findings/finding.ts'
 import type { Code } from '../../findings/registry.ts'
 import { serviceFact } from '../../os/facts.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
@@ -177,8 +177,7 @@ function findHostIndependentVariableErrors(topology: Topology): readonly Finding
   for (const host of Object.keys(topology.hosts))
     for (const error of scopes.of(host).failed?.values() ?? []) {
       if (!(error instanceof StepError) || error.variablePath === undefined) continue
-      const isHostSpecific = error.code === 'RB0905'
-      if (isHostSpecific) continue
+      if (means(error, 'failsOnOneHost')) continue
       findingsByPath.set(pathKey(error.variablePath), toFinding(error, error.variablePath))
     }
   return [...findingsByPath.values()]

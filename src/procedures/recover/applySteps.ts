@@ -1,29 +1,15 @@
 import { withRunningUcpVersion, withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
-import type { Finding } from '../../findings/finding.ts'
+import { type Finding, selectFindingsFor } from '../../findings/finding.ts'
+import type { Work } from '../../findings/page.ts'
 import { filterStepsByKind } from '../../plan/dependencies.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { parseFactKey } from '../../plan/factChanges.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { swarmNodesQuery } from '../../products/docker/swarmFacts.ts'
+import { MANAGER_JOIN_KINDS } from '../apply/swarm/join.ts'
 import { products } from '../catalog/products.ts'
 import type { RecipePart } from './defineRecipe.ts'
-
-/** Codes of the errors that a recovery ignores, such as pending upgrades, changed settings, or members missing from the playbook. */
-const IGNORED_FINDING_CODES = [
-  ...['RB0822', 'RB0823', 'RB0824', 'RB0830', 'RB0831', 'RB0832', 'RB0833', 'RB0841', 'RB0846', 'RB0849'],
-  ...['RB0851', 'RB0855', 'RB0858', 'RB0880', 'RB0881', 'RB0882', 'RB0883', 'RB0886', 'RB0887', 'RB0889'],
-  // Ignore errors about locked, failed or reconnecting swarm nodes, which must not block a registry repair.
-  ...['RB0810', 'RB0811', 'RB0812'],
-  // Ignore a lost swarm quorum here, because each recovery procedure checks the quorum itself.
-  'RB0809',
-  // Ignore stopped Docker Engines here, because each recovery procedure checks for them itself, and some must leave them stopped.
-  ...['RB1101', 'RB1102'],
-  // Ignore errors about settings and image storage. The error for a storage that unknown hosts also use is not ignored.
-  ...['RB0826', 'RB0829', 'RB0872', 'RB0879', 'RB0898', 'RB0899'],
-  // Ignore the warning that a registry host has left the playbook, since a lost host would trigger it.
-  'RB1054',
-]
 
 /** Marks lost hosts as down in the swarm's node lists, because Docker still reports a dead node as ready for about 15 seconds. */
 function markLostNodesDown(facts: Facts, lostHosts: readonly HostName[]): Facts {
@@ -50,9 +36,9 @@ export function reuseApplySteps(
   return products.flatMap((product): readonly RecipePart[] => {
     const allowedKinds = kinds[product.name]
     if (!allowedKinds) return []
-    // RB0827 forbids the join of a manager, so it does not concern a recovery that joins none.
-    const joinsManagers = allowedKinds.some(kind => kind.endsWith('.joinManager'))
-    const ignoredCodes = [...IGNORED_FINDING_CODES, ...(joinsManagers ? [] : ['RB0827'])]
+    const work: Work[] = ['recover']
+    if (allowedKinds.length > 0) work.push('rebuild')
+    if (allowedKinds.some(kind => MANAGER_JOIN_KINDS.includes(kind))) work.push('joinManager')
     const isWanted = (topology: Topology): boolean => product.wanted(topology)
     // A recovery must not upgrade Docker, so prefer the planner 'present', which starts whatever version is installed.
     const play = product.plays['present'] ?? product.plays.converge
@@ -72,9 +58,10 @@ export function reuseApplySteps(
           isWanted(withoutLost(topology)) ? product.quorums(effectiveTopology(topology, facts), facts) : [],
         findings: (topology, facts): readonly Finding[] =>
           isWanted(withoutLost(topology))
-            ? product
-                .findings(effectiveTopology(topology, facts), markLostNodesDown(facts, lostHosts))
-                .filter(({ code }) => !ignoredCodes.includes(code))
+            ? selectFindingsFor(
+                work,
+                product.findings(effectiveTopology(topology, facts), markLostNodesDown(facts, lostHosts)),
+              )
             : [],
       },
     ]

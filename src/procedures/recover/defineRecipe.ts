@@ -1,8 +1,9 @@
-import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { disableProduct } from '../../compile/idle.ts'
 import type { StepPlanner, Product } from '../../compile/product.ts'
 import type { Finding } from '../../findings/finding.ts'
+import { isObject } from '../../plan/check.ts'
 import type { Facts } from '../../plan/fact.ts'
+import { mapChecks } from '../../plan/refs.ts'
 import type { FactRef, HostName, Quorum, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { products } from '../catalog/products.ts'
@@ -11,10 +12,11 @@ import type { Recipe } from './recipe.ts'
 /** Removes the Docker Engine version checks from a step. A recovery never upgrades Docker, so they might never pass. */
 function removeEngineVersionChecks(step: Step): Step {
   if (step.kind === 'docker.install') return step
-  const omitVersionMatch = (name: string, value: unknown): unknown =>
-    name === 'asWanted' ? undefined : value
-  const text = JSON.stringify(step)
-  return text.includes('"asWanted"') ? (JSON.parse(text, omitVersionMatch) as Step) : step
+  return mapChecks(step, check => {
+    if (!isObject(check.is)) return check
+    const { asWanted: _, ...is } = check.is
+    return { ...check, is }
+  })
 }
 
 /** The steps and checks that one product contributes to a recovery procedure. */
@@ -59,7 +61,7 @@ function buildRecoveryProducts(
       quorums: part.quorums ?? (() => []),
       findings: (topology, facts) => [
         ...(part.findings?.(topology, facts) ?? []),
-        ...(isLastPart ? downgradeAcceptedFindings(topology, applies({ topology, facts, lost })) : []),
+        ...(isLastPart ? applies({ topology, facts, lost }) : []),
       ],
     }
   })

@@ -8,7 +8,8 @@ import {
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
-import { type Finding, createFinding } from '../../findings/finding.ts'
+import { type Finding, createFinding, selectFindingsFor } from '../../findings/finding.ts'
+import type { Work } from '../../findings/page.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
@@ -84,7 +85,7 @@ export function planDtrRepair(lostHosts: readonly HostName[]): StepPlanner {
 
 export function buildDtrRepairPart(
   lostHosts: readonly HostName[],
-  moreFindingCodes: readonly string[] = [],
+  moreWork: readonly Work[] = [],
 ): RecipePart {
   return {
     productName: 'dtr',
@@ -107,8 +108,9 @@ export function buildDtrRepairPart(
       return asDtrTopology(remainingTopology) ? dtr.quorums(remainingTopology, facts) : []
     },
     findings: (topology, facts) =>
-      listDtrFindings(withoutLostHosts(topology, lostHosts), facts).filter(({ code }) =>
-        ['RB0817', 'RB0852', 'RB0854', 'RB0892', 'RB0897', ...moreFindingCodes].includes(code),
+      selectFindingsFor(
+        ['repairDtr', ...moreWork],
+        listDtrFindings(withoutLostHosts(topology, lostHosts), facts),
       ),
   }
 }

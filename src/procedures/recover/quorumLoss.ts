@@ -1,3 +1,4 @@
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { StepPlanner } from '../../compile/product.ts'
 import { holdsNoSwarmState } from '../../diagnosis/orphans.ts'
@@ -223,7 +224,8 @@ export function checkNewClusterPreconditions(
   const gone = allManagers.filter(host => lost.includes(host))
   const findings = [
     ...checkFormerManagers(topology, context.facts),
-    ...checkOnlyGivenUpManagersRun(topology, context.facts),
+    // With the old state accepted, this recipe is also the one to advise.
+    ...downgradeAcceptedFindings(topology, checkOnlyGivenUpManagersRun(topology, context.facts)),
   ]
   const isGivenUp = (host: HostName): boolean =>
     !lost.includes(host) &&

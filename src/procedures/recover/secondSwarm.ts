@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { getClusterSectionName } from '../../compile/clusterSpec.ts'
 import { holdsNoSwarmState } from '../../diagnosis/orphans.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
@@ -45,7 +44,7 @@ export function checkStateOfGivenUpManagers(
     return [createFinding('RB0540', path, message, help)]
   })
   const distinct = new Map(findings.map(finding => [finding.message, finding]))
-  return downgradeAcceptedFindings(topology, [...distinct.values()])
+  return [...distinct.values()]
 }
 
 function describeObstacle(

@@ -5,7 +5,6 @@ import { chainSteps } from '../../plan/dependencies.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { dtrPingQuery, getReplicaRunState, asDtrTopology } from '../../products/dtr/queries.ts'
-import { STORAGE_DIFFERS } from '../apply/dtr/changes.ts'
 import { createDtrContext } from '../apply/dtr/converge.ts'
 import { buildRestartReplicaStep } from '../apply/dtr/restart.ts'
 import { buildVerifyClusterStep } from '../apply/dtr/verify.ts'
@@ -71,6 +70,6 @@ export const storageLoss: Recipe = defineRecoveryRecipe({
       lostHosts,
     ),
     // A test of the playbook's storage says nothing if DTR uses another one.
-    { ...buildDtrRepairPart(lostHosts, [STORAGE_DIFFERS]), play: planRestartsOfUnhealthyReplicas(lostHosts) },
+    { ...buildDtrRepairPart(lostHosts, ['repairStorage']), play: planRestartsOfUnhealthyReplicas(lostHosts) },
   ],
 })

@@ -1,6 +1,5 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
-import { createFinding } from '../../findings/finding.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
 import { storedImagesQuery } from '../../products/backupSets/facts.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
@@ -18,15 +17,6 @@ import {
   assessDtr,
   findSurvivingManagers,
 } from './verdicts.ts'
-
-const backupRequiredFindings = (recipe: Recipe['name']) => () => [
-  createFinding(
-    'RB0866',
-    [],
-    `${recipe} restores a backup`,
-    'list the backups with `runbook backup list FILE`, then restore one with `runbook restore FILE`',
-  ),
-]
 
 /** The recovery procedure for the loss of all DTR replicas. It has no steps of its own and refers to `runbook restore`. */
 export const dtrTotalLoss: Recipe = defineRecoveryRecipe({
@@ -63,7 +53,7 @@ export const dtrTotalLoss: Recipe = defineRecoveryRecipe({
     {
       ...buildDtrRepairPart(lostHosts),
       play: () => [],
-      findings: backupRequiredFindings('dtr-total-loss'),
+      findings: () => [],
     },
   ],
 })
@@ -99,7 +89,7 @@ export const openRegistryTotalLoss: Recipe = defineRecoveryRecipe({
         const imagesQuery = storedImagesQuery(withoutLostHosts(topology, lostHosts))
         return imagesQuery === undefined ? [] : [imagesQuery]
       },
-      findings: backupRequiredFindings('registry-total-loss'),
+      findings: () => [],
     },
   ],
 })
@@ -138,7 +128,7 @@ function totalLossRecipe(section: ClusterSection): Recipe {
     },
     parts: lostHosts =>
       reuseApplySteps({ os: [], docker: [], [section]: [] }, lostHosts).map(part =>
-        part.productName === section ? { ...part, findings: backupRequiredFindings(name) } : part,
+        part.productName === section ? { ...part, findings: () => [] } : part,
       ),
   })
 }

@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { Finding } from '../../findings/finding.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
@@ -36,10 +35,8 @@ export function checkReset(topology: Topology, facts: Facts): readonly Finding[]
     spec.managers
       .map(host => lookUpAnswer(factQuery(swarmServicesFact, host), facts))
       .find(services => services) ?? []
-  return downgradeAcceptedFindings(topology, [
-    ...checkForeignSwarms(topology, spec, manager, facts).map((finding): Finding =>
-      finding.code === 'RB0840' ? finding : { ...finding, code: 'RB0835', severity: 'error', help },
-    ),
+  return [
+    ...checkForeignSwarms(topology, spec, manager, facts, { code: 'RB0835', severity: 'error', help }),
     ...checkDuplicateNodeNames(topology, spec, manager, facts),
     ...(runningServices.length > 0
       ? [warnOfRunningServices(runningServices, getClusterSectionName(topology))]
@@ -52,7 +49,7 @@ export function checkReset(topology: Topology, facts: Facts): readonly Finding[]
       host,
       help: "make sure that Docker responds on the manager. Or accept RB0836 in the playbook, and runbook cleans up each host without UCP's uninstaller",
     })),
-  ])
+  ]
 }
 
 const MAX_LISTED_SERVICES = 10

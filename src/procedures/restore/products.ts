@@ -1,3 +1,4 @@
+import { isRefusal } from '../../compile/accept.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { disableProduct } from '../../compile/idle.ts'
 import type { Context, StepPlanner, Product } from '../../compile/product.ts'
@@ -5,7 +6,7 @@ import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { diagnoseRegistry } from '../../diagnosis/dtrVerdict.ts'
 import { findReplicasOlderThanBackup, listReplicaAgeQueries } from '../../diagnosis/outdatedReplicas.ts'
 import { withRunningUcpVersion } from '../../diagnosis/remainingTopology.ts'
-import { createFinding, type Finding } from '../../findings/finding.ts'
+import { createFinding, type Finding, selectFindingsFor, means } from '../../findings/finding.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
@@ -35,7 +36,7 @@ import { checkRestoreStorage } from './storage.ts'
 
 /** Returns the product definitions for `runbook restore`: those of `apply`, with install steps replaced by restore steps. */
 export function productsForRestore(source: RestoreSource): readonly Product[] {
-  return products.map(product => {
+  return products.map(keepFindingsForRestore).map(product => {
     const { converge } = product.plays
     if (product.name === 'ucp' || product.name === 'swarm') return adaptClusterToRestore(product, source)
     if (product.name === 'dtr') return adaptDtrToRestore(product, source)
@@ -71,6 +72,15 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
       ],
     }
   })
+}
+
+/** The playbook's own steps run in a restore as they do in `apply`, so all their findings stay. */
+function keepFindingsForRestore(product: Product): Product {
+  if (product.place) return product
+  return {
+    ...product,
+    findings: (topology, facts) => selectFindingsFor(['restore'], product.findings(topology, facts)),
+  }
 }
 
 function withPlanner(product: Product, converge: StepPlanner): Product {
@@ -161,8 +171,8 @@ function restoreImagesOfSurvivingDtr(
   )
 }
 
-const isAddressConflict = ({ code, severity }: Finding): boolean =>
-  ['RB0635', 'RB0639'].includes(code) && severity === 'error'
+const isAddressConflict = (topology: Topology, finding: Finding): boolean =>
+  means(finding, 'addressClaimed') && isRefusal(topology, finding)
 
 /** True if another host claims the balancers' shared address. `apply --prune` is refused until the restore is done. */
 function mustPostponeBalancers({ topology, facts }: Context): boolean {
@@ -170,7 +180,7 @@ function mustPostponeBalancers({ topology, facts }: Context): boolean {
     product =>
       product.name === 'loadBalancer' &&
       product.wanted(topology) &&
-      product.findings(topology, facts).some(isAddressConflict),
+      product.findings(topology, facts).some(finding => isAddressConflict(topology, finding)),
   )
 }
 
@@ -197,32 +207,30 @@ function adaptBalancersToRestore(product: Product, source: RestoreSource): Produ
     findings: (topology, facts) =>
       product
         .findings(topology, facts)
-        .map(finding => (isAddressConflict(finding) ? postpone(finding) : finding)),
+        .map(finding => (isAddressConflict(topology, finding) ? postpone(finding) : finding)),
   }
 }
 
 function isClusterFindingResolvedByRestore(
-  { code, host }: Finding,
+  finding: Finding,
   topology: Topology,
   { set }: RestoreSource,
   facts: Facts,
 ) {
-  // RB0829 (the Kubernetes pod range differs from the playbook) does not matter, because a restore takes that range from the backup.
-  const isPodRangeMismatch = code === 'RB0829'
-  // A surviving worker finds the restored swarm (RB0840), whose agent then sets the worker's version of UCP (RB0841).
+  const { host } = finding
+  // A surviving worker finds the restored swarm, whose agent then sets the worker's version of UCP.
   // Other nodes of the lost swarm are cleared.
-  const isAboutWorker = ['RB0840', 'RB0841'].includes(code) && host !== undefined
   return (
-    isPodRangeMismatch ||
-    (isAboutWorker &&
-      (isWorkerOfBackedUpManager(host, set, facts) || findNodesToClear(topology, set, facts).includes(host)))
+    means(finding, 'nodeOfOtherCluster') &&
+    host !== undefined &&
+    (isWorkerOfBackedUpManager(host, set, facts) || findNodesToClear(topology, set, facts).includes(host))
   )
 }
 
 /** True for DTR errors that the restore will fix. For example, DTR refuses logins for as long as UCP is missing. */
-function isDtrFindingResolvedByRestore({ code }: Finding, { set }: RestoreSource, facts: Facts) {
+function isDtrFindingResolvedByRestore(finding: Finding, { set }: RestoreSource, facts: Facts) {
   const isUcpMissing = lookUpAnswer(ucpNodeQuery(set.swarm.host), facts) === null
-  return code === 'RB0806' || (isUcpMissing && ['RB0854', 'RB0891'].includes(code))
+  return isUcpMissing && means(finding, 'followsFromLostUcp')
 }
 
 /**
@@ -247,9 +255,11 @@ function warnOfSkippedSnapshot(topology: Topology, facts: Facts, source: Restore
   return [createFinding('RB0535', ['dtr'], message, help)]
 }
 
-/** Matches the steps that configure settings which a restored backup already contains. */
-const RESTORED_SETTING_KINDS =
-  /^(ucp\.(license|scheduling|config|sans)|swarm\.(node|autolock)|dtr\.(storage|reconfigure|settings|certificate))/
+/** The kinds of steps that configure settings which a restored backup already contains. */
+const RESTORED_SETTING_KINDS = [
+  ...['ucp.license', 'ucp.scheduling', 'ucp.config', 'ucp.sans', 'swarm.node', 'swarm.nodesBack'],
+  ...['swarm.autolock', 'dtr.storage', 'dtr.reconfigure'],
+]
 
 /** Marks the steps that push a test image as possibly unnecessary, because the restored backup may already contain that image. */
 function markStepsAsPossiblyDoneByRestore({ set }: RestoreSource, planSteps: StepPlanner): StepPlanner {
@@ -283,7 +293,7 @@ function replaceSteps(source: RestoreSource, play: StepPlanner, replace: StepRep
       // Mark a step that changes a setting as possibly unnecessary, since the restored backup may already contain that setting.
       ...(restored.length > 0 &&
         !restored.includes(step.id) &&
-        RESTORED_SETTING_KINDS.test(step.kind) && {
+        RESTORED_SETTING_KINDS.includes(step.kind) && {
           mayFollow: { checks: step.goal, hosts: [source.set.swarm.host, step.host] },
         }),
     }))

@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -31,5 +30,5 @@ export function checkRestoreStorage(
     `the images of backup set ${backupSet.set} were stored in ${describeStorage(backedUpStorage)}, but the playbook names ${describeStorage(buildStorageLocationSettings(topology.storage))}`,
     `set the original storage in the playbook. If the images were copied to the new storage, accept ${STORAGE_DIFFERS} instead, and give that as the reason`,
   )
-  return downgradeAcceptedFindings(topology, [finding])
+  return [finding]
 }

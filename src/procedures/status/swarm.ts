@@ -41,12 +41,14 @@ export function lookUpAnswerUnlessSwarmDown<Answer extends Json>(
   return getSwarmNodeOutageState(facts, query.host) ? undefined : lookUpAnswer(query, facts)
 }
 
+/** @param refineReadyRow adds to the row of a node that the swarm lists as ready */
 export function buildNodeStatusRow(
   item: string,
   host: HostName,
   primaryManager: HostName,
   facts: Facts,
   wantedAvailability: NodeSpec['availability'] = 'active',
+  refineReadyRow = (row: StatusRow): StatusRow => row,
 ): StatusRow {
   const outage = getSwarmNodeOutageState(facts, host)
   if (outage) return { item, host, state: 'degraded', detail: swarmOutageLabels[outage] }
@@ -60,5 +62,10 @@ export function buildNodeStatusRow(
   const { state, availability } = listedNode
   if (state !== 'ready') return { item, host, state: 'degraded', detail: state }
   const detail = availability === 'active' ? 'ready' : `ready, ${availability}`
-  return { item, host, state: availability === wantedAvailability ? 'ok' : 'degraded', detail }
+  return refineReadyRow({
+    item,
+    host,
+    state: availability === wantedAvailability ? 'ok' : 'degraded',
+    detail,
+  })
 }

@@ -14,7 +14,11 @@ export function buildUcpStatusRows(topology: Topology, facts: Facts): readonly S
   const primary = pickPrimaryManager(ucp, facts)
   return [
     ...ucp.managers.map(host => buildManagerStatusRow(ucp, host, facts)),
-    ...ucp.workers.map(host => buildWorkerStatusRow(ucp, host, primary, facts)),
+    ...ucp.workers.map(host =>
+      buildNodeStatusRow('UCP worker', host, primary, facts, 'active', row =>
+        addUcpToWorkerRow(ucp, host, row, facts),
+      ),
+    ),
     ...ucp.managers.flatMap(host => buildCertificateStatusRows(ucp, host, facts)),
     ...(ucp.license ? [buildLicenseStatusRow(primary, facts)] : []),
   ]
@@ -40,14 +44,7 @@ function buildManagerStatusRow(ucp: UcpSpec, host: HostName, facts: Facts): Stat
     : { item, host, state: 'degraded', detail: `${version}, wanted ${ucp.version}` }
 }
 
-function buildWorkerStatusRow(
-  ucp: UcpSpec,
-  host: HostName,
-  primaryManager: HostName,
-  facts: Facts,
-): StatusRow {
-  const row = buildNodeStatusRow('UCP worker', host, primaryManager, facts)
-  if (!row.detail.startsWith('ready')) return row
+function addUcpToWorkerRow(ucp: UcpSpec, host: HostName, row: StatusRow, facts: Facts): StatusRow {
   const node = lookUpAnswer(ucpNodeQuery(host), facts)
   if (node === undefined)
     return { ...row, state: 'unknown', detail: 'ready; could not check whether UCP is running' }

@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import type { LoadBalancerSpec, Topology } from '../../playbook/topology.ts'
 import { interlockPorts, listUcpPorts } from '../ports.ts'
@@ -20,7 +19,7 @@ export function checkBalancerSpec(topology: Topology): readonly Finding[] {
     if (balancer.kind === 'external') findings.push(...checkCommandPlaceholders(balancer))
     else findings.push(...checkBalancerHosts(topology, balancer))
   }
-  return downgradeAcceptedFindings(topology, findings)
+  return findings
 }
 
 function checkBalancerMissing({ ucp, dtr, registry, loadBalancer }: Topology): readonly Finding[] {

@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { parseIpv4 } from '../../plan/ip.ts'
@@ -6,11 +5,11 @@ import type { Topology } from '../../playbook/topology.ts'
 
 /** Validates host names, addresses and engine packages without contacting any host. */
 export function checkDockerSpec(topology: Topology): readonly Finding[] {
-  return downgradeAcceptedFindings(topology, [
+  return [
     ...checkHostAddresses(topology),
     ...(getClusterSpec(topology) === undefined ? [] : checkHostNames(topology)),
     ...checkPackageVersions(topology),
-  ])
+  ]
 }
 
 function checkHostAddresses(topology: Topology): readonly Finding[] {

@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import type { Code } from '../../findings/registry.ts'
 import { rangeContains, rangesOverlap, parseCidr, parseIpv4, formatCidr } from '../../plan/ip.ts'
@@ -12,7 +11,7 @@ import { checkDtrVersion } from '../versions.ts'
 export function checkDtrSpec(topology: Topology): readonly Finding[] {
   const { dtr } = topology
   if (dtr === undefined) return []
-  return downgradeAcceptedFindings(topology, [
+  return [
     ...checkHasUcp(topology),
     ...checkReplicaCount(dtr.replicas.length),
     ...checkDtrSurvivesSiteLoss(topology, dtr),
@@ -21,7 +20,7 @@ export function checkDtrSpec(topology: Topology): readonly Finding[] {
     ...checkOverlaySubnet(topology, dtr),
     ...checkDtrVersion(topology),
     ...checkExtraFlags('dtr', dtr.extraFlags),
-  ])
+  ]
 }
 
 function checkHasUcp({ ucp }: Topology): readonly Finding[] {

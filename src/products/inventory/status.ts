@@ -1,4 +1,4 @@
-import { downgradeAcceptedFindings } from '../../compile/accept.ts'
+import { isRefusal } from '../../compile/accept.ts'
 import type { StatusRow } from '../../compile/product.ts'
 import { IMAGES_LOST } from '../../findings/backups.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
@@ -18,7 +18,7 @@ function describeBrokenSample(topology: Topology, facts: Facts): string | undefi
 
 /** Returns why the users' own images cannot be pulled. Undefined if they can, or if the playbook accepts it. */
 export function explainBrokenImages(topology: Topology, facts: Facts): string | undefined {
-  return checkSample(topology, facts).find(({ severity }) => severity === 'error')?.message
+  return checkSample(topology, facts).find(finding => isRefusal(topology, finding))?.message
 }
 
 export function checkSample(topology: Topology, facts: Facts): readonly Finding[] {
@@ -29,7 +29,7 @@ export function checkSample(topology: Topology, facts: Facts): readonly Finding[
   if (message === undefined) return []
   const help =
     'see whether the storage is mounted and has its files; else push these tags again, or delete them'
-  return downgradeAcceptedFindings(topology, [createFinding(IMAGES_LOST, ['storage'], message, help)])
+  return [createFinding(IMAGES_LOST, ['storage'], message, help)]
 }
 
 export function buildSampleRows(topology: Topology, facts: Facts): readonly StatusRow[] {

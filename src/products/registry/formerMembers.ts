@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'
 import type { Finding } from '../../findings/finding.ts'
 import type { Code } from '../../findings/registry.ts'
@@ -30,10 +29,7 @@ export function reportHostsBlockingGarbageCollection(topology: Topology, facts: 
   const findings = findFormerRegistryHosts(topology, facts).map(host =>
     reportFormerRegistryHost(topology, host, 'RB1052', 'error'),
   )
-  return downgradeAcceptedFindings(topology, [
-    ...findings,
-    ...reportUnreadableStorageMarkers(topology, facts),
-  ])
+  return [...findings, ...reportUnreadableStorageMarkers(topology, facts)]
 }
 
 function reportUnreadableStorageMarkers(topology: Topology, facts: Facts): readonly Finding[] {
@@ -52,10 +48,9 @@ function reportUnreadableStorageMarkers(topology: Topology, facts: Facts): reado
 
 /** Warns of hosts removed from `registry.hosts` whose registry this run does not stop. */
 export function reportFormerRegistryHostsLeftRunning(topology: Topology, facts: Facts): readonly Finding[] {
-  const findings = findFormerRegistryHosts(topology, facts)
+  return findFormerRegistryHosts(topology, facts)
     .filter(host => !listHostsToRemoveRegistryFrom(topology).includes(host))
     .map(host => reportFormerRegistryHost(topology, host, 'RB1054', 'warning'))
-  return downgradeAcceptedFindings(topology, findings)
 }
 
 function reportFormerRegistryHost(

@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { exit } from '../../os/exit.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
@@ -88,7 +87,7 @@ export function listUpstreamFindings(topology: Topology, facts: Facts): readonly
     const message = `${cutOff.join(', ')} cannot reach ${url}, and a mirror does not start without it`
     findings.push(createFinding('RB1147', path, message, `try there: curl ${url}/v2/`))
   }
-  return downgradeAcceptedFindings(topology, findings)
+  return findings
 }
 
 /** A registry mirror cannot start without its upstream, so these operations test the upstream before the mirror is restarted. */

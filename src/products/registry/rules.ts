@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { stripIpv6Brackets } from '../balancer/pools.ts'
@@ -11,7 +10,7 @@ import { checkTokenServerSpec } from './tokenRules.ts'
 export function checkRegistrySpec(topology: Topology): readonly Finding[] {
   const { registry } = topology
   if (registry === undefined) return []
-  return downgradeAcceptedFindings(topology, [
+  return [
     ...checkStorage(topology, registry),
     ...checkExternalUrl(topology, registry),
     ...listContainerRuleFindings(topology, registry),
@@ -23,7 +22,7 @@ export function checkRegistrySpec(topology: Topology): readonly Finding[] {
     ...((registry.users ?? registry.tokenServer ?? registry.mirrorOf) === undefined
       ? [createFinding('RB1005', ['registry'], 'anybody who reaches the registry may push', "add 'users'")]
       : []),
-  ])
+  ]
 }
 
 function checkStorage({ storage, dtr }: Topology, { hosts, mirrorOf }: RegistrySpec): readonly Finding[] {

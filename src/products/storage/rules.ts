@@ -1,11 +1,10 @@
-import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { checkS3Endpoint } from './s3Rules.ts'
 
 export function listStorageRuleFindings(topology: Topology): readonly Finding[] {
-  return downgradeAcceptedFindings(topology, checkStorageSpec(topology))
+  return checkStorageSpec(topology)
 }
 
 function checkStorageSpec(topology: Topology): readonly Finding[] {

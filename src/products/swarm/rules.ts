@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import type { Finding } from '../../findings/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { checkIpv6Nodes, checkHostAddressesInOverlayRanges } from './networkRules.ts'
@@ -8,10 +7,10 @@ export function checkSwarmSpec(topology: Topology): readonly Finding[] {
   const { swarm } = topology
   if (!swarm) return []
   const path = ['swarm', 'managers']
-  return downgradeAcceptedFindings(topology, [
+  return [
     ...checkManagerCount(path, swarm.managers.length),
     ...checkSwarmSurvivesSiteLoss(topology, path, swarm.managers),
     ...checkHostAddressesInOverlayRanges(topology),
     ...checkIpv6Nodes(topology),
-  ])
+  ]
 }

@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
 import { checkExtraFlags } from '../extraFlags.ts'
@@ -10,12 +9,12 @@ import { checkUcpVersion } from '../versions.ts'
 export function checkUcpSpec(topology: Topology): readonly Finding[] {
   const { ucp } = topology
   if (ucp === undefined) return []
-  return downgradeAcceptedFindings(topology, [
+  return [
     ...checkManagerAndReplicaRedundancy(topology, ucp),
     ...checkUcpNetwork(topology, ucp),
     ...checkUcpVersion(topology),
     ...checkExtraFlags('ucp', ucp.extraFlags),
-  ])
+  ]
 }
 
 function checkManagerAndReplicaRedundancy(topology: Topology, { managers }: UcpSpec): readonly Finding[] {

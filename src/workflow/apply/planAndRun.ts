@@ -9,7 +9,6 @@ import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import { refusePullRequestTargetJob } from '../../adapters/terminal/trusted.ts'
 import { withoutSecretFacts } from '../../compile/compile.ts'
 import type { Product } from '../../compile/product.ts'
-import type { Finding } from '../../findings/finding.ts'
 import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
 import { quote } from '../../plan/quote.ts'
 import { serializeSavedPlan, type SavedPlan } from '../../plan/saved.ts'
@@ -77,7 +76,7 @@ export interface PlanRequest {
   readonly optionalHosts?: readonly string[]
   /** If true, unreachable hosts are skipped, provided that no step needs them. */
   readonly skipsUnneededHosts?: true
-  readonly rewordFinding?: (finding: Finding) => Finding
+  readonly excludedHostsHelp?: Survey['excludedHostsHelp']
   readonly brief?: boolean
   /** Treat an interrupted run as failed, so that `--on-failure rollback` applies to it too. */
   readonly rollsBackIfInterrupted?: true
@@ -147,16 +146,13 @@ async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): P
   const hosts = await readHosts(playbook, request.products, args.dryRun ? 'look' : 'change', io, {
     purpose: request.purpose ?? request.by?.verb ?? 'apply',
     pins: request.pins,
+    excludedHostsHelp: request.excludedHostsHelp,
   })
   try {
-    const reachable =
+    const seen =
       request.skipsUnneededHosts === true
         ? excludeUnneededUnreachable(hosts.seen)
         : excludeTolerableUnreachable(hosts.seen)
-    const seen = {
-      ...reachable,
-      findings: reachable.findings.map(finding => request.rewordFinding?.(finding) ?? finding),
-    }
     const [replacedId] = args.continues ?? []
     if (replacedId !== undefined)
       await requireNoRunningCommands(loadRun(resolve(io.cwd, args.runsDir), replacedId), hosts.sessions)

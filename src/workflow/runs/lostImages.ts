@@ -1,6 +1,6 @@
 import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import type { Finding } from '../../findings/finding.ts'
+import { type Finding, means } from '../../findings/finding.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { loadValidPlaybook } from '../survey/load.ts'
 import { getWithoutAndOnlyFlagValues } from '../survey/onlyFlag.ts'
@@ -8,7 +8,8 @@ import { readHosts } from '../survey/readHosts.ts'
 import { replayJournal } from './openCommands.ts'
 import { formatRunArgument, type StoredRun } from './runFolder.ts'
 
-const isStorageMoveError = ({ code, severity }: Finding): boolean => code === 'RB1057' && severity === 'error'
+const isStorageMoveError = (finding: Finding): boolean =>
+  means(finding, 'dataElsewhere') && finding.path[0] === 'storage' && finding.severity === 'error'
 
 /**
  * Refuses to resume a run if the open-source registry has lost its images and a backup still has them. The user should

@@ -1,14 +1,12 @@
 import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
 import { type Repair, listRepairs } from '../../diagnosis/next.ts'
 import type { RecipeName } from '../../diagnosis/recipeName.ts'
-import type { Finding } from '../../findings/finding.ts'
+import { type Finding, means } from '../../findings/finding.ts'
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { diagnose } from '../../procedures/recover/diagnose.ts'
 import { findApplicableRecoveryRecipes, findRecipeByName } from '../../procedures/recover/recipes.ts'
 import { type Look, listSilentHosts, listDrift, foreseeRepair } from './foresee.ts'
-
-const BACKUP_CODES = ['RB0830', 'RB0882', 'RB0869']
 
 export interface Advice {
   /** The commands to type, most urgent first. Empty if there is nothing to do, or nothing can be done yet. */
@@ -39,7 +37,7 @@ export async function adviseNextCommands(
     hasDrift,
     isBackupRequired:
       ofApply?.errors.length !== 0 &&
-      ofApply?.errors.every(({ code }) => BACKUP_CODES.includes(code)) === true,
+      ofApply?.errors.every(finding => means(finding, 'backupRequired')) === true,
   })
   const advised: Repair[] = []
   const idle: Repair[] = []

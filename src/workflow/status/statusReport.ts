@@ -3,6 +3,7 @@ import { exits } from '../../adapters/terminal/exit.ts'
 import { insertPlaybookPath, formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { RUNS_DIR } from '../../adapters/terminal/options.ts'
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import type { ProductHealth, StatusRow } from '../../compile/product.ts'
 import type { Finding } from '../../findings/finding.ts'
 import { factKey } from '../../plan/fact.ts'
@@ -136,12 +137,14 @@ function describeHealth(
     ],
     quorums: computeQuorumMargins(survey.plan.quorums, facts),
     drift: listDrift(survey),
-    findings: [...wanted.flatMap(product => product.findings(topology, facts)), ...support.findings].map(
-      finding =>
-        toReportedFinding({
-          ...finding,
-          ...(finding.help !== undefined && { help: insertPlaybookPath(finding.help, file) }),
-        }),
+    findings: downgradeAcceptedFindings(topology, [
+      ...wanted.flatMap(product => product.findings(topology, facts)),
+      ...support.findings,
+    ]).map(finding =>
+      toReportedFinding({
+        ...finding,
+        ...(finding.help !== undefined && { help: insertPlaybookPath(finding.help, file) }),
+      }),
     ),
     unreachable: Object.fromEntries(
       [...unreachable].map(([host, error]) => [host, sanitizeOutput(error.message)]),

@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import type { ProductHealth, StatusRow } from '../../compile/product.ts'
 import type { Finding } from '../../findings/finding.ts'
 import type { SupportedProduct, Topology } from '../../playbook/topology.ts'
@@ -43,7 +42,7 @@ export function reportSupportDates(
       findings.push(...checkSupportEnd(product, section, end, topology.support, nowMs))
     }
   }
-  return { rows, findings: downgradeAcceptedFindings(topology, findings) }
+  return { rows, findings }
 }
 
 function buildEndOfSupportRow(

@@ -1,4 +1,5 @@
 import { listSecretReferences } from '../../adapters/secrets/secrets.ts'
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import type { Finding } from '../../findings/finding.ts'
 import { toUtf8 } from '../../plan/encoding.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -27,7 +28,7 @@ export function checkCustomCertificates(
   const secret = (reference: string): string | undefined =>
     lookUpSecret(reference) ??
     (reference.startsWith('file:') ? file(reference.slice('file:'.length)) : undefined)
-  return checkCertificates(topology, { file, secret }, Date.now())
+  return downgradeAcceptedFindings(topology, checkCertificates(topology, { file, secret }, Date.now()))
 }
 
 /**
@@ -40,9 +41,9 @@ export function addCertificateFindings<S extends Pick<Survey, 'plan' | 'facts' |
   secret?: (reference: string) => string,
 ): S {
   const availableSecrets = new Set(secret === undefined ? [] : listSecretReferences(surveyed.plan.steps))
-  const findings = checkCustomCertificates(topology, folder, reference =>
-    availableSecrets.has(reference) ? secret?.(reference) : undefined,
-  )
+  const lookUpSecret = (reference: string) =>
+    availableSecrets.has(reference) ? secret?.(reference) : undefined
+  const findings = checkCustomCertificates(topology, folder, lookUpSecret)
   if (findings.length === 0) return surveyed
   const forecasts = forecastPlan(surveyed.plan, surveyed.facts)
   const pendingSteps = surveyed.plan.steps.filter((_, i) => forecasts[i]?.will !== 'hold')
@@ -50,13 +51,13 @@ export function addCertificateFindings<S extends Pick<Survey, 'plan' | 'facts' |
   const beforeJoins = checkCustomCertificates(
     withoutJoiningManagers(topology, surveyed.facts, pendingSteps),
     folder,
+    lookUpSecret,
   )
   const adjusted = findings.map(finding => {
     const section = CERTIFICATE_SECTIONS.find(name => name === finding.path[0])
     const spec = section && topology[section]?.certificates
     const willBeInstalled = spec !== undefined && pendingText.includes(spec.cert.sha256)
-    const omitsNewManager =
-      finding.code === 'RB0216' && !beforeJoins.some(({ message }) => message === finding.message)
+    const omitsNewManager = !beforeJoins.some(({ message }) => message === finding.message)
     return finding.severity === 'error' && !willBeInstalled && !omitsNewManager
       ? { ...finding, severity: 'warning' as const }
       : finding

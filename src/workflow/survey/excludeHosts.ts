@@ -1,5 +1,5 @@
 import { Quit } from '../../adapters/terminal/exit.ts'
-import type { Finding } from '../../findings/finding.ts'
+import { type Finding, means } from '../../findings/finding.ts'
 import { findClosestMatch } from '../../plan/nearest.ts'
 import { listMissingHosts } from '../../plan/only.ts'
 import type { HostName } from '../../plan/step.ts'
@@ -32,14 +32,10 @@ export function parseWithoutFlag(text: string | undefined, { hosts }: Topology):
   return [...new Set(excluded)].sort()
 }
 
-/** Code of the error "a step cannot be planned, because a host did not answer a query". */
-const UNDECIDED = 'RB0909'
-
 /** Removes the steps that need an excluded host from a plan, and reports which steps were removed. */
-export function excludeHosts<S extends Pick<Survey, 'plan' | 'facts' | 'findings' | 'refs'>>(
-  surveyed: S,
-  excluded: readonly HostName[],
-): S {
+export function excludeHosts<
+  S extends Pick<Survey, 'plan' | 'facts' | 'findings' | 'refs' | 'excludedHostsHelp'>,
+>(surveyed: S, excluded: readonly HostName[]): S {
   const { only } = surveyed.plan
   if (excluded.length === 0 && only === undefined) return surveyed
   const { plan, endangered } = planWithoutHosts(surveyed.plan, excluded, surveyed.facts)
@@ -55,9 +51,10 @@ export function excludeHosts<S extends Pick<Survey, 'plan' | 'facts' | 'findings
         ? `left undone, as other hosts were not chosen: ${droppedText}`
         : `goes on without ${missingHosts.join(', ')}; ${dropped.length === 0 ? 'nothing is left undone for it' : `left undone: ${droppedText}`}`,
     help:
-      missingHosts.length === 0
+      surveyed.excludedHostsHelp ??
+      (missingHosts.length === 0
         ? 'run it again without --only, or choose these hosts too'
-        : 'run it again without --without when they are back',
+        : 'run it again without --without when they are back'),
   }
   const quorumErrors = endangered.map(({ quorum, up, voters, step }): Finding => ({
     code: 'RB0861',
@@ -75,7 +72,9 @@ export function excludeHosts<S extends Pick<Survey, 'plan' | 'facts' | 'findings
     refs: surveyed.refs.filter(ref => !excluded.includes(ref.host)),
     // Excluded hosts are never queried, so remove the errors which say that they did not answer.
     findings: [
-      ...surveyed.findings.filter(({ code, host }) => code !== UNDECIDED || !excluded.includes(host ?? '')),
+      ...surveyed.findings.filter(
+        finding => !means(finding, 'unanswered') || !excluded.includes(finding.host ?? ''),
+      ),
       ...(missingHosts.length + dropped.length === 0 ? [] : [summary]),
       ...quorumErrors,
     ],

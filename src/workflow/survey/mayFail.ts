@@ -28,17 +28,12 @@ export function excludeTolerableUnreachable(surveyed: Survey): Survey {
       (step.goal.length === 0 || !step.goal.every(check => checkHolds(check, surveyed.facts))),
   )
   if (pendingSteps.length === 0 || !pendingSteps.every(step => failing.tolerates(step))) return surveyed
-  const reduced = excludeHosts(surveyed, unreachable)
+  const { excludedHostsHelp = 'run the same command again once the failed hosts are reachable' } = surveyed
+  const reduced = excludeHosts({ ...surveyed, excludedHostsHelp }, unreachable)
   return {
     ...reduced,
     // Drop the errors and warnings about the excluded hosts, so that they do not block the plan.
-    findings: reduced.findings
-      .filter(({ host }) => host === undefined || !unreachable.includes(host))
-      .map(finding =>
-        finding.code === 'RB0860'
-          ? { ...finding, help: 'run the same command again once the failed hosts are reachable' }
-          : finding,
-      ),
+    findings: reduced.findings.filter(({ host }) => host === undefined || !unreachable.includes(host)),
   }
 }
 

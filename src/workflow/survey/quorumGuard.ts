@@ -29,6 +29,6 @@ export function addSafetyFindings<S extends Pick<Survey, 'plan' | 'facts' | 'fin
     })),
   )
   const backupFindings = needsBackup ? checkBackupRequired(topology, reduced.plan, reduced.facts) : []
-  const afterAcceptances = downgradeAcceptedFindings(topology, quorumFindings)
-  return { ...reduced, findings: [...reduced.findings, ...afterAcceptances, ...backupFindings] }
+  const afterAcceptances = downgradeAcceptedFindings(topology, [...quorumFindings, ...backupFindings])
+  return { ...reduced, findings: [...reduced.findings, ...afterAcceptances] }
 }

@@ -41,6 +41,7 @@ interface ReadOptions {
   readonly alsoNeeded?: unknown
   /** Queries to send along with the plan's. Their answers are in `seen.firstRound`. */
   readonly prefetch?: readonly FactRef[]
+  readonly excludedHostsHelp?: Survey['excludedHostsHelp']
 }
 
 /**
@@ -52,7 +53,7 @@ export async function readHosts(
   products: readonly Product[],
   access: 'look' | 'change',
   io: Io,
-  { purpose = 'apply', pins, alsoNeeded, prefetch }: ReadOptions = {},
+  { purpose = 'apply', pins, alsoNeeded, prefetch, excludedHostsHelp }: ReadOptions = {},
 ): Promise<HostsRead> {
   const { topology, folder, without } = playbook
   const { hosts } = topology
@@ -73,7 +74,7 @@ export async function readHosts(
   )
   const connection = { world, sessions }
   const guarded = await guardPlan(
-    seen,
+    { ...seen, excludedHostsHelp },
     playbook,
     purpose,
     connection,

@@ -8,10 +8,10 @@ import {
 import { Quit } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { downgradeAcceptedFindings } from '../../compile/accept.ts'
+import { downgradeAcceptedFindings, isRefusal } from '../../compile/accept.ts'
 import type { DataState } from '../../diagnosis/diagnosis.ts'
 import { type Loss, listLossQueries, findLosses, wouldHideLoss } from '../../diagnosis/loss.ts'
-import type { Finding } from '../../findings/finding.ts'
+import { type Finding, means } from '../../findings/finding.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import { type Facts, factKey } from '../../plan/fact.ts'
 import type { StoreAddress } from '../../plan/step.ts'
@@ -54,9 +54,8 @@ async function findRestorable(
   io: Io,
 ): Promise<Restorable | undefined> {
   const { topology, without } = playbook
-  // These errors mean that the data is not lost, but on hosts or in a storage that the playbook no longer names.
   const runsElsewhere = survey.findings.some(
-    ({ code, severity }) => ['RB1210', 'RB0848', 'RB1057'].includes(code) && severity === 'error',
+    finding => means(finding, 'dataElsewhere') && finding.severity === 'error',
   )
   if (topology.backup === undefined || runsElsewhere) return undefined
   const queries = listLossQueries(topology, survey.facts).filter(
@@ -93,11 +92,11 @@ export async function addLostDataFinding(
   if (restorable === undefined) return survey
   // If the user should restore a backup, do not also demand a new backup: lost data cannot be backed up.
   const isRestoreAdvised = restorable.data.is === 'lost'
-  const otherFindings = survey.findings.filter(({ code }) => !isRestoreAdvised || code !== BACKUP_REQUIRED)
+  const otherFindings = survey.findings.filter(
+    finding => !isRestoreAdvised || !means(finding, 'backupRequired'),
+  )
   return { ...survey, restorable, findings: prependOrReplaceFinding(otherFindings, restorable.finding) }
 }
-
-const BACKUP_REQUIRED = 'RB0869'
 
 type Listing = readonly SetSummary[] | { readonly unreadable: string }
 
@@ -130,7 +129,7 @@ function findRestoreBlockers(topology: Topology, backupSet: BackupSet, facts: Fa
     ...checkPlaybookFitsBackup(topology, backupSet, facts),
     ...checkRestoreStorage(topology, backupSet, facts),
   ]
-  return findings.filter(({ severity }) => severity === 'error')
+  return findings.filter(finding => isRefusal(topology, finding))
 }
 
 const INTACT: DataState = { is: 'intact' }

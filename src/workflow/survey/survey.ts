@@ -18,6 +18,8 @@ export interface Survey {
   readonly refs: readonly FactRef[]
   readonly unreachable: ReadonlyMap<HostName, Unreachable>
   readonly findings: readonly Finding[]
+  /** The command's own advice for the warning that hosts are left out. */
+  readonly excludedHostsHelp?: string | undefined
   /** The state of the hosts' locks at the time of the first query. */
   readonly before?: LeaseSnapshot
   /** Results of the first round, which includes the queries that were sent along for the caller. */

@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { machineQuery, fileFact, packageFact, serviceFact } from '../../../os/facts.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
@@ -30,13 +29,13 @@ const CHECKS_BY_PROGRAM: Readonly<Record<ProgramName, readonly StateCheck[]>> = 
 export function checkBalancerState(topology: Topology, facts: Facts): readonly Finding[] {
   const spec = topology.loadBalancer
   if (spec === undefined || spec.kind === 'external') return []
-  return downgradeAcceptedFindings(topology, [
+  return [
     ...findOverwrittenConfigs(topology, spec, facts),
     ...findTakenPorts(topology, spec, facts),
     ...checkSharedAddress(topology, spec, facts),
     ...CHECKS_BY_PROGRAM[spec.kind].flatMap(check => check(topology, spec, facts)),
     ...findCutOffClients(topology, spec, facts),
-  ])
+  ]
 }
 
 /** Warns if a load balancer's configuration was written or edited by hand, since `apply` replaces the whole file. */

@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
@@ -30,11 +29,11 @@ export function checkEngines(topology: Topology, facts: Facts): readonly Finding
     }
     if (!firstHostByVersion.has(version)) firstHostByVersion.set(version, host)
   }
-  return downgradeAcceptedFindings(topology, [
+  return [
     ...findings,
     ...checkPackagesMatchRunningEngine(topology, firstHostByVersion),
     ...checkOverlayAddressSpace(topology, facts),
-  ])
+  ]
 }
 
 function checkPackagesMatchRunningEngine(

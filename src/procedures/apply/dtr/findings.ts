@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
 import { usedHosts } from '../../../compile/usedHosts.ts'
 import { findNewestDtrBackupOfThisSwarm } from '../../../diagnosis/backupFreshness.ts'
 import { isDtrGone, readDtrMembership } from '../../../diagnosis/dtrMembers.ts'
@@ -98,7 +97,7 @@ export function listDtrFindings(topology: Topology, facts: Facts): readonly Find
   // If no DTR replica listens on the port that the playbook gives, DTR's state is unknown. Report the ports and stop here.
   const portFindings = checkReplicaPorts(dtrTopology, changes, facts)
   if (portFindings.length > 0) return portFindings
-  return downgradeAcceptedFindings(topology, [
+  return [
     ...dtrTopology.dtr.replicas.flatMap((replica, i) => checkReplicaHost(changes, replica, i, facts)),
     ...usedHosts(topology)
       .sort()
@@ -116,7 +115,7 @@ export function listDtrFindings(topology: Topology, facts: Facts): readonly Find
     ...checkMovedReplicas(dtrTopology, changes, facts),
     ...checkLostRegistryBackup(dtrTopology, changes, facts),
     ...checkRegistryOnUnlistedNodes(dtrTopology, changes, facts),
-  ])
+  ]
 }
 
 /**

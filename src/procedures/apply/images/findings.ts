@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
 import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import { formatBytes } from '../../../plan/size.ts'
@@ -28,10 +27,10 @@ export function checkBundleAgainstHosts(topology: Topology, facts: Facts): reado
     const help = `make room on ${host}: \`docker system df\` says what fills it`
     return [{ ...createFinding('RB0232', ['hosts', host], message, help), host }]
   })
-  return downgradeAcceptedFindings(topology, [
+  return [
     ...bundleProblems.map(message => createFinding('RB0231', ['bundle'], message, BUNDLE_HELP)),
     ...diskFindings,
-  ])
+  ]
 }
 
 function describeBrokenPackagesIfInstallingEngine(topology: Topology, facts: Facts): readonly string[] {

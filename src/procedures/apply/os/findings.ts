@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
 import { getClusterSpec } from '../../../compile/clusterSpec.ts'
 import { usedHosts } from '../../../compile/usedHosts.ts'
 import type { Finding } from '../../../findings/finding.ts'
@@ -38,14 +37,14 @@ export function freeDataMb(facts: Facts, host: HostName): number | undefined {
 export function checkOperatingSystems(topology: Topology, facts: Facts): readonly Finding[] {
   const hosts = usedHosts(topology)
   const hasSwarm = getClusterSpec(topology) !== undefined
-  return downgradeAcceptedFindings(topology, [
+  return [
     ...findMissingCurl(topology, facts),
     ...findNonRootLogins(topology, facts),
     ...checkCgroupSupport(topology, facts),
     ...findPackagingProblems(topology, facts),
     ...findClosedPorts(topology, facts),
     ...(hasSwarm ? [...findHostnameProblems(hosts, topology, facts), ...checkClockSkew(hosts, facts)] : []),
-  ])
+  ]
 }
 
 function findMissingCurl(topology: Topology, facts: Facts): readonly Finding[] {

@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { listenerQuery, describeListener } from '../../../os/listener.ts'
 import { checkHolds } from '../../../plan/check.ts'
@@ -25,7 +24,7 @@ export function listRegistryFindings(topology: Topology, facts: Facts): readonly
   const { registry: spec } = topology
   if (!spec) return []
   const order = listRegistryHostsInRestartOrder(topology, spec, facts)
-  return downgradeAcceptedFindings(topology, [
+  return [
     ...spec.hosts.flatMap(host => [
       ...reportReadOnlyRegistry(spec, facts, host),
       ...reportTakenRegistryPort(spec, facts, host),
@@ -39,7 +38,7 @@ export function listRegistryFindings(topology: Topology, facts: Facts): readonly
       path: ['registry'],
       message,
     })),
-  ])
+  ]
 }
 
 function reportReadOnlyRegistry(spec: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {

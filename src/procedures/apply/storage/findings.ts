@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { Topology } from '../../../playbook/topology.ts'
@@ -7,10 +6,7 @@ import { toDirectlyAccessibleStorage, replicaHosts } from '../../../products/sto
 import { canTestStorage } from './converge.ts'
 
 export function checkSharedStorage(topology: Topology, facts: Facts): readonly Finding[] {
-  return downgradeAcceptedFindings(topology, [
-    ...reportOtherClustersInStorage(topology, facts),
-    ...findUnreadableStorage(topology, facts),
-  ])
+  return [...reportOtherClustersInStorage(topology, facts), ...findUnreadableStorage(topology, facts)]
 }
 
 /** Reports another cluster that uses the same storage, since each registry's garbage collection would delete the other's images. */

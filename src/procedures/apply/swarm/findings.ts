@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
 import { findHostsToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
 import type { Finding } from '../../../findings/finding.ts'
@@ -36,7 +35,7 @@ export function checkSwarm(topology: Topology, facts: Facts): readonly Finding[]
   if (!swarm) return []
   const primary = pickPrimaryManager(swarm, facts)
   const lastManagerFindings = checkOneManagerRemains(topology, swarm, facts)
-  const findings = [
+  return [
     ...checkSwarmOutages(topology, facts),
     ...checkQuorumCanReturn(topology, swarm, facts),
     ...lastManagerFindings,
@@ -50,7 +49,6 @@ export function checkSwarm(topology: Topology, facts: Facts): readonly Finding[]
     ...checkJoinKeepsQuorum(topology, swarm, facts),
     ...checkImmutableSettings(swarm, facts),
   ]
-  return downgradeAcceptedFindings(topology, findings)
 }
 
 function checkImmutableSettings(swarm: SwarmSpec, facts: Facts): readonly Finding[] {

@@ -16,12 +16,16 @@ import { namePeer, wasGivenUp } from '../../../products/docker/peers.ts'
 import { swarmNodesQuery } from '../../../products/docker/swarmFacts.ts'
 import { getUcpVersion } from '../../../products/ucp/facts.ts'
 
-/** Reports hosts that belong to another swarm than `primaryManager`, and swarm nodes that the playbook does not name. */
+/**
+ * Reports hosts that belong to another swarm than `primaryManager`, and swarm nodes that the playbook does not name.
+ * @param unlistedAs the code, severity and help under which those nodes are reported instead
+ */
 export function checkForeignSwarms(
   topology: Topology,
   spec: ClusterSpec,
   primaryManager: HostName,
   facts: Facts,
+  unlistedAs?: Pick<Finding, 'code' | 'severity' | 'help'>,
 ): readonly Finding[] {
   const leaving = findNodesToRemove(topology, facts).map(({ name }) => name)
   const playbookHosts = [...spec.managers, ...spec.workers]
@@ -42,7 +46,9 @@ export function checkForeignSwarms(
       .map(host => createForeignSwarmFinding(host, primaryManager, topology, facts)),
     ...(nodes === undefined
       ? []
-      : checkUnlistedNodes(topology, spec, [...playbookHosts, ...leaving], primaryManager, nodes, facts)),
+      : checkUnlistedNodes(topology, spec, [...playbookHosts, ...leaving], primaryManager, nodes, facts).map(
+          finding => ({ ...finding, ...unlistedAs }),
+        )),
   ]
 }
 

@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
 import { getClusterSectionName, getClusterSpec } from '../../../compile/clusterSpec.ts'
 import { listSpareHosts } from '../../../compile/usedHosts.ts'
 import { holdsNoSwarmState } from '../../../diagnosis/orphans.ts'
@@ -50,5 +49,5 @@ export function checkFormerManagers(topology: Topology, facts: Facts): readonly 
     message: `none of the playbook's managers manages a swarm, but one is still managed by ${former.join(', ')}`,
     help: `list ${former.join(', ')} under ${section}.managers in the playbook until the new managers have joined`,
   }
-  return downgradeAcceptedFindings(topology, [finding])
+  return [finding]
 }

@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
 import { getClusterSectionName, getClusterSpec } from '../../../compile/clusterSpec.ts'
 import { listSpareHosts } from '../../../compile/usedHosts.ts'
 import { holdsNoSwarmState } from '../../../diagnosis/orphans.ts'
@@ -21,7 +20,7 @@ export function checkGivenUpSpareHosts(topology: Topology, facts: Facts): readon
   if (hosts === '') return []
   const message = `the old state of this swarm still runs on ${hosts}. Anything that clients write there is missing in this swarm`
   const help = `if that state may be discarded, run docker swarm leave --force on ${hosts}`
-  return downgradeAcceptedFindings(topology, [createFinding('RB0544', ['hosts'], message, help)])
+  return [createFinding('RB0544', ['hosts'], message, help)]
 }
 
 /** Reports that all running managers of the playbook were given up. This is an error while a later manager may still exist. */
@@ -45,5 +44,5 @@ export function checkOnlyGivenUpManagersRun(topology: Topology, facts: Facts): r
   }
   const message = `${outdated}, so the newest state is on ${remaining.join(', ')}`
   const help = `bring back ${remaining.join(', ')}. If that is impossible, accept RB0541 to go on from the old state of ${running.join(', ')}, without the changes since`
-  return downgradeAcceptedFindings(topology, [createFinding('RB0541', path, message, help)])
+  return [createFinding('RB0541', path, message, help)]
 }

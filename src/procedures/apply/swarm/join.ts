@@ -39,8 +39,11 @@ export function dropUnavailableNodesIfSafe<Spec extends ClusterSpec>(
   }
 }
 
+export const MANAGER_JOIN_KINDS = ['ucp.joinManager', 'swarm.joinManager']
+const JOIN_KINDS = [...MANAGER_JOIN_KINDS, 'ucp.joinWorker', 'swarm.joinWorker']
+
 export function isJoinStep({ kind }: Pick<Step, 'kind'>): boolean {
-  return /^(ucp|swarm)\.join(Manager|Worker)$/.test(kind)
+  return JOIN_KINDS.includes(kind)
 }
 
 export function buildSwarmInitOrJoinRequestFields(

@@ -1,4 +1,3 @@
-import { downgradeAcceptedFindings } from '../../../compile/accept.ts'
 import { findHostsToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
 import type { Finding } from '../../../findings/finding.ts'
@@ -70,7 +69,7 @@ export function checkUcp(topology: Topology, facts: Facts): readonly Finding[] {
   const { ucp } = topology
   if (!ucp) return []
   const primary = pickPrimaryManager(ucp, facts)
-  return downgradeAcceptedFindings(topology, [
+  return [
     ...checkSwarmOutages(topology, facts),
     ...checkQuorumCanReturn(topology, ucp, facts),
     ...checkForeignSwarms(topology, ucp, primary, facts),
@@ -84,7 +83,7 @@ export function checkUcp(topology: Topology, facts: Facts): readonly Finding[] {
     ...checkDrainedNodes(topology, ucp, facts),
     ...checkOneManagerRemains(topology, ucp, facts),
     ...checkJoinKeepsQuorum(topology, ucp, facts),
-  ])
+  ]
 }
 
 /** Code of the error "UCP would be upgraded without a backup". The user accepts this code to confirm that a backup exists. */

@@ -104,6 +104,39 @@ describe('recipes', () => {
     expect(errors(seen)).toEqual([])
   })
 
+  it.each<[string, string, (topology: Topology) => Topology]>([
+    [
+      'RB0813',
+      'swarm-manager-loss',
+      topology => ({
+        ...topology,
+        ...(topology.swarm && { swarm: { ...topology.swarm, dataPathPort: 7789 } }),
+      }),
+    ],
+    [
+      'RB0844',
+      'dtr-majority-loss',
+      ({ ucp, ...topology }) => ({
+        ...topology,
+        ...(ucp && {
+          ucp: {
+            ...ucp,
+            managers: [...ucp.managers, 'w1', 'w2'],
+            workers: ucp.workers.filter(host => !host.startsWith('w')),
+          },
+        }),
+      }),
+    ],
+  ])('are not held up by %s, about a setting that %s does not touch', async (code, recipe, change) => {
+    const { from, lost = [], change: lose } = losses.find(loss => loss.recipe === recipe) ?? {}
+    const own = from === 'swarm-ha' ? plain : cluster
+    const simulation = structuredClone(own.stage.simulation)
+    lose?.(simulation, createBareSimulation(own.topology))
+    const look = (of: typeof products) => own.look(simulation, of, lost, change(own.topology))
+    expect(errors(await look(products)).join()).toContain(code)
+    expect(errors(await look(named(recipe).products(lost)))).toEqual([])
+  })
+
   it('are not held up by another registry that has long been in the same storage', async () => {
     const simulation = structuredClone(cluster.stage.simulation)
     losses.find(({ recipe }) => recipe === 'storage-loss')?.change(simulation, simulation)

@@ -52,9 +52,7 @@ it('stops at the storage with what hosts were told while it is away, and takes n
 
 it('restores a backup where no image is left, and only there', async () => {
   const of = openRegistryTotalLoss.products([])
-  expect(errors(await open.look(open.stage.simulation, of))).toEqual([
-    'RB0866 registry-total-loss restores a backup',
-  ])
+  expect(errors(await open.look(open.stage.simulation, of))).toEqual([])
   const simulation = structuredClone(open.stage.simulation)
   const store = getSimulatedStore(simulation, EXPORT)
   setSimulatedStore(simulation, EXPORT, {

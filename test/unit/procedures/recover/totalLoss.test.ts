@@ -25,7 +25,7 @@ const wiped = (hosts: readonly string[], volumesToo: boolean): Simulation => {
 
 it('of the registry: when no host holds a database any more; the hosts alone point to nothing', async () => {
   const seen = await cluster.look(wiped(['d1', 'd2', 'd3'], true), dtrTotalLoss.products([]))
-  expect(errors(seen)).toEqual(['RB0866 dtr-total-loss restores a backup'])
+  expect(errors(seen)).toEqual([])
   expect(seen.plan.steps).toEqual([])
   expect(findApplicableRecoveryRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] })).toEqual(
     [],
@@ -48,7 +48,5 @@ it('of the managers: when none is left, not while one stands', async () => {
     expect.stringMatching(/^RB0862 .*m3 still is a manager/),
   )
   machines('m3')
-  expect(errors(await cluster.look(simulation, managersTotalLoss.products([])))).toEqual([
-    'RB0866 ucp-total-loss restores a backup',
-  ])
+  expect(errors(await cluster.look(simulation, managersTotalLoss.products([])))).toEqual([])
 })
