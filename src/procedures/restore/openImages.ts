@@ -2,8 +2,9 @@ import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { Context, StepPlanner } from '../../compile/product.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
+import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
-import type { FactRef, Step, StepId } from '../../plan/step.ts'
+import type { FactRef, Step, StepId, Check } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { storedImagesFact, storedImagesQuery } from '../../products/backupSets/facts.ts'
 import { RESTORE_OPEN_IMAGES } from '../../products/backupSets/openScripts.ts'
@@ -13,6 +14,7 @@ import { getStorageFolder } from '../../products/registry/config.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
 import { findOutdatedNfsExport, planNfsMount } from '../../products/registry/mount.ts'
 import { folderScript, registryScriptOp, unmountScript } from '../../products/registry/scripts.ts'
+import { earlierExportQuery } from '../../products/storage/facts.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../backup/verify.ts'
 import { buildSnapshotSteps, inspectSnapshotTarget, listSnapshotTargetQueries } from './openSnapshot.ts'
 import {
@@ -29,7 +31,19 @@ export function listImageRestoreQueries(topology: Topology, source: RestoreSourc
   return [
     ...(imagesQuery && hasRestorableImages ? [imagesQuery] : []),
     ...listSnapshotTargetQueries(topology, source),
+    ...listEarlierExportGoneChecks(topology, source),
   ]
+}
+
+/** A set must not take the place of the export that it was made of while that still exists: it has the newer images. */
+function listEarlierExportGoneChecks(
+  topology: Topology,
+  { set: { registry } }: RestoreSource,
+): readonly Check[] {
+  const isGivenUp = topology.accepts?.some(({ code }) => code === 'RB1057') === true
+  if (!registry || registry.storage === nameStorage(topology.storage) || isGivenUp) return []
+  const query = earlierExportQuery(topology, registry.storage)
+  return query ? [{ ...query, is: { showsMarkers: false } }] : []
 }
 
 /** Reports anything that keeps a backup's images from being restored into the open-source registry. */
@@ -76,8 +90,11 @@ export function checkRegistryRestore(
   }
   if (registry.storage !== nameStorage(topology.storage)) {
     const message = `set ${set} was made of ${registry.storage}, but the playbook names ${nameStorage(topology.storage)}`
-    const help = `if ${registry.storage} still exists, it may have newer images: name it in the playbook instead of restoring`
-    return [createFinding('RB0552', ['storage'], message, help)]
+    const hasSurvived = listEarlierExportGoneChecks(topology, source).some(check =>
+      checkHolds({ ...check, is: { showsMarkers: true } }, facts),
+    )
+    const help = `${hasSurvived ? `${registry.storage} still exists, and` : `if ${registry.storage} still exists, it`} may have newer images: name it in the playbook instead of restoring`
+    return [createFinding(hasSurvived ? 'RB1057' : 'RB0552', ['storage'], message, help)]
   }
   return []
 }
@@ -100,10 +117,13 @@ export function withImageRestoreStep(source: RestoreSource, planSteps: StepPlann
       images?.kind === 'snapshot'
         ? buildSnapshotSteps(context.topology, context.facts, source, images, needs)
         : [buildImageRestoreStep(context, source, needs) ?? []].flat()
+    // New hosts can look into an export only once they have an NFS client.
+    const isGone = listEarlierExportGoneChecks(context.topology, source)
+    const guarded = restoreSteps.map(step => ({ ...step, requires: [...step.requires, ...isGone] }))
     const last = restoreSteps.at(-1)
     if (!last) return steps
     const afterRestore = (step: Step): Step => ({ ...step, needs: [...step.needs, last.id] })
-    return [...earlierSteps, ...restoreSteps, ...steps.filter(isRegistryStart).map(afterRestore)]
+    return [...earlierSteps, ...guarded, ...steps.filter(isRegistryStart).map(afterRestore)]
   }
 }
 

@@ -9,6 +9,7 @@ import {
   replicaHosts,
   toDirectlyAccessibleStorage,
   type DirectStorage,
+  parseNfsUrl,
 } from './target.ts'
 
 interface MarksArgs {
@@ -92,7 +93,35 @@ const bucketImagesFact: Fact<'some'> = {
   },
 }
 
-export const storageFacts: readonly Fact[] = [markersFact, storageToolsFact, bucketImagesFact]
+const earlierExportFact: Fact<{ readonly showsMarkers: boolean }> = {
+  name: 'storage.earlier',
+  subject: (_, host) => `the NFS export that the backup was made of, seen from ${host}`,
+  about:
+    "Whether an export that the playbook no longer names shows the cluster's markers: {showsMarkers}. One that cannot be mounted shows none.",
+  scope: 'cluster',
+  probe: args => markersFact.probe(args),
+  parse: ({ code, stdout }) => ({
+    showsMarkers: code === 0 && Object.keys(parseMarkerFileListing(stdout) ?? {}).length > 0,
+  }),
+}
+
+export const storageFacts: readonly Fact[] = [
+  markersFact,
+  storageToolsFact,
+  bucketImagesFact,
+  earlierExportFact,
+]
+
+/** Returns the query for the markers in an earlier NFS export of the registry. Undefined if the URL is none. */
+export function earlierExportQuery({ name, registry }: Topology, url: string) {
+  const [host, place] = [registry?.hosts[0], parseNfsUrl(url)]
+  if (host === undefined || place === undefined) return undefined
+  return factQuery(earlierExportFact, host, {
+    cluster: name,
+    hosts: [],
+    target: { kind: 'nfs', ...place, options: '' },
+  })
+}
 
 /** Returns the query for images in the open registry's bucket. Undefined if hosts cannot look into such a storage. */
 export function bucketImagesQuery({ name, registry, storage }: Topology) {

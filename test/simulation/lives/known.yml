@@ -372,3 +372,15 @@ the registry does not move to a storage without its images:
 a restart is still owed after a run has failed:
   - 'steps: set vars.release 2; next-run fails 4 0; apply'
   - apply 15; apply 0 step.command
+a backup does not take the place of an export that has outlived the hosts:
+  - 'registry-ha: set storage.url "nfs://198.51.100.41/export/registry"; lose-all-hosts'
+  - status RB1057; person edits; never RB0552 registry.member
+nothing is advised for a manager that is off and already removed:
+  - 'swarm-ha: power-off m1; follow-advice'
+  - recover swarm-manager-loss 0 swarm.strike; status 11
+no apply is advised whose steps all need a silent host:
+  - 'dtr-ha: power-off d2; follow-advice'
+  - recover dtr-node-loss 0 dtr.remove; status 11
+no recovery is advised that a former balancer refuses:
+  - 'registry-ha: set loadBalancer.hosts ["lb1","lb3"]'
+  - status RB0639; never recover lb-loss 12

@@ -1,8 +1,6 @@
 # The open lives: each fault as "RULE: WORDS" (rules.ts), its shortest life, then the other lives of CI that show it.
 # CI fails if a listed life no longer shows its fault, or if any life shows a fault that is not listed for it.
 # `npm run lives -- --ci --update` rewrites this file.
-'data: status reports no work, but registry-ha has lost uploads of which the damage left a copy':
-  - 'registry-ha: set storage.url "nfs://198.51.100.41/export/registry"; lose-all-hosts'
 'data: status reports no work, but swarm-ha has lost uploads of which the damage left a copy':
   - the plan says that the managers which are left were given up
 'exit code: apply fails at dtr.balanceLogins on an undamaged cluster':
