@@ -4,7 +4,6 @@ import { CallToolRequestSchema, ListToolsRequestSchema } from '@modelcontextprot
 import { exits, Quit } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { packageVersion } from '../adapters/terminal/package.ts'
-import { appendSetFlagsToSuggestedCommands } from '../adapters/terminal/setValues.ts'
 import { maskKnownSecrets } from '../run/redact.ts'
 import { escapeControlsExceptColours } from '../views/escapeControls.ts'
 import { noPaint } from '../views/layout.ts'
@@ -98,7 +97,7 @@ async function callTool(
       `${output === '' || output.endsWith('\n') ? '' : '\n'}${error instanceof Error ? error.message : String(error)}${help}\n`,
     )
   }
-  const text = escapeControlsExceptColours(maskKnownSecrets(appendSetFlagsToSuggestedCommands(output)))
+  const text = escapeControlsExceptColours(maskKnownSecrets(output))
   const isFailure = code !== exits.ok && code !== exits.unsteady && code !== exits.lost
   return { content: [{ type: 'text', text }], ...(isFailure && { isError: true }) }
 }

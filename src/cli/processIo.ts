@@ -4,7 +4,6 @@ import { Quit } from '../adapters/terminal/exit.ts'
 import { isInputDisabled, canPrompt } from '../adapters/terminal/interactive.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { choosePager, showInPager } from '../adapters/terminal/pager.ts'
-import { appendSetFlagsToSuggestedCommands } from '../adapters/terminal/setValues.ts'
 import { createSteadyClock } from '../adapters/terminal/steadyClock.ts'
 import { escapeControlsExceptColours } from '../views/escapeControls.ts'
 import { noPaint, type Paint } from '../views/layout.ts'
@@ -32,8 +31,8 @@ export function createProcessIo(colour: boolean | undefined, noInput = false): I
   const canRedraw = stderr.isTTY && !isDumb && !isCi
   const interactive = canPrompt(env)
   return {
-    out: text => void stdout.write(escapeControlsExceptColours(appendSetFlagsToSuggestedCommands(text))),
-    err: text => void stderr.write(escapeControlsExceptColours(appendSetFlagsToSuggestedCommands(text))),
+    out: text => void stdout.write(escapeControlsExceptColours(text)),
+    err: text => void stderr.write(escapeControlsExceptColours(text)),
     page(text) {
       const pager = choosePager(env, stdout.isTTY && interactive)
       const safe = escapeControlsExceptColours(text)

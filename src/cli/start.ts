@@ -1,6 +1,5 @@
 import { exits, Quit } from '../adapters/terminal/exit.ts'
 import { describeVersion, readPrebuiltHelp } from '../adapters/terminal/package.ts'
-import { appendSetFlagsToSuggestedCommands } from '../adapters/terminal/setValues.ts'
 import { handleSignalsAsPid1 } from '../hosts/signals.ts'
 import { parseSimpleArgs } from './plainArgs.ts'
 import { extractSetOptions, rememberSetOptions } from './setOptions.ts'
@@ -47,7 +46,7 @@ async function reportFatalError(thrown: unknown, argv: readonly string[]): Promi
   ])
   const error = thrown instanceof Unreachable ? new Quit('unreachable', thrown.message, thrown.help) : thrown
   const printMasked = (text: string): void =>
-    void process.stderr.write(escapeForDisplay(maskKnownSecrets(appendSetFlagsToSuggestedCommands(text))))
+    void process.stderr.write(escapeForDisplay(maskKnownSecrets(text)))
   const debug = argv.includes('--debug')
   if (error instanceof Quit) {
     printMasked(`runbook: ${error.message}\n${error.help === undefined ? '' : `  = help: ${error.help}\n`}`)

@@ -1,5 +1,3 @@
-import { quote } from '../../plan/quote.ts'
-
 /** Commands that take `--set NAME=VALUE`. */
 export const COMMANDS_WITH_SET = [
   'validate',
@@ -42,20 +40,4 @@ export function getSetValues(file: string): readonly string[] {
   const values =
     setValuesByPath.get(file) ?? [...setValuesByPath.values()].find(({ named }) => named === file)
   return values?.set ?? []
-}
-
-export function appendSetFlagsToSuggestedCommands(text: string): string {
-  let result = text
-  for (const { named, set: assignments } of setValuesByPath.values()) {
-    const flags = assignments.map(assignment => ` --set ${quote(assignment)}`).join('')
-    // If the text is JSON, the suggested commands are inside JSON strings, so escape the flags that are appended to them.
-    const escapedFlags = /^\s*\{/.test(text) ? JSON.stringify(flags).slice(1, -1) : flags
-    const file = quote(named).replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&')
-    const command = new RegExp(
-      `(runbook (?:${COMMANDS_WITH_SET.join('|')}) (?:[^\\n\`]*? )?${file})(?=[\\s\`;,)"]|$)(?! --set '?\\w+=)`,
-      'g',
-    )
-    result = result.replace(command, suggested => `${suggested}${escapedFlags}`)
-  }
-  return result
 }

@@ -1,12 +1,12 @@
 import { resolve } from 'node:path'
 import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { exits } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { usedHosts } from '../../compile/usedHosts.ts'
 import { getObservedFaults, listActiveFaults, readHostFaults } from '../../drills/engine/watch.ts'
 import { loadDrill } from '../../drills/file/read.ts'
 import { buildUndoFaultsPlan } from '../../drills/phasePlan.ts'
-import { quote } from '../../plan/quote.ts'
 import { listPlanQueries } from '../../plan/refs.ts'
 import { drillProduct } from '../../procedures/catalog/faults.ts'
 import { products } from '../../procedures/catalog/products.ts'
@@ -57,7 +57,7 @@ export async function drillStop(args: { readonly file: string }, io: Io): Promis
     }
     if (abandonedHosts.size > 0)
       io.out(
-        `${[...abandonedHosts].join(', ')}: what was broken there stays off, since a recovery went on without; runbook recover site-rejoin ${quote(playbook)} takes it in again; where that recovery came to nothing: sh /var/lib/runbook/faults/ID/back\n`,
+        `${[...abandonedHosts].join(', ')}: what was broken there stays off, since a recovery went on without; ${formatCommand({ verb: 'recover', subject: 'site-rejoin', file: playbook })} takes it in again; where that recovery came to nothing: sh /var/lib/runbook/faults/ID/back\n`,
       )
     if (activeFaults.length === 0 && unansweredHosts.length < hosts.length)
       io.out(unansweredHosts.length === 0 ? 'no fault is on\n' : 'no fault is on where a host answered\n')
@@ -68,7 +68,7 @@ export async function drillStop(args: { readonly file: string }, io: Io): Promis
       )
     }
     io.err(
-      `nothing else was done. A drill that was cut short: runbook drill resume; or, to give it up: runbook lock break ${quote(playbook)} --reason WHY\n`,
+      `nothing else was done. A drill that was cut short: runbook drill resume; or, to give it up: ${formatCommand({ verb: 'lock break', file: playbook })} --reason WHY\n`,
     )
     if (run.outcome !== 'done') return exits.failed
     return unansweredHosts.length > 0 ? exits.unreachable : exits.ok

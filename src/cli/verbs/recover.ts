@@ -5,7 +5,6 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import { findClosestMatch } from '../../plan/nearest.ts'
-import { quote } from '../../plan/quote.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { Recipe } from '../../procedures/recover/recipe.ts'
 import {
@@ -72,7 +71,7 @@ async function recoverFromBackup(recipe: Recipe, file: string, args: RecoverArgs
       throw new Quit(
         'usage',
         `${recipe.name} restores the whole cluster from a backup set, and takes no --${flag === 'approvalsFrom' ? 'approvals-from' : flag}`,
-        `runbook recover ${recipe.name} ${quote(file)}`,
+        formatCommand({ verb: 'recover', subject: recipe.name, file }),
       )
   const playbook = await loadValidPlaybook(file, io)
   const { seen, sessions } = await readHosts(playbook, recipe.products([]), 'look', io, {
@@ -111,7 +110,7 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
     throw new Quit(
       'usage',
       'the recovery needs confirmation, but stdin or stderr is not a terminal, or CI is set',
-      `runbook recover ${recipe.name} ${quote(file)} --yes, or --dry-run to see the plan`,
+      `${formatCommand({ verb: 'recover', subject: recipe.name, file })} --yes, or --dry-run to see the plan`,
     )
   }
   requireRunnable(args, io)
@@ -123,7 +122,7 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
     throw new Quit(
       'refused',
       `${recipe.name} needs a swarm manager, and --without leaves out all managers of the playbook`,
-      `bring a manager back. If all are gone for good, put new machines in their place and run runbook status ${quote(file)}`,
+      `bring a manager back. If all are gone for good, put new machines in their place and run ${formatCommand({ verb: 'status', file })}`,
     )
   // Hint for the user: lost hosts rejoin the cluster later, through a separate recovery procedure.
   const help = 'when the hosts are back, runbook recover FILE shows the recipe that rejoins them'

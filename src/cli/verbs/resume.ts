@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { resolve as resolvePath } from 'node:path'
 import { exits, Quit, withPlaybookPath } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { OnFailure } from '../../adapters/terminal/options.ts'
 import { describeVersion, packageVersion } from '../../adapters/terminal/package.ts'
@@ -187,7 +188,7 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
   // If a half-finished run cannot be planned again, advise abandoning the run to unlock its hosts.
   const adviseAbandon = (verb: string) => (error: unknown) => {
     if (!(error instanceof Quit) || error.exit !== 'refused') throw error
-    const next = `runbook abandon ${at.id}, then runbook ${verb} ${common.file} says what is left to do\nnext: runbook abandon ${at.id}`
+    const next = `runbook abandon ${at.id}, then ${formatCommand({ verb, file: common.file })} says what is left to do\nnext: runbook abandon ${at.id}`
     throw new Quit('refused', error.message, next)
   }
   switch (by?.verb) {

@@ -1,6 +1,8 @@
+import { resolve } from 'node:path'
 import { exits } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import { diagnosticsToJson, hasErrors } from '../../playbook/diagnostic.ts'
 import { formatDiagnosticCounts, renderDiagnostics } from '../../playbook/renderDiagnostics.ts'
 import { pluralize } from '../../views/layout.ts'
@@ -24,6 +26,7 @@ export async function validate(
           : `${file}: ${formatDiagnosticCounts(diagnostics)}, ${pluralize(Object.keys(topology?.hosts ?? {}).length, 'host')}\n`,
       )
   if (hasErrors(all)) return exits.invalid
+  rememberSetValues(resolve(io.cwd, args.file), args.file, io.set)
   if (!args.json && files.length === 1) io.err(`next: ${formatCommand({ verb: 'plan', file: args.file })}\n`)
   return exits.ok
 }

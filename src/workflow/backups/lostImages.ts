@@ -6,7 +6,6 @@ import { listSwarmIds } from '../../diagnosis/backupFreshness.ts'
 import { IMAGES_LOST } from '../../findings/backups.ts'
 import type { Finding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
-import { quote } from '../../plan/quote.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { wasResetSince } from '../../procedures/backup/resetNote.ts'
 import { substituteSetName, type BackupSet } from '../../products/backupSets/set.ts'
@@ -63,7 +62,7 @@ function reportUnreadableStore(reason: string, file: string): Finding {
     severity: 'note',
     path: ['backup', 'to'],
     message: `the registry has no images, and runbook cannot tell whether it had any, because the backup store cannot be read: ${reason}`,
-    help: `make the backup store readable, and test it with \`runbook backup list ${quote(file)}\``,
+    help: `make the backup store readable, and test it with \`${formatCommand({ verb: 'backup list', file })}\``,
   }
 }
 

@@ -1,4 +1,5 @@
 import { Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'
 import { Unreachable } from '../../hosts/session.ts'
@@ -90,7 +91,7 @@ export async function fetchRun(named: string, file: string, runsDir: string, io:
   } finally {
     await sessions.closeAll()
   }
-  const withoutCopy = `If no copy is left: check with ps that no host still runs its commands, then runbook lock break ${file} --reason WHY, and runbook plan ${file}`
+  const withoutCopy = `If no copy is left: check with ps that no host still runs its commands, then ${formatCommand({ verb: 'lock break', file })} --reason WHY, and ${formatCommand({ verb: 'plan', file })}`
   if (damaged)
     throw new Quit(
       'invalid',

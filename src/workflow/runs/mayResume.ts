@@ -1,6 +1,7 @@
 import { accessSync, constants, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import { errorMessage } from '../../hosts/errors.ts'
 import { ReadOnlyViolation } from '../../hosts/readonly.ts'
 import type { HostName, StepId } from '../../plan/step.ts'
@@ -27,7 +28,7 @@ export function requireRunNotReplacedByLaterRun({ at, origin }: Pick<StoredRun, 
   throw new Quit(
     'stale',
     `run ${at.id} was replaced or rolled back by run ${successor}, so its changes may be gone`,
-    `runbook resume ${successor} continues the newer run; runbook plan ${origin.named} says what is left to do`,
+    `runbook resume ${successor} continues the newer run; ${formatCommand({ verb: 'plan', file: origin.named })} says what is left to do`,
   )
 }
 
@@ -152,7 +153,7 @@ export async function requireNewestCopy(
           sanitizeOutput(
             `run ${at.id} was replaced or rolled back by run ${successor.toString().trim()}, according to ${host}`,
           ),
-          `its changes may be gone; runbook plan ${origin.named} says what is left to do`,
+          `its changes may be gone; ${formatCommand({ verb: 'plan', file: origin.named })} says what is left to do`,
         )
       // Detect whether another machine has resumed this run. A resume appends a 'run-started' event to the host's copy of
       // the journal, so look for one after the end of the local journal. Comparing lengths is not enough, because a crash

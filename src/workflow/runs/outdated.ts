@@ -1,9 +1,9 @@
 import { resolve } from 'node:path'
 import { Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { packageVersion } from '../../adapters/terminal/package.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
-import { quote } from '../../plan/quote.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Run } from '../../run/fold.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
@@ -75,8 +75,8 @@ function hasUnusableBackupArchive({ steps }: Pick<Run, 'steps'>): boolean {
 
 type StartedRun = Pick<StoredRun, 'at' | 'plan' | 'origin'>
 
-function formatPlaybookArgument({ named, playbook }: RunOrigin, cwd: string): string {
-  return quote(resolve(cwd, named) === playbook ? named : playbook)
+function choosePlaybookPath({ named, playbook }: RunOrigin, cwd: string): string {
+  return resolve(cwd, named) === playbook ? named : playbook
 }
 
 /** Returns the command that replaces the rest of a failed run with a new plan. */
@@ -88,18 +88,12 @@ function formatReplanCommand(startedRun: StartedRun, cwd: string): string {
     return `runbook resume ${formatRunArgument(startedRun.at, cwd)} --replan`
   return command === undefined
     ? formatApplyCommand(startedRun, cwd)
-    : `runbook backup create ${formatPlaybookArgument(startedRun.origin, cwd)}`
+    : formatCommand({ verb: 'backup create', file: choosePlaybookPath(startedRun.origin, cwd) })
 }
 
 export function formatApplyCommand({ plan, origin }: StartedRun, cwd: string): string {
-  const { without, only } = getWithoutAndOnlyFlagValues(plan)
-  return [
-    `runbook apply ${formatPlaybookArgument(origin, cwd)}`,
-    ...(origin.prune ? ['--prune'] : []),
-    ...(without === undefined ? [] : [`--without ${quote(without)}`]),
-    ...(only === undefined ? [] : [`--only ${quote(only)}`]),
-    ...(origin.mayFail === undefined ? [] : [`--may-fail ${origin.mayFail}`]),
-  ].join(' ')
+  const flags = { prune: origin.prune, ...getWithoutAndOnlyFlagValues(plan), mayFail: origin.mayFail }
+  return formatCommand({ verb: 'apply', file: choosePlaybookPath(origin, cwd), flags })
 }
 
 function wasStoppedByChangedInput({ steps }: Pick<Run, 'steps'>): boolean {
@@ -133,10 +127,10 @@ export function createNextCommandSuggesterForFailedRun(
       return isOutdated && wasStoppedByChangedInput(run) ? formatReplanCommand(startedRun, cwd) : undefined
     if (isOutdated || hasUnusableBackupArchive(run)) return formatReplanCommand(startedRun, cwd)
     if (mayHaveStepsStillRunning(startedRun)) return undefined
-    const file = formatPlaybookArgument(startedRun.origin, cwd)
-    if (hasClusterFailedToStart(run)) return `runbook recover ${file}`
+    const file = choosePlaybookPath(startedRun.origin, cwd)
+    if (hasClusterFailedToStart(run)) return formatCommand({ verb: 'recover', file })
     return startedRun.origin.winds && hasDivergedBeforeAnyStepChanged(run)
-      ? `runbook status ${file}`
+      ? formatCommand({ verb: 'status', file })
       : undefined
   }
 }

@@ -1,6 +1,7 @@
 import { resolve } from 'node:path'
 import { requireTypedPlanConfirmation } from '../../adapters/terminal/consent.ts'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { OnFailure } from '../../adapters/terminal/options.ts'
 import { packageVersion } from '../../adapters/terminal/package.ts'
@@ -8,7 +9,6 @@ import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import { digest } from '../../plan/canonical.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { forecastPlan } from '../../plan/preview.ts'
-import { quote } from '../../plan/quote.ts'
 import type { Plan, Step } from '../../plan/step.ts'
 import { stepDescriber } from '../../procedures/catalog/describeStep.ts'
 import type { Run } from '../../run/fold.ts'
@@ -125,7 +125,7 @@ export async function undoRun(
       verbose: args.verbose === true,
       parallel: args.parallel,
       next: {
-        done: `runbook status ${quote(origin.named)}`,
+        done: formatCommand({ verb: 'status', file: origin.named }),
         resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
       },
       io,

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import { RUNS_DIR } from '../../adapters/terminal/options.ts'
 import { describeVersion, packageVersion } from '../../adapters/terminal/package.ts'
 import { requireSupportedPlatform } from '../../adapters/terminal/platform.ts'
@@ -59,9 +60,7 @@ export type PlanCommand =
     }
 
 export function suggestCommandAfterRun(origin: Pick<RunOrigin, 'by' | 'named'>): string {
-  const playbookPath = quote(origin.named)
-  if (origin.by?.verb === 'reset') return `runbook apply ${playbookPath}`
-  return `runbook status ${playbookPath}`
+  return formatCommand({ verb: origin.by?.verb === 'reset' ? 'apply' : 'status', file: origin.named })
 }
 
 /** Folder of one run, with plan.json, run.json and journal.jsonl. The folder contains no secrets. */

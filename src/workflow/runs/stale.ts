@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { comparePlans, arePlansEqual } from '../../plan/difference.ts'
-import { quote } from '../../plan/quote.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { renderPlanDiffText } from '../../views/difference.ts'
@@ -26,7 +26,7 @@ export function resolveApplyInput(
       throw new Quit(
         'usage',
         'two saved plans were given, as the file and with --plan; give only one',
-        `runbook apply ${args.file}`,
+        formatCommand({ verb: 'apply', file: args.file }),
       )
     // Look for the playbook relative to the working directory first, then relative to the saved plan's folder.
     const besidePlan = join(dirname(args.file), saved.playbook)
@@ -48,7 +48,7 @@ export function requireSamePlan(saved: SavedPlan, current: SavedPlan): void {
     throw new Quit(
       'stale',
       `the saved plan was made offline, from assumptions about the hosts, and can only be reviewed\n${describePlanChanges(saved, current, noPaint).trimEnd()}`,
-      `nothing was changed; make a plan that can be applied with: runbook plan ${quote(saved.playbook)} -o plan.json`,
+      `nothing was changed; make a plan that can be applied with: ${formatCommand({ verb: 'plan', file: saved.playbook })} -o plan.json`,
     )
   }
   throw new Quit(
