@@ -201,6 +201,9 @@ a manager is unlocked although another cannot join yet:
 no impossible backup is demanded before a dead manager is pruned:
   - 'swarm-ha: set swarm.managers ["m1"]; replace-disk m3; days-pass 40'
   - apply 0 swarm.strike; backup create 0
+a refused port does not hold up the recovery of a manager:
+  - 'swarm-ha: set swarm.dataPathPort 7789; power-off m1; follow-advice'
+  - status RB0813 next:recover:swarm-manager-loss; recover swarm-manager-loss --without m1 0
 a refused port does not hold up the upgrade that a recovery has begun:
   - 'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; set swarm.dataPathPort 7789; replace-disk m1; replace-disk m2'
   - docker.refound@m3; status RB0813; apply 0 docker.upgrade@m3

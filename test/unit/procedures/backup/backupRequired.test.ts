@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest'
+import { addSafetyFindings } from '../../../../src/workflow/survey/quorumGuard.ts'
 import type { Finding } from '../../../../src/findings/finding.ts'
 import { simulateReplicaWipe } from '../../../../src/models/dtr/repair.ts'
 import { getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
@@ -122,9 +123,9 @@ describe('what cannot be undone', () => {
     const noted = adjustFindingToBackupState(finding, topology, facts)
     expect([noted.severity, noted.help]).toEqual(['note', undefined])
     const accepted = { ...topology, accepts: [{ code: 'RB0869', reason: 'a lab' }] }
-    expect(checkBackupRequired(accepted, plan, knowing([]))).toMatchObject([
-      { severity: 'note', message: expect.stringContaining('(accepted: a lab)') as string },
-    ])
+    expect(
+      addSafetyFindings({ plan, facts: knowing([]), findings: [], refs: [] }, [], accepted).findings,
+    ).toMatchObject([{ severity: 'note', message: expect.stringContaining('(accepted: a lab)') as string }])
   })
 
   it('asks nobody and says nothing where the playbook has no backups made', () => {
