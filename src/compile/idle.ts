@@ -1,6 +1,6 @@
 import type { Product } from './product.ts'
 
-/** Defaults for a product that has no queries, steps, checks or help pages. */
+/** Defaults for a product that has no queries, steps or checks. */
 export const emptyProduct: Omit<Product, 'name' | 'wanted'> = {
   facts: [],
   listPlanningQueries: () => [],

@@ -1,4 +1,5 @@
 import type { StepDescriber } from '../../plan/kind.ts'
+import { comesFromPlaybook } from '../../plan/only.ts'
 import type { Command, Step } from '../../plan/step.ts'
 import { unwrapExternalBalancerCommand } from '../../products/balancer/facts.ts'
 import { listFactCommands } from '../../steps/language/factCommands.ts'
@@ -21,21 +22,17 @@ export const stepDescriber: StepDescriber = {
   },
   isPermanent: ({ kind }) => pagesByKind.get(kind)?.permanent === true,
   playbookCommands: step =>
-    isUserDefinedStep(step)
+    comesFromPlaybook(step)
       ? listPlaybookStepCommands(step)
       : listSnapshotAndBalancerCommands(step).map(command => ({ label: '$', command })),
   factCommands: listFactCommands,
   goalLines: (step, facts, diffed) =>
-    isUserDefinedStep(step) || KINDS_WITH_VISIBLE_GOAL.includes(step.kind)
+    comesFromPlaybook(step) || KINDS_WITH_VISIBLE_GOAL.includes(step.kind)
       ? describeGoal(step, facts, diffed)
       : [],
 }
 
 export const printsResult = ({ kind }: Step): boolean => pagesByKind.get(kind)?.printsResult === true
-
-function isUserDefinedStep({ kind }: Step): boolean {
-  return /^steps?\./.test(kind)
-}
 
 /** Returns the user-written commands that a built-in step runs: those for snapshots and for an external load balancer. */
 function listSnapshotAndBalancerCommands({ kind, run }: Step): readonly Command[] {

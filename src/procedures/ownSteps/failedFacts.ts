@@ -14,7 +14,9 @@ export function adviseOnFailedFact(
   }
   const names = entries
     .filter(
-      ({ path, steps }) => comesEarlier(path) && steps.some(({ kind }) => kind.startsWith('step.package')),
+      ({ path, steps }) =>
+        comesEarlier(path) &&
+        steps.some(({ kind }) => kind === 'step.package' || kind === 'step.packageSource'),
     )
     .map(({ spec, groups }) => (groups.find(({ uses }) => uses !== undefined) ?? spec).name)
   if (names.length === 0) return help

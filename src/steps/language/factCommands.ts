@@ -4,6 +4,7 @@ import { visitNestedObjects } from '../../plan/collections.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
 import { parseFactKey } from '../../plan/factChanges.ts'
 import type { StepDescriber } from '../../plan/kind.ts'
+import { comesFromPlaybook } from '../../plan/only.ts'
 import { showCommand } from '../../plan/show.ts'
 import type { FactRef, Json, Plan } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -24,7 +25,7 @@ export function listFactCommands(plan: Plan, facts: Facts): ReturnType<StepDescr
         args: JSON.parse(question.slice(playbookFact.name.length)) as Json,
       }
     })
-  const playbookSteps = plan.steps.filter(({ kind }) => /^steps?\./.test(kind))
+  const playbookSteps = plan.steps.filter(comesFromPlaybook)
   visitNestedObjects(playbookSteps, object => {
     const isQuery =
       'fact' in object && (object.fact === LATER_FACT || object.fact === secretPlaybookFact.name)

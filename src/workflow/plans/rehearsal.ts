@@ -5,6 +5,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { createBareSimulation } from '../../os/bareHost.ts'
 import { getProperty } from '../../os/text.ts'
 import { decodeIfDigestMatches } from '../../plan/encoding.ts'
+import { comesFromPlaybook } from '../../plan/only.ts'
 import { forecastPlan } from '../../plan/preview.ts'
 import type { RehearsalResult } from '../../plan/rehearsed.ts'
 import type { FactSource } from '../../plan/saved.ts'
@@ -108,7 +109,7 @@ async function applyEarlierPlaybook(
       }
     const failureOf = (step: Step) => ended.run.steps.get(step.id)?.failure
     const failed = plan.steps.filter(step => failureOf(step) !== undefined)
-    const fatal = failed.find(step => !/^steps?\./.test(step.kind) || isSkipped(step))
+    const fatal = failed.find(step => !comesFromPlaybook(step) || isSkipped(step))
     const failure = fatal && failureOf(fatal)
     if (fatal !== undefined || failed.length === 0) {
       const reason = failure
