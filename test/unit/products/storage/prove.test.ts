@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { downgradeAcceptedFindings } from '../../../../src/compile/accept.ts'
 import { getPage } from '../../../../src/findings/registry.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
@@ -122,7 +123,8 @@ describe('answers', () => {
     ])
     expect(checkSharedStorage(topology, seen)).toMatchObject([{ code: 'RB0872', severity: 'error' }])
     const accepts = [{ code: 'RB0872', reason: 'read only' }]
-    expect(checkSharedStorage({ ...topology, accepts }, seen)).toMatchObject([
+    const accepting = { ...topology, accepts }
+    expect(downgradeAcceptedFindings(accepting, checkSharedStorage(accepting, seen))).toMatchObject([
       { code: 'RB0872', severity: 'note' },
     ])
   })

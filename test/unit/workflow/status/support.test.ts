@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { downgradeAcceptedFindings } from '../../../../src/compile/accept.ts'
 import type { ProductHealth } from '../../../../src/compile/product.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { reportSupportDates } from '../../../../src/workflow/status/support.ts'
@@ -66,7 +67,8 @@ describe('supportOf', () => {
       findings: [],
     })
     const accepts = [{ code: 'RB0818', reason: 'replaced in May' }]
-    expect(on('2030-01-01', msr, { ...topology, accepts }).findings).toMatchObject([
+    const accepting = { ...topology, accepts }
+    expect(downgradeAcceptedFindings(accepting, on('2030-01-01', msr, accepting).findings)).toMatchObject([
       { severity: 'note', message: expect.stringContaining('replaced in May') as string },
     ])
   })
