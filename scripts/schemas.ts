@@ -33,7 +33,7 @@ export async function generate(): Promise<{ readonly [path: string]: string }> {
 
 function declarationsOf(type: string, file: string): string {
   return `import type { ${type} } from './${file}.gen.ts'
-import type { SchemaProblem } from './generated/validate.gen.js'
+import type { SchemaProblem } from './validate.gen.js'
 
 declare const validate: {
   (data: unknown): data is ${type}
