@@ -96,7 +96,7 @@ async function finishLife(terminal: Terminal): Promise<void> {
 const installed = new Map<Kind, Site>()
 
 /** Returns a terminal at a cluster that is installed and backed up. The installation runs once per process. */
-async function install(kind: Kind): Promise<Terminal> {
+export async function install(kind: Kind): Promise<Terminal> {
   for (const name of ['.runbook', 'backups', 'drills'])
     rmSync(join(folder, name), { recursive: true, force: true })
   const known = installed.get(kind)

@@ -1,0 +1,127 @@
+import { parseArgs } from 'node:util'
+import { products } from '../../../src/procedures/catalog/products.ts'
+import { diagnose } from '../../../src/procedures/recover/diagnose.ts'
+import { listDrift } from '../../../src/workflow/status/foresee.ts'
+import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
+import { readHosts } from '../../../src/workflow/survey/readHosts.ts'
+import { captureIo } from '../../e2e/cli/heard.ts'
+import { hostDamage, listOutages, siteDamage } from './damage.ts'
+import { Hosts, type CallHooks } from './hosts.ts'
+import { kinds, type Kind } from './kinds.ts'
+import { install, playLife } from './life.ts'
+import { fileOf, folder, type Site } from './site.ts'
+import { time } from './virtualTime.ts'
+import { Witness } from './witness.ts'
+
+/**
+ * Walks through the states of the diagnosis: from a whole cluster, each kind of damage is added to each state that was
+ * found, until no new state turns up. Each state is then played as a life, so that the judge sees its advice typed.
+ */
+const { values } = parseArgs({
+  options: { depth: { type: 'string', default: 'Infinity' }, kind: { type: 'string' } },
+})
+
+const onEach = (events: readonly string[], hosts: string): string[] =>
+  hosts.split(' ').flatMap(host => events.map(event => event.replace('HOST', host)))
+const toMachine = ['power-off HOST', 'replace-disk HOST']
+const toEngine = [...toMachine, 'stop HOST docker']
+const toAll = ['lose-all-hosts', 'days-pass 40']
+const toStorage = ['storage-down', 'lose-storage']
+
+/** The last member of each group is spared: with it, the same states would only be reached again, or all would be lost. */
+const damageByKind: { readonly [kind: string]: readonly string[] } = {
+  'dtr-ha': [
+    ...onEach(toEngine, 'm1 m2 d1 d2'),
+    ...onEach(['stop-replica HOST', 'wipe-replica HOST'], 'd1 d2'),
+    ...onEach([...toMachine, 'stop HOST haproxy'], 'lb1'),
+    'stop-engines',
+    ...toAll,
+    ...toStorage,
+  ],
+  'swarm-ha': [...onEach(toEngine, 'm1 m2 w1'), 'stop-engines', ...toAll],
+  'registry-ha': [
+    ...onEach([...toMachine, 'stop HOST docker-registry'], 'r1 r2'),
+    ...onEach([...toMachine, 'stop HOST haproxy'], 'lb1 lb2'),
+    ...toAll,
+    ...toStorage,
+  ],
+}
+
+const undisturbed: CallHooks = {
+  onJob: () => undefined,
+  onSuccess: () => undefined,
+  beforeEffect: () => undefined,
+  afterSending: () => false,
+}
+
+/** Damages a copy of the whole cluster, and returns its diagnosis as text. The names of silent hosts make no other state. */
+async function diagnoseAfter(whole: Site, events: readonly string[]): Promise<string> {
+  const site = { ...structuredClone({ ...whole, kind: undefined }), kind: whole.kind }
+  time.reset(site.simulation.clockMs)
+  for (const event of events) {
+    const [name = '', first = '', second = ''] = event.split(' ')
+    ;(hostDamage[name] ?? siteDamage[name])?.(site, first, second)
+    await time.pass(name === 'days-pass' ? Number(first) * 86_400_000 : 30_000)
+    site.simulation.clockMs = time.now()
+  }
+  const { io } = captureIo(folder, {
+    env: site.env,
+    clock: { now: () => time.now(), sleep: ms => time.sleep(ms) },
+    simulation: { connect: new Hosts(site, new Witness(site)).connect(undisturbed), onPlan: () => undefined },
+  })
+  const playbook = await loadValidPlaybook(fileOf(site), io)
+  const { seen } = await time.advanceUntil(readHosts(playbook, products, 'look', io))
+  const { silent, ...state } = diagnose(
+    { topology: playbook.topology, facts: seen.facts, lost: [...seen.unreachable.keys()] },
+    {
+      data: seen.restorable?.data ?? { is: 'intact' },
+      hasDrift: listDrift(seen).length > 0,
+      isBackupRequired: false,
+    },
+  )
+  return JSON.stringify({ ...state, hasSilentHost: silent.length > 0 })
+}
+
+/** Returns the shortest damage that leads to each state. */
+async function findStates(kind: Kind, damage: readonly string[]): Promise<readonly (readonly string[])[]> {
+  const { site } = await install(kind)
+  const found = new Map<string, readonly string[]>([[await diagnoseAfter(site, []), []]])
+  // This loop also visits the states that it adds.
+  for (const events of found.values())
+    for (const event of events.length < Number(values.depth) ? damage : []) {
+      if (events.includes(event)) continue
+      const state = await diagnoseAfter(site, [...events, event])
+      if (!found.has(state)) found.set(state, [...events, event])
+    }
+  return [...found.values()].slice(1)
+}
+
+/** Plays a state. Besides the judge's rules, `status` must name a command, unless a host or the storage is away. */
+async function listFaults(kind: Kind, events: readonly string[]): Promise<readonly string[]> {
+  const outages: string[] = []
+  const { faults, story } = await playLife(kind, (site, index) => {
+    if (index === events.length) outages.push(...listOutages(site))
+    return [...events, 'follow-advice'][index]
+  })
+  const status = story.find(({ screen }) => screen)
+  const isStuck =
+    outages.length === 0 && status?.screen?.code !== 0 && status?.line.includes('next:') !== true
+  return [...faults.keys(), ...(isStuck ? ['status names no command'] : [])]
+}
+
+time.takeOverProcess()
+for (const kind of kinds.filter(({ name }) => values.kind?.split(',').includes(name) ?? true)) {
+  const damage = damageByKind[kind.name]
+  if (damage === undefined) continue
+  const states = await findStates(kind, damage)
+  let wrong = 0
+  for (const events of states) {
+    const faults = await listFaults(kind, events)
+    for (const fault of faults)
+      console.log(`WRONG '${kind.name}: ${events.join('; ')}; follow-advice': ${fault}`)
+    wrong += Math.min(faults.length, 1)
+  }
+  const depth = Math.max(...states.map(events => events.length))
+  console.log(`${kind.name}: ${states.length} states after at most ${depth} events, ${wrong} wrong`)
+  if (wrong > 0) process.exitCode = 1
+}
