@@ -58,7 +58,7 @@ export const backupsPages = {
   RB1124: {
     severity: 'note',
     title: "The users' own images were not checked",
-    why: "runbook lists the registry's repositories and pulls some of their tags with the playbook's login. The registry did not list them, so lost images would go unnoticed, and backups have no inventory. Or the registry has no images, and the backup store, which would show whether it had any, cannot be read.",
+    why: "runbook lists the registry's repositories and pulls some of their tags with the playbook's login. The registry did not list them or did not answer in time, so lost images would go unnoticed, and backups have no inventory. Or the registry has no images, and the backup store, which would show whether it had any, cannot be read.",
     fix: 'With a token server, give its account the scope `registry:catalog:*`, and the right to pull from all repositories. Otherwise repair the registry as `runbook status FILE` advises.',
   },
 } satisfies Pages

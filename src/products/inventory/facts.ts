@@ -10,7 +10,7 @@ import {
   registryMemberQuery,
 } from '../registry/facts.ts'
 import { runningQuery } from '../registry/running.ts'
-import { type Inventory, parseInventory, type Unlisted } from './inventory.ts'
+import { type Inventory, parseInventory, type Unlisted, parseSample } from './inventory.ts'
 import { inventoryScript } from './script.ts'
 
 /** A host that runs the registry, with the address and login by which it reaches its own replica. */
@@ -70,9 +70,6 @@ export function buildInventoryCommand(args: Json | undefined, extent: string, fi
   }
 }
 
-const parse: Fact<Inventory | Unlisted>['parse'] = ({ code, stdout }) =>
-  code === 0 ? parseInventory(stdout) : undefined
-
 const sampleFact: Fact<Inventory | Unlisted> = {
   name: 'inventory.sample',
   about:
@@ -80,7 +77,7 @@ const sampleFact: Fact<Inventory | Unlisted> = {
   scope: 'cluster',
   volatile: true,
   probe: args => buildInventoryCommand(args, 'sample'),
-  parse,
+  parse: ({ code, stdout }) => (code === 0 ? parseSample(stdout) : undefined),
 }
 
 const pageFact: Fact<Inventory | Unlisted> = {
@@ -91,7 +88,7 @@ const pageFact: Fact<Inventory | Unlisted> = {
   volatile: true,
   timeoutSeconds: 3600,
   probe: args => buildInventoryCommand(args, 'page'),
-  parse,
+  parse: ({ code, stdout }) => (code === 0 ? parseInventory(stdout) : undefined),
 }
 
 export const inventoryFacts: readonly Fact[] = [sampleFact, pageFact]

@@ -44,6 +44,16 @@ export function parseInventory(text: string): Inventory | Unlisted | undefined {
   return { tags, isWhole: ending === 'end', ...(ending === 'more' && { more: detail }) }
 }
 
+/** Parses a sample, whose requests have only seconds. If no answer is all that is wrong with it, it could not tell. */
+export function parseSample(text: string): Inventory | Unlisted | undefined {
+  const inventory = parseInventory(text)
+  const broken = text.match(/^broken .*$/gm) ?? []
+  if (!inventory?.tags || broken.length === 0 || !broken.every(line => line.endsWith(' 000')))
+    return inventory
+  const share = formatTagShare(broken.length, inventory.tags.length)
+  return { unlisted: `the registry did not answer in time for ${share}`, isDenied: false }
+}
+
 function parseTag(line: string): ListedTag | undefined {
   const [, tag, digest = '', part, status = ''] =
     /^(?:ok|broken) ([\w./-]+:[\w.-]+) (?:-|(\w+:\w+))(?: (manifest|layer) (\w+))?$/.exec(line) ?? []
