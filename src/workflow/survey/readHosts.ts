@@ -9,7 +9,6 @@ import { openSessions, type Sessions, type World } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { prefixWithHost } from '../../views/layout.ts'
 import { groupBy } from '../../views/lists.ts'
-import type { PlanCommand } from '../runs/runFolder.ts'
 import { connectWorld, indexFactDefinitions } from './connect.ts'
 import { excludeHosts } from './excludeHosts.ts'
 import type { ValidPlaybook } from './load.ts'
@@ -28,7 +27,7 @@ export interface HostsRead {
 }
 
 /** The purpose of a plan: its command, or 'start' for the plan with which `apply` starts a stopped cluster. */
-export type Purpose = PlanCommand['verb'] | 'apply' | 'start'
+export type Purpose = 'apply' | 'start' | 'recover' | 'restore' | 'backup' | 'collect' | 'reset' | 'migrate'
 
 /** Plans that would succeed on emptied hosts, so that nobody would notice the loss. */
 const MAY_HIDE_LOSS: readonly Purpose[] = ['apply', 'recover', 'collect', 'backup']
