@@ -1,5 +1,5 @@
 import { getOrCompute } from './cached.ts'
-import type { Command, FactRef, HostName, Json } from './step.ts'
+import type { Check, Command, FactRef, HostName, Json } from './step.ts'
 import { canonicalJson } from './canonical.ts'
 import type { ShellCheck } from './shellCheck.ts'
 import type { Shortcut } from './shortcut.ts'
@@ -56,6 +56,10 @@ export interface Fact<Answer extends Json = Json> {
   subject?(args: Json | undefined, host: HostName): string
   /** Explains to the user why the host has not reached the awaited state yet, or what to do about it. */
   reason?(answer: Answer | null, host: HostName): string | undefined
+  /** Names the cause if a failing check of this fact cannot come to pass by itself, given the answers read with it. A wait then ends. */
+  findDeadEnd?(check: Check, facts: Facts): string | undefined
+  /** True if a failing precondition on this fact shows work that a step may have left running, and that ends by itself. */
+  readonly showsWork?: true
   probe(args: Json | undefined): Probe
   /**
    * Parses the command's output. An implementation that shortens the output must first pass it through `masked`,

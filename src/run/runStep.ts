@@ -9,6 +9,7 @@ import type { StepRun } from './fold.ts'
 import { type InDoubtFailure, runStepOperation } from './runOp.ts'
 import { toFailure, type StepContext, StepFailed } from './stepContext.ts'
 import {
+  listIdleChecks,
   readChecks,
   explainFactValue,
   waitForChecksToSelfRecover,
@@ -17,8 +18,8 @@ import {
 } from './waitFor.ts'
 import type { FactCache } from './factCache.ts'
 
-/** Maximum time to wait for a step's desired state after an operator aborted its command. */
-const WAIT_AFTER_ABORT_SECONDS = 30
+/** Maximum time to wait for a step's desired state if nothing is known to bring it about. */
+const SHORT_WAIT_SECONDS = 30
 
 const RETRY_MS = 5_000
 
@@ -42,6 +43,9 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     const inDoubt = before.state === 'in-doubt'
     const { ended, open }: Pick<StepRun, 'ended' | 'open'> = inDoubt ? before : { ended: [] }
     const mayStillRun = isLongCommand(step.run[open ?? -1])
+    // A command that has ended may have left a helper at work, before whose end the desired state proves nothing.
+    const idleChecks = before.touched && !mayStillRun ? listIdleChecks(step, context) : []
+    if (idleChecks.length > 0) await awaitIdleHosts({ ...step, requires: idleChecks }, context)
     if (!mayStillRun && isGoalKnownToHold(step, cache)) {
       recordSkipped()
       return
@@ -77,12 +81,13 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     }
     const attempt = inDoubt ? before.attempt : before.attempt + 1
     record({ kind: 'step-started', step: step.id, attempt })
-    if (!isMidStep && (await waitForChecksToSelfRecover(step, context))) {
+    if (!isMidStep && !before.touched && (await waitForChecksToSelfRecover(step, context))) {
       recordSkipped()
       return
     }
     if (!isMidStep && !step.requires.every(check => checkHolds(check, cache.latest()))) {
-      if (await awaitIdleHostAndCheckGoal(step, context)) {
+      await awaitIdleHosts(step, context)
+      if (goalHolds(step, cache)) {
         recordSkipped()
         return
       }
@@ -106,7 +111,7 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
   }
 }
 
-async function awaitIdleHostAndCheckGoal(step: Step, context: StepContext): Promise<boolean> {
+async function awaitIdleHosts(step: Step, context: StepContext): Promise<void> {
   const blockingFailure = await waitForPreconditionsWithTimeout(step, context)
   if (blockingFailure !== undefined) {
     const { check, seen, afterSeconds, reason } = blockingFailure
@@ -114,7 +119,6 @@ async function awaitIdleHostAndCheckGoal(step: Step, context: StepContext): Prom
     throw new StepFailed({ why: 'diverged', check, seen, detail: appendReason(detail, reason) })
   }
   await readChecks([...step.goal, ...step.requires], context)
-  return goalHolds(step, context.cache)
 }
 
 function appendReason(message: string, reason: string | undefined): string {
@@ -217,14 +221,18 @@ function addStillRunningNote(
 }
 
 /**
- * Returns how long to wait for a step's desired state.
- * The wait is shorter if an operator aborted the step's command. However, the aborted work may continue on the host.
- * So the full wait is kept for a step that has no precondition to detect such work before a retry.
+ * Returns how long to wait for a step's desired state. The wait is short after a command of unknown outcome that
+ * - was short, and came right before another effect: the step has not got far enough, and is repeated
+ * - an operator aborted, if a precondition can detect work that continues on the host
  */
-function getDesiredStateTimeoutSeconds(step: Step, inDoubtFailure: InDoubtFailure | undefined): number {
+function getDesiredStateTimeoutSeconds(step: Step, doubt: InDoubtFailure | undefined): number {
+  if (!doubt) return step.withinSeconds
+  const [op, next] = step.run.slice(doubt.op)
+  const isUnfinished =
+    step.inDoubt === 'repeat' && !isLongCommand(op) && next !== undefined && !('await' in next)
   const canDetectRunningWork = step.requires.some(({ withinSeconds }) => withinSeconds !== undefined)
-  return inDoubtFailure?.aborted && canDetectRunningWork
-    ? Math.min(step.withinSeconds, WAIT_AFTER_ABORT_SECONDS)
+  return isUnfinished || (doubt.aborted && canDetectRunningWork)
+    ? Math.min(step.withinSeconds, SHORT_WAIT_SECONDS)
     : step.withinSeconds
 }
 

@@ -16,6 +16,8 @@ const POLL_MAX_MS = 5_000
 const POLL_GROWTH = 1.1
 /** How often a waiting step reads all of its checks, to update the progress display. In between, it polls only one check. */
 const FULL_POLL_MS = 30_000
+/** A dead end must last this long, since the answers of several hosts are not read at the same instant. */
+const DEAD_END_MS = 5_000
 /** A sleep that overruns by this much counts as a clock jump. Shorter overruns occur on a busy machine. */
 const CLOCK_JUMP_MS = 10_000
 const HELP = 'look at the host, then resume'
@@ -46,7 +48,7 @@ export async function readChecks(
 }
 
 /**
- * Polls until all `checks`, or all `alternative` checks, pass. Returns a failure on timeout.
+ * Polls until all `checks`, or all `alternative` checks, pass. Returns a failure on timeout, or at a dead end.
  * To spare the host, only the last failing check is polled until its result changes.
  */
 export async function waitUntil(
@@ -64,6 +66,7 @@ export async function waitUntil(
   const isReadOnly = isWaitOnlyStep(step)
   const pause = createPollPause(context)
   let pollBeganMs = startedMs
+  let deadEndSinceMs: number | undefined
   for (;;) {
     if (isReadOnly && context.stop.aborted) throw new StepFailed(createStopFailure(step))
     const observed = await context.unlessBroken(context.cache.ask([...checks, ...alternative]))
@@ -76,8 +79,10 @@ export async function waitUntil(
     const nowMs = clock.now()
     const elapsedSeconds = Math.round((nowMs - startedMs) / 1000)
     const lockedOutCheck = failing.find(({ host }) => isLoginFailure(observed.unreachable.get(host)))
-    if (nowMs >= deadlineMs() || lockedOutCheck)
-      return describeUnmetCheck(lockedOutCheck ?? firstFailing, observed, elapsedSeconds, context)
+    const deadEnd = failing.find(check => findDeadEnd(check, observed.facts, context) !== undefined)
+    deadEndSinceMs = deadEnd && (deadEndSinceMs ?? nowMs)
+    if (nowMs >= Math.min(deadlineMs(), (deadEndSinceMs ?? Infinity) + DEAD_END_MS) || lockedOutCheck)
+      return describeUnmetCheck(lockedOutCheck ?? deadEnd ?? firstFailing, observed, elapsedSeconds, context)
     const value = observed.facts.get(factKey(firstFailing))
     const status = JSON.stringify([firstFailing, value ?? null])
     if (status !== lastStatus) {
@@ -90,7 +95,7 @@ export async function waitUntil(
       })
     }
     lastStatus = status
-    const pollsLastOnly = checks.length > 1 && alternative.length === 0
+    const pollsLastOnly = checks.length > 1 && alternative.length === 0 && !deadEnd
     const before = JSON.stringify(observed.facts.get(factKey(lastFailing)))
     const hasLastChanged = async (): Promise<boolean> => {
       const { facts, unreachable } = await context.unlessBroken(context.cache.ask([lastFailing]))
@@ -131,9 +136,18 @@ function describeUnmetCheck(
     const detail = `for ${elapsedSeconds} s nobody could tell whether ${showCheck(check)}${formatUnknownReason(check, observed)}`
     return { why: 'unobservable', host: check.host, detail, help: HELP }
   }
-  const reason = explainFactValue(check, value, context)
+  const reason = findDeadEnd(check, observed.facts, context) ?? explainFactValue(check, value, context)
   const failure: Failure = { why: 'goal-not-met', check, seen: value, afterSeconds: elapsedSeconds }
   return reason === undefined ? failure : { ...failure, reason }
+}
+
+function findDeadEnd(check: Check, facts: Facts, { world }: StepContext): string | undefined {
+  return world.facts.get(check.fact)?.findDeadEnd?.(check, facts)
+}
+
+/** Returns the preconditions that show whether a command of the step is still at work somewhere. */
+export function listIdleChecks({ requires }: Step, { world }: StepContext): readonly Check[] {
+  return requires.filter(({ fact }) => world.facts.get(fact)?.showsWork)
 }
 
 export function explainFactValue(check: Check, seen: Json, { world }: StepContext): string | undefined {
@@ -155,7 +169,8 @@ export async function waitForPreconditionsWithTimeout(
   if (unmet.length === 0) return undefined
   const longestSeconds = Math.max(...unmet.map(precondition => precondition.withinSeconds ?? 0))
   const checks = unmet.map(({ withinSeconds: _, ...check }) => check)
-  const failure = await waitUntil(step, checks, longestSeconds, context, step.goal)
+  const done = [...step.goal, ...listIdleChecks(step, context)]
+  const failure = await waitUntil(step, checks, longestSeconds, context, step.goal.length > 0 ? done : [])
   if (failure === undefined || failure.why === 'goal-not-met') return failure
   throw new StepFailed(failure)
 }

@@ -1,4 +1,5 @@
 import type { Product, StatusRow } from '../../compile/product.ts'
+import { findSwarmDeadEnd } from '../../diagnosis/deadEnds.ts'
 import { assessDockerHealth } from '../../diagnosis/swarmHealth.ts'
 import { getSwarmQuorums } from '../../diagnosis/swarmQuorums.ts'
 import { dockerModel } from '../../models/docker/model.ts'
@@ -12,6 +13,7 @@ import { nodeCountFact, raftSnapshotFact, swarmObjectsFact } from '../../product
 import { dockerStepKinds } from '../../products/docker/kinds.ts'
 import { checkDockerSpec } from '../../products/docker/rules.ts'
 import { stoppedEngineFact } from '../../products/docker/stoppedEngine.ts'
+import { swarmStateFact } from '../../products/docker/swarmFacts.ts'
 import { unlockKeyFact } from '../../products/docker/unlock.ts'
 import { convergeEngines, ensureEnginesRunning } from '../apply/docker/converge.ts'
 import { checkEngines } from '../apply/docker/findings.ts'
@@ -25,7 +27,7 @@ export const docker: Product = {
   name: 'docker',
   wanted: topology => topology.docker.hosts.length > 0,
   facts: [
-    ...dockerFacts,
+    ...dockerFacts.map(fact => (fact === swarmStateFact ? { ...fact, findDeadEnd: findSwarmDeadEnd } : fact)),
     raftSnapshotFact,
     nodeCountFact,
     swarmObjectsFact,

@@ -8,7 +8,7 @@ import {
   requirePasswordSecretArg,
   requireStringArg,
 } from '../../os/text.ts'
-import { lookUpAnswer, factQuery, type Exit, type Fact, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, factKey, factQuery, type Exit, type Fact, type Facts } from '../../plan/fact.ts'
 import { parseCidr, formatCidr } from '../../plan/ip.ts'
 import type { HostName, Json, Value } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
@@ -25,6 +25,7 @@ import {
   READ_LICENSE_SCRIPT,
   COUNT_LEFTOVERS_SCRIPT,
   WEB_CERTIFICATE,
+  REFUSED_PASSWORD_ADVICE,
 } from './scripts.ts'
 import {
   readUcpConfigSectionViaApi,
@@ -107,6 +108,8 @@ export const ucpConfigFact: Fact<Config> = {
     "One section of UCP's configuration, args {port, username, password, section}: null, {login: 'refused'} or {login: 'ok', settings, podCidr}. podCidr: the address range of the pods, whatever the section.",
   scope: 'cluster',
   costly: true,
+  findDeadEnd: (check, facts) =>
+    getProperty(facts.get(factKey(check)), 'login') === 'refused' ? REFUSED_PASSWORD_ADVICE : undefined,
   probe: args => ({
     ...buildGetConfigCommand(Number(requireStringArg(args, 'port')), requireStringArg(args, 'section'), {
       username: requireStringArg(args, 'username'),
