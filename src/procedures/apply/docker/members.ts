@@ -1,14 +1,15 @@
 import { getClusterSpec } from '../../../compile/clusterSpec.ts'
 import type { Foundation, Member } from '../../../compile/member.ts'
-import { execOp } from '../../../os/steps.ts'
-import type { Facts } from '../../../plan/fact.ts'
+import { checkHolds } from '../../../plan/check.ts'
+import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { buildInServiceChecks } from '../../../products/balancer/drain.ts'
-import { engineQuery, getSwarmField } from '../../../products/docker/engineState.ts'
+import { engineQuery } from '../../../products/docker/engineState.ts'
 import { swarmQuery } from '../../../products/docker/swarmFacts.ts'
-import { createSwarmUnlockWrapperForOps } from '../../../products/docker/unlock.ts'
+import { withSwarmUnlock, buildUnlockKeyRef } from '../../../products/docker/unlock.ts'
 import { dtrPingQuery } from '../../../products/dtr/queries.ts'
+import { swarmSettingsQuery } from '../../../products/swarm/facts.ts'
 import { buildDatabasesRunningCheck } from '../../../products/ucp/cluster.ts'
 import { listExpectedOutagesDuringRestart } from '../../upgrade/engine.ts'
 import { buildStartReplicaAgainIfHealthyOps, listPassingHealthChecks } from '../../upgrade/voters.ts'
@@ -43,6 +44,8 @@ export function listEngineMembers(topology: Topology, facts: Facts): readonly Me
 
 type Role = Omit<Member, 'host' | 'livesOn' | 'running'>
 
+const buildQuorumCheck = (host: HostName) => ({ ...swarmQuery(host), is: { state: 'active', quorum: true } })
+
 function describeManager(
   topology: Topology,
   facts: Facts,
@@ -53,17 +56,21 @@ function describeManager(
     group: { name: 'the swarm managers', needsMajority: true },
     down: listExpectedOutagesDuringRestart(topology, host, true),
   }
-  const hasAutolock = (manager: HostName): boolean => getSwarmField(facts, manager, 'autolock') === true
-  const canBeUnlocked = managers.some(other => other !== host && hasAutolock(other))
+  // Autolock holds for the whole swarm, but a step that turns it on checks only one manager's settings.
+  const hasAutolock = managers.some(
+    manager =>
+      lookUpAnswer(swarmSettingsQuery(manager), facts)?.autolock ??
+      lookUpAnswer(swarmQuery(manager), facts)?.autolock,
+  )
+  const keySource = managers.find(other => other !== host && checkHolds(buildQuorumCheck(other), facts))
   // The only manager of a swarm with autolock stays locked, since nobody is left to ask for the key.
-  if (hasAutolock(host) && !canBeUnlocked) return role
+  if (hasAutolock && keySource === undefined) return role
+  const unlock = (manager: HostName) => withSwarmUnlock({ argv: ['true'] }, buildUnlockKeyRef(manager))
   return {
     ...role,
-    rejoin: canBeUnlocked
-      ? createSwarmUnlockWrapperForOps(topology, facts, host)([execOp(['true'], 60)])
-      : [],
+    rejoin: hasAutolock && keySource !== undefined ? [{ exec: unlock(keySource), timeoutSeconds: 180 }] : [],
     up: [
-      { ...swarmQuery(host), is: { state: 'active', quorum: true } },
+      buildQuorumCheck(host),
       ...(topology.ucp ? [buildDatabasesRunningCheck(host)] : []),
       ...listPassingHealthChecks(topology, facts, host),
     ],
