@@ -1,4 +1,5 @@
 import { serviceErrorHints } from './serviceErrorHints.ts'
+import { LOGIN_REFUSED, REFUSED_PASSWORD_ADVICE } from './ucp/scripts.ts'
 
 /** A pattern in the output of a failed command, and the explanation to show for it. */
 export interface ErrorHint {
@@ -49,6 +50,12 @@ export const errorHints: readonly ErrorHint[] = [
     pattern: /required ports are blocked/,
     hint: 'another program uses these ports (`ss -lntp` on the host shows which), or a firewall blocks them. On Red Hat and CentOS, a missing or outdated container-selinux package causes the same error',
   },
+  {
+    // Docker's address manager prints these words alone. For a port they follow `bind`, or stand in brackets.
+    pattern: /(msg="|FATA\[\d+\] |from daemon: )Address already in use/,
+    hint: 'an address in an overlay network is still taken, as happens after the swarm was re-created; no port is in use. Another try usually gets a free one. `docker network inspect dtr-ol` on each DTR host lists the addresses',
+  },
+  { pattern: new RegExp(LOGIN_REFUSED), hint: REFUSED_PASSWORD_ADVICE },
   {
     pattern: /port 80 and port 443 are open|port is already allocated|address already in use|EADDRINUSE/i,
     hint: 'another program uses that port: `ss -lntp` on the host shows which',

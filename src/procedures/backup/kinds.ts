@@ -80,6 +80,13 @@ export const backupStepKinds: readonly KindPage[] = [
     sources: ['https://docs.docker.com/reference/cli/docker/swarm/leave/'],
   },
   {
+    kind: 'restore.login',
+    title: 'Log in to a restored UCP',
+    when: '`runbook restore`, after UCP is restored, if the playbook has DTR.',
+    does: "Checks that UCP accepts the playbook's password. A restored UCP has the password of the day of the backup.",
+    care: 'Changes nothing. If it fails, set the current password in UCP, or point `ucp.adminPassword` to the old one, and resume.',
+  },
+  {
     kind: 'restore.swarm',
     title: 'Restore a swarm',
     when: '`runbook restore`, if no swarm of that set runs.',

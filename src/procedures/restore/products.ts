@@ -21,6 +21,7 @@ import { products } from '../catalog/products.ts'
 import { buildRestoreImageSteps } from './dtrImages.ts'
 import { checkSwarmRestore, listRestoreQueries } from './findings.ts'
 import { buildLeaveLostSwarmStep, findNodesToClear, isWorkerOfBackedUpManager } from './leaveLostSwarm.ts'
+import { putManagersFirst, findStoppedWorkers } from './managersFirst.ts'
 import { listImageRestoreQueries, checkRegistryRestore, withImageRestoreStep } from './openImages.ts'
 import { deleteOutdatedReplicasFirst, factsWithoutReplicas } from './replaceOutdated.ts'
 import { hasUcpSurvived, mustPostponeDtr } from './scope.ts'
@@ -31,6 +32,7 @@ import {
   buildRestoreSwarmStep,
   buildRestoreUcpStep,
   buildSnapshotPendingCheck,
+  buildLoginStep,
 } from './steps.ts'
 import { checkRestoreStorage } from './storage.ts'
 
@@ -94,7 +96,7 @@ function adaptClusterToRestore(product: Product, source: RestoreSource): Product
     ...withPlanner(product, context =>
       hasUcpSurvived(context.topology, context.facts, source.set)
         ? converge({ ...context, topology: withRunningUcpVersion(context.topology, context.facts) })
-        : restore(context),
+        : putManagersFirst(context, restore),
     ),
     findings(topology, facts) {
       const adapted = hasUcpSurvived(topology, facts, source.set)
@@ -304,19 +306,18 @@ const replaceClusterInstall: StepReplacer = ({ topology, facts }, source, step) 
   const { ucp } = topology
   if ((step.kind !== 'ucp.install' && step.kind !== 'swarm.init') || !source.set.parts.includes('swarm'))
     return undefined
-  const survivingWorkers = (getClusterSpec(topology)?.workers ?? []).filter(host =>
-    isWorkerOfBackedUpManager(host, source.set, facts),
+  const stoppedWorkers = findStoppedWorkers(topology, facts)
+  const survivingWorkers = (getClusterSpec(topology)?.workers ?? []).filter(
+    host => stoppedWorkers.includes(host) || isWorkerOfBackedUpManager(host, source.set, facts),
   )
   const leaves = findNodesToClear(topology, source.set, facts).map(host =>
     buildLeaveLostSwarmStep(topology, host, step.needs),
   )
   const needs = [...step.needs, ...leaves.map(({ id }) => id)]
   const swarm = buildRestoreSwarmStep(topology, source, needs, survivingWorkers)
-  return [
-    ...leaves,
-    swarm,
-    ...(ucp ? [buildRestoreUcpStep(topology, ucp, source, [swarm.id], survivingWorkers)] : []),
-  ]
+  if (!ucp) return [...leaves, swarm]
+  const restored = buildRestoreUcpStep(topology, ucp, source, [swarm.id], survivingWorkers)
+  return [...leaves, swarm, restored, ...(topology.dtr ? [buildLoginStep(ucp, restored)] : [])]
 }
 
 const replaceDtrInstall: StepReplacer = (context, source, step) => {

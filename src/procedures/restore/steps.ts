@@ -35,6 +35,7 @@ import { guardedRunScript } from '../../products/dtr/scripts.ts'
 import { publicStorageSettings } from '../../products/dtr/storageLocation.ts'
 import { buildUcpManagerChecks } from '../../products/ucp/cluster.ts'
 import { bootstrapperQuery, pickExtraFlags, buildInstallerRunArgs } from '../../products/ucp/commands.ts'
+import { ucpConfigQuery } from '../../products/ucp/facts.ts'
 import { ARCHIVE_TIMEOUT_SECONDS, buildBackupRecord } from '../backup/verify.ts'
 
 export interface RestoreSource {
@@ -157,6 +158,24 @@ export function buildRestoreUcpStep(
     withinSeconds: 900,
     risk: 'irreversible',
     takes: { p50Seconds: 180, p90Seconds: 900 },
+  }
+}
+
+/** Builds the step that finds out, before any host joins, whether the password has changed since the backup. */
+export function buildLoginStep(ucp: UcpSpec, { id, host }: Step): Step {
+  const goal = [{ ...ucpConfigQuery(ucp, host, 'scheduling_configuration'), is: { login: 'ok' } }]
+  return {
+    ...stepDefaults,
+    id: `restore.login@${host}`,
+    kind: 'restore.login',
+    title: "Check that the restored UCP accepts the playbook's password",
+    section: 'Restore',
+    host,
+    needs: [id],
+    run: [{ await: goal, withinSeconds: 120 }],
+    goal,
+    withinSeconds: 30,
+    takes: { p50Seconds: 1, p90Seconds: 10 },
   }
 }
 

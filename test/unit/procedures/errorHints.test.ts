@@ -28,6 +28,16 @@ describe('meaningOf', () => {
     ['write /var/lib/docker/tmp/x: no space left on device', /full/],
   ])('%s', (line, means) => expect(findHintForErrorOutput(['before', line, 'after'])).toMatch(means))
 
+  it.each([
+    ['time="2026-12-26T11:50:33Z" level=fatal msg="Address already in use"', /overlay/],
+    ['FATA[0010] Address already in use', /overlay/],
+    ['docker: Error response from daemon: Address already in use.', /overlay/],
+    ['listen tcp 0.0.0.0:443: bind: address already in use', /that port/],
+    ['nginx: [emerg] bind() to 0.0.0.0:80 failed (98: Address already in use)', /that port/],
+    ['[ALERT] Starting frontend web: cannot bind socket (Address already in use) [0.0.0.0:80]', /that port/],
+    ['UCP refused the login of its administrator', /day of the backup/],
+  ])('%s', (line, means) => expect(findHintForErrorOutput([line])).toMatch(means))
+
   it('takes the newest line that is known, and says nothing of others', () => {
     expect(
       findHintForErrorOutput(['no space left on device', 'x509: certificate has expired', 'exit']),

@@ -306,6 +306,35 @@ it('brings the managers alone back to workers and a registry that outlived them'
   expect(errors.map(({ code, host }) => `${code} ${host ?? ''}`)).toContain('RB0840 w1')
 })
 
+describe('a restore of the managers', () => {
+  async function loseManagers(change: (simulation: Simulation) => void) {
+    const { topology, stage } = await standing('dtr-ha')
+    const { plan } = await planned(topology, stage, creating('dtr-ha'))
+    const { simulation } = await simulateRun(plan, stage, {})
+    for (const host of Object.values(simulation.hosts)) host.jobs = {}
+    const bare = createBareSimulation(topology)
+    for (const host of ['m1', 'm2', 'm3', 'd1', 'd2'])
+      Object.assign(simulation.hosts, { [host]: structuredClone(bare.hosts[host]) })
+    Reflect.deleteProperty(simulation.shared, 'ucp')
+    change(simulation)
+    const gone: SimulationSetup = { ...stage, simulation }
+    const restore = await planned(topology, gone, restoring(simulation))
+    return { steps: restore.plan.steps, ...(await simulateRun(restore.plan, gone, {})) }
+  }
+
+  it('waits neither for an engine that waits for a manager, nor for replicas that it does not start', async () => {
+    const { steps, run } = await loseManagers(simulation => {
+      Object.assign(getOsState(simulation, 'd3').services['docker'] ?? {}, { active: false })
+    })
+    const listAncestors = (id: string): readonly string[] =>
+      steps.find(step => step.id === id)?.needs.flatMap(need => [need, ...listAncestors(need)]) ?? []
+    expect(run.outcome).toBe('done')
+    expect(steps.map(({ kind }) => kind)).not.toContain('loadBalancer.configure')
+    expect(listAncestors('restore.ucp@m3')).not.toContain('docker.engine@d3')
+    expect(listAncestors('ucp.join@d3')).toContain('docker.engine@d3')
+  })
+})
+
 it.each(['is a new machine', 'has its engine off'])(
   'restores no second swarm beside the one that lives, where the manager it was taken from %s',
   async how => {
