@@ -16,6 +16,7 @@ import {
   findPossibleSwarmMembersWithDockerStopped,
 } from '../../products/docker/stoppedEngine.ts'
 import { swarmQuery } from '../../products/docker/swarmFacts.ts'
+import { startedFact } from '../../products/dtr/facts.ts'
 import { dtrClusterQuery, dtrPingQuery, asDtrTopology } from '../../products/dtr/queries.ts'
 import { buildUcpHealthyCheck } from '../../products/ucp/cluster.ts'
 import { ensureEnginesRunning } from '../apply/docker/converge.ts'
@@ -28,11 +29,6 @@ import type { Recipe } from './recipe.ts'
 import { isEngineDown, refuseRecovery, assessDtr, countPossibleDtrMembers } from './verdicts.ts'
 
 const STARTUP_TIMEOUT_SECONDS = 600
-/**
- * Shorter timeout for DTR's start, used when half or more of the playbook's replicas are missing.
- * DTR will then probably not reach a quorum. It can only if the missing replicas were never members.
- */
-const MINORITY_TIMEOUT_SECONDS = 120
 
 /** Plans starting the stopped Docker Engines and waiting for the swarm managers. Nothing is installed or joined. */
 function startEngines(lost: readonly HostName[]): StepPlanner {
@@ -106,6 +102,19 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
     )
     const [first] = planned
     if (!first) return starts
+    const needs = [...after, ...starts.map(({ id }) => id)]
+    // A minority has a quorum only if the missing replicas were never members. Its first answer tells.
+    if (completeReplicas.length <= countPossibleDtrMembers(context) / 2) {
+      const started = planned.map(replica => ({
+        ...dtrPingQuery(replica),
+        fact: startedFact.name,
+        is: { started: true },
+      }))
+      return [
+        ...starts,
+        buildWaitStep({ kind: 'dtr.awake' }, first.host, 'the replicas answer', started, needs),
+      ]
+    }
     const members = Object.fromEntries(completeReplicas.map(({ id }) => [id, { fresh: true, present: true }]))
     // Listing DTR's replicas needs a login, which fails if the balancer or the UCP manager that verifies it is down.
     // So find out whether all of them will be running. If not, the list of replicas is not checked.
@@ -123,18 +132,9 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
       ...planned.map(replica => ({ ...dtrPingQuery(replica), is: { database: true } })),
       ...(mayLoginFail ? [] : [{ ...dtrClusterQuery(dtrTopology, first), is: { members } }]),
     ]
-    const needs = [...after, ...starts.map(({ id }) => id)]
-    const isMajority = completeReplicas.length > countPossibleDtrMembers(context) / 2
-    const wait = buildWaitStep(
-      { kind: 'dtr.awake' },
-      first.host,
-      'the replicas see each other again',
-      goal,
-      needs,
-    )
     return [
       ...starts,
-      isMajority ? wait : { ...wait, run: [{ await: goal, withinSeconds: MINORITY_TIMEOUT_SECONDS }] },
+      buildWaitStep({ kind: 'dtr.awake' }, first.host, 'the replicas see each other again', goal, needs),
     ]
   }
 }

@@ -79,6 +79,7 @@ export const helperFact: Fact<HelperContainer> = {
     "The bootstrapper's container dtr-phase2 on a host: {running, left, since}. left: it remains from an interrupted run. since: when it was made, if it exists.",
   subject: (_, host) => `the bootstrapper on ${host}`,
   reason: adviseOnDtrInstallerContainer,
+  showsWork: true,
   scope: 'cluster',
   probe: () => listReplicasCommand,
   parse(exit) {
@@ -143,6 +144,19 @@ export const pingFact: Fact<{
       database: status === '200' || isNonDatabaseFailure(status, error),
       error,
     }
+  },
+}
+
+export const startedFact: Fact<{ readonly started: boolean }> = {
+  name: 'dtr.started',
+  subject: (_, host) => `DTR on ${host}`,
+  about:
+    'Whether a replica gives a verdict on its own health, good or bad, args {port}: null if nothing listens, else {started}.',
+  scope: 'cluster',
+  probe: args => pingFact.probe(args),
+  parse(exit) {
+    const ping = pingFact.parse(exit, undefined)
+    return ping && { started: [200, 500, 503].includes(ping.code) }
   },
 }
 
@@ -361,6 +375,7 @@ export const dtrFacts: readonly Fact[] = [
   replicaFact,
   helperFact,
   pingFact,
+  startedFact,
   clusterFact,
   memberFact,
   unhealthyMemberFact,

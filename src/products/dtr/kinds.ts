@@ -19,7 +19,7 @@ export const dtrStepKinds: readonly KindPage[] = [
     kind: 'dtr.awake',
     title: 'Wait until restarted DTR replicas are healthy',
     when: 'So many replicas were stopped that the registry did not work.',
-    does: "Waits until DTR's database has a quorum and every replica has reported its health. The timeout is ten minutes, or two minutes if most of the playbook's replicas do not exist.",
+    does: "Waits until DTR's database has a quorum and every replica has reported its health. If most of the playbook's replicas do not exist, waits only until the others answer.",
     care: 'Changes nothing.',
   },
   {

@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto'
 import { getProperty, parseJson, stringOrEmpty } from '../../os/text.ts'
 import { type Fact, factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
@@ -9,6 +10,7 @@ import {
   isDnsObstacle,
   normalizeUcpAddress,
 } from '../balancer/ucpRoute.ts'
+import { ucpCaFact, ucpNodeQuery } from '../ucp/facts.ts'
 import { buildManagerUrl } from './commands.ts'
 import { loginManagerFact } from './facts.ts'
 import { adminQueryArgs, type DtrTopology } from './queries.ts'
@@ -70,8 +72,31 @@ export function readLoginAddress(dtrTopology: DtrTopology, facts: Facts): LoginA
 }
 
 /**
+ * True if the managers have, or are about to have, different CAs that the playbook does not replace. DTR trusts only one.
+ * A manager that joins gets UCP's own CA, whatever certificates the others were given.
+ */
+export function willCasDiffer({ ucp }: DtrTopology, facts: Facts): boolean {
+  if (ucp.certificates) return false
+  const answers = ucp.managers.map(host =>
+    lookUpAnswer(factQuery(ucpCaFact, host, { port: ucp.controllerPort }), facts),
+  )
+  const cas = [...new Set(answers.flatMap(answer => answer?.pem.trim() ?? []))]
+  const isJoining = ucp.managers.some(host => lookUpAnswer(ucpNodeQuery(host), facts) === null)
+  return cas.some(isForeignCa) && (isJoining || cas.length > 1)
+}
+
+/** True for a CA that UCP has not made itself. UCP calls its own "UCP Client Root CA" or "swarm-ca", and MKE likewise. */
+function isForeignCa(pem: string): boolean {
+  try {
+    return !/(UCP|MKE) (Client|Cluster) Root CA|swarm-ca/i.test(new X509Certificate(pem).subject)
+  } catch {
+    return false
+  }
+}
+
+/**
  * Tells how the plan endangers the balanced address at which DTR checks logins now:
- * - closes: the balancer will stop listening on that port, or a replica cannot use the address
+ * - closes: the balancer will stop listening on that port, a replica cannot use the address, or managers with different CAs answer there
  * - renamed: only the name changes, and a new certificate may lack the old one
  */
 export function findDangerToLoginAddress(
@@ -87,7 +112,7 @@ export function findDangerToLoginAddress(
       ({ obstacle }) =>
         isDnsObstacle(obstacle) || (obstacle === 'unreachable' && blocked.length < dtr.replicas.length),
     )
-    return hasOwnObstacle ? 'closes' : undefined
+    return hasOwnObstacle || willCasDiffer(dtrTopology, facts) ? 'closes' : undefined
   }
   if (listServersInBalancers(topology, facts, 'ucp_https').length === 0) return undefined
   const port = Number(/:(\d+)$/.exec(current.at)?.[1] ?? 443)

@@ -63,6 +63,18 @@ no backup is planned through a stopped replica:
 no manager joins while UCP's certificate lacks its address:
   - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.managers ["m1","m2","m3","m4","m5"]; apply'
   - 12 RB0216; ucp.join@m4; never RB0216 ucp.join
+a manager that is restarted after autolock was turned on is unlocked:
+  - 'swarm-ha: own-steps 1; set swarm.autolock true'
+  - apply 0 swarm.autolock step.service@m3; never recover
+nobody waits for a manager that was given up while its engine was off:
+  - 'swarm-ha: power-off m2; power-off m3; follow-advice; power-on m3; stop-engines; follow-advice'
+  - docker.engine@m3; swarm.rejoin@m3
+nobody waits for a manager that is locked:
+  - 'swarm-ha: set swarm.autolock true; apply; next-run host-dies 5 4; power-cut; stop-engines; follow-advice'
+  - docker.unlock
+a resumed join does not wait for a balancer that it has not changed:
+  - 'dtr-ha: set loadBalancer.kind "nginx"; apply; next-run hangs 20 4; replace-disk d3; follow-advice'
+  - apply 17 dtr.join@d3
 no restore is advised that the playbook does not fit:
   - 'swarm-ha: set swarm.managers ["m1","m2","m4"]; apply --prune; lose-all-hosts'
   - status RB1120 next:explain:RB0532; person fit backup; restore 0
@@ -72,9 +84,9 @@ a backup of a manager that has left is renewed:
 nobody waits for a leader that cannot come:
   - 'swarm-ha: replace-disk m2; replace-disk m3; stop-engines; apply'
   - apply 12 RB0809
-a minority of replicas gets a short wait, and is repaired without the rebuilt hosts:
+a minority of replicas is not waited for, and is repaired without the rebuilt hosts:
   - 'dtr-ha: replace-disk d2; replace-disk d3; stop-replica d1; apply'
-  - apply 15 dtr.start@d1; recover dtr-majority-loss 0 dtr.repair@d1; never recover dtr.join
+  - apply 12 dtr.start@d1; recover dtr-majority-loss 0 dtr.repair@d1; never recover dtr.join
 DTR is not restored onto a storage without its images:
   - 'dtr-ha: set storage.url "nfs://198.51.100.41/export/dtr"; lose-all-hosts'
   - status next:explain:RB0858; person fit backup; restore.dtr
@@ -365,7 +377,7 @@ a swarm starts empty after a reset:
   - reset 0; apply 0 swarm.init
 a restore tells that the administrator's password has changed since the backup:
   - 'dtr-ha: rotate UCP_ADMIN_PASSWORD; replace-disk m1; replace-disk m2; replace-disk m3'
-  - restore.ucp; RB0845
+  - restore 15 restore.ucp; RB0845; person password; ucp.join@m1; never ucp.scheduling
 status reports that DTR's storage is full:
   - 'dtr-ha: storage-full; follow-advice'
   - status 18

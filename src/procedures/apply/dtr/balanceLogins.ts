@@ -9,7 +9,7 @@ import {
   listRouteOpenChecks,
 } from '../../../products/balancer/ucpRoute.ts'
 import { buildReconfigureCommand } from '../../../products/dtr/commands.ts'
-import { loginAddressQuery, readLoginAddress } from '../../../products/dtr/loginAddress.ts'
+import { loginAddressQuery, readLoginAddress, willCasDiffer } from '../../../products/dtr/loginAddress.ts'
 import {
   asDtrTopology,
   type DtrTopology,
@@ -32,7 +32,8 @@ export const planBalancedLogins: StepPlanner = ({ topology, facts, after }) => {
   const usesOtherBalancer = !!current && current.manager === undefined && current.at !== address
   if (dtrTopology.ucp.managers.length < 2 && !usesOtherBalancer) return []
   if (findBlockedReplicas(topology, facts).some(({ obstacle }) => isDnsObstacle(obstacle))) return []
-  if (current === null || leadsToOtherUcp(dtrTopology, address, facts)) return []
+  if (current === null || leadsToOtherUcp(dtrTopology, address, facts) || willCasDiffer(dtrTopology, facts))
+    return []
   const context = withTargetVersion(createDtrContext(dtrTopology, facts))
   const { contactReplica, installer, changes } = context
   const { leaves: _, ...defaults } = reconfigureStepDefaults(context, after)

@@ -15,6 +15,7 @@ import {
   buildRemoveCommand,
   BOOTSTRAPPER_TIMEOUT_SECONDS,
 } from '../../../products/dtr/commands.ts'
+import { willCasDiffer } from '../../../products/dtr/loginAddress.ts'
 import { dtrClusterQuery, dtrPingQuery, getReplicaRunState } from '../../../products/dtr/queries.ts'
 import {
   ignoreFailureScript,
@@ -30,11 +31,19 @@ import {
 import { reconfigureStepDefaults, buildReconfigureOp } from './reconfigure.ts'
 import { willChangeCertificate } from './weakPoint.ts'
 
+/** Time for DTR's logins to work after its replicas or their manager were restarted. */
+const LOGIN_SECONDS = 120
+/** Time for a balancer to notice a manager that earlier steps have made healthy. */
+const NOTICE_SECONDS = 15
+
 /** Plans making failing logins work. A stopped balancer is started first, which usually spares DTR a restart. */
 export function planLoginRepair({ topology, facts, after }: Context, context: DtrContext): readonly Step[] {
   const starts = planBalancerStart({ topology, facts, after }, findBalancersToStart(topology, facts))
   const last = starts.at(-1)
-  return [...starts, buildMoveLoginsStep(context, last ? [last.id] : after)]
+  const step = buildMoveLoginsStep(context, last ? [last.id] : after)
+  // Earlier steps have waited for all that the plan brings back. So the long wait comes after the repair, and none before it.
+  const run = [...step.run, { await: step.goal, withinSeconds: LOGIN_SECONDS }]
+  return [...starts, { ...step, run, withinSeconds: NOTICE_SECONDS }]
 }
 
 /** Builds the step that makes failing logins work: it points DTR at UCP's balanced name if that works, else at a healthy manager. */
@@ -77,8 +86,7 @@ export function buildMoveLoginsStep(context: DtrContext, needs: readonly StepId[
       buildReconfigureIfLoginFailsOp(context, contactReplica),
     ],
     goal,
-    // Wait up to two minutes for DTR's logins to work, because the UCP manager may have just been started.
-    withinSeconds: 120,
+    withinSeconds: LOGIN_SECONDS,
     ...(deadIds.length > 0 && { risk: 'irreversible' }),
     ...(deadIds.length === 0 &&
       hostsThatMayReturn.length > 0 && { mayFollow: { checks: goal, hosts: hostsThatMayReturn } }),
@@ -94,7 +102,8 @@ function withCurrentPort({ changes }: DtrContext, replica: ReplicaSpec): Replica
 /** Returns UCP's balanced address, unless a login there could fail on some managers only, which one request would not show. */
 function chooseBalancedAddress({ requested, facts }: DtrContext): string | undefined {
   const address = getBalancedAddress(requested.topology)
-  if (address === undefined || willChangeCertificate(requested, facts)) return undefined
+  if (address === undefined || willChangeCertificate(requested, facts) || willCasDiffer(requested, facts))
+    return undefined
   return findBlockedReplicas(requested.topology, facts).some(({ obstacle }) => isDnsObstacle(obstacle))
     ? undefined
     : address

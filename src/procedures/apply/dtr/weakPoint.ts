@@ -11,7 +11,11 @@ import {
   OBSTACLES,
   routeCaFact,
 } from '../../../products/balancer/ucpRoute.ts'
-import { findDangerToLoginAddress, readLoginAddress } from '../../../products/dtr/loginAddress.ts'
+import {
+  findDangerToLoginAddress,
+  readLoginAddress,
+  willCasDiffer,
+} from '../../../products/dtr/loginAddress.ts'
 import type { DtrTopology } from '../../../products/dtr/queries.ts'
 import { ucpCaFact, ucpWebCertificateQuery } from '../../../products/ucp/facts.ts'
 import { buildCertificateServedCheck } from '../../../products/ucp/ownCertificate.ts'
@@ -103,6 +107,11 @@ function findCause(
     }
   if (leadsToOtherUcp(dtrTopology, address, facts))
     return { why: `${address} leads to another UCP`, help: `let the name lead to the balancer${thenApply}` }
+  if (willCasDiffer(dtrTopology, facts))
+    return {
+      why: 'not all managers get their certificates from the same CA',
+      help: `set 'ucp.certificates' to a certificate that names all managers${thenApply}`,
+    }
   const isBalancerReady = buildBalancerHealthChecks(topology).every(check => checkHolds(check, facts))
   const outlastsPlan = (obstacle: Obstacle): boolean =>
     isDnsObstacle(obstacle) ||

@@ -9,6 +9,7 @@ import { findApplicableRecoveryRecipes } from '../../../../src/procedures/recove
 import { loginLoss } from '../../../../src/procedures/recover/loginLoss.ts'
 import { majorityLoss } from '../../../../src/procedures/recover/majorityLoss.ts'
 import { managerLoss } from '../../../../src/procedures/recover/managerLoss.ts'
+import { quorumLoss } from '../../../../src/procedures/recover/quorumLoss.ts'
 import { siteLoss } from '../../../../src/procedures/recover/siteLoss.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
@@ -63,6 +64,22 @@ describe('the manager that checks the logins of DTR is away', () => {
     expect(run.outcome).toBe('done')
     expect(dtrCanReachUcp(simulation)).toBe(true)
     expect(memberHosts(simulation)).toEqual(['d1', 'd2', 'd3'])
+  })
+
+  it('ucp-quorum-loss moves the logins without waiting for the manager that it gives up', async () => {
+    const { run, events, simulation } = await recovered(cluster, powerOff('m1', 'm2'), quorumLoss, [
+      'm1',
+      'm2',
+    ])
+    expect(run.outcome).toBe('done')
+    expect(dtrCanReachUcp(simulation)).toBe(true)
+    const [beganMs = NaN, actedMs = NaN] = ['step-started', 'op-started'].map(kind =>
+      Date.parse(
+        events.find(event => event.kind === kind && 'step' in event && event.step === 'dtr.login@d1')?.at ??
+          '',
+      ),
+    )
+    expect(actedMs - beganMs).toBeLessThan(20_000)
   })
 
   it('dc-loss removes only the replica of the lost site', async () => {
