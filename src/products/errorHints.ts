@@ -1,11 +1,13 @@
 import { serviceErrorHints } from './serviceErrorHints.ts'
-import { LOGIN_REFUSED, REFUSED_PASSWORD_ADVICE } from './ucp/scripts.ts'
 
 /** A pattern in the output of a failed command, and the explanation to show for it. */
 export interface ErrorHint {
   readonly pattern: RegExp
   readonly hint: string
 }
+
+export const REFUSED_PASSWORD_ADVICE =
+  'UCP has another password than ucp.adminPassword. A restored UCP has the password of the day of the backup: log in with that one in a browser and set the current one, or point ucp.adminPassword to it'
 
 /** Known error messages of Docker, UCP and DTR. More specific patterns come first. */
 export const errorHints: readonly ErrorHint[] = [
@@ -55,7 +57,7 @@ export const errorHints: readonly ErrorHint[] = [
     pattern: /(msg="|FATA\[\d+\] |from daemon: )Address already in use/,
     hint: 'an address in an overlay network is still taken, as happens after the swarm was re-created; no port is in use. Another try usually gets a free one. `docker network inspect dtr-ol` on each DTR host lists the addresses',
   },
-  { pattern: new RegExp(LOGIN_REFUSED), hint: REFUSED_PASSWORD_ADVICE },
+  { pattern: /UCP refused the login/, hint: REFUSED_PASSWORD_ADVICE },
   {
     pattern: /port 80 and port 443 are open|port is already allocated|address already in use|EADDRINUSE/i,
     hint: 'another program uses that port: `ss -lntp` on the host shows which',

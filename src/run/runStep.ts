@@ -43,10 +43,9 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     const inDoubt = before.state === 'in-doubt'
     const { ended, open }: Pick<StepRun, 'ended' | 'open'> = inDoubt ? before : { ended: [] }
     const mayStillRun = isLongCommand(step.run[open ?? -1])
-    // A command that has ended may have left a helper at work, before whose end the desired state proves nothing.
     const idleChecks = before.touched && !mayStillRun ? listIdleChecks(step, context) : []
-    if (idleChecks.length > 0) await awaitIdleHosts({ ...step, requires: idleChecks }, context)
-    if (!mayStillRun && isGoalKnownToHold(step, cache)) {
+    const hasLeftoverWork = !(await doAllChecksPass(idleChecks, context))
+    if (!mayStillRun && !hasLeftoverWork && isGoalKnownToHold(step, cache)) {
       recordSkipped()
       return
     }
@@ -75,13 +74,17 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     )
     const isGoalMet = goalHolds(step, cache)
     const isUnneeded = !isMidStep && onlyFor?.every(check => checkHolds(check, cache.latest())) === true
-    if ((isGoalMet && !mayStillRun) || isUnneeded) {
+    if (!hasLeftoverWork && ((isGoalMet && !mayStillRun) || isUnneeded)) {
       recordSkipped()
       return
     }
     const attempt = inDoubt ? before.attempt : before.attempt + 1
     record({ kind: 'step-started', step: step.id, attempt })
-    if (!isMidStep && !before.touched && (await waitForChecksToSelfRecover(step, context))) {
+    if (hasLeftoverWork) await awaitLeftoverWork(step, context)
+    const hasComeTrue = hasLeftoverWork
+      ? goalHolds(step, cache)
+      : !isMidStep && !before.touched && (await waitForChecksToSelfRecover(step, context))
+    if (hasComeTrue) {
       recordSkipped()
       return
     }
@@ -103,12 +106,20 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     }
     await runAttempts(step, progress, isMidStep, context).catch(async (error: unknown) => {
       // Ignore the interrupted command's failure if the desired state holds anyway, for example after a manual fix.
-      if (!isGoalMet || !hasOpEnded(error, open) || !(await doAllChecksPass(step.goal, context))) throw error
+      if (!isGoalMet || !hasOpEnded(error, open)) throw error
+      await awaitLeftoverWork(step, context)
+      if (!(await doAllChecksPass(step.goal, context))) throw error
     })
     record({ kind: 'step-done', step: step.id, how: 'changed' })
   } catch (error) {
     record({ kind: 'step-failed', step: step.id, failure: toFailure(error, step) })
   }
+}
+
+/** Waits for a helper that a command of the step has left at work. Until its end, the desired state proves nothing. */
+async function awaitLeftoverWork(step: Step, context: StepContext): Promise<void> {
+  const requires = listIdleChecks(step, context)
+  if (requires.length > 0) await awaitIdleHosts({ ...step, requires }, context)
 }
 
 async function awaitIdleHosts(step: Step, context: StepContext): Promise<void> {

@@ -14,6 +14,7 @@ import type { HostName, Json, Value } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { UcpSpec } from '../../playbook/topology.ts'
 import { wakeOnContainerEvent } from '../docker/engineApi.ts'
+import { REFUSED_PASSWORD_ADVICE } from '../errorHints.ts'
 import { buildGetConfigCommand } from './commands.ts'
 import { parseLicenseExpiryMs } from './license.ts'
 import { ownCertificateFact } from './ownCertificate.ts'
@@ -25,7 +26,6 @@ import {
   READ_LICENSE_SCRIPT,
   COUNT_LEFTOVERS_SCRIPT,
   WEB_CERTIFICATE,
-  REFUSED_PASSWORD_ADVICE,
 } from './scripts.ts'
 import {
   readUcpConfigSectionViaApi,

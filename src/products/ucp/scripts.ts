@@ -1,8 +1,6 @@
 /** Shell scripts for UCP. Passwords and tokens are passed on stdin, never as arguments, and sent only to 127.0.0.1. */
 
 export const LOGIN_REFUSED = 'UCP refused the login of its administrator'
-export const REFUSED_PASSWORD_ADVICE =
-  'UCP has another password than ucp.adminPassword. A restored UCP has the password of the day of the backup: log in with that one in a browser and set the current one, or point ucp.adminPassword to it'
 
 /** Shell code that logs in to UCP with the credentials in $body. Leaves $token empty if UCP refuses them, and exits on other errors. */
 const FETCH_TOKEN = `url=https://127.0.0.1:$1

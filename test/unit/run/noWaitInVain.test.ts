@@ -76,7 +76,11 @@ it('does not give a step the time to come true by itself again when it is resume
 
 describe('a helper that outlives the command of its step', () => {
   const idle = { fact: 'web.member', host: 'b', is: { busy: false }, withinSeconds: 600 }
-  const step: Step = { ...joinA, requires: [idle] }
+  const step: Step = {
+    ...joinA,
+    requires: [idle],
+    run: [{ exec: { argv: ['web', 'join'] }, timeoutSeconds: 900 }],
+  }
 
   function startHelper(code: number | undefined, busyPolls: number) {
     const a = joinsAt(1, code)
@@ -94,6 +98,14 @@ describe('a helper that outlives the command of its step', () => {
   it('is waited for after a command whose end nobody saw', async () => {
     const { stage, isBusy } = startHelper(undefined, 20)
     expect([(await time(step, stage)).run.outcome, isBusy()]).toEqual(['done', false])
+  })
+
+  it('is waited for by a resume that learns only now that the command has failed', async () => {
+    const { stage, isBusy } = startHelper(1, 20)
+    const { events } = await time(step, stage)
+    Object.assign(stage.hosts['a'] ?? {}, { exec: () => bad(1) })
+    const past = events.slice(0, events.findIndex(({ kind }) => kind === 'op-started') + 1)
+    expect([(await time(step, stage, { past })).run.outcome, isBusy()]).toEqual(['done', false])
   })
 
   it('fails the resume if it never ends', async () => {
