@@ -3,20 +3,6 @@
 # `npm run lives -- --ci --update` rewrites this file.
 'data: status reports no work, but swarm-ha has lost uploads of which the damage left a copy':
   - the plan says that the managers which are left were given up
-'exit code: apply fails at dtr.balanceLogins on an undamaged cluster':
-  - no manager joins while UCP's certificate lacks its address
-'exit code: apply fails at step.service on an undamaged cluster':
-  - 'swarm-ha: own-steps 1; set swarm.autolock true'
-'no wait in vain: apply waits five minutes or more and fails at docker.awake':
-  - 'swarm-ha: power-off m2; power-off m3; follow-advice; power-on m3; stop-engines; follow-advice'
-'no wait in vain: apply waits five minutes or more and fails at step.service':
-  - 'swarm-ha: own-steps 1; set swarm.autolock true'
-'no wait in vain: resume waits five minutes or more and fails at docker.awake':
-  - 'swarm-ha: set swarm.autolock true; apply; next-run host-dies 5 4; power-cut; stop-engines; follow-advice'
-'no wait in vain: resume waits five minutes or more and fails at dtr.join':
-  - 'dtr-ha: set loadBalancer.kind "nginx"; apply; next-run hangs 20 4; replace-disk d3; follow-advice'
-'no wait in vain: resume waits five minutes or more and fails at step.service':
-  - 'swarm-ha: own-steps 1; set swarm.autolock true'
 'useful advice: resume advises resume --replan, which is refused':
   - a collection that cannot be planned again can be given up
   - a restore that is no longer needed can be given up
@@ -32,7 +18,7 @@
   - a restore that is no longer needed can be given up
   - a resume without a host does not hide that the storage was wiped
   - an edited storage does not hide from a resume that the old one was wiped
-  - 'swarm-ha: set swarm.autolock true; apply; next-run host-dies 5 4; power-cut; stop-engines; follow-advice'
+  - nobody waits for a manager that is locked
 'useful advice: status advises resume, which changes nothing and ends with 12 (the storage in registry-ha.yml was changed after run RUN began)':
   - an edited storage does not hide from a resume that the old one was wiped
 'useful advice: status advises resume, which changes nothing and ends with 13 (a host has no record of run RUN and seems to be reinstalled)':
@@ -53,5 +39,3 @@
   - a resume does not hide that the storage was wiped
   - a resume without a host does not hide that the storage was wiped
   - an edited storage does not hide from a resume that the old one was wiped
-'way out: the advice leads nowhere: status reports work, and apply fails at dtr.balanceLogins':
-  - no manager joins while UCP's certificate lacks its address
