@@ -246,7 +246,7 @@ export const verbTable: readonly VerbEntry[] = [
     usage: 'abandon [run]',
     description: 'Abandon a stopped run and unlock its hosts, without undoing its changes',
     positionals: runId,
-    flags: ['runs-dir', 'yes'],
+    flags: ['runs-dir', 'from-host', 'yes'],
     load: async () => (await import('./verbs/abandon.ts')).abandon,
   },
   {

@@ -14,6 +14,7 @@ export function connectReadOnly(connect: Connect): Connect {
         `${action} on ${host.name} in a read-only session; this is a bug in runbook`,
       )
     }
+    const [lease, keep] = [session.lease?.bind(session), session.keep?.bind(session)]
     return {
       probe: (lines, options) => session.probe(lines, options),
       exec: line => Promise.resolve().then(() => refuse(`"${line.argv[0] ?? ''}"`)),
@@ -21,6 +22,13 @@ export function connectReadOnly(connect: Connect): Connect {
       ...(session.hold && { hold: session.hold.bind(session) }),
       ...(session.read && { read: session.read.bind(session) }),
       ...(session.audit && { audit: session.audit.bind(session) }),
+      ...(lease && {
+        lease: async action => (action.verb === 'look' ? lease(action) : refuse(`lease ${action.verb}`)),
+      }),
+      ...(keep && {
+        keep: async action =>
+          action.verb === 'get' || action.verb === 'list' ? keep(action) : refuse(`writing ${action.path}`),
+      }),
       ...(session.hostKey && { hostKey: session.hostKey.bind(session) }),
       close: () => session.close(),
     } satisfies Session

@@ -22,6 +22,8 @@ export type Failure =
       readonly detail: string
       readonly help: string
       readonly refused?: true
+      /** Set if a backup archive failed its check, or could not be read for it. */
+      readonly archive?: 'corrupt' | 'unread'
     }
   /** A precondition of the step is false, which means that the hosts differ from what the plan expects. */
   | { readonly why: 'diverged'; readonly check: Check; readonly seen: Json; readonly detail: string }

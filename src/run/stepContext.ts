@@ -6,7 +6,7 @@ import type { Event, Failure } from './event.ts'
 import type { FactCache } from './factCache.ts'
 import type { Sessions, World } from './world.ts'
 
-export const CHANGED_INPUT_HELP =
+const CHANGED_INPUT_HELP =
   'restore the secret or file as it was when the plan was made, then resume the run. To use its current content instead, resume with --replan'
 
 export type UntimedEvent = Event extends infer E ? (E extends Event ? Omit<E, 'at'> : never) : never

@@ -22,12 +22,19 @@ const PIECE_BLOCKS = 16
 /** Bytes per streamed upload (64 MiB). At most this much is resent after a lost connection. */
 const UPLOAD_BYTES = 1024 * BLOCK_BYTES
 
-/** Advice for a corrupt backup archive. Old journals are searched for this text, so it must not change. */
-export const BAD_ARCHIVE_HELP =
-  'this set stays incomplete, and a resume would only check the same file again: make a new set. If that fails too, check the free space of the host and of the store'
-/** Advice for a backup file that could not be read from the store, which may be a temporary problem. */
-export const UNREAD_ARCHIVE_HELP =
-  'if the store was away, resume. If the file is gone or damaged, make a new set'
+const ARCHIVE_HELP = {
+  corrupt:
+    'this set stays incomplete, and a resume would only check the same file again: make a new set. If that fails too, check the free space of the host and of the store',
+  unread: 'if the store was away, resume. If the file is gone or damaged, make a new set',
+}
+
+class ArchiveError extends StoreError {
+  readonly archive: keyof typeof ARCHIVE_HELP
+  constructor(message: string, archive: keyof typeof ARCHIVE_HELP) {
+    super(message, ARCHIVE_HELP[archive])
+    this.archive = archive
+  }
+}
 
 /**
  * Transfers a large file between a host and a backup store, or uploads a local file to a host.
@@ -42,11 +49,18 @@ export async function runTransferOp(
   const { world, record } = context
   const host = op.on ?? step.host
   const shown = showOp(op)
-  const interrupted = (detail: string, help: string, mayBeDone = false): StepFailed =>
-    new StepFailed({ why: 'interrupted', host, detail, help, ...(!mayBeDone && { refused: true }) })
+  const interrupted = (error: StoreError): StepFailed =>
+    new StepFailed({
+      why: 'interrupted',
+      host,
+      detail: error.message,
+      help: error.help,
+      ...(!error.mayBeDone && { refused: true }),
+      ...(error instanceof ArchiveError && { archive: error.archive }),
+    })
   const runTransfer = selectTransferRunner(op, host, context)
   if (runTransfer === undefined)
-    throw interrupted('there is no store here', 'run it where the store can be reached')
+    throw interrupted(new StoreError('there is no store here', 'run it where the store can be reached'))
   record({ kind: 'op-started', step: step.id, op: index, host, shown })
   const log = (line: string): void => {
     record({ kind: 'output', step: step.id, host, stream: 'out', line: world.redact.text(line) })
@@ -62,7 +76,7 @@ export async function runTransferOp(
     await context.unlessBroken(runTransfer(startMeter, log))
   } catch (error) {
     if (!(error instanceof StoreError)) throw error
-    throw interrupted(error.message, error.help, error.mayBeDone)
+    throw interrupted(error)
   }
   record({ kind: 'op-ended', step: step.id, op: index, code: 0 })
 }
@@ -141,7 +155,7 @@ async function verifyStoredFiles(
     const request = { name, proof, known: storedRecord, ...(secret !== undefined && { secret }) }
     const result = await verifyArchive(store, request, startMeter(storedRecord?.bytes))
     if (result.wrong.length > 0)
-      throw new StoreError(result.wrong.join('; '), result.isUnread ? UNREAD_ARCHIVE_HELP : BAD_ARCHIVE_HELP)
+      throw new ArchiveError(result.wrong.join('; '), result.isUnread ? 'unread' : 'corrupt')
     log(`${name}: ${result.entries} entries, sha256 ${result.sha256}`)
     for (const warning of result.warnings) log(warning)
     sums.push(`${result.sha256}  ${name.slice(name.lastIndexOf('/') + 1)}\n`)

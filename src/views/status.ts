@@ -33,6 +33,9 @@ export interface StatusReport {
     readonly interrupted: boolean
     readonly by: string
     readonly since: string
+    /** The run's state, such as 'resumable', and sentences that say why and what a person can do. */
+    readonly state: string
+    readonly advice: string
   }
   /** Suggested commands, most urgent first. Empty if nothing needs to be done. */
   readonly next: readonly string[]
@@ -122,7 +125,7 @@ export function renderStatusJson(report: StatusReport): string {
 function renderLockHolderNotice({ run }: StatusReport, paint: Paint): readonly string[] {
   if (run === undefined) return []
   const text = run.interrupted
-    ? `Run ${run.id} (${run.by}, ${run.since}) was interrupted and still locks the hosts. Resume it, or abandon it with \`runbook abandon ${run.id}\`.`
+    ? `Run ${run.id} (${run.by}, ${run.since}) was interrupted and still locks the hosts. ${run.advice}`
     : `Run ${run.id} (${run.by}, ${run.since}) is in progress and may be the cause of the problems below.`
   return ['', ...wrapText(text, paint.columns, '')]
 }

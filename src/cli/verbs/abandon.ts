@@ -3,20 +3,24 @@ import { exits } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
+import { loadOrFetchRun } from '../../workflow/runs/fetchRun.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
-import { discardRun, markAbandoned, loadRun } from '../../workflow/runs/runFolder.ts'
+import { getRunAddress } from '../../workflow/runs/outdated.ts'
+import { discardRun, markAbandoned } from '../../workflow/runs/runFolder.ts'
 import { getWithoutAndOnlyFlagValues } from '../../workflow/survey/onlyFlag.ts'
 import { requireConfirmation } from './confirm.ts'
 
 interface AbandonArgs {
   readonly run?: string
+  /** Host to fetch the run from. `run` is a playbook then. */
+  readonly fromHost?: string
   readonly runsDir: string
   readonly yes: boolean
 }
 
 /** Abandons a stopped run and releases its locks. Changes are not undone, and commands still running on hosts continue. */
 export async function abandon(args: AbandonArgs, io: Io): Promise<number> {
-  const storedRun = loadRun(resolve(io.cwd, args.runsDir), args.run)
+  const storedRun = await loadOrFetchRun('abandon', args, resolve(io.cwd, args.runsDir), io)
   const { at: runFolder, origin, plan } = storedRun
   rememberSetValues(origin.playbook, origin.named, origin.set)
   if (!args.yes) await requireConfirmation(`Give up run ${runFolder.id}? Nothing it did is undone.`, io)
@@ -27,8 +31,9 @@ export async function abandon(args: AbandonArgs, io: Io): Promise<number> {
     `${runFolder.id} is given up; ${freedHosts === 1 ? '1 host it held is' : `${freedHosts} hosts it held are`} free\n`,
   )
   for (const failure of unreachable) io.err(`could not reach ${failure.host} to release its lock\n`)
-  const wasStartedByApply = origin.by === undefined
-  const flags = wasStartedByApply ? getWithoutAndOnlyFlagValues(plan) : {}
-  io.err(`next: ${formatCommand({ verb: 'plan', file: origin.named, flags })}\n`)
+  // Only `plan` can look at the part of the cluster that an `apply` had chosen.
+  const flags = origin.by === undefined && plan.only ? getWithoutAndOnlyFlagValues(plan) : undefined
+  const { file } = getRunAddress(storedRun, io.cwd)
+  io.err(`next: ${formatCommand(flags ? { verb: 'plan', file, flags } : { verb: 'status', file })}\n`)
   return unreachable.length > 0 ? exits.unreachable : exits.ok
 }

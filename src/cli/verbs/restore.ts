@@ -17,6 +17,8 @@ export interface RestoreArgs extends RunArgs {
   readonly set?: string
   /** The cluster's name, given to confirm without a prompt. */
   readonly yesName?: string
+  /** Skips reading the archives, for a dry run that only asks whether the plan is accepted. */
+  readonly trustsArchives?: boolean
 }
 
 /** Rebuilds a cluster from a backup set. Verifies the whole set before it shows the plan and asks for confirmation. */
@@ -47,7 +49,12 @@ async function openVerifiedBackupSet(
 ): Promise<{ readonly playbook: ValidPlaybook; readonly restoreSource: RestoreSource }> {
   const backups = await openBackups(args.file, io)
   try {
-    const restoreSource = await verifyBackupForRestore(backups, args.set, line => io.err(`${line}\n`))
+    const restoreSource = await verifyBackupForRestore(
+      backups,
+      args.set,
+      line => io.err(`${line}\n`),
+      args.trustsArchives,
+    )
     return { playbook: backups.playbook, restoreSource }
   } finally {
     await backups.sessions.closeAll()

@@ -18,6 +18,7 @@ import { watchStatus } from '../../workflow/status/watch.ts'
 import { loadValidPlaybook } from '../../workflow/survey/load.ts'
 import { readHosts, guardPlan } from '../../workflow/survey/readHosts.ts'
 import { type Survey, surveyHosts } from '../../workflow/survey/survey.ts'
+import { createNewPlanTrial } from './replan.ts'
 
 export interface StatusArgs {
   readonly file: string
@@ -52,7 +53,7 @@ export async function status(args: StatusArgs, io: Io): Promise<number> {
         io,
       ))
     unusedFirstSurvey = undefined
-    return reportStatus({ ...playbook, topology }, survey, firstRead, io, overdue)
+    return reportStatus({ ...playbook, topology }, survey, firstRead, io, overdue, createNewPlanTrial(io))
   }
   try {
     if (args.watch === true) {

@@ -21,7 +21,7 @@ import { concludeRun, suggestCommandInSummary } from '../runs/conclude.ts'
 import { type DisplayFlags, renderPlanBeforeRun } from '../runs/display.ts'
 import { readRecentDurations } from '../runs/durations.ts'
 import { createFreezeExemption, requireUnlocked, requireUnlockedInLeaseSnapshot } from '../runs/lock.ts'
-import { requireNoRunningCommands } from '../runs/mayResume.ts'
+import { requireNoRunningCommands } from '../runs/runningCommands.ts'
 import { createNextCommandSuggesterForFailedRun, listPinnedBranches } from '../runs/outdated.ts'
 import { rollBackIfRequested } from '../runs/rollback.ts'
 import {

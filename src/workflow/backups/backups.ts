@@ -125,11 +125,14 @@ export async function verifyBackupForRestore(
   opened: Pick<OpenBackups, 'store' | 'spec' | 'secret' | 'playbook'>,
   name: string | undefined,
   log?: (line: string) => void,
+  trustsArchives = false,
 ): Promise<RestoreSource> {
   const { spec } = opened
   const { file } = opened.playbook
   const summary = await quitOnStoreError(findNamedOrNewestBackupSet(opened, name, log))
-  const problems = await quitOnStoreError(findBackupProblems(opened, summary, log))
+  const problems = trustsArchives
+    ? summary.missing
+    : await quitOnStoreError(findBackupProblems(opened, summary, log))
   const { set, assessment } = summary
   if (assessment?.marked !== undefined)
     log?.(`set ${summary.name} is marked, because ${sanitizeOutput(assessment.marked)}`)

@@ -9,13 +9,12 @@ import { loadValidPlaybook } from '../survey/load.ts'
 import { applyMayFailFlag } from '../survey/mayFail.ts'
 import { getWithoutAndOnlyFlagValues } from '../survey/onlyFlag.ts'
 import { compilePlanOffline } from '../survey/survey.ts'
-import { replayJournal } from './openCommands.ts'
+import { listUnfinishedSteps } from './openCommands.ts'
 import { readPlanningFacts, type StoredRun } from './runFolder.ts'
 
 /** Lists the unfinished steps of an `apply` that the playbook no longer has, or that it would now do differently. */
 export async function listEditedUnfinishedSteps(run: StoredRun, io: Io): Promise<readonly Step[]> {
-  const states = replayJournal(run).steps
-  const unfinished = run.plan.steps.filter(({ id, barrier }) => !barrier && states.get(id)?.state !== 'done')
+  const unfinished = listUnfinishedSteps(run).filter(({ barrier }) => !barrier)
   const current = await compileEditedPlaybook(run, io)
   if (current === undefined) return unfinished
   const currentSteps = new Map(current.steps.map(step => [step.id, step]))

@@ -10,8 +10,8 @@ import type { Sessions } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../survey/load.ts'
 import { isExecId } from './lock.ts'
-import { openWritableHostSessions } from './reconnect.ts'
-import { storeFetchedRun, type RunOrigin } from './runFolder.ts'
+import { openHostSessions } from './reconnect.ts'
+import { storeFetchedRun, type RunOrigin, type StoredRun, loadRun } from './runFolder.ts'
 
 /** Loads a playbook and opens sessions to its hosts, without reading any facts. */
 export async function connectToPlaybookHosts(
@@ -19,7 +19,7 @@ export async function connectToPlaybookHosts(
   io: Io,
 ): Promise<{ readonly playbook: ValidPlaybook; readonly sessions: Sessions }> {
   const playbook = await loadValidPlaybook(file, io)
-  const { sessions } = await openWritableHostSessions(playbook.topology, playbook.folder, io)
+  const { sessions } = await openHostSessions(playbook.topology, playbook.folder, io)
   return { playbook, sessions }
 }
 
@@ -44,9 +44,32 @@ async function* listJournalCopies(
   for (const id of ids.sort((a, b) => Number(b === run) - Number(a === run))) yield [host, id]
 }
 
-/** Downloads the run that last locked a host, or else the host's newest run of this playbook. Returns the run's id. */
-export async function fetchRun(named: string, file: string, runsDir: string, io: Io): Promise<string> {
-  const { playbook, sessions } = await connectToPlaybookHosts(file, io)
+/** Loads the run with this id, or the newest. With `--from-host`, `run` is a playbook, and the run is fetched first. */
+export async function loadOrFetchRun(
+  verb: string,
+  { run, fromHost }: { readonly run?: string | undefined; readonly fromHost?: string | undefined },
+  runsDir: string,
+  io: Io,
+): Promise<StoredRun> {
+  if (fromHost === undefined) return loadRun(runsDir, run)
+  if (run === undefined)
+    throw new Quit('usage', '--from-host needs the playbook', `runbook ${verb} --from-host HOST FILE`)
+  const { playbook, sessions } = await connectToPlaybookHosts(run, io)
+  const { id, host } = await fetchRun(fromHost, playbook, sessions, runsDir).finally(() =>
+    sessions.closeAll(),
+  )
+  io.err(`fetched run ${id} from ${host}\n`)
+  return loadRun(runsDir, id)
+}
+
+/** Downloads the run that last locked a host, or else the host's newest run of this playbook. */
+export async function fetchRun(
+  named: string,
+  playbook: ValidPlaybook,
+  sessions: Sessions,
+  runsDir: string,
+): Promise<{ readonly id: string; readonly host: string }> {
+  const { file } = playbook
   const { hosts, name } = playbook.topology
   if (!Object.hasOwn(hosts, named))
     throw new Quit('usage', `${file} has no host '${named}'`, `its hosts: ${Object.keys(hosts).join(', ')}`)
@@ -82,14 +105,11 @@ export async function fetchRun(named: string, file: string, runsDir: string, io:
         ssh: playbook.topology.ssh,
       }
       storeFetchedRun(runsDir, id, { plan: fetchedPlan, origin, journal })
-      io.err(`fetched run ${id} from ${host}\n`)
-      return id
+      return { id, host }
     }
   } catch (error) {
     if (!(error instanceof Unreachable)) throw error
     throw new Quit('unreachable', sanitizeOutput(error.message), sanitizeOutput(error.help))
-  } finally {
-    await sessions.closeAll()
   }
   const withoutCopy = `If no copy is left: check with ps that no host still runs its commands, then ${formatCommand({ verb: 'lock break', file })} --reason WHY, and ${formatCommand({ verb: 'plan', file })}`
   if (damaged)

@@ -206,11 +206,14 @@ function suggestHowToUnlockHost({ host, state, holder }: HostLease): string {
     return 'a `runbook exec` was killed while it held the lock: check that its command has ended on the host, then runbook lock break FILE --reason WHY'
   if (holder?.drill === true)
     return `that drill is unfinished. Run one of: runbook drill resume ${runId} | runbook drill stop FILE, then runbook lock break FILE --reason WHY`
+  // The lock does not tell in which folder the run began, nor whether it can still be resumed. `status` finds out both.
   const fetch = `runbook resume --from-host ${host} FILE`
-  const giveUp = `runbook rollback ${runId} | runbook abandon ${runId}`
-  return holder?.from === hostname()
-    ? `that run is unfinished. Run one of: runbook resume ${runId} | ${fetch} | ${giveUp}`
-    : `that run is unfinished, and began on another machine. Run ${fetch}, or on that machine one of: runbook resume ${runId} | ${giveUp}`
+  const inFolder = `in the folder where it began, one of: runbook resume ${runId} | runbook rollback ${runId} | runbook abandon ${runId}`
+  const choices =
+    holder?.from === hostname()
+      ? `. Run ${inFolder}; anywhere else: ${fetch}`
+      : `, and began on another machine. Run ${fetch}; or ${inFolder}`
+  return `that run is unfinished${choices}\nnext: runbook status FILE`
 }
 
 /** Describes a host's lease in one line. The fields come from the host, so control characters are removed. */

@@ -19,6 +19,11 @@ export function replayJournal({ at, plan, past }: Pick<StoredRun, 'at' | 'plan' 
   return applyEvents(createRunState(at.id, plan, planDigest(plan)), past.events)
 }
 
+export function listUnfinishedSteps(run: Pick<StoredRun, 'at' | 'plan' | 'past'>): readonly Step[] {
+  const { steps } = replayJournal(run)
+  return run.plan.steps.filter(({ id }) => steps.get(id)?.state !== 'done')
+}
+
 /** Lists the commands that the journal records as started but not as ended. */
 export function listOpenCommands(run: Pick<StoredRun, 'at' | 'plan' | 'past'>): readonly OpenCommand[] {
   const { steps } = replayJournal(run)

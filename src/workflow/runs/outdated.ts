@@ -1,20 +1,24 @@
-import { resolve } from 'node:path'
+import { dirname, resolve } from 'node:path'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { RUNS_DIR } from '../../adapters/terminal/options.ts'
 import { packageVersion } from '../../adapters/terminal/package.ts'
+import type { RunAddress } from '../../diagnosis/run.ts'
+import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
+import { isPlaybookAction } from '../../plan/effects.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
 import type { FactRef } from '../../plan/step.ts'
+import { powerCut } from '../../procedures/recover/powerCut.ts'
 import type { Run } from '../../run/fold.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
-import { CHANGED_INPUT_HELP } from '../../run/stepContext.ts'
-import { BAD_ARCHIVE_HELP, UNREAD_ARCHIVE_HELP } from '../../run/transfer.ts'
+import { isWaitOnlyStep } from '../../run/waitFor.ts'
 import type { Sessions, World } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { loadValidPlaybook } from '../survey/load.ts'
 import { getWithoutAndOnlyFlagValues } from '../survey/onlyFlag.ts'
 import { mayHaveStepsStillRunning } from './openCommands.ts'
-import { type StoredRun, type RunOrigin, type PlanInputs, formatRunArgument } from './runFolder.ts'
+import type { StoredRun, PlanInputs } from './runFolder.ts'
 
 /** Lists the git branches that the plan uses, each with the commit that it pointed to at planning time. */
 export function listPinnedBranches(refs: readonly FactRef[], facts: Facts): PlanInputs['branches'] {
@@ -64,73 +68,92 @@ export async function findMovedBranches(
   return [...new Set(sentences)]
 }
 
-/** True if a resume cannot help, because a backup archive is corrupt or was unreadable twice. */
-function hasUnusableBackupArchive({ steps }: Pick<Run, 'steps'>): boolean {
-  return [...steps.values()].some(
-    ({ failure, attempt }) =>
-      failure?.why === 'interrupted' &&
-      (failure.help === BAD_ARCHIVE_HELP || (failure.help === UNREAD_ARCHIVE_HELP && attempt > 1)),
-  )
-}
-
 type StartedRun = Pick<StoredRun, 'at' | 'plan' | 'origin'>
 
-function choosePlaybookPath({ named, playbook }: RunOrigin, cwd: string): string {
-  return resolve(cwd, named) === playbook ? named : playbook
+/** Makes a run's plan again without running it. Returns whether it is accepted, or undefined if that could not be told. */
+export type TryNewPlan = (run: StartedRun) => Promise<boolean | undefined>
+
+export function describeEdit({ origin, at }: StartedRun): string {
+  return `${origin.named}, or a file that it names, has changed since run ${at.id} began`
+}
+
+export function getRunAddress({ at, origin: { named, playbook } }: StartedRun, cwd: string): RunAddress {
+  const runsDir = dirname(at.folder)
+  return {
+    id: at.id,
+    file: resolve(cwd, named) === playbook ? named : playbook,
+    runsDir: runsDir === resolve(cwd, RUNS_DIR) ? undefined : runsDir,
+  }
+}
+
+export function adviseApply(run: StartedRun, cwd: string): AdvisedCommand {
+  const { prune, mayFail } = run.origin
+  const { without, only } = getWithoutAndOnlyFlagValues(run.plan)
+  const { file } = getRunAddress(run, cwd)
+  return { verb: 'apply', file, flags: { prune, without, only, mayFail } }
 }
 
 /** Returns the command that replaces the rest of a failed run with a new plan. */
-function formatReplanCommand(startedRun: StartedRun, cwd: string): string {
-  const { by: command } = startedRun.origin
+function adviseNewPlan(run: StartedRun, cwd: string): AdvisedCommand {
+  const { by } = run.origin
+  const { id, file, runsDir } = getRunAddress(run, cwd)
   // Normally, suggest repeating the `apply` or `backup create` command. Use `resume --replan` for all other commands. Also
   // use it if steps may still be running, because it takes over the host locks that the failed run kept.
-  if (mayHaveStepsStillRunning(startedRun) || (command !== undefined && command.verb !== 'backup'))
-    return `runbook resume ${formatRunArgument(startedRun.at, cwd)} --replan`
-  return command === undefined
-    ? formatApplyCommand(startedRun, cwd)
-    : formatCommand({ verb: 'backup create', file: choosePlaybookPath(startedRun.origin, cwd) })
+  if (mayHaveStepsStillRunning(run) || (by !== undefined && by.verb !== 'backup'))
+    return { verb: 'resume', subject: id, flags: { runsDir, replan: true } }
+  return by === undefined ? adviseApply(run, cwd) : { verb: 'backup create', file }
 }
 
-export function formatApplyCommand({ plan, origin }: StartedRun, cwd: string): string {
-  const flags = { prune: origin.prune, ...getWithoutAndOnlyFlagValues(plan), mayFail: origin.mayFail }
-  return formatCommand({ verb: 'apply', file: choosePlaybookPath(origin, cwd), flags })
+/** An ending that a resume would only repeat. `isPlanAtFault` is false if the same plan, made again, would end likewise. */
+interface RepeatedEnding {
+  readonly why: string
+  readonly isPlanAtFault: boolean
 }
 
-function wasStoppedByChangedInput({ steps }: Pick<Run, 'steps'>): boolean {
-  return [...steps.values()].some(
-    ({ failure }) => failure?.why === 'interrupted' && failure.help === CHANGED_INPUT_HELP,
-  )
+/** Tells from a run's last ending whether a resume would only repeat it. */
+export function findRepeatedEnding(
+  { plan, origin: { by, winds } }: StartedRun,
+  { outcome, held = [], steps }: Run,
+  wasResumed: boolean,
+): RepeatedEnding | undefined {
+  // The old plan does not repair the member whose absence holds back a step.
+  if (outcome === 'stopped' && wasResumed && held[0])
+    return { why: `${held[0].step} was held back again to keep a majority`, isPlanAtFault: true }
+  if (outcome !== 'failed') return undefined
+  const isStart = by === undefined || (by.verb === 'recover' && by.recipe === powerCut.name)
+  const hasChanged = [...steps.values()].some(({ how }) => how === 'changed')
+  for (const step of plan.steps) {
+    const { failure, attempt = 0 } = steps.get(step.id) ?? {}
+    const archive = failure?.why === 'interrupted' ? failure.archive : undefined
+    if (archive === 'corrupt' || (archive === 'unread' && attempt > 1))
+      return { why: `${step.id} would only check the same file again`, isPlanAtFault: true }
+    if (failure?.why === 'goal-not-met' && isStart && isWaitOnlyStep(step) && !isPlaybookAction(step))
+      return { why: `${step.id} has waited in vain`, isPlanAtFault: false }
+    if (failure?.why === 'diverged' && winds && !hasChanged)
+      return { why: `${step.id} could not begin, even in a new plan`, isPlanAtFault: false }
+  }
+  return undefined
 }
 
-/** True if a step's precondition failed before the run had changed anything. */
-function hasDivergedBeforeAnyStepChanged({ steps }: Pick<Run, 'steps'>): boolean {
-  const states = [...steps.values()]
-  return (
-    states.some(({ failure }) => failure?.why === 'diverged') && states.every(({ how }) => how !== 'changed')
-  )
-}
-
-/** True if the run failed while waiting for a restarted swarm or DTR cluster to regain its quorum. */
-function hasClusterFailedToStart({ steps }: Pick<Run, 'steps'>): boolean {
-  return [...steps].some(([id, { failure }]) => failure !== undefined && /^(docker|dtr)\.awake@/.test(id))
-}
-
-/** Returns a function that suggests a better command than `runbook resume` for failures that resuming would only repeat. */
+/**
+ * Returns a function that suggests a better command than `runbook resume` for failures that resuming would only repeat.
+ * @param resumed set for a resumed run. The plan of any other run was accepted a moment ago, and is not tried again.
+ */
 export function createNextCommandSuggesterForFailedRun(
   startedRun: StartedRun,
   cwd: string,
-  isOutdated = false,
-): (run: Run) => string | undefined {
-  return run => {
-    if (run.outcome === 'stopped') return formatReplanCommand(startedRun, cwd)
-    if (run.outcome !== 'failed')
-      return isOutdated && wasStoppedByChangedInput(run) ? formatReplanCommand(startedRun, cwd) : undefined
-    if (isOutdated || hasUnusableBackupArchive(run)) return formatReplanCommand(startedRun, cwd)
-    if (mayHaveStepsStillRunning(startedRun)) return undefined
-    const file = choosePlaybookPath(startedRun.origin, cwd)
-    if (hasClusterFailedToStart(run)) return formatCommand({ verb: 'recover', file })
-    return startedRun.origin.winds && hasDivergedBeforeAnyStepChanged(run)
-      ? formatCommand({ verb: 'status', file })
+  resumed?: { readonly isOutdated: boolean; readonly tryNewPlan: TryNewPlan },
+): (run: Run) => Promise<string | undefined> {
+  return async run => {
+    const ending = findRepeatedEnding(startedRun, run, resumed !== undefined)
+    // A changed file or secret interrupts a step, which leaves the run in doubt if the step had begun.
+    const isInterrupted = [...run.steps.values()].some(({ failure }) => failure?.why === 'interrupted')
+    const hasFailed = run.outcome === 'failed' || (run.outcome === 'in-doubt' && isInterrupted)
+    const needsNewPlan = (resumed?.isOutdated === true && hasFailed) || ending?.isPlanAtFault === true
+    if (needsNewPlan && (await resumed?.tryNewPlan(startedRun)) !== false)
+      return formatCommand(adviseNewPlan(startedRun, cwd))
+    return needsNewPlan || (ending && !mayHaveStepsStillRunning(startedRun))
+      ? formatCommand({ verb: 'status', file: getRunAddress(startedRun, cwd).file })
       : undefined
   }
 }

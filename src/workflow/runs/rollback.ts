@@ -4,8 +4,8 @@ import { exits, Quit } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { OnFailure } from '../../adapters/terminal/options.ts'
-import { packageVersion } from '../../adapters/terminal/package.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
+import { type RunSigns, judgeRun } from '../../diagnosis/run.ts'
 import { digest } from '../../plan/canonical.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { forecastPlan } from '../../plan/preview.ts'
@@ -18,16 +18,13 @@ import type { PlanReport } from '../../views/text.ts'
 import { requireReachable } from '../survey/readHosts.ts'
 import { type DisplayFlags, renderPlanBeforeRun } from './display.ts'
 import { releaseRun } from './lock.ts'
-import {
-  requireNoRunningCommands,
-  requireNewestCopy,
-  requireRunNotReplacedByLaterRun,
-  requireSameMinorRunbookVersion,
-} from './mayResume.ts'
 import { mayHaveStepsStillRunning, replayJournal } from './openCommands.ts'
 import { connectToContinueRun } from './reconnect.ts'
 import { type StoredRun, loadRun, createRunFolder, readRunJournal, formatRunArgument } from './runFolder.ts'
 import { runLocked, listHostsToLock } from './runLocked.ts'
+import { createRunRefusal } from './runRefusal.ts'
+import { readFolderSigns, readCopySigns } from './runSigns.ts'
+import { requireNoRunningCommands } from './runningCommands.ts'
 
 /**
  * Applies `--on-failure rollback` after a failed run, and returns the final exit code.
@@ -90,8 +87,7 @@ export async function undoRun(
   const storedRun = loadRun(runsDir, args.run)
   const { at: old, plan: originalPlan, origin, past } = storedRun
   rememberSetValues(origin.playbook, origin.named, origin.set)
-  requireRunNotReplacedByLaterRun(storedRun)
-  requireSameMinorRunbookVersion(storedRun, packageVersion())
+  requireJournalValid(storedRun, readFolderSigns(storedRun), io)
   const run = replayJournal(storedRun)
   const { plan, noReturn } = planRollback(originalPlan, run, past.events)
   if (noReturn !== undefined) io.err(explainWhyRollbackStopsAtStep(noReturn))
@@ -109,7 +105,7 @@ export async function undoRun(
     )
   const { world, sessions, refs } = await connectToContinueRun(origin, plan, io)
   try {
-    await requireNewestCopy(storedRun, sessions)
+    requireJournalValid(storedRun, await readCopySigns(storedRun, sessions), io)
     await requireNoRunningCommands(storedRun, sessions)
     const observed = await readFactsFromHosts(refs, world, sessions)
     requireReachable(observed)
@@ -147,6 +143,13 @@ export async function undoRun(
   } finally {
     await sessions.closeAll()
   }
+}
+
+/** Throws if the journal no longer describes the hosts, or if this version of runbook may misread it. */
+function requireJournalValid(run: StoredRun, signs: RunSigns, io: Io): void {
+  const { replaced, otherVersion, newerCopy } = signs
+  const state = judgeRun({ replaced, otherVersion, newerCopy })
+  if (state.is !== 'resumable') throw createRunRefusal(run, state, state, io)
 }
 
 function refuseRollback({ at }: StoredRun, { outcome }: Run, io: Io): never {

@@ -1,5 +1,15 @@
 import { randomBytes } from 'node:crypto'
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  accessSync,
+  constants,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
@@ -205,9 +215,7 @@ export function loadRun(runsDir: string, id: string | undefined): StoredRun {
     throw new Quit(
       'usage',
       `there is no run '${chosen}' in ${runsDir}`,
-      recentIds === ''
-        ? 'if the run began on another machine, fetch it from a host: runbook resume --from-host HOST FILE'
-        : `runs, the newest first: ${recentIds}`,
+      `${recentIds === '' ? '' : `runs, the newest first: ${recentIds}; `}if the run began on another machine or in another folder, fetch it from a host: runbook resume --from-host HOST FILE`,
     )
   }
   const plan = readJsonOfFormat(join(runFolder.folder, 'plan.json'), 'runbook.plan/1') as Plan
@@ -221,6 +229,31 @@ export function loadRun(runsDir: string, id: string | undefined): StoredRun {
       'restore the original file, or fetch the run from a host: runbook resume --from-host HOST FILE --runs-dir elsewhere',
     )
   return { at: runFolder, plan, origin, past }
+}
+
+export function findReplacingRun({ id, folder }: RunFolder): string | undefined {
+  const runsDir = dirname(folder)
+  return listRunIds(runsDir).find(other => {
+    try {
+      const { winds: replacedIds } = readJsonObject(join(runsDir, other, 'run.json')) as Partial<RunOrigin>
+      return other !== id && replacedIds?.includes(id) === true
+    } catch {
+      // A damaged run.json of some other run must not prevent this run from being resumed.
+      return false
+    }
+  })
+}
+
+export function requireWritableJournal({ id, folder, journal }: RunFolder): void {
+  try {
+    accessSync(journal, constants.W_OK)
+  } catch (error) {
+    throw new Quit(
+      'usage',
+      `run ${id} cannot be resumed in ${folder}: ${(error as Error).message}`,
+      'nothing was changed; resume as the user who started the run, or fetch a copy: runbook resume --from-host HOST FILE --runs-dir elsewhere',
+    )
+  }
 }
 
 /** Number of recent runs that are searched for unfinished ones. */
@@ -253,10 +286,10 @@ function findDefaultRunId(runsDir: string): string | undefined {
   )
 }
 
-function isRunDoneAbandonedOrUnreadable({ folder, journal }: RunFolder): boolean {
-  if (existsSync(join(folder, ABANDONED_MARKER))) return true
+function isRunDoneAbandonedOrUnreadable(runFolder: RunFolder): boolean {
+  if (isAbandoned(runFolder)) return true
   try {
-    const last = readJournal(journal).events.at(-1)
+    const last = readJournal(runFolder.journal).events.at(-1)
     return last?.kind === 'run-ended' && last.outcome === 'done'
   } catch {
     return true
@@ -265,10 +298,16 @@ function isRunDoneAbandonedOrUnreadable({ folder, journal }: RunFolder): boolean
 
 const ABANDONED_MARKER = 'given-up'
 
-/** Marks a run as abandoned, so that `resume` without a run id no longer considers it unfinished. */
-export function markAbandoned({ folder }: RunFolder): void {
+export function isAbandoned({ folder }: RunFolder): boolean {
+  return existsSync(join(folder, ABANDONED_MARKER))
+}
+
+/** Marks a run as abandoned, or takes that back. Neither `status` nor `resume` without a run id goes on with such a run. */
+export function markAbandoned({ folder }: RunFolder, isGivenUp = true): void {
+  const marker = join(folder, ABANDONED_MARKER)
   try {
-    writeFileSync(join(folder, ABANDONED_MARKER), '', { mode: 0o600 })
+    if (isGivenUp) writeFileSync(marker, '', { mode: 0o600 })
+    else rmSync(marker, { force: true })
   } catch {
     // Ignore write errors: the run's folder may belong to another user, and marking the run as abandoned is optional.
   }

@@ -60,7 +60,7 @@ export interface JournaledRun {
     readonly done: string
     readonly resume: string
     /** Returns a command to suggest instead of `resume`, for a failure that a resume would only repeat. */
-    readonly failed?: (run: Run) => string | undefined
+    readonly failed?: (run: Run) => Promise<string | undefined>
   }
   readonly io: Io
   /** The operator's decision (`--assume`) on whether a step with an unknown outcome has completed. */
@@ -240,7 +240,7 @@ async function printSummary(
     ),
     meaning: failure =>
       findHintForErrorOutput('line' in failure ? [failure.line] : getFailureOutputTail(failure)),
-    next: suggestNextCommand(run, job),
+    next: await suggestNextCommand(run, job),
   }
   if (io.env['GITHUB_ACTIONS'] === 'true')
     for (const command of buildFailureAnnotations(report)) io.annotate?.(command, 'err')
@@ -278,14 +278,10 @@ function chooseExitCode(
   return exitCodeOfRun(run.outcome, signal)
 }
 
-function suggestNextCommand(run: Run, { next, io, past }: JournaledRun): string {
+async function suggestNextCommand(run: Run, { next, io }: JournaledRun): Promise<string> {
   if (run.outcome === 'done') return next.done
-  if (run.outcome === 'stopped') {
-    // The old plan does not repair the member whose absence holds back a step, so another resume would stop there again.
-    const isHeldAgain = past !== undefined && (run.held?.length ?? 0) > 0
-    return io.insteadOfResume ?? (isHeldAgain ? next.failed?.(run) : undefined) ?? next.resume
-  }
-  return next.failed?.(run) ?? next.resume
+  if (run.outcome === 'stopped' && io.insteadOfResume !== undefined) return io.insteadOfResume
+  return (await next.failed?.(run)) ?? next.resume
 }
 
 /** Registers all secrets of the plan for masking up front, because any step may print another step's secret. */

@@ -25,7 +25,7 @@ import { requireReachable } from '../survey/readHosts.ts'
 import { reportSlowHostsDuring } from '../survey/slowHosts.ts'
 import { formatChangedFacts } from './changedFacts.ts'
 import { type LockedHosts, lockHosts, unlockHosts } from './lock.ts'
-import { requireNoRunningCommands, requireUnknownStepOutcome } from './mayResume.ts'
+import { requireNoRunningCommands, requireUnknownStepOutcome } from './runningCommands.ts'
 import { mayHaveStepsStillRunning } from './openCommands.ts'
 import {
   discardRun,

@@ -1,8 +1,6 @@
-import { resolve } from 'node:path'
 import { exits } from '../../adapters/terminal/exit.ts'
 import { insertPlaybookPath, formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { RUNS_DIR } from '../../adapters/terminal/options.ts'
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import type { ProductHealth, StatusRow } from '../../compile/product.ts'
 import type { Finding } from '../../findings/finding.ts'
@@ -17,13 +15,14 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import { degradeStatusRowIfExpiringSoon } from '../../views/expiry.ts'
 import { getOverallState, type OverdueDrill, type StatusReport } from '../../views/status.ts'
 import { findLostImages } from '../backups/lostImages.ts'
+import type { TryNewPlan } from '../runs/outdated.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
 import { type Connection, type Restorable, prependOrReplaceFinding } from '../survey/restorable.ts'
 import type { Survey } from '../survey/survey.ts'
 import { listDrift } from './foresee.ts'
 import { adviseNextCommands } from './nextCommands.ts'
 import { reportSupportDates } from './support.ts'
-import { addUnfinishedRun } from './unfinishedRun.ts'
+import { readRunState } from './unfinishedRun.ts'
 
 /** Returns the exit code of `runbook status`. A healthy cluster gives 0, even if it differs from the playbook. */
 export function statusExitCode(report: StatusReport): number {
@@ -67,6 +66,7 @@ export async function reportStatus(
   connection: Connection,
   io: Io,
   overdue: readonly OverdueDrill[] = [],
+  tryNewPlan?: TryNewPlan,
 ): Promise<StatusReport> {
   const { topology, file } = playbook
   const seen = await readStatusFacts(topology, survey, connection)
@@ -74,16 +74,15 @@ export async function reportStatus(
   const lostImages = isDataMissing ? undefined : await findLostImages(playbook, seen.facts, connection, io)
   const health = describeHealth(topology, survey, seen, file, connection.world.clock.now())
   const described = [survey.restorable, lostImages].reduce(showMissingData, health)
-  const report = addUnfinishedRun(
-    { ...described, ...(overdue.length > 0 && { overdue }), next: [] },
-    survey,
-    file,
-    resolve(io.cwd, RUNS_DIR),
-  )
-  if (report.run) return report
+  const report = { ...described, ...(overdue.length > 0 && { overdue }) }
   const look = { playbook, survey, restorable: lostImages ?? survey.restorable, connection, io }
   const errors = report.findings.filter(({ severity }) => severity === 'error')
-  const advice = await adviseNextCommands(look, seen.facts, errors)
+  const advise = () => adviseNextCommands(look, seen.facts, errors)
+  const isRecoveryDue = async (): Promise<boolean> =>
+    getOverallState(report) === 'lost' && (await advise()).next.some(({ verb }) => verb === 'recover')
+  const run = await readRunState({ playbook, survey, ...connection, tryNewPlan, isRecoveryDue }, io)
+  if (run) return { ...report, run: run.report, next: run.next ? [formatCommand(run.next)] : [] }
+  const advice = await advise()
   const refusals = advice.refusals.filter(({ code }) => !errors.some(error => error.code === code))
   // `drill plan` changes nothing, and names the command that runs the drill.
   const drills = getOverallState(report) === 'ok' ? overdue.slice(0, 1) : []

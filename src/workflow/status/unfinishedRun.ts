@@ -1,40 +1,145 @@
-import { existsSync } from 'node:fs'
-import { join } from 'node:path'
-import { quote } from '../../plan/quote.ts'
-import { deriveLeaseStateFromStatus } from '../../run/leaseState.ts'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { RUNS_DIR } from '../../adapters/terminal/options.ts'
+import { lockableHosts } from '../../compile/usedHosts.ts'
+import { adviseOnRun, judgeRun, type RunAddress, type RunSigns, type RunState } from '../../diagnosis/run.ts'
+import { Unreachable } from '../../hosts/session.ts'
+import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
+import { isObject } from '../../plan/check.ts'
+import { drillFaultsFact } from '../../procedures/faults/facts.ts'
+import { deriveLeaseStateFromStatus, type HostLease } from '../../run/leaseState.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import type { StatusReport } from '../../views/status.ts'
-import { isExecId, hasHolderExited } from '../runs/lock.ts'
-import type { Survey } from '../survey/survey.ts'
+import { fetchRun } from '../runs/fetchRun.ts'
+import { hasHolderExited, isExecId } from '../runs/lock.ts'
+import { findLostData, type SurveyedPlaybook } from '../runs/lostData.ts'
+import { replayJournal } from '../runs/openCommands.ts'
+import { findRepeatedEnding, hasPlaybookChanged, type TryNewPlan } from '../runs/outdated.ts'
+import { connectToContinueRun, type RunConnection } from '../runs/reconnect.ts'
+import { isAbandoned, loadRun, type StoredRun } from '../runs/runFolder.ts'
+import { findEditedSteps, readFolderSigns, readHostSigns, findChangedFile } from '../runs/runSigns.ts'
 
-/** Adds to a status report which run has locked the hosts. If that run was interrupted, the report suggests resuming it. */
-export function addUnfinishedRun(
-  report: StatusReport,
-  { before }: Pick<Survey, 'before'>,
-  file: string,
-  runsDir: string,
-): StatusReport {
-  const lease = [...(before?.leases ?? [])]
+interface RunLook extends SurveyedPlaybook, RunConnection {
+  readonly tryNewPlan: TryNewPlan | undefined
+  /** Tells whether the cluster does not work until a recovery has run. A run that waits for a host is then given up. */
+  readonly isRecoveryDue: () => Promise<boolean>
+}
+
+/** The run that locks the hosts. No other command that changes them is accepted, even if `next` is undefined. */
+interface UnfinishedRun {
+  readonly next: AdvisedCommand | undefined
+  readonly report: NonNullable<StatusReport['run']>
+}
+
+/** Judges the run that locks the hosts, if there is one. Asks the hosts nothing unless that run was interrupted. */
+export async function readRunState(look: RunLook, io: Io): Promise<UnfinishedRun | undefined> {
+  const leases = [...(look.survey.before?.leases ?? [])]
     .map(([host, seen]) => deriveLeaseStateFromStatus(host, seen))
-    .find(({ state }) => state === 'held' || state === 'interrupted')
-  if (!lease?.holder || isExecId(lease.holder.run)) return report
-  const { host, state, holder } = lease
+    .filter(
+      ({ state, holder }) => (state === 'held' || state === 'interrupted') && !isExecId(holder?.run ?? ''),
+    )
+  const isAlive = ({ state, holder }: HostLease): boolean =>
+    state === 'held' && holder !== undefined && !hasHolderExited(holder)
+  // Of several runs the newest comes first, because an older one cannot lock its hosts before that one has ended.
+  const [newest] = leases.toSorted((a, b) => (b.holder?.run ?? '').localeCompare(a.holder?.run ?? '', 'en'))
+  const lease = leases.find(isAlive) ?? newest
+  if (!lease?.holder) return undefined
+  const { holder } = lease
   const id = sanitizeOutput(holder.run)
-  const interrupted = state === 'interrupted' || hasHolderExited(holder)
-  const run = {
+  const runsDir = resolve(io.cwd, RUNS_DIR)
+  const fromHost = existsSync(join(runsDir, id)) ? undefined : lease.host
+  const address = { id, file: look.playbook.file, fromHost }
+  const readSigns = async (): Promise<RunSigns> => {
+    if (isAlive(lease)) return { running: 'it is in progress' }
+    if (holder.drill) return readDrillSigns(join(runsDir, '../drills', id), look)
+    return fromHost === undefined
+      ? readSignsOfRun(loadRun(runsDir, id), look, io)
+      : readSignsOfCopy(fromHost, look, io)
+  }
+  const signs = await readSigns().catch((error: unknown): RunSigns => {
+    if (!(error instanceof Quit || error instanceof Unreachable)) throw error
+    return { unreadable: `${error.message}${error.help === undefined ? '' : `; ${error.help}`}` }
+  })
+  const isRecoveryDue = judgeRun(signs).is === 'waiting' && (await look.isRecoveryDue())
+  const state = judgeRun({ ...signs, isRecoveryDue })
+  const report = {
     id,
-    interrupted,
+    interrupted: state.is !== 'running',
     by: sanitizeOutput(`${holder.who}@${holder.from}`),
     since: sanitizeOutput(holder.since),
+    state: state.is,
+    advice: sanitizeOutput(`State: ${state.why}.${describeChoices(state, address)}`),
   }
-  if (!interrupted) return { ...report, run, next: [] }
-  let resume = existsSync(join(runsDir, id))
-    ? `resume ${quote(id)}`
-    : `resume --from-host ${host} ${quote(file)}`
-  // A recovery drill can be resumed only on the machine that has its journal. Elsewhere, suggest stopping the drill.
-  if (holder.drill)
-    resume = existsSync(join(runsDir, '../drills', id))
-      ? `drill resume ${quote(id)}`
-      : `drill stop ${quote(file)}`
-  return { ...report, run, next: [`runbook ${resume}`] }
+  return { next: adviseOnRun(state, address), report }
+}
+
+/** Says what a person can do besides the next command, or in its place. */
+function describeChoices(state: RunState, address: RunAddress): string {
+  const giveUp = adviseOnRun({ is: 'toAbandon', why: '' }, address)
+  const abandon = giveUp && `\`${formatCommand(giveUp)}\``
+  const lockBreak = formatCommand({ verb: 'lock break', file: address.file, flags: { reason: 'WHY' } })
+  if (state.is === 'withoutCopy' || (state.is === 'drill' && !state.hasJournal))
+    return ` Its journal is not here. If it is nowhere else, check with ps that no host still runs its commands, then \`${lockBreak}\`.`
+  if (state.is === 'waiting')
+    return ` Resume it when all its hosts are back. If one is gone for good, give the run up with ${abandon}.`
+  return state.is === 'resumable' ? ` Resume it, or give it up with ${abandon}.` : ''
+}
+
+async function readDrillSigns(folder: string, { survey, world, sessions }: RunLook): Promise<RunSigns> {
+  const hasJournal = existsSync(folder)
+  const hosts = hasJournal ? [] : [...(survey.before?.leases.keys() ?? [])]
+  const { facts } = await readFactsFromHosts(
+    hosts.map(host => ({ fact: drillFaultsFact.name, host })),
+    { ...world, facts: new Map([[drillFaultsFact.name, drillFaultsFact]]) },
+    sessions,
+  )
+  const faults = [...facts.values()].flatMap(byId => (isObject(byId) ? Object.values(byId) : []))
+  const isActive = faults.some(fault => isObject(fault) && fault['state'] !== 'undone')
+  return { drill: { hasJournal, hasActiveFaults: isActive || facts.size < hosts.length } }
+}
+
+/** Reads the signs of a run that began elsewhere, from a copy that is kept only for that long. */
+async function readSignsOfCopy(host: string, look: RunLook, io: Io): Promise<RunSigns> {
+  const runsDir = mkdtempSync(join(tmpdir(), 'runbook-run-'))
+  try {
+    const copy = await fetchRun(host, look.playbook, look.sessions, runsDir).catch((error: unknown) => {
+      if (!(error instanceof Quit) || (error.exit !== 'usage' && error.exit !== 'invalid')) throw error
+      return error
+    })
+    if (!(copy instanceof Quit)) return await readSignsOfRun(loadRun(runsDir, copy.id), look, io)
+    return { withoutCopy: copy.message, silentHosts: [...look.survey.unreachable.keys()] }
+  } finally {
+    rmSync(runsDir, { recursive: true, force: true })
+  }
+}
+
+/** Reads the signs that `resume` reads, and two more for which it does not refuse: the run was given up, or would end as before. */
+async function readSignsOfRun(run: StoredRun, look: RunLook, io: Io): Promise<RunSigns> {
+  const quiet = { ...io, err: () => undefined }
+  const isEdited = await hasPlaybookChanged(run, quiet)
+  const wasResumed = run.past.events.filter(({ kind }) => kind === 'run-started').length > 1
+  const silentHosts = [...look.survey.unreachable.keys()]
+  const connection = await connectToContinueRun(run.origin, run.plan, quiet, { silentHosts })
+  const hostSigns = await readHostSigns(run, connection).finally(() => connection.sessions.closeAll())
+  const gone = hostSigns.silentHosts?.find(host => !lockableHosts(look.playbook.topology).includes(host))
+  const signs: RunSigns = {
+    ...hostSigns,
+    ...readFolderSigns(run),
+    givenUp: isAbandoned(run.at)
+      ? 'it was given up while a host did not answer'
+      : gone && `the run needs ${gone}, which does not answer and has left the playbook`,
+    futile:
+      findRepeatedEnding(run, replayJournal(run), wasResumed)?.why ??
+      (isEdited ? findChangedFile(run, connection.world) : undefined),
+    edited: isEdited ? await findEditedSteps(run, quiet) : undefined,
+    lostData: await findLostData(run, quiet, look),
+  }
+  return judgeRun(signs).is === 'outdated'
+    ? { ...signs, isNewPlanAccepted: await look.tryNewPlan?.(run) }
+    : signs
 }

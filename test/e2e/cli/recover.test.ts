@@ -142,9 +142,7 @@ it('says what is left to do when the hosts do not show that loss any more', asyn
     cluster.run(io => resume({ output, parallel, runsDir, replan: true }, io), ['dtr-ha']),
   ).rejects.toMatchObject({
     exit: 'refused',
-    help: expect.stringMatching(
-      /^runbook abandon \S+-dtr-ha-1\w{4}, then runbook recover dtr-ha.yml/,
-    ) as string,
+    help: expect.stringMatching(/\nnext: runbook abandon \S+-dtr-ha-1\w{4} --runs-dir \S+$/) as string,
   })
 })
 

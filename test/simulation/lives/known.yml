@@ -103,8 +103,11 @@ a failed run of an edited playbook releases the host that was down:
   - 'swarm-ha: next-run host-dies 2 7; stop m2 docker; follow-advice; set backup.keep 1'
   - apply 15; resume 0; never lock break
 no backup is planned while the engines are stopped:
+  - 'dtr-ha: stop-engines; backup create'
+  - backup create 12 RB0539
+a backup whose playbook was edited is given up while the engines are stopped:
   - 'dtr-ha: next-run killed 1 0; backup create; stop-engines; set backup.keep 1'
-  - backup create 137; 12 RB0539
+  - backup create 137; abandon 0; never resume
 nobody waits for a replica that was given up:
   - 'dtr-ha: power-off d2; follow-advice; stop-replica d3; power-on d2; apply'
   - apply 12 RB0857 dtr.start@d3
@@ -261,9 +264,9 @@ a quorum recovery does not wait for a removed worker:
 workers that outlived all managers get their upgrade in a restore:
   - 'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; replace-disk m1; replace-disk m2; replace-disk m3'
   - restore 0 docker.upgrade@w1 docker.upgrade@w2
-a resume that is held back again advises a new plan:
+a run that is held back again is given up if no new plan is accepted:
   - 'swarm-ha: next-run host-dies 1 10; backup create; power-on m3; stop m1 docker'
-  - backup create 17; resume --replan
+  - backup create 17; resume 130; abandon 0; never resume --replan
 a rebuilt manager that has left the playbook blocks no upgrade:
   - 'swarm-ha: replace-disk m2; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; set swarm.managers ["m3","m4","m5"]'
   - apply 0 docker.upgrade@m3

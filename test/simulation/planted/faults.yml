@@ -48,7 +48,7 @@
   blind: true
   right: return !neverGotAllLocks && !wasCompletedBackup
   wrong: return !wasCompletedBackup
-  test: mayResume.test.ts
+  test: runSigns.test.ts
   title: allows a resume after a run that never got all its locks
 
 - name: an owed restart is noted after the change, and not before it

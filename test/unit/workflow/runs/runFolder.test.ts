@@ -173,7 +173,12 @@ describe('runs', () => {
     expect(() => loadRun(runs, undefined)).toThrow(/there is no run in/)
     const id = start(runs, nowMs)
     expect(() => loadRun(runs, '../../etc')).toThrow(
-      expect.objectContaining({ exit: 'usage', help: `runs, the newest first: ${id}` }) as Error,
+      expect.objectContaining({
+        exit: 'usage',
+        help: expect.stringMatching(
+          `^runs, the newest first: ${id}; .* another folder.* --from-host`,
+        ) as string,
+      }) as Error,
     )
   })
 

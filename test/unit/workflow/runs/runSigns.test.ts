@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest'
 import type { Holder } from '../../../../src/run/leaseState.ts'
 import type { Sessions } from '../../../../src/run/world.ts'
-import { requireNoLaterRun } from '../../../../src/workflow/runs/mayResume.ts'
+import { findLaterRun } from '../../../../src/workflow/runs/runSigns.ts'
 import type { StoredRun } from '../../../../src/workflow/runs/runFolder.ts'
 
 const stopped = { at: { id: 'mine', folder: '/runs/mine' } } as StoredRun
 
 /** Checks the resume of a run after which the host's audit log shows another run, with this last entry. */
-function checkResume(ending: object, kind: object = {}): Promise<void> {
+function checkResume(ending: object, kind: object = {}): Promise<string | undefined> {
   const log = [
     { run: 'mine', did: 'began' },
     { run: 'other', did: 'began', ...kind },
@@ -19,7 +19,7 @@ function checkResume(ending: object, kind: object = {}): Promise<void> {
     closeAll: () => Promise.resolve(),
   }
   const lease = { host: 'h1', state: 'free', epoch: 2, holder: { run: 'other' } as Holder } as const
-  return requireNoLaterRun(stopped, [lease], sessions, '/')
+  return findLaterRun(stopped, [lease], sessions)
 }
 
 it('allows a resume after a run that never got all its locks, and after a completed backup', async () => {
@@ -28,9 +28,7 @@ it('allows a resume after a run that never got all its locks, and after a comple
 })
 
 it('refuses a resume after any other run, and after a failed backup', async () => {
-  const stale = { exit: 'stale' }
-  await expect(checkResume({ did: 'released', result: 'ok' })).rejects.toMatchObject(stale)
-  await expect(checkResume({ did: 'released', result: 'failed' }, { backup: true })).rejects.toMatchObject(
-    stale,
-  )
+  const later = 'locked h1 after run mine stopped'
+  expect(await checkResume({ did: 'released', result: 'ok' })).toContain(later)
+  expect(await checkResume({ did: 'released', result: 'failed' }, { backup: true })).toContain(later)
 })

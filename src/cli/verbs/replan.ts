@@ -1,0 +1,111 @@
+import { dirname } from 'node:path'
+import { Quit, exits } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { Unreachable } from '../../hosts/session.ts'
+import type { RunArgs } from '../../workflow/apply/planAndRun.ts'
+import { getRunAddress, type TryNewPlan } from '../../workflow/runs/outdated.ts'
+import { formatRunArgument, type StoredRun } from '../../workflow/runs/runFolder.ts'
+import { getWithoutAndOnlyFlagValues } from '../../workflow/survey/onlyFlag.ts'
+
+type ReplanArgs = Omit<RunArgs, 'dryRun'> & { readonly yes?: boolean; readonly replan?: boolean }
+
+/** Replaces the rest of a run with a new plan. */
+export async function replanRun(args: ReplanArgs, run: StoredRun, io: Io): Promise<number> {
+  const { at, origin } = run
+  const { replan, ...flags } = args
+  const runArgument = formatRunArgument(at, io.cwd)
+  // The new plan needs confirmation. Without a terminal to ask on, stop and tell the user to run `resume --yes`.
+  if (args.yes !== true && !io.interactive && origin.by?.verb !== 'backup')
+    throw new Quit(
+      'usage',
+      'nobody is there to say yes: stdin or stderr is no terminal, or CI is set',
+      `runbook resume ${runArgument}${replan === true ? ' --replan' : ''} --yes`,
+    )
+  return repeatCommand({ ...flags, dryRun: false }, run, io).catch((error: unknown) => {
+    // A migration has `--back` for giving up, and a reset is left to its own advice.
+    const hasOwnAdvice = origin.by?.verb === 'migrate' || origin.by?.verb === 'reset'
+    if (!(error instanceof Quit) || error.exit !== 'refused' || hasOwnAdvice) throw error
+    const help = `nothing was changed. Give the run up, which frees its hosts for the repair:\nnext: runbook abandon ${runArgument}`
+    throw new Quit('refused', error.message, help)
+  })
+}
+
+/** Returns a function that makes a run's plan again as a silent dry run. */
+export function createNewPlanTrial(io: Io): TryNewPlan {
+  const mute = (): void => undefined
+  const { simulation } = io
+  const silent: Io = {
+    ...{ ...io, out: mute, err: mute, page: mute, annotate: mute },
+    ...(simulation && { simulation: { ...simulation, onPlan: mute } }),
+  }
+  return run =>
+    repeatCommand(
+      { dryRun: true, output: 'plain', parallel: 1, runsDir: dirname(run.at.folder) },
+      run,
+      silent,
+    ).then(
+      code => code === exits.ok,
+      (error: unknown) => {
+        if (error instanceof Unreachable) return false
+        if (!(error instanceof Quit)) throw error
+        return error.exit === 'unanswered' ? undefined : false
+      },
+    )
+}
+
+/** Runs the command that started a run once more, with the same choices. */
+async function repeatCommand(
+  { yes = false, ...args }: RunArgs & { readonly yes?: boolean },
+  run: Pick<StoredRun, 'at' | 'plan' | 'origin'>,
+  io: Io,
+): Promise<number> {
+  const { at, plan, origin } = run
+  const { by } = origin
+  const common = {
+    ...args,
+    file: getRunAddress(run, io.cwd).file,
+    continues: [at.id, ...(origin.winds ?? [])],
+  }
+  const scopeFlags = getWithoutAndOnlyFlagValues(plan)
+  // With `--yes`, do not ask the user to type the cluster's name again: they confirmed it when the run started.
+  const confirmation = yes && { yesName: plan.name }
+  switch (by?.verb) {
+    case undefined: {
+      const { apply } = await import('./apply.ts')
+      const mayFail = origin.mayFail !== undefined && { mayFail: origin.mayFail }
+      return apply({ ...common, yes, prune: origin.prune === true, ...mayFail, ...scopeFlags }, io)
+    }
+    case 'recover': {
+      const { recover } = await import('./recover.ts')
+      return recover({ ...common, scenario: by.recipe, yes, ...scopeFlags }, io)
+    }
+    case 'reset':
+      return (await import('./reset.ts')).reset({ ...common, ...confirmation }, io)
+    case 'collect':
+      return (await import('./collect.ts')).collect({ ...common, yes }, io)
+    case 'migrate':
+      return (await import('./migrate.ts')).migrate(
+        {
+          ...common,
+          yes,
+          json: false,
+          to: by.to,
+          cutover: by.way === 'cutover',
+          back: by.way === 'back',
+          ...(by.except !== undefined && { except: by.except }),
+          ...by.options,
+        },
+        io,
+      )
+    case 'restore':
+      return (await import('./restore.ts')).restore(
+        { ...common, set: by.set, trustsArchives: common.dryRun, ...confirmation },
+        io,
+      )
+    case 'backup':
+      return (await import('./backup.ts')).backup(
+        { ...common, what: 'create', set: by.set, yes, json: false },
+        io,
+      )
+  }
+}

@@ -1,0 +1,115 @@
+import type { AdvisedCommand } from '../plan/advisedCommand.ts'
+import type { HostName } from '../plan/step.ts'
+
+/** The reasons for which a run needs a new plan, in the order in which they are reported. */
+const OUTDATING_CAUSES = ['unstarted', 'otherVersion', 'edited', 'overtaken', 'rebuilt', 'futile'] as const
+type OutdatingCause = (typeof OUTDATING_CAUSES)[number]
+
+/**
+ * The signs that a run's folder and its hosts show. Each text says what was seen, and is only ever printed. A sign that is
+ * undefined was not seen, or was not looked for.
+ */
+export type RunSigns = {
+  readonly [
+    sign in
+      | OutdatingCause
+      | 'running'
+      | 'unreadable'
+      | 'withoutCopy'
+      | 'replaced'
+      | 'finished'
+      | 'givenUp'
+      | 'lostData'
+  ]?: string | undefined
+} & {
+  readonly drill?: { readonly hasJournal: boolean; readonly hasActiveFaults: boolean }
+  /** The host whose copy of the journal shows that another machine has resumed the run. */
+  readonly newerCopy?: { readonly host: HostName; readonly why: string } | undefined
+  /** The hosts that the run must lock, and that do not answer. */
+  readonly silentHosts?: readonly HostName[]
+  /** Result of making the run's plan again without running it. Undefined if that was not tried, or could not tell. */
+  readonly isNewPlanAccepted?: boolean | undefined
+  /** True if the cluster does not work until a recovery has run, which the run's locks prevent. */
+  readonly isRecoveryDue?: boolean
+}
+
+/** The state of an unfinished run. `why` is a sentence for people. */
+export type RunState = { readonly why: string } & (
+  | { readonly is: 'running' | 'resumable' | 'finished' | 'replaced' | 'withoutCopy' | 'unknown' }
+  | { readonly is: 'waiting'; readonly hosts: readonly HostName[] }
+  | { readonly is: 'outdated'; readonly cause: OutdatingCause }
+  | { readonly is: 'toAbandon' }
+  | { readonly is: 'resumedElsewhere'; readonly host: HostName }
+  | { readonly is: 'drill'; readonly hasJournal: boolean; readonly hasActiveFaults: boolean }
+)
+
+/** Judges a run, for `status`, `resume` and `rollback` alike. The first sign that fits decides. */
+export function judgeRun(signs: RunSigns): RunState {
+  const { silentHosts: hosts = [], isNewPlanAccepted } = signs
+  const silence = `the run needs ${hosts.join(', ')}, which ${hosts.length === 1 ? 'does' : 'do'} not answer`
+  const waiting: RunState = { is: 'waiting', hosts, why: silence }
+  if (signs.running !== undefined) return { is: 'running', why: signs.running }
+  if (signs.drill) return { is: 'drill', ...signs.drill, why: 'it is a drill' }
+  if (signs.unreadable !== undefined) return { is: 'unknown', why: signs.unreadable }
+  // A host that does not answer may have the only copy.
+  if (signs.withoutCopy !== undefined)
+    return hosts.length > 0 && signs.isRecoveryDue !== true
+      ? waiting
+      : { is: 'withoutCopy', why: signs.withoutCopy }
+  if (signs.replaced !== undefined) return { is: 'replaced', why: signs.replaced }
+  if (signs.finished !== undefined && signs.otherVersion === undefined)
+    return { is: 'finished', why: signs.finished }
+  const loss = signs.givenUp ?? signs.lostData
+  if (loss !== undefined) return { is: 'toAbandon', why: loss }
+  if (signs.newerCopy) return { is: 'resumedElsewhere', ...signs.newerCopy }
+  const cause = OUTDATING_CAUSES.find(name => signs[name] !== undefined)
+  const why = cause && signs[cause]
+  if (cause && why !== undefined && isNewPlanAccepted !== false) return { is: 'outdated', cause, why }
+  if (hosts.length > 0 && signs.isRecoveryDue === true)
+    return { is: 'toAbandon', why: `${silence}, and its locks keep the recovery from starting` }
+  if (hosts.length > 0) return waiting
+  if (why !== undefined) return { is: 'toAbandon', why: `${why}; a new plan for it would be refused` }
+  return { is: 'resumable', why: 'it can go on where it stopped' }
+}
+
+/** Tells a command which run is meant. */
+export interface RunAddress {
+  readonly id: string
+  readonly file: string
+  /** The folder of runs, unless it is the default one. */
+  readonly runsDir?: string | undefined
+  /** The host to fetch the run from, if this machine does not have it. */
+  readonly fromHost?: HostName | undefined
+}
+
+/** Returns the one command that takes a run in this state further, or undefined if only time or a person can. */
+export function adviseOnRun(
+  state: RunState,
+  { id, file, runsDir, fromHost }: RunAddress,
+): AdvisedCommand | undefined {
+  const onRun = (verb: string, host = fromHost, replan = false): AdvisedCommand => ({
+    verb,
+    ...(host === undefined ? { subject: id } : { file }),
+    flags: { fromHost: host, runsDir, replan },
+  })
+  switch (state.is) {
+    case 'resumable':
+    case 'finished':
+      return onRun('resume')
+    case 'resumedElsewhere':
+      return onRun('resume', state.host)
+    case 'outdated':
+      return onRun('resume', fromHost, true)
+    case 'replaced':
+    case 'toAbandon':
+      return onRun('abandon')
+    case 'drill':
+      if (state.hasJournal) return { verb: 'drill resume', subject: id }
+      return state.hasActiveFaults ? { verb: 'drill stop', file } : undefined
+    case 'running':
+    case 'waiting':
+    case 'withoutCopy':
+    case 'unknown':
+      return undefined
+  }
+}

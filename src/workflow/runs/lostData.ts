@@ -1,0 +1,67 @@
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { means } from '../../findings/finding.ts'
+import { listInvolvedHosts } from '../../plan/namedHosts.ts'
+import { products } from '../../procedures/catalog/products.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../survey/load.ts'
+import { getWithoutAndOnlyFlagValues } from '../survey/onlyFlag.ts'
+import { readHosts } from '../survey/readHosts.ts'
+import type { Survey } from '../survey/survey.ts'
+import { listUnfinishedSteps } from './openCommands.ts'
+import type { StoredRun } from './runFolder.ts'
+
+/** A playbook with the survey of its hosts. */
+export interface SurveyedPlaybook {
+  readonly playbook: ValidPlaybook
+  readonly survey: Survey
+}
+
+/** True if the rest of the run works on the open-source registry, and neither restores nor removes its images. */
+function reliesOnImages(run: StoredRun, { topology: { registry, backup } }: ValidPlaybook): boolean {
+  const steps = listUnfinishedSteps(run)
+  const verb = run.origin.by?.verb
+  const willRestore =
+    verb === 'restore' &&
+    steps.some(({ risk, run: ops }) => risk === 'irreversible' || ops.some(op => 'fetch' in op))
+  if (!registry || !backup || willRestore || verb === 'migrate' || verb === 'reset') return false
+  const hosts = listInvolvedHosts({ hosts: run.plan.hosts, steps, quorums: [] })
+  return registry.hosts.some(host => hosts.includes(host))
+}
+
+/**
+ * Describes a loss of the open-source registry's images that a backup can make good. A resumed run could push test images or
+ * back up the empty storage, and the loss would go unnoticed.
+ * @param look the caller's survey; without it, the hosts are read if the run relies on the images
+ */
+export async function findLostData(
+  run: StoredRun,
+  io: Io,
+  look?: SurveyedPlaybook,
+): Promise<string | undefined> {
+  const { at, plan, origin } = run
+  const { without } = getWithoutAndOnlyFlagValues(plan)
+  const playbook =
+    look?.playbook ??
+    (await loadValidPlaybook(origin.playbook, { ...io, err: () => undefined }, false, without).catch(
+      (error: unknown) => {
+        if (!(error instanceof Quit)) throw error
+      },
+    ))
+  if (!playbook || !reliesOnImages(run, playbook)) return undefined
+  const seen = look?.survey ?? (await surveyOnce(playbook, io))
+  const isStorageMoved = seen.findings.some(
+    finding =>
+      means(finding, 'dataElsewhere') && finding.path[0] === 'storage' && finding.severity === 'error',
+  )
+  if (playbook.digest !== origin.inputs?.playbook && isStorageMoved)
+    return `the storage in ${origin.named} was changed after run ${at.id} began, so runbook cannot tell whether the storage of that run still has its images. With the previous 'storage' setting it can`
+  const { data, finding } = seen.restorable ?? {}
+  if (data?.is !== 'lost' || data.part !== 'openRegistry' || !finding) return undefined
+  return `${finding.code}: ${finding.message}`
+}
+
+async function surveyOnce(playbook: ValidPlaybook, io: Io): Promise<Survey> {
+  const { seen, sessions } = await readHosts(playbook, products, 'look', io)
+  await sessions.closeAll()
+  return seen
+}

@@ -1,0 +1,191 @@
+import { existsSync, readFileSync } from 'node:fs'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { describeVersion, packageVersion } from '../../adapters/terminal/package.ts'
+import type { RunSigns } from '../../diagnosis/run.ts'
+import { errorMessage } from '../../hosts/errors.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { listInvolvedHosts } from '../../plan/namedHosts.ts'
+import { type HostLease, readLeases } from '../../run/leaseState.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
+import { chooseJournalCopyHosts, downloadRunFile } from '../../run/replicate.ts'
+import type { Sessions, World } from '../../run/world.ts'
+import { listEditedUnfinishedSteps } from './editedSteps.ts'
+import { isExecId } from './lock.ts'
+import { listUnfinishedSteps, mayHaveStepsStillRunning } from './openCommands.ts'
+import { describeEdit } from './outdated.ts'
+import type { RunConnection } from './reconnect.ts'
+import { findReplacingRun, type StoredRun } from './runFolder.ts'
+import { listHostsToLock, REPLACED_MARKER } from './runLocked.ts'
+
+/** Reads the signs that this machine's folder of runs shows. */
+export function readFolderSigns({ at, origin: { tool }, past }: StoredRun): RunSigns {
+  if (!existsSync(at.journal)) return { unstarted: `run ${at.id} never began, so nothing was changed` }
+  const successor = findReplacingRun(at)
+  const last = past.events.at(-1)
+  const majorMinor = (version: string): string => version.split('.').slice(0, 2).join('.')
+  return {
+    ...(successor !== undefined && {
+      replaced: `${describeReplacement(at.id, successor)}, so its changes may be gone`,
+    }),
+    // Another minor version may read the steps differently.
+    ...(tool !== undefined &&
+      majorMinor(tool) !== majorMinor(packageVersion()) && {
+        otherVersion: `run ${at.id} was started by runbook ${tool}, but this is runbook ${packageVersion()}, and only runbook ${majorMinor(tool)} can go on with its plan`,
+      }),
+    ...(last?.kind === 'run-ended' && last.outcome === 'done' && { finished: `${at.id} is done already` }),
+  }
+}
+
+function describeReplacement(id: string, successor: string): string {
+  return `run ${id} was replaced or rolled back by run ${successor}`
+}
+
+/** Describes how an edit of the playbook has changed the unfinished steps of a failed run. Call it only after an edit. */
+export async function findEditedSteps(run: StoredRun, io: Io): Promise<string | undefined> {
+  const { origin, past } = run
+  const last = past.events.at(-1)
+  const hasFailed = last?.kind === 'run-ended' && last.outcome === 'failed' && !mayHaveStepsStillRunning(run)
+  // Only a failed `apply` can be refused for an edit. Other commands, such as `recover`, may be impossible to plan again once
+  // they are half done. Another build of runbook may compile the same playbook differently, so its runs cannot be compared.
+  if (!hasFailed || origin.by !== undefined || origin.build !== describeVersion()) return undefined
+  const [step, ...others] = await listEditedUnfinishedSteps(run, io)
+  return (
+    step &&
+    `${describeEdit(run)}, and a resume would repeat the old plan for ${step.id}${others.length === 0 ? '' : ` and ${others.length} more`}`
+  )
+}
+
+/** Describes a file that an unfinished step would send, and that is no longer the one of the plan. That step would fail. */
+export function findChangedFile(run: StoredRun, world: World): string | undefined {
+  const check = (value: unknown): void => {
+    if (typeof value !== 'object' || value === null) return
+    if ('file' in value && 'sha256' in value) world.file(String(value.file), String(value.sha256))
+    else for (const part of Object.values(value)) check(part)
+  }
+  try {
+    check(listUnfinishedSteps(run).map(step => step.run))
+    return undefined
+  } catch (error) {
+    return errorMessage(error)
+  }
+}
+
+/** Reads the signs that the run's hosts show: their copies of the journal, their leases and their audit logs. */
+export async function readHostSigns(run: StoredRun, connection: RunConnection): Promise<RunSigns> {
+  const { sessions } = connection
+  const copySigns = await readCopySigns(run, sessions)
+  const hosts = listHostsToLock(run.plan)
+  const { seen: leases } = await readLeases(hosts, sessions)
+  return {
+    ...copySigns,
+    silentHosts: hosts.filter(host => !leases.some(lease => lease.host === host)),
+    overtaken: await findLaterRun(run, leases, sessions),
+    rebuilt: await findRebuiltHost(run, leases, connection),
+  }
+}
+
+/** Reads from the hosts' copies of the journal whether another machine has resumed, replaced or rolled back the run. */
+export async function readCopySigns({ at, plan, past }: StoredRun, sessions: Sessions): Promise<RunSigns> {
+  const hosts = listHostsToLock(plan).flatMap(name => plan.hosts[name] ?? [])
+  const localJournal = existsSync(at.journal) ? readFileSync(at.journal).subarray(0, past.bytes) : Buffer.of()
+  const signs = await Promise.all(
+    chooseJournalCopyHosts(hosts).map(async (host): Promise<RunSigns> => {
+      const download = (file: string): Promise<Buffer | undefined> =>
+        downloadRunFile(host, `${at.id}/${file}`, sessions).catch(() => undefined)
+      const [successor, remoteJournal] = await Promise.all([
+        download(REPLACED_MARKER),
+        download('journal.kept'),
+      ])
+      if (successor !== undefined)
+        return {
+          replaced: `${describeReplacement(at.id, successor.toString().trim())}, according to ${host}`,
+        }
+      // A resume appends a 'run-started' event to the host's copy of the journal, so look for one after the end of the
+      // local journal. Comparing lengths is not enough, because a crash can cut the local journal short.
+      const isFurther =
+        remoteJournal?.subarray(0, localJournal.length).equals(localJournal) === true &&
+        remoteJournal.subarray(localJournal.length).includes('"kind":"run-started"')
+      return isFurther ? { newerCopy: { host, why: `run ${at.id} was resumed on another machine` } } : {}
+    }),
+  )
+  return signs.reduce((all, more) => ({ ...more, ...all }), {})
+}
+
+/** Number of audit log lines that are searched for later runs. */
+const AUDIT_LINES = 200
+
+/** Describes a run that has locked one of the hosts in the meantime. `runbook exec` and completed backups do not count. */
+export async function findLaterRun(
+  { at }: StoredRun,
+  leases: readonly HostLease[],
+  sessions: Sessions,
+): Promise<string | undefined> {
+  const others = await Promise.all(
+    leases.map(async ({ host, state, holder }) => {
+      // Skip hosts that are still locked: that conflict is reported later, when the resumed run tries to lock them.
+      if (state !== 'free' || holder === undefined || holder.run === at.id) return []
+      const text = await (await sessions.to(host)).audit?.(AUDIT_LINES)
+      const lines = (text ?? '').split('\n').flatMap(parseAuditLine)
+      const lastOwnIndex = lines.findLastIndex(({ run }) => run === at.id)
+      const laterEntries = lastOwnIndex < 0 ? [{ ...holder, did: 'began' }] : lines.slice(lastOwnIndex + 1)
+      return laterEntries
+        .filter(line => isAuditEntryStartOfConflictingRun(line, laterEntries))
+        .map(({ run = '', who = '', from = '' }) => `run ${run} of ${who}@${from} locked ${host}`)
+    }),
+  )
+  const [other] = others.flat()
+  return other && `${other} after run ${at.id} stopped`
+}
+
+/** The fields of an audit log line that are needed to detect later runs. */
+interface AuditEntry {
+  readonly did?: string
+  readonly run?: string
+  readonly who?: string
+  readonly from?: string
+  readonly backup?: boolean
+  readonly result?: string
+}
+
+function parseAuditLine(line: string): readonly AuditEntry[] {
+  try {
+    return [JSON.parse(line) as AuditEntry]
+  } catch {
+    return []
+  }
+}
+
+function isAuditEntryStartOfConflictingRun(entry: AuditEntry, laterEntries: readonly AuditEntry[]): boolean {
+  const { did: action, run: runId = '', backup: isBackup } = entry
+  if (action !== 'began' || isExecId(runId)) return false
+  const ending = laterEntries.findLast(later => later.run === runId && later.did !== 'began')
+  const neverGotAllLocks = ending?.did === 'stepped back'
+  const wasCompletedBackup = isBackup === true && ending?.result === 'ok'
+  return !neverGotAllLocks && !wasCompletedBackup
+}
+
+/**
+ * Describes a host that was reinstalled meanwhile. The remaining steps would rely on finished steps whose work is gone, and
+ * could for example restore images into a folder where nothing is mounted.
+ */
+async function findRebuiltHost(
+  run: StoredRun,
+  leases: readonly HostLease[],
+  { world, sessions }: RunConnection,
+): Promise<string | undefined> {
+  const { at, plan } = run
+  const remaining = listUnfinishedSteps(run)
+  const neededHosts = listInvolvedHosts({ hosts: plan.hosts, steps: remaining, quorums: [] })
+  // The run has locked each of its hosts, so a host that was never locked has a new disk.
+  const rebuilt = leases
+    .filter(({ host, epoch }) => epoch === 0 && neededHosts.includes(host))
+    .map(({ host }) => host)
+  const suspects = plan.steps.filter(step => rebuilt.includes(step.host) && !remaining.includes(step))
+  const goals = suspects.flatMap(({ goal }) => goal)
+  const { facts } = await readFactsFromHosts(goals, world, sessions)
+  const undone = suspects.find(({ goal }) => !goal.every(check => checkHolds(check, facts)))
+  return (
+    undone &&
+    `${undone.host} has no record of run ${at.id} and seems to be reinstalled: there is no sign of the finished step ${undone.id}`
+  )
+}

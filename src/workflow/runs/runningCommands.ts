@@ -1,0 +1,82 @@
+import { Quit } from '../../adapters/terminal/exit.ts'
+import { errorMessage } from '../../hosts/errors.ts'
+import { ReadOnlyViolation } from '../../hosts/readonly.ts'
+import type { HostName, StepId } from '../../plan/step.ts'
+import type { Sessions } from '../../run/world.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { type OpenCommand, replayJournal, listPossiblyStartedCommands } from './openCommands.ts'
+import type { StoredRun } from './runFolder.ts'
+
+/** Throws if the step's outcome is already known. `--assume` is only for steps that may or may not have completed. */
+export function requireUnknownStepOutcome(run: Pick<StoredRun, 'at' | 'plan' | 'past'>, step: StepId): void {
+  const { state, sent: wasSentToHost } = replayJournal(run).steps.get(step) ?? {}
+  if (state === 'in-doubt' || state === 'running' || wasSentToHost === true) return
+  const unfinishedStatus = state === 'failed' ? 'failed, and a resume runs it again' : 'never started'
+  const status = state === 'done' ? 'is done' : unfinishedStatus
+  throw new Quit(
+    'usage',
+    `the outcome of step ${step} is already known: it ${status}`,
+    `runbook resume ${run.at.id}`,
+  )
+}
+
+/** Time to wait for a host to report a command's result. Without a result by then, the command counts as still running. */
+const JOB_REPLY_MS = 10_000
+
+/** Commands checked concurrently per host. Kept low, because the SSH server may allow only a few sessions. */
+const PARALLEL_JOB_QUERIES = 8
+
+/** Throws if one of the run's commands may still be running on a reachable host. Call it while the hosts are locked. */
+export async function requireNoRunningCommands(
+  run: Pick<StoredRun, 'at' | 'plan' | 'past'>,
+  sessions: Sessions,
+  step?: StepId,
+): Promise<void> {
+  const { at, plan } = run
+  const commands = listPossiblyStartedCommands(run).filter(
+    command => step === undefined || command.step.id === step,
+  )
+  const isBusy = async ({ host, job, shown }: OpenCommand): Promise<boolean> => {
+    let timer: NodeJS.Timeout | undefined
+    const timeout = new Promise<true>(resolve => (timer = setTimeout(() => resolve(true), JOB_REPLY_MS)))
+    const attach = async (): Promise<false> => {
+      const session = await sessions.to(host).catch(() => undefined)
+      const options = { job, timeoutMs: JOB_REPLY_MS, onLine: () => undefined }
+      await session?.exec({ argv: ['true'], env: {} }, { ...options, attachOnly: true })
+      return false
+    }
+    try {
+      return await Promise.race([timeout, attach()])
+    } catch (error) {
+      // A dry run's read-only session cannot check the command. That is safe, because a dry run starts no commands.
+      if (error instanceof ReadOnlyViolation) return false
+      throw new Quit(
+        'unreachable',
+        sanitizeOutput(
+          `cannot tell whether ${host} is still running a command of run ${at.id} (${shown}): ${errorMessage(error)}`,
+        ),
+        `repeat this command when ${host} answers; nothing was changed`,
+      )
+    } finally {
+      clearTimeout(timer)
+    }
+  }
+  const findRunningOn = async (host: HostName): Promise<OpenCommand | undefined> => {
+    const hostCommands = commands.filter(command => command.host === host)
+    for (let from = 0; from < hostCommands.length; from += PARALLEL_JOB_QUERIES) {
+      const group = hostCommands.slice(from, from + PARALLEL_JOB_QUERIES)
+      const busy = await Promise.all(group.map(isBusy))
+      const running = group.find((_, i) => busy[i])
+      if (running !== undefined) return running
+    }
+    return undefined
+  }
+  const running = await Promise.all(Object.keys(plan.hosts).map(findRunningOn))
+  const first = running.find(command => command !== undefined)
+  if (first === undefined) return
+  throw new Quit(
+    'locked',
+    sanitizeOutput(`${first.host} is still running a command of run ${at.id}: ${first.shown}`),
+    `wait until the command ends, or kill it: runbook abort ${at.id} ${first.step.id}; nothing was changed`,
+  )
+}
