@@ -1,7 +1,7 @@
 import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { compilePlan } from '../../compile/compile.ts'
-import { canonicalJson } from '../../plan/canonical.ts'
+import { serializeWork } from '../../plan/pendingWork.ts'
 import type { Plan, Step } from '../../plan/step.ts'
 import { planWithoutHosts } from '../../plan/without.ts'
 import { products } from '../../procedures/catalog/products.ts'
@@ -39,10 +39,4 @@ async function compileEditedPlaybook({ at, plan, origin }: StoredRun, io: Io): P
     if (error instanceof Quit) return undefined
     throw error
   }
-}
-
-/** Serializes what a step does and where. Its title and its place among other steps change when a step is added. */
-function serializeWork(step: Step, { hosts }: Plan): string {
-  const { title: _title, section: _section, needs: _needs, beside: _beside, takes: _takes, ...work } = step
-  return canonicalJson({ work, host: hosts[step.host] ?? null })
 }

@@ -8,24 +8,23 @@ import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import { compilePlan, withoutVolatileOrSecretFacts } from '../../compile/compile.ts'
 import type { Product } from '../../compile/product.ts'
 import { Unreachable } from '../../hosts/session.ts'
-import { digest } from '../../plan/canonical.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
+import { diffFacts } from '../../plan/factChanges.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
-import { forecastPlan } from '../../plan/preview.ts'
+import { type WorkChange, comparePendingWork } from '../../plan/pendingWork.ts'
 import { listPlanQueries } from '../../plan/refs.ts'
-import type { FactRef, HostName, Plan, Step } from '../../plan/step.ts'
+import type { FactRef, HostName, Plan } from '../../plan/step.ts'
 import { planWithoutHosts } from '../../plan/without.ts'
 import type { JournalContents } from '../../run/journal.ts'
 import { type LeaseEndResult, wrapSessionsWithLockCheck } from '../../run/lease.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { createJournalReplicator, type JournalReplica, chooseJournalCopyHosts } from '../../run/replicate.ts'
+import { limitLines } from '../../views/lists.ts'
 import type { PlanReport } from '../../views/text.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
 import { requireReachable } from '../survey/readHosts.ts'
 import { reportSlowHostsDuring } from '../survey/slowHosts.ts'
-import { formatChangedFacts } from './changedFacts.ts'
 import { type LockedHosts, lockHosts, unlockHosts } from './lock.ts'
-import { requireNoRunningCommands, requireUnknownStepOutcome } from './runningCommands.ts'
 import { mayHaveStepsStillRunning } from './openCommands.ts'
 import {
   discardRun,
@@ -38,6 +37,7 @@ import {
   formatRunArgument,
 } from './runFolder.ts'
 import { type JournaledRun, runPlanWithJournal } from './runJournaled.ts'
+import { requireNoRunningCommands, requireUnknownStepOutcome } from './runningCommands.ts'
 import { areAllFactsHostLocalOrEmpty } from './stableFacts.ts'
 
 export interface LockedRun extends Omit<JournaledRun, 'guard'> {
@@ -50,7 +50,7 @@ export interface LockedRun extends Omit<JournaledRun, 'guard'> {
   /** What to do if a step fails. With 'rollback', the hosts stay locked until the rollback has run. */
   readonly onFailure?: OnFailure
   /** Called with the hosts' state as read after locking. Throws if the plan no longer matches that state. */
-  readonly requireStillFits?: (facts: Facts) => void
+  readonly requireStillFits?: (facts: Facts) => Promise<void> | void
 }
 
 export function listHostsToLock(plan: Plan): readonly HostName[] {
@@ -173,7 +173,7 @@ async function readFactsUnderLock(
     unreachable: new Map([...current.unreachable].filter(([host]) => lockedHosts.includes(host))),
   })
   const facts = canReuse ? new Map([...observed.facts, ...current.facts]) : current.facts
-  if (!canReuse) requireStillFits?.(facts)
+  if (!canReuse) await requireStillFits?.(facts)
   return facts
 }
 
@@ -253,28 +253,12 @@ function findUnfinishedRunAwaitingReplacement({
   return mayHaveStepsStillRunning(earlierRun) ? earlierRun : undefined
 }
 
-/**
- * Removes `mayFollow` from a step before two plans are compared. That field only affects how the step is displayed, and it
- * can differ between two plans that do the same.
- */
-function withoutMayFollow(step: Step): Omit<Step, 'mayFollow'> {
-  const { mayFollow: _, ...rest } = step
-  return rest
-}
-
-/** Finds steps that the approved plan showed as already done, but that would run now. */
-function findStepsNoLongerSatisfied(
-  plan: Plan,
-  facts: Facts,
-  approvedForecasts: PlanReport['outlooks'],
-): readonly Step[] {
-  const shownAsDoneIds = new Set(
-    approvedForecasts.flatMap(({ step, will }) => (will === 'hold' ? [step] : [])),
-  )
-  const willRunNowIds = new Set(
-    forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'run' ? [step] : [])),
-  )
-  return plan.steps.filter(({ id }) => shownAsDoneIds.has(id) && willRunNowIds.has(id))
+const WORK_CHANGES: { readonly [how in WorkChange['how']]: string } = {
+  undone: 'the plan showed this step as done, but it would run now',
+  added: 'this step is needed now, and was not in the plan',
+  dropped: 'this step is no longer part of the plan',
+  changed: 'this step would be done in another way',
+  reordered: 'this step would have to wait for another',
 }
 
 interface LockAndRunOptions extends Partial<
@@ -301,24 +285,25 @@ export async function lockAndRun(
     ...(onFailure && { onFailure }),
     lockTimeout,
     despiteFreeze,
-    requireStillFits(facts) {
+    async requireStillFits(facts) {
       const recompiled = compilePlan(topology, playbook, planProducts, facts)
       const currentPlan = planWithoutHosts(recompiled, plan.without?.hosts ?? [], facts).plan
-      const isSame =
-        digest(currentPlan.steps.map(withoutMayFollow)) === digest(plan.steps.map(withoutMayFollow))
-      const unapproved = isSame ? findStepsNoLongerSatisfied(currentPlan, facts, outlooks) : []
-      if (isSame && unapproved.length === 0) return
+      // Only the answers to its own queries tell which steps of the new plan have nothing to do.
+      const asked = new Set([...job.observed.refs, ...listPlanQueries(plan)].map(factKey))
+      const unasked = listPlanQueries(currentPlan).filter(ref => !asked.has(factKey(ref)))
+      const more = await readFactsFromHosts(unasked, job.world, job.sessions)
+      const changes = comparePendingWork(plan, outlooks, currentPlan, new Map([...facts, ...more.facts]))
+      if (changes.length === 0) return
       const before = withoutVolatileOrSecretFacts(planProducts, job.observed.facts)
       // Compare only the facts that were read both before and after locking.
       const after = new Map([...facts].filter(([key]) => before.has(key)))
+      const hosts = [...new Set(diffFacts(before, after).map(({ host }) => host))]
       throw new Quit(
         'stale',
         [
           'the cluster was changed between the plan and the lock on its hosts',
-          ...formatChangedFacts(before, after),
-          ...unapproved.map(
-            ({ title }) => `  the plan showed this step as done, but it would run now: ${title}`,
-          ),
+          ...(hosts.length === 0 ? [] : [`  hosts that answer differently: ${hosts.join(', ')}`]),
+          ...limitLines(changes.map(({ how, step }) => `  ${WORK_CHANGES[how]}: ${step.title} (${step.id})`)),
         ].join('\n'),
         'nothing was changed by this run; run the same command again to see the new plan',
       )

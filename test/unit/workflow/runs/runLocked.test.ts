@@ -129,7 +129,7 @@ it('where another run came and went, they are, and a plan that does not fit any 
   })
   expect(end.code).toBe(13)
   expect(end.said).toMatch(
-    /the cluster was changed between the plan and the lock on its hosts\n {2}os\.\S+@h1 cpus was \d, is 8\n?$/,
+    /the cluster was changed between the plan and the lock on its hosts\n {2}hosts that answer differently: h1\n {2}this step is needed now, and was not in the plan: Two \(\S+\)\n?$/,
   )
 })
 

@@ -1,0 +1,65 @@
+import { canonicalJson, digest } from './canonical.ts'
+import type { Facts } from './fact.ts'
+import { forecastPlan, type StepForecast } from './preview.ts'
+import type { Plan, Step, StepId } from './step.ts'
+
+/** Serializes what a step does and where. Its title and its place among other steps change when a step is added. */
+export function serializeWork(step: Step, { hosts }: Plan): string {
+  const { title: _title, section: _section, needs: _needs, beside: _beside, takes: _takes, ...rest } = step
+  const { mayFollow: _mayFollow, ...work } = rest
+  return canonicalJson({ work, host: hosts[step.host] ?? null })
+}
+
+/** A difference between the steps that an approved plan would run and those of a plan that is made now. */
+export interface WorkChange {
+  readonly how: 'undone' | 'added' | 'dropped' | 'changed' | 'reordered'
+  readonly step: Step
+}
+
+/**
+ * Compares the steps that two plans would run on hosts with these facts. Steps with nothing to do make no difference.
+ * @param shown the forecast with which the first plan was approved
+ */
+export function comparePendingWork(
+  approved: Plan,
+  shown: readonly StepForecast[],
+  current: Plan,
+  facts: Facts,
+): readonly WorkChange[] {
+  const forecast = forecastPlan(approved, facts)
+  const shownAsDone = new Set(shown.flatMap(({ step, will }) => (will === 'hold' ? step : [])))
+  const willRun = new Set(forecast.flatMap(({ step, will }) => (will === 'run' ? step : [])))
+  const isUndone = (id: StepId): boolean => shownAsDone.has(id) && willRun.has(id)
+  // The usual case needs no comparison step by step, which is slow for large plans.
+  if (digest(approved.steps) === digest(current.steps))
+    return approved.steps.flatMap(step => (isUndone(step.id) ? { how: 'undone', step } : []))
+  const [before, now] = [listPending(approved, forecast), listPending(current, forecastPlan(current, facts))]
+  const compare = (id: StepId): WorkChange['how'] | undefined => {
+    const [old, fresh] = [before.get(id), now.get(id)]
+    if (isUndone(id)) return 'undone'
+    if (!old || !fresh) return old ? 'dropped' : 'added'
+    if (serializeWork(old.step, approved) !== serializeWork(fresh.step, current)) return 'changed'
+    const isOrderKept =
+      [...fresh.after].every(earlier => old.after.has(earlier) || !before.has(earlier)) &&
+      (old.step.beside ?? []).every(other => !now.has(other) || fresh.step.beside?.includes(other))
+    return isOrderKept ? undefined : 'reordered'
+  }
+  return [...new Map([...before, ...now])].flatMap(([id, { step }]) => {
+    const how = compare(id)
+    return how ? { how, step } : []
+  })
+}
+
+/** Returns the steps that may have work to do, each with the others of them that it waits for, directly or not. */
+function listPending({ steps }: Plan, forecast: readonly StepForecast[]) {
+  const pendingIds = new Set(forecast.flatMap(({ step, will }) => (will === 'hold' ? [] : step)))
+  const pending = new Map<StepId, { readonly step: Step; readonly after: ReadonlySet<StepId> }>()
+  const upTo = new Map<StepId, readonly StepId[]>()
+  for (const step of steps) {
+    const after = new Set(step.needs.flatMap(id => upTo.get(id) ?? []))
+    const isPending = pendingIds.has(step.id) && !step.barrier
+    upTo.set(step.id, isPending ? [...after, step.id] : [...after])
+    if (isPending) pending.set(step.id, { step, after })
+  }
+  return pending
+}
