@@ -402,3 +402,6 @@ no apply is advised whose steps all need a silent host:
 no recovery is advised that a former balancer refuses:
   - 'registry-ha: set loadBalancer.hosts ["lb1","lb3"]'
   - status RB0639; never recover lb-loss 12
+status advises nothing while a run waits for its host:
+  - 'steps: set vars.release 2; next-run host-dies 1 0; follow-advice'
+  - apply 17; resume 0; never status 11 next:resume; never abandon
