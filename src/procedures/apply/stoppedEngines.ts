@@ -13,6 +13,7 @@ import {
 } from '../../products/docker/stoppedEngine.ts'
 import { listRequiredContainers } from '../../products/dtr/containers.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
+import { getUcpVersion } from '../../products/ucp/facts.ts'
 import { findOutdatedEngineHosts } from '../upgrade/engine.ts'
 
 /** A DTR replica that has containers on a host, whether or not the playbook lists it. */
@@ -40,13 +41,17 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
   if (!spec || stoppedHosts.length === 0) return []
   if (findManagersWithQuorum(spec.managers, facts).length === 0)
     return stoppedHosts.some(engine => engine.manager || !engine.readable) ? stoppedHosts : []
-  // An upgrade needs all voters, and no other step starts a manager that has left the playbook.
+  // An upgrade and the backup before it need all voters, and no other step starts a manager that has left the playbook.
   const hasFormerManager = stoppedHosts.some(
     ({ host, manager }) => manager && !topology.docker.hosts.includes(host),
   )
-  if (hasFormerManager && findOutdatedEngineHosts(topology, facts).length > 0) return stoppedHosts
   const dtrTopology = asDtrTopology(topology)
-  const databaseState = dtrTopology && readDtrMembership(dtrTopology, facts).database
+  const { database: databaseState, version } = dtrTopology ? readDtrMembership(dtrTopology, facts) : {}
+  const isUpgrade =
+    findOutdatedEngineHosts(topology, facts).length > 0 ||
+    (version !== undefined && version !== topology.dtr?.version) ||
+    spec.managers.some(host => ![undefined, topology.ucp?.version].includes(getUcpVersion(host, facts)))
+  if (hasFormerManager && isUpgrade) return stoppedHosts
   const swarmHostnames = listSwarmNodes(spec, facts).map(node => node.hostname)
   const stoppedSwarmHosts = stoppedHosts.filter(({ host }) => swarmHostnames.includes(host))
   // Only a running engine shows whether a replica without containers has left its data in volumes.

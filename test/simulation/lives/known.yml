@@ -69,6 +69,12 @@ a manager that is restarted after autolock was turned on is unlocked:
 nobody waits for a manager that was given up while its engine was off:
   - 'swarm-ha: power-off m2; power-off m3; follow-advice; power-on m3; stop-engines; follow-advice'
   - docker.engine@m3; swarm.rejoin@m3
+a stopped manager that has left the playbook is started for the backup before an upgrade of DTR:
+  - 'dtr-ha: stop-engines; days-pass 400; set dtr.version "2.9.1"; set ucp.managers ["m1","m2","m4"]'
+  - docker.engine@m3; backup create 0; dtr.upgrade; never RB0868
+a restore with the password of another day is not advised again:
+  - 'dtr-ha: rotate UCP_ADMIN_PASSWORD; lose-all-hosts'
+  - restore 15 restore.ucp; person password; restore 0 restore.dtr; never restore 12
 nobody waits for a manager that is locked:
   - 'swarm-ha: set swarm.autolock true; apply; next-run host-dies 5 4; power-cut; stop-engines; follow-advice'
   - docker.unlock
