@@ -1,7 +1,6 @@
 import type { Product, StatusRow } from '../../compile/product.ts'
 import { findSwarmDeadEnd } from '../../diagnosis/deadEnds.ts'
 import { assessDockerHealth } from '../../diagnosis/swarmHealth.ts'
-import { getSwarmQuorums } from '../../diagnosis/swarmQuorums.ts'
 import { dockerModel } from '../../models/docker/model.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'

@@ -1,6 +1,6 @@
 import type { Product } from '../../compile/product.ts'
 import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
-import { getUcpQuorums } from '../../diagnosis/ucpQuorums.ts'
+import { getUcpQuorums } from '../../diagnosis/quorums.ts'
 import { ucpModel } from '../../models/ucp/model.ts'
 import type { Check } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'

@@ -4,9 +4,12 @@ import type { StepPlanner } from '../../compile/product.ts'
 import { holdsNoSwarmState } from '../../diagnosis/orphans.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
-import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
+import {
+  chooseSurvivingManager,
+  findSoleManagerWhileAnotherIsDown,
+  findSurvivingManagers,
+} from '../../diagnosis/survivingManager.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
-import { checkHolds } from '../../plan/check.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
@@ -15,7 +18,6 @@ import { findManagersWithQuorum, getSwarmField } from '../../products/docker/eng
 import { containersQuery } from '../../products/docker/facts.ts'
 import { isWorkerOf, listKnownManagers, wasGivenUp } from '../../products/docker/peers.ts'
 import { stoppedEngineQuery } from '../../products/docker/stoppedEngine.ts'
-import { buildDatabasesRunningCheck } from '../../products/ucp/cluster.ts'
 import { ucpNodeQuery } from '../../products/ucp/facts.ts'
 import {
   type SurvivingManager,
@@ -44,42 +46,7 @@ import {
   formatHostList,
   refuseRecovery,
   refuseRecoveryForOtherClusterKind,
-  findSurvivingManagers,
 } from './verdicts.ts'
-
-/** Returns the swarm's only reachable manager if the others are still listed as down. An interrupted quorum recovery leaves this state. */
-function findSoleManagerWhileAnotherIsDown({ topology, facts, lost }: RecoveryContext): HostName | undefined {
-  const spec = getClusterSpec(topology)
-  if (!spec) return undefined
-  const nodes = listSwarmNodes(spec, facts)
-  const [sole, ...others] = nodes.filter(node => node.role === 'manager' && node.reachability === 'reachable')
-  if (!sole || others.length > 0 || lost.includes(sole.hostname)) return undefined
-  const hasDownManager = nodes.some(
-    ({ hostname, state }) =>
-      hostname !== sole.hostname &&
-      state !== 'ready' &&
-      spec.managers.includes(hostname) &&
-      !getSwarmField(facts, hostname, 'quorum'),
-  )
-  return hasDownManager ? sole.hostname : undefined
-}
-
-/**
- * Chooses the manager to rebuild the swarm from. Prefers one that sees a leader, then one whose UCP databases run, then the first.
- * The manager with the newest Raft log would be best, but cannot be identified without a leader.
- * A manager that was given up earlier is chosen only if no other is left.
- */
-function chooseSurvivingManager(context: RecoveryContext): HostName | undefined {
-  const running = findSurvivingManagers(context)
-  const current = running.filter(host => !wasGivenUp(context.facts, host))
-  const survivingManagers = current.length > 0 ? current : running
-  return (
-    findSoleManagerWhileAnotherIsDown(context) ??
-    survivingManagers.find(host => getSwarmField(context.facts, host, 'quorum') === true) ??
-    survivingManagers.find(host => checkHolds(buildDatabasesRunningCheck(host), context.facts)) ??
-    survivingManagers[0]
-  )
-}
 
 function pickSurvivorToRebuildFrom(
   topology: Topology,

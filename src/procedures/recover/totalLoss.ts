@@ -1,5 +1,6 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
+import { findSurvivingManagers } from '../../diagnosis/survivingManager.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
 import { storedImagesQuery } from '../../products/backupSets/facts.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
@@ -15,7 +16,6 @@ import {
   refuseRecovery,
   refuseRecoveryForOtherClusterKind,
   assessDtr,
-  findSurvivingManagers,
 } from './verdicts.ts'
 
 /** The recovery procedure for the loss of all DTR replicas. It has no steps of its own and refers to `runbook restore`. */

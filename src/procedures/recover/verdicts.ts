@@ -129,12 +129,6 @@ export function isEngineDown({ topology, facts }: RecoveryContext, host: HostNam
   return engine === undefined ? undefined : engine?.running === false
 }
 
-export function findSurvivingManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
-  return (getClusterSpec(topology)?.managers ?? []).filter(
-    host => !lost.includes(host) && getSwarmField(facts, host, 'manager') === true,
-  )
-}
-
 /** Refuses a recovery procedure for UCP if the playbook has a plain swarm, and vice versa. */
 export function refuseRecoveryForOtherClusterKind(
   { topology }: RecoveryContext,

@@ -1,6 +1,6 @@
 import type { ProductHealth } from '../../compile/product.ts'
 import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
-import { getUcpQuorums } from '../../diagnosis/ucpQuorums.ts'
+import { getUcpQuorums } from '../../diagnosis/quorums.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { isMajorityLost, countQuorum } from '../../plan/quorum.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'

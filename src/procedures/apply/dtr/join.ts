@@ -41,6 +41,10 @@ export function buildJoinReplicaStep(
         ...buildBackInLoadBalancerChecks(context.topology, context.facts, replica.host, ['dtr']),
       ]
     : []
+  const { leftovers, unreadableHosts, reportingReplica } = context.changes.membership
+  const mayHaveLeftovers =
+    leftovers.some(({ id }) => id === replica.id) ||
+    (reportingReplica && unreadableHosts.includes(replica.host))
   const marker = { fact: interruptedRunQuery(replica), pick: 'left' } as const
   const guard = [
     removeFailedJoinScript,
@@ -91,6 +95,9 @@ export function buildJoinReplicaStep(
       ...(isReplacement ? putBackIntoBalancers(context.topology, context.facts, replica.host) : []),
     ],
     goal: [...buildReplicaUpChecksAllowingUpgrade(context, replica), ...rejoinChecks],
+    ...(mayHaveLeftovers && {
+      afterwards: [{ ...dtrMemberQuery(context, contactReplica, replica.id), is: {} }],
+    }),
     withinSeconds: 300,
     risk: 'none',
     // Repeating a DTR join is safe, because the step first cleans up after an interrupted attempt.

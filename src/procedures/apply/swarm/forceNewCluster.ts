@@ -10,9 +10,9 @@ import {
   buildNodesRemovedCheck,
   buildForceNewClusterCommand,
 } from '../../../products/docker/forceNewCluster.ts'
-import { buildHasQuorumCheck } from '../../../products/docker/swarmFacts.ts'
+import { buildHasQuorumCheck, swarmQuery } from '../../../products/docker/swarmFacts.ts'
 import { buildNodeByNameCheck } from '../../../products/swarm/checks.ts'
-import { buildUcpHealthyCheck } from '../../../products/ucp/cluster.ts'
+import { buildUcpHealthyCheck, buildDatabasesRunningCheck } from '../../../products/ucp/cluster.ts'
 import { buildClearManagerCommand } from '../../../products/ucp/repair.ts'
 import { buildJoinSwarmOp } from './join.ts'
 
@@ -119,6 +119,10 @@ export function buildRejoinManagerStep(
       engineRunningCheck(topology.docker, host),
       buildNodeByNameCheck(primary, host, readyManager),
       ...healthChecks(host),
+    ],
+    afterwards: [
+      { ...swarmQuery(host), is: { state: 'active', manager: true, quorum: true } },
+      ...(ucp ? [buildDatabasesRunningCheck(host)] : []),
     ],
     // A manager may have rejoined in an earlier run and just be slow to become healthy.
     // If only its health checks fail, repeat them before running this step, so that the manager is not wiped again needlessly.

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest'
-import { getSwarmQuorums } from '../../../../src/diagnosis/swarmQuorums.ts'
-import { swarmStateFact } from '../../../../src/products/docker/swarmFacts.ts'
-import { checkJoinKeepsQuorum } from '../../../../src/procedures/apply/swarm/joinQuorum.ts'
 import { findNodesToRemove } from '../../../../src/diagnosis/nodesToRemove.ts'
 import { pickPrimaryManager } from '../../../../src/diagnosis/primaryManager.ts'
+import { getSwarmQuorums } from '../../../../src/diagnosis/quorums.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import { computeQuorumMargins } from '../../../../src/plan/quorum.ts'
 import type { Json } from '../../../../src/plan/step.ts'
+import { checkJoinKeepsQuorum } from '../../../../src/procedures/apply/swarm/joinQuorum.ts'
 import { engineQuery } from '../../../../src/products/docker/engineState.ts'
+import { swarmStateFact } from '../../../../src/products/docker/swarmFacts.ts'
 import { platform } from './topology.ts'
 
 const topology = platform()

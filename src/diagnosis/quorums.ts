@@ -1,0 +1,159 @@
+/** Says who votes in each group. Plans, `status`, the scheduler and the end of a run all count these voters. */
+import { getClusterSpec } from '../compile/clusterSpec.ts'
+import { checkHolds } from '../plan/check.ts'
+import type { Facts } from '../plan/fact.ts'
+import type { Check, HostName, Json, Quorum, Voter } from '../plan/step.ts'
+import type { ReplicaSpec, Topology } from '../playbook/topology.ts'
+import { containersQuery } from '../products/docker/facts.ts'
+import { swarmQuery } from '../products/docker/swarmFacts.ts'
+import {
+  asDtrTopology,
+  chooseContactReplica,
+  dtrClusterQuery,
+  dtrMemberQuery,
+  dtrPingQuery,
+  dtrReplicaQuery,
+  HEALTHY_MEMBER,
+} from '../products/dtr/queries.ts'
+import { findReplicasWithStorageErrors } from '../products/dtr/withoutStorage.ts'
+import { buildNodeByNameCheck } from '../products/swarm/checks.ts'
+import { ucpPingQuery } from '../products/ucp/facts.ts'
+import { readDtrMembership } from './dtrMembers.ts'
+import { diagnoseRegistry } from './dtrVerdict.ts'
+import { diagnoseHost, getHalt } from './hosts.ts'
+import { findUnlistedVoters } from './nodesToRemove.ts'
+import { holdsNoSwarmState } from './orphans.ts'
+import { pickPrimaryManager } from './primaryManager.ts'
+import { chooseSurvivingManager } from './survivingManager.ts'
+import { diagnoseSwarm } from './swarm.ts'
+
+type VoterChecks = Omit<Voter, 'name'>
+
+/**
+ * Builds a group that has one member on each manager.
+ * @param askHost the checks that a manager answers about itself
+ * @param askSurvivor the checks for a member that is gone. It counts for as long as the survivor's part of the group does not work.
+ */
+function buildManagerQuorum(
+  name: string,
+  topology: Topology,
+  facts: Facts,
+  askHost: (host: HostName) => VoterChecks,
+  askSurvivor: (survivor: HostName, works: boolean) => Check,
+): Quorum {
+  const spec = getClusterSpec(topology)
+  if (!spec) return { name, voters: [] }
+  const { quorum, nodes, voters } = diagnoseSwarm(topology, facts)
+  const named = spec.managers.flatMap((host): readonly Voter[] => {
+    const state = diagnoseHost(facts, host)
+    const isListed = nodes.some(({ hostname, role }) => hostname === host && role === 'manager')
+    const tellsItself =
+      state.is === 'asleep'
+        ? state.role === 'worker'
+        : !['unknown', 'unreadable', 'halted', 'givenUp'].includes(state.is)
+    if (nodes.length === 0 || isListed || tellsItself) return [{ name: host, ...askHost(host) }]
+    // The swarm does not count this host, whatever runs there. No step can join a host that does not answer.
+    if (state.engine === 'unknown') return []
+    const askSwarm = (is: Json) => buildNodeByNameCheck(pickPrimaryManager(spec, facts), host, is)
+    return [
+      { name: host, member: askSwarm({ role: 'manager' }), up: askSwarm({ reachability: 'reachable' }) },
+    ]
+  })
+  // Without a leader nobody lists the members that were declared lost or rebuilt, but the group still waits for them.
+  const survivor = quorum === 'lost' ? chooseSurvivingManager({ topology, facts, lost: [] }) : undefined
+  const gone = voters.flatMap((host): readonly Voter[] =>
+    survivor !== undefined && (!topology.hosts[host] || holdsNoSwarmState(topology, facts, host))
+      ? [{ name: `${host} as it was`, member: askSurvivor(survivor, false), up: askSurvivor(survivor, true) }]
+      : [],
+  )
+  return { name, voters: [...named, ...findUnlistedVoters(topology, facts), ...gone] }
+}
+
+/** Returns the Raft quorum of the swarm managers, including managers that the playbook does not name. */
+export function getSwarmQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
+  if (!getClusterSpec(topology)?.managers.length) return []
+  const check = (host: HostName, is: Json): Check => ({ ...swarmQuery(host), is })
+  // A halted manager does not report its role, but is still a member. So its check for that always passes.
+  const askHost = (host: HostName): VoterChecks =>
+    getHalt(facts, host)
+      ? { member: check(host, {}), up: check(host, { state: 'active' }) }
+      : { member: check(host, { manager: true }), up: check(host, { state: 'active', quorum: true }) }
+  return [
+    buildManagerQuorum('swarm raft', topology, facts, askHost, (host, quorum) => check(host, { quorum })),
+  ]
+}
+
+/** Returns the quorums of UCP's etcd and auth store, including managers that the playbook does not name. */
+export function getUcpQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
+  const { ucp } = topology
+  if (!ucp) return []
+  const askContainer =
+    (container: string) =>
+    (host: HostName): VoterChecks => {
+      const query = containersQuery(host, 'ucp-')
+      return {
+        member: { ...query, is: { [container]: {} } },
+        up: { ...query, is: { [container]: { up: true } } },
+      }
+    }
+  const askEtcd = (host: HostName, healthy: boolean): Check => ({ fact: 'ucp.etcd', host, is: { healthy } })
+  const askUcp = (host: HostName, healthy: boolean): Check => ({
+    ...ucpPingQuery(ucp, host),
+    is: { healthy },
+  })
+  return [
+    buildManagerQuorum('UCP etcd', topology, facts, askContainer('ucp-kv'), askEtcd),
+    buildManagerQuorum('UCP auth store', topology, facts, askContainer('ucp-auth-store'), askUcp),
+  ]
+}
+
+/** Lists the voting members of DTR's RethinkDB cluster, including replicas that the playbook does not name. */
+export function getDtrQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return []
+  const { replicas } = dtrTopology.dtr
+  const membership = readDtrMembership(dtrTopology, facts)
+  const { members, leftovers, unreadableHosts, reportingReplica, acceptsWrites } = membership
+  const viaReplica = reportingReplica ?? chooseContactReplica(dtrTopology, facts)
+  const findMember = ({ id }: ReplicaSpec) => members.find(member => member.id === id)
+  const memberCheck = (id: string, is: Json): Check => ({
+    ...dtrMemberQuery(dtrTopology, viaReplica, id),
+    is,
+  })
+  const replicasWithoutStorage = acceptsWrites ? findReplicasWithStorageErrors(topology, facts) : []
+  const isUnwell = diagnoseRegistry(membership).verdict === 'unwell'
+  const buildUpCheck = (replica: ReplicaSpec): Check => {
+    const { state, httpsPort: currentPort = replica.httpsPort } = findMember(replica) ?? {}
+    // A DTR replica that lacks its copies of the database tables still answers pings, so check that it has the copies.
+    if (state === 'half') return memberCheck(replica.id, { ...HEALTHY_MEMBER, copies: true })
+    // A DTR replica without storage fails its health check, but its database still counts towards the quorum.
+    if (replicasWithoutStorage.includes(replica)) return memberCheck(replica.id, { present: true })
+    // The ping needs the replica's web server. Its database may vote without that, as the accepted writes of a minority prove.
+    const isConnected = {
+      ...dtrClusterQuery(dtrTopology, viaReplica),
+      is: { members: { [replica.id]: { present: true } } },
+    }
+    if (state === 'stopped' && isUnwell && checkHolds(isConnected, facts)) return isConnected
+    // This DTR replica does not yet listen on the playbook's port, so a ping would fail. Ask another replica about its health.
+    if (currentPort !== replica.httpsPort) return memberCheck(replica.id, HEALTHY_MEMBER)
+    return { ...dtrPingQuery(replica), is: { database: true } }
+  }
+  const listedVoters = replicas.flatMap((replica): readonly Voter[] => {
+    const { id, host } = replica
+    const isSilentOutsider = reportingReplica && !findMember(replica) && unreadableHosts.includes(host)
+    if (isSilentOutsider && diagnoseHost(facts, host).engine === 'unknown') return []
+    // The database says who votes where the host's containers would mislead: they are gone, left over, or cannot be listed.
+    const asksDatabase =
+      isSilentOutsider || findMember(replica)?.state === 'ghost' || leftovers.some(left => left.id === id)
+    const member = asksDatabase ? memberCheck(id, {}) : { ...dtrReplicaQuery(replica), is: { [id]: {} } }
+    return [{ name: host, member, up: buildUpCheck(replica) }]
+  })
+  const unlistedVoters = members
+    .filter(member => !replicas.some(replica => replica.id === member.id))
+    .map(({ id, host }) => ({
+      name: host ?? id,
+      member: memberCheck(id, {}),
+      up: memberCheck(id, HEALTHY_MEMBER),
+    }))
+  return [{ name: 'DTR database', voters: [...listedVoters, ...unlistedVoters] }]
+}
