@@ -7,7 +7,6 @@ const cachedFunctions = {
     compilePlan: ['byArguments', 'value', 'value', 'identity', 'facts'],
     listRequiredFacts: ['byArguments', 'value', 'identity', 'identity'],
   },
-  'src/products/docker/peers.ts': { findSuccessorPeers: ['whileFactsLast', 0] },
   'src/diagnosis/dtrMembers.ts': { readDtrMembership: ['whileFactsLast', 1] },
   'src/products/ownCertificates.ts': {
     parseCertificatesOrError: ['byText'],
