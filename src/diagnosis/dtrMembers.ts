@@ -3,10 +3,8 @@ import { checkHolds } from '../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import { compareVersions } from '../plan/version.ts'
-import type { ReplicaSpec, Topology } from '../playbook/topology.ts'
+import type { ReplicaSpec } from '../playbook/topology.ts'
 import { isBalancedNameDown } from '../products/balancer/ucpRoute.ts'
-import { engineQuery } from '../products/docker/engineState.ts'
-import { isStoppedAndEmpty, stoppedEngineQuery } from '../products/docker/stoppedEngine.ts'
 import { isMemberHealthy, type MemberStatus } from '../products/dtr/clusterStatus.ts'
 import type { ReplicaContainers } from '../products/dtr/containers.ts'
 import {
@@ -19,6 +17,7 @@ import {
 } from '../products/dtr/queries.ts'
 import { buildUcpHealthyCheck } from '../products/ucp/cluster.ts'
 import { ucpConfigQuery } from '../products/ucp/facts.ts'
+import { isStoppedAndEmpty, isEngineStopped, diagnoseHost } from './hosts.ts'
 
 /**
  * State of a replica that DTR's database lists.
@@ -109,7 +108,7 @@ export function readDtrMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
       const { node, httpPort, httpsPort } = replicaSettings?.[id] ?? {}
       const planned = dtr.replicas.find(replica => replica.id === id)
       const host = onHost?.host ?? planned?.host ?? (node || undefined)
-      const state = classifyDtrReplicaState(topology, facts, host, onHost, reported)
+      const state = classifyDtrReplicaState(facts, host, onHost, reported)
       const ports = { httpPort: httpPort ?? undefined, httpsPort: httpsPort ?? undefined }
       return { id, state, host, version: onHost?.version ?? '', ...ports }
     })
@@ -176,14 +175,13 @@ export function getUcpAnswerToAdminLogin({ ucp }: DtrTopology, facts: Facts): st
 }
 
 function classifyDtrReplicaState(
-  topology: Topology,
   facts: Facts,
   host: HostName | undefined,
   onHost: ReplicaContainers | undefined,
   reported: MemberStatus,
 ): MemberState {
-  if (host !== undefined && isEngineStopped(topology, facts, host))
-    return mayHaveReplicaAtRest(topology, facts, host) ? 'stopped' : 'ghost'
+  if (host !== undefined && isEngineStopped(facts, host))
+    return mayHaveReplicaAtRest(facts, host) ? 'stopped' : 'ghost'
   const lacksContainersOrTables = onHost?.half || reported.copies === false
   if (lacksContainersOrTables) return 'half'
   const hasContainers = onHost !== undefined && onHost.containers > 0
@@ -194,12 +192,12 @@ function classifyDtrReplicaState(
 }
 
 /** True if no host has a replica, and that is known of each host that the playbook names for one. */
-export function isDtrGone({ topology }: DtrTopology, membership: DtrMembership, facts: Facts): boolean {
+export function isDtrGone(membership: DtrMembership, facts: Facts): boolean {
   const { database, installed, unreadableHosts } = membership
   return (
     database === 'silent' &&
     installed.length === 0 &&
-    unreadableHosts.every(host => isStoppedAndEmpty(topology, facts, host))
+    unreadableHosts.every(host => isStoppedAndEmpty(facts, host))
   )
 }
 
@@ -213,17 +211,9 @@ export function findUnlistedInstalledReplicas(
   )
 }
 
-/** True if the host's Docker Engine is installed but stopped, so its containers cannot be listed. */
-export function isEngineStopped(topology: Topology, facts: Facts, host: HostName): boolean {
-  const engine = lookUpAnswer(engineQuery(topology, host), facts)
-  return lookUpAnswer(dtrReplicaQuery({ host }), facts) === undefined && engine?.running === false
-}
-
 /** True if the host's Docker Engine is stopped, unless its disk shows that it has no container of DTR. */
-export function mayHaveReplicaAtRest(topology: Topology, facts: Facts, host: HostName): boolean {
-  if (!isEngineStopped(topology, facts, host)) return false
-  const dataFolder = lookUpAnswer(stoppedEngineQuery(host), facts)
-  return (
-    dataFolder?.readable !== true || Object.keys(dataFolder.containers).some(name => name.startsWith('dtr-'))
-  )
+export function mayHaveReplicaAtRest(facts: Facts, host: HostName): boolean {
+  const state = diagnoseHost(facts, host)
+  const names = 'containers' in state ? Object.keys(state.containers) : undefined
+  return state.engine === 'stopped' && (names?.some(name => name.startsWith('dtr-')) ?? true)
 }

@@ -2,13 +2,13 @@ import { getOrCompute } from '../plan/cached.ts'
 import { lookUpAnswer, type Facts } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import { engineFact, type Engine } from '../products/docker/facts.ts'
-import { findLaterPeers, findSuccessorPeers } from '../products/docker/peers.ts'
 import { stoppedEngineQuery, type StoppedEngineState } from '../products/docker/stoppedEngine.ts'
 import { swarmNodesQuery, swarmQuery, swarmStateFact, type Swarm } from '../products/docker/swarmFacts.ts'
+import { findLaterPeers, findSuccessorPeers } from './peers.ts'
 
 type Role = 'manager' | 'worker'
 type Containers = StoppedEngineState['containers']
-export type Halt = 'locked' | 'error' | 'pending'
+type Halt = 'locked' | 'error' | 'pending'
 
 /** The place of a host in a swarm. Peers are managers, as ADDRESS:PORT. */
 type NodeState =
@@ -64,6 +64,41 @@ export function isEngineStopped(facts: Facts, host: HostName): boolean {
 export function getHalt(facts: Facts, host: HostName): Halt | undefined {
   const state = diagnoseHost(facts, host)
   return state.is === 'halted' ? state.why : undefined
+}
+
+/** True if the host is seen to hold a manager's state: it runs as one, is locked, or has that state on its disk. */
+export function hasManagerState(facts: Facts, host: HostName): boolean {
+  const state = diagnoseHost(facts, host)
+  return (
+    state.runsAsManager ||
+    getHalt(facts, host) === 'locked' ||
+    (state.is === 'asleep' && state.role === 'manager')
+  )
+}
+
+export function wasGivenUp(facts: Facts, host: HostName): boolean {
+  return diagnoseHost(facts, host).is === 'givenUp'
+}
+
+/** True if the host runs as a worker or manager of some swarm, and is not halted. */
+export function isActiveNode(facts: Facts, host: HostName): boolean {
+  return ['worker', 'manager', 'givenUp'].includes(diagnoseHost(facts, host).is)
+}
+
+/** True if the host has no engine, or one that runs and is in no swarm. */
+export function reportsNoSwarm(facts: Facts, host: HostName): boolean {
+  return diagnoseHost(facts, host).is === 'empty' && !isEngineStopped(facts, host)
+}
+
+/** True if the host's engine is stopped, and its disk shows neither a swarm nor containers of UCP or DTR. */
+export function isStoppedAndEmpty(facts: Facts, host: HostName): boolean {
+  const state = diagnoseHost(facts, host)
+  return state.is === 'empty' && state.containers !== undefined && Object.keys(state.containers).length === 0
+}
+
+/** Returns those of the hosts that see their swarm's leader. Managers that were given up see at best one of their own. */
+export function findManagersWithQuorum(hosts: readonly HostName[], facts: Facts): readonly HostName[] {
+  return hosts.filter(host => diagnoseHost(facts, host).seesLeader && !wasGivenUp(facts, host))
 }
 
 function diagnoseHosts(facts: Facts): ReadonlyMap<HostName, HostState> {

@@ -8,7 +8,6 @@ import type { RegistrySpec, Topology } from '../playbook/topology.ts'
 import { anyStoredImagesQuery, storedImagesQuery } from '../products/backupSets/facts.ts'
 import type { BackupSet } from '../products/backupSets/set.ts'
 import { getSwarmField } from '../products/docker/engineState.ts'
-import { isStoppedAndEmpty } from '../products/docker/stoppedEngine.ts'
 import { asDtrTopology } from '../products/dtr/queries.ts'
 import { registryMemberQuery, buildSeesTestImageCheck } from '../products/registry/facts.ts'
 import { registryStepKinds } from '../products/registry/kinds.ts'
@@ -19,6 +18,7 @@ import { toDirectlyAccessibleStorage } from '../products/storage/target.ts'
 import { ucpNodeQuery } from '../products/ucp/facts.ts'
 import { listSwarmIds } from './backupFreshness.ts'
 import { isDtrGone, readDtrMembership } from './dtrMembers.ts'
+import { isStoppedAndEmpty } from './hosts.ts'
 import { holdsNoSwarmState, isOrphanedNode } from './orphans.ts'
 import {
   findReplicasOlderThanBackup,
@@ -103,7 +103,7 @@ function findLostSwarmToRestore(
 function findLostUcpToRestore(topology: Topology, facts: Facts): Loss | undefined {
   const swarmIds = listSwarmIds(topology, facts)
   const lacksUcp = (host: HostName): boolean =>
-    lookUpAnswer(ucpNodeQuery(host), facts) === null || isStoppedAndEmpty(topology, facts, host)
+    lookUpAnswer(ucpNodeQuery(host), facts) === null || isStoppedAndEmpty(facts, host)
   const isGone = topology.ucp?.managers.every(lacksUcp) === true
   if (swarmIds.length === 0 || !isGone) return undefined
   return {
@@ -122,7 +122,7 @@ function findDtrLoss(topology: Topology, facts: Facts): Loss | undefined {
   const dtrTopology = asDtrTopology(topology)
   const swarmIds = listSwarmIds(topology, facts)
   if (!dtrTopology || swarmIds.length === 0) return undefined
-  if (!isDtrGone(dtrTopology, readDtrMembership(dtrTopology, facts), facts)) return undefined
+  if (!isDtrGone(readDtrMembership(dtrTopology, facts), facts)) return undefined
   return {
     recipe: 'dtr-total-loss',
     code: 'RB0806',

@@ -1,14 +1,18 @@
 import { getClusterSpec } from '../compile/clusterSpec.ts'
 import { listSpareHosts } from '../compile/usedHosts.ts'
 import { getOrCompute } from '../plan/cached.ts'
-import type { Facts } from '../plan/fact.ts'
+import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { getSwarmField } from '../products/docker/engineState.ts'
 import { classifyNodeState, type Node } from '../products/docker/nodeState.ts'
-import { namePeer } from '../products/docker/peers.ts'
-import { diagnoseHost, getHalt } from './hosts.ts'
-import { holdsNoSwarmState, isOrphanedNode } from './orphans.ts'
+import {
+  type StoppedEngineState,
+  listUnassignedHostsToSearchForDtr,
+} from '../products/docker/stoppedEngine.ts'
+import { swarmNodesQuery } from '../products/docker/swarmFacts.ts'
+import { diagnoseHost, getHalt, findManagersWithQuorum, reportsNoSwarm } from './hosts.ts'
+import { holdsNoSwarmState, isOrphanedNode, listPeers } from './orphans.ts'
 import { pickPrimaryManager } from './primaryManager.ts'
 import { listSwarmNodes } from './swarmNodes.ts'
 
@@ -33,6 +37,8 @@ export interface SwarmState {
   readonly downNodes: readonly HostName[]
   /** Hosts with the state of a manager that the swarm has gone on without, whether their engines run or not. */
   readonly givenUp: readonly HostName[]
+  /** Hosts whose engine is stopped, and whose disk has the state of a swarm node or cannot be read. */
+  readonly asleep: readonly SleepingHost[]
   /** Managers of this swarm that wait for its unlock key. */
   readonly locked: readonly HostName[]
   /** The playbook's nodes that are halted and that this swarm counts on. */
@@ -42,6 +48,8 @@ export interface SwarmState {
   /** The playbook's nodes whose managers have all lost their state. */
   readonly orphans: readonly HostName[]
 }
+
+export type SleepingHost = Omit<StoppedEngineState, 'member'> & { readonly host: HostName }
 
 const statesByFacts = new WeakMap<Facts, WeakMap<Topology, SwarmState>>()
 
@@ -56,10 +64,10 @@ function buildSwarmState(topology: Topology, facts: Facts): SwarmState {
   const members = [...managers, ...workers]
   const stateOf = (host: HostName) => diagnoseHost(facts, host)
   const nodes = spec ? listSwarmNodes(spec, facts) : []
-  const withLeader = managers.filter(host => stateOf(host).seesLeader && stateOf(host).is !== 'givenUp')
+  const withLeader = findManagersWithQuorum(managers, facts)
   const managerWitness = managers.find(host => stateOf(host).runsAsManager && stateOf(host).is !== 'givenUp')
   const witness = managerWitness ?? members.find(host => stateOf(host).is === 'worker')
-  const voters = witness === undefined ? [] : stateOf(witness).peers.map(peer => namePeer(topology, peer))
+  const voters = witness === undefined ? [] : listPeers(topology, facts, witness)
 
   const liveNodes = nodes.filter(node => classifyNodeState(node) !== 'down')
   const isMissingFrom = (live: readonly Node[]) => (host: HostName) =>
@@ -88,15 +96,25 @@ function buildSwarmState(topology: Topology, facts: Facts): SwarmState {
     givenUp: [...members, ...listSpareHosts(topology)].filter(
       host => stateOf(host).is === 'givenUp' || (managers.includes(host) && isNoLongerVoter(host)),
     ),
+    asleep: listSleepingHosts(topology, facts),
     locked: [...new Set([...managers, ...voters])].filter(
       host => getHalt(facts, host) === 'locked' && isCountedOn(host),
     ),
     halted: members.filter(host => getHalt(facts, host) && isCountedOn(host)),
-    foreign: spec
-      ? members.filter(host => isForeign(facts, host, pickPrimaryManager(spec, facts), nodes))
-      : [],
+    foreign: spec ? findForeignNodes(members, pickPrimaryManager(spec, facts), facts) : [],
     orphans: members.filter(host => isOrphanedNode(topology, facts, host)),
   }
+}
+
+function listSleepingHosts(topology: Topology, facts: Facts): readonly SleepingHost[] {
+  const others = [...listUnassignedHostsToSearchForDtr(topology), ...listSpareHosts(topology)]
+  return [...new Set([...topology.docker.hosts, ...others])].flatMap((host): readonly SleepingHost[] => {
+    const state = diagnoseHost(facts, host)
+    if (state.is === 'unreadable') return [{ host, readable: false, manager: false, containers: {} }]
+    return state.is === 'asleep'
+      ? [{ host, readable: true, manager: state.role === 'manager', containers: state.containers }]
+      : []
+  })
 }
 
 function classifyLeaderlessManagers(managers: readonly HostName[], facts: Facts): SwarmState['quorum'] {
@@ -107,6 +125,16 @@ function classifyLeaderlessManagers(managers: readonly HostName[], facts: Facts)
   return states.some(({ is, engine }) => is === 'unknown' || engine === 'stopped') ? 'unknown' : 'absent'
 }
 
+/** Returns those of the hosts that run in another swarm than `primary`, or were removed from its swarm. */
+export function findForeignNodes(
+  hosts: readonly HostName[],
+  primary: HostName,
+  facts: Facts,
+): readonly HostName[] {
+  const nodes = lookUpAnswer(swarmNodesQuery(primary), facts) ?? []
+  return hosts.filter(host => isForeign(facts, host, primary, nodes))
+}
+
 function isForeign(facts: Facts, host: HostName, primary: HostName, nodes: readonly Node[]): boolean {
   const state = diagnoseHost(facts, host)
   if (['unknown', 'unreadable', 'empty', 'asleep'].includes(state.is)) return false
@@ -114,8 +142,7 @@ function isForeign(facts: Facts, host: HostName, primary: HostName, nodes: reado
   // A halted host does not report its swarm, so look for its hostname in the node list.
   if (state.is === 'halted') return nodes.length > 0 && !nodes.some(node => node.hostname === host)
   // The playbook's swarm does not exist yet, so this host must be in an unrelated swarm.
-  const { is, engine } = diagnoseHost(facts, primary)
-  if (is === 'empty' && engine !== 'stopped') return true
+  if (reportsNoSwarm(facts, primary)) return true
   // A manager that was given up still has the swarm's cluster id, and may still be in its list of nodes.
   if (state.is === 'givenUp' && (state.seesLeader || nodes.length > 0)) return true
   const [ownId, otherId] = [primary, host].map(name => getSwarmField(facts, name, 'clusterId'))

@@ -1,17 +1,14 @@
 import { getClusterSectionName, getClusterSpec } from '../compile/clusterSpec.ts'
 import type { ProductHealth } from '../compile/product.ts'
 import { lookUpAnswer, type Facts } from '../plan/fact.ts'
+import type { HostName } from '../plan/step.ts'
 import { compareVersions } from '../plan/version.ts'
 import type { Topology } from '../playbook/topology.ts'
-import {
-  engineQuery,
-  getSwarmNodeOutageState,
-  findManagersWithQuorum,
-  getSwarmField,
-  listAdviceForSwarmOutages,
-} from '../products/docker/engineState.ts'
+import { engineQuery } from '../products/docker/engineState.ts'
 import { classifyNodeState } from '../products/docker/nodeState.ts'
-import { swarmNodesQuery } from '../products/docker/swarmFacts.ts'
+import { getHalt, diagnoseHost } from './hosts.ts'
+import { chooseSurvivingManager } from './survivingManager.ts'
+import { diagnoseSwarm } from './swarm.ts'
 
 type Verdict = Pick<ProductHealth, 'state' | 'verdict' | 'recipe'>
 
@@ -40,40 +37,33 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   if (managers.length === 0) return assessEngines(topology, facts)
   const section = getClusterSectionName(topology)
-  const engines = topology.docker.hosts.map(host => lookUpAnswer(engineQuery(topology, host), facts))
-  const responding = managers.filter(host => getSwarmField(facts, host, 'state') !== undefined)
-  const activeManagers = responding.filter(host => getSwarmField(facts, host, 'manager') === true)
-  const haltedManagers = managers.filter(host => getSwarmNodeOutageState(facts, host))
-  if (activeManagers.length === 0 && haltedManagers.length === 0)
-    return responding.length === managers.length ? NOT_INSTALLED : UNKNOWN_HEALTH
-  const [primary] = findManagersWithQuorum(activeManagers, facts)
-  if (primary === undefined && haltedManagers.length > 0) {
-    // No manager has reported a swarm leader, but the leader could be among the managers that did not answer.
-    // The quorum is certainly lost in two cases: a running manager sees no leader, or at least half of the
-    // managers are out of service.
-    const isLost = activeManagers.length > 0 || managers.length - haltedManagers.length <= managers.length / 2
-    const recipe = `do not remove nodes or create a new swarm: ${listAdviceForSwarmOutages(facts, managers, section).join('; ')}`
-    return { ...(isLost ? QUORUM_LOST : UNKNOWN_HEALTH), recipe }
+  const swarm = diagnoseSwarm(topology, facts)
+  if (swarm.quorum === 'absent') return NOT_INSTALLED
+  const outageAdvice = listAdviceForSwarmOutages(facts, managers, section)
+  if (swarm.quorum !== 'held' && outageAdvice.length > 0) {
+    const recipe = `do not remove nodes or create a new swarm: ${outageAdvice.join('; ')}`
+    return { ...(swarm.quorum === 'lost' ? QUORUM_LOST : UNKNOWN_HEALTH), recipe }
   }
-  if (primary === undefined)
+  if (swarm.quorum === 'unknown') return UNKNOWN_HEALTH
+  if (swarm.quorum === 'lost')
     return {
       ...QUORUM_LOST,
-      recipe: `the managers have no leader: start Docker Engine on the missing managers. If they are permanently lost, back up /var/lib/docker/swarm on ${activeManagers[0] ?? ''} and run \`runbook recover ${section}-quorum-loss\`, which rebuilds the swarm${section === 'ucp' ? " and UCP's databases" : ''} from one manager and then rejoins the others`,
+      recipe: `the managers have no leader: start Docker Engine on the missing managers. If they are permanently lost, back up /var/lib/docker/swarm on ${chooseSurvivingManager({ topology, facts, lost: [] }) ?? ''} and run \`runbook recover ${section}-quorum-loss\`, which rebuilds the swarm${section === 'ucp' ? " and UCP's databases" : ''} from one manager and then rejoins the others`,
     }
   // Ignore swarm nodes that have their id in place of a hostname. They are left over from failed attempts to join, and are
   // reported separately (RB0846).
-  const nodes = (lookUpAnswer(swarmNodesQuery(primary), facts) ?? []).filter(
-    node => node.hostname !== node.id,
-  )
+  const nodes = swarm.nodes.filter(node => node.hostname !== node.id)
   const otherManagers = nodes.flatMap(node => (node.role === 'manager' ? node.hostname : []))
   const members = [...new Set([...managers, ...workers, ...otherManagers])]
   const recoveryAdvice = listAdviceForSwarmOutages(facts, members, section)
   const downNodes = nodes.filter(
-    node => classifyNodeState(node) === 'down' && getSwarmNodeOutageState(facts, node.hostname) === undefined,
+    node => classifyNodeState(node) === 'down' && getHalt(facts, node.hostname) === undefined,
   )
   const areStatesKnown = nodes.length > 0 && !nodes.some(node => classifyNodeState(node) === 'unknown')
   const isEvenCount = nodes.filter(node => node.role === 'manager').length % 2 === 0 && nodes.length > 0
-  const isEngineDown = engines.some(engine => engine === null || engine?.running === false)
+  const isEngineDown = topology.docker.hosts.some(host =>
+    ['none', 'stopped'].includes(diagnoseHost(facts, host).engine),
+  )
   if (downNodes.length === 0 && recoveryAdvice.length === 0 && !isEvenCount && !isEngineDown)
     return areStatesKnown ? HEALTHY : UNKNOWN_HEALTH
   const downNames = downNodes.map(node => node.hostname).join(', ')
@@ -98,3 +88,19 @@ const HEALTHY = { state: 'healthy', verdict: ['healthy'] } as const
 const QUORUM_LOST = { state: 'lost', verdict: ['lost majority'] } as const
 const NOT_INSTALLED = { state: 'absent', verdict: ['not installed'] } as const
 const UNKNOWN_HEALTH = { state: 'unknown', verdict: ['could not tell'] } as const
+
+export function listAdviceForSwarmOutages(
+  facts: Facts,
+  hosts: readonly HostName[],
+  section: 'ucp' | 'swarm' = 'ucp',
+): readonly string[] {
+  const locked = hosts.filter(host => getHalt(facts, host) === 'locked')
+  const broken = hosts.filter(host => getHalt(facts, host) === 'error')
+  const pending = hosts.filter(host => getHalt(facts, host) === 'pending')
+  const unlockAdvice = `the swarm is locked on ${locked.join(', ')}: \`runbook recover ${section}-locked FILE\`, or type \`docker swarm unlock\` there`
+  return [
+    ...(locked.length > 0 ? [unlockAdvice] : []),
+    ...broken.map(host => `the swarm on ${host} is in an error state: see \`journalctl -u docker\` there`),
+    ...pending.map(host => `${host} is reconnecting to the swarm: check again in half a minute`),
+  ]
+}

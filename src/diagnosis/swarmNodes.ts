@@ -4,6 +4,7 @@ import type { HostName } from '../plan/step.ts'
 import { getSwarmField } from '../products/docker/engineState.ts'
 import type { Node } from '../products/docker/nodeState.ts'
 import { swarmNodesQuery, swarmMembersFact } from '../products/docker/swarmFacts.ts'
+import { reportsNoSwarm } from './hosts.ts'
 import { pickPrimaryManager } from './primaryManager.ts'
 
 /** True if the node is known to run Linux. Playbooks cannot manage other nodes. */
@@ -15,9 +16,7 @@ export function isLinuxNode(spec: ClusterSpec, facts: Facts, id: string): boolea
 /** True if the host reports another swarm node id, or no swarm at all, as after it was reinstalled. */
 export function isNodeIdStaleForHost(facts: Facts, host: HostName, id: string): boolean {
   const reportedId = getSwarmField(facts, host, 'nodeId')
-  return typeof reportedId === 'string'
-    ? reportedId !== id
-    : getSwarmField(facts, host, 'state') === 'inactive'
+  return typeof reportedId === 'string' ? reportedId !== id : reportsNoSwarm(facts, host)
 }
 
 /** Returns the swarm's node list, or an empty list if the manager could not be queried. */

@@ -1,16 +1,13 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
+import { findManagersWithQuorum, diagnoseHost, reportsNoSwarm } from '../../diagnosis/hosts.ts'
+import { type SleepingHost, diagnoseSwarm } from '../../diagnosis/swarm.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import type { Finding } from '../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { engineQuery, findManagersWithQuorum, getSwarmField } from '../../products/docker/engineState.ts'
-import { listKnownManagers } from '../../products/docker/peers.ts'
-import {
-  findPossibleSwarmMembersWithDockerStopped,
-  type StoppedEngineHost,
-} from '../../products/docker/stoppedEngine.ts'
+import { engineQuery } from '../../products/docker/engineState.ts'
 import { listRequiredContainers } from '../../products/dtr/containers.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { getUcpVersion } from '../../products/ucp/facts.ts'
@@ -27,15 +24,15 @@ export interface FoundReplica {
 }
 
 /** Returns the stopped Docker Engines that must start before the swarm and DTR can list their members. */
-export function findEnginesToStart(topology: Topology, facts: Facts): readonly StoppedEngineHost[] {
+export function findEnginesToStart(topology: Topology, facts: Facts): readonly SleepingHost[] {
   const spec = getClusterSpec(topology)
   // Start a manager that has left the playbook only if the swarm still counts on it. Otherwise it may have been given up, and
   // could form a second swarm with another old manager.
-  const stoppedHosts = findPossibleSwarmMembersWithDockerStopped(topology, facts).filter(
+  const stoppedHosts = diagnoseSwarm(topology, facts).asleep.filter(
     engine =>
       topology.docker.hosts.includes(engine.host) ||
       (engine.manager
-        ? listKnownManagers(topology, facts).includes(engine.host)
+        ? diagnoseSwarm(topology, facts).voters.includes(engine.host)
         : findReplicasOnStoppedHost(engine).length > 0),
   )
   if (!spec || stoppedHosts.length === 0) return []
@@ -76,7 +73,7 @@ export function findInstalledReplicas(topology: Topology, facts: Facts): readonl
   ]
 }
 
-function findReplicasOnStoppedHost({ host, containers }: StoppedEngineHost): readonly FoundReplica[] {
+function findReplicasOnStoppedHost({ host, containers }: SleepingHost): readonly FoundReplica[] {
   const replicaIdInName = /^dtr-.*-([0-9a-f]{12})$/
   const replicaIds = new Set(Object.keys(containers).flatMap(name => replicaIdInName.exec(name)?.[1] ?? []))
   return [...replicaIds].map(id => {
@@ -111,7 +108,7 @@ export function checkStoppedEngines(topology: Topology, facts: Facts): readonly 
 function listNodeDifferences(
   topology: Topology,
   facts: Facts,
-  stoppedHosts: readonly StoppedEngineHost[],
+  stoppedHosts: readonly SleepingHost[],
 ): readonly string[] {
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   const { ucp, prune, absent } = topology
@@ -120,7 +117,7 @@ function listNodeDifferences(
     const stoppedEngine = stoppedHosts.find(engine => engine.host === host)
     if (engine === undefined) return undefined
     if (!stoppedEngine) {
-      const isOutside = engine?.running !== true || getSwarmField(facts, host, 'state') === 'inactive'
+      const isOutside = diagnoseHost(facts, host).engine !== 'running' || reportsNoSwarm(facts, host)
       return isOutside ? `${host} would have to join` : undefined
     }
     if (!stoppedEngine.readable) return `the engine's data folder on ${host} cannot be read`

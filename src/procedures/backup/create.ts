@@ -1,3 +1,4 @@
+import { createSwarmUnlockWrapperForOps } from '../../diagnosis/unlockKey.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
@@ -24,7 +25,6 @@ import { archiveFileName, type PartName, substituteSetName } from '../../product
 import { putBackIntoBalancers, takeOutOfBalancers } from '../../products/balancer/drain.ts'
 import { FATAL_LINE } from '../../products/docker/api.ts'
 import { buildHasQuorumCheck } from '../../products/docker/swarmFacts.ts'
-import { createSwarmUnlockWrapperForOps } from '../../products/docker/unlock.ts'
 import { buildBootstrapperCommand } from '../../products/dtr/commands.ts'
 import { chooseHealthyManager, buildReplicaMinVersionChecks } from '../../products/dtr/queries.ts'
 import { pullImageScript } from '../../products/dtr/scripts.ts'

@@ -1,5 +1,6 @@
 import { type ClusterSpec, getClusterSpec } from '../../compile/clusterSpec.ts'
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
+import { reportsNoSwarm, diagnoseHost } from '../../diagnosis/hosts.ts'
 import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
@@ -145,8 +146,8 @@ function getClusterSpecWithJoinedManagersOnly(topology: Topology, facts: Facts):
   const swarmHostnames = cluster ? listSwarmNodes(cluster, facts).map(({ hostname }) => hostname) : []
   const managers = (cluster?.managers ?? []).filter(
     host =>
-      getSwarmField(facts, host, 'state') !== 'inactive' &&
-      getSwarmField(facts, host, 'worker') !== true &&
+      !reportsNoSwarm(facts, host) &&
+      diagnoseHost(facts, host).is !== 'worker' &&
       (swarmHostnames.length === 0 || swarmHostnames.includes(host)),
   )
   return cluster && managers.length > 0 ? { ...cluster, managers } : cluster

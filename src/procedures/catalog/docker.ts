@@ -61,7 +61,8 @@ function buildEngineStatusRow(topology: Topology, facts: Facts, host: HostName):
   const engine = lookUpAnswer(engineQuery(topology, host), facts)
   if (engine === undefined) return { ...row, state: 'unknown', detail: 'could not be determined' }
   if (engine === null) return { ...row, state: 'absent', detail: 'not installed' }
-  if (engine.running && engine.asWanted) return { ...row, state: 'ok', detail: engine.version }
-  const problem = engine.running ? `wanted ${topology.docker.version}` : 'not running'
+  const isStopped = isEngineStopped(facts, host)
+  if (!isStopped && engine.asWanted) return { ...row, state: 'ok', detail: engine.version }
+  const problem = isStopped ? 'not running' : `wanted ${topology.docker.version}`
   return { ...row, state: 'degraded', detail: `${engine.version}, ${problem}` }
 }

@@ -1,6 +1,7 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { disableProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
+import { reportsNoSwarm, isEngineStopped, diagnoseHost } from '../../diagnosis/hosts.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
@@ -8,7 +9,6 @@ import type { FactRef, HostName } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { buildArchiveUploadedCheck } from '../../products/backupSets/facts.ts'
 import { archiveFileName } from '../../products/backupSets/set.ts'
-import { engineQuery, getSwarmField } from '../../products/docker/engineState.ts'
 import { dtrPingQuery, getReplicaRunState } from '../../products/dtr/queries.ts'
 import { ucpPingQuery } from '../../products/ucp/facts.ts'
 import { type CreateBackupArgs, buildBackupSteps } from '../backup/create.ts'
@@ -75,18 +75,17 @@ function listQueriesOfBackedUpProducts(topology: Topology): readonly FactRef[] {
 /** Reports that there is nothing to back up if every manager says that it belongs to no swarm. */
 function checkSwarmExists(topology: Topology, facts: Facts): readonly Finding[] {
   const managers = getClusterSpec(topology)?.managers ?? []
-  if (managers.length === 0 || !managers.every(host => getSwarmField(facts, host, 'state') === 'inactive'))
-    return []
+  if (managers.length === 0 || !managers.every(host => reportsNoSwarm(facts, host))) return []
   const message = `${managers.join(', ')} ${managers.length === 1 ? 'belongs' : 'belong'} to no swarm`
   const help = 'run `runbook apply` to create the cluster, or `runbook restore` to recover a lost cluster'
   return [createFinding('RB0537', ['backup'], message, help)]
 }
 
 function describeManagerProblem(topology: Topology, facts: Facts, host: HostName): string | undefined {
-  if (lookUpAnswer(engineQuery(topology, host), facts)?.running === false)
-    return `Docker Engine is stopped on ${host}`
-  if (getSwarmField(facts, host, 'state') === 'inactive') return undefined
-  if (getSwarmField(facts, host, 'quorum') === false) return `${host} sees no swarm leader`
+  if (isEngineStopped(facts, host)) return `Docker Engine is stopped on ${host}`
+  if (reportsNoSwarm(facts, host)) return undefined
+  const { is, seesLeader } = diagnoseHost(facts, host)
+  if (is !== 'unknown' && !seesLeader) return `${host} sees no swarm leader`
   const ping = topology.ucp && lookUpAnswer(ucpPingQuery(topology.ucp, host), facts)
   return ping === null || ping?.healthy === false ? `UCP on ${host} is not healthy` : undefined
 }

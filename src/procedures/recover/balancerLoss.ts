@@ -3,7 +3,7 @@ import { listEarlierMembers } from '../../products/registry/newMembers.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
-import { refuseRecovery } from './verdicts.ts'
+import { refuseRecovery } from './refusals.ts'
 
 export const balancerLoss: Recipe = defineRecoveryRecipe({
   name: 'lb-loss',

@@ -1,7 +1,17 @@
-import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
 import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
 import { rateNewestBackup } from '../../diagnosis/backupFreshness.ts'
 import { diagnoseBalancers, findBalancersToStart } from '../../diagnosis/balancer.ts'
+import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
+import {
+  findRemovedManagers,
+  findRemovedWorkersStillConnected,
+  findReplicaHostsMissingFromDtr,
+  getSwarmHealth,
+  findLostManagers,
+  findLostReplicaHosts,
+  withoutUnjoinedMembers,
+  assessDtr,
+} from '../../diagnosis/lostMembers.ts'
 import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
 import { type RecoveryContext, isSiteLost } from '../../diagnosis/recoveryContext.ts'
 import { diagnoseOpenRegistry, withoutUninstalledRegistryHosts } from '../../diagnosis/registry.ts'
@@ -11,18 +21,6 @@ import { buildPingHealthyCheck } from '../../products/dtr/queries.ts'
 import { findLockedManagers } from './lockedManagers.ts'
 import { powerCut } from './powerCut.ts'
 import { needsNewManagerCluster } from './quorumLoss.ts'
-import {
-  findRemovedManagers,
-  findRemovedWorkersStillConnected,
-  findReplicaHostsMissingFromDtr,
-} from './siteRejoin.ts'
-import {
-  getSwarmHealth,
-  findLostManagers,
-  findLostReplicaHosts,
-  withoutUnjoinedMembers,
-  assessDtr,
-} from './verdicts.ts'
 
 /** The states that need more than the hosts' facts: the plan of `apply`, the backup store, and the hosts' locks. */
 type Surroundings = Pick<Diagnosis, 'run' | 'data' | 'hasDrift'> & { readonly isBackupRequired: boolean }

@@ -1,29 +1,21 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { StepPlanner } from '../../compile/product.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
+import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
+import { findSwarmUnlockKey } from '../../diagnosis/unlockKey.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { HostName, Step, Value } from '../../plan/step.ts'
-import { getSwarmNodeOutageState } from '../../products/docker/engineState.ts'
-import { listKnownManagers } from '../../products/docker/peers.ts'
-import { findSwarmUnlockKey, withSwarmUnlock } from '../../products/docker/unlock.ts'
-import { isOutsideSwarm } from '../apply/swarm/nodeFindings.ts'
+import { withSwarmUnlock } from '../../products/docker/unlock.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe, ClusterSection } from './recipe.ts'
-import { refuseRecovery, refuseRecoveryForOtherClusterKind } from './verdicts.ts'
+import { refuseRecovery, refuseRecoveryForOtherClusterKind } from './refusals.ts'
 
 const UNLOCK_KEY_PROMPT: Value = { join: [{ secret: 'prompt:Key of the swarm (SWMKEY-1-...)' }, '\n'] }
 
 /** Returns the managers that Docker's autolock has locked. Skips hosts that this swarm does not list: they may be in another swarm. */
 export function findLockedManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
-  const spec = getClusterSpec(topology)
-  if (!spec) return []
-  return [...new Set([...spec.managers, ...listKnownManagers(topology, facts)])].filter(
-    host =>
-      !lost.includes(host) &&
-      getSwarmNodeOutageState(facts, host) === 'locked' &&
-      !isOutsideSwarm(topology, facts, host),
-  )
+  return diagnoseSwarm(topology, facts).locked.filter(host => !lost.includes(host))
 }
 
 /**

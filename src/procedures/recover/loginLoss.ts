@@ -1,4 +1,6 @@
 import { getUcpAnswerToAdminLogin } from '../../diagnosis/dtrMembers.ts'
+import { isEngineStopped } from '../../diagnosis/hosts.ts'
+import { getSwarmHealth, assessDtr } from '../../diagnosis/lostMembers.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import type { HostName } from '../../plan/step.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
@@ -8,7 +10,7 @@ import { reuseApplySteps } from './applySteps.ts'
 import { type RecipePart, defineRecoveryRecipe } from './defineRecipe.ts'
 import { buildDtrRepairPart } from './majorityLoss.ts'
 import type { Recipe } from './recipe.ts'
-import { isEngineDown, getSwarmHealth, formatHostList, refuseRecovery, assessDtr } from './verdicts.ts'
+import { formatHostList, refuseRecovery } from './refusals.ts'
 
 /** If DTR logins fail because the UCP manager that verifies them is down, plans giving DTR a working address of UCP. */
 export function buildDtrLoginRecoveryPart(lostHosts: readonly HostName[]): RecipePart {
@@ -52,7 +54,7 @@ export const loginLoss: Recipe = defineRecoveryRecipe({
     if (!['healthy', 'degraded'].includes(getSwarmHealth(context)))
       return refuseRecovery(name, 'the managers have no leader and must be recovered first', managersPath)
     const { failingManagers } = membership
-    const startable = failingManagers.filter(host => isEngineDown(context, host) === true)
+    const startable = failingManagers.filter(host => isEngineStopped(context.facts, host))
     if (startable.length === 0 || startable.length < failingManagers.length) return []
     const reason = `the engine of ${formatHostList(startable)} is off, and apply starts it`
     return refuseRecovery(name, reason, managersPath)

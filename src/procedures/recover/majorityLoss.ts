@@ -1,10 +1,8 @@
 import type { StepPlanner } from '../../compile/product.ts'
 import { usedHosts } from '../../compile/usedHosts.ts'
-import {
-  findUnlistedInstalledReplicas,
-  isEngineStopped,
-  mayHaveReplicaAtRest,
-} from '../../diagnosis/dtrMembers.ts'
+import { findUnlistedInstalledReplicas, mayHaveReplicaAtRest } from '../../diagnosis/dtrMembers.ts'
+import { isEngineStopped, reportsNoSwarm } from '../../diagnosis/hosts.ts'
+import { getSwarmHealth, assessDtr, countPossibleDtrMembers } from '../../diagnosis/lostMembers.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
@@ -13,7 +11,6 @@ import type { Work } from '../../findings/page.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
-import { getSwarmField } from '../../products/docker/engineState.ts'
 import { stoppedEngineQuery } from '../../products/docker/stoppedEngine.ts'
 import { lastWriteQuery, databaseWorksQuery } from '../../products/dtr/lossFacts.ts'
 import {
@@ -34,14 +31,8 @@ import { dtr } from '../catalog/dtr.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { type RecipePart, defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
+import { formatHostList, refuseRecovery } from './refusals.ts'
 import { isNewestSurvivorAmbiguous, rankSurvivorsByLastWrite, type Survivor } from './survivor.ts'
-import {
-  getSwarmHealth,
-  formatHostList,
-  refuseRecovery,
-  assessDtr,
-  countPossibleDtrMembers,
-} from './verdicts.ts'
 
 const path = ['dtr', 'replicas']
 
@@ -62,8 +53,7 @@ export function planDtrRepair(lostHosts: readonly HostName[]): StepPlanner {
     const replicas = dtrTopology.dtr.replicas.filter(
       replica =>
         replica === survivor ||
-        (getSwarmField(facts, replica.host, 'state') !== 'inactive' &&
-          !isEngineStopped(topology, facts, replica.host)),
+        (!reportsNoSwarm(facts, replica.host) && !isEngineStopped(facts, replica.host)),
     )
     const context = createDtrContext(
       { ...dtrTopology, dtr: { ...dtrTopology.dtr, replicas } },
@@ -126,8 +116,7 @@ function findHostsToStartForDtrQuorum(context: RecoveryContext): readonly HostNa
     .filter(({ host }) => nodes.length === 0 || nodes.includes(host))
     .filter(
       replica =>
-        getReplicaRunState(replica, facts) === 'stopped' ||
-        mayHaveReplicaAtRest(context.topology, facts, replica.host),
+        getReplicaRunState(replica, facts) === 'stopped' || mayHaveReplicaAtRest(facts, replica.host),
     )
   const wouldHaveQuorum = running.length + startable.length > replicaCount / 2
   return wouldHaveQuorum ? startable.map(({ host }) => host) : []

@@ -1,18 +1,12 @@
+import { reportsNoSwarm } from '../../diagnosis/hosts.ts'
+import { findRemovedManagers, findLostManagers, getSwarmHealth } from '../../diagnosis/lostMembers.ts'
 import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
-import { getSwarmField } from '../../products/docker/engineState.ts'
 import { checkSwarmOutages } from '../apply/swarm/nodeFindings.ts'
 import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import { buildDtrLoginRecoveryPart } from './loginLoss.ts'
 import type { Recipe, ClusterSection } from './recipe.ts'
-import { findRemovedManagers } from './siteRejoin.ts'
-import {
-  findLostManagers,
-  getSwarmHealth,
-  formatHostList,
-  refuseRecovery,
-  refuseRecoveryForOtherClusterKind,
-} from './verdicts.ts'
+import { formatHostList, refuseRecovery, refuseRecoveryForOtherClusterKind } from './refusals.ts'
 
 function managerLossRecipe(section: ClusterSection): Recipe {
   const name = `${section}-manager-loss` as const
@@ -38,9 +32,7 @@ function managerLossRecipe(section: ClusterSection): Recipe {
         return refuseRecovery(name, `no manager sees a leader: that is ${section}-quorum-loss`, path)
       if (state === 'absent') return refuseRecovery(name, 'there is no swarm', path)
       if (state === 'unknown') return refuseRecovery(name, 'no manager reports its state', path)
-      const removed = findRemovedManagers(context).filter(
-        host => getSwarmField(context.facts, host, 'state') !== 'inactive',
-      )
+      const removed = findRemovedManagers(context).filter(host => !reportsNoSwarm(context.facts, host))
       if (removed.length > 0) {
         const reason = `${formatHostList(removed)} ${removed.length === 1 ? 'was' : 'were'} struck off: that is site-rejoin`
         return refuseRecovery(name, reason, path)

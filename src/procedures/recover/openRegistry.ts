@@ -14,7 +14,7 @@ import { hasIncompatibleSettings, listRegistryHostsInRestartOrder } from '../../
 import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
 import { type RecipePart, defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
-import { formatHostList, refuseRecovery } from './verdicts.ts'
+import { formatHostList, refuseRecovery } from './refusals.ts'
 
 const path = ['registry', 'hosts']
 const SOURCE = 'distribution.github.io/distribution/about/deploying'

@@ -1,20 +1,16 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { StepPlanner } from '../../compile/product.ts'
+import { findManagersWithQuorum, isEngineStopped, diagnoseHost, getHalt } from '../../diagnosis/hosts.ts'
+import { assessDtr, countPossibleDtrMembers } from '../../diagnosis/lostMembers.ts'
 import { holdsNoSwarmState } from '../../diagnosis/orphans.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
+import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import { factKey } from '../../plan/fact.ts'
 import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 import { isBalancedNameDown } from '../../products/balancer/ucpRoute.ts'
-import { findManagersWithQuorum, getSwarmField } from '../../products/docker/engineState.ts'
-import { listKnownManagers } from '../../products/docker/peers.ts'
-import {
-  stoppedEngineQuery,
-  findPossibleSwarmMembersWithDockerStopped,
-} from '../../products/docker/stoppedEngine.ts'
 import { swarmQuery } from '../../products/docker/swarmFacts.ts'
 import { startedFact } from '../../products/dtr/facts.ts'
 import { dtrClusterQuery, dtrPingQuery, asDtrTopology } from '../../products/dtr/queries.ts'
@@ -26,7 +22,7 @@ import { findEnginesToStart, findInstalledReplicas, type FoundReplica } from '..
 import { reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
-import { isEngineDown, refuseRecovery, assessDtr, countPossibleDtrMembers } from './verdicts.ts'
+import { refuseRecovery } from './refusals.ts'
 
 const STARTUP_TIMEOUT_SECONDS = 600
 
@@ -35,19 +31,19 @@ function startEngines(lost: readonly HostName[]): StepPlanner {
   return ({ topology: fullTopology, facts, after }) => {
     const topology = withoutLostHosts(fullTopology, lost)
     const stoppedEngines = findEnginesToStart(topology, facts)
-    const isOff = (host: HostName): boolean => isEngineDown({ topology, facts, lost }, host) === true
+
     // Whether a stopped Docker Engine must start depends on the swarm state on its disk.
     // If that state has not been read yet, plan the start anyway: the checks of that step make runbook read the state.
     const isNeeded = (host: HostName): boolean =>
       stoppedEngines.some(engine => engine.host === host) ||
-      (isOff(host) && !facts.has(factKey(stoppedEngineQuery(host))))
+      (isEngineStopped(facts, host) && diagnoseHost(facts, host).is === 'unknown')
     const hosts = [...new Set([...topology.docker.hosts, ...stoppedEngines.map(({ host }) => host)])]
     const starts = ensureEnginesRunning({
       topology: { ...topology, docker: { ...topology.docker, hosts } },
       facts,
       after,
     }).filter(step => step.kind === 'docker.start' && isNeeded(step.host))
-    const known = listKnownManagers(fullTopology, facts)
+    const known = diagnoseSwarm(fullTopology, facts).voters
     const managers = stoppedEngines.filter(
       ({ host, manager, readable }) =>
         (manager || (!readable && getClusterSpec(topology)?.managers.includes(host))) &&
@@ -120,14 +116,12 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
     // So find out whether all of them will be running. If not, the list of replicas is not checked.
     const enginesToStart = findEnginesToStart(dtrTopology.topology, facts)
     const willManage = (host: HostName): boolean =>
-      getSwarmField(facts, host, 'manager') === true ||
+      diagnoseHost(facts, host).runsAsManager ||
       enginesToStart.some(engine => engine.host === host && engine.manager)
     const mayLoginFail =
       isBalancedNameDown(dtrTopology.topology, facts) ||
       !(fullTopology.ucp?.managers ?? []).every(willManage) ||
-      findPossibleSwarmMembersWithDockerStopped(fullTopology, facts).some(
-        engine => engine.manager && !willManage(engine.host),
-      )
+      diagnoseSwarm(fullTopology, facts).asleep.some(engine => engine.manager && !willManage(engine.host))
     const goal: readonly Check[] = [
       ...planned.map(replica => ({ ...dtrPingQuery(replica), is: { database: true } })),
       ...(mayLoginFail ? [] : [{ ...dtrClusterQuery(dtrTopology, first), is: { members } }]),
@@ -147,16 +141,14 @@ function canElectLeader({ topology, facts, lost }: RecoveryContext): boolean {
   const listed = getClusterSpec(topology)?.managers ?? []
   const remaining = listed.filter(host => !lost.includes(host))
   if (findManagersWithQuorum(remaining, facts).length > 0) return remaining.length > listed.length / 2
-  const known = listKnownManagers(topology, facts)
-  const stopped = findPossibleSwarmMembersWithDockerStopped(topology, facts).flatMap(({ host, manager }) =>
-    manager ? host : [],
-  )
+  const known = diagnoseSwarm(topology, facts).voters
+  const stopped = diagnoseSwarm(topology, facts).asleep.flatMap(({ host, manager }) => (manager ? host : []))
   const managers = known.length > 0 ? known : [...new Set([...listed, ...stopped])]
   const voters = managers.filter(
     host =>
       !lost.includes(host) &&
       !holdsNoSwarmState(topology, facts, host) &&
-      getSwarmField(facts, host, 'state') !== 'locked' &&
+      getHalt(facts, host) !== 'locked' &&
       (known.length > 0 || topology.docker.hosts.includes(host)),
   )
   return voters.length > managers.length / 2

@@ -1,7 +1,17 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { StepPlanner } from '../../compile/product.ts'
+import {
+  findManagersWithQuorum,
+  wasGivenUp,
+  isActiveNode,
+  diagnoseHost,
+  getHalt,
+  isEngineStopped,
+} from '../../diagnosis/hosts.ts'
+import { getSwarmHealth } from '../../diagnosis/lostMembers.ts'
 import { holdsNoSwarmState } from '../../diagnosis/orphans.ts'
+import { isWorkerOf } from '../../diagnosis/peers.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import {
@@ -9,14 +19,13 @@ import {
   findSoleManagerWhileAnotherIsDown,
   findSurvivingManagers,
 } from '../../diagnosis/survivingManager.ts'
+import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { findManagersWithQuorum, getSwarmField } from '../../products/docker/engineState.ts'
 import { containersQuery } from '../../products/docker/facts.ts'
-import { isWorkerOf, listKnownManagers, wasGivenUp } from '../../products/docker/peers.ts'
 import { stoppedEngineQuery } from '../../products/docker/stoppedEngine.ts'
 import { ucpNodeQuery } from '../../products/ucp/facts.ts'
 import {
@@ -39,14 +48,8 @@ import { type RecipePart, defineRecoveryRecipe } from './defineRecipe.ts'
 import { findLockedManagers } from './lockedManagers.ts'
 import { buildDtrLoginRecoveryPart } from './loginLoss.ts'
 import type { Recipe, ClusterSection } from './recipe.ts'
+import { formatHostList, refuseRecovery, refuseRecoveryForOtherClusterKind } from './refusals.ts'
 import { checkStateOfGivenUpManagers } from './secondSwarm.ts'
-import {
-  isEngineDown,
-  getSwarmHealth,
-  formatHostList,
-  refuseRecovery,
-  refuseRecoveryForOtherClusterKind,
-} from './verdicts.ts'
 
 function pickSurvivorToRebuildFrom(
   topology: Topology,
@@ -84,14 +87,14 @@ export function planNewManagerCluster(lostHosts: readonly HostName[]): StepPlann
     // Move the running managers to the new swarm first, and start the stopped ones afterwards.
     // A stopped manager starts as a member of the old swarm, and could give that swarm a quorum together with the running ones.
     const isInSwarm = (candidate: HostName): boolean =>
-      ['active', 'pending'].includes(getSwarmField(facts, candidate, 'state') ?? '')
+      isActiveNode(facts, candidate) ||
+      ['waiting', 'joining'].includes(diagnoseHost(facts, candidate).is) ||
+      getHalt(facts, candidate) === 'pending'
     // Managers that run a second swarm are left to site-rejoin, which first compares the content of the two swarms.
     const isInSecondSwarm = (manager: HostName): boolean =>
-      wasGivenUp(facts, manager) &&
-      !wasGivenUp(facts, host) &&
-      getSwarmField(facts, manager, 'quorum') === true
+      wasGivenUp(facts, manager) && !wasGivenUp(facts, host) && diagnoseHost(facts, manager).seesLeader
     // Nobody can look into a locked swarm, so only a person may clear one (RB0840).
-    const isLocked = (manager: HostName): boolean => getSwarmField(facts, manager, 'state') === 'locked'
+    const isLocked = (manager: HostName): boolean => getHalt(facts, manager) === 'locked'
     const others = spec.managers
       .filter(manager => manager !== host && !isInSecondSwarm(manager) && !isLocked(manager))
       .sort((a, b) => Number(isInSwarm(b)) - Number(isInSwarm(a)))
@@ -178,15 +181,17 @@ export function checkNewClusterPreconditions(
       'bring another manager back, or keep another one with --without; else ucp-total-loss restores a backup'
     return [createFinding('RB0864', path, message, help)]
   }
-  const known = listKnownManagers(topology, context.facts)
+  const { voters: known, givenUp } = diagnoseSwarm(topology, context.facts)
   const voters = known.length > 0 ? known : allManagers
   const startable = voters.filter(
     host =>
       !lost.includes(host) &&
-      isEngineDown(context, host) === true &&
+      isEngineStopped(context.facts, host) &&
       !holdsNoSwarmState(topology, context.facts, host),
   )
-  const running = voters.filter(host => !lost.includes(host) && getSwarmField(context.facts, host, 'manager'))
+  const running = voters.filter(
+    host => !lost.includes(host) && diagnoseHost(context.facts, host).runsAsManager,
+  )
   const wouldHaveQuorum = running.length + startable.length > voters.length / 2
   const gone = allManagers.filter(host => lost.includes(host))
   const findings = [
@@ -194,15 +199,11 @@ export function checkNewClusterPreconditions(
     // With the old state accepted, this recipe is also the one to advise.
     ...downgradeAcceptedFindings(topology, checkOnlyGivenUpManagersRun(topology, context.facts)),
   ]
-  const isGivenUp = (host: HostName): boolean =>
-    !lost.includes(host) &&
-    !voters.includes(host) &&
-    !getSwarmField(context.facts, host, 'quorum') &&
-    getSwarmField(context.facts, host, 'state') !== 'locked'
+  const withoutLeader = allManagers.filter(
+    host => givenUp.includes(host) && !lost.includes(host) && !diagnoseHost(context.facts, host).seesLeader,
+  )
   if (survivor !== undefined && !wasGivenUp(context.facts, survivor))
-    findings.push(
-      ...checkStateOfGivenUpManagers(topology, context.facts, survivor, allManagers.filter(isGivenUp)),
-    )
+    findings.push(...checkStateOfGivenUpManagers(topology, context.facts, survivor, withoutLeader))
   if (!isResuming && startable.length > 0 && wouldHaveQuorum) {
     const message = `the engines of ${formatHostList(startable)} could be started, and with them the managers would have their majority`
     const help = 'run `runbook apply FILE` to start them; pass permanently lost hosts with --without'

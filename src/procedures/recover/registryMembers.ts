@@ -1,4 +1,10 @@
 import { describeDtrHealthVerdict } from '../../diagnosis/dtrVerdict.ts'
+import {
+  findLostReplicaHosts,
+  assessDtr,
+  findUnhealthyUnlistedReplicas,
+  withoutUnjoinedMembers,
+} from '../../diagnosis/lostMembers.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import type { Finding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -8,15 +14,7 @@ import { checkSwarmOutages } from '../apply/swarm/nodeFindings.ts'
 import { reuseApplySteps, hostSetupKinds, dtrMembershipKinds } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
-import {
-  reportDtrJoinDuringUnfinishedUpgrade,
-  findLostReplicaHosts,
-  formatHostList,
-  refuseRecovery,
-  assessDtr,
-  findUnhealthyUnlistedReplicas,
-  withoutUnjoinedMembers,
-} from './verdicts.ts'
+import { reportDtrJoinDuringUnfinishedUpgrade, formatHostList, refuseRecovery } from './refusals.ts'
 
 const SOURCE =
   'docker/docs ee/dtr/admin/disaster-recovery/repair-a-single-replica.md; the article "Unhealthy DTR replica" of Docker’s knowledge base'

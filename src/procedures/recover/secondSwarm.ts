@@ -1,12 +1,11 @@
 import { getClusterSectionName } from '../../compile/clusterSpec.ts'
-import { holdsNoSwarmState } from '../../diagnosis/orphans.ts'
+import { diagnoseHost, type HostState } from '../../diagnosis/hosts.ts'
+import { holdsNoSwarmState, listPeers } from '../../diagnosis/orphans.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { getSwarmField } from '../../products/docker/engineState.ts'
 import { swarmObjectsQuery } from '../../products/docker/forceNewCluster.ts'
-import { namePeer } from '../../products/docker/peers.ts'
 
 /** Returns the running managers of the swarm in which this host sees a leader, or none if it sees no leader. */
 export function listManagersOfOwnSwarm(
@@ -14,12 +13,12 @@ export function listManagersOfOwnSwarm(
   facts: Facts,
   host: HostName,
 ): readonly HostName[] {
-  if (getSwarmField(facts, host, 'quorum') !== true) return []
-  const peers = getSwarmField(facts, host, 'managers') ?? []
-  const listsHost = (other: HostName): boolean =>
-    getSwarmField(facts, other, 'quorum') === true &&
-    getSwarmField(facts, other, 'managers')?.join() === peers.join()
-  return peers.map(peer => namePeer(topology, peer)).filter(listsHost)
+  const own = diagnoseHost(facts, host)
+  const agrees = ({ seesLeader, peers }: HostState): boolean =>
+    seesLeader && peers.join() === own.peers.join()
+  return own.seesLeader
+    ? listPeers(topology, facts, host).filter(peer => agrees(diagnoseHost(facts, peer)))
+    : []
 }
 
 /** Reports what would be lost by clearing managers that the swarm of `primary` has given up. */

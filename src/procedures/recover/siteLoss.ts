@@ -1,4 +1,5 @@
 import type { StepPlanner } from '../../compile/product.ts'
+import { assessDtr } from '../../diagnosis/lostMembers.ts'
 import { type RecoveryContext, isSiteLost } from '../../diagnosis/recoveryContext.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { filterStepsByKind } from '../../plan/dependencies.ts'
@@ -17,7 +18,7 @@ import {
   checkNewClusterPreconditions,
 } from './quorumLoss.ts'
 import type { Recipe } from './recipe.ts'
-import { refuseRecovery, assessDtr } from './verdicts.ts'
+import { refuseRecovery } from './refusals.ts'
 
 /** True if DTR cannot list its replicas or has too few healthy ones. */
 function mayDtrHaveLostQuorum(context: RecoveryContext): boolean {

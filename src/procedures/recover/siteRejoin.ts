@@ -1,8 +1,16 @@
 import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { StepPlanner } from '../../compile/product.ts'
-import { isOrphanedNode } from '../../diagnosis/orphans.ts'
+import { wasGivenUp, diagnoseHost } from '../../diagnosis/hosts.ts'
+import {
+  getSwarmHealth,
+  assessDtr,
+  findUnhealthyUnlistedReplicas,
+  findRemovedManagers,
+  isConnectedToPlaybookManager,
+  findRemovedWorkersStillConnected,
+  findReplicaHostsMissingFromDtr,
+} from '../../diagnosis/lostMembers.ts'
 import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
-import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { withRunningUcpVersion, withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import { createFinding } from '../../findings/finding.ts'
@@ -10,13 +18,7 @@ import { chainSteps, filterStepsByKind } from '../../plan/dependencies.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import {
-  getSwarmNodeOutageState,
-  hasUnfinishedSwarmJoin,
-  getSwarmField,
-} from '../../products/docker/engineState.ts'
 import { buildStopEngineOp, swarmObjectsQuery } from '../../products/docker/forceNewCluster.ts'
-import { wasGivenUp } from '../../products/docker/peers.ts'
 import { planDtrSteps } from '../apply/dtr/converge.ts'
 import { convergeSwarm } from '../apply/swarm/converge.ts'
 import { buildRemoveDeadNodeSteps } from '../apply/swarm/depart.ts'
@@ -26,60 +28,8 @@ import { reuseApplySteps, hostSetupKinds, dtrMembershipKinds } from './applyStep
 import { defineRecoveryRecipe, type RecipePart } from './defineRecipe.ts'
 import { buildDtrRepairPart } from './majorityLoss.ts'
 import type { Recipe } from './recipe.ts'
+import { reportDtrJoinDuringUnfinishedUpgrade, formatHostList, refuseRecovery } from './refusals.ts'
 import { checkStateOfGivenUpManagers, listManagersOfOwnSwarm } from './secondSwarm.ts'
-import {
-  reportDtrJoinDuringUnfinishedUpgrade,
-  getSwarmHealth,
-  formatHostList,
-  refuseRecovery,
-  assessDtr,
-  findUnhealthyUnlistedReplicas,
-} from './verdicts.ts'
-
-/** Returns the playbook's hosts that the swarm no longer lists, or has given up as managers. Skips hosts that are lost, locked, failed or stuck in a join. */
-function findNodesMissingFromSwarm({ topology, facts, lost }: RecoveryContext, role: 'managers' | 'workers') {
-  const spec = getClusterSpec(topology)
-  const listedHosts = spec ? listSwarmNodes(spec, facts).map(node => node.hostname) : []
-  if (!spec || listedHosts.length === 0) return []
-  return spec[role].filter(
-    host =>
-      !lost.includes(host) &&
-      (!listedHosts.includes(host) || wasGivenUp(facts, host)) &&
-      getSwarmNodeOutageState(facts, host) === undefined &&
-      !hasUnfinishedSwarmJoin(facts, host),
-  )
-}
-
-export function findRemovedManagers(context: RecoveryContext): readonly HostName[] {
-  return findNodesMissingFromSwarm(context, 'managers')
-}
-
-/** True if the host follows one of the playbook's managers, or only hosts of the playbook that are no managers any more. */
-function isConnectedToPlaybookManager(topology: Topology, host: HostName, facts: Facts): boolean {
-  if (isOrphanedNode(topology, facts, host)) return true
-  const managerAddresses = (getClusterSpec(topology)?.managers ?? []).map(
-    manager => `${topology.hosts[manager]?.address ?? manager}:2377`,
-  )
-  return getSwarmField(facts, host, 'managers')?.some(manager => managerAddresses.includes(manager)) === true
-}
-
-export function findRemovedWorkersStillConnected(context: RecoveryContext): readonly HostName[] {
-  const { topology, facts } = context
-  return findNodesMissingFromSwarm(context, 'workers').filter(host =>
-    isConnectedToPlaybookManager(topology, host, facts),
-  )
-}
-
-export function findReplicaHostsMissingFromDtr(context: RecoveryContext): readonly HostName[] {
-  const assessment = assessDtr(context)
-  if (assessment?.membership.database !== 'listed') return []
-  return (context.topology.dtr?.replicas ?? [])
-    .filter(
-      ({ id, host }) =>
-        !context.lost.includes(host) && !assessment.membership.members.some(member => member.id === id),
-    )
-    .map(({ host }) => host)
-}
 
 /** Rejoins the removed managers one at a time, then all other nodes that are missing from the swarm. */
 function planNodeRejoin(lost: readonly HostName[]): StepPlanner {
@@ -214,7 +164,7 @@ export const siteRejoin: Recipe = defineRecoveryRecipe({
     )
       return refuseRecovery('site-rejoin', 'no reachable host was removed from the swarm or the registry')
     // Two removed managers that both run may form a quorum of the old swarm (split brain), so warn the operator.
-    const running = removed.filter(host => getSwarmField(context.facts, host, 'manager') === true)
+    const running = removed.filter(host => diagnoseHost(context.facts, host).runsAsManager)
     const findings = [...reportDtrJoinDuringUnfinishedUpgrade(context)]
     if (running.length > 1) {
       const message = `${formatHostList(running)} run at once and believe in the old group of managers: the first step stops all but one`

@@ -12,7 +12,7 @@ import { reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import { buildDtrRepairPart } from './majorityLoss.ts'
 import type { Recipe } from './recipe.ts'
-import { formatHostList, refuseRecovery } from './verdicts.ts'
+import { formatHostList, refuseRecovery } from './refusals.ts'
 
 function planRestartsOfUnhealthyReplicas(lostHosts: readonly HostName[]): StepPlanner {
   return ({ topology, facts, after }) => {

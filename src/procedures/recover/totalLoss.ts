@@ -1,4 +1,5 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import { getSwarmHealth, assessDtr } from '../../diagnosis/lostMembers.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { findSurvivingManagers } from '../../diagnosis/survivingManager.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
@@ -9,14 +10,8 @@ import { reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import { buildDtrRepairPart } from './majorityLoss.ts'
 import type { Recipe, ClusterSection } from './recipe.ts'
+import { formatHostList, refuseRecovery, refuseRecoveryForOtherClusterKind } from './refusals.ts'
 import { rankSurvivorsByLastWrite } from './survivor.ts'
-import {
-  getSwarmHealth,
-  formatHostList,
-  refuseRecovery,
-  refuseRecoveryForOtherClusterKind,
-  assessDtr,
-} from './verdicts.ts'
 
 /** The recovery procedure for the loss of all DTR replicas. It has no steps of its own and refers to `runbook restore`. */
 export const dtrTotalLoss: Recipe = defineRecoveryRecipe({

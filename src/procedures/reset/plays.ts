@@ -1,5 +1,6 @@
 import { type ClusterSpec, getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { Context, StepPlanner } from '../../compile/product.ts'
+import { diagnoseHost, reportsNoSwarm, isActiveNode } from '../../diagnosis/hosts.ts'
 import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
@@ -12,7 +13,6 @@ import {
   hasSharedAddress,
   buildRemoveAddressSteps,
 } from '../../products/balancer/addressSteps.ts'
-import { getSwarmField } from '../../products/docker/engineState.ts'
 import { dtrHelperContainerQuery, dtrReplicaQuery } from '../../products/dtr/queries.ts'
 import { sweepScript } from '../../products/dtr/scripts.ts'
 import { runInstallerOp, buildUninstallCommand } from '../../products/ucp/commands.ts'
@@ -149,7 +149,7 @@ function findUcpUninstallerHostAndImage(
 ): { readonly host: HostName; readonly version: string; readonly image: string } | undefined {
   const host = pickActiveManager(ucp, facts)
   const node = lookUpAnswer(ucpNodeQuery(host), facts)
-  if (!getSwarmField(facts, host, 'quorum') || !node) return undefined
+  if (!diagnoseHost(facts, host).seesLeader || !node) return undefined
   const { version, image } = node
   const repository = image.split('/').slice(0, -1).join('/')
   return { host, version, image: `${repository}/ucp:${version}` }
@@ -162,8 +162,12 @@ function findUcpUninstallerHostAndImage(
 export function listUnknownManagersBlockingUninstall(ucp: UcpSpec, facts: Facts): readonly HostName[] {
   if (findUcpUninstallerHostAndImage(ucp, facts) !== undefined) return []
   return ucp.managers.filter(host => {
-    const hasQuorum = getSwarmField(facts, host, 'quorum')
-    return hasQuorum === undefined || (hasQuorum && lookUpAnswer(ucpNodeQuery(host), facts) === undefined)
+    const { is, engine, seesLeader } = diagnoseHost(facts, host)
+    return (
+      is === 'unknown' ||
+      engine === 'stopped' ||
+      (seesLeader && lookUpAnswer(ucpNodeQuery(host), facts) === undefined)
+    )
   })
 }
 
@@ -174,6 +178,6 @@ export function listSwarmHosts(topology: Topology): readonly HostName[] {
 
 export function pickActiveManager(spec: ClusterSpec, facts: Facts): HostName {
   const manager = pickPrimaryManager(spec, facts)
-  if (getSwarmField(facts, manager, 'state') !== 'inactive') return manager
-  return spec.managers.find(host => getSwarmField(facts, host, 'state') === 'active') ?? manager
+  if (!reportsNoSwarm(facts, manager)) return manager
+  return spec.managers.find(host => isActiveNode(facts, host)) ?? manager
 }

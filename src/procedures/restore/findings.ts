@@ -1,12 +1,13 @@
 import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
+import { diagnoseHost, getHalt, isActiveNode, isEngineStopped } from '../../diagnosis/hosts.ts'
+import { listAdviceForSwarmOutages } from '../../diagnosis/swarmHealth.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { machineQuery } from '../../os/facts.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/set.ts'
-import { engineQuery, getSwarmField, listAdviceForSwarmOutages } from '../../products/docker/engineState.ts'
-import { stoppedEngineQuery } from '../../products/docker/stoppedEngine.ts'
+import { engineQuery, getSwarmField } from '../../products/docker/engineState.ts'
 import { swarmQuery } from '../../products/docker/swarmFacts.ts'
 import { classifyVersionChange } from '../../products/docker/versions.ts'
 import { dtrReplicaQuery } from '../../products/dtr/queries.ts'
@@ -128,13 +129,14 @@ function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): 
   return spec.managers.flatMap(host => {
     if (isInBackedUpSwarm(host) || cleared.includes(host)) return []
     const findings: Finding[] = []
-    const state = getSwarmField(facts, host, 'state')
-    if (state === undefined) {
+    const { is } = diagnoseHost(facts, host)
+    if (is === 'unknown' || is === 'unreadable' || is === 'asleep') {
       // A manager that does not answer may still be in the old swarm, so report it.
       // The manager being restored needs no report: the restore script itself refuses to run on a swarm member.
       if (survivors.length === 0 && host !== set.swarm.host)
-        findings.push(...reportUnresponsiveManager(topology, host, facts))
-    } else if (state !== 'inactive') {
+        findings.push(...reportUnresponsiveManager(host, facts))
+    } else if (is !== 'empty') {
+      const state = getHalt(facts, host) ?? (isActiveNode(facts, host) ? 'active' : 'pending')
       const message = `${host} is in a swarm (${state}), so a restore would create a second swarm`
       const help =
         listAdviceForSwarmOutages(facts, [host], getClusterSectionName(topology))[0] ??
@@ -150,11 +152,10 @@ function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): 
 }
 
 /** Reports a manager whose Docker Engine is not answering and might still be in the old swarm. Skips unreachable and lost hosts. */
-function reportUnresponsiveManager(topology: Topology, host: HostName, facts: Facts): readonly Finding[] {
+function reportUnresponsiveManager(host: HostName, facts: Facts): readonly Finding[] {
   if (!lookUpAnswer(machineQuery(host), facts)) return []
-  const isStopped = lookUpAnswer(engineQuery(topology, host), facts)?.running === false
-  const dataFolder = lookUpAnswer(stoppedEngineQuery(host), facts)
-  if (isStopped && dataFolder?.readable && !dataFolder.member) return []
+  const isStopped = isEngineStopped(facts, host)
+
   const message = `Docker Engine on ${host} ${isStopped ? 'is stopped' : 'does not answer'} and may still be in a swarm, so a restore could create a second swarm`
   const help = `run \`systemctl restart docker\` on ${host}, then run the restore again`
   return [{ ...createFinding('RB0534', ['hosts', host], message, help), host }]

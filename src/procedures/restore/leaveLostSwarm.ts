@@ -1,21 +1,19 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
-import { holdsNoSwarmState, isOrphanedNode } from '../../diagnosis/orphans.ts'
+import { diagnoseHost } from '../../diagnosis/hosts.ts'
+import { holdsNoSwarmState } from '../../diagnosis/orphans.ts'
+import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
 import { execOp, stepDefaults } from '../../os/steps.ts'
-import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { Facts } from '../../plan/fact.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/set.ts'
-import { stoppedEngineQuery } from '../../products/docker/stoppedEngine.ts'
 import { swarmQuery } from '../../products/docker/swarmFacts.ts'
 import { CLEANUP_SCRIPT } from '../../products/ucp/scripts.ts'
 
 /** True for a swarm worker that still contacts the backed-up manager's address, and so rejoins by itself after the restore. */
 export function isWorkerOfBackedUpManager(host: HostName, set: BackupSet, facts: Facts): boolean {
-  const membership = lookUpAnswer(swarmQuery(host), facts)
-  return (
-    membership?.worker === true &&
-    membership.managers.some(manager => manager.startsWith(`${set.swarm.address}:`))
-  )
+  const { is, peers } = diagnoseHost(facts, host)
+  return is === 'worker' && peers.some(manager => manager.startsWith(`${set.swarm.address}:`))
 }
 
 /** Returns the nodes of the lost swarm that cannot take their place in the restored one, and so must leave and join again. */
@@ -23,13 +21,10 @@ export function findNodesToClear(topology: Topology, set: BackupSet, facts: Fact
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   if (!set.parts.includes('swarm') || !managers.every(host => holdsNoSwarmState(topology, facts, host)))
     return []
-  const isOrphaned = (host: HostName): boolean => isOrphanedNode(topology, facts, host)
-  const isStoppedMember = (host: HostName): boolean =>
-    lookUpAnswer(swarmQuery(host), facts) === undefined &&
-    lookUpAnswer(stoppedEngineQuery(host), facts)?.member === true
+  const { orphans } = diagnoseSwarm(topology, facts)
   return [
-    ...managers.filter(host => isOrphaned(host) || isStoppedMember(host)),
-    ...workers.filter(host => isOrphaned(host) && !isWorkerOfBackedUpManager(host, set, facts)),
+    ...managers.filter(host => orphans.includes(host) || diagnoseHost(facts, host).is === 'asleep'),
+    ...workers.filter(host => orphans.includes(host) && !isWorkerOfBackedUpManager(host, set, facts)),
   ]
 }
 

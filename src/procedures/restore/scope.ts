@@ -1,10 +1,11 @@
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
+import { diagnoseHost } from '../../diagnosis/hosts.ts'
 import { findReplicasOlderThanBackup } from '../../diagnosis/outdatedReplicas.ts'
+import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/set.ts'
 import { getSwarmField } from '../../products/docker/engineState.ts'
-import { findPossibleSwarmMembersWithDockerStopped } from '../../products/docker/stoppedEngine.ts'
 import { asDtrTopology, interruptedRunQuery } from '../../products/dtr/queries.ts'
 import { getUcpVersion } from '../../products/ucp/facts.ts'
 
@@ -15,7 +16,7 @@ export function hasUcpSurvived({ ucp }: Topology, facts: Facts, set: BackupSet):
   return (ucp?.managers ?? []).some(
     host =>
       getSwarmField(facts, host, 'clusterId') === set.swarm.clusterId &&
-      getSwarmField(facts, host, 'quorum') === true &&
+      diagnoseHost(facts, host).seesLeader &&
       getUcpVersion(host, facts) !== undefined,
   )
 }
@@ -31,7 +32,7 @@ export function hasDtrSurvived(topology: Topology, facts: Facts, set: BackupSet)
     readDtrMembership(dtrTopology, facts).installed.some(
       ({ id }) => !unfinished.some(replica => replica.id === id),
     ) ||
-    findPossibleSwarmMembersWithDockerStopped(topology, facts).some(({ containers }) =>
+    diagnoseSwarm(topology, facts).asleep.some(({ containers }) =>
       Object.keys(containers).some(name => name.startsWith('dtr-rethinkdb-')),
     )
   )

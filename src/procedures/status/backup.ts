@@ -1,8 +1,8 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { StatusRow } from '../../compile/product.ts'
+import { isActiveNode } from '../../diagnosis/hosts.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { getSwarmField } from '../../products/docker/engineState.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
 import { describeNewestBackup } from '../backup/backupRequired.ts'
 
@@ -10,7 +10,7 @@ export function buildBackupStatusRows(topology: Topology, facts: Facts): readonl
   const { registry } = topology
   const managers = getClusterSpec(topology)?.managers
   const isInstalled = managers
-    ? managers.some(host => getSwarmField(facts, host, 'state') === 'active')
+    ? managers.some(host => isActiveNode(facts, host))
     : registry?.hosts.some(host => lookUpAnswer(registryMemberQuery(registry, host), facts))
   if (!isInstalled) return []
   const { is: rating, summary } = describeNewestBackup(topology, facts)

@@ -1,9 +1,9 @@
 import type { StatusRow } from '../../compile/product.ts'
+import { diagnoseHost, getHalt } from '../../diagnosis/hosts.ts'
 import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
 import { lookUpAnswer, type Facts, type TypedQuery } from '../../plan/fact.ts'
 import type { HostName, Json } from '../../plan/step.ts'
 import type { NodeSpec, Topology } from '../../playbook/topology.ts'
-import { getSwarmNodeOutageState, getSwarmField } from '../../products/docker/engineState.ts'
 import { classifyNodeState } from '../../products/docker/nodeState.ts'
 import { swarmNodesQuery } from '../../products/docker/swarmFacts.ts'
 
@@ -20,9 +20,8 @@ export function buildSwarmStatusRows({ swarm }: Topology, facts: Facts): readonl
 
 function degradeIfLeaderless(row: StatusRow, facts: Facts): StatusRow {
   const { host = '' } = row
-  const isLeaderless =
-    getSwarmField(facts, host, 'manager') === true && getSwarmField(facts, host, 'quorum') === false
-  return isLeaderless && getSwarmNodeOutageState(facts, host) === undefined
+  const { is, runsAsManager, seesLeader } = diagnoseHost(facts, host)
+  return runsAsManager && !seesLeader && is !== 'halted'
     ? { ...row, state: 'degraded', detail: 'sees no leader' }
     : row
 }
@@ -38,7 +37,7 @@ export function lookUpAnswerUnlessSwarmDown<Answer extends Json>(
   query: TypedQuery<Answer>,
   facts: Facts,
 ): Answer | null | undefined {
-  return getSwarmNodeOutageState(facts, query.host) ? undefined : lookUpAnswer(query, facts)
+  return getHalt(facts, query.host) ? undefined : lookUpAnswer(query, facts)
 }
 
 /** @param refineReadyRow adds to the row of a node that the swarm lists as ready */
@@ -50,7 +49,7 @@ export function buildNodeStatusRow(
   wantedAvailability: NodeSpec['availability'] = 'active',
   refineReadyRow = (row: StatusRow): StatusRow => row,
 ): StatusRow {
-  const outage = getSwarmNodeOutageState(facts, host)
+  const outage = getHalt(facts, host)
   if (outage) return { item, host, state: 'degraded', detail: swarmOutageLabels[outage] }
   const nodes = lookUpAnswerUnlessSwarmDown(swarmNodesQuery(primaryManager), facts)
   const matching = nodes?.filter(node => node.hostname === host) ?? []

@@ -1,9 +1,9 @@
 import type { StatusRow } from '../../compile/product.ts'
+import { getHalt } from '../../diagnosis/hosts.ts'
 import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
-import { getSwarmNodeOutageState } from '../../products/docker/engineState.ts'
 import { buildLicenseStoredCheck } from '../../products/ucp/cluster.ts'
 import { licenseQuery, ucpNodeQuery, ucpPingQuery, ucpWebCertificateQuery } from '../../products/ucp/facts.ts'
 import { swarmOutageLabels, lookUpAnswerUnlessSwarmDown, buildNodeStatusRow } from './swarm.ts'
@@ -29,7 +29,7 @@ function buildManagerStatusRow(ucp: UcpSpec, host: HostName, facts: Facts): Stat
   const node = lookUpAnswer(ucpNodeQuery(host), facts)
   const ping = lookUpAnswer(ucpPingQuery(ucp, host), facts)
   if (node === undefined) return { item, host, state: 'unknown', detail: 'could not be determined' }
-  const swarmOutage = getSwarmNodeOutageState(facts, host)
+  const swarmOutage = getHalt(facts, host)
   if (swarmOutage) return { item, host, state: 'degraded', detail: swarmOutageLabels[swarmOutage] }
   if (node === null) return { item, host, state: 'absent', detail: 'UCP is not installed' }
   const { version } = node

@@ -1,12 +1,14 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import { findManagersWithQuorum, diagnoseHost } from '../../diagnosis/hosts.ts'
 import { isOrphanedNode } from '../../diagnosis/orphans.ts'
+import { createSwarmUnlockWrapperForOps } from '../../diagnosis/unlockKey.ts'
 import { stepDefaults, serviceRunningCheck } from '../../os/steps.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Op, Step, StepId } from '../../plan/step.ts'
 import type { IntermediateEngine, Topology } from '../../playbook/topology.ts'
 import { putBackIntoBalancers, takeOutOfBalancers } from '../../products/balancer/drain.ts'
 import { engineRunningCheck } from '../../products/docker/engine.ts'
-import { engineQuery, findManagersWithQuorum, getSwarmField } from '../../products/docker/engineState.ts'
+import { engineQuery, getSwarmField } from '../../products/docker/engineState.ts'
 import { engineMinVersionFact } from '../../products/docker/facts.ts'
 import { buildEnginePackageOps } from '../../products/docker/packages.ts'
 import {
@@ -14,7 +16,6 @@ import {
   buildHasQuorumCheck,
   buildManagersReachableChecks,
 } from '../../products/docker/swarmFacts.ts'
-import { createSwarmUnlockWrapperForOps } from '../../products/docker/unlock.ts'
 import { classifyVersionChange } from '../../products/docker/versions.ts'
 import { dtrPingQuery } from '../../products/dtr/queries.ts'
 import { buildUcpDatabasesDownCheck } from '../../products/ucp/cluster.ts'
@@ -57,7 +58,7 @@ export function buildUpgradeEngineStep(
     : engineRunningCheck(docker, host)
   const packages = buildEnginePackageOps(topology, install, version, true)
   const from = lookUpAnswer(engineQuery(topology, host), facts)?.version ?? 'an older version'
-  const isManager = getSwarmField(facts, host, 'manager') === true
+  const isManager = diagnoseHost(facts, host).runsAsManager
   const node = planNodeMaintenance(topology, facts, host, isManager)
   const upChecks = [versionCheck, ...(node ? [node.readyCheck] : [])]
   const restartOps = buildStartReplicaAgainIfHealthyOps(topology, facts, host)
@@ -109,7 +110,7 @@ function planNodeMaintenance(topology: Topology, facts: Facts, host: HostName, i
   if (typeof id !== 'string' || isOrphanedNode(topology, facts, host)) return undefined
   const otherManagers = (getClusterSpec(topology)?.managers ?? []).filter(peer => peer !== host)
   const primary = findManagersWithQuorum(otherManagers, facts)[0] ?? host
-  const activePeers = otherManagers.filter(peer => getSwarmField(facts, peer, 'manager') === true)
+  const activePeers = otherManagers.filter(peer => diagnoseHost(facts, peer).runsAsManager)
   const wantedAvailability = topology.swarm?.nodes?.[host]?.availability ?? 'active'
   // Look the swarm node up by id, because two nodes can share a hostname.
   const nodeQuery = { fact: 'docker.node', host: primary, args: { id, name: host } }

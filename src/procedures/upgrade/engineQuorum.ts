@@ -1,16 +1,13 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
+import { findManagersWithQuorum, getHalt } from '../../diagnosis/hosts.ts'
 import { isOrphanedNode } from '../../diagnosis/orphans.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import {
-  findManagersWithQuorum,
-  getSwarmNodeOutageState,
-  getSwarmField,
-} from '../../products/docker/engineState.ts'
+import { getSwarmField } from '../../products/docker/engineState.ts'
 import { classifyNodeState } from '../../products/docker/nodeState.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { findOutdatedEngineHosts } from './engine.ts'
@@ -59,7 +56,7 @@ function findGroupWithUnknownMembers(
 ): { readonly group: string; readonly host: HostName } | undefined {
   const managers = getClusterSpec(topology)?.managers ?? []
   const needsLeader = (host: HostName): boolean =>
-    getSwarmNodeOutageState(facts, host)
+    getHalt(facts, host)
       ? managers.includes(host)
       : Boolean(getSwarmField(facts, host, 'nodeId')) && !isOrphanedNode(topology, facts, host)
   const outdatedNode = findManagersWithQuorum(managers, facts).length === 0 && outdatedHosts.find(needsLeader)
@@ -90,7 +87,7 @@ function listSwarmQuorumMembers(topology: Topology, facts: Facts): readonly Vote
       const host = node.hostname
       return {
         host,
-        isUp: classifyNodeState(node) === 'up' && getSwarmNodeOutageState(facts, host) === undefined,
+        isUp: classifyNodeState(node) === 'up' && getHalt(facts, host) === undefined,
       }
     })
 }

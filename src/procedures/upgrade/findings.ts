@@ -1,10 +1,10 @@
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
+import { isEngineStopped, getHalt } from '../../diagnosis/hosts.ts'
 import type { Finding } from '../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { formatCompatibilityRule } from '../../products/compatibility.ts'
-import { engineQuery, getSwarmNodeOutageState } from '../../products/docker/engineState.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { ucpPingQuery, getUcpVersion } from '../../products/ucp/facts.ts'
 import { planInterleavedUpgrade, findUpgradeOrder } from './interleaved.ts'
@@ -68,9 +68,7 @@ function listUnhealthyMembers(topology: Topology, facts: Facts): readonly string
   if (!ucp) return []
   const installed = [...ucp.managers, ...ucp.workers].filter(host => getUcpVersion(host, facts) !== undefined)
   const stopped = [...ucp.managers, ...ucp.workers].filter(
-    host =>
-      lookUpAnswer(engineQuery(topology, host), facts)?.running === false ||
-      getSwarmNodeOutageState(facts, host) !== undefined,
+    host => isEngineStopped(facts, host) || getHalt(facts, host) !== undefined,
   )
   const hasMixedUcpVersions = new Set(installed.map(host => getUcpVersion(host, facts))).size > 1
   const unhealthyManagers = ucp.managers.filter(

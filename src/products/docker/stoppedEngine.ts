@@ -1,8 +1,7 @@
-import { listSpareHosts, usedHosts } from '../../compile/usedHosts.ts'
-import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.ts'
+import { usedHosts } from '../../compile/usedHosts.ts'
+import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { engineQuery } from './engineState.ts'
 
 /** Reads swarm membership and the UCP and DTR containers from the data folder of a stopped Docker Engine. */
 export const READ_DATA_FOLDER_SCRIPT = `root=$({ cat /etc/docker/daemon.json; systemctl cat docker; } 2>/dev/null |
@@ -59,34 +58,10 @@ export function stoppedEngineQuery(host: HostName) {
   return factQuery(stoppedEngineFact, host)
 }
 
-export type StoppedEngineHost = StoppedEngineState & { readonly host: HostName }
-
 /** Returns the hosts to search for a leftover DTR replica: those that the playbook lists without giving them a role. */
 export function listUnassignedHostsToSearchForDtr(topology: Topology): readonly HostName[] {
   const { docker, dtr, roles } = topology
   const hasRole = (host: HostName): boolean =>
     docker.hosts.includes(host) || roles['loadBalancer']?.includes(host) === true
   return dtr ? usedHosts(topology).filter(host => !hasRole(host)) : []
-}
-
-export function findPossibleSwarmMembersWithDockerStopped(
-  topology: Topology,
-  facts: Facts,
-): readonly StoppedEngineHost[] {
-  const otherHosts = new Set([...listUnassignedHostsToSearchForDtr(topology), ...listSpareHosts(topology)])
-  return [...topology.docker.hosts, ...otherHosts].flatMap(host => {
-    if (lookUpAnswer(engineQuery(topology, host), facts)?.running !== false) return []
-    const dataFolder = lookUpAnswer(stoppedEngineQuery(host), facts)
-    const mayBeSwarmMember = dataFolder && (dataFolder.member || !dataFolder.readable)
-    return mayBeSwarmMember ? [{ ...dataFolder, host }] : []
-  })
-}
-
-/** True if the host's Docker Engine is off, and its disk shows neither a swarm nor containers of UCP or DTR. */
-export function isStoppedAndEmpty(topology: Topology, facts: Facts, host: HostName): boolean {
-  if (lookUpAnswer(engineQuery(topology, host), facts)?.running !== false) return false
-  const dataFolder = lookUpAnswer(stoppedEngineQuery(host), facts)
-  return (
-    dataFolder?.readable === true && !dataFolder.member && Object.keys(dataFolder.containers).length === 0
-  )
 }

@@ -1,11 +1,6 @@
-import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { isNotSwarmManager } from '../../os/text.ts'
-import { lookUpAnswer, type Fact, type Facts } from '../../plan/fact.ts'
-import type { Command, HostName, Op, Value } from '../../plan/step.ts'
-import type { Topology } from '../../playbook/topology.ts'
-import { findManagersWithQuorum, getSwarmField } from './engineState.ts'
-import { listKnownManagers } from './peers.ts'
-import { stoppedEngineQuery } from './stoppedEngine.ts'
+import type { Fact } from '../../plan/fact.ts'
+import type { Command, HostName, Value } from '../../plan/step.ts'
 
 export const unlockKeyFact: Fact<{ readonly key: string }> = {
   name: 'docker.unlockkey',
@@ -60,42 +55,4 @@ export function buildUnlockKeyRef(manager: HostName): Value {
 export function withSwarmUnlock(command: Command, unlockKey: Value): Command {
   const argv = ['sh', '-c', RUN_THEN_UNLOCK_SCRIPT, 'runbook-docker-unlocked', ...command.argv]
   return { ...command, argv, stdin: unlockKey }
-}
-
-/**
- * Returns the key that unlocks the swarm on `host`, or undefined if autolock is off or no key is available.
- * The key is read from another manager if possible, because `host` itself may be locked by then.
- */
-export function findSwarmUnlockKey(topology: Topology, facts: Facts, host: HostName): Value | undefined {
-  const cluster = getClusterSpec(topology)
-  const mayBeManager =
-    getSwarmField(facts, host, 'manager') === true ||
-    getSwarmField(facts, host, 'state') === 'locked' ||
-    lookUpAnswer(stoppedEngineQuery(host), facts)?.manager
-  const isManager =
-    cluster?.managers.includes(host) === true ||
-    (mayBeManager && listKnownManagers(topology, facts).includes(host))
-  if (!cluster || !isManager) return undefined
-  const withQuorum = findManagersWithQuorum(cluster.managers, facts)
-  const managersWithKey = withQuorum.filter(manager => getSwarmField(facts, manager, 'autolock') === true)
-  const keySource = managersWithKey.find(manager => manager !== host) ?? managersWithKey[0]
-  if (keySource !== undefined) return buildUnlockKeyRef(keySource)
-  const wereHostsQueried = facts.size > 0
-  const isSwarmLeaderless = wereHostsQueried && withQuorum.length === 0
-  return isSwarmLeaderless && cluster.unlockKey ? { join: [cluster.unlockKey, '\n'] } : undefined
-}
-
-export function createSwarmUnlockWrapperForOps(
-  topology: Topology,
-  facts: Facts,
-  host: HostName,
-): (ops: readonly Op[]) => readonly Op[] {
-  const unlockKey = findSwarmUnlockKey(topology, facts, host)
-  if (unlockKey === undefined) return ops => ops
-  return ops =>
-    ops.map(op =>
-      'exec' in op && op.exec.stdin === undefined
-        ? { ...op, exec: withSwarmUnlock(op.exec, unlockKey), timeoutSeconds: op.timeoutSeconds + 120 }
-        : op,
-    )
 }

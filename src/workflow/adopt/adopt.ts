@@ -1,6 +1,7 @@
 import { fetchSecrets } from '../../adapters/secrets/secrets.ts'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { listAdviceForSwarmOutages } from '../../diagnosis/swarmHealth.ts'
 import { getProperty } from '../../os/text.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
@@ -26,7 +27,6 @@ import {
   listRegistryQueries,
 } from '../../procedures/adopt/registry.ts'
 import { products } from '../../procedures/catalog/products.ts'
-import { listAdviceForSwarmOutages } from '../../products/docker/engineState.ts'
 import { loadSettingsReader } from '../../products/registry/settings.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { openSessions, type Sessions, type World } from '../../run/world.ts'

@@ -1,13 +1,14 @@
 import type { StepPlanner } from '../../../compile/product.ts'
+import { isEngineStopped, getHalt } from '../../../diagnosis/hosts.ts'
+import { createSwarmUnlockWrapperForOps } from '../../../diagnosis/unlockKey.ts'
 import { stepDefaults, startServiceStep, serviceRunningCheck, enableAndStartOps } from '../../../os/steps.ts'
 import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { DockerSpec, Topology } from '../../../playbook/topology.ts'
 import { engineRunningCheck } from '../../../products/docker/engine.ts'
-import { engineQuery, getSwarmNodeOutageState } from '../../../products/docker/engineState.ts'
+import { engineQuery } from '../../../products/docker/engineState.ts'
 import { buildEnginePackageOps } from '../../../products/docker/packages.ts'
 import { stoppedEngineQuery } from '../../../products/docker/stoppedEngine.ts'
-import { createSwarmUnlockWrapperForOps } from '../../../products/docker/unlock.ts'
 import { findOutdatedEngineHosts, buildUpgradeEngineStep } from '../../upgrade/engine.ts'
 import { planInterleavedUpgrade } from '../../upgrade/interleaved.ts'
 import { buildInterleavedUpgradeSteps } from './interleavedUpgrade.ts'
@@ -33,18 +34,17 @@ export const convergeEngines: StepPlanner = initial => {
   const upgrades = new Map<HostName, Step>()
   const outdatedHosts = findOutdatedEngineHosts(topology, facts)
   // If an earlier run upgraded an engine and left it stopped, start that engine before upgrading the next one.
-  const stoppedHosts = topology.docker.hosts.filter(host => {
-    const engine = lookUpAnswer(engineQuery(topology, host), facts)
-    return engine?.running === false && engine.asWanted
-  })
+  const stoppedHosts = topology.docker.hosts.filter(
+    host => isEngineStopped(facts, host) && lookUpAnswer(engineQuery(topology, host), facts)?.asWanted,
+  )
   let upgradeNeeds = [...after, ...stoppedHosts.map(host => `docker.engine@${host}`)]
   // Do not upgrade a host whose swarm node is locked, failed or pending.
   // The upgrade restarts Docker, which would hide the original error from the operator.
-  const haltedHosts = outdatedHosts.filter(host => getSwarmNodeOutageState(facts, host))
+  const haltedHosts = outdatedHosts.filter(host => getHalt(facts, host))
   for (const host of outdatedHosts.filter(candidate => !haltedHosts.includes(candidate))) {
     const step = buildUpgradeEngineStep(topology, facts, host, upgradeNeeds)
     if (!step) continue
-    const isStopped = lookUpAnswer(engineQuery(topology, host), facts)?.running === false
+    const isStopped = isEngineStopped(facts, host)
     upgrades.set(
       host,
       isStopped ? { ...step, requires: [...step.requires, buildDataFolderProbe(host)] } : step,
@@ -66,7 +66,7 @@ export const ensureEnginesRunning: StepPlanner = ({ topology, facts, after }) =>
     const isMissing = engineState === null || facts.size === 0
     if (docker.install && isMissing) return buildInstallEngineStep(host, topology, docker.install, after)
     const withUnlock = createSwarmUnlockWrapperForOps(topology, facts, host)
-    return buildStartEngineStep(host, docker, after, withUnlock, engineState?.running === false)
+    return buildStartEngineStep(host, docker, after, withUnlock, isEngineStopped(facts, host))
   })
 }
 
@@ -89,7 +89,7 @@ function buildStartEngineStep(
   docker: DockerSpec,
   needs: readonly StepId[],
   withUnlock: ReturnType<typeof createSwarmUnlockWrapperForOps>,
-  isEngineStopped: boolean,
+  isStopped: boolean,
 ): Step {
   const isInstalled: Check = { ...engineQuery({ docker }, host), is: { asWanted: true } }
   const title = `Start Docker Engine on ${host}, also at boot`
@@ -98,7 +98,7 @@ function buildStartEngineStep(
     {
       name: UNIT,
       title,
-      requires: [isInstalled, ...(isEngineStopped ? [buildDataFolderProbe(host)] : [])],
+      requires: [isInstalled, ...(isStopped ? [buildDataFolderProbe(host)] : [])],
       also: [engineRunningCheck(docker, host)],
     },
   )

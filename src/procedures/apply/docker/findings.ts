@@ -1,9 +1,10 @@
+import { isActiveNode } from '../../../diagnosis/hosts.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import { isVersionAtLeast } from '../../../plan/version.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { engineQuery, getSwarmField } from '../../../products/docker/engineState.ts'
+import { engineQuery } from '../../../products/docker/engineState.ts'
 import { classifyVersionChange } from '../../../products/docker/versions.ts'
 
 const VERSION_PATH = ['docker', 'version']
@@ -55,7 +56,7 @@ function checkOverlayAddressSpace(topology: Topology, facts: Facts): readonly Fi
   const { docker } = topology
   const oldEngineHosts = docker.hosts.filter(host => {
     const version = lookUpAnswer(engineQuery(topology, host), facts)?.version
-    const isMember = getSwarmField(facts, host, 'state') === 'active'
+    const isMember = isActiveNode(facts, host)
     return isMember && version !== undefined && !isVersionAtLeast(version, '18.09')
   })
   if (oldEngineHosts.length === 0 || !docker.install || !isVersionAtLeast(docker.version, '18.09')) return []

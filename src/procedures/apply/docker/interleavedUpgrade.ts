@@ -1,10 +1,11 @@
+import { getHalt } from '../../../diagnosis/hosts.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
 import { digest } from '../../../plan/canonical.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
 import type { Step, StepId } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { backupNamesFact } from '../../../products/backupSets/facts.ts'
-import { getSwarmNodeOutageState, getSwarmField } from '../../../products/docker/engineState.ts'
+import { getSwarmField } from '../../../products/docker/engineState.ts'
 import { asDtrTopology } from '../../../products/dtr/queries.ts'
 import { withDtrVersion } from '../../../products/dtr/upgradePath.ts'
 import type { SurroundingHops } from '../../../products/hops.ts'
@@ -72,7 +73,7 @@ function buildUpgradeEngineSteps(
   const intermediate = to === finalVersion ? undefined : through?.find(({ version }) => version === to)
   let needs = after
   return findOutdatedEngineHosts(topology, facts)
-    .filter(host => getSwarmNodeOutageState(facts, host) === undefined)
+    .filter(host => getHalt(facts, host) === undefined)
     .flatMap(host => {
       const step = buildUpgradeEngineStep(topology, facts, host, needs, intermediate)
       if (step) needs = [step.id]

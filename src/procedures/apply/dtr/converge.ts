@@ -143,7 +143,7 @@ function hasId(replicas: readonly { readonly id: string }[], id: string): boolea
 }
 
 /** True if the plan must start a DTR replica, or wait for it to become healthy, before other replicas can join. */
-function mustStartOrWaitForReplica({ topology, changes, facts }: DtrContext, replica: ReplicaSpec): boolean {
+function mustStartOrWaitForReplica({ changes, facts }: DtrContext, replica: ReplicaSpec): boolean {
   const { database, members, leftovers, installed } = changes.membership
   if (hasId([...changes.unhealthyToRemove, ...leftovers, ...changes.portChanges], replica.id)) return false
   // Starting a DTR replica does not help if it cannot reach the object store.
@@ -153,7 +153,7 @@ function mustStartOrWaitForReplica({ topology, changes, facts }: DtrContext, rep
   if (!member && lookUpAnswer(interruptedRunQuery(replica), facts)?.ours) return false
   // If DTR cannot list its replicas, any host whose Docker Engine is stopped may hold one.
   const areMembersUnknown = database !== 'listed' && installed.some(({ containers }) => containers > 0)
-  if (areMembersUnknown && mayHaveReplicaAtRest(topology, facts, replica.host)) return true
+  if (areMembersUnknown && mayHaveReplicaAtRest(facts, replica.host)) return true
   const runState = getReplicaRunState(replica, facts)
   if (runState === 'stopped' || member?.state === 'stopped') return true
   return runState === 'running' && (member?.state === 'failed' || !['listed', 'silent'].includes(database))

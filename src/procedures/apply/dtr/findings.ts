@@ -128,7 +128,7 @@ function checkLostRegistryBackup(
   facts: Facts,
 ): readonly Finding[] {
   const { topology } = dtrTopology
-  if (!isDtrGone(dtrTopology, membership, facts)) return []
+  if (!isDtrGone(membership, facts)) return []
   const backupSet = topology.backup && findNewestDtrBackupOfThisSwarm(topology, facts)
   if (backupSet === undefined) return []
   return [

@@ -34,17 +34,12 @@ export function checkMembership(
   ]
 }
 
-function checkLostMajority(
-  { topology, dtr }: DtrTopology,
-  changes: DtrChanges,
-  facts: Facts,
-): readonly Finding[] {
+function checkLostMajority({ dtr }: DtrTopology, changes: DtrChanges, facts: Facts): readonly Finding[] {
   if (changes.diagnosis.verdict !== 'lost') return []
   const stoppedHosts = dtr.replicas
     .filter(
       replica =>
-        getReplicaRunState(replica, facts) === 'stopped' ||
-        mayHaveReplicaAtRest(topology, facts, replica.host),
+        getReplicaRunState(replica, facts) === 'stopped' || mayHaveReplicaAtRest(facts, replica.host),
     )
     .map(({ host }) => host)
   const volumeHosts = changes.membership.withVolumesOnly.map(({ host }) => host)

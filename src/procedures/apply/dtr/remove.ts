@@ -1,4 +1,5 @@
-import { isEngineStopped, type ObservedMember, type LeftoverReplica } from '../../../diagnosis/dtrMembers.ts'
+import type { ObservedMember, LeftoverReplica } from '../../../diagnosis/dtrMembers.ts'
+import { isEngineStopped } from '../../../diagnosis/hosts.ts'
 import { factQuery } from '../../../plan/fact.ts'
 import type { Check, Step, StepId } from '../../../plan/step.ts'
 import { takeOutOfBalancers } from '../../../products/balancer/drain.ts'
@@ -142,7 +143,7 @@ function buildReplicaRemovedChecks(
   if (host === undefined || topology.hosts[host] === undefined) return []
   // Skip the check if Docker is stopped and the host has no role in the playbook, because runbook will not start Docker
   // there.
-  if (!topology.docker.hosts.includes(host) && isEngineStopped(topology, facts, host)) return []
+  if (!topology.docker.hosts.includes(host) && isEngineStopped(facts, host)) return []
   const hasOtherReplica = changes.membership.installed.some(
     replica => replica.host === host && replica.id !== id,
   )

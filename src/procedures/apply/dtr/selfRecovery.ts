@@ -1,11 +1,11 @@
-import { isEngineStopped } from '../../../diagnosis/dtrMembers.ts'
+import { isEngineStopped } from '../../../diagnosis/hosts.ts'
 import { checkHolds } from '../../../plan/check.ts'
 import type { Facts } from '../../../plan/fact.ts'
 import type { HostName, Step } from '../../../plan/step.ts'
 import type { DtrTopology } from '../../../products/dtr/queries.ts'
 
 export function hostsWithStoppedEngine({ topology }: DtrTopology, facts: Facts): readonly HostName[] {
-  return topology.docker.hosts.filter(host => isEngineStopped(topology, facts, host)).sort()
+  return topology.docker.hosts.filter(host => isEngineStopped(facts, host)).sort()
 }
 
 /**

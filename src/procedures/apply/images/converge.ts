@@ -1,6 +1,7 @@
 import type { StepPlanner } from '../../../compile/product.ts'
+import { diagnoseHost } from '../../../diagnosis/hosts.ts'
 import { stepDefaults, execOp } from '../../../os/steps.ts'
-import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
+import type { Facts } from '../../../plan/fact.ts'
 import { formatBytes } from '../../../plan/size.ts'
 import type { HostName, Step, StepId } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
@@ -60,8 +61,7 @@ function buildWaitForImagesStep(host: HostName, steps: readonly Step[]): Step {
 function listHostsToFetchImagesBeforeUpgrade(topology: Topology, facts: Facts): readonly HostName[] {
   const isUpgradePlanned =
     planInterleavedUpgrade(topology, facts) || findOutdatedEngineHosts(topology, facts).length > 0
-  const isEngineRunning = (host: HostName) =>
-    lookUpAnswer(engineQuery(topology, host), facts)?.running === true
+  const isEngineRunning = (host: HostName) => diagnoseHost(facts, host).engine === 'running'
   return isUpgradePlanned ? topology.docker.hosts.filter(isEngineRunning) : []
 }
 

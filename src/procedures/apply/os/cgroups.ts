@@ -1,9 +1,9 @@
+import { diagnoseHost } from '../../../diagnosis/hosts.ts'
 import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../../plan/fact.ts'
 import type { FactRef, HostName } from '../../../plan/step.ts'
 import { isVersionAtLeast } from '../../../plan/version.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { engineQuery } from '../../../products/docker/engineState.ts'
 
 /** Only cgroup v2 has the file cgroup.controllers at its root [man 7 cgroups]. */
 const PROBE = 'if [ -e /sys/fs/cgroup/cgroup.controllers ]; then echo v2; else echo v1; fi'
@@ -32,7 +32,7 @@ export function listCgroupQueries(topology: Topology): readonly FactRef[] {
 export function checkCgroupSupport(topology: Topology, facts: Facts): readonly Finding[] {
   return listHostsWithOldEngine(topology)
     .filter(host => lookUpAnswer(factQuery(cgroupsFact, host), facts)?.onlyV2 === true)
-    .filter(host => lookUpAnswer(engineQuery(topology, host), facts)?.running !== true)
+    .filter(host => diagnoseHost(facts, host).engine !== 'running')
     .map(host => {
       const message = `${host} has only cgroup v2, on which Docker Engine ${topology.docker.version} starts no container`
       const help = `use engine 20.10 or later, or boot ${host} with systemd.unified_cgroup_hierarchy=0`

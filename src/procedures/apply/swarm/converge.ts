@@ -1,11 +1,11 @@
 import type { StepPlanner } from '../../../compile/product.ts'
+import { diagnoseHost } from '../../../diagnosis/hosts.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
 import { stepDefaults, execOp } from '../../../os/steps.ts'
 import type { Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { NodeSpec, SwarmSpec, Topology } from '../../../playbook/topology.ts'
 import { postToEngineApi } from '../../../products/docker/api.ts'
 import { engineRunningCheck } from '../../../products/docker/engine.ts'
-import { hasUnfinishedSwarmJoin } from '../../../products/docker/engineState.ts'
 import { buildNodeIdRef, buildHasQuorumCheck } from '../../../products/docker/swarmFacts.ts'
 import { SET_AUTOLOCK_SCRIPT } from '../../../products/docker/unlock.ts'
 import {
@@ -60,8 +60,8 @@ export const convergeSwarm: StepPlanner = ({ topology, facts, after }) => {
     ...configureSteps,
     ...autolockSteps,
   ]
-    .map(step => (hasUnfinishedSwarmJoin(facts, step.host) ? prependCancelOfStuckJoin(step) : step))
-    .map(step => markIfAlreadyMember(step, topology, swarm, primary, facts))
+    .map(step => (diagnoseHost(facts, step.host).is === 'joining' ? prependCancelOfStuckJoin(step) : step))
+    .map(step => markIfAlreadyMember(step, swarm, primary, facts))
 }
 
 /**

@@ -1,18 +1,14 @@
 import { type ClusterSpec, getClusterSectionName, getClusterSpec } from '../../../compile/clusterSpec.ts'
+import { reportsNoSwarm, getHalt, diagnoseHost } from '../../../diagnosis/hosts.ts'
 import { isInKeepNodes, findNodesToRemove } from '../../../diagnosis/nodesToRemove.ts'
-import { holdsNoSwarmState } from '../../../diagnosis/orphans.ts'
+import { holdsNoSwarmState, listPeers } from '../../../diagnosis/orphans.ts'
+import { findForeignNodes } from '../../../diagnosis/swarm.ts'
 import { isLinuxNode } from '../../../diagnosis/swarmNodes.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import {
-  getSwarmNodeOutageState,
-  findManagersWithQuorum,
-  getSwarmField,
-} from '../../../products/docker/engineState.ts'
 import type { Node } from '../../../products/docker/nodeState.ts'
-import { namePeer, wasGivenUp } from '../../../products/docker/peers.ts'
 import { swarmNodesQuery } from '../../../products/docker/swarmFacts.ts'
 import { getUcpVersion } from '../../../products/ucp/facts.ts'
 
@@ -29,21 +25,17 @@ export function checkForeignSwarms(
 ): readonly Finding[] {
   const leaving = findNodesToRemove(topology, facts).map(({ name }) => name)
   const playbookHosts = [...spec.managers, ...spec.workers]
-  const ownClusterId = getSwarmField(facts, primaryManager, 'clusterId')
+
   const nodes = lookUpAnswer(swarmNodesQuery(primaryManager), facts) ?? undefined
   // While the playbook's managers are locked or failed, runbook cannot tell which swarm is the right one, so report nothing.
   const isOwnSwarmUnknown =
-    getSwarmField(facts, primaryManager, 'state') === 'inactive' &&
-    spec.managers.some(host => getSwarmNodeOutageState(facts, host))
+    reportsNoSwarm(facts, primaryManager) && spec.managers.some(host => getHalt(facts, host))
   if (isOwnSwarmUnknown) return []
-  const inSwarm = playbookHosts.filter(
-    host => (getSwarmField(facts, host, 'state') ?? 'inactive') !== 'inactive',
-  )
   return [
     ...checkPrimaryIsNoStrandedNode(topology, primaryManager, facts),
-    ...inSwarm
-      .filter(host => isInForeignSwarm(host, primaryManager, ownClusterId, nodes, facts))
-      .map(host => createForeignSwarmFinding(host, primaryManager, topology, facts)),
+    ...findForeignNodes(playbookHosts, primaryManager, facts).map(host =>
+      createForeignSwarmFinding(host, primaryManager, topology, facts),
+    ),
     ...(nodes === undefined
       ? []
       : checkUnlistedNodes(topology, spec, [...playbookHosts, ...leaving], primaryManager, nodes, facts).map(
@@ -54,38 +46,12 @@ export function checkForeignSwarms(
 
 /** Keeps a new swarm from being started on a node that still waits for the managers of its old one. */
 function checkPrimaryIsNoStrandedNode(topology: Topology, host: HostName, facts: Facts): readonly Finding[] {
-  if (getSwarmField(facts, host, 'state') !== 'pending' || !holdsNoSwarmState(topology, facts, host))
-    return []
-  const managers = getSwarmField(facts, host, 'managers')?.map(peer => namePeer(topology, peer)) ?? []
+  if (diagnoseHost(facts, host).is !== 'waiting' || !holdsNoSwarmState(topology, facts, host)) return []
+  const managers = listPeers(topology, facts, host)
   const message = `host ${host} is still a node of a swarm whose managers (${managers.join(', ')}) do not answer it`
   const help =
     'bring these managers back. If they are gone for good, `runbook recover FILE` names the procedure to follow'
   return [{ code: 'RB0840', severity: 'error', path: ['hosts', host], host, message, help }]
-}
-
-function isInForeignSwarm(
-  host: HostName,
-  primaryManager: HostName,
-  ownClusterId: string | null | undefined,
-  nodes: readonly Node[] | undefined,
-  facts: Facts,
-): boolean {
-  if (host === primaryManager) return getSwarmField(facts, host, 'worker') === true
-  // A locked or failed host does not report its swarm, so look for its hostname in the node list.
-  if (getSwarmNodeOutageState(facts, host))
-    return nodes !== undefined && !nodes.some(node => node.hostname === host)
-  // The playbook's swarm does not exist yet, so this host must be in an unrelated swarm.
-  if (getSwarmField(facts, primaryManager, 'state') === 'inactive') return true
-  // Detect a manager that `docker swarm init --force-new-cluster` has dropped from the swarm.
-  // It still has the same cluster id as the swarm, and may still be in its list of nodes.
-  const isLeftBehind =
-    getSwarmField(facts, host, 'quorum') === true &&
-    !findManagersWithQuorum([primaryManager, host], facts).includes(host)
-  if (isLeftBehind || (nodes !== undefined && wasGivenUp(facts, host))) return true
-  const hostClusterId = getSwarmField(facts, host, 'clusterId')
-  if (ownClusterId && hostClusterId) return ownClusterId !== hostClusterId
-  const id = getSwarmField(facts, host, 'nodeId')
-  return nodes !== undefined && !!id && !nodes.some(node => node.id === id)
 }
 
 function createForeignSwarmFinding(
@@ -94,13 +60,12 @@ function createForeignSwarmFinding(
   topology: Topology,
   facts: Facts,
 ): Finding {
-  const managers = getSwarmField(facts, host, 'managers') ?? []
-  const managerAddresses = (getClusterSpec(topology)?.managers ?? []).map(
-    manager => `${topology.hosts[manager]?.address ?? manager}:2377`,
+  const managers = diagnoseHost(facts, host).peers
+  const wasInOwnSwarm = listPeers(topology, facts, host).some(peer =>
+    getClusterSpec(topology)?.managers.includes(peer),
   )
-  const wasInOwnSwarm = managers.some(manager => managerAddresses.includes(manager))
-  const isPrimaryOutsideSwarm = getSwarmField(facts, primaryManager, 'state') === 'inactive'
-  const halted = getSwarmNodeOutageState(facts, host)
+  const isPrimaryOutsideSwarm = reportsNoSwarm(facts, primaryManager)
+  const halted = getHalt(facts, host)
   const common = { code: 'RB0840', severity: 'error', path: ['hosts', host], host } as const
   if (wasInOwnSwarm && !isPrimaryOutsideSwarm && !halted)
     return {

@@ -1,12 +1,12 @@
 import { getClusterSectionName, getClusterSpec } from '../../../compile/clusterSpec.ts'
 import { listSpareHosts } from '../../../compile/usedHosts.ts'
+import { wasGivenUp, diagnoseHost, hasManagerState } from '../../../diagnosis/hosts.ts'
 import { holdsNoSwarmState } from '../../../diagnosis/orphans.ts'
 import type { Finding } from '../../../findings/finding.ts'
-import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
+import type { Facts } from '../../../plan/fact.ts'
 import type { FactRef, HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { engineQuery, getSwarmField, getSwarmNodeOutageState } from '../../../products/docker/engineState.ts'
-import { wasGivenUp } from '../../../products/docker/peers.ts'
+import { engineQuery } from '../../../products/docker/engineState.ts'
 import { stoppedEngineQuery } from '../../../products/docker/stoppedEngine.ts'
 import { swarmQuery } from '../../../products/docker/swarmFacts.ts'
 
@@ -31,15 +31,13 @@ export function checkFormerManagers(topology: Topology, facts: Facts): readonly 
   // Workers that manage a swarm with a leader are reported as RB0848.
   const others = [
     ...listSpareHosts(topology),
-    ...workers.filter(host => !getSwarmField(facts, host, 'quorum')),
+    ...workers.filter(host => !diagnoseHost(facts, host).seesLeader),
   ]
-  const isManager = (host: HostName) =>
-    lookUpAnswer(engineQuery(topology, host), facts)?.running === false
-      ? lookUpAnswer(stoppedEngineQuery(host), facts)?.manager
-      : getSwarmField(facts, host, 'manager') === true || getSwarmNodeOutageState(facts, host) === 'locked'
   // A manager that was given up is still better than none.
   const hasOldState = managers.some(host => wasGivenUp(facts, host))
-  const former = others.filter(host => isManager(host) && !(hasOldState && wasGivenUp(facts, host)))
+  const former = others.filter(
+    host => hasManagerState(facts, host) && !(hasOldState && wasGivenUp(facts, host)),
+  )
   if (former.length === 0) return []
   const section = getClusterSectionName(topology)
   const finding: Finding = {

@@ -1,4 +1,5 @@
 import { type ClusterSpec, getClusterSectionName } from '../../../compile/clusterSpec.ts'
+import { reportsNoSwarm, diagnoseHost } from '../../../diagnosis/hosts.ts'
 import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { machineQuery } from '../../../os/facts.ts'
@@ -39,7 +40,7 @@ export function checkDuplicateNodeNames(
     .filter(node => classifyNodeState(node) !== 'down')
     .map(node => node.hostname)
   return [...spec.managers, ...spec.workers]
-    .filter(host => getSwarmField(facts, host, 'state') === 'inactive' && liveNames.includes(host))
+    .filter(host => reportsNoSwarm(facts, host) && liveNames.includes(host))
     .map(host => ({
       code: 'RB0828',
       severity: 'error',
@@ -66,7 +67,7 @@ export function checkManagerAddresses(
     const address = hosts[host]?.address ?? ''
     const advertised = getSwarmField(facts, host, 'nodeAddr') ?? ''
     const isAddressKnown =
-      getSwarmField(facts, host, 'manager') === true && isIpAddress(advertised) && advertised !== '0.0.0.0'
+      diagnoseHost(facts, host).runsAsManager && isIpAddress(advertised) && advertised !== '0.0.0.0'
     if (!isAddressKnown || !isIpAddress(address)) return []
     if (normalizeIp(advertised) === normalizeIp(address)) return []
     const node = nodes.find(candidate => candidate.id === getSwarmField(facts, host, 'nodeId'))

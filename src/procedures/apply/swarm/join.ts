@@ -1,4 +1,5 @@
 import { type ClusterSpec, getClusterSectionName } from '../../../compile/clusterSpec.ts'
+import { findManagersWithQuorum, getHalt } from '../../../diagnosis/hosts.ts'
 import { stepDefaults, execOp } from '../../../os/steps.ts'
 import type { Facts } from '../../../plan/fact.ts'
 import { isIpAddress } from '../../../plan/ip.ts'
@@ -6,7 +7,6 @@ import type { Change, HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { postToEngineApi, buildJsonBody } from '../../../products/docker/api.ts'
 import { engineRunningCheck } from '../../../products/docker/engine.ts'
-import { getSwarmNodeOutageState, findManagersWithQuorum } from '../../../products/docker/engineState.ts'
 import { buildRemoveDeadNodesOp } from '../../../products/docker/forceNewCluster.ts'
 import {
   buildNodeIdRef,
@@ -29,7 +29,7 @@ export function dropUnavailableNodesIfSafe<Spec extends ClusterSpec>(
   cluster: Spec,
   facts: Facts,
 ): Spec | undefined {
-  const isAvailable = (host: HostName): boolean => getSwarmNodeOutageState(facts, host) === undefined
+  const isAvailable = (host: HostName): boolean => getHalt(facts, host) === undefined
   const hasLeader = findManagersWithQuorum(cluster.managers, facts).length > 0
   if (!hasLeader && !cluster.managers.every(isAvailable)) return undefined
   return {

@@ -1,15 +1,13 @@
 import { type ClusterSpec, getClusterSectionName } from '../../../compile/clusterSpec.ts'
+import { getHalt } from '../../../diagnosis/hosts.ts'
 import { findNodesToRemove } from '../../../diagnosis/nodesToRemove.ts'
+import { listAdviceForSwarmOutages } from '../../../diagnosis/swarmHealth.ts'
 import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import {
-  engineQuery,
-  getSwarmNodeOutageState,
-  listAdviceForSwarmOutages,
-} from '../../../products/docker/engineState.ts'
+import { engineQuery } from '../../../products/docker/engineState.ts'
 import { classifyNodeState } from '../../../products/docker/nodeState.ts'
 
 /**
@@ -27,9 +25,7 @@ export function checkJoinKeepsQuorum(
     node => node.role === 'manager' && !deadIds.includes(node.id),
   )
   const voterNames = voters.map(node => node.hostname)
-  const joining = spec.managers.find(
-    host => !voterNames.includes(host) && getSwarmNodeOutageState(facts, host) === undefined,
-  )
+  const joining = spec.managers.find(host => !voterNames.includes(host) && getHalt(facts, host) === undefined)
   if (joining === undefined) return []
   // True if the plan will repair this stopped manager before the new manager joins.
   // Managers are handled in playbook order, so it must be listed earlier. It must also be reachable.
@@ -37,7 +33,7 @@ export function checkJoinKeepsQuorum(
   const isRestoredBeforeJoin = (name: HostName): boolean =>
     spec.managers.slice(0, spec.managers.indexOf(joining)).includes(name) &&
     lookUpAnswer(engineQuery(topology, name), facts) !== undefined &&
-    getSwarmNodeOutageState(facts, name) === undefined
+    getHalt(facts, name) === undefined
   const managersInState = (state: ReturnType<typeof classifyNodeState>): readonly HostName[] =>
     voters
       .filter(node => classifyNodeState(node) === state)
@@ -53,7 +49,7 @@ export function checkJoinKeepsQuorum(
       ? [`nobody can tell whether ${unknown.join(', ')} ${unknown.length === 1 ? 'is' : 'are'} up`]
       : []),
   ].join(' and ')
-  const gone = down.filter(name => getSwarmNodeOutageState(facts, name) === undefined)
+  const gone = down.filter(name => getHalt(facts, name) === undefined)
   const section = getClusterSectionName(topology)
   const advice = [...listAdviceForSwarmOutages(facts, down, section)]
   if (unknown.length > 0) advice.push('the node states should be known within a minute: try again then')

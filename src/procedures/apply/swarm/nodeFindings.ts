@@ -1,39 +1,19 @@
-import { type ClusterSpec, getClusterSectionName, getClusterSpec } from '../../../compile/clusterSpec.ts'
+import { type ClusterSpec, getClusterSectionName } from '../../../compile/clusterSpec.ts'
+import { findManagersWithQuorum, getHalt, diagnoseHost } from '../../../diagnosis/hosts.ts'
 import { holdsNoSwarmState } from '../../../diagnosis/orphans.ts'
+import { diagnoseSwarm } from '../../../diagnosis/swarm.ts'
 import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
 import type { Finding } from '../../../findings/finding.ts'
-import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
+import type { Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import {
-  engineQuery,
-  findManagersWithQuorum,
-  getSwarmNodeOutageState,
-  getSwarmField,
-} from '../../../products/docker/engineState.ts'
-import { listKnownManagers, wasGivenUp } from '../../../products/docker/peers.ts'
-
-/**
- * True if the swarm does not list the host. Without a leader that shows only for a locked host: just managers are locked, and
- * a running manager knows the others.
- */
-export function isOutsideSwarm(topology: Topology, facts: Facts, host: HostName): boolean {
-  const spec = getClusterSpec(topology)
-  if (!spec) return false
-  const nodes = listSwarmNodes(spec, facts)
-  if (nodes.length > 0) return !nodes.some(({ hostname }) => hostname === host)
-  const runsAsManager = (name: HostName) => getSwarmField(facts, name, 'manager') && !wasGivenUp(facts, name)
-  const isLocked = getSwarmNodeOutageState(facts, host) === 'locked'
-  return isLocked && spec.managers.some(runsAsManager) && !listKnownManagers(topology, facts).includes(host)
-}
+import { getSwarmField } from '../../../products/docker/engineState.ts'
 
 /** Reports swarm nodes that are locked, failed or pending. No step replaces them, as they may hold the last copy of the cluster's data. */
 export function checkSwarmOutages(topology: Topology, facts: Facts): readonly Finding[] {
-  const spec = getClusterSpec(topology)
-  if (!spec) return []
-  return [...spec.managers, ...spec.workers].flatMap((host): readonly Finding[] => {
-    const outage = getSwarmNodeOutageState(facts, host)
-    if (outage === undefined || isOutsideSwarm(topology, facts, host)) return []
+  return diagnoseSwarm(topology, facts).halted.flatMap((host): readonly Finding[] => {
+    const outage = getHalt(facts, host)
+    if (outage === undefined) return []
     const error = getSwarmField(facts, host, 'error')
     const errorSuffix = error ? `: ${error}` : ''
     const { code, message, help } = {
@@ -63,12 +43,12 @@ export function checkQuorumCanReturn(
   spec: ClusterSpec,
   facts: Facts,
 ): readonly Finding[] {
-  const hasSurvivor = spec.managers.some(host => getSwarmField(facts, host, 'manager'))
+  const hasSurvivor = spec.managers.some(host => diagnoseHost(facts, host).runsAsManager)
   if (!hasSurvivor || findManagersWithQuorum(spec.managers, facts).length > 0) return []
-  const peers = listKnownManagers(topology, facts)
+  const peers = diagnoseSwarm(topology, facts).voters
   const gone = peers.filter(host => holdsNoSwarmState(topology, facts, host))
   const silent = peers.filter(
-    host => spec.managers.includes(host) && lookUpAnswer(engineQuery(topology, host), facts) === undefined,
+    host => spec.managers.includes(host) && diagnoseHost(facts, host).engine === 'unknown',
   )
   const isMinorityLeft = (missing: readonly HostName[]): boolean =>
     missing.length > 0 && missing.length >= peers.length / 2
@@ -98,9 +78,9 @@ export function checkOneManagerRemains(
   spec: ClusterSpec,
   facts: Facts,
 ): readonly Finding[] {
-  const isManager = (host: HostName) => getSwarmField(facts, host, 'manager') === true
-  if (spec.managers.some(host => isManager(host) || getSwarmNodeOutageState(facts, host))) return []
-  const hasQuorum = (host: HostName): boolean => getSwarmField(facts, host, 'quorum') === true
+  const isManager = (host: HostName) => diagnoseHost(facts, host).runsAsManager
+  if (spec.managers.some(host => isManager(host) || getHalt(facts, host))) return []
+  const hasQuorum = (host: HostName): boolean => diagnoseHost(facts, host).seesLeader
   const demoted = topology.swarm?.workers.filter(hasQuorum) ?? []
   if (demoted.length > 0)
     return [

@@ -1,8 +1,8 @@
 import type { ClusterSpec } from '../../../compile/clusterSpec.ts'
+import { diagnoseHost, getHalt, isActiveNode } from '../../../diagnosis/hosts.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
 import type { HostName, Step } from '../../../plan/step.ts'
-import type { Topology } from '../../../playbook/topology.ts'
-import { engineQuery, getSwarmField } from '../../../products/docker/engineState.ts'
+import { getSwarmField } from '../../../products/docker/engineState.ts'
 import { swarmNodeFact } from '../../../products/docker/swarmFacts.ts'
 import { ucpNodeQuery } from '../../../products/ucp/facts.ts'
 import { isJoinStep } from './join.ts'
@@ -16,7 +16,6 @@ const SETTINGS_STEP_KINDS = ['ucp.scheduling', 'ucp.config', 'ucp.license', 'swa
  */
 export function markIfAlreadyMember(
   step: Step,
-  topology: Topology,
   spec: ClusterSpec,
   primaryManager: HostName,
   facts: Facts,
@@ -25,14 +24,13 @@ export function markIfAlreadyMember(
   const { host } = step
   const ucpNode = lookUpAnswer(ucpNodeQuery(host), facts)
   const hasWantedUcp = ucpNode === undefined || !('version' in spec) || ucpNode?.version === spec.version
-  const state = getSwarmField(facts, host, 'state')
-  const isEngineStopped = lookUpAnswer(engineQuery(topology, host), facts)?.running === false
+  const { is, engine } = diagnoseHost(facts, host)
   const listed = lookUpAnswer(factQuery(swarmNodeFact, primaryManager, { name: host }), facts)
   // A restarted node stays pending until the swarm has a leader.
-  const isReconnecting = state === 'pending' && getSwarmField(facts, host, 'nodeId')
-  const mayBeMember =
-    listed !== null && (state === 'active' || isReconnecting || (state === undefined && isEngineStopped))
-  const mayBeDone = SETTINGS_STEP_KINDS.includes(step.kind) ? isEngineStopped : mayBeMember
+  const isReconnecting =
+    (is === 'waiting' || getHalt(facts, host) === 'pending') && getSwarmField(facts, host, 'nodeId')
+  const mayBeMember = listed !== null && (isActiveNode(facts, host) || isReconnecting || engine === 'stopped')
+  const mayBeDone = SETTINGS_STEP_KINDS.includes(step.kind) ? engine === 'stopped' : mayBeMember
   if (!hasWantedUcp || !mayBeDone) return step
   const hosts = [...new Set([host, ...spec.managers])].sort()
   return { ...step, mayFollow: { checks: step.goal, hosts } }

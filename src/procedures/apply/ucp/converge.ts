@@ -1,11 +1,11 @@
 import type { StepPlanner } from '../../../compile/product.ts'
+import { diagnoseHost, isActiveNode } from '../../../diagnosis/hosts.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
 import { stepDefaults } from '../../../os/steps.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { CertificateSpec, Topology, UcpSpec } from '../../../playbook/topology.ts'
 import { engineRunningCheck } from '../../../products/docker/engine.ts'
-import { hasUnfinishedSwarmJoin, getSwarmField } from '../../../products/docker/engineState.ts'
 import { groupImagePullStepIdsByHost } from '../../../products/images/ownImages.ts'
 import {
   findManagerWithCertificate,
@@ -127,8 +127,8 @@ export const convergeUcp: StepPlanner = ({ topology, facts: observed, after }) =
   }
   return steps
     .map(allowParallelImagePulls)
-    .map(step => (hasUnfinishedSwarmJoin(facts, step.host) ? prependCancelOfStuckJoin(step) : step))
-    .map(step => markIfAlreadyMember(step, topology, ucp, primary, facts))
+    .map(step => (diagnoseHost(facts, step.host).is === 'joining' ? prependCancelOfStuckJoin(step) : step))
+    .map(step => markIfAlreadyMember(step, ucp, primary, facts))
 }
 
 function stepIdsOrElse(steps: readonly Step[], fallback: readonly StepId[]): readonly StepId[] {
@@ -161,7 +161,7 @@ function buildInstallUcpStep(
   facts: Facts,
 ): Step {
   const isMissing = lookUpAnswer(ucpNodeQuery(host), facts) === null
-  const isSwarm = isMissing && getSwarmField(facts, host, 'state') === 'active'
+  const isSwarm = isMissing && isActiveNode(facts, host)
   const swarm = isSwarm ? 'into the swarm that is there' : 'which starts the swarm'
   const license: readonly Op[] = ucp.license
     ? [

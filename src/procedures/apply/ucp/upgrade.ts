@@ -1,10 +1,10 @@
+import { isEngineStopped } from '../../../diagnosis/hosts.ts'
 import { findUnlistedVoters } from '../../../diagnosis/nodesToRemove.ts'
 import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
 import { stepDefaults } from '../../../os/steps.ts'
-import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
+import type { Facts } from '../../../plan/fact.ts'
 import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { Topology, UcpSpec } from '../../../playbook/topology.ts'
-import { engineQuery } from '../../../products/docker/engineState.ts'
 import { noSurroundingHops, type SurroundingHops } from '../../../products/hops.ts'
 import { buildNodeByNameCheck, buildManagerReachableCheck } from '../../../products/swarm/checks.ts'
 import {
@@ -29,12 +29,9 @@ import {
 } from '../../../products/ucp/upgradePath.ts'
 
 /** Returns the swarm managers whose Docker Engine is stopped, so that their UCP version is unknown. */
-function findStoppedManagers(topology: Topology, ucp: UcpSpec, facts: Facts): readonly HostName[] {
+function findStoppedManagers(ucp: UcpSpec, facts: Facts): readonly HostName[] {
   const swarmHostnames = listSwarmNodes(ucp, facts).map(node => node.hostname)
-  return ucp.managers.filter(
-    host =>
-      swarmHostnames.includes(host) && lookUpAnswer(engineQuery(topology, host), facts)?.running === false,
-  )
+  return ucp.managers.filter(host => swarmHostnames.includes(host) && isEngineStopped(facts, host))
 }
 
 /** Waits until managers that were just started are healthy, because a UCP upgrade takes managers down one by one. */
@@ -78,7 +75,7 @@ export function buildUpgradeUcpSteps(
 ): readonly Step[] {
   const route = planUcpUpgradePath(ucp, facts)
   if (route?.kind !== 'hops') return []
-  const stoppedManagers = route.versions.length === 0 ? [] : findStoppedManagers(topology, ucp, facts)
+  const stoppedManagers = route.versions.length === 0 ? [] : findStoppedManagers(ucp, facts)
   const steps: Step[] =
     stoppedManagers.length === 0
       ? []

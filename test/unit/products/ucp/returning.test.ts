@@ -27,7 +27,7 @@ const engine = factKey({ fact: 'docker.engine', host: 'm2', args: { wanted: dock
 const listed = factKey({ fact: 'docker.node', host: 'm1', args: { name: 'm2' } })
 const facts = (seen: { readonly [key: string]: Json }): Facts => new Map(Object.entries(seen))
 const hostsOf = (seen: { readonly [key: string]: Json }, step = join) =>
-  markIfAlreadyMember(step, topology, ucp, 'm1', facts(seen)).mayFollow?.hosts
+  markIfAlreadyMember(step, ucp, 'm1', facts(seen)).mayFollow?.hosts
 const off = { [engine]: { running: false } }
 const active = { state: 'active' }
 

@@ -2,11 +2,11 @@
  * Every swarm node keeps the addresses of its managers, and `docker info` prints them even without a leader. Managers update
  * that list on each connected node (swarmkit's agent.go). So the lists show which managers were given up while they were off.
  */
-import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import type { HostName } from '../../plan/step.ts'
-import type { Topology } from '../../playbook/topology.ts'
-import { normalizeIp } from '../../plan/ip.ts'
-import { type Swarm, swarmNodesQuery, swarmQuery } from './swarmFacts.ts'
+import { lookUpAnswer, type Facts } from '../plan/fact.ts'
+import type { HostName } from '../plan/step.ts'
+import type { Topology } from '../playbook/topology.ts'
+import { normalizeIp } from '../plan/ip.ts'
+import { type Swarm, swarmNodesQuery, swarmQuery } from '../products/docker/swarmFacts.ts'
 
 type Member = Swarm & { readonly host: HostName }
 
@@ -65,11 +65,6 @@ export function findSuccessorPeers(facts: Facts, host: HostName): readonly strin
   return isAllThatIsLeft ? [] : peers
 }
 
-/** True if the host runs as a manager of a swarm that has gone on without it. Its state is then out of date. */
-export function wasGivenUp(facts: Facts, host: HostName): boolean {
-  return findSuccessorPeers(facts, host).length > 0
-}
-
 /** True if the host is a worker that will reconnect to this manager. A pending node may have been removed, and does not count. */
 export function isWorkerOf(facts: Facts, host: HostName, manager: HostName): boolean {
   const [node, other] = [host, manager].map(name => lookUpAnswer(swarmQuery(name), facts))
@@ -80,15 +75,4 @@ export function isWorkerOf(facts: Facts, host: HostName, manager: HostName): boo
 export function namePeer({ hosts }: Topology, peer: string): HostName {
   const address = withoutPort(peer)
   return Object.values(hosts).find(host => normalizeIp(host.address) === address)?.name ?? peer
-}
-
-/** Returns the swarm's managers as a running member knows them, whatever their role in the playbook. Empty if no member runs. */
-export function listKnownManagers(topology: Topology, facts: Facts): readonly HostName[] {
-  const { managers = [], workers = [] } = topology.ucp ?? topology.swarm ?? {}
-  const readState = (host: HostName) => lookUpAnswer(swarmQuery(host), facts)
-  const witness =
-    managers.find(host => readState(host)?.manager && !wasGivenUp(facts, host)) ??
-    [...managers, ...workers].find(host => readState(host)?.worker)
-  const peers = witness === undefined ? [] : (readState(witness)?.managers ?? [])
-  return peers.map(peer => namePeer(topology, peer))
 }

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { wasGivenUp } from '../../../../src/products/docker/peers.ts'
-import { swarmQuery } from '../../../../src/products/docker/swarmFacts.ts'
-import { factKey } from '../../../../src/plan/fact.ts'
+import { wasGivenUp } from '../../../src/diagnosis/hosts.ts'
+import { factKey } from '../../../src/plan/fact.ts'
+import { swarmQuery } from '../../../src/products/docker/swarmFacts.ts'
 
 const addressOf = (host: string): string => `fd00::${host.startsWith('m') ? 'a' : 'b'}${host.slice(1)}`
 

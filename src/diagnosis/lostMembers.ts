@@ -1,0 +1,132 @@
+import { getClusterSpec } from '../compile/clusterSpec.ts'
+import type { ProductHealth } from '../compile/product.ts'
+import { lookUpAnswer, type Facts } from '../plan/fact.ts'
+import type { HostName } from '../plan/step.ts'
+import type { Topology, ReplicaSpec } from '../playbook/topology.ts'
+import { classifyNodeState } from '../products/docker/nodeState.ts'
+import { asDtrTopology, dtrReplicaQuery } from '../products/dtr/queries.ts'
+import { readDtrMembership, type ObservedMember } from './dtrMembers.ts'
+import { diagnoseRegistry } from './dtrVerdict.ts'
+import { reportsNoSwarm, diagnoseHost, wasGivenUp, getHalt } from './hosts.ts'
+import { isOrphanedNode, listPeers } from './orphans.ts'
+import type { RecoveryContext } from './recoveryContext.ts'
+import { diagnoseSwarm } from './swarm.ts'
+import { assessSwarm } from './swarmHealth.ts'
+import { listSwarmNodes } from './swarmNodes.ts'
+
+export function assessDtr({ topology, facts }: RecoveryContext) {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return undefined
+  const membership = readDtrMembership(dtrTopology, facts)
+  return { membership, diagnosis: diagnoseRegistry(membership) }
+}
+
+/** Estimates the size of a DTR that cannot list its members. A host that is not in the swarm has no member. */
+export function countPossibleDtrMembers(context: RecoveryContext): number {
+  const { ucp, dtr } = context.topology
+  const nodes = (ucp ? listSwarmNodes(ucp, context.facts) : []).map(({ hostname }) => hostname)
+  const installed = assessDtr(context)?.membership.installed ?? []
+  const hosts = new Set(
+    [...(dtr?.replicas ?? []), ...installed.filter(({ containers }) => containers > 0)].map(
+      ({ host }) => host,
+    ),
+  )
+  return [...hosts].filter(host => nodes.length === 0 || nodes.includes(host)).length
+}
+
+/** Returns DTR's unhealthy members that the playbook neither lists nor marks for removal. */
+export function findUnhealthyUnlistedReplicas(context: RecoveryContext): readonly ObservedMember[] {
+  const { dtr, absent } = context.topology
+  const knownIds = [...(dtr?.replicas.map(({ id }) => id) ?? []), ...(absent?.replicas ?? [])]
+  const members = assessDtr(context)?.membership.members ?? []
+  return members.filter(({ id, state }) => state !== 'healthy' && !knownIds.includes(id))
+}
+
+export function getSwarmHealth({ topology, facts }: RecoveryContext): ProductHealth['state'] {
+  return getClusterSpec(topology) ? assessSwarm(topology, facts).state : 'absent'
+}
+
+/** Returns the cluster description without the managers and replicas that never joined, so that they do not count as lost. */
+export function withoutUnjoinedMembers(context: RecoveryContext): Topology {
+  const { topology, facts } = context
+  const { ucp, swarm, dtr } = topology
+  const spec = getClusterSpec(topology)
+  const nodes = spec ? listSwarmNodes(spec, facts) : []
+  const isNewManager = (host: HostName): boolean => {
+    const node = nodes.find(node => node.hostname === host)
+    return node === undefined
+      ? nodes.length > 0 && (reportsNoSwarm(facts, host) || diagnoseHost(facts, host).is === 'joining')
+      : node.role === 'worker' && classifyNodeState(node) === 'up'
+  }
+  const { membership } = assessDtr(context) ?? {}
+  const isNewReplica = ({ id, host }: ReplicaSpec): boolean =>
+    membership?.database === 'listed' &&
+    !membership.members.some(member => member.id === id) &&
+    !membership.installed.some(replica => replica.host === host) &&
+    lookUpAnswer(dtrReplicaQuery({ host }), facts) !== undefined
+  return {
+    ...topology,
+    ...(ucp && { ucp: { ...ucp, managers: ucp.managers.filter(host => !isNewManager(host)) } }),
+    ...(swarm && { swarm: { ...swarm, managers: swarm.managers.filter(host => !isNewManager(host)) } }),
+    ...(dtr && { dtr: { ...dtr, replicas: dtr.replicas.filter(replica => !isNewReplica(replica)) } }),
+  }
+}
+
+/** Returns the managers that are declared lost, or that the swarm lists as down or not at all. Halted managers do not count. */
+export function findLostManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
+  const { nodes, downManagers } = diagnoseSwarm(topology, facts)
+  const managers = nodes.length > 0 ? (getClusterSpec(topology)?.managers ?? []) : []
+  return managers.filter(host => lost.includes(host) || downManagers.includes(host))
+}
+
+/** Returns the DTR replica hosts that are declared lost, or that the swarm lists as down or not at all. */
+export function findLostReplicaHosts({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
+  const { nodes, downNodes } = diagnoseSwarm(topology, facts)
+  const hosts = nodes.length > 0 ? (topology.dtr?.replicas ?? []).map(({ host }) => host) : []
+  return hosts.filter(host => lost.includes(host) || downNodes.includes(host))
+}
+
+/** Returns the playbook's hosts that the swarm no longer lists, or has given up as managers. Skips hosts that are lost, locked, failed or stuck in a join. */
+function findNodesMissingFromSwarm({ topology, facts, lost }: RecoveryContext, role: 'managers' | 'workers') {
+  const spec = getClusterSpec(topology)
+  const listedHosts = spec ? listSwarmNodes(spec, facts).map(node => node.hostname) : []
+  if (!spec || listedHosts.length === 0) return []
+  return spec[role].filter(
+    host =>
+      !lost.includes(host) &&
+      (!listedHosts.includes(host) || wasGivenUp(facts, host)) &&
+      getHalt(facts, host) === undefined &&
+      diagnoseHost(facts, host).is !== 'joining',
+  )
+}
+
+export function findRemovedManagers(context: RecoveryContext): readonly HostName[] {
+  return findNodesMissingFromSwarm(context, 'managers')
+}
+
+/** True if the host follows one of the playbook's managers, or only hosts of the playbook that are no managers any more. */
+export function isConnectedToPlaybookManager(topology: Topology, host: HostName, facts: Facts): boolean {
+  const managers = getClusterSpec(topology)?.managers ?? []
+  return (
+    isOrphanedNode(topology, facts, host) ||
+    listPeers(topology, facts, host).some(peer => managers.includes(peer))
+  )
+}
+
+export function findRemovedWorkersStillConnected(context: RecoveryContext): readonly HostName[] {
+  const { topology, facts } = context
+  return findNodesMissingFromSwarm(context, 'workers').filter(host =>
+    isConnectedToPlaybookManager(topology, host, facts),
+  )
+}
+
+export function findReplicaHostsMissingFromDtr(context: RecoveryContext): readonly HostName[] {
+  const assessment = assessDtr(context)
+  if (assessment?.membership.database !== 'listed') return []
+  return (context.topology.dtr?.replicas ?? [])
+    .filter(
+      ({ id, host }) =>
+        !context.lost.includes(host) && !assessment.membership.members.some(member => member.id === id),
+    )
+    .map(({ host }) => host)
+}

@@ -1,0 +1,42 @@
+import { getClusterSpec } from '../compile/clusterSpec.ts'
+import type { Facts } from '../plan/fact.ts'
+import type { HostName, Value, Op } from '../plan/step.ts'
+import type { Topology } from '../playbook/topology.ts'
+import { getSwarmField } from '../products/docker/engineState.ts'
+import { buildUnlockKeyRef, withSwarmUnlock } from '../products/docker/unlock.ts'
+import { hasManagerState, findManagersWithQuorum } from './hosts.ts'
+import { diagnoseSwarm } from './swarm.ts'
+
+/**
+ * Returns the key that unlocks the swarm on `host`, or undefined if autolock is off or no key is available.
+ * The key is read from another manager if possible, because `host` itself may be locked by then.
+ */
+export function findSwarmUnlockKey(topology: Topology, facts: Facts, host: HostName): Value | undefined {
+  const cluster = getClusterSpec(topology)
+  const isManager =
+    cluster?.managers.includes(host) === true ||
+    (hasManagerState(facts, host) && diagnoseSwarm(topology, facts).voters.includes(host))
+  if (!cluster || !isManager) return undefined
+  const withQuorum = findManagersWithQuorum(cluster.managers, facts)
+  const managersWithKey = withQuorum.filter(manager => getSwarmField(facts, manager, 'autolock') === true)
+  const keySource = managersWithKey.find(manager => manager !== host) ?? managersWithKey[0]
+  if (keySource !== undefined) return buildUnlockKeyRef(keySource)
+  const wereHostsQueried = facts.size > 0
+  const isSwarmLeaderless = wereHostsQueried && withQuorum.length === 0
+  return isSwarmLeaderless && cluster.unlockKey ? { join: [cluster.unlockKey, '\n'] } : undefined
+}
+
+export function createSwarmUnlockWrapperForOps(
+  topology: Topology,
+  facts: Facts,
+  host: HostName,
+): (ops: readonly Op[]) => readonly Op[] {
+  const unlockKey = findSwarmUnlockKey(topology, facts, host)
+  if (unlockKey === undefined) return ops => ops
+  return ops =>
+    ops.map(op =>
+      'exec' in op && op.exec.stdin === undefined
+        ? { ...op, exec: withSwarmUnlock(op.exec, unlockKey), timeoutSeconds: op.timeoutSeconds + 120 }
+        : op,
+    )
+}
