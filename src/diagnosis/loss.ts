@@ -20,6 +20,7 @@ import { listSwarmIds } from './backupFreshness.ts'
 import { isDtrGone, readDtrMembership } from './dtrMembers.ts'
 import { isStoppedAndEmpty } from './hosts.ts'
 import { holdsNoSwarmState, isOrphanedNode } from './orphans.ts'
+import { findOutlivedManagers, findManagersOlderThanBackup } from './outdatedManagers.ts'
 import {
   findReplicasOlderThanBackup,
   listRemainsOfBrokenDtr,
@@ -34,7 +35,7 @@ export interface Loss {
   /** 'outdated': what is left may be older than a backup. 'refilled': the storage was wiped, but has new images since. */
   readonly is: 'gone' | 'outdated' | 'refilled'
   readonly recipe: RecipeName
-  readonly code: 'RB0550' | 'RB0806' | 'RB1120' | 'RB1122'
+  readonly code: 'RB0541' | 'RB0550' | 'RB0806' | 'RB1120' | 'RB1122'
   /** The missing thing, such as 'no manager has UCP'. The error message starts with this text. */
   readonly symptom: string
   /** The kinds of steps that would hide the loss, by installing anew or by backing up what is left. */
@@ -46,6 +47,7 @@ export interface Loss {
 export function findLosses({ topology, facts, lost }: RecoveryContext): readonly Loss[] {
   return [
     findLostSwarmToRestore(topology, facts, lost),
+    findOutdatedSwarm(topology, facts),
     findLostUcpToRestore(topology, facts),
     findDtrLoss(topology, facts),
     findOutdatedDtr(topology, facts),
@@ -96,6 +98,26 @@ function findLostSwarmToRestore(
     is: 'gone',
     hiddenBy: ['ucp.install', 'swarm.init'],
     isRestorableFrom: backupSet => backupSet.parts.includes('swarm'),
+  }
+}
+
+/** Detects that a backup may have a newer state than all managers that are left. */
+function findOutdatedSwarm(topology: Topology, facts: Facts): Loss | undefined {
+  const outlived = findOutlivedManagers(topology, facts)
+  if (outlived?.remaining.length !== 0) return undefined
+  const section = getClusterSectionName(topology)
+  return {
+    recipe: `${section}-total-loss`,
+    code: 'RB0541',
+    symptom: `the swarm is left only on ${outlived.running.join(', ')}, which it had given up`,
+    part: 'cluster',
+    is: 'outdated',
+    hiddenBy: [
+      'docker.refound',
+      'backup.swarm',
+      ...['joinManager', 'joinWorker', 'rejoin', 'strike'].map(kind => `${section}.${kind}`),
+    ],
+    isRestorableFrom: backupSet => findManagersOlderThanBackup(topology, facts, backupSet).length > 0,
   }
 }
 

@@ -1,12 +1,8 @@
 import { getClusterSpec } from '../compile/clusterSpec.ts'
 import { checkHolds } from '../plan/check.ts'
-import type { Facts } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
-import type { Topology } from '../playbook/topology.ts'
 import { buildDatabasesRunningCheck } from '../products/ucp/cluster.ts'
 import { diagnoseHost } from './hosts.ts'
-import { holdsNoSwarmState } from './orphans.ts'
-import { namePeer } from './peers.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
 import { diagnoseSwarm } from './swarm.ts'
 
@@ -51,21 +47,4 @@ export function chooseSurvivingManager(context: RecoveryContext): HostName | und
     survivors.find(host => checkHolds(buildDatabasesRunningCheck(host), facts)) ??
     survivors[0]
   )
-}
-
-/**
- * Tells whether the swarm once went on without every manager of the playbook that runs now. If so, returns these managers,
- * those that the swarm went on with, and the ones among the latter that may still have their state.
- */
-export function findOutlivedManagers(topology: Topology, facts: Facts) {
-  const running = findSurvivingManagers({ topology, facts, lost: [] })
-  const laterPeers = running
-    .map(host => diagnoseHost(facts, host))
-    .map(state => ('laterPeers' in state ? state.laterPeers : []))
-  if (running.length === 0 || laterPeers.some(peers => peers.length === 0)) return undefined
-  const successors = [...new Set(laterPeers.flat())].map(peer => namePeer(topology, peer))
-  const remaining = successors.filter(
-    host => !holdsNoSwarmState(topology, facts, host) && !running.includes(host),
-  )
-  return { running, successors, remaining }
 }

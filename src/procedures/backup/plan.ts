@@ -1,6 +1,7 @@
 import { type ClusterSpec, getClusterSpec } from '../../compile/clusterSpec.ts'
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { reportsNoSwarm, diagnoseHost } from '../../diagnosis/hosts.ts'
+import { listDroppedManagers } from '../../diagnosis/outdatedManagers.ts'
 import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
@@ -85,6 +86,7 @@ function chooseBackupSources(topology: Topology, facts: Facts, name: string): Ba
   const ucpVersion = getUcpVersion(manager, facts)
   const engine = lookUpAnswer(engineQuery(topology, swarmHost), facts)?.version
   const clusterId = getSwarmField(facts, manager, 'clusterId')
+  const withoutManagers = listDroppedManagers(topology, facts)
   const { images } = spec
   const parts: readonly PartName[] = [
     'papers',
@@ -100,7 +102,12 @@ function chooseBackupSources(topology: Topology, facts: Facts, name: string): Ba
     cluster: topology.name,
     parts,
     versions: { engine: engine ?? '', ucp: ucpVersion ?? '', dtr: dtrSource?.version ?? '' },
-    swarm: { host: swarmHost, address: topology.hosts[swarmHost]?.address ?? '', clusterId: clusterId ?? '' },
+    swarm: {
+      host: swarmHost,
+      address: topology.hosts[swarmHost]?.address ?? '',
+      clusterId: clusterId ?? '',
+      ...(withoutManagers.length > 0 && { withoutManagers }),
+    },
     ucp: { encrypted: ucp !== undefined && spec.passphrase !== undefined },
     ...(dtrSource && {
       dtr: {

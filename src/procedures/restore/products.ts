@@ -23,7 +23,11 @@ import { checkSwarmRestore, listRestoreQueries } from './findings.ts'
 import { buildLeaveLostSwarmStep, findNodesToClear, isWorkerOfBackedUpManager } from './leaveLostSwarm.ts'
 import { putManagersFirst, findStoppedWorkers } from './managersFirst.ts'
 import { listImageRestoreQueries, checkRegistryRestore, withImageRestoreStep } from './openImages.ts'
-import { deleteOutdatedReplicasFirst, factsWithoutReplicas } from './replaceOutdated.ts'
+import {
+  deleteOutdatedReplicasFirst,
+  factsWithoutReplicas,
+  leaveOutOutdatedManagers,
+} from './replaceOutdated.ts'
 import { hasUcpSurvived, mustPostponeDtr } from './scope.ts'
 import {
   type RestoreSource,
@@ -38,6 +42,10 @@ import { checkRestoreStorage } from './storage.ts'
 
 /** Returns the product definitions for `runbook restore`: those of `apply`, with install steps replaced by restore steps. */
 export function productsForRestore(source: RestoreSource): readonly Product[] {
+  return replaceInstallSteps(source).map(product => leaveOutOutdatedManagers(product, source.set))
+}
+
+function replaceInstallSteps(source: RestoreSource): readonly Product[] {
   return products.map(keepFindingsForRestore).map(product => {
     const { converge } = product.plays
     if (product.name === 'ucp' || product.name === 'swarm') return adaptClusterToRestore(product, source)

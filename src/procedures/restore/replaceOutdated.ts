@@ -1,6 +1,11 @@
+import type { Product } from '../../compile/product.ts'
+import { findManagersOlderThanBackup } from '../../diagnosis/outdatedManagers.ts'
+import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
+import { parseFactKey } from '../../plan/factChanges.ts'
 import type { Step } from '../../plan/step.ts'
-import type { ReplicaSpec } from '../../playbook/topology.ts'
+import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
+import type { BackupSet } from '../../products/backupSets/set.ts'
 import { dtrMajorityQuery } from '../../products/dtr/lossFacts.ts'
 import { dtrReplicaQuery } from '../../products/dtr/queries.ts'
 import { buildWipeReplicaOp } from '../apply/dtr/join.ts'
@@ -33,5 +38,30 @@ export function deleteOutdatedReplicasFirst(restore: Step, outdated: readonly Re
       ...outdated.map(replica => ({ ...buildWipeReplicaOp(replica), on: replica.host })),
       ...restore.run.slice(firstAfterFetch),
     ],
+  }
+}
+
+/**
+ * Makes a product restore the swarm beside the managers that are older than the backup, and leave them as they are.
+ * Clients may have written to them too, so `recover site-rejoin` compares both swarms before it clears them.
+ */
+export function leaveOutOutdatedManagers(product: Product, set: BackupSet): Product {
+  if (product.place || set.swarm.withoutManagers === undefined) return product
+  const reduce = (topology: Topology, facts: Facts): [Topology, Facts] => {
+    const outdated = findManagersOlderThanBackup(topology, facts, set)
+    if (outdated.length === 0) return [topology, facts]
+    const otherFacts = [...facts].filter(([key]) => !outdated.includes(parseFactKey(key).host))
+    return [withoutLostHosts(topology, outdated), new Map(otherFacts)]
+  }
+  return {
+    ...product,
+    plays: {
+      converge(context) {
+        const [topology, facts] = reduce(context.topology, context.facts)
+        return product.plays.converge({ ...context, topology, facts })
+      },
+    },
+    quorums: (topology, facts) => product.quorums(...reduce(topology, facts)),
+    findings: (topology, facts) => product.findings(...reduce(topology, facts)),
   }
 }

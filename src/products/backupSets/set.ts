@@ -18,7 +18,13 @@ export interface BackupSet {
   /** The product versions that ran when the backup was made; '' if unknown. */
   readonly versions: { readonly engine: string; readonly ucp: string; readonly dtr: string }
   /** The manager that was backed up; a restore needs the same address. All fields are '' without a swarm. */
-  readonly swarm: { readonly host: string; readonly address: string; readonly clusterId: string }
+  readonly swarm: {
+    readonly host: string
+    readonly address: string
+    readonly clusterId: string
+    /** The playbook's managers that the swarm had gone on without. Their state is older than this backup. */
+    readonly withoutManagers?: readonly string[]
+  }
   /** Whether UCP encrypted its backup archive with a passphrase. */
   readonly ucp: { readonly encrypted: boolean }
   readonly dtr?: {

@@ -1,7 +1,7 @@
 import { getClusterSectionName } from '../../../compile/clusterSpec.ts'
 import { listSpareHosts } from '../../../compile/usedHosts.ts'
 import { listPeers } from '../../../diagnosis/orphans.ts'
-import { findOutlivedManagers } from '../../../diagnosis/survivingManager.ts'
+import { findOutlivedManagers } from '../../../diagnosis/outdatedManagers.ts'
 import { diagnoseSwarm } from '../../../diagnosis/swarm.ts'
 import { type Finding, createFinding } from '../../../findings/finding.ts'
 import type { Facts } from '../../../plan/fact.ts'
