@@ -95,7 +95,11 @@ export function simulateUcpRestore(
   if (engine.containers['ucp']) return exit(125, '', nameConflictMessage())
   const membership = findSwarmOfHost(simulation, host)
   if (!membership) return fatal('not modelled: a restore that makes a swarm')
-  if (membership.swarm.agents.length > 0 || simulation.shared['ucp'] !== undefined)
+  // The UCP of managers that were given up runs in their own swarm, where the installer does not look.
+  const runsInFormerSwarm = Object.keys(simulation.hosts).some(name =>
+    findSwarmOfHost(simulation, name)?.id.startsWith(`${membership.id}-as-it-was`),
+  )
+  if (membership.swarm.agents.length > 0 || (simulation.shared['ucp'] !== undefined && !runsInFormerSwarm))
     return fatal('UCP is already installed on this cluster: uninstall it first')
   const state = readJsonFromTar(simulation, host, file, /etcd\.backup\.db$/) as SimulatedUcp | undefined
   if (state === undefined) return fatal('unable to parse the backup file')
