@@ -18,8 +18,8 @@ export const clusterPages = {
     blocks: ['apply', 'restore', 'recover'],
     title: 'The only managers that answer were given up, and their state is old',
     acceptable: true,
-    why: 'The other nodes no longer list these hosts as managers: the swarm went on without them. Rebuilding the swarm from them would undo all later changes. The finding is only a warning if all later managers have lost their state.',
-    fix: 'Bring back one of the later managers. If they are all gone for good, accept the finding and run the recipe for a quorum loss. If a backup was made after these managers were given up, clear them with `docker swarm leave --force` and restore it instead.',
+    why: 'The other nodes no longer list these hosts as managers: the swarm went on without them. Rebuilding the swarm from them would undo all later changes. The finding is only a warning if all later managers have lost their state, and no backup is known to have it.',
+    fix: 'Bring back one of the later managers. If they are all gone for good, accept the finding and run the recipe for a quorum loss. If a backup was made after these managers were given up, restore it instead. If `restore` refuses because the set does not record that, first clear them with `docker swarm leave --force`.',
     sources: swarmAdminGuide,
   },
   RB0542: {
