@@ -138,16 +138,26 @@ export function getDtrQuorums(topology: Topology, facts: Facts): readonly Quorum
     if (currentPort !== replica.httpsPort) return memberCheck(replica.id, HEALTHY_MEMBER)
     return { ...dtrPingQuery(replica), is: { database: true } }
   }
-  const listedVoters = replicas.flatMap((replica): readonly Voter[] => {
-    const { id, host } = replica
-    const isSilentOutsider = reportingReplica && !findMember(replica) && unreadableHosts.includes(host)
-    if (isSilentOutsider && diagnoseHost(facts, host).engine === 'unknown') return []
-    // The database says who votes where the host's containers would mislead: they are gone, left over, or cannot be listed.
-    const asksDatabase =
-      isSilentOutsider || findMember(replica)?.state === 'ghost' || leftovers.some(left => left.id === id)
-    const member = asksDatabase ? memberCheck(id, {}) : { ...dtrReplicaQuery(replica), is: { [id]: {} } }
-    return [{ name: host, member, up: buildUpCheck(replica) }]
+  const askHost = (replica: ReplicaSpec): Voter => ({
+    name: replica.host,
+    member: { ...dtrReplicaQuery(replica), is: { [replica.id]: {} } },
+    up: buildUpCheck(replica),
   })
+  const unseen = replicas.filter(
+    replica => reportingReplica && !findMember(replica) && unreadableHosts.includes(replica.host),
+  )
+  const outsiders = unseen.filter(({ host }) => diagnoseHost(facts, host).engine === 'unknown')
+  // The database says who votes where the host's containers would mislead: they are gone, left over, or cannot be listed.
+  const asksDatabase = (replica: ReplicaSpec): boolean =>
+    unseen.includes(replica) ||
+    findMember(replica)?.state === 'ghost' ||
+    leftovers.some(({ id }) => id === replica.id)
+  const listedVoters = replicas
+    .filter(replica => !outsiders.includes(replica))
+    .map(replica => ({
+      ...askHost(replica),
+      ...(asksDatabase(replica) && { member: memberCheck(replica.id, {}) }),
+    }))
   const unlistedVoters = members
     .filter(member => !replicas.some(replica => replica.id === member.id))
     .map(({ id, host }) => ({
@@ -155,5 +165,11 @@ export function getDtrQuorums(topology: Topology, facts: Facts): readonly Quorum
       member: memberCheck(id, {}),
       up: memberCheck(id, HEALTHY_MEMBER),
     }))
-  return [{ name: 'DTR database', voters: [...listedVoters, ...unlistedVoters] }]
+  return [
+    {
+      name: 'DTR database',
+      voters: [...listedVoters, ...unlistedVoters],
+      ...(outsiders.length > 0 && { outsiders: outsiders.map(askHost) }),
+    },
+  ]
 }

@@ -286,6 +286,8 @@ export interface Voter {
 export interface Quorum {
   readonly name: string
   readonly voters: readonly Voter[]
+  /** Intended members that the group does not count, and whose hosts do not answer. A plan without a host finds its id here. */
+  readonly outsiders?: readonly Voter[]
   /** The user's reason for allowing a step to break this quorum. Without a reason, such a step is refused. */
   readonly mayBreak?: string
 }

@@ -164,7 +164,8 @@ function stepIdPrefix({ id }: Step): string {
  * Returns the node ids of the excluded cluster members.
  * Each member has a check that it belongs to the cluster. A key that only this member's check expects is taken as its node id.
  */
-function listNodeIdsOfExcludedMembers({ voters }: Quorum, excluded: readonly HostName[]): readonly string[] {
+function listNodeIdsOfExcludedMembers(quorum: Quorum, excluded: readonly HostName[]): readonly string[] {
+  const voters = [...quorum.voters, ...(quorum.outsiders ?? [])]
   if (voters.length < 2) return []
   const listExpectedKeys = (check: Check): readonly string[] =>
     isObject(check.is) ? Object.keys(check.is) : []

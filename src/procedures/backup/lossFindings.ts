@@ -42,7 +42,10 @@ export function reportRestorableBackup(
   const backup = `backup set ${set.name}${creationTime}`
   const [risk, alternative] =
     loss.is === 'outdated'
-      ? [`Its data is older than ${backup}`, `repair ${loss.part === 'dtr' ? 'DTR' : 'the swarm'} from the older data`]
+      ? [
+          `Its data is older than ${backup}`,
+          `repair ${loss.part === 'dtr' ? 'DTR' : 'the swarm'} from the older data`,
+        ]
       : [
           `apply would make a new, empty installation, although ${backup} can restore the lost ${nameLostPart(loss)}`,
           `start with an empty ${nameLostPart(loss)}`,

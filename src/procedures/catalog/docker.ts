@@ -1,5 +1,7 @@
 import type { Product, StatusRow } from '../../compile/product.ts'
 import { findSwarmDeadEnd } from '../../diagnosis/deadEnds.ts'
+import { isEngineStopped } from '../../diagnosis/hosts.ts'
+import { getSwarmQuorums } from '../../diagnosis/quorums.ts'
 import { assessDockerHealth } from '../../diagnosis/swarmHealth.ts'
 import { dockerModel } from '../../models/docker/model.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'

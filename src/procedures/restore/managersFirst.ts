@@ -1,14 +1,14 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { Context, StepPlanner } from '../../compile/product.ts'
+import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { findPossibleSwarmMembersWithDockerStopped } from '../../products/docker/stoppedEngine.ts'
 
 /** Returns the playbook's workers whose engines are off, and whose disks have them as workers of a swarm. */
 export function findStoppedWorkers(topology: Topology, facts: Facts): readonly HostName[] {
-  return findPossibleSwarmMembersWithDockerStopped(topology, facts).flatMap(({ host, member, manager }) =>
-    member && !manager && getClusterSpec(topology)?.workers.includes(host) ? host : [],
+  return diagnoseSwarm(topology, facts).asleep.flatMap(({ host, readable, manager }) =>
+    readable && !manager && getClusterSpec(topology)?.workers.includes(host) ? host : [],
   )
 }
 

@@ -144,8 +144,8 @@
 - name: restore goes ahead although a manager with a stopped engine still holds the old swarm
   area: restore
   blind: true
-  right: if (isStopped && dataFolder?.readable && !dataFolder.member) return []
-  wrong: if (isStopped && dataFolder?.readable) return []
+  right: findings.push(...reportUnresponsiveManager(host, facts))
+  wrong: findings.push(...(is === 'asleep' ? [] : reportUnresponsiveManager(host, facts)))
   test: restoreFindings.test.ts
   title: is stopped and still in a swarm
 
