@@ -325,8 +325,11 @@ no recipe is advised or planned without any manager:
   - 'dtr-ha: set ucp.managers ["m1"]; power-off d3; power-off m1; follow-advice'
   - status 11; never recover
 the plan says that the managers which are left were given up:
-  - 'swarm-ha: power-off m1; power-off m3; follow-advice; power-on m1; power-on m3; backup create; replace-disk m2'
+  - 'swarm-ha: power-off m1; power-off m3; follow-advice; power-on m1; power-on m3; replace-disk m2'
   - recover RB0541
+a backup that is newer than the managers which are left is restored beside them:
+  - 'swarm-ha: power-off m1; power-off m3; follow-advice; power-on m1; power-on m3; backup create; replace-disk m2'
+  - status RB0541; restore 0 restore.swarm@m2; status RB0540
 DTR trusts UCP again after a restore has brought back an older CA:
   - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; replace-disk m1; replace-disk m2; replace-disk m3; stop-replica d2'
   - restore restore.ucp; dtr.login
