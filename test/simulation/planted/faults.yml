@@ -145,7 +145,7 @@
   area: restore
   blind: true
   right: findings.push(...reportUnresponsiveManager(host, facts))
-  wrong: findings.push(...(is === 'asleep' ? [] : reportUnresponsiveManager(host, facts)))
+  wrong: if (is !== 'asleep') findings.push(...reportUnresponsiveManager(host, facts))
   test: restoreFindings.test.ts
   title: is stopped and still in a swarm
 

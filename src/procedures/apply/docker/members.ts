@@ -5,7 +5,7 @@ import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { buildInServiceChecks } from '../../../products/balancer/drain.ts'
-import { engineQuery } from '../../../products/docker/engineState.ts'
+import { engineQuery, getSwarmField } from '../../../products/docker/engineState.ts'
 import { swarmQuery } from '../../../products/docker/swarmFacts.ts'
 import { withSwarmUnlock, buildUnlockKeyRef } from '../../../products/docker/unlock.ts'
 import { dtrPingQuery } from '../../../products/dtr/queries.ts'
@@ -59,8 +59,7 @@ function describeManager(
   // Autolock holds for the whole swarm, but a step that turns it on checks only one manager's settings.
   const hasAutolock = managers.some(
     manager =>
-      lookUpAnswer(swarmSettingsQuery(manager), facts)?.autolock ??
-      lookUpAnswer(swarmQuery(manager), facts)?.autolock,
+      lookUpAnswer(swarmSettingsQuery(manager), facts)?.autolock ?? getSwarmField(facts, manager, 'autolock'),
   )
   const keySource = managers.find(other => other !== host && checkHolds(buildQuorumCheck(other), facts))
   // The only manager of a swarm with autolock stays locked, since nobody is left to ask for the key.
