@@ -94,6 +94,7 @@ export class Terminal {
       this.listLocks(),
       listUnreadableWrites(site),
     ]
+    const leftLocks = this.countLeftLocks()
     const before = {
       newestSet: listCompleteSets().at(-1)?.set,
       isUntouched: !wasDamaged && site.playbook === site.wellPlaybook,
@@ -121,7 +122,8 @@ export class Terminal {
       isRoutine: isRoutine && !wasDamaged && !hadMishap,
       isRefusalPermitted: isPermitted,
       advisedBy: hadMishap ? undefined : advisedBy,
-      hasDoneWork: effects > 0 || hasServed || this.listLocks() !== locks,
+      hasDoneWork:
+        effects > 0 || hasServed || this.listLocks() !== locks || this.countLeftLocks() < leftLocks,
       asksPerson: code === exits.inDoubt || (errors.includes('RB0540') && hasTwoSwarms(site)),
       longestWaitSeconds: hadMishap ? 0 : screen.longestWaitSeconds,
     })
@@ -133,6 +135,13 @@ export class Terminal {
   private listLocks(): string {
     const leases = Object.values(this.site.simulation.hosts).map(({ custody }) => custody?.leases.at(-1))
     return leases.map(lease => (lease?.ended === undefined ? lease?.nonce : undefined)).join()
+  }
+
+  /** Counts the hosts that a stopped run still locks, although its lease has ended. */
+  private countLeftLocks(): number {
+    return Object.values(this.site.simulation.hosts).filter(({ custody }) =>
+      /"how":"left"|"before":/.test(custody?.leases.at(-1)?.ended ?? ''),
+    ).length
   }
 
   async wait(ms: number): Promise<void> {
