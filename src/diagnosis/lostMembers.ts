@@ -10,6 +10,7 @@ import { diagnoseRegistry } from './dtrVerdict.ts'
 import { reportsNoSwarm, diagnoseHost, wasGivenUp, getHalt } from './hosts.ts'
 import { isOrphanedNode, listPeers } from './orphans.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
+import { findSoleManagerWhileAnotherIsDown } from './survivingManager.ts'
 import { diagnoseSwarm } from './swarm.ts'
 import { assessSwarm } from './swarmHealth.ts'
 import { listSwarmNodes } from './swarmNodes.ts'
@@ -129,4 +130,14 @@ export function findReplicaHostsMissingFromDtr(context: RecoveryContext): readon
         !context.lost.includes(host) && !assessment.membership.members.some(member => member.id === id),
     )
     .map(({ host }) => host)
+}
+
+/** True if the managers have no leader, or an earlier quorum recovery was interrupted. */
+export function needsNewManagerCluster(context: RecoveryContext): boolean {
+  return getSwarmHealth(context) === 'lost' || findSoleManagerWhileAnotherIsDown(context) !== undefined
+}
+
+/** Returns the managers that Docker's autolock has locked. Skips hosts that this swarm does not list: they may be in another swarm. */
+export function findLockedManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
+  return diagnoseSwarm(topology, facts).locked.filter(host => !lost.includes(host))
 }

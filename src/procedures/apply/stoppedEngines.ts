@@ -1,89 +1,12 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
-import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
-import { findManagersWithQuorum, diagnoseHost, reportsNoSwarm } from '../../diagnosis/hosts.ts'
-import { type SleepingHost, diagnoseSwarm } from '../../diagnosis/swarm.ts'
-import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
+import { diagnoseHost, reportsNoSwarm } from '../../diagnosis/hosts.ts'
+import { findEnginesToStart, findInstalledReplicas } from '../../diagnosis/sleepingCluster.ts'
+import type { SleepingHost } from '../../diagnosis/swarm.ts'
 import type { Finding } from '../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { engineQuery } from '../../products/docker/engineState.ts'
-import { listRequiredContainers } from '../../products/dtr/containers.ts'
-import { asDtrTopology } from '../../products/dtr/queries.ts'
-import { getUcpVersion } from '../../products/ucp/facts.ts'
-import { findOutdatedEngineHosts } from '../upgrade/engine.ts'
-
-/** A DTR replica that has containers on a host, whether or not the playbook lists it. */
-export interface FoundReplica {
-  readonly id: string
-  readonly host: HostName
-  readonly version: string
-  readonly httpsPort?: number
-  readonly running: boolean
-  readonly complete: boolean
-}
-
-/** Returns the stopped Docker Engines that must start before the swarm and DTR can list their members. */
-export function findEnginesToStart(topology: Topology, facts: Facts): readonly SleepingHost[] {
-  const spec = getClusterSpec(topology)
-  // Start a manager that has left the playbook only if the swarm still counts on it. Otherwise it may have been given up, and
-  // could form a second swarm with another old manager.
-  const stoppedHosts = diagnoseSwarm(topology, facts).asleep.filter(
-    engine =>
-      topology.docker.hosts.includes(engine.host) ||
-      (engine.manager
-        ? diagnoseSwarm(topology, facts).voters.includes(engine.host)
-        : findReplicasOnStoppedHost(engine).length > 0),
-  )
-  if (!spec || stoppedHosts.length === 0) return []
-  if (findManagersWithQuorum(spec.managers, facts).length === 0)
-    return stoppedHosts.some(engine => engine.manager || !engine.readable) ? stoppedHosts : []
-  // An upgrade and the backup before it need all voters, and no other step starts a manager that has left the playbook.
-  const hasFormerManager = stoppedHosts.some(
-    ({ host, manager }) => manager && !topology.docker.hosts.includes(host),
-  )
-  const dtrTopology = asDtrTopology(topology)
-  const { database: databaseState, version } = dtrTopology ? readDtrMembership(dtrTopology, facts) : {}
-  const isUpgrade =
-    findOutdatedEngineHosts(topology, facts).length > 0 ||
-    (version !== undefined && version !== topology.dtr?.version) ||
-    spec.managers.some(host => ![undefined, topology.ucp?.version].includes(getUcpVersion(host, facts)))
-  if (hasFormerManager && isUpgrade) return stoppedHosts
-  const swarmHostnames = listSwarmNodes(spec, facts).map(node => node.hostname)
-  const stoppedSwarmHosts = stoppedHosts.filter(({ host }) => swarmHostnames.includes(host))
-  // Only a running engine shows whether a replica without containers has left its data in volumes.
-  const mayHoldVolumes = (host: HostName): boolean =>
-    topology.dtr?.replicas.some(replica => replica.host === host) === true
-  const mayHoldReplica = stoppedSwarmHosts.some(
-    engine => !engine.readable || findReplicasOnStoppedHost(engine).length > 0 || mayHoldVolumes(engine.host),
-  )
-  return databaseState !== undefined && databaseState !== 'listed' && mayHoldReplica ? stoppedSwarmHosts : []
-}
-
-/** Lists all DTR replicas on reachable hosts, including those found on the disk of a host whose Docker Engine is stopped. */
-export function findInstalledReplicas(topology: Topology, facts: Facts): readonly FoundReplica[] {
-  const dtrTopology = asDtrTopology(topology)
-  if (!dtrTopology) return []
-  const replicasOnRunningHosts = readDtrMembership(dtrTopology, facts)
-    .installed.filter(replica => replica.containers > 0)
-    .map(replica => ({ ...replica, complete: replica.half !== true }))
-  return [
-    ...replicasOnRunningHosts,
-    ...findEnginesToStart(topology, facts).flatMap(findReplicasOnStoppedHost),
-  ]
-}
-
-function findReplicasOnStoppedHost({ host, containers }: SleepingHost): readonly FoundReplica[] {
-  const replicaIdInName = /^dtr-.*-([0-9a-f]{12})$/
-  const replicaIds = new Set(Object.keys(containers).flatMap(name => replicaIdInName.exec(name)?.[1] ?? []))
-  return [...replicaIds].map(id => {
-    const nginxContainer = containers[`dtr-nginx-${id}`] ?? { version: '' }
-    const complete = listRequiredContainers(nginxContainer.version).every(
-      name => `dtr-${name}-${id}` in containers,
-    )
-    return { ...nginxContainer, id, host, running: false, complete }
-  })
-}
 
 /**
  * Reports stopped Docker Engines. This is normally a warning.

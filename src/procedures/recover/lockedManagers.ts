@@ -1,7 +1,6 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { StepPlanner } from '../../compile/product.ts'
-import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
-import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
+import { findLockedManagers } from '../../diagnosis/lostMembers.ts'
 import { findSwarmUnlockKey } from '../../diagnosis/unlockKey.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { HostName, Step, Value } from '../../plan/step.ts'
@@ -12,11 +11,6 @@ import type { Recipe, ClusterSection } from './recipe.ts'
 import { refuseRecovery, refuseRecoveryForOtherClusterKind } from './refusals.ts'
 
 const UNLOCK_KEY_PROMPT: Value = { join: [{ secret: 'prompt:Key of the swarm (SWMKEY-1-...)' }, '\n'] }
-
-/** Returns the managers that Docker's autolock has locked. Skips hosts that this swarm does not list: they may be in another swarm. */
-export function findLockedManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
-  return diagnoseSwarm(topology, facts).locked.filter(host => !lost.includes(host))
-}
 
 /**
  * Plans unlocking all swarm managers in parallel. An unlocked manager waits for a quorum.

@@ -1,12 +1,15 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { StepPlanner } from '../../compile/product.ts'
-import { findManagersWithQuorum, isEngineStopped, diagnoseHost, getHalt } from '../../diagnosis/hosts.ts'
-import { assessDtr, countPossibleDtrMembers } from '../../diagnosis/lostMembers.ts'
-import { holdsNoSwarmState } from '../../diagnosis/orphans.ts'
-import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
+import { isEngineStopped, diagnoseHost } from '../../diagnosis/hosts.ts'
+import { countPossibleDtrMembers } from '../../diagnosis/lostMembers.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
+import {
+  findEnginesToStart,
+  canElectLeader,
+  listUsableReplicas,
+  isClusterAsleep,
+} from '../../diagnosis/sleepingCluster.ts'
 import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
-import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
@@ -18,7 +21,6 @@ import { buildUcpHealthyCheck } from '../../products/ucp/cluster.ts'
 import { ensureEnginesRunning } from '../apply/docker/converge.ts'
 import { listDtrQueries } from '../apply/dtr/findings.ts'
 import { buildStartContainersStep } from '../apply/dtr/start.ts'
-import { findEnginesToStart, findInstalledReplicas, type FoundReplica } from '../apply/stoppedEngines.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
@@ -62,17 +64,6 @@ function startEngines(lost: readonly HostName[]): StepPlanner {
       buildWaitStep({ kind: 'docker.awake' }, first.host, 'the managers work again', goal, needs),
     ]
   }
-}
-
-/** Lists the replicas that could work if started: they have all containers, and their hosts are in a swarm with a leader. */
-function listUsableReplicas(context: RecoveryContext): readonly FoundReplica[] {
-  const { facts, lost } = context
-  const topology = withoutLostHosts(context.topology, lost)
-  if (!topology.ucp || !canElectLeader(context)) return []
-  const nodes = listSwarmNodes(topology.ucp, facts).map(({ hostname }) => hostname)
-  return findInstalledReplicas(topology, facts).filter(
-    ({ complete, host }) => complete && (nodes.length === 0 || nodes.includes(host)),
-  )
 }
 
 /** Starts every DTR replica that has all its containers, even one that left the playbook, because the quorum may need it. */
@@ -133,27 +124,6 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
   }
 }
 
-/**
- * True if the managers that run or are about to start are a majority, so that they can elect a leader.
- * A swarm without a leader cannot drop members, so those that were rebuilt, are locked or stay off still count towards the total.
- */
-function canElectLeader({ topology, facts, lost }: RecoveryContext): boolean {
-  const listed = getClusterSpec(topology)?.managers ?? []
-  const remaining = listed.filter(host => !lost.includes(host))
-  if (findManagersWithQuorum(remaining, facts).length > 0) return remaining.length > listed.length / 2
-  const known = diagnoseSwarm(topology, facts).voters
-  const stopped = diagnoseSwarm(topology, facts).asleep.flatMap(({ host, manager }) => (manager ? host : []))
-  const managers = known.length > 0 ? known : [...new Set([...listed, ...stopped])]
-  const voters = managers.filter(
-    host =>
-      !lost.includes(host) &&
-      !holdsNoSwarmState(topology, facts, host) &&
-      getHalt(facts, host) !== 'locked' &&
-      (known.length > 0 || topology.docker.hosts.includes(host)),
-  )
-  return voters.length > managers.length / 2
-}
-
 function buildWaitStep(
   { kind }: { readonly kind: 'docker.awake' | 'dtr.awake' },
   host: HostName,
@@ -176,14 +146,6 @@ function buildWaitStep(
   }
 }
 
-function canStartingReplicasReviveDtr(context: RecoveryContext): boolean {
-  const verdict = assessDtr(context)?.diagnosis.verdict
-  const completeReplicas = listUsableReplicas(context)
-  if (completeReplicas.every(replica => replica.running)) return false
-  const isMajority = completeReplicas.length > countPossibleDtrMembers(context) / 2
-  return verdict === 'unwell' || verdict === 'unknown' || (verdict === 'lost' && isMajority)
-}
-
 export const powerCut: Recipe = defineRecoveryRecipe({
   name: 'power-cut',
   title: 'Docker Engine or DTR replicas did not start again, for example after a power cut',
@@ -196,7 +158,7 @@ export const powerCut: Recipe = defineRecoveryRecipe({
   source: 'docker/docs engine/swarm/admin_guide.md, ee/dtr/admin/disaster-recovery/repair-a-cluster.md',
   includes: ['dtr-login-loss', 'dtr-replica-loss', 'dtr-node-loss', 'ucp-manager-loss', 'swarm-manager-loss'],
   applies: context =>
-    findEnginesToStart(context.topology, context.facts).length > 0 || canStartingReplicasReviveDtr(context)
+    isClusterAsleep(context)
       ? []
       : refuseRecovery('power-cut', 'no stopped engine or replica keeps the cluster from working'),
   parts: lostHosts => [

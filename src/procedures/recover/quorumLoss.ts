@@ -9,7 +9,7 @@ import {
   getHalt,
   isEngineStopped,
 } from '../../diagnosis/hosts.ts'
-import { getSwarmHealth } from '../../diagnosis/lostMembers.ts'
+import { getSwarmHealth, findLockedManagers } from '../../diagnosis/lostMembers.ts'
 import { holdsNoSwarmState } from '../../diagnosis/orphans.ts'
 import { isWorkerOf } from '../../diagnosis/peers.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
@@ -45,7 +45,6 @@ import {
 } from '../apply/ucp/repairDatabases.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { type RecipePart, defineRecoveryRecipe } from './defineRecipe.ts'
-import { findLockedManagers } from './lockedManagers.ts'
 import { buildDtrLoginRecoveryPart } from './loginLoss.ts'
 import type { Recipe, ClusterSection } from './recipe.ts'
 import { formatHostList, refuseRecovery, refuseRecoveryForOtherClusterKind } from './refusals.ts'
@@ -136,11 +135,6 @@ export function buildSwarmQuorumRecoveryParts(
     // Drop the diagnostics about the missing swarm leader, since that is what this recovery repairs.
     return part.productName === 'os' && part.findings ? part : { ...part, findings: noFindings }
   })
-}
-
-/** True if the managers have no leader, or an earlier quorum recovery was interrupted. */
-export function needsNewManagerCluster(context: RecoveryContext): boolean {
-  return getSwarmHealth(context) === 'lost' || findSoleManagerWhileAnotherIsDown(context) !== undefined
 }
 
 /** Returns the errors that forbid `docker swarm init --force-new-cluster`, and the warnings about its risks. */

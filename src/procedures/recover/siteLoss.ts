@@ -1,5 +1,5 @@
 import type { StepPlanner } from '../../compile/product.ts'
-import { assessDtr } from '../../diagnosis/lostMembers.ts'
+import { assessDtr, needsNewManagerCluster } from '../../diagnosis/lostMembers.ts'
 import { type RecoveryContext, isSiteLost } from '../../diagnosis/recoveryContext.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { filterStepsByKind } from '../../plan/dependencies.ts'
@@ -12,7 +12,6 @@ import { dtrMembershipKinds } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import { buildDtrRepairPart, planDtrRepair, checkRepairPreconditions } from './majorityLoss.ts'
 import {
-  needsNewManagerCluster,
   buildSwarmQuorumRecoveryParts,
   planNewManagerCluster,
   checkNewClusterPreconditions,

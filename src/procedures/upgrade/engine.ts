@@ -16,7 +16,6 @@ import {
   buildHasQuorumCheck,
   buildManagersReachableChecks,
 } from '../../products/docker/swarmFacts.ts'
-import { classifyVersionChange } from '../../products/docker/versions.ts'
 import { dtrPingQuery } from '../../products/dtr/queries.ts'
 import { buildUcpDatabasesDownCheck } from '../../products/ucp/cluster.ts'
 import { listHealthyLoadBalancedProducts, buildBackInLoadBalancerChecks, waitForPeers } from './inService.ts'
@@ -25,21 +24,6 @@ import {
   buildPeerHealthChecks,
   listPassingHealthChecks,
 } from './voters.ts'
-
-/** Returns the hosts with an outdated engine in the vendor's upgrade order: managers, workers, DTR hosts. */
-export function findOutdatedEngineHosts(topology: Topology, facts: Facts): readonly HostName[] {
-  const { docker, dtr } = topology
-  const replicaHosts = new Set((dtr?.replicas ?? []).map(({ host }) => host))
-  const managers = getClusterSpec(topology)?.managers ?? []
-  const upgradeOrder = (host: HostName): number =>
-    managers.includes(host) ? 0 : replicaHosts.has(host) ? 2 : 1
-  return docker.hosts
-    .filter(host => {
-      const version = lookUpAnswer(engineQuery(topology, host), facts)?.version
-      return version !== undefined && classifyVersionChange(version, docker.version) === 'upgrade'
-    })
-    .sort((a, b) => upgradeOrder(a) - upgradeOrder(b))
-}
 
 /** Upgrades Docker Engine on one host: drains the host, installs the packages, restarts Docker and waits until it is healthy. */
 export function buildUpgradeEngineStep(

@@ -2,6 +2,7 @@ import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { findManagersWithQuorum, getHalt } from '../../diagnosis/hosts.ts'
 import { isOrphanedNode } from '../../diagnosis/orphans.ts'
+import { findOutdatedEngineHosts } from '../../diagnosis/outdatedEngines.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -10,7 +11,6 @@ import type { Topology } from '../../playbook/topology.ts'
 import { getSwarmField } from '../../products/docker/engineState.ts'
 import { classifyNodeState } from '../../products/docker/nodeState.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
-import { findOutdatedEngineHosts } from './engine.ts'
 
 interface Voter {
   readonly host: HostName

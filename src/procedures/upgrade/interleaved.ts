@@ -1,5 +1,6 @@
 import { usedHosts } from '../../compile/usedHosts.ts'
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
+import { findOutdatedEngineHosts } from '../../diagnosis/outdatedEngines.ts'
 import { isObject } from '../../plan/check.ts'
 import { lookUpAnswer, factKey, type Facts } from '../../plan/fact.ts'
 import type { Json, FactRef } from '../../plan/step.ts'
@@ -11,7 +12,6 @@ import { dtrReplicaQuery, asDtrTopology } from '../../products/dtr/queries.ts'
 import { findDtrUpgradePath } from '../../products/dtr/upgradePath.ts'
 import { ucpNodeQuery, getUcpVersion } from '../../products/ucp/facts.ts'
 import { findUcpUpgradePath } from '../../products/ucp/upgradePath.ts'
-import { findOutdatedEngineHosts } from './engine.ts'
 import {
   followsPreferredUpgradeOrder,
   type ComponentUpgrade,

@@ -1,10 +1,10 @@
+import { diagnose } from '../../diagnosis/diagnose.ts'
 import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
 import { type Repair, listRepairs } from '../../diagnosis/next.ts'
 import type { RecipeName } from '../../diagnosis/recipeName.ts'
 import { type Finding, means } from '../../findings/finding.ts'
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import type { Facts } from '../../plan/fact.ts'
-import { diagnose } from '../../procedures/recover/diagnose.ts'
 import { findApplicableRecoveryRecipes, findRecipeByName } from '../../procedures/recover/recipes.ts'
 import { type Look, listSilentHosts, listDrift, foreseeRepair } from './foresee.ts'
 

@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util'
+import { diagnose } from '../../../src/diagnosis/diagnose.ts'
 import { products } from '../../../src/procedures/catalog/products.ts'
-import { diagnose } from '../../../src/procedures/recover/diagnose.ts'
 import { listDrift } from '../../../src/workflow/status/foresee.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import { readHosts } from '../../../src/workflow/survey/readHosts.ts'

@@ -1,3 +1,4 @@
+import { findInstalledReplicas } from '../../../diagnosis/sleepingCluster.ts'
 import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
 import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
@@ -8,7 +9,6 @@ import {
   dtrSettingsQuery,
   type DtrTopology,
 } from '../../../products/dtr/queries.ts'
-import { findInstalledReplicas } from '../stoppedEngines.ts'
 import { mayHaveDtrNetwork } from '../ucp/drift.ts'
 import type { DtrChanges } from './changes.ts'
 

@@ -1,10 +1,10 @@
+import { findOutdatedEngineHosts } from '../../../diagnosis/outdatedEngines.ts'
 import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import { formatBytes } from '../../../plan/size.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { engineQuery } from '../../../products/docker/engineState.ts'
 import { findBundledArchive, BUNDLE_HELP, findBundleProblem } from '../../../products/images/bundled.ts'
-import { findOutdatedEngineHosts } from '../../upgrade/engine.ts'
 import { freeDataMb } from '../os/findings.ts'
 import { listNeededReleases } from './wanted.ts'
 

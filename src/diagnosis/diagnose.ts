@@ -1,7 +1,9 @@
-import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
-import { rateNewestBackup } from '../../diagnosis/backupFreshness.ts'
-import { diagnoseBalancers, findBalancersToStart } from '../../diagnosis/balancer.ts'
-import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
+import { getClusterSectionName, getClusterSpec } from '../compile/clusterSpec.ts'
+import { checkHolds } from '../plan/check.ts'
+import { buildPingHealthyCheck } from '../products/dtr/queries.ts'
+import { rateNewestBackup } from './backupFreshness.ts'
+import { diagnoseBalancers, findBalancersToStart } from './balancer.ts'
+import type { Diagnosis } from './diagnosis.ts'
 import {
   findRemovedManagers,
   findRemovedWorkersStillConnected,
@@ -11,16 +13,14 @@ import {
   findLostReplicaHosts,
   withoutUnjoinedMembers,
   assessDtr,
-} from '../../diagnosis/lostMembers.ts'
-import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
-import { type RecoveryContext, isSiteLost } from '../../diagnosis/recoveryContext.ts'
-import { diagnoseOpenRegistry, withoutUninstalledRegistryHosts } from '../../diagnosis/registry.ts'
-import { isDtrStorageFailing } from '../../diagnosis/storage.ts'
-import { checkHolds } from '../../plan/check.ts'
-import { buildPingHealthyCheck } from '../../products/dtr/queries.ts'
-import { findLockedManagers } from './lockedManagers.ts'
-import { powerCut } from './powerCut.ts'
-import { needsNewManagerCluster } from './quorumLoss.ts'
+  needsNewManagerCluster,
+  findLockedManagers,
+} from './lostMembers.ts'
+import { findNodesToRemove } from './nodesToRemove.ts'
+import { type RecoveryContext, isSiteLost } from './recoveryContext.ts'
+import { diagnoseOpenRegistry, withoutUninstalledRegistryHosts } from './registry.ts'
+import { isClusterAsleep } from './sleepingCluster.ts'
+import { isDtrStorageFailing } from './storage.ts'
 
 /** The states that need more than the hosts' facts: the plan of `apply`, the backup store, and the hosts' locks. */
 type Surroundings = Pick<Diagnosis, 'run' | 'data' | 'hasDrift'> & { readonly isBackupRequired: boolean }
@@ -39,7 +39,7 @@ export function diagnose(look: RecoveryContext, { isBackupRequired, ...surroundi
     ...surroundings,
     silent: lost,
     section: getClusterSectionName(topology),
-    isAsleep: powerCut.applies(context).length === 0,
+    isAsleep: isClusterAsleep(context),
     swarm: !getClusterSpec(topology)
       ? 'unused'
       : needsNewManagerCluster(context) || swarm === 'lost'

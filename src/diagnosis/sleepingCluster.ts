@@ -1,0 +1,135 @@
+import { getClusterSpec } from '../compile/clusterSpec.ts'
+import type { Facts } from '../plan/fact.ts'
+import type { HostName } from '../plan/step.ts'
+import type { Topology } from '../playbook/topology.ts'
+import { listRequiredContainers } from '../products/dtr/containers.ts'
+import { asDtrTopology } from '../products/dtr/queries.ts'
+import { getUcpVersion } from '../products/ucp/facts.ts'
+import { readDtrMembership } from './dtrMembers.ts'
+import { findManagersWithQuorum, getHalt } from './hosts.ts'
+import { assessDtr, countPossibleDtrMembers } from './lostMembers.ts'
+import { holdsNoSwarmState } from './orphans.ts'
+import { findOutdatedEngineHosts } from './outdatedEngines.ts'
+import type { RecoveryContext } from './recoveryContext.ts'
+import { withoutLostHosts } from './remainingTopology.ts'
+import { type SleepingHost, diagnoseSwarm } from './swarm.ts'
+import { listSwarmNodes } from './swarmNodes.ts'
+
+/** A DTR replica that has containers on a host, whether or not the playbook lists it. */
+export interface FoundReplica {
+  readonly id: string
+  readonly host: HostName
+  readonly version: string
+  readonly httpsPort?: number
+  readonly running: boolean
+  readonly complete: boolean
+}
+
+/** True if stopped engines or replicas keep the cluster from working. */
+export function isClusterAsleep(context: RecoveryContext): boolean {
+  return (
+    findEnginesToStart(context.topology, context.facts).length > 0 || canStartingReplicasReviveDtr(context)
+  )
+}
+
+/** Returns the stopped Docker Engines that must start before the swarm and DTR can list their members. */
+export function findEnginesToStart(topology: Topology, facts: Facts): readonly SleepingHost[] {
+  const spec = getClusterSpec(topology)
+  // Start a manager that has left the playbook only if the swarm still counts on it. Otherwise it may have been given up, and
+  // could form a second swarm with another old manager.
+  const stoppedHosts = diagnoseSwarm(topology, facts).asleep.filter(
+    engine =>
+      topology.docker.hosts.includes(engine.host) ||
+      (engine.manager
+        ? diagnoseSwarm(topology, facts).voters.includes(engine.host)
+        : findReplicasOnStoppedHost(engine).length > 0),
+  )
+  if (!spec || stoppedHosts.length === 0) return []
+  if (findManagersWithQuorum(spec.managers, facts).length === 0)
+    return stoppedHosts.some(engine => engine.manager || !engine.readable) ? stoppedHosts : []
+  // An upgrade and the backup before it need all voters, and no other step starts a manager that has left the playbook.
+  const hasFormerManager = stoppedHosts.some(
+    ({ host, manager }) => manager && !topology.docker.hosts.includes(host),
+  )
+  const dtrTopology = asDtrTopology(topology)
+  const { database: databaseState, version } = dtrTopology ? readDtrMembership(dtrTopology, facts) : {}
+  const isUpgrade =
+    findOutdatedEngineHosts(topology, facts).length > 0 ||
+    (version !== undefined && version !== topology.dtr?.version) ||
+    spec.managers.some(host => ![undefined, topology.ucp?.version].includes(getUcpVersion(host, facts)))
+  if (hasFormerManager && isUpgrade) return stoppedHosts
+  const swarmHostnames = listSwarmNodes(spec, facts).map(node => node.hostname)
+  const stoppedSwarmHosts = stoppedHosts.filter(({ host }) => swarmHostnames.includes(host))
+  // Only a running engine shows whether a replica without containers has left its data in volumes.
+  const mayHoldVolumes = (host: HostName): boolean =>
+    topology.dtr?.replicas.some(replica => replica.host === host) === true
+  const mayHoldReplica = stoppedSwarmHosts.some(
+    engine => !engine.readable || findReplicasOnStoppedHost(engine).length > 0 || mayHoldVolumes(engine.host),
+  )
+  return databaseState !== undefined && databaseState !== 'listed' && mayHoldReplica ? stoppedSwarmHosts : []
+}
+
+/** Lists all DTR replicas on reachable hosts, including those found on the disk of a host whose Docker Engine is stopped. */
+export function findInstalledReplicas(topology: Topology, facts: Facts): readonly FoundReplica[] {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return []
+  const replicasOnRunningHosts = readDtrMembership(dtrTopology, facts)
+    .installed.filter(replica => replica.containers > 0)
+    .map(replica => ({ ...replica, complete: replica.half !== true }))
+  return [
+    ...replicasOnRunningHosts,
+    ...findEnginesToStart(topology, facts).flatMap(findReplicasOnStoppedHost),
+  ]
+}
+
+function findReplicasOnStoppedHost({ host, containers }: SleepingHost): readonly FoundReplica[] {
+  const replicaIdInName = /^dtr-.*-([0-9a-f]{12})$/
+  const replicaIds = new Set(Object.keys(containers).flatMap(name => replicaIdInName.exec(name)?.[1] ?? []))
+  return [...replicaIds].map(id => {
+    const nginxContainer = containers[`dtr-nginx-${id}`] ?? { version: '' }
+    const complete = listRequiredContainers(nginxContainer.version).every(
+      name => `dtr-${name}-${id}` in containers,
+    )
+    return { ...nginxContainer, id, host, running: false, complete }
+  })
+}
+
+/** Lists the replicas that could work if started: they have all containers, and their hosts are in a swarm with a leader. */
+export function listUsableReplicas(context: RecoveryContext): readonly FoundReplica[] {
+  const { facts, lost } = context
+  const topology = withoutLostHosts(context.topology, lost)
+  if (!topology.ucp || !canElectLeader(context)) return []
+  const nodes = listSwarmNodes(topology.ucp, facts).map(({ hostname }) => hostname)
+  return findInstalledReplicas(topology, facts).filter(
+    ({ complete, host }) => complete && (nodes.length === 0 || nodes.includes(host)),
+  )
+}
+
+/**
+ * True if the managers that run or are about to start are a majority, so that they can elect a leader.
+ * A swarm without a leader cannot drop members, so those that were rebuilt, are locked or stay off still count towards the total.
+ */
+export function canElectLeader({ topology, facts, lost }: RecoveryContext): boolean {
+  const listed = getClusterSpec(topology)?.managers ?? []
+  const remaining = listed.filter(host => !lost.includes(host))
+  if (findManagersWithQuorum(remaining, facts).length > 0) return remaining.length > listed.length / 2
+  const known = diagnoseSwarm(topology, facts).voters
+  const stopped = diagnoseSwarm(topology, facts).asleep.flatMap(({ host, manager }) => (manager ? host : []))
+  const managers = known.length > 0 ? known : [...new Set([...listed, ...stopped])]
+  const voters = managers.filter(
+    host =>
+      !lost.includes(host) &&
+      !holdsNoSwarmState(topology, facts, host) &&
+      getHalt(facts, host) !== 'locked' &&
+      (known.length > 0 || topology.docker.hosts.includes(host)),
+  )
+  return voters.length > managers.length / 2
+}
+
+function canStartingReplicasReviveDtr(context: RecoveryContext): boolean {
+  const verdict = assessDtr(context)?.diagnosis.verdict
+  const completeReplicas = listUsableReplicas(context)
+  if (completeReplicas.every(replica => replica.running)) return false
+  const isMajority = completeReplicas.length > countPossibleDtrMembers(context) / 2
+  return verdict === 'unwell' || verdict === 'unknown' || (verdict === 'lost' && isMajority)
+}
