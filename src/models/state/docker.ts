@@ -186,7 +186,8 @@ export function hasQuorum(simulation: Simulation, swarm: SimulatedSwarm): boolea
 /** Creates a swarm with the host as its only manager and returns the swarm id. */
 export function startSwarm(simulation: Simulation, host: string, addr: string): string {
   const { hostname } = getOsState(simulation, host)
-  const id = hashToBase36(`cluster ${hostname}`, 25)
+  let id = hashToBase36(`cluster ${hostname}`, 25)
+  while (id in getSwarms(simulation)) id = hashToBase36(id, 25)
   const swarm: SimulatedSwarm = {
     tokens: { manager: deriveJoinToken(id, 'manager'), worker: deriveJoinToken(id, 'worker') },
     nodes: {},
