@@ -414,3 +414,6 @@ no recovery is advised that a former balancer refuses:
 status advises nothing while a run waits for its host:
   - 'steps: set vars.release 2; next-run host-dies 1 0; follow-advice'
   - apply 17; resume 0; never status 11 next:resume; never abandon
+logins are moved without waiting for a replica that DTR has dropped:
+  - 'dtr-ha: power-off d2; replace-disk d1; set loadBalancer.ucp.port 9443; follow-advice'
+  - recover site-rejoin 0 dtr.join@d2; never 15 dtr.login

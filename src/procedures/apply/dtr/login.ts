@@ -49,8 +49,11 @@ export function planLoginRepair({ topology, facts, after }: Context, context: Dt
 /** Builds the step that makes failing logins work: it points DTR at UCP's balanced name if that works, else at a healthy manager. */
 export function buildMoveLoginsStep(context: DtrContext, needs: readonly StepId[]): Step {
   const { contactReplica, installer, ucp, topology, facts } = context
+  // A replica that DTR has dropped may still run, but never gets its database back.
+  const { leftovers } = context.changes.membership
   const runningReplicas = installer.dtr.replicas.filter(
-    replica => getReplicaRunState(replica, context.facts) === 'running',
+    replica =>
+      getReplicaRunState(replica, facts) === 'running' && !leftovers.some(({ id }) => id === replica.id),
   )
   const goal: readonly Check[] = [
     { ...dtrClusterQuery(context, contactReplica), is: { writable: true } },
