@@ -1,22 +1,23 @@
 import { describe, expect, it } from 'vitest'
+import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
+import { collectFindings } from '../../../../src/compile/compile.ts'
 import { ensureEngineState } from '../../../../src/models/state/docker.ts'
-import { products } from '../../../../src/procedures/catalog/products.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
-import { checkReset } from '../../../../src/procedures/reset/findings.ts'
-import { resetProducts } from '../../../../src/procedures/reset/index.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
+import { products } from '../../../../src/procedures/catalog/products.ts'
+import { checkReset } from '../../../../src/procedures/reset/findings.ts'
+import { resetProducts } from '../../../../src/procedures/reset/index.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
 import { openSessions } from '../../../../src/run/world.ts'
 import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
+import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { checkPlaybook } from '../../../../src/workflow/survey/load.ts'
 import { type Survey, surveyHosts } from '../../../../src/workflow/survey/survey.ts'
-import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
 import { example } from '../../../simulation/sweep/examples.ts'
 
 interface Built {
@@ -142,8 +143,8 @@ describe('reset', () => {
     expect(plan.steps.map(step => step.kind)).not.toContain('ucp.uninstall')
     const accepted = { ...topology, accepts: [{ code: 'RB0836', reason: 'its disk is gone' }] }
     const facts = (await look(simulation)).facts
-    const docker = resetProducts.find(one => one.name === 'docker')
-    expect(docker?.findings(accepted, facts).map(one => one.severity)).toEqual(errors.map(() => 'note'))
+    const waived = collectFindings(accepted, resetProducts, facts).filter(one => one.code === 'RB0836')
+    expect(waived.map(one => one.severity)).toEqual(errors.map(() => 'note'))
     // One of three that answers is enough.
     const three = await built('dtr-ha')
     const partly = structuredClone(three.stage.simulation)
