@@ -22,8 +22,8 @@ import { diagnoseOpenRegistry, withoutUninstalledRegistryHosts } from './registr
 import { isClusterAsleep } from './sleepingCluster.ts'
 import { isDtrStorageFailing } from './storage.ts'
 
-/** The states that need more than the hosts' facts: the plan of `apply`, the backup store, and the hosts' locks. */
-type Surroundings = Pick<Diagnosis, 'run' | 'data' | 'hasDrift'> & { readonly isBackupRequired: boolean }
+/** The states that need more than the hosts' facts: the plan of `apply`, and the backup store. */
+type Surroundings = Pick<Diagnosis, 'data' | 'hasDrift'> & { readonly isBackupRequired: boolean }
 
 const QUIET: Surroundings = { data: { is: 'intact' }, hasDrift: false, isBackupRequired: false }
 

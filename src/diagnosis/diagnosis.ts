@@ -1,4 +1,3 @@
-import type { AdvisedCommand } from '../plan/advisedCommand.ts'
 import type { HostName } from '../plan/step.ts'
 import type { BalancerState } from './balancer.ts'
 import type { Verdict } from './dtrVerdict.ts'
@@ -22,8 +21,6 @@ export type DataState =
 
 /** What the facts of one look at the hosts mean. A member that has never joined is not lost. */
 export interface Diagnosis {
-  /** A run that holds the hosts, with the command that its state calls for. */
-  readonly run?: { readonly next?: AdvisedCommand | undefined } | undefined
   /** Hosts that do not answer or were declared lost. */
   readonly silent: readonly HostName[]
   readonly section: 'ucp' | 'swarm'

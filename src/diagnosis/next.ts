@@ -75,9 +75,8 @@ function isInstalled({ swarm, dtr, registry }: Diagnosis): boolean {
   return [swarm, dtr, registry].some(state => !['unused', 'absent', 'none'].includes(state))
 }
 
-/** Lists the repairs that a diagnosis calls for, most urgent first. While a run holds the hosts, there is none. */
+/** Lists the repairs that a diagnosis calls for, most urgent first. A run that holds the hosts comes before all (run.ts). */
 export function listRepairs(diagnosis: Diagnosis): readonly Repair[] {
-  if (diagnosis.run) return []
   const rules = ladder.filter(([when]) => when(diagnosis))
   const last = rules.findIndex(([, , isLast]) => isLast)
   const repairs = rules.slice(0, last < 0 ? undefined : last + 1).map(([, repair]) => repair(diagnosis))
