@@ -417,3 +417,6 @@ status advises nothing while a run waits for its host:
 logins are moved without waiting for a replica that DTR has dropped:
   - 'dtr-ha: power-off d2; replace-disk d1; set loadBalancer.ucp.port 9443; follow-advice'
   - recover site-rejoin 0 dtr.join@d2; never 15 dtr.login
+the plan foresees that logins return to a balancer with a new port and a new certificate:
+  - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; set loadBalancer.ucp.port 9443'
+  - apply 0 ucp.recertify dtr.balanceLogins

@@ -78,6 +78,10 @@ function listSkipChecks(dtrTopology: DtrTopology, facts: Facts): readonly Check[
   const routes = listRouteOpenChecks(dtrTopology.topology)
   const suspects = routes.filter(({ host }) => blocked.some(replica => replica.host === host))
   // The forecast does not know that UCP's steps open the route, so it must not take a certificate that they replace for a reason to skip.
-  const is = willChangeCertificate(dtrTopology, facts) ? { result: 'unreachable' } : { open: false }
+  // It does know that a balancer's step opens a route that is unreachable.
+  const isUnreachable = blocked.some(({ obstacle }) => obstacle === 'unreachable')
+  const is = willChangeCertificate(dtrTopology, facts)
+    ? { result: 'unreachable', ...(isUnreachable && { open: false }) }
+    : { open: false }
   return (suspects.length > 0 ? suspects : routes).map(check => ({ ...check, is }))
 }
