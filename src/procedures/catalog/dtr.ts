@@ -8,7 +8,12 @@ import { dtrFacts } from '../../products/dtr/facts.ts'
 import { imageIntegrityFact } from '../../products/dtr/images.ts'
 import { dtrStepKinds } from '../../products/dtr/kinds.ts'
 import { loginAddressFact } from '../../products/dtr/loginAddress.ts'
-import { lastWriteFact, majorityFact, databaseWorksFact } from '../../products/dtr/lossFacts.ts'
+import {
+  lastWriteFact,
+  majorityFact,
+  databaseWorksFact,
+  loginWorksFact,
+} from '../../products/dtr/lossFacts.ts'
 import { mountFact } from '../../products/dtr/mount.ts'
 import { buildClusterHealthyCheck, buildReplicaUpChecks, asDtrTopology } from '../../products/dtr/queries.ts'
 import { checkDtrSpec } from '../../products/dtr/rules.ts'
@@ -26,6 +31,7 @@ export const dtr: Product = {
   facts: [
     ...dtrFacts,
     databaseWorksFact,
+    loginWorksFact,
     majorityFact,
     lastWriteFact,
     copyComparisonFact,

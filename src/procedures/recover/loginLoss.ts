@@ -23,9 +23,11 @@ export function buildDtrLoginRecoveryPart(lostHosts: readonly HostName[]): Recip
       const dtrContext = dtrTopology && createDtrContext(dtrTopology, facts)
       if (!dtrContext) return []
       const { database } = dtrContext.changes.membership
+      // Only the whole cluster shows that a manager is away, and so why a login hangs.
+      const ofWholeCluster = assessDtr({ topology, facts, lost: lostHosts })?.membership.database
       // A refused login may be a wrong password. The step's preconditions make runbook ask UCP, and the next round decides.
       const isUndecided = database === 'refused' && getUcpAnswerToAdminLogin(dtrContext, facts) === undefined
-      return database === 'no-login' || isUndecided
+      return [database, ofWholeCluster].includes('no-login') || isUndecided
         ? planLoginRepair({ topology, facts, after }, dtrContext)
         : []
     },

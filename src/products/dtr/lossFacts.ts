@@ -25,6 +25,23 @@ export const databaseWorksFact: Fact<{ readonly works: boolean }> = {
   },
 }
 
+const CURL_TIMED_OUT = 28
+
+/** Whether a login to DTR succeeds in time. It hangs while the manager that checks it is silent, which says nothing about the database. */
+export const loginWorksFact: Fact<{ readonly works: boolean }> = {
+  name: 'dtr.loginWorks',
+  subject: (_, host) => `the login to DTR on ${host}`,
+  about:
+    'Whether a replica accepts the login in time and every table accepts writes, args {port, username, password}: {works}.',
+  scope: 'cluster',
+  probe: args => clusterFact.probe(args),
+  parse(exit, args) {
+    if (exit.code === CURL_TIMED_OUT) return { works: false }
+    const parsed = clusterFact.parse(exit, args)
+    return parsed === undefined ? undefined : { works: parsed?.writable === true }
+  },
+}
+
 /** Whether a DTR replica can reach a majority of the database servers, according to its health check. */
 export const majorityFact: Fact<{ readonly seen: boolean }> = {
   name: 'dtr.majority',
@@ -60,6 +77,10 @@ export const lastWriteFact: Fact<{ readonly writtenSeconds: number }> = {
 
 export function databaseWorksQuery(dtrTopology: DtrTopology, replica: ReplicaSpec) {
   return factQuery(databaseWorksFact, replica.host, adminQueryArgs(dtrTopology, replica))
+}
+
+export function loginWorksQuery(dtrTopology: DtrTopology, replica: ReplicaSpec) {
+  return factQuery(loginWorksFact, replica.host, adminQueryArgs(dtrTopology, replica))
 }
 
 export function lastWriteQuery({ host, id }: ReplicaSpec) {

@@ -16,6 +16,7 @@ import {
   BOOTSTRAPPER_TIMEOUT_SECONDS,
 } from '../../../products/dtr/commands.ts'
 import { willCasDiffer } from '../../../products/dtr/loginAddress.ts'
+import { loginWorksQuery } from '../../../products/dtr/lossFacts.ts'
 import { dtrClusterQuery, dtrPingQuery, getReplicaRunState } from '../../../products/dtr/queries.ts'
 import {
   ignoreFailureScript,
@@ -40,14 +41,20 @@ const NOTICE_SECONDS = 15
 export function planLoginRepair({ topology, facts, after }: Context, context: DtrContext): readonly Step[] {
   const starts = planBalancerStart({ topology, facts, after }, findBalancersToStart(topology, facts))
   const last = starts.at(-1)
-  const step = buildMoveLoginsStep(context, last ? [last.id] : after)
+  // A failing login may hang, and then the database's status cannot be read at all.
+  const loginCheck = { ...loginWorksQuery(context, context.contactReplica), is: { works: true } }
+  const step = buildMoveLoginsStep(context, last ? [last.id] : after, loginCheck)
   // Earlier steps have waited for all that the plan brings back. So the long wait comes after the repair, and none before it.
   const run = [...step.run, { await: step.goal, withinSeconds: LOGIN_SECONDS }]
   return [...starts, { ...step, run, withinSeconds: NOTICE_SECONDS }]
 }
 
 /** Builds the step that makes failing logins work: it points DTR at UCP's balanced name if that works, else at a healthy manager. */
-export function buildMoveLoginsStep(context: DtrContext, needs: readonly StepId[]): Step {
+export function buildMoveLoginsStep(
+  context: DtrContext,
+  needs: readonly StepId[],
+  loginCheck: Check = { ...dtrClusterQuery(context, context.contactReplica), is: { writable: true } },
+): Step {
   const { contactReplica, installer, ucp, topology, facts } = context
   // A replica that DTR has dropped may still run, but never gets its database back.
   const { leftovers } = context.changes.membership
@@ -56,7 +63,7 @@ export function buildMoveLoginsStep(context: DtrContext, needs: readonly StepId[
       getReplicaRunState(replica, facts) === 'running' && !leftovers.some(({ id }) => id === replica.id),
   )
   const goal: readonly Check[] = [
-    { ...dtrClusterQuery(context, contactReplica), is: { writable: true } },
+    loginCheck,
     ...runningReplicas.map(replica => ({
       ...dtrPingQuery(withCurrentPort(context, replica)),
       is: { database: true },
