@@ -210,10 +210,21 @@ const permittedRefusals: { readonly [reason: string]: PermittedRefusal } = {
       )
     },
   },
-  // The last two are answered by a command, and not by an edit.
+  // The others are answered by a command, and not by an edit.
   'an irreversible change needs a recent backup': {
     codes: 'RB0830 RB0869 RB0882',
     findEdits: site => !isBackupFresh(site, { ofRunningVersions: true }) && {},
+  },
+  'a replica that has left the playbook has to be pruned first': {
+    codes: 'RB0855',
+    findEdits: ({ simulation, playbook: { dtr } }) =>
+      Object.values(getSimulatedDtr(simulation)?.members ?? {}).some(
+        member => !dtr?.replicas.some(({ host }) => host === member.host),
+      ) && {},
+  },
+  'a reset takes no node along that has left the playbook': {
+    codes: 'RB0835',
+    findEdits: site => listLeftovers(site).includes('a removed node is still in the swarm') && {},
   },
   'a former balancer has to be pruned first': {
     codes: 'RB0639',
