@@ -41,3 +41,8 @@ export function getSetValues(file: string): readonly string[] {
     setValuesByPath.get(file) ?? [...setValuesByPath.values()].find(({ named }) => named === file)
   return values?.set ?? []
 }
+
+/** Forgets all values. Only tests need that, since many of them run in one process. */
+export function forgetSetValues(): void {
+  setValuesByPath.clear()
+}
