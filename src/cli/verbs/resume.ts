@@ -79,6 +79,11 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
       ...(await findMovedBranches(storedRun, world, sessions)),
     ]
     for (const change of changes) io.err(`${change}; the resumed run still follows its original plan\n`)
+    const adviseOnEdit = async (): Promise<string> => {
+      const apply = adviseApply(storedRun, io.cwd)
+      const isRefused = (await createNewPlanTrial(io)(storedRun)) === false
+      return formatCommand(isRefused ? { verb: 'status', file: apply.file } : apply)
+    }
     const code = await runLocked({
       plan,
       at,
@@ -91,10 +96,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
       verbose: args.verbose === true,
       parallel: args.parallel,
       next: {
-        done:
-          changes.length > 0 && origin.by === undefined
-            ? formatCommand(adviseApply(storedRun, io.cwd))
-            : suggestCommandInSummary(origin),
+        done: changes.length > 0 && origin.by === undefined ? adviseOnEdit : suggestCommandInSummary(origin),
         resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
         failed: createNextCommandSuggesterForFailedRun(storedRun, io.cwd, {
           isOutdated: changes.length > 0,

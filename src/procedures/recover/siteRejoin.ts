@@ -177,6 +177,7 @@ export const siteRejoin: Recipe = defineRecoveryRecipe({
     ...reuseApplySteps({ os: [], docker: hostSetupKinds.docker, ucp: [], swarm: [] }, lost).map(part =>
       adaptRecoveryPartToSiteRejoin(part, lost),
     ),
+    ...reuseApplySteps({ storage: ['storage.client'] }, lost).map(part => ({ ...part, findings: () => [] })),
     { ...buildDtrRepairPart(lost), play: planReplicaRejoin(lost) },
   ],
 })

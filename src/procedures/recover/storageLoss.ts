@@ -6,6 +6,7 @@ import { lookUpAnswer } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { dtrPingQuery, getReplicaRunState, asDtrTopology } from '../../products/dtr/queries.ts'
 import { createDtrContext } from '../apply/dtr/converge.ts'
+import { withCurrentPort } from '../apply/dtr/login.ts'
 import { buildRestartReplicaStep } from '../apply/dtr/restart.ts'
 import { buildVerifyClusterStep } from '../apply/dtr/verify.ts'
 import { reuseApplySteps } from './applySteps.ts'
@@ -23,6 +24,7 @@ function planRestartsOfUnhealthyReplicas(lostHosts: readonly HostName[]): StepPl
       replica => getReplicaRunState(replica, facts) !== 'absent',
     )
     const restarts = restartable
+      .map(replica => withCurrentPort(context, replica))
       .filter(replica => lookUpAnswer(dtrPingQuery(replica), facts)?.code !== 200)
       .map(replica => buildRestartReplicaStep(replica, []))
     // DTR as a whole cannot be healthy while it lists a replica that is lost or has yet to join.

@@ -3,7 +3,12 @@ import type { Finding } from '../../findings/finding.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { swarmNodesQuery, swarmQuery, swarmServicesFact } from '../../products/docker/swarmFacts.ts'
+import {
+  swarmNodesQuery,
+  swarmQuery,
+  swarmServicesFact,
+  swarmMembersFact,
+} from '../../products/docker/swarmFacts.ts'
 import { ucpNodeQuery, ucpPingQuery } from '../../products/ucp/facts.ts'
 import { checkForeignSwarms } from '../apply/swarm/foreign.ts'
 import { checkDuplicateNodeNames } from '../apply/swarm/identity.ts'
@@ -17,6 +22,7 @@ export function listResetQueries(topology: Topology): readonly FactRef[] {
     ...(getClusterSpec(topology)?.managers ?? []).flatMap(host => [
       factQuery(swarmServicesFact, host),
       swarmNodesQuery(host),
+      factQuery(swarmMembersFact, host),
       ...(ucp ? [ucpNodeQuery(host), ucpPingQuery(ucp, host)] : []),
     ]),
   ]

@@ -3,7 +3,7 @@ import { stripVTControlCharacters } from 'node:util'
 import { listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { exitCodeOfRun, exits, Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import type { OutputKind } from '../../adapters/terminal/options.ts'
+import type { OutputKind, OnFailure } from '../../adapters/terminal/options.ts'
 import { exitNow, type Interrupt, emitSigint, handleInterrupts } from '../../adapters/terminal/signals.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -34,6 +34,7 @@ import { buildFailureAnnotations, renderRunSummary, type RunReport } from '../..
 import type { PlanReport } from '../../views/text.ts'
 import { type Display, openDisplay } from './display.ts'
 import { formatInDoubtAdvice } from './inDoubt.ts'
+import { mayHaveStepsStillRunning } from './openCommands.ts'
 import { type RunFolder, formatRunArgument } from './runFolder.ts'
 
 export interface JournaledRun {
@@ -57,12 +58,14 @@ export interface JournaledRun {
   readonly oneByOne?: boolean
   /** Commands to suggest after the run: `done` on success, `resume` otherwise. */
   readonly next: {
-    readonly done: string
+    readonly done: string | (() => Promise<string>)
     readonly resume: string
     /** Returns a command to suggest instead of `resume`, for a failure that a resume would only repeat. */
     readonly failed?: (run: Run) => Promise<string | undefined>
   }
   readonly io: Io
+  /** The answer to a failed step. With 'rollback', the hosts stay locked until the rollback has run. */
+  readonly onFailure?: OnFailure
   /** The operator's decision (`--assume`) on whether a step with an unknown outcome has completed. */
   readonly assume?: { readonly step: string; readonly done: boolean }
   /** For a resumed run: the hosts that have neither rebooted nor been locked by another run since the interruption. */
@@ -278,8 +281,11 @@ function chooseExitCode(
   return exitCodeOfRun(run.outcome, signal)
 }
 
-async function suggestNextCommand(run: Run, { next, io }: JournaledRun): Promise<string> {
-  if (run.outcome === 'done') return next.done
+async function suggestNextCommand(run: Run, job: JournaledRun): Promise<string> {
+  const { next, io } = job
+  if (run.outcome === 'done') return typeof next.done === 'string' ? next.done : next.done()
+  // The rollback that follows replaces this run, and has the last word.
+  if (run.outcome === 'failed' && job.onFailure === 'rollback' && !mayHaveStepsStillRunning(job)) return ''
   if (run.outcome === 'stopped' && io.insteadOfResume !== undefined) return io.insteadOfResume
   return (await next.failed?.(run)) ?? next.resume
 }

@@ -3,7 +3,6 @@ import { dirname } from 'node:path'
 import { countPendingSteps } from '../../adapters/terminal/consent.ts'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import type { OnFailure } from '../../adapters/terminal/options.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import { compilePlan, withoutVolatileOrSecretFacts } from '../../compile/compile.ts'
 import type { Product } from '../../compile/product.ts'
@@ -47,8 +46,6 @@ export interface LockedRun extends Omit<JournaledRun, 'guard'> {
   readonly lockTimeout: string | undefined
   /** The operator's reason for running despite a change freeze on the hosts. */
   readonly despiteFreeze?: string | undefined
-  /** What to do if a step fails. With 'rollback', the hosts stay locked until the rollback has run. */
-  readonly onFailure?: OnFailure
   /** Called with the hosts' state as read after locking. Throws if the plan no longer matches that state. */
   readonly requireStillFits?: (facts: Facts) => Promise<void> | void
 }

@@ -420,3 +420,9 @@ logins are moved without waiting for a replica that DTR has dropped:
 the plan foresees that logins return to a balancer with a new port and a new certificate:
   - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; set loadBalancer.ucp.port 9443'
   - apply 0 ucp.recertify dtr.balanceLogins
+a rebuilt DTR host gets its NFS client when it rejoins with a manager:
+  - 'dtr-ha: power-off m3; follow-advice; replace-disk d1; set dtr.replicas.1.httpsPort 4443'
+  - recover site-rejoin 0 storage.client@d1; never recover storage-loss
+a run that is rolled back after a failure is not offered for a resume:
+  - 'registry-ha: next-run host-dies 18 4; follow-advice; collect; replace-disk lb1; power-on r2; replace-disk r3; own-steps 1'
+  - resume --replan undo:registry.close; never resume 13

@@ -103,7 +103,8 @@ export function buildMoveLoginsStep(
   }
 }
 
-function withCurrentPort({ changes }: DtrContext, replica: ReplicaSpec): ReplicaSpec {
+/** Returns the replica with the port that it has now, which an edit of the playbook has not changed yet. */
+export function withCurrentPort({ changes }: DtrContext, replica: ReplicaSpec): ReplicaSpec {
   const { httpsPort = replica.httpsPort } =
     changes.membership.installed.find(({ id }) => id === replica.id) ?? {}
   return { ...replica, httpsPort }
