@@ -1,8 +1,17 @@
+import type { Diagnosis } from './diagnosis.ts'
 import type { AdvisedCommand } from '../plan/advisedCommand.ts'
 import type { HostName } from '../plan/step.ts'
 
 /** The reasons for which a run needs a new plan, in the order in which they are reported. */
-const OUTDATING_CAUSES = ['unstarted', 'otherVersion', 'edited', 'overtaken', 'rebuilt', 'futile'] as const
+const OUTDATING_CAUSES = [
+  'unstarted',
+  'otherVersion',
+  'edited',
+  'overtaken',
+  'rebuilt',
+  'futile',
+  'blocked',
+] as const
 type OutdatingCause = (typeof OUTDATING_CAUSES)[number]
 
 /**
@@ -112,4 +121,19 @@ export function adviseOnRun(
     case 'unknown':
       return undefined
   }
+}
+
+/**
+ * Describes damage that the rest of an `apply` would wait at in vain, because none of its steps repairs it.
+ * @param kinds the kinds of the unfinished steps
+ */
+export function findObstacleToRun(diagnosis: Diagnosis, kinds: readonly string[]): string | undefined {
+  const lacks = (...repairs: string[]): boolean => !repairs.some(kind => kinds.includes(kind))
+  if (diagnosis.isAsleep && lacks('docker.start', 'dtr.start'))
+    return 'the cluster is stopped, and the run would not start it'
+  if (diagnosis.dtr === 'noBalancer' && lacks('dtr.login'))
+    return "DTR's logins lack their balancer, and the run would not start it first"
+  return diagnosis.isDtrStorageFailing && lacks('storage.mark', 'storage.client')
+    ? "DTR's storage fails, and the run would only wait for it"
+    : undefined
 }

@@ -6,7 +6,15 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { RUNS_DIR } from '../../adapters/terminal/options.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'
-import { adviseOnRun, judgeRun, type RunAddress, type RunSigns, type RunState } from '../../diagnosis/run.ts'
+import { diagnose } from '../../diagnosis/diagnose.ts'
+import {
+  adviseOnRun,
+  judgeRun,
+  type RunAddress,
+  type RunSigns,
+  type RunState,
+  findObstacleToRun,
+} from '../../diagnosis/run.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import { isObject } from '../../plan/check.ts'
@@ -18,7 +26,7 @@ import type { StatusReport } from '../../views/status.ts'
 import { fetchRun } from '../runs/fetchRun.ts'
 import { hasHolderExited, isExecId } from '../runs/lock.ts'
 import { findLostData, type SurveyedPlaybook } from '../runs/lostData.ts'
-import { replayJournal } from '../runs/openCommands.ts'
+import { replayJournal, listUnfinishedSteps } from '../runs/openCommands.ts'
 import { findRepeatedEnding, hasPlaybookChanged, type TryNewPlan } from '../runs/outdated.ts'
 import { connectToContinueRun, type RunConnection } from '../runs/reconnect.ts'
 import { isAbandoned, loadRun, type StoredRun } from '../runs/runFolder.ts'
@@ -118,7 +126,7 @@ async function readSignsOfCopy(host: string, look: RunLook, io: Io): Promise<Run
   }
 }
 
-/** Reads the signs that `resume` reads, and two more for which it does not refuse: the run was given up, or would end as before. */
+/** Reads the signs that `resume` reads, and those for which it does not refuse: the run was given up, or would not get further. */
 async function readSignsOfRun(run: StoredRun, look: RunLook, io: Io): Promise<RunSigns> {
   const quiet = { ...io, err: () => undefined }
   const isEdited = await hasPlaybookChanged(run, quiet)
@@ -127,15 +135,22 @@ async function readSignsOfRun(run: StoredRun, look: RunLook, io: Io): Promise<Ru
   const connection = await connectToContinueRun(run.origin, run.plan, quiet, { silentHosts })
   const hostSigns = await readHostSigns(run, connection).finally(() => connection.sessions.closeAll())
   const gone = hostSigns.silentHosts?.find(host => !lockableHosts(look.playbook.topology).includes(host))
+  const journal = replayJournal(run)
+  // A file can change without changing the playbook's meaning, which a step has then found.
+  const wasInterrupted = [...journal.steps.values()].some(({ failure }) => failure?.why === 'interrupted')
+  const { playbook, survey } = look
+  const diagnosis = diagnose({ topology: playbook.topology, facts: survey.facts, lost: silentHosts })
+  const kinds = listUnfinishedSteps(run).map(({ kind }) => kind)
   const signs: RunSigns = {
+    blocked: run.origin.by === undefined ? findObstacleToRun(diagnosis, kinds) : undefined,
     ...hostSigns,
     ...readFolderSigns(run),
     givenUp: isAbandoned(run.at)
       ? 'it was given up while a host did not answer'
       : gone && `the run needs ${gone}, which does not answer and has left the playbook`,
     futile:
-      findRepeatedEnding(run, replayJournal(run), wasResumed)?.why ??
-      (isEdited ? findChangedFile(run, connection.world) : undefined),
+      findRepeatedEnding(run, journal, wasResumed)?.why ??
+      (isEdited || wasInterrupted ? findChangedFile(run, connection.world) : undefined),
     edited: isEdited ? await findEditedSteps(run, quiet) : undefined,
     lostData: await findLostData(run, quiet, look),
   }

@@ -426,3 +426,15 @@ a rebuilt DTR host gets its NFS client when it rejoins with a manager:
 a run that is rolled back after a failure is not offered for a resume:
   - 'registry-ha: next-run host-dies 18 4; follow-advice; collect; replace-disk lb1; power-on r2; replace-disk r3; own-steps 1'
   - resume --replan undo:registry.close; never resume 13
+an upgrade is not resumed on a swarm whose engines were stopped since:
+  - 'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; next-run host-dies 21 0; apply; stop-engines'
+  - resume --replan 0 docker.engine@m1; never resume 17
+a repair is not resumed while the storage is away:
+  - 'dtr-ha: wipe-replica d3; next-run killed 1 0; apply; storage-down; follow-advice'
+  - never resume 15 dtr.remove
+an apply is not resumed while the logins lack their balancer:
+  - 'dtr-ha: set ucp.sans ["one.example.com"]; next-run hangs 0 0; apply; replace-disk lb1'
+  - resume --replan 0 loadBalancer.configure; never resume 15
+a backup is planned anew after an edit that changes only the playbook's text:
+  - 'registry-ha: next-run link-lost 2 0; power-off r3; backup create; power-on r3; set registry.uid 5000'
+  - resume --replan 0 backup.papers
