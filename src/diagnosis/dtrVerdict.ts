@@ -7,7 +7,7 @@ import type { DtrMembership, ObservedMember } from './dtrMembers.ts'
 export type Verdict = 'none' | 'healthy' | 'degraded' | 'unwell' | 'no-login' | 'lost' | 'ghost' | 'unknown'
 
 /** DTR's overall health, with the ids of its replicas grouped by their state. */
-export interface Diagnosis {
+export interface DtrDiagnosis {
   readonly verdict: Verdict
   /** True if DTR has an even number of replicas, which adds no fault tolerance and risks a split brain. */
   readonly hasEvenReplicaCount: boolean
@@ -61,7 +61,7 @@ export const ADVICE_BY_VERDICT: { readonly [verdict in Verdict]: string } = {
     'the registry does not say who its members are: see `runbook status`, check its hosts and the login',
 }
 
-export function diagnoseRegistry(membership: DtrMembership): Diagnosis {
+export function diagnoseRegistry(membership: DtrMembership): DtrDiagnosis {
   const listIdsInState = (state: ObservedMember['state']): readonly string[] =>
     membership.members.filter(member => member.state === state).map(member => member.id)
   const details = {

@@ -3,7 +3,7 @@ import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import {
   ALLOWED_OPERATIONS,
   diagnoseRegistry,
-  type Diagnosis,
+  type DtrDiagnosis,
   ADVICE_BY_VERDICT,
   type Verdict,
 } from '../../diagnosis/dtrVerdict.ts'
@@ -93,14 +93,14 @@ export function assessDtrHealth(topology: Topology, facts: Facts): ProductHealth
   }
 }
 
-function toHealthState(diagnosis: Diagnosis): ProductHealth['state'] {
+function toHealthState(diagnosis: DtrDiagnosis): ProductHealth['state'] {
   const { verdict, hasEvenReplicaCount, leftoverIds } = diagnosis
   if (verdict === 'none') return 'absent'
   if (verdict === 'lost' || verdict === 'unknown') return verdict
   return verdict === 'healthy' && !hasEvenReplicaCount && leftoverIds.length === 0 ? 'healthy' : 'degraded'
 }
 
-function suggestFixForDtrDiagnosis(diagnosis: Diagnosis): string | undefined {
+function suggestFixForDtrDiagnosis(diagnosis: DtrDiagnosis): string | undefined {
   const { verdict, leftoverIds, vanishedIds, failedIds, stoppedIds, incompleteIds } = diagnosis
   const formatIds = (ids: readonly string[]): string => (ids.length === 0 ? '' : ` (${ids.join(', ')})`)
   if (incompleteIds.length > 0 && verdict === 'degraded')

@@ -8,7 +8,7 @@ import { apply } from '../../../src/cli/verbs/apply.ts'
 import { history } from '../../../src/cli/verbs/history.ts'
 import { resume } from '../../../src/cli/verbs/resume.ts'
 import { noSshd, type Sshd, startSshd } from '../../unit/hosts/sshd.ts'
-import { captureIo } from './heard.ts'
+import { captureIo } from './captureIo.ts'
 
 /**
  * One run on this machine over a real OpenSSH server, whose command another person has killed. The server sees folders of its own where a host

@@ -22,7 +22,7 @@ import { resume, type ResumeArgs } from '../../../src/cli/verbs/resume.ts'
 import { rollback } from '../../../src/cli/verbs/rollback.ts'
 import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/twin/outcomes.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
-import { captureIo } from './heard.ts'
+import { captureIo } from './captureIo.ts'
 import { hideEarlierSigintListeners } from '../../support/ownSignals.ts'
 
 hideEarlierSigintListeners()

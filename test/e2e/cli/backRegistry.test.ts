@@ -12,7 +12,7 @@ import {
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { rollback } from '../../../src/cli/verbs/rollback.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
-import { captureIo } from './heard.ts'
+import { captureIo } from './captureIo.ts'
 
 /** The way back from a registry that grew, on one pretend cluster over real SSH. Each test goes on where the one before ended. */
 

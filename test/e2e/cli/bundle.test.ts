@@ -14,7 +14,7 @@ import {
 } from '../../../src/workflow/demo/simulatedCluster.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { bucket } from '../../unit/adapters/stores/bucket.ts'
-import { captureIo } from './heard.ts'
+import { captureIo } from './captureIo.ts'
 
 /** One story of a site without internet, over real SSH to pretended hosts. Each test goes on where the one before ended. */
 

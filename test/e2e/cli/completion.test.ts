@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { describe, expect, it } from 'vitest'
 import { completeCommandLine } from '../../../src/cli/completion.ts'
 import { completion } from '../../../src/cli/completionCommand.ts'
-import { captureIo } from './heard.ts'
+import { captureIo } from './captureIo.ts'
 
 const ids = ['20260101-000000-a-1', '20260102-000000-b-1']
 const idsIn = (folder: string): readonly string[] => (folder.endsWith('runs') ? ids : [])

@@ -9,7 +9,7 @@ import { decodeText, decodeIfDigestMatches } from '../../../src/plan/encoding.ts
 import { readApprovalRules } from '../../../src/workflow/approvals/approvalRules.ts'
 import { loadSavedPlan, readFileTextIfSavedPlan } from '../../../src/workflow/plans/planFile.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
-import { captureIo } from './heard.ts'
+import { captureIo } from './captureIo.ts'
 import { typed } from './readLine.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'runbook-encodings-'))

@@ -10,7 +10,7 @@ import {
   serveSimulatedClusterOverSsh,
   type SimulatedCluster,
 } from '../../../src/workflow/demo/simulatedCluster.ts'
-import { captureIo } from './heard.ts'
+import { captureIo } from './captureIo.ts'
 
 /** One story on two pretend hosts. Each test goes on where the one before ended. */
 

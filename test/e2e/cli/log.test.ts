@@ -9,7 +9,7 @@ import { formatWorkflowCommand } from '../../../src/views/workflowCommand.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import { serveSimulatedClusterOverSsh } from '../../../src/workflow/demo/simulatedCluster.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
-import { captureIo } from './heard.ts'
+import { captureIo } from './captureIo.ts'
 
 const FULL_DISK = 'FATA[0007] write /var/lib/docker/tmp/x: no space left on device'
 

@@ -9,7 +9,7 @@ import {
   serveSimulatedClusterOverSsh,
   type SimulatedCluster,
 } from '../../../src/workflow/demo/simulatedCluster.ts'
-import { captureIo } from './heard.ts'
+import { captureIo } from './captureIo.ts'
 
 /** One story on three pretend hosts. Each test goes on where the one before ended. */
 

@@ -5,7 +5,7 @@ import { afterAll, expect, it } from 'vitest'
 import { Quit } from '../../../src/adapters/terminal/exit.ts'
 import { createSteadyClock } from '../../../src/adapters/terminal/steadyClock.ts'
 import { missing, RealRegistry } from '../../unit/adapters/imageCopy/real.ts'
-import { captureIo } from './heard.ts'
+import { captureIo } from './captureIo.ts'
 import { typed } from './readLine.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-migrate-'))

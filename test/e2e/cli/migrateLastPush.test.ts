@@ -8,7 +8,7 @@ import { exits, Quit } from '../../../src/adapters/terminal/exit.ts'
 import { createSteadyClock } from '../../../src/adapters/terminal/steadyClock.ts'
 import { IMAGE, missing, RealRegistry } from '../../unit/adapters/imageCopy/real.ts'
 import { TokenFront } from '../../unit/adapters/imageCopy/tokenFront.ts'
-import { captureIo } from './heard.ts'
+import { captureIo } from './captureIo.ts'
 import { typed } from './readLine.ts'
 
 if (missing !== undefined) process.stdout.write(`migrate --from is not tried: ${missing}\n`)

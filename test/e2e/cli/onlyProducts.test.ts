@@ -11,7 +11,7 @@ import {
   type SimulatedCluster,
 } from '../../../src/workflow/demo/simulatedCluster.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
-import { captureIo } from './heard.ts'
+import { captureIo } from './captureIo.ts'
 
 /** One story on a pretend cluster whose playbook has own steps too. */
 

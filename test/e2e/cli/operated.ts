@@ -11,7 +11,7 @@ import {
 } from '../../../src/workflow/demo/simulatedCluster.ts'
 import { exits, Quit } from '../../../src/adapters/terminal/exit.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
-import { captureIo } from './heard.ts'
+import { captureIo } from './captureIo.ts'
 import { typed } from './readLine.ts'
 
 export interface Screen {

@@ -9,7 +9,7 @@ import { apply } from '../../../src/cli/verbs/apply.ts'
 import { plan } from '../../../src/cli/verbs/plan.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
 import { noSshd, type Sshd, startSshd } from '../../unit/hosts/sshd.ts'
-import { captureIo } from './heard.ts'
+import { captureIo } from './captureIo.ts'
 
 if (noSshd !== undefined) process.stdout.write(`test/e2e/cli/pins.test.ts is skipped: ${noSshd}\n`)
 

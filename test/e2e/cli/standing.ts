@@ -11,7 +11,7 @@ import {
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { example } from '../../simulation/sweep/examples.ts'
-import { captureIo } from './heard.ts'
+import { captureIo } from './captureIo.ts'
 
 /** A pretend cluster that stands as its playbook says, behind real SSH servers on loopback, and a folder with the playbooks. */
 export interface Standing {

@@ -17,7 +17,7 @@ import { lock } from '../../../src/cli/verbs/lock.ts'
 import { resume } from '../../../src/cli/verbs/resume.ts'
 import { rollback } from '../../../src/cli/verbs/rollback.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
-import { captureIo } from './heard.ts'
+import { captureIo } from './captureIo.ts'
 import { custodyText } from '../../simulation/faults/custodyText.ts'
 
 /** One story of several people on one pretend cluster, over real SSH. */

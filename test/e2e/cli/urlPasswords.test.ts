@@ -5,7 +5,7 @@ import { afterAll, expect, it } from 'vitest'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import { serveSimulatedClusterOverSsh } from '../../../src/workflow/demo/simulatedCluster.ts'
-import { captureIo } from './heard.ts'
+import { captureIo } from './captureIo.ts'
 import { typed } from './readLine.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-url-passwords-'))

@@ -19,7 +19,7 @@ import { show } from '../../../src/cli/verbs/show.ts'
 import { status } from '../../../src/cli/verbs/status.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
 import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/twin/outcomes.ts'
-import { captureIo } from './heard.ts'
+import { captureIo } from './captureIo.ts'
 import { hideEarlierSigintListeners } from '../../support/ownSignals.ts'
 
 hideEarlierSigintListeners()

@@ -11,7 +11,7 @@ import {
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { history } from '../../../src/cli/verbs/history.ts'
 import { plan } from '../../../src/cli/verbs/plan.ts'
-import { captureIo } from './heard.ts'
+import { captureIo } from './captureIo.ts'
 
 /** One story on one pretend cluster with a worker that is dead at first. Each test goes on where the one before ended. */
 

@@ -8,7 +8,7 @@ import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import { getPlanReport, loadSavedPlan } from '../../../src/workflow/plans/planFile.ts'
 import { serveSimulatedClusterOverSsh } from '../../../src/workflow/demo/simulatedCluster.ts'
 import { readSnapshot } from '../../../src/workflow/plans/snapshot.ts'
-import { captureIo } from '../cli/heard.ts'
+import { captureIo } from '../cli/captureIo.ts'
 import { typed } from '../cli/readLine.ts'
 import { unpackReleases } from './versions.ts'
 

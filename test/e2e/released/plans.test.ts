@@ -8,7 +8,7 @@ import { loadSavedPlan } from '../../../src/workflow/plans/planFile.ts'
 import { planFormats } from '../../../src/views/planFormats.ts'
 import { requireApprovals } from '../../../src/workflow/approvals/approvals.ts'
 import { exits } from '../../../src/adapters/terminal/exit.ts'
-import { captureIo } from '../cli/heard.ts'
+import { captureIo } from '../cli/captureIo.ts'
 import { typed } from '../cli/readLine.ts'
 import { unpackReleases } from './versions.ts'
 

@@ -7,7 +7,7 @@ import { readSavedDrill, readPhasePlan } from '../../../src/drills/folder.ts'
 import { planDigest } from '../../../src/plan/canonical.ts'
 import { replayJournal } from '../../../src/workflow/runs/openCommands.ts'
 import { loadRun } from '../../../src/workflow/runs/runFolder.ts'
-import { captureIo } from '../cli/heard.ts'
+import { captureIo } from '../cli/captureIo.ts'
 import { typed } from '../cli/readLine.ts'
 import { unpackReleases } from './versions.ts'
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { openNoticeTargets } from '../../../src/team/noticeTargets.ts'
-import { captureIo } from '../cli/heard.ts'
+import { captureIo } from '../cli/captureIo.ts'
 import { startMailServer, startWebhook } from './receivers.ts'
 
 const notice = {

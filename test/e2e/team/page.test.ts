@@ -4,7 +4,7 @@ import { expect, it } from 'vitest'
 import { drillHistory } from '../../../src/cli/verbs/drillReports.ts'
 import { readTeamPage } from '../../../src/team/page/content.ts'
 import { renderTeamPage } from '../../../src/team/page/html.ts'
-import { captureIo } from '../cli/heard.ts'
+import { captureIo } from '../cli/captureIo.ts'
 import { unpackReleases } from '../released/versions.ts'
 
 const [[, released] = ['', '']] = unpackReleases()

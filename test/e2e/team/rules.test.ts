@@ -6,7 +6,7 @@ import { createSavedPlan, serializeSavedPlan } from '../../../src/plan/saved.ts'
 import { findLastDueTime, parseCron } from '../../../src/team/cron.ts'
 import { mergeTimetable, type Timetable } from '../../../src/team/timetable.ts'
 import { countApprovals } from '../../../src/workflow/approvals/approvals.ts'
-import { captureIo } from '../cli/heard.ts'
+import { captureIo } from '../cli/captureIo.ts'
 import { bare, half, plan } from '../../unit/views/sample.ts'
 
 const savedPlan = (facts: Facts) =>

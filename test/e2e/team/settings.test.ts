@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { openNoticeTargets } from '../../../src/team/noticeTargets.ts'
 import { readTeamSettings } from '../../../src/team/settings.ts'
 import { mergeTimetable } from '../../../src/team/timetable.ts'
-import { captureIo } from '../cli/heard.ts'
+import { captureIo } from '../cli/captureIo.ts'
 
 function createCheckout() {
   const cwd = mkdtempSync(join(tmpdir(), 'runbook-settings-'))

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { resolveDatabaseUrl } from '../../../src/team/database.ts'
 import { toRelativePathInsideFolder, runOrResume } from '../../../src/team/stages.ts'
-import { captureIo } from '../cli/heard.ts'
+import { captureIo } from '../cli/captureIo.ts'
 
 it.each(['u:x@h/db', 'u@h/db?password=x', 'u@h/db?sslmode=require&sslpassword=x'])(
   'refuses a database password on the command line: %s',

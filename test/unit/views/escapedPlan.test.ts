@@ -18,7 +18,7 @@ import { compilePlanOffline } from '../../../src/workflow/survey/survey.ts'
 import { renderPlan, buildSavedPlan } from '../../../src/workflow/plans/planFile.ts'
 import { planFormats } from '../../../src/views/planFormats.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
-import { captureIo } from '../../e2e/cli/heard.ts'
+import { captureIo } from '../../e2e/cli/captureIo.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-seen-'))
 afterAll(() => rmSync(folder, { recursive: true }))

@@ -5,7 +5,7 @@ import { afterAll, describe, expect, it } from 'vitest'
 import { plan, type PlanArgs } from '../../../src/cli/verbs/plan.ts'
 import { show } from '../../../src/cli/verbs/show.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
-import { captureIo } from '../../e2e/cli/heard.ts'
+import { captureIo } from '../../e2e/cli/captureIo.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-outline-'))
 afterAll(() => rmSync(folder, { recursive: true }))

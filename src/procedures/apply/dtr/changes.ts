@@ -4,7 +4,7 @@ import {
   type ObservedMember,
   type LeftoverReplica,
 } from '../../../diagnosis/dtrMembers.ts'
-import { diagnoseRegistry, type Diagnosis } from '../../../diagnosis/dtrVerdict.ts'
+import { diagnoseRegistry, type DtrDiagnosis } from '../../../diagnosis/dtrVerdict.ts'
 import { formatJsonValue } from '../../../os/text.ts'
 import { contradictsExpectedJson, matchesSubset } from '../../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
@@ -28,7 +28,7 @@ import {
 /** What must change in an installed DTR to match the playbook, apart from starting and adding replicas. */
 export interface DtrChanges {
   readonly membership: DtrMembership
-  readonly diagnosis: Diagnosis
+  readonly diagnosis: DtrDiagnosis
   /** True if DTR is installed but its settings cannot be read, for example after a loss of quorum. */
   readonly areSettingsUnreadable: boolean
   /** Unhealthy DTR replicas to remove before any new replica joins, in order of removal. */

@@ -13,7 +13,7 @@ import { connectWorld } from '../../../../src/workflow/survey/connect.ts'
 import { refusePullRequestTargetJob } from '../../../../src/adapters/terminal/trusted.ts'
 import { formatWorkflowCommand } from '../../../../src/views/workflowCommand.ts'
 import { bare, built, half, plan } from '../../../unit/views/sample.ts'
-import { captureIo } from '../heard.ts'
+import { captureIo } from '../captureIo.ts'
 import { environments, type ForgeName, standIn } from './standIn.ts'
 
 const sha = 'a'.repeat(40)

@@ -11,7 +11,7 @@ import { createSavedPlan, type SavedPlan, serializeSavedPlan } from '../../../..
 import { parseApprovalRules, type ReviewingForge } from '../../../../src/workflow/approvals/approvalRules.ts'
 import { approvePlan, findRequiredApprovals } from '../../../../src/workflow/approvals/approvals.ts'
 import { bare, half, plan } from '../../../unit/views/sample.ts'
-import { captureIo } from '../heard.ts'
+import { captureIo } from '../captureIo.ts'
 import { accountName, openPullRequest } from './pullRequest.ts'
 import { BOT, environments, tick } from './standIn.ts'
 

@@ -7,7 +7,7 @@ import type { Io } from '../../../../src/adapters/terminal/io.ts'
 import { noPaint } from '../../../../src/views/layout.ts'
 import { bare, half, report } from '../../views/sample.ts'
 import { converting } from '../../steps/converting.ts'
-import { captureIo } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/captureIo.ts'
 
 /** What is said on stderr when a plan is asked about on a terminal of so many lines. */
 async function asked(answer: string, rows: number, more: Partial<Io> = {}): Promise<string> {

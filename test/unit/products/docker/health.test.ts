@@ -6,7 +6,7 @@ import type { Json } from '../../../../src/plan/step.ts'
 import { loadValidPlaybook } from '../../../../src/workflow/survey/load.ts'
 import { createSimulatedHosts, planAgainstSimulatedHosts } from '../../../../src/workflow/plans/rehearsal.ts'
 import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
-import { captureIo } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/captureIo.ts'
 
 it('judges a swarm without the nameless nodes that retried joins leave behind', async () => {
   const playbook = await loadValidPlaybook('playbooks/minimal.yml', captureIo(findPackageRoot()).io)

@@ -6,7 +6,7 @@ import { listDtrFindings } from '../../../../src/procedures/apply/dtr/findings.t
 import { loadValidPlaybook } from '../../../../src/workflow/survey/load.ts'
 import { createSimulatedHosts, planAgainstSimulatedHosts } from '../../../../src/workflow/plans/rehearsal.ts'
 import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
-import { captureIo } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/captureIo.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-other-nodes-'))
 const text = readFileSync(join(findPackageRoot(), 'playbooks/dtr-ha.yml'), 'utf8')

@@ -14,7 +14,7 @@ import {
   requireApprovals,
 } from '../../../../src/workflow/approvals/approvals.ts'
 import { loadSavedPlan } from '../../../../src/workflow/plans/planFile.ts'
-import { captureIo } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { converting } from '../../steps/converting.ts'
 import { bare, plan } from '../../views/sample.ts'
 

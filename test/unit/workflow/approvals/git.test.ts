@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { readTeamSettings } from '../../../../src/team/settings.ts'
 import { readApprovalRules } from '../../../../src/workflow/approvals/approvalRules.ts'
-import { captureIo } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/captureIo.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-git-'))
 afterAll(() => rmSync(folder, { recursive: true }))

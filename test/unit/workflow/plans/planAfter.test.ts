@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { loadSavedPlan } from '../../../../src/workflow/plans/planFile.ts'
-import { captureIo } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { typed } from '../../../e2e/cli/readLine.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-after-'))

@@ -9,7 +9,7 @@ import { savePlanOrSnapshot } from '../../../../src/workflow/plans/planFile.ts'
 import { apply } from '../../../../src/cli/verbs/apply.ts'
 import { inspect } from '../../../../src/cli/verbs/inspect.ts'
 import { plan } from '../../../../src/cli/verbs/plan.ts'
-import { captureIo } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { standing } from '../../../e2e/cli/standing.ts'
 
 it('a plan does not show the secret that stands in a file by now, also where a group may read it', async () => {

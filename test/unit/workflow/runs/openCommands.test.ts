@@ -18,7 +18,7 @@ import { lock } from '../../../../src/cli/verbs/lock.ts'
 import { resume, type ResumeArgs } from '../../../../src/cli/verbs/resume.ts'
 import { rollback } from '../../../../src/cli/verbs/rollback.ts'
 import type { Exit } from '../../../../src/plan/fact.ts'
-import { captureIo } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/captureIo.ts'
 
 /** Runs that others take up, undo or wait for while a host is still at what they began. */
 

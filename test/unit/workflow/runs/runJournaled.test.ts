@@ -11,7 +11,7 @@ import {
 } from '../../../../src/workflow/demo/simulatedCluster.ts'
 import { apply } from '../../../../src/cli/verbs/apply.ts'
 import { resume } from '../../../../src/cli/verbs/resume.ts'
-import { captureIo } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/captureIo.ts'
 
 async function site(
   env: NodeJS.ProcessEnv,

@@ -11,7 +11,7 @@ import { resume } from '../../../../src/cli/verbs/resume.ts'
 import { Unreachable } from '../../../../src/hosts/session.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { cluster as toyCluster, controller, go } from '../../../simulation/faults/cluster.ts'
-import { captureIo } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/captureIo.ts'
 
 /** Steps whose plan depends on what is seen: the second is there only where the first file says so. */
 const playbook = {

@@ -25,7 +25,7 @@ import {
   reportStatus,
 } from '../../../../src/workflow/status/statusReport.ts'
 import { surveyHosts } from '../../../../src/workflow/survey/survey.ts'
-import { captureIo } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { built, playbook, stageOf } from '../../../simulation/matrix/pairs.ts'
 import { starts } from '../../../simulation/matrix/starts.ts'
 import { LOCKED } from '../../products/ucp/onTwin.ts'

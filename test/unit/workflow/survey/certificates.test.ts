@@ -8,7 +8,7 @@ import { addCertificateFindings } from '../../../../src/workflow/survey/certific
 import { checkPlaybook, loadValidPlaybook } from '../../../../src/workflow/survey/load.ts'
 import { compilePlanOffline } from '../../../../src/workflow/survey/survey.ts'
 import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
-import { captureIo } from '../../../e2e/cli/heard.ts'
+import { captureIo } from '../../../e2e/cli/captureIo.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-own-certificates-'))
 const file = join(folder, 'dtr-5-s3.yml')
