@@ -46,9 +46,9 @@ export async function adviseNextCommands(
     if (advised.some(earlier => includesRepair(earlier, repair))) continue
     const { errors, hasWork } = (repair.verb === 'apply' && ofApply) || (await foreseeRepair(repair, look))
     if (errors.length === 0) (hasWork ? advised : idle).push(repair)
-    else refused.push({ repair, errors })
+    else if (advised.length === 0) refused.push({ repair, errors })
   }
-  // Beside a repair that works, the refusal of a recovery or a backup does not matter yet.
+  // Behind a repair that works, no refusal matters yet. Before one, only that of `apply` or `restore` does.
   const refusals = refused.flatMap(({ repair: { verb }, errors }) =>
     advised.length === 0 || verb === 'apply' || verb === 'restore' ? errors : [],
   )
