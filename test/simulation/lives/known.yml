@@ -337,8 +337,8 @@ a resumed join puts its replica back into NGINX:
   - 'dtr-ha: set loadBalancer.kind "nginx"; apply; next-run killed 20 0; replace-disk d3; follow-advice'
   - apply 137 dtr.join@d3; resume 0 dtr.join@d3
 a stopped manager that has left the playbook is started for an upgrade:
-  - 'swarm-ha: set swarm.managers ["m2","m3","m4"]; apply; power-off m3; follow-advice; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; replace-disk m4; follow-advice; stop-engines'
-  - apply docker.engine@m1; apply 0 docker.upgrade@m2
+  - 'swarm-ha: set swarm.managers ["m2","m3","m4"]; apply; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; stop m1 docker'
+  - apply 0 docker.engine@m1 docker.upgrade@m2
 a stopped host outside the swarm does not block the repair of DTR:
   - 'dtr-ha: power-off d2; follow-advice; replace-disk d1; power-on d2; stop d2 docker'
   - recover dtr-majority-loss 0 dtr.repair@d3
