@@ -16,7 +16,7 @@
   right: if (versions.length === 0) return []
   wrong: |-
     if (versions.length === 0) return []
-      return [createDtrFinding('RB0880', path, 'refused', 'keep the version')]
+      return [createFinding('RB0880', path, 'refused', 'keep the version')]
   life: DTR is upgraded, and its settings are changed
   rule: refusal
 

@@ -23,8 +23,8 @@ function checkResume(ending: object, kind: object = {}): Promise<string | undefi
 }
 
 it('allows a resume after a run that never got all its locks, and after a completed backup', async () => {
-  await expect(checkResume({ did: 'stepped back' })).resolves.toBeUndefined()
-  await expect(checkResume({ did: 'released', result: 'ok' }, { backup: true })).resolves.toBeUndefined()
+  expect(await checkResume({ did: 'stepped back' })).toBeUndefined()
+  expect(await checkResume({ did: 'released', result: 'ok' }, { backup: true })).toBeUndefined()
 })
 
 it('refuses a resume after any other run, and after a failed backup', async () => {
