@@ -92,13 +92,11 @@ describe('status queries that are sent with the first round', () => {
     expect(askedHosts.toSorted()).toEqual(Object.keys(topology.hosts).sort())
   })
 
-  it('do not change the report of any broken cluster', async () => {
-    for (const start of starts.filter(({ from }) => from === 'three')) {
-      const simulation = structuredClone(whole)
-      start.change?.(simulation)
-      const inTwoRounds = await reported(structuredClone(simulation), topology, [])
-      expect(await reported(simulation), start.name).toEqual(inTwoRounds)
-    }
+  it.each(starts.filter(({ from }) => from === 'three'))('do not change the report: $name', async start => {
+    const simulation = structuredClone(whole)
+    start.change?.(simulation)
+    const inTwoRounds = await reported(structuredClone(simulation), topology, [])
+    expect(await reported(simulation)).toEqual(inTwoRounds)
   })
 })
 
