@@ -7,8 +7,12 @@
   - 'swarm-ha: next-run link-lost 0 8; reset'
 'exit code: apply ends with 0, but keepalived still runs where no address is declared':
   - 'registry-ha: set loadBalancer.address null; delete-file lb1 /etc/keepalived/keepalived.conf'
+'exit code: apply ends with 0, but ucp.sans is not as declared':
+  - dtr-ha seed 550344 with 10 events
 'exit code: apply is refused with RB0830 on an undamaged cluster':
   - 'dtr-ha: set ucp.managers ["m1"]; apply --prune; set ucp.version "3.2.7"; apply'
+'exit code: apply is refused with RB0869 on an undamaged cluster':
+  - dtr-ha seed 550101 with 10 events
 'exit code: collect is refused with RB1052 on an undamaged cluster':
   - 'registry-ha: set registry.hosts ["r2","r3","r4"]; follow-advice; collect'
 'majority: docker.leave costs a majority that the plan did not give up: swarm':
