@@ -19,5 +19,9 @@
   - 'swarm-ha: next-run link-lost 0 8; reset'
 'no wait in vain: apply waits five minutes or more and fails at dtr.awake':
   - 'dtr-ha: power-off d3; follow-advice; stop-engines'
+'no wait in vain: recover dc-loss waits five minutes or more and fails at dtr.whole':
+  - 'dtr-ha: power-off m1; power-off m2; power-off d1; follow-advice'
 'no wait in vain: resume waits five minutes or more and fails at dtr.reconfigure':
   - 'dtr-ha: next-run host-dies 18 0; set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply --prune; wipe-replica d2'
+'no wait in vain: resume waits five minutes or more and fails at dtr.whole':
+  - 'dtr-ha: power-off m1; power-off m2; power-off d1; follow-advice'
