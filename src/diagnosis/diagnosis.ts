@@ -19,7 +19,7 @@ export type DataState =
       readonly wayBack: { readonly set: string } | { readonly explain: string }
     }
 
-/** What the facts of one look at the hosts mean. A member that has never joined is not lost. */
+/** The state of a cluster, derived from one survey of its hosts. A member that has never joined is not lost. */
 export interface Diagnosis {
   /** Hosts that do not answer or were declared lost. */
   readonly silent: readonly HostName[]

@@ -44,7 +44,7 @@ export interface Batch {
 }
 
 /**
- * Where a batch of steps stopped: the index of the step, and its phase.
+ * The point at which a batch of steps stopped: the index of the step, and its phase.
  * - 'look': the checks before the change
  * - 'effect': the change itself
  * - 'goal': the checks after the change

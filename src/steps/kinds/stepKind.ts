@@ -55,7 +55,7 @@ export function listCheckedValues(
   return [...new Set(values.filter(value => typeof value === 'string'))]
 }
 
-/** Where to find the marker files that record an `onChange` handler as pending on one host. */
+/** The location of the marker files that record an `onChange` handler as pending on one host. */
 export interface ChangeTrigger {
   readonly markerName: MarkerName
   /** The hosts that record this `onChange` step as pending: the step's own host, or else the hosts of the steps that trigger it. */

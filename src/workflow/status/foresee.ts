@@ -18,7 +18,7 @@ import { type Purpose, guardPlan } from '../survey/readHosts.ts'
 import type { Restorable, Connection } from '../survey/restorable.ts'
 import { type Survey, surveyHosts } from '../survey/survey.ts'
 
-/** One look at the hosts, whose connection is still open. */
+/** A survey of the hosts, with the open connection on which further plans can be made. */
 export interface Look {
   readonly playbook: ValidPlaybook
   /** The plan of `apply`. */

@@ -53,7 +53,7 @@ export async function readRunState(look: RunLook, io: Io): Promise<UnfinishedRun
     )
   const isAlive = ({ state, holder }: HostLease): boolean =>
     state === 'held' && holder !== undefined && !hasHolderExited(holder)
-  // Of several runs the newest comes first, because an older one cannot lock its hosts before that one has ended.
+  // The newest run comes first, because an older one cannot lock its hosts before that one has ended.
   const [newest] = leases.toSorted((a, b) => (b.holder?.run ?? '').localeCompare(a.holder?.run ?? '', 'en'))
   const lease = leases.find(isAlive) ?? newest
   if (!lease?.holder) return undefined

@@ -78,7 +78,7 @@ function listSkipChecks(dtrTopology: DtrTopology, facts: Facts): readonly Check[
   const routes = listRouteOpenChecks(dtrTopology.topology)
   const suspects = routes.filter(({ host }) => blocked.some(replica => replica.host === host))
   // The forecast does not know that UCP's steps open the route, so it must not take a certificate that they replace for a reason to skip.
-  // It does know that a balancer's step opens a route that is unreachable.
+  // The forecast does know that a balancer's step opens an unreachable route.
   const isUnreachable = blocked.some(({ obstacle }) => obstacle === 'unreachable')
   const is = willChangeCertificate(dtrTopology, facts)
     ? { result: 'unreachable', ...(isUnreachable && { open: false }) }
