@@ -1827,9 +1827,17 @@ export interface OwnStep {
    */
   risk?: 'none' | 'interrupts' | 'irreversible'
   /**
-   * How often the step is tried again, after 5 seconds each, when it has failed.
+   * How often the step is tried again when it has failed.
    */
   retries?: number
+  /**
+   * With `retries`: the pause before each new try. Default: 5.
+   */
+  retryDelaySeconds?: number
+  /**
+   * Words by which `--tags` and `--skip-tags` choose this step, or all steps of this group. A step tagged `always` is chosen by any `--tags`, and one tagged `never` runs only if another of its tags is asked for.
+   */
+  tags?: string[] | string
   /**
    * On a step with `steps`: how many hosts, or which share of them, go through all its steps before the next hosts begin. Default: all.
    */
@@ -1897,6 +1905,18 @@ export interface OwnStep {
      */
     [k: string]: string | number | boolean | unknown[] | {}
   }
+  /**
+   * On a step with `steps`: steps for each host that began the group and did not finish it, after a failure or Ctrl-C. Unlike in Ansible, the run still fails. They cannot have `rescue` or `always` themselves.
+   *
+   * @minItems 1
+   */
+  rescue?: OwnStep[]
+  /**
+   * On a step with `steps`: steps that come last on each host that began the group, also after a failure or Ctrl-C. They cannot have `rescue` or `always` themselves.
+   *
+   * @minItems 1
+   */
+  always?: OwnStep[]
   /**
    * Steps that belong together, in place of an action. They share `hosts`, `when`, `forEach`, `before` and `after` of this one.
    *

@@ -14,7 +14,7 @@ import { clusters } from './keys.ts'
 function* keysOf(node: SchemaNode | undefined, way = '', told = ''): Generator<readonly [string, string]> {
   const own = resolveSchemaRef(node)
   // What is in a group has the keys of every step.
-  if (way === 'steps[].steps') {
+  if (/^steps\[\]\.(steps|rescue|always)$/.test(way)) {
     yield [way, told]
     return
   }

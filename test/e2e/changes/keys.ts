@@ -22,6 +22,7 @@ const order: Fate = { silent: 'when a step comes, or how it is called' }
 const words: Fate = { silent: 'how the balancer of somebody else is spoken to' }
 
 const on = (name: string, action: object): object => ({ name, hosts: ['w1'], ...action })
+const cleanup = { name: 'clean', file: { path: '/srv/clean', content: 'x' } }
 
 const s3 = {
   kind: 's3',
@@ -415,6 +416,10 @@ export const clusters: {
       'steps[].with.*': ['steps.17.with.text', 'b', 'step.file'],
       'steps[].atOnce': ['steps.18.atOnce', 2, order],
       'steps[].mayFail': ['steps.18.mayFail', 1, { silent: 'what goes on after a failure' }],
+      'steps[].tags': ['steps.18.tags', ['web'], { silent: 'what `--tags` chooses' }],
+      'steps[].retryDelaySeconds': ['steps.18.steps.0.retryDelaySeconds', 30, patience],
+      'steps[].rescue': ['steps.18.rescue', [cleanup], { silent: 'what becomes of a failure' }],
+      'steps[].always': ['steps.18.always', [cleanup], { silent: 'not yet' }],
       'steps[].steps': ['steps.18.steps.0.file.content', 'y', 'step.file'],
       'steps[].drain.on': ['steps.18.drain', { on: ['m1'], haproxy: 'a' }, idle],
       'steps[].drain.haproxy': ['steps.18.drain', { on: ['m1'], haproxy: 'b' }, idle],
