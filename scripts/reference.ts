@@ -5,6 +5,7 @@ import type { VerbEntry } from '../src/cli/verbEntry.ts'
 import { verbTable } from '../src/cli/verbTable.ts'
 import { codePages, factPages, kindPages } from '../src/cli/verbs/explainPages.ts'
 import type { RulePage } from '../src/findings/registry.ts'
+import { formatInlineYaml } from '../src/playbook/inlineYaml.ts'
 import { supportLines } from '../src/procedures/catalog/support.ts'
 
 const made =
@@ -220,8 +221,10 @@ function keys(schema: Schema, all: Schema, title?: string): readonly string[] {
     kindOf(one),
     [
       one.description ?? all.$defs?.[one.$ref?.replace('#/$defs/', '') ?? '']?.description ?? '',
-      ...(one.default === undefined ? [] : [`Default: \`${JSON.stringify(one.default)}\`.`]),
-      ...(one.examples?.[0] === undefined ? [] : [`Example: \`${JSON.stringify(one.examples[0])}\``]),
+      ...(one.default === undefined || one.description?.includes('Default:')
+        ? []
+        : [`Default: \`${formatInlineYaml(one.default)}\`.`]),
+      ...(one.examples?.[0] === undefined ? [] : [`Example: \`${formatInlineYaml(one.examples[0])}\``]),
     ].join(' '),
   ])
   const written = table(['key (* must be there)', 'kind', 'meaning'], rows)
@@ -232,9 +235,9 @@ function keys(schema: Schema, all: Schema, title?: string): readonly string[] {
 function kindOf(schema: Schema): string {
   const name = schema.$ref?.replace('#/$defs/', '')
   if (name !== undefined) return `[${name}](#${name.toLowerCase()})`
-  if (schema.const !== undefined) return `\`${JSON.stringify(schema.const)}\``
-  if (schema.enum !== undefined) return schema.enum.map(one => `\`${JSON.stringify(one)}\``).join(', ')
-  if (schema.type === 'array')
+  if (schema.const !== undefined) return `\`${formatInlineYaml(schema.const)}\``
+  if (schema.enum !== undefined) return schema.enum.map(one => `\`${formatInlineYaml(one)}\``).join(', ')
+  if ([schema.type].flat()[0] === 'array')
     return `list of ${schema.items === undefined ? 'anything' : kindOf(schema.items)}`
   if (typeof schema.additionalProperties === 'object')
     return `names with ${kindOf(schema.additionalProperties)}`

@@ -5,6 +5,7 @@ import standalone from 'ajv/dist/standalone/index.js'
 import { build } from 'esbuild'
 import { compile, type JSONSchema } from 'json-schema-to-typescript'
 import { format, type FormatConfig } from 'oxfmt'
+import { SHORT_LISTS, SHORT_MAPS } from '../src/playbook/shortForms.ts'
 
 const root = new URL('../', import.meta.url)
 const headerOf = (schema: string): string =>
@@ -13,7 +14,7 @@ const headerOf = (schema: string): string =>
 /** Paths from the top of the checkout with the text each generated file must have. */
 export async function generate(): Promise<{ readonly [path: string]: string }> {
   const text = (name: string): string => readFileSync(new URL(`schemas/${name}.schema.json`, root), 'utf8')
-  const [playbook, drill, team] = [text('playbook'), text('drill'), text('team')]
+  const [playbook, drill, team] = [withoutShortForms(text('playbook')), text('drill'), text('team')]
   return {
     'src/playbook/generated/schema.gen.ts': await types(
       'playbook',
@@ -29,6 +30,19 @@ export async function generate(): Promise<{ readonly [path: string]: string }> {
     'src/playbook/generated/validateTeam.gen.js': await validator('team', JSON.parse(team) as object),
     'src/playbook/generated/validateTeam.gen.d.ts': `${headerOf('team')}${declarationsOf('TeamFile', 'team')}`,
   }
+}
+
+/** Removes the types that only short forms have. Editors need them; types and validator get the forms written out. */
+function withoutShortForms(text: string): string {
+  const schema = JSON.parse(text) as { readonly $defs: { readonly [name: string]: JSONSchema } }
+  for (const place of [...Object.keys(SHORT_MAPS), ...SHORT_LISTS]) {
+    const [name = '', key] = place.split('.')
+    const node = key === undefined ? schema.$defs[name] : schema.$defs[name]?.properties?.[key]
+    if (!Array.isArray(node?.type)) throw new Error(`the schema does not allow the short form of ${place}`)
+    // An action may still be one expression.
+    node.type = place.endsWith('Action') ? ['object', 'string'] : key === undefined ? 'object' : 'array'
+  }
+  return JSON.stringify(schema)
 }
 
 function declarationsOf(type: string, file: string): string {

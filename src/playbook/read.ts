@@ -266,7 +266,7 @@ function hashFile(path: string): { readonly sha256: string; readonly bytes: numb
 
 export function readText(
   path: string,
-  example = 'name a playbook; `playbooks/minimal.yml` is an example',
+  example = 'check the path; `runbook new` writes a first playbook',
 ): string | UnlocatedProblem {
   const content = readFileBytes(path, playbookBytesMax)
   if (!(content instanceof Uint8Array)) {
@@ -287,6 +287,15 @@ export function readText(
   const bytes = toUtf8(content)
   if (isUtf8(bytes) && !bytes.includes(0)) return bytes.toString()
   return { code: 'RB0104', message: `'${path}' ${describeEncodingError(bytes)}`, help: 'save it as UTF-8' }
+}
+
+/** Tells a playbook from a drill by its version key, even if the rest of the file is broken. */
+export function readFileKind(path: string): 'runbook' | 'drill' | undefined {
+  const text = readText(path)
+  const kinds = ['runbook', 'drill'] as const
+  return typeof text === 'string'
+    ? kinds.find(key => new RegExp(`^\\uFEFF?["']?${key}["']?[ \\t]*:`, 'm').test(text))
+    : undefined
 }
 
 function describeEncodingError(bytes: Buffer): string {

@@ -6,14 +6,16 @@ import type { NamedValues } from '../plan/valuesByFile.ts'
 import { helpForAnsibleKey } from './ansibleWords.ts'
 import { expandFolderCopy } from './folderSteps.ts'
 import type { OwnStep, Playbook } from './generated/schema.gen.ts'
+import { formatInlineYaml } from './inlineYaml.ts'
 import { inspectLocalFile } from './localFile.ts'
 import { findExistingFilesByFillingPathTemplate } from './matchingFiles.ts'
 import type { Path } from './placed.ts'
 import type { ReportFinding } from './problem.ts'
 import type { ResolveContext } from './resolve.ts'
 import { type Actions, resolveStepActions, type LocalFileAccess } from './resolveActions.ts'
-import { playbookSchema } from './schemaAt.ts'
+import { findSchemaAt, playbookSchema } from './schemaAt.ts'
 import { formatKeyPath } from './shape.ts'
+import { WHOLE_EXPRESSION } from './shortForms.ts'
 import type { Sources } from './sources.ts'
 import type { StepSpec, WholeAction } from './steps.ts'
 import type { LocalFile } from './topology.ts'
@@ -121,9 +123,10 @@ function resolveStep(
   const here = { ...(before !== undefined && { before }), ...(after !== undefined && { after }), hosts }
   const { literalActions: written, expressionActions: whole } = splitLiteralAndExpressionActions(step)
   for (const { kind, keys } of whole)
-    if (!/^\$\{\{[^]*\}\}$/.test(keys)) {
+    if (!WHOLE_EXPRESSION.test(keys)) {
       const message = `'${formatKeyPath([...path, kind])}' should be a map, but is a string`
-      context.report('RB0121', [...path, kind], message, 'write its keys out, or ${{ }} that gives a map')
+      const example = formatInlineYaml(findSchemaAt(['steps', 0, kind], {})?.examples?.[0])
+      context.report('RB0121', [...path, kind], message, `write its keys out, as in ${example}`)
     }
   const files = resolveFilesRelativeTo(inherited.within.at(-1), context)
   const folder = written.file?.source === undefined ? undefined : files.tree(written.file.source)

@@ -1,7 +1,9 @@
 import { getOrCompute } from '../plan/cached.ts'
 import { helpForAnsibleBlock, helpForAnsibleKey, suggestStateForAnsibleWord } from './ansibleWords.ts'
 import { PLAINTEXT_SECRET_CODE } from './diagnostic.ts'
+import { formatInlineYaml } from './inlineYaml.ts'
 import { findKeyNamingRule } from './keyNames.ts'
+import { detectNonPlaybookFile } from './otherFiles.ts'
 import { findClosestMatch, suggestName } from '../plan/nearest.ts'
 import { isObject } from '../plan/check.ts'
 import {
@@ -15,6 +17,7 @@ import {
 import type { Problem } from './problem.ts'
 import { listAllowedKindValues, playbookSchema, type Schema, findSchemaAt } from './schemaAt.ts'
 import type { Playbook } from './generated/schema.gen.ts'
+import { expandShortForms } from './shortForms.ts'
 import { describeValueType, suggestFixForWrongType, describeSchemaType } from './typeWords.ts'
 import { findInvalidUrls } from './urls.ts'
 import validate, { type SchemaProblem } from './generated/validate.gen.js'
@@ -41,9 +44,10 @@ const secretPattern = '^(env:'
 
 const problemsMax = 1000
 
-export function validatePlaybookAgainstSchema(root: LocatedNode, source: string): Shape {
-  const wrongFileType = detectNonPlaybookFile(root)
+export function validatePlaybookAgainstSchema(written: LocatedNode, source: string): Shape {
+  const wrongFileType = detectNonPlaybookFile(written)
   if (wrongFileType !== undefined) return { problems: [wrongFileType] }
+  const root = expandShortForms(written)
   const emptyPlaybookErrors = declaresNothingToInstall(root.value) ? [MISSING_DOCKER_ERROR] : []
   const schemaErrors = validate(root.value) ? [] : (validate.errors ?? [])
   const errors = [...emptyPlaybookErrors, ...schemaErrors, ...findInvalidUrls(root, schemaErrors)]
@@ -58,32 +62,6 @@ export function validatePlaybookAgainstSchema(root: LocatedNode, source: string)
 function isNonFatalSchemaError({ keyword, instancePath }: SchemaProblem): boolean {
   const isInNameOrSteps = /^\/(name$|steps\/)/.test(instancePath)
   return keyword === 'additionalProperties' || keyword === 'uniqueItems' || isInNameOrSteps
-}
-
-/** Top-level keys that identify a file as something other than a playbook. */
-const otherFiles = [
-  {
-    key: 'drill',
-    description: 'a drill',
-    help: '`runbook drill plan FILE` checks the drill and shows what it would do',
-  },
-  {
-    key: 'apiVersion',
-    description: 'a file of another tool',
-    help: '`runbook import FILE` converts a Mirantis Launchpad file into a playbook',
-  },
-]
-
-function detectNonPlaybookFile(root: LocatedNode): Problem | undefined {
-  const hasTopLevelKey = (key: string): boolean => getNodeAt(root, [key]) !== undefined
-  const fileType = hasTopLevelKey('runbook') ? undefined : otherFiles.find(({ key }) => hasTopLevelKey(key))
-  if (fileType === undefined) return undefined
-  return {
-    code: 'RB0122',
-    message: `this file is not a playbook: it has the key '${fileType.key}', so it appears to be ${fileType.description}`,
-    help: fileType.help,
-    range: findKeyRange(root, [], fileType.key),
-  }
 }
 
 /** Converts schema validation errors into readable problems, for playbooks and other file types. */
@@ -186,11 +164,15 @@ function describeSchemaError(
       if (typeof value === 'number' && schema?.pattern?.startsWith(secretPattern) === true)
         return createPlaintextSecretProblem(subject, exampleHint, range)
       const wanted = String(error.params['type'])
+      // Quotes do not help a number such as the version 3.7, whose text would have an invalid format.
+      const isBadText = typeof value === 'number' && !new RegExp(schema?.pattern ?? '', 'u').test(sourceText)
       return {
         code: 'RB0121',
         message: `${subject} should be ${describeSchemaType(wanted)}, but is ${describeValueType(value)}`,
-        help:
-          helpForAnsibleBlock(path, value) ?? suggestFixForWrongType(wanted, value, sourceText, exampleHint),
+        help: isBadText
+          ? describeFormat(invalidValue)
+          : (helpForAnsibleBlock(path, value) ??
+            suggestFixForWrongType(wanted, value, sourceText, exampleHint)),
         range: shortenHighlightOfLongCollection(range, value),
       }
     }
@@ -246,16 +228,14 @@ function collectSchemaErrorDetails(
   const range = findHighlightRangeForKeyPath(root, path)
   const sourceText = source.slice(range.start, range.end)
   const example = schema?.examples?.[0]
-  const exampleText = typeof example === 'string' ? `'${example}'` : JSON.stringify(example)
+  const exampleText = typeof example === 'string' ? `'${example}'` : formatInlineYaml(example)
   const exampleHint = example === undefined ? '' : `, as in ${exampleText}`
   return { root, path, schema, subject, value, range, sourceText, exampleHint }
 }
 
 /** Describes a value that has the right type but violates a pattern, length, range or size constraint. */
-function describeConstraintError(
-  error: SchemaProblem,
-  { root, path, schema, subject, value, range, sourceText, exampleHint }: InvalidValue,
-): Problem {
+function describeConstraintError(error: SchemaProblem, invalidValue: InvalidValue): Problem {
+  const { root, path, subject, value, range, sourceText, exampleHint } = invalidValue
   switch (error.keyword) {
     case 'pattern':
       if (error.propertyName !== undefined) {
@@ -275,14 +255,14 @@ function describeConstraintError(
       return {
         code: 'RB0125',
         message: `${subject} has an invalid format: '${sourceText.replace(/^(['"])(.*)\1$/, '$2')}'`,
-        help: `${firstSentence(schema?.description ?? '')}${exampleHint}`.trim(),
+        help: describeFormat(invalidValue),
         range,
       }
     case 'minLength':
       return {
         code: 'RB0125',
         message: `${subject} is too short: it needs at least ${String(error.params['limit'])} characters`,
-        help: `${firstSentence(schema?.description ?? '')}${exampleHint}`.trim(),
+        help: describeFormat(invalidValue),
         range,
       }
     case 'minimum':
@@ -315,6 +295,10 @@ function describeConstraintError(
         range,
       }
   }
+}
+
+function describeFormat({ schema, exampleHint }: InvalidValue): string {
+  return `${firstSentence(schema?.description ?? '')}${exampleHint}`.trim()
 }
 
 function createPlaintextSecretProblem(subject: string, exampleHint: string, range: Range): Problem {

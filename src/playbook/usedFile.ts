@@ -7,6 +7,7 @@ import type { OwnStep } from './generated/schema.gen.ts'
 import { findKeyRange, type Path } from './placed.ts'
 import type { LocalFileAccess } from './resolveActions.ts'
 import { describeSchemaErrors, MINIMAL_PLAYBOOK } from './shape.ts'
+import { expandShortForms } from './shortForms.ts'
 import type { Source, Sources } from './sources.ts'
 import { loadSectionLayers, mergeLayers, type VariableSection, type LoadContext } from './varsFiles.ts'
 import validate from './generated/validate.gen.js'
@@ -72,7 +73,7 @@ function validateStepFile(
   source: Source,
   sources: Sources,
 ): (VariableSection & Pick<UsedFile, 'steps'>) | undefined {
-  const { root } = source
+  const root = expandShortForms(source.root)
   const value = root.value as VariableSection & { readonly steps?: readonly OwnStep[] }
   const report = (code: Code, message: string, help: string, range = { start: 0, end: 1 }): void => {
     sources.diagnostics.push(

@@ -1,8 +1,9 @@
 import type { Code } from '../findings/registry.ts'
 import type { Json } from '../plan/step.ts'
 import type { Path, LocatedNode } from './placed.ts'
-import { resolveStepActions, type LocalFileAccess } from './resolveActions.ts'
+import { type Actions, resolveStepActions, type LocalFileAccess } from './resolveActions.ts'
 import { describeSchemaErrors, MINIMAL_PLAYBOOK } from './shape.ts'
+import { expandShortForms, SHORT_MAPS } from './shortForms.ts'
 import type { ActionSpec, WholeAction } from './steps.ts'
 import validate from './generated/validate.gen.js'
 
@@ -16,13 +17,20 @@ export interface ActionError {
 
 const nowhere = { start: 0, end: 0 }
 
+/** Returns the key that a computed text or list stands for. A text is run as a script only under an explicit `shell`. */
+export function findShortKey(kind: WholeAction['kind']): string | undefined {
+  return kind === 'command' ? undefined : SHORT_MAPS[`${kind}Action`]
+}
+
 /** Validates an action computed from an expression against the playbook schema, and applies its defaults. */
 export function parseComputedAction(kind: WholeAction['kind'], keys: Json): ActionSpec | ActionError {
-  const value = { ...MINIMAL_PLAYBOOK, steps: [{ name: 'x', [kind]: keys }] }
+  const root = expandShortForms(
+    toPositionlessNode({ ...MINIMAL_PLAYBOOK, steps: [{ name: 'x', [kind]: keys }] }),
+  )
+  const { value } = root
   if (!validate(value)) {
     const [error] = validate.errors ?? []
-    const [problem] =
-      error === undefined ? [] : describeSchemaErrors([error], toPositionlessNode(value), '').problems
+    const [problem] = error === undefined ? [] : describeSchemaErrors([error], root, '').problems
     if (error === undefined || problem === undefined)
       throw new Error('the schema refuses, and does not say why')
     const key = error.params['additionalProperty']
@@ -50,7 +58,7 @@ export function parseComputedAction(kind: WholeAction['kind'], keys: Json): Acti
     tree: () => undefined,
     warnAboutCrlf: () => undefined,
   }
-  const [action] = resolveStepActions({ [kind]: keys }, [], noFiles)
+  const [action] = resolveStepActions(value.steps?.[0] as Actions, [], noFiles)
   return failure ?? action ?? { code: 'RB0901', path: [], message: '', help: '' }
 }
 

@@ -54,7 +54,7 @@ function tryParseDocument(text: string): ReturnType<typeof parseDocument> | unde
 }
 
 function createEmptyFileProblem(message: string): Problem {
-  const help = "start with 'runbook: 1'; `playbooks/minimal.yml` is a whole example"
+  const help = "start with 'runbook: 1'; `runbook new` writes a whole playbook"
   return { code: EMPTY_FILE_CODE, message, range: { start: 0, end: 0 }, help }
 }
 

@@ -56,7 +56,7 @@ export type Drain =
     }
   | boolean
 /**
- * Your own command. Give it `goal`, `creates` or `unless`. Without one, nothing can tell whether it is needed: it is then opaque and runs every time.
+ * Your own command. Give it `goal`, `creates` or `unless`. Without one, nothing can tell whether it is needed: it is then opaque and runs every time. Short form: the text of `shell` alone.
  */
 export type CommandAction =
   | {
@@ -505,12 +505,12 @@ export type GitAction =
     }
   | string
 /**
- * Packages from the hosts' own distribution (apt, dnf, yum or zypper): `names`, or `upgrade`.
+ * Packages from the hosts' own distribution (apt, dnf, yum or zypper): `names`, or `upgrade`. Short form: one name, or a list of names.
  */
 export type PackageAction =
   | {
       /**
-       * Packages, `name` or `name=version`. May contain `${{ … }}`.
+       * Packages, `name` or `name=version`. May contain `${{ … }}`. A single one needs no list.
        *
        * @minItems 1
        *
@@ -540,7 +540,7 @@ export type PackageAction =
     }
   | string
 /**
- * A systemd unit.
+ * A systemd unit. Short form: its `name` alone.
  */
 export type ServiceAction =
   | {
@@ -559,7 +559,7 @@ export type ServiceAction =
     }
   | string
 /**
- * A user account on the hosts.
+ * A user account on the hosts. Short form: its `name` alone.
  */
 export type UserAction =
   | {
@@ -614,7 +614,7 @@ export type UserAction =
     }
   | string
 /**
- * A group on the hosts. Its members are named by `user`.
+ * A group on the hosts. Its members are named by `user`. Short form: its `name` alone.
  */
 export type GroupAction =
   | {
@@ -711,7 +711,7 @@ export type WaitForAction =
     }
   | string
 /**
- * Asks a person before anything continues. The answer is remembered on the first host until the message changes.
+ * Asks a person before anything continues. The answer is remembered on the first host until the message changes. Short form: its `message` alone.
  */
 export type PauseAction =
   | {
@@ -836,7 +836,7 @@ export interface Hosts {
   [k: string]: HostSpec
 }
 /**
- * One machine that runbook reaches over SSH.
+ * One machine that runbook reaches over SSH. Short form: its `address` alone.
  */
 export interface HostSpec {
   /**
@@ -856,7 +856,7 @@ export interface HostSpec {
    */
   jump?: string
   /**
-   * Your own groups for this host. Its role in the cluster is set in `ucp`, `dtr` and `loadBalancer`.
+   * Your own groups for this host. Its role in the cluster is set in `ucp`, `dtr` and `loadBalancer`. A single one needs no list.
    *
    * Items: Name of a group.
    */
@@ -981,7 +981,7 @@ export interface EngineStop {
  */
 export interface UcpSection {
   /**
-   * Version of the product, and tag of its image.
+   * Version of the product with all three numbers, which is the tag of its image.
    */
   version: string
   /**
@@ -1181,7 +1181,7 @@ export interface SwarmNode {
  */
 export interface DtrSection {
   /**
-   * Version of the product, and tag of its image.
+   * Version of the product with all three numbers, which is the tag of its image.
    */
   version: string
   /**
@@ -1207,7 +1207,7 @@ export interface DtrSection {
   extraFlags?: string[]
 }
 /**
- * One DTR replica.
+ * One DTR replica. Short form: its `host` alone.
  */
 export interface Replica {
   /**
@@ -1530,7 +1530,7 @@ export interface ManagedBalancer {
   registry?: FrontendSpec
 }
 /**
- * Where clients reach one product through the balancer.
+ * Where clients reach one product through the balancer. Short form: its `name` alone.
  */
 export interface FrontendSpec {
   /**
@@ -1547,7 +1547,7 @@ export interface FrontendSpec {
   bind?: string
 }
 /**
- * Where clients reach DTR through the balancer, and who serves them.
+ * Where clients reach DTR through the balancer, and who serves them. Short form: its `name` alone.
  */
 export interface DtrFrontendSpec {
   /**
@@ -1807,7 +1807,7 @@ export interface OwnStep {
    */
   after?: string
   /**
-   * Hosts or roles it runs on: manager, worker, dtr, loadBalancer, or your own. Default: all hosts.
+   * Hosts or roles it runs on: manager, worker, dtr, loadBalancer, or your own. Default: all hosts. A single one needs no list.
    *
    * @minItems 1
    *
@@ -1848,7 +1848,7 @@ export interface OwnStep {
   mayFail?: number | string
   drain?: Drain
   /**
-   * Names of earlier steps. This one is due when one of them has changed something: on this host if they run here, else on any. What is due is noted on the host, so nothing loses it. Goes with `command`, `reboot` and a `service` that is `restarted` or `reloaded`.
+   * Names of earlier steps. This one is due when one of them has changed something: on this host if they run here, else on any. What is due is noted on the host, so nothing loses it. Goes with `command`, `reboot` and a `service` that is `restarted` or `reloaded`. A single one needs no list.
    *
    * @minItems 1
    *

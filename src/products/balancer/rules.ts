@@ -30,8 +30,15 @@ function checkBalancerMissing({ ucp, dtr, registry, loadBalancer }: Topology): r
   ] as const
   return products.flatMap(({ product, code, key, noun, count = 0 }) => {
     if (count <= 1 || loadBalancer?.[product] !== undefined) return []
-    const message = `the playbook has ${count} ${noun}, but no load balancer in front of them`
-    return [createFinding(code, [product, key], message, `add 'loadBalancer' with a '${product}' name`)]
+    const name = `${product}: { name: ${product}.example.com }`
+    const [lack, help] =
+      loadBalancer === undefined
+        ? [
+            'no load balancer in front of them',
+            `add 'loadBalancer: { kind: haproxy, hosts: [lb1], ${name} }'`,
+          ]
+        : ['its load balancer has no name for them', `add '${name}' under 'loadBalancer'`]
+    return [createFinding(code, [product, key], `the playbook has ${count} ${noun}, but ${lack}`, help)]
   })
 }
 

@@ -1,7 +1,7 @@
 import { mapValues } from '../../plan/collections.ts'
 import type { Json } from '../../plan/step.ts'
 import type { ActionSpec, StepSpec } from '../../playbook/steps.ts'
-import { parseComputedAction } from '../../playbook/wholeAction.ts'
+import { findShortKey, parseComputedAction } from '../../playbook/wholeAction.ts'
 import { type Data, isList, isMap, isDeferred, describeType } from './data.ts'
 import { StepError } from '../errors.ts'
 import type { ValueReader } from './reader.ts'
@@ -12,7 +12,10 @@ export function evaluateWholeAction({ whole = [] }: StepSpec, read: ValueReader)
   if (only === undefined) throw new Error('a step without an action was made')
   const { kind, keys } = only
   if (read.scope.itemsOf !== undefined) return { kind: 'pause', message: keys, always: true }
-  const value = read.plain(keys, [kind])
+  const result = read.plain(keys, [kind])
+  const shortKey = findShortKey(kind)
+  const value =
+    shortKey !== undefined && (typeof result === 'string' || isList(result)) ? { [shortKey]: result } : result
   if (!isMap(value))
     throw new StepError(
       'RB0905',

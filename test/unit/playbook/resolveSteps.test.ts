@@ -123,10 +123,10 @@ steps:
       '22',
     ],
     [
-      'steps: [{ name: t, service: x }]',
+      'steps: [{ name: t, service: name=x state=started }]',
       'RB0121',
       "'steps[0].service' should be a map, but is a string",
-      '${{ }}',
+      'as in { name: ',
     ],
     ['steps: [{ command: { argv: [x] } }]', 'RB0123', "has no 'name'", ''],
   ])('%s is refused at its line', (text, code, message, help) => {

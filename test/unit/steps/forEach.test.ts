@@ -117,7 +117,7 @@ steps:
       ["toy.yml:6:52 RB0904 'item' does not fit together: Unknown variable: item; "],
     ],
     [
-      one('forEach: [[x]], user: "${{ item[0] }}"').replace('Account', '"A ${{ item[0] }}"'),
+      one('forEach: [[x]], command: "${{ item[0] }}"').replace('Account', '"A ${{ item[0] }}"'),
       ["RB0905 '${{ item[0] }}' is a text, and a map is wanted; as in { name: ann }"],
     ],
   ])('%s is refused', async (steps, words) => {

@@ -10,7 +10,7 @@ ucp:
   managers: [m1]
   adminPassword: env:UCP_ADMIN_PASSWORD
 dtr:
-  version: 2.10  # ! RB0121 quote it: '2.10'
+  version: 2.10  # ! RB0121 all three numbers
   externalUrl: https://dtr.example.com
   replicas:
     - host: d1

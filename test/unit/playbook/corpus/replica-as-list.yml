@@ -13,6 +13,6 @@ dtr:
   version: 2.7.6
   externalUrl: https://dtr.example.com
   replicas:
-    - d1  # ! RB0121 a map
+    - [d1]  # ! RB0121 write a map, as in { host: d1 }
 storage:
   kind: local
