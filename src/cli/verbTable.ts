@@ -1,6 +1,7 @@
 import { drillVerb } from './drillVerb.ts'
 import type { FlagName } from './flags.ts'
 import { migrateVerb } from './migrateVerb.ts'
+import { newVerb } from './newVerb.ts'
 import { teamVerb } from './teamVerb.ts'
 import type { VerbEntry } from './verbEntry.ts'
 
@@ -35,8 +36,11 @@ const runFlags: readonly FlagName[] = [
 export const verbTable: readonly VerbEntry[] = [
   {
     usage: 'validate <file> [more..]',
-    description: 'Check a playbook without contacting any host',
-    positionals: { ...playbook, more: { describe: 'More playbooks' } },
+    description: 'Check playbooks and drills without contacting any host',
+    positionals: {
+      file: { describe: 'A playbook, a drill, or a folder of them' },
+      more: { describe: 'More of them' },
+    },
     flags: ['json', 'set'],
     requiredArguments: 'a playbook',
     load: async () => (await import('./verbs/validate.ts')).validate,
@@ -375,6 +379,7 @@ export const verbTable: readonly VerbEntry[] = [
     requiredArguments: 'a code (RB0312), a kind of step or a fact',
     load: async () => (await import('./verbs/explain.ts')).explain,
   },
+  newVerb,
   {
     usage: 'examples [folder]',
     description: 'Write the example playbooks and the schemas into a folder',

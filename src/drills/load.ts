@@ -1,13 +1,14 @@
-import { dirname, resolve } from 'node:path'
+import { dirname, isAbsolute, join, resolve } from 'node:path'
 import { Quit } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { rememberSetValues } from '../adapters/terminal/setValues.ts'
+import { createFinding } from '../findings/finding.ts'
 import { type Drill, type DrillIdentity, type DrillMode, drillModes } from '../plan/drill.ts'
-import { hasErrors } from '../playbook/diagnostic.ts'
+import { type Diagnostic, hasErrors } from '../playbook/diagnostic.ts'
 import { formatDiagnosticCounts, renderDiagnostics } from '../playbook/renderDiagnostics.ts'
 import { findRecipeByName, recipes } from '../procedures/recover/recipes.ts'
 import { requireBackupSpec } from '../workflow/backups/backups.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../workflow/survey/load.ts'
+import { checkPlaybook, loadValidPlaybook, type ValidPlaybook } from '../workflow/survey/load.ts'
 import { loadDrill } from './file/read.ts'
 import { resolveDrill } from './file/resolve.ts'
 
@@ -28,6 +29,28 @@ export function doesDrillUseBackups({ phases }: Drill): boolean {
     phase =>
       phase.kind === 'backup' || ('recipe' in phase && findRecipeByName(phase.recipe)?.restores === true),
   )
+}
+
+/** Returns the problems of a drill file, or the errors of its playbook. Prints nothing. */
+export async function checkDrill(
+  path: string,
+  setValues?: readonly string[],
+): Promise<readonly Diagnostic[]> {
+  const { file, diagnostics, locateFindings } = loadDrill(path)
+  if (file === undefined || hasErrors(diagnostics)) return diagnostics
+  const playbook = await checkPlaybook(
+    isAbsolute(file.cluster) ? file.cluster : join(dirname(path), file.cluster),
+    setValues,
+  )
+  if (playbook.topology === undefined)
+    return [...diagnostics, ...playbook.diagnostics.filter(({ severity }) => severity === 'error')]
+  const { drill, findings } = resolveDrill(file, playbook.topology, recipeNames)
+  const lacksBackups = doesDrillUseBackups(drill) && playbook.topology.backup === undefined
+  const message = `the drill needs backups, but ${file.cluster} has no 'backup'`
+  const more = lacksBackups
+    ? [createFinding('RB0123', ['cluster'], message, "add 'backup' to the playbook")]
+    : []
+  return [...diagnostics, ...locateFindings([...findings, ...more])]
 }
 
 /**

@@ -6,7 +6,7 @@ export const textPages = {
     severity: 'error',
     title: 'The playbook does not exist',
     why: 'No playbook file exists at the path that was given to the command.',
-    fix: 'Check the path. `runbook init` writes a first playbook.',
+    fix: 'Check the path. `runbook new` writes a first playbook, and `runbook init` writes the playbook of a running cluster.',
   },
   RB0102: {
     severity: 'error',
@@ -30,7 +30,7 @@ export const textPages = {
     severity: 'error',
     title: 'The playbook is empty',
     why: 'The playbook file is empty, so there is nothing to plan or apply.',
-    fix: 'Start with `runbook: 1`, or copy `playbooks/minimal.yml`.',
+    fix: 'Start with `runbook: 1`, or let `runbook new` write a playbook.',
   },
   RB0106: {
     severity: 'error',

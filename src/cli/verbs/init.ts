@@ -37,7 +37,7 @@ export async function init(args: InitArgs, io: Io): Promise<number> {
     throw new Quit(
       'usage',
       'init needs --from with the address of a running cluster',
-      'runbook init --from ssh://USER@MANAGER',
+      'runbook init --from ssh://USER@MANAGER; without a cluster, `runbook new` writes a first playbook',
     )
   const out = args.out ?? DEFAULT_OUT
   requireNewFile(out, args.force, io)
@@ -74,17 +74,26 @@ export function requireNewFile(out: string, force: boolean, io: Io): void {
     throw new Quit('usage', `${out} is there already`, 'name another one with --out, or say --force')
 }
 
-/** Writes a generated playbook, plus a local copy of its JSON schema for editors that cannot download the schema. */
-export function writeGeneratedPlaybook(draft: Draft, out: string, io: Io): void {
+/** Writes a generated file, plus a local copy of its JSON schema for editors that cannot download the schema. */
+export function writeWithSchema(
+  kind: 'playbook' | 'drill',
+  render: (schema: string) => string,
+  out: string,
+  io: Io,
+): void {
   const path = resolve(io.cwd, out)
-  const schema = join('.runbook', 'playbook.schema.json')
+  const schema = join('.runbook', `${kind}.schema.json`)
   try {
     mkdirSync(join(dirname(path), '.runbook'), { recursive: true })
-    writeFileSync(join(dirname(path), schema), readShippedFile('schemas/playbook.schema.json'))
-    writeFileSync(path, renderDraft(draft, findSchemaUrl() ?? schema))
+    writeFileSync(join(dirname(path), schema), readShippedFile(`schemas/${kind}.schema.json`))
+    writeFileSync(path, render((kind === 'playbook' ? findSchemaUrl() : undefined) ?? schema))
   } catch (error) {
     throw new Quit('usage', `${out} cannot be written: ${(error as Error).message}`)
   }
+}
+
+export function writeGeneratedPlaybook(draft: Draft, out: string, io: Io): void {
+  writeWithSchema('playbook', schema => renderDraft(draft, schema), out, io)
   const todos = draft.remarks.filter(remark => remark.todo)
   io.out(
     `${basename(out)}: ${pluralize(Object.keys(draft.playbook.hosts).length, 'host')}, ${pluralize(todos.length, 'TODO')} to review\n`,

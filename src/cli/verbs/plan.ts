@@ -24,6 +24,7 @@ import {
 } from '../../workflow/plans/rehearsal.ts'
 import { formatAge, readSnapshot, compilePlanFromSnapshot } from '../../workflow/plans/snapshot.ts'
 import { readRecentDurations } from '../../workflow/runs/durations.ts'
+import { describeDeclaredSupportEnds } from '../../workflow/status/support.ts'
 import { excludeHosts } from '../../workflow/survey/excludeHosts.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/survey/load.ts'
 import { applyMayFailFlag } from '../../workflow/survey/mayFail.ts'
@@ -72,6 +73,7 @@ export async function plan(args: PlanArgs, io: Io): Promise<number> {
     io.err(
       `this plan was made from a snapshot of the hosts, taken ${formatAge(saved.seen.at, io.clock.now())} ago\n`,
     )
+  io.err(describeDeclaredSupportEnds(playbook.topology, io.clock.now()))
   requireNoErrorFindings(seen)
   if (saved.rehearsed !== undefined && !isRehearsalClean(saved.rehearsed))
     throw new Quit(

@@ -10,7 +10,7 @@ import { renderDrillSummary } from '../../drills/report/formats.ts'
 import { renderDrillMarkdown } from '../../drills/report/markdown.ts'
 import { buildDrillReport } from '../../drills/report/report.ts'
 import { isRehearsalClean, type RehearsalResult, summarizeRehearsal } from '../../plan/rehearsed.ts'
-import { readText } from '../../playbook/read.ts'
+import { readFileKind } from '../../playbook/read.ts'
 import { escapeMarkdown } from '../../views/markdownText.ts'
 import { createRehearsalProgressPrinter } from '../../workflow/plans/rehearsal.ts'
 import { plan } from './plan.ts'
@@ -33,8 +33,7 @@ const DRILL_FAULTS = 40
 
 /** Runs a plan or drill on simulated hosts: first without failures, then with single failures and pairs of failures. */
 export async function rehearsePlaybookOrDrill(args: RehearseArgs, io: Io): Promise<number> {
-  const text = readText(resolve(io.cwd, args.file))
-  if (typeof text === 'string' && /^drill[ \t]*:/m.test(text)) return runDrillRehearsal(args, io)
+  if (readFileKind(resolve(io.cwd, args.file)) === 'drill') return runDrillRehearsal(args, io)
   const pairs = args.pairs ?? DEFAULT_PAIRS.plan
   return plan({ ...args, pairs, offline: true, rehearse: true, detailedExitcode: false }, io)
 }

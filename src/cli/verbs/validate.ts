@@ -1,32 +1,89 @@
-import { resolve } from 'node:path'
-import { exits } from '../../adapters/terminal/exit.ts'
+import { readdirSync, statSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
-import { diagnosticsToJson, hasErrors } from '../../playbook/diagnostic.ts'
+import { workingFolder } from '../../adapters/terminal/thisProcess.ts'
+import { type Diagnostic, diagnosticsToJson, hasErrors } from '../../playbook/diagnostic.ts'
+import { readFileKind } from '../../playbook/read.ts'
 import { formatDiagnosticCounts, renderDiagnostics } from '../../playbook/renderDiagnostics.ts'
+import type { Topology } from '../../playbook/topology.ts'
 import { pluralize } from '../../views/layout.ts'
+import { describeDeclaredSupportEnds } from '../../workflow/status/support.ts'
 import { checkPlaybook } from '../../workflow/survey/load.ts'
 
-/** Reports all problems in the given playbooks. Contacts no host, and reads no secret except certificate keys. */
+interface CheckedFile {
+  readonly file: string
+  readonly diagnostics: readonly Diagnostic[]
+  /** Absent for a drill, and for a playbook with errors. */
+  readonly topology?: Topology
+}
+
+/** Reports all problems in the given playbooks and drills. Contacts no host, and reads no secret except certificate keys. */
 export async function validate(
   args: { readonly file: string; readonly more?: readonly string[]; readonly json: boolean },
   io: Io,
 ): Promise<number> {
-  const files = [args.file, ...(args.more ?? [])]
-  const checked = []
-  for (const file of files) checked.push({ ...(await checkPlaybook(file, io.set)), file })
+  const checked: CheckedFile[] = []
+  for (const name of [args.file, ...(args.more ?? [])])
+    for (const file of listFiles(name, io)) checked.push(await checkFile(file, io))
   const all = checked.flatMap(({ diagnostics }) => diagnostics)
   if (args.json) io.out(`${JSON.stringify(diagnosticsToJson(all))}\n`)
-  else
-    for (const { file, diagnostics, topology } of checked)
-      io.out(
-        diagnostics.length > 0
-          ? `${renderDiagnostics(diagnostics, io.coloured.out)}\n`
-          : `${file}: ${formatDiagnosticCounts(diagnostics)}, ${pluralize(Object.keys(topology?.hosts ?? {}).length, 'host')}\n`,
-      )
+  else for (const result of checked) io.out(`${renderResult(result, io)}\n`)
   if (hasErrors(all)) return exits.invalid
-  rememberSetValues(resolve(io.cwd, args.file), args.file, io.set)
-  if (!args.json && files.length === 1) io.err(`next: ${formatCommand({ verb: 'plan', file: args.file })}\n`)
+  const [first] = checked
+  if (args.json || first === undefined) return exits.ok
+  const ends = checked.map(
+    ({ topology }) => topology && describeDeclaredSupportEnds(topology, io.clock.now()),
+  )
+  io.err([...new Set(ends.flatMap(lines => lines?.split(/^/m) ?? []))].join(''))
+  const { file, topology } = first
+  rememberSetValues(resolve(io.cwd, file), file, io.set)
+  if (checked.length === 1)
+    io.err(`next: ${formatCommand({ verb: topology ? 'plan' : 'drill plan', file })}\n`)
   return exits.ok
+}
+
+async function checkFile(file: string, io: Io): Promise<CheckedFile> {
+  const path = io.cwd === workingFolder() ? file : resolve(io.cwd, file)
+  if (readFileKind(path) !== 'drill') return { ...(await checkPlaybook(path, io.set)), file }
+  return { file, diagnostics: await (await import('../../drills/load.ts')).checkDrill(path, io.set) }
+}
+
+function renderResult({ file, diagnostics, topology }: CheckedFile, io: Io): string {
+  if (diagnostics.length > 0) return renderDiagnostics(diagnostics, io.coloured.out)
+  const hosts = topology ? `, ${pluralize(Object.keys(topology.hosts).length, 'host')}` : ''
+  return `${file}: ${formatDiagnosticCounts(diagnostics)}${hosts}`
+}
+
+/** Returns the file itself, or the playbooks and drills in and below a folder. */
+function listFiles(name: string, io: Io): readonly string[] {
+  if (!isFolder(resolve(io.cwd, name))) return [name]
+  const yamlFiles = listYamlFiles(name, io.cwd)
+  const files = yamlFiles.filter(file => readFileKind(resolve(io.cwd, file)) !== undefined)
+  if (files.length === 0)
+    throw new Quit('invalid', `the folder ${name} has no playbook and no drill`, '`runbook new` writes one')
+  const skipped = yamlFiles.filter(file => !files.includes(file))
+  if (skipped.length > 0)
+    io.err(`skipped, since they have no key 'runbook' or 'drill': ${skipped.join(', ')}\n`)
+  return files
+}
+
+function isFolder(path: string): boolean {
+  try {
+    return statSync(path).isDirectory()
+  } catch {
+    return false
+  }
+}
+
+function listYamlFiles(folder: string, cwd: string): readonly string[] {
+  return readdirSync(resolve(cwd, folder), { withFileTypes: true })
+    .filter(({ name }) => !name.startsWith('.') && name !== 'node_modules')
+    .flatMap(entry => {
+      const path = join(folder, entry.name)
+      return entry.isDirectory() ? listYamlFiles(path, cwd) : /\.ya?ml$/.test(path) ? path : []
+    })
+    .sort()
 }

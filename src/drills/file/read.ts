@@ -34,7 +34,7 @@ const emptyDocument: LocatedNode = { value: null, range: { start: 0, end: 0 } }
 
 /** Reads a drill file. Problems are returned as diagnostics, never thrown. */
 export function loadDrill(path: string): ParsedDrill {
-  const text = readText(path, 'name a drill; `playbooks/drills/lb-loss.yml` is an example')
+  const text = readText(path, 'check the path; `runbook new drill` writes a first drill')
   if (typeof text === 'string') return readDrill(text, path)
   return {
     path,

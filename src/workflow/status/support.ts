@@ -24,7 +24,7 @@ const sectionByProduct: { readonly [product: string]: SupportedProduct } = {
  */
 export function reportSupportDates(
   topology: Topology,
-  health: readonly ProductHealth[],
+  health: readonly Pick<ProductHealth, 'product' | 'versions'>[],
   nowMs: number,
 ): { readonly rows: readonly StatusRow[]; readonly findings: readonly Finding[] } {
   const rows: StatusRow[] = []
@@ -43,6 +43,19 @@ export function reportSupportDates(
     }
   }
   return { rows, findings }
+}
+
+/** Describes the ends of support, past or near, of the versions that a playbook declares. The clock keeps this out of plans. */
+export function describeDeclaredSupportEnds(topology: Topology, nowMs: number): string {
+  const declared = Object.entries(sectionByProduct).map(([product, section]) => {
+    const version = topology[section]?.version ?? ''
+    return { product, versions: version === '' ? [] : [version] }
+  })
+  const { findings } = reportSupportDates(topology, declared, nowMs)
+  return findings
+    .filter(({ code }) => topology.accepts?.some(accepted => accepted.code === code) !== true)
+    .map(({ code, message }) => `${message} (${code})\n`)
+    .join('')
 }
 
 function buildEndOfSupportRow(

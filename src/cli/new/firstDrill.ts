@@ -1,0 +1,102 @@
+import { Quit } from '../../adapters/terminal/exit.ts'
+import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { type Ask, askChoice, buildKeyQuestion } from './questions.ts'
+
+/** A failure to practise. Its name is that of the recipe that recovers from it. */
+interface Scenario {
+  readonly name: string
+  readonly title: string
+  /** The hosts that fail. None if the cluster is too small to survive this failure. */
+  readonly hosts: readonly string[]
+  readonly fault: object
+  /** True if the recipe gives the hosts up, so that they have to rejoin. */
+  readonly givesUp?: true
+}
+
+function listScenarios({ dtr, ucp, registry, loadBalancer }: Topology): readonly Scenario[] {
+  const pickLast = (hosts: readonly string[] = [], least = 3) => (hosts.length < least ? [] : hosts.slice(-1))
+  const pickMajority = (hosts: readonly string[] = []) =>
+    hosts.length < 3 ? [] : hosts.slice(Math.floor(hosts.length / 2))
+  const replicas = dtr?.replicas.map(({ host }) => host)
+  const balancers = loadBalancer?.kind === 'external' ? [] : (loadBalancer?.hosts ?? [])
+  const loss = { fault: { do: 'stop-engine' }, givesUp: true } as const
+  return [
+    {
+      name: 'dtr-replica-loss',
+      title: 'One registry replica stops',
+      hosts: pickLast(replicas),
+      fault: { do: 'stop-containers', match: 'dtr-' },
+    },
+    {
+      name: 'dtr-majority-loss',
+      title: 'The registry loses its quorum',
+      hosts: pickMajority(replicas),
+      ...loss,
+    },
+    { name: 'ucp-manager-loss', title: 'One manager is lost', hosts: pickLast(ucp?.managers), ...loss },
+    {
+      name: 'ucp-quorum-loss',
+      title: 'The managers lose their quorum',
+      hosts: pickMajority(ucp?.managers),
+      ...loss,
+    },
+    {
+      name: 'registry-member-loss',
+      title: 'One member of the registry stops',
+      hosts: pickLast(registry?.hosts, 2),
+      fault: { do: 'stop-service' },
+    },
+    { name: 'lb-loss', title: 'The load balancers stop', hosts: balancers, fault: { do: 'stop-balancer' } },
+  ].filter(({ hosts }) => hosts.length > 0 && (dtr ?? registry) !== undefined)
+}
+
+/** Asks for a drill on this cluster, and returns its text. `cluster` is the path of the playbook, as seen from the drill. */
+export async function askDrill(topology: Topology, cluster: string, ask: Ask): Promise<string> {
+  const scenarios = listScenarios(topology)
+  if (scenarios.length === 0)
+    throw new Quit(
+      'usage',
+      `${topology.name} has no registry with a spare replica, a spare manager or a load balancer, so there is no failure to practise`,
+      'add replicas to the playbook, or name another one with --playbook',
+    )
+  const chosen = await askChoice(
+    ask,
+    'scenario',
+    'Which failure do you want to practise?',
+    scenarios.map(({ name, title }) => [name, title]),
+  )
+  const { title, hosts, fault, givesUp } = scenarios.find(({ name }) => name === chosen) as Scenario
+  const name = await ask('name', buildKeyQuestion('Name', chosen, 'name', "small letters, digits and '-'"))
+  const recovery = givesUp
+    ? `  - declare:
+      prompt: ${formatInlineYaml(`Give up ${hosts.join(' and ')} for good?`)}
+      approve: [lead]
+      pointOfNoReturn: true
+  - recover: ${formatInlineYaml({ recipe: chosen, on: { hosts } })}
+  - failback: { recipe: site-rejoin }`
+    : `  - recover: { recipe: ${chosen} }`
+  return `drill: 1
+name: ${formatInlineYaml(name)}
+title: ${title}
+cluster: ${formatInlineYaml(cluster)}
+
+# TODO set your own limits: how long a service may be down (rto), and how much may be lost (rpo)
+objectives:
+  rto: { pull: 40m, push: 40m }
+  rpo: { images: 5m }
+
+guards:
+  require: [quorums-full, canaries-good]
+  maxDuration: 4h
+
+phases:
+  # The hosts undo the fault by themselves after \`undoAfter\`, even if this machine is gone.
+  - fault:
+      faults:
+        - ${formatInlineYaml({ ...fault, on: { hosts }, undoAfter: '3h' })}
+  - detect: { by: monitor, timeout: 5m }
+${recovery}
+  - verify: { within: 20m, soak: 1m }
+`
+}

@@ -1,0 +1,209 @@
+import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
+import { type Ask, buildAddressQuestion, buildKeyQuestion } from './questions.ts'
+
+type Hosts = { readonly [name: string]: string }
+
+/** The hosts that a kind of playbook has, and its sections after `hosts`. */
+interface Parts {
+  readonly hosts: Hosts
+  readonly sections: readonly string[]
+}
+
+/** The range of addresses that is reserved for documentation (RFC 5737). */
+const EXAMPLE_NETWORK = '198.51.100.'
+
+/** The groups of hosts by their flags. Example hosts get the addresses after `offset`. */
+const GROUPS = {
+  managers: { text: 'Managers', prefix: 'm', offset: 10, count: 3, least: 1 },
+  replicas: { text: 'Registry replicas', prefix: 'd', offset: 20, count: 3, least: 1 },
+  workers: { text: 'Workers', prefix: 'w', offset: 30, count: 1, least: 0 },
+  balancers: { text: 'Load balancers', prefix: 'lb', offset: 50, count: 1, least: 0 },
+  hosts: { text: 'Servers', prefix: 'web', offset: 60, count: 2, least: 1 },
+}
+
+const REGISTRY_FLAGS = ['replicas', 'balancers', 'virtualIp', 'nfs', 'domain']
+
+export const PLAYBOOK_KINDS = {
+  dtr: {
+    about: 'Docker Enterprise: UCP (MKE) with the registry DTR (MSR)',
+    flags: ['managers', 'workers', ...REGISTRY_FLAGS],
+    askParts: askDtr,
+  },
+  registry: {
+    about: 'the open-source registry, which needs no licence',
+    flags: REGISTRY_FLAGS,
+    askParts: askRegistry,
+  },
+  swarm: { about: 'a swarm of plain Docker Engines', flags: ['managers', 'workers'], askParts: askSwarm },
+  steps: {
+    about: 'your own steps on any servers: packages, files, services',
+    flags: ['hosts'],
+    askParts: askSteps,
+  },
+}
+
+/** Asks for a playbook of this kind, and returns its text. */
+export async function askPlaybook(kind: keyof typeof PLAYBOOK_KINDS, ask: Ask): Promise<string> {
+  const name = await ask(
+    'name',
+    buildKeyQuestion('Name', `my-${kind}`, 'name', "small letters, digits and '-'"),
+  )
+  const { hosts, sections } = await PLAYBOOK_KINDS[kind].askParts(ask)
+  const user = await ask('user', buildKeyQuestion('SSH user', 'root', 'ssh.user', 'the name of a user'))
+  const hasExamples = Object.values(hosts).some(address => address.startsWith(EXAMPLE_NETWORK))
+  return `${[
+    `runbook: 1\nname: ${formatInlineYaml(name)}`,
+    formatSection('ssh', { user, ...(user !== 'root' && { sudo: 'nopasswd' }) }),
+    formatSection(
+      'hosts',
+      hosts,
+      hasExamples ? `TODO replace the example addresses (${EXAMPLE_NETWORK}x)` : undefined,
+    ),
+    ...sections,
+  ].join('\n\n')}\n`
+}
+
+async function askDtr(ask: Ask): Promise<Parts> {
+  const managers = await askHosts('managers', ask)
+  const replicas = await askHosts('replicas', ask)
+  const workers = await askHosts('workers', ask)
+  const storage = await askStorage(replicas, ask)
+  const domain = await askDomain(ask)
+  const names = { ucp: { name: `ucp.${domain}`, port: 8443 }, dtr: { name: `dtr.${domain}`, port: 443 } }
+  const balancer = await askBalancer(names, ask)
+  const install = {
+    manager: 'apt',
+    packages: ['docker-ee=5:19.03.5~3-0~ubuntu-bionic'],
+    source: 'deb [arch=amd64] https://packages.example.com/docker-ee bionic stable-19.03',
+  }
+  const sections = [
+    formatSection(
+      'docker',
+      { version: '19.03', install },
+      'TODO name your package source, or delete `install` if the hosts have the engine',
+    ),
+    formatSection(
+      'ucp',
+      { version: '3.2.6', ...listNodes(managers, workers), adminPassword: 'env:UCP_ADMIN_PASSWORD' },
+      'TODO choose the versions of Docker, UCP and DTR, and add `license: FILE`',
+    ),
+    formatSection('dtr', {
+      version: '2.7.6',
+      externalUrl: `https://${names.dtr.name}`,
+      replicas: Object.keys(replicas),
+    }),
+    storage,
+    ...balancer.sections,
+  ]
+  return { hosts: { ...managers, ...replicas, ...workers, ...balancer.hosts }, sections }
+}
+
+async function askRegistry(ask: Ask): Promise<Parts> {
+  const members = await askHosts('replicas', ask, 'r')
+  const storage = await askStorage(members, ask, 'nfsvers=4.1,hard,lookupcache=positive')
+  const balancer = await askBalancer(
+    { registry: { name: `registry.${await askDomain(ask)}`, port: 443 } },
+    ask,
+  )
+  const registry = { hosts: Object.keys(members), version: '2.8', secret: 'env:REGISTRY_SECRET' }
+  const todo = 'TODO add `certificates` and `users`; `runbook explain registry` shows how'
+  return {
+    hosts: { ...members, ...balancer.hosts },
+    sections: [formatSection('registry', registry, todo), storage, ...balancer.sections],
+  }
+}
+
+async function askSwarm(ask: Ask): Promise<Parts> {
+  const managers = await askHosts('managers', ask)
+  const workers = await askHosts('workers', ask)
+  const docker = { version: '20.10', install: { manager: 'apt', packages: ['docker.io'] } }
+  const todo = "TODO name the version of your distribution's package"
+  return {
+    hosts: { ...managers, ...workers },
+    sections: [formatSection('docker', docker, todo), formatSection('swarm', listNodes(managers, workers))],
+  }
+}
+
+async function askSteps(ask: Ask): Promise<Parts> {
+  const steps = `# \`runbook explain steps\` lists the kinds of steps.
+steps:
+  - name: Web server
+    package: nginx
+  - name: Front page
+    file: { path: /var/www/html/index.html, content: "It works.\\n" }
+  - name: Web service
+    service: nginx`
+  return { hosts: await askHosts('hosts', ask), sections: [steps] }
+}
+
+async function askHosts(flag: keyof typeof GROUPS, ask: Ask, prefix = GROUPS[flag].prefix): Promise<Hosts> {
+  const { text, offset, count, least } = GROUPS[flag]
+  const listAddresses = (answer: string): readonly string[] =>
+    /^\d$/.test(answer)
+      ? Array.from({ length: Number(answer) }, (_, i) => `${EXAMPLE_NETWORK}${offset + i + 1}`)
+      : answer.split(/[\s,]+/).filter(address => address !== '')
+  const question = buildAddressQuestion(
+    `${text} (how many, or their addresses)`,
+    String(count),
+    `a number from ${least} to 9, or addresses such as 192.0.2.11,192.0.2.12`,
+  )
+  const accepts = (answer: string): boolean =>
+    listAddresses(answer).length >= least && listAddresses(answer).every(question.accepts)
+  const addresses = listAddresses(await ask(flag, { ...question, accepts }))
+  return Object.fromEntries(addresses.map((address, i) => [`${prefix}${i + 1}`, address]))
+}
+
+function askDomain(ask: Ask): Promise<string> {
+  return ask('domain', buildAddressQuestion('DNS domain of the registry', 'example.com', 'a DNS name'))
+}
+
+async function askStorage(replicas: Hosts, ask: Ask, options?: string): Promise<string> {
+  const example = `nfs://${EXAMPLE_NETWORK}40/export/images`
+  const isShared = Object.keys(replicas).length > 1
+  const url = await ask('nfs', {
+    text: 'NFS export for the images',
+    fallback: isShared ? example : 'none',
+    expected: 'nfs://HOST/PATH',
+    accepts: answer => /^nfs:\/\/[^\s/]+\/\S*$/.test(answer) || (!isShared && answer === 'none'),
+  })
+  if (url === 'none') return formatSection('storage', { kind: 'local' })
+  return formatSection(
+    'storage',
+    { kind: 'nfs', url, ...(options && { options }) },
+    url === example ? 'TODO name your NFS export' : undefined,
+  )
+}
+
+async function askBalancer(names: object, ask: Ask): Promise<Parts> {
+  const hosts = await askHosts('balancers', ask)
+  const balancers = Object.keys(hosts)
+  if (balancers.length === 0) return { hosts, sections: [] }
+  const shared = balancers.length > 1 && {
+    address: await ask(
+      'virtualIp',
+      buildAddressQuestion('IP address that they share', `${EXAMPLE_NETWORK}50`, 'an IP address'),
+    ),
+  }
+  return {
+    hosts,
+    sections: [formatSection('loadBalancer', { kind: 'haproxy', hosts: balancers, ...shared, ...names })],
+  }
+}
+
+function listNodes(managers: Hosts, workers: Hosts): object {
+  return {
+    managers: Object.keys(managers),
+    ...(Object.keys(workers).length > 0 && { workers: Object.keys(workers) }),
+  }
+}
+
+const MAX_INLINE_LENGTH = 70
+
+function formatSection(name: string, keys: object, comment?: string): string {
+  const lines = Object.entries(keys).map(([key, value]: [string, object]) => {
+    const inline = formatInlineYaml(value)
+    const isInline = inline.length <= MAX_INLINE_LENGTH || !inline.startsWith('{')
+    return (isInline ? `${key}: ${inline}` : formatSection(key, value)).replaceAll(/^/gm, '  ')
+  })
+  return [...(comment === undefined ? [] : [`# ${comment}`]), `${name}:`, ...lines].join('\n')
+}

@@ -1,0 +1,74 @@
+import { isIP } from 'node:net'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import { formatFlagName } from '../../adapters/terminal/formatCommand.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { findSchemaAt } from '../../playbook/schemaAt.ts'
+
+interface Question {
+  /** Lines that are printed once, before the question. */
+  readonly intro?: string
+  readonly text: string
+  readonly fallback: string
+  /** The form of a right answer, for the message about a wrong one. */
+  readonly expected: string
+  readonly accepts: (answer: string) => boolean
+}
+
+/** Returns the value of a flag. If the flag was not given, asks for it, or takes the default where nobody is asked. */
+export type Ask = (flag: string, question: Question) => Promise<string>
+
+export function createAsk(flags: { readonly [flag: string]: unknown }, isAsking: boolean, io: Io): Ask {
+  return async (flag, { intro, text, fallback, expected, accepts }) => {
+    const given = flags[flag]
+    if (typeof given === 'string') {
+      if (accepts(given)) return given
+      throw new Quit('usage', `${formatFlagName(flag)} cannot be '${given}'`, `give ${expected}`)
+    }
+    if (isAsking && intro !== undefined) io.err(intro)
+    while (isAsking) {
+      const answer = (await io.question(`${text} [${fallback}]: `)).trim() || fallback
+      if (accepts(answer)) return answer
+      io.err(`  expected ${expected}\n`)
+    }
+    return fallback
+  }
+}
+
+/** Builds a question whose answer becomes the value of a key of the playbook, and has that key's format. */
+export function buildKeyQuestion(text: string, fallback: string, path: string, expected: string): Question {
+  const { pattern = '^\\S+$' } = findSchemaAt(path.split('.'), {}) ?? {}
+  return { text, fallback, expected, accepts: answer => new RegExp(pattern, 'u').test(answer) }
+}
+
+export function buildAddressQuestion(
+  text: string,
+  fallback: string,
+  expected = 'an IP address or DNS name',
+): Question {
+  const { accepts } = buildKeyQuestion(text, fallback, 'hosts.any.address', expected)
+  // The schema takes any digits and dots for a DNS name, but here they are a mistyped address or number.
+  const isAddress = (answer: string): boolean =>
+    accepts(answer) && (/[a-z]/i.test(answer) || isIP(answer) > 0)
+  return { text, fallback, expected, accepts: isAddress }
+}
+
+/** Chooses one of the named options. They are listed before the question, and a number answers it too. */
+export async function askChoice<Name extends string>(
+  ask: Ask,
+  flag: string,
+  text: string,
+  options: readonly (readonly [name: Name, about: string])[],
+): Promise<Name> {
+  const names = options.map(([name]) => name)
+  const width = Math.max(...names.map(name => name.length))
+  const list = options.map(([name, about], i) => `  ${i + 1}  ${name.padEnd(width)}  ${about}\n`).join('')
+  const find = (answer: string) => names.find((name, i) => answer === name || answer === String(i + 1))
+  const answer = await ask(flag, {
+    intro: `${text}\n${list}`,
+    text: 'Number or name',
+    fallback: names[0] ?? '',
+    expected: `one of ${names.join(', ')}`,
+    accepts: typed => find(typed) !== undefined,
+  })
+  return find(answer) as Name
+}

@@ -1,0 +1,37 @@
+import type { VerbEntry } from './verbEntry.ts'
+
+export const newVerb: VerbEntry = {
+  usage: 'new [kind]',
+  description:
+    'Write a first playbook or drill, and validate it. Asks for what the flags do not say; without a terminal it takes the defaults',
+  positionals: {
+    kind: {
+      describe: 'UCP with DTR, the open-source registry, a plain swarm, your own steps, or a drill',
+      choices: ['dtr', 'registry', 'swarm', 'steps', 'drill'],
+    },
+  },
+  flags: [
+    'name',
+    'managers',
+    'workers',
+    'replicas',
+    'balancers',
+    'hosts',
+    'virtual-ip',
+    'nfs',
+    'domain',
+    'user',
+    'playbook',
+    'scenario',
+    'out',
+    'force',
+    'yes',
+  ],
+  flagOverrides: {
+    name: { describe: 'The name of the cluster or drill' },
+    playbook: { describe: 'The playbook that the drill is for' },
+    out: { describe: 'The file to write; by default runbook.yml, or drill.yml for a drill' },
+    yes: { describe: 'Ask nothing, and take the defaults' },
+  },
+  load: async () => (await import('./verbs/new.ts')).writeFirstFile,
+}

@@ -1,0 +1,63 @@
+import { dirname, relative, resolve } from 'node:path'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import { formatFlagName } from '../../adapters/terminal/formatCommand.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { loadValidPlaybook } from '../../workflow/survey/load.ts'
+import { askDrill } from '../new/firstDrill.ts'
+import { askPlaybook, PLAYBOOK_KINDS } from '../new/firstPlaybook.ts'
+import { askChoice, createAsk } from '../new/questions.ts'
+import { DEFAULT_OUT, requireNewFile, writeWithSchema } from './init.ts'
+import { validate } from './validate.ts'
+
+interface NewArgs {
+  readonly playbook: string
+  readonly out?: string
+  readonly force: boolean
+  readonly yes: boolean
+  /** Answers that are given in advance. */
+  readonly [flag: string]: unknown
+}
+
+const KINDS = {
+  ...PLAYBOOK_KINDS,
+  drill: { about: 'a disaster-recovery drill for a playbook that you have', flags: ['scenario'] },
+}
+
+/** Writes a first playbook or drill from flags and answers, and validates it. Contacts no host. */
+export async function writeFirstFile(args: NewArgs, io: Io): Promise<number> {
+  const ask = createAsk(args, io.interactive && !args.yes, io)
+  const options = Object.entries(KINDS).map(
+    ([name, { about }]) => [name as keyof typeof KINDS, about] as const,
+  )
+  const kind = await askChoice(ask, 'kind', 'What do you want to write?', options)
+  requireFlagsOfKind(kind, args)
+  const isDrill = kind === 'drill'
+  const out = args.out ?? (isDrill ? 'drill.yml' : DEFAULT_OUT)
+  requireNewFile(out, args.force, io)
+  const cluster = relative(dirname(resolve(io.cwd, out)), resolve(io.cwd, args.playbook))
+  const text = isDrill
+    ? await askDrill((await loadValidPlaybook(args.playbook, io)).topology, cluster, ask)
+    : await askPlaybook(kind, ask)
+  writeWithSchema(
+    isDrill ? 'drill' : 'playbook',
+    schema => `# yaml-language-server: $schema=${schema}\n${text}`,
+    out,
+    io,
+  )
+  io.out(`wrote ${out}\n`)
+  for (const [todo] of text.matchAll(/(?<=^# )TODO .*/gm)) io.out(`  ${todo}\n`)
+  return validate({ file: out, json: false }, io)
+}
+
+function requireFlagsOfKind(kind: keyof typeof KINDS, args: NewArgs): void {
+  const flag = Object.values(KINDS)
+    .flatMap(({ flags }) => flags)
+    .find(name => args[name] !== undefined && !KINDS[kind].flags.includes(name))
+  if (flag === undefined) return
+  const kinds = Object.entries(KINDS).flatMap(([name, { flags }]) => (flags.includes(flag) ? name : []))
+  throw new Quit(
+    'usage',
+    `new ${kind} has no flag ${formatFlagName(flag)}`,
+    `it belongs to ${kinds.map(name => `new ${name}`).join(', ')}`,
+  )
+}

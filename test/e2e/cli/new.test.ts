@@ -1,0 +1,100 @@
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, it } from 'vitest'
+import { type CapturedIo, captureIo } from './captureIo.ts'
+import { typed } from './readLine.ts'
+
+let folder: string
+let shown: CapturedIo
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'runbook-new-'))
+  shown = captureIo(folder)
+})
+afterEach(() => rmSync(folder, { recursive: true }))
+
+const run = (line: string) => typed(line.split(' '), shown.io)
+const read = (file: string) => readFileSync(join(folder, file), 'utf8')
+
+it.each([
+  'new',
+  'new dtr --managers 1 --replicas 1 --workers 0 --balancers 0',
+  'new dtr --managers 5 --balancers 2 --user deploy --domain corp.example --name 2026',
+  'new registry',
+  'new registry --replicas 192.0.2.1,192.0.2.2 --balancers 2 --nfs nfs://192.0.2.9/images',
+  'new swarm',
+  'new steps --hosts a.example.com',
+])('`%s` writes a playbook that can be planned', async line => {
+  expect(await run(line), shown.out).toBe(0)
+  expect(shown.err).toContain('next: runbook plan runbook.yml')
+  expect(await run('plan runbook.yml --offline')).toBe(0)
+})
+
+it('asks for what the flags do not say, and again after a wrong answer', async () => {
+  const answers = ['cluster', '3', 'My Swarm', 'site', '192.0.2.300', '192.0.2.1, 192.0.2.2 192.0.2.3', '']
+  shown = captureIo(folder, {
+    interactive: true,
+    question: () => Promise.resolve(answers.shift() ?? 'too many'),
+  })
+  expect(await run('new --workers 0')).toBe(0)
+  expect(answers).toEqual([])
+  expect(shown.err.match(/ {2}expected /g)).toHaveLength(3)
+  expect(read('runbook.yml')).toMatch(/name: site\n[^]* {2}m3: 192\.0\.2\.3\n[^]*managers: \[m1, m2, m3\]\n$/)
+})
+
+it.each([
+  ['new --managers 0', "--managers cannot be '0'"],
+  ['new --managers 12', "--managers cannot be '12'"],
+  ['new --nfs /export', "--nfs cannot be '/export'"],
+  ['new steps --managers 3', 'new steps has no flag --managers'],
+  ['new drill', 'runbook.yml cannot be used'],
+])('`%s` writes nothing', async (line, message) => {
+  await expect(run(line)).rejects.toThrow(message)
+  expect(existsSync(join(folder, 'runbook.yml'))).toBe(false)
+})
+
+it('overwrites no file unless forced', async () => {
+  writeFileSync(join(folder, 'runbook.yml'), 'mine')
+  await expect(run('new')).rejects.toThrow('is there already')
+  expect(read('runbook.yml')).toBe('mine')
+  expect(await run('new --force')).toBe(0)
+})
+
+it.each([
+  ['dtr', 'dtr-replica-loss'],
+  ['dtr', 'dtr-majority-loss'],
+  ['dtr', 'ucp-manager-loss'],
+  ['dtr', 'ucp-quorum-loss'],
+  ['registry', 'registry-member-loss'],
+  ['registry', 'lb-loss'],
+])('writes a drill for a new %s that gets through %s', async (kind, scenario) => {
+  await run(`new ${kind}`)
+  expect(await run(`new drill --scenario ${scenario} -o drills/first.yml`), shown.out).toBe(0)
+  expect(shown.err).toContain('next: runbook drill plan drills/first.yml')
+  expect(await run('drill plan drills/first.yml'), shown.out).toBe(0)
+})
+
+it('validates the playbooks and drills of a folder, and names what it skips', async () => {
+  await expect(run('validate .')).rejects.toMatchObject({ exit: 'invalid' })
+  await run('new')
+  await run('new drill -o drills/first.yml')
+  writeFileSync(join(folder, 'vars.yml'), 'a: 1')
+  expect(await run('validate .')).toBe(0)
+  expect(shown.err).toMatch(/skipped.*: vars\.yml\n/)
+  writeFileSync(join(folder, 'drills/first.yml'), read('drills/first.yml').replace('[d3]', '[d9]'))
+  expect(await run('validate .')).toBe(10)
+  expect(shown.out).toContain("'d9' is not a host")
+})
+
+it('mentions the end of support beside the plan, which stays the same', async () => {
+  await run('new')
+  shown.clear()
+  await run('plan runbook.yml --offline --format json')
+  const before = shown
+  expect(before.err).not.toContain('support')
+  shown = captureIo(folder, { clock: { ...before.io.clock, now: () => Date.parse('2030-01-01') } })
+  await run('plan runbook.yml --offline --format json')
+  expect(shown.out).toBe(before.out)
+  await run('validate runbook.yml')
+  expect(shown.err.match(/^support of DTR 2\.7 ended on /gm)).toHaveLength(2)
+})
