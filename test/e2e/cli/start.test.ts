@@ -49,7 +49,8 @@ describe('runbook', () => {
 
   it('keeps results and messages apart', async () => {
     const good = await runbook('validate', 'playbooks/minimal.yml')
-    expect(good).toMatchObject({ code: 0, stderr: 'next: runbook plan playbooks/minimal.yml\n' })
+    expect(good.code).toBe(0)
+    expect(good.stderr).toMatch(/^(support of .*\n){3}next: runbook plan playbooks\/minimal\.yml\n$/)
     const bad = await runbook('apply', 'nowhere.yml', '--yes')
     expect(bad).toMatchObject({ code: 10, stdout: '' })
     expect(bad.stderr).toContain("error[RB0101]: there is no file 'nowhere.yml'")
