@@ -73,7 +73,7 @@ export async function plan(args: PlanArgs, io: Io): Promise<number> {
     io.err(
       `this plan was made from a snapshot of the hosts, taken ${formatAge(saved.seen.at, io.clock.now())} ago\n`,
     )
-  io.err(describeDeclaredSupportEnds(playbook.topology, io.clock.now()))
+  if (args.format === 'text') io.err(describeDeclaredSupportEnds(playbook.topology, io.clock.now()))
   requireNoErrorFindings(seen)
   if (saved.rehearsed !== undefined && !isRehearsalClean(saved.rehearsed))
     throw new Quit(

@@ -35,3 +35,9 @@ export function captureIo(cwd: string, more: Partial<Io> = {}): CapturedIo {
   }
   return self
 }
+
+/** The lines with which `validate` and `plan` mention the end of support of the examples' versions. */
+export const SUPPORT_ENDS = `support of Docker Engine 19.03 ended on 2022-05-27 (RB0818)
+support of UCP 3.2 ended on 2021-07-21 (RB0818)
+support of DTR 2.7 ended on 2021-07-21 (RB0818)
+`

@@ -89,11 +89,11 @@ it('validates the playbooks and drills of a folder, and names what it skips', as
 it('mentions the end of support beside the plan, which stays the same', async () => {
   await run('new')
   shown.clear()
-  await run('plan runbook.yml --offline --format json')
+  await run('plan runbook.yml --offline')
   const before = shown
   expect(before.err).not.toContain('support')
   shown = captureIo(folder, { clock: { ...before.io.clock, now: () => Date.parse('2030-01-01') } })
-  await run('plan runbook.yml --offline --format json')
+  await run('plan runbook.yml --offline')
   expect(shown.out).toBe(before.out)
   await run('validate runbook.yml')
   expect(shown.err.match(/^support of DTR 2\.7 ended on /gm)).toHaveLength(2)

@@ -98,6 +98,6 @@ describe('rehearse', () => {
     expect(err).toContain('there is no file')
     err = ''
     await expect(loadValidDrill('nothing.yml', io)).rejects.toMatchObject({ exit: 'invalid' })
-    expect(err).toContain('name a drill; `playbooks/drills/lb-loss.yml` is an example')
+    expect(err).toContain('`runbook new drill` writes a first drill')
   })
 })

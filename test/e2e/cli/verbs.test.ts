@@ -3,12 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
-import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
-import {
-  serveSimulatedClusterOverSsh,
-  type SimulatedCluster,
-} from '../../../src/workflow/demo/simulatedCluster.ts'
 import { apply, type ApplyArgs } from '../../../src/cli/verbs/apply.ts'
 import { explain } from '../../../src/cli/verbs/explain.ts'
 import { inspect } from '../../../src/cli/verbs/inspect.ts'
@@ -19,8 +14,13 @@ import { show } from '../../../src/cli/verbs/show.ts'
 import { status } from '../../../src/cli/verbs/status.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
 import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/twin/outcomes.ts'
-import { captureIo } from './captureIo.ts'
+import {
+  serveSimulatedClusterOverSsh,
+  type SimulatedCluster,
+} from '../../../src/workflow/demo/simulatedCluster.ts'
+import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import { hideEarlierSigintListeners } from '../../support/ownSignals.ts'
+import { captureIo, SUPPORT_ENDS } from './captureIo.ts'
 
 hideEarlierSigintListeners()
 
@@ -205,7 +205,7 @@ describe('on what was built', () => {
   it('plan has nothing left to do', async () => {
     expect(await run(io => plan(planArgs, io))).toMatchObject({
       code: 0,
-      err: `next: runbook status ${file}\n`,
+      err: `${SUPPORT_ENDS}next: runbook status ${file}\n`,
     })
   })
 

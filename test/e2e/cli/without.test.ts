@@ -2,16 +2,16 @@ import { copyFileSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
+import { apply } from '../../../src/cli/verbs/apply.ts'
+import { history } from '../../../src/cli/verbs/history.ts'
+import { plan } from '../../../src/cli/verbs/plan.ts'
 import {
   serveSimulatedClusterOverSsh,
   type SimulatedCluster,
 } from '../../../src/workflow/demo/simulatedCluster.ts'
-import { apply } from '../../../src/cli/verbs/apply.ts'
-import { history } from '../../../src/cli/verbs/history.ts'
-import { plan } from '../../../src/cli/verbs/plan.ts'
-import { captureIo } from './captureIo.ts'
+import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
+import { captureIo, SUPPORT_ENDS } from './captureIo.ts'
 
 /** One story on one pretend cluster with a worker that is dead at first. Each test goes on where the one before ended. */
 
@@ -69,7 +69,7 @@ it('the plan says what is left undone, and asks the dead host nothing', async ()
   }
   expect(saved.plan.without).toMatchObject({ hosts: ['w2'] })
   expect(saved.plan.steps.some(step => step.id === 'dtr.join@d3')).toBe(true)
-  expect(err).toBe('next: runbook apply saved.json\n')
+  expect(err).toBe(`${SUPPORT_ENDS}next: runbook apply saved.json\n`)
   expect(saved.plan.quorums[0]?.voters).toHaveLength(3)
 })
 
@@ -77,7 +77,7 @@ it('the command to type next says the same, and can be typed where a name has a 
   copyFileSync(join(folder, file), join(folder, 'my site.yml'))
   err = ''
   await plan({ ...planning, file: 'my site.yml', without: 'w2' }, cluster.io)
-  expect(err).toBe("next: runbook apply 'my site.yml' --without w2\n")
+  expect(err).toBe(`${SUPPORT_ENDS}next: runbook apply 'my site.yml' --without w2\n`)
 })
 
 it('an unknown host has a nearest name', async () => {
