@@ -1,13 +1,60 @@
+import { objectOrEmpty, getProperty } from '../os/text.ts'
 import { matchesSubset } from '../plan/check.ts'
-import type { Facts } from '../plan/fact.ts'
-import type { Check } from '../plan/step.ts'
+import { type Facts, lookUpAnswer, factKey } from '../plan/fact.ts'
+import type { Check, HostName, FactRef, Json } from '../plan/step.ts'
+import { dtrReplicaQuery, dtrHelperContainerQuery } from '../products/dtr/queries.ts'
 import { diagnoseHost, getHalt } from './hosts.ts'
+
+const HELP = '`runbook status` names the next command'
 
 /** Returns why no wait brings a node to the swarm state that a check expects. */
 export function findSwarmDeadEnd({ host, is }: Check, facts: Facts): string | undefined {
-  const help = '`runbook status` names the next command'
-  if (getHalt(facts, host) === 'locked') return `${host} stays locked until it gets the swarm's key; ${help}`
+  if (getHalt(facts, host) === 'locked') return `${host} stays locked until it gets the swarm's key; ${HELP}`
   return matchesSubset({ quorum: true }, is) && diagnoseHost(facts, host).is === 'givenUp'
-    ? `the swarm has gone on without ${host}, which has to join it again; ${help}`
+    ? `the swarm has gone on without ${host}, which has to join it again; ${HELP}`
     : undefined
+}
+
+export function listDtrCauseQueries(hosts: readonly HostName[]): readonly FactRef[] {
+  return hosts.flatMap(host => [dtrReplicaQuery({ host }), dtrHelperContainerQuery({ host })])
+}
+
+/** Returns the ids of the replicas that have containers on the hosts; undefined if a host cannot tell, or DTR's installer is at work. */
+function listSettledReplicas(hosts: readonly HostName[], facts: Facts): readonly string[] | undefined {
+  const answers = hosts.map(host => lookUpAnswer(dtrReplicaQuery({ host }), facts))
+  const isInstalling = hosts.some(host => lookUpAnswer(dtrHelperContainerQuery({ host }), facts)?.running)
+  if (isInstalling || answers.includes(undefined)) return undefined
+  return answers.flatMap(replicas =>
+    Object.entries(replicas ?? {}).flatMap(([id, { containers }]) => (containers > 0 ? id : [])),
+  )
+}
+
+/** Returns why no wait gives DTR the healthy members that a check expects. */
+export function findDtrClusterDeadEnd(
+  check: Check,
+  facts: Facts,
+  hosts: readonly HostName[],
+): string | undefined {
+  const status = facts.get(factKey(check))
+  const installed = listSettledReplicas(hosts, facts)
+  if (!installed || !matchesSubset({ writable: true }, status)) return undefined
+  const listed = listMemberIds(status)
+  const gone = matchesSubset({ whole: true }, check.is) && listed.find(id => !installed.includes(id))
+  if (gone) return `DTR lists replica ${gone}, which has no containers on any host of this plan; ${HELP}`
+  // A replica that has just joined is listed only with its first health report.
+  const own = listSettledReplicas([check.host], facts) ?? []
+  const dropped = listMemberIds(check.is).find(id => !listed.includes(id) && !own.includes(id))
+  return dropped && `DTR has gone on without replica ${dropped}, which has to join it again; ${HELP}`
+}
+
+/** Returns why no wait makes a replica serve. */
+export function findDtrReplicaDeadEnd({ host, is }: Check, facts: Facts): string | undefined {
+  const expectsService = matchesSubset({ database: true }, is) || matchesSubset({ code: 200 }, is)
+  return expectsService && listSettledReplicas([host], facts)?.length === 0
+    ? `${host} has no containers of DTR; ${HELP}`
+    : undefined
+}
+
+function listMemberIds(status: Json | undefined): readonly string[] {
+  return Object.keys(objectOrEmpty(getProperty(status, 'members')))
 }

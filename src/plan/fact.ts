@@ -57,7 +57,9 @@ export interface Fact<Answer extends Json = Json> {
   /** Explains to the user why the host has not reached the awaited state yet, or what to do about it. */
   reason?(answer: Answer | null, host: HostName): string | undefined
   /** Names the cause if a failing check of this fact cannot come to pass by itself, given the answers read with it. A wait then ends. */
-  findDeadEnd?(check: Check, facts: Facts): string | undefined
+  findDeadEnd?(check: Check, facts: Facts, hosts: readonly HostName[]): string | undefined
+  /** Lists the further queries that `findDeadEnd` needs. A wait that lasts reads them now and then. */
+  listCauseQueries?(hosts: readonly HostName[]): readonly FactRef[]
   /** True if a failing precondition on this fact shows work that a step may have left running, and that ends by itself. */
   readonly showsWork?: true
   probe(args: Json | undefined): Probe

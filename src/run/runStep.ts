@@ -214,7 +214,9 @@ async function runStepAttempt(step: Step, progress: AttemptProgress, context: St
   // Wait for the step's desired state, unless an up-to-date check has already confirmed that state.
   const unmetGoal = isGoalKnownToHold(step, context.cache)
     ? undefined
-    : await waitUntil(step, step.goal, getDesiredStateTimeoutSeconds(step, unknownOutcome), context)
+    : await waitUntil(step, step.goal, getDesiredStateTimeoutSeconds(step, unknownOutcome), context, {
+        mayBeAtWork: unknownOutcome !== undefined,
+      })
   if (!unknownOutcome && unmetGoal) throw new StepFailed(unmetGoal)
   return { unknownOutcome, unmetGoal }
 }

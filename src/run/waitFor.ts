@@ -2,7 +2,7 @@ import type { Unreachable } from '../hosts/session.ts'
 import { checkHolds } from '../plan/check.ts'
 import { factKey, type Facts } from '../plan/fact.ts'
 import { showCheck } from '../plan/show.ts'
-import type { Check, Json, Step } from '../plan/step.ts'
+import type { Check, FactRef, Json, Step } from '../plan/step.ts'
 import type { Failure } from './event.ts'
 import type { Observed } from './observe.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
@@ -18,6 +18,8 @@ const POLL_GROWTH = 1.1
 const FULL_POLL_MS = 30_000
 /** A dead end must last this long, since the answers of several hosts are not read at the same instant. */
 const DEAD_END_MS = 5_000
+/** How often a wait that lasts looks beyond its checks for a cause. */
+const CAUSE_POLL_MS = 20_000
 /** A sleep that overruns by this much counts as a clock jump. Shorter overruns occur on a busy machine. */
 const CLOCK_JUMP_MS = 10_000
 const HELP = 'look at the host, then resume'
@@ -50,13 +52,14 @@ export async function readChecks(
 /**
  * Polls until all `checks`, or all `alternative` checks, pass. Returns a failure on timeout, or at a dead end.
  * To spare the host, only the last failing check is polled until its result changes.
+ * @param mayBeAtWork true after a command whose end nobody saw. The hosts may then show no sign yet of what is on its way.
  */
 export async function waitUntil(
   step: Step,
   checks: readonly Check[],
   withinSeconds: number,
   context: StepContext,
-  alternative: readonly Check[] = [],
+  { alternative = [], mayBeAtWork = false }: { alternative?: readonly Check[]; mayBeAtWork?: boolean } = {},
 ): Promise<Failure | undefined> {
   const { clock } = context.world
   let startedMs = clock.now()
@@ -67,9 +70,13 @@ export async function waitUntil(
   const pause = createPollPause(context)
   let pollBeganMs = startedMs
   let deadEndSinceMs: number | undefined
+  let causesReadMs = startedMs
   for (;;) {
     if (isReadOnly && context.stop.aborted) throw new StepFailed(createStopFailure(step))
-    const observed = await context.unlessBroken(context.cache.ask([...checks, ...alternative]))
+    const readsCauses = deadEndSinceMs !== undefined || clock.now() - causesReadMs >= CAUSE_POLL_MS
+    if (readsCauses) causesReadMs = clock.now()
+    const causes = readsCauses && !mayBeAtWork ? listCauseQueries(checks, context) : []
+    const observed = await context.unlessBroken(context.cache.ask([...checks, ...alternative, ...causes]))
     const failing = checks.filter(check => !checkHolds(check, observed.facts))
     const [firstFailing] = failing
     const lastFailing = failing.at(-1)
@@ -142,7 +149,13 @@ function describeUnmetCheck(
 }
 
 function findDeadEnd(check: Check, facts: Facts, { world }: StepContext): string | undefined {
-  return world.facts.get(check.fact)?.findDeadEnd?.(check, facts)
+  return world.facts.get(check.fact)?.findDeadEnd?.(check, facts, Object.keys(world.hosts))
+}
+
+function listCauseQueries(checks: readonly Check[], { world }: StepContext): readonly FactRef[] {
+  return checks.flatMap(
+    ({ fact }) => world.facts.get(fact)?.listCauseQueries?.(Object.keys(world.hosts)) ?? [],
+  )
 }
 
 /** Returns the preconditions that show whether a command of the step is still at work somewhere. */
@@ -170,7 +183,9 @@ export async function waitForPreconditionsWithTimeout(
   const longestSeconds = Math.max(...unmet.map(precondition => precondition.withinSeconds ?? 0))
   const checks = unmet.map(({ withinSeconds: _, ...check }) => check)
   const done = [...step.goal, ...listIdleChecks(step, context)]
-  const failure = await waitUntil(step, checks, longestSeconds, context, step.goal.length > 0 ? done : [])
+  const failure = await waitUntil(step, checks, longestSeconds, context, {
+    alternative: step.goal.length > 0 ? done : [],
+  })
   if (failure === undefined || failure.why === 'goal-not-met') return failure
   throw new StepFailed(failure)
 }

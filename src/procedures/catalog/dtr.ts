@@ -1,10 +1,16 @@
 import type { Product } from '../../compile/product.ts'
+import {
+  findDtrReplicaDeadEnd,
+  findDtrClusterDeadEnd,
+  listDtrCauseQueries,
+} from '../../diagnosis/deadEnds.ts'
 import { getDtrQuorums } from '../../diagnosis/quorums.ts'
 import { dtrModel } from '../../models/dtr/model.ts'
+import type { Fact } from '../../plan/fact.ts'
 import { routeCaFact, routeFact } from '../../products/balancer/ucpRoute.ts'
 import { blobLinksFact } from '../../products/dtr/blobLinks.ts'
 import { copyComparisonFact } from '../../products/dtr/copyComparison.ts'
-import { dtrFacts } from '../../products/dtr/facts.ts'
+import { dtrFacts, pingFact, clusterFact } from '../../products/dtr/facts.ts'
 import { imageIntegrityFact } from '../../products/dtr/images.ts'
 import { dtrStepKinds } from '../../products/dtr/kinds.ts'
 import { loginAddressFact } from '../../products/dtr/loginAddress.ts'
@@ -24,12 +30,19 @@ import { listDtrQueries, listDtrFindings } from '../apply/dtr/findings.ts'
 import { dtrStatus } from '../status/dtr.ts'
 import { assessDtrHealth, listDtrStatusQueries } from '../status/dtrHealth.ts'
 
+function withDeadEnd(fact: Fact): Fact {
+  const findDeadEnd = { [pingFact.name]: findDtrReplicaDeadEnd, [clusterFact.name]: findDtrClusterDeadEnd }[
+    fact.name
+  ]
+  return findDeadEnd ? { ...fact, findDeadEnd, listCauseQueries: listDtrCauseQueries } : fact
+}
+
 /** Everything that runbook needs to manage Docker Trusted Registry (DTR), later renamed Mirantis Secure Registry 2.x. */
 export const dtr: Product = {
   name: 'dtr',
   wanted: topology => asDtrTopology(topology) !== undefined,
   facts: [
-    ...dtrFacts,
+    ...dtrFacts.map(withDeadEnd),
     databaseWorksFact,
     loginWorksFact,
     majorityFact,

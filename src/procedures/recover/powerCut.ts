@@ -113,9 +113,11 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
       isBalancedNameDown(dtrTopology.topology, facts) ||
       !(fullTopology.ucp?.managers ?? []).every(willManage) ||
       diagnoseSwarm(fullTopology, facts).asleep.some(engine => engine.manager && !willManage(engine.host))
+    // Any replica may turn out to have been dropped, which only the list of another one shows.
+    const reporters = mayLoginFail ? [] : planned
     const goal: readonly Check[] = [
       ...planned.map(replica => ({ ...dtrPingQuery(replica), is: { database: true } })),
-      ...(mayLoginFail ? [] : [{ ...dtrClusterQuery(dtrTopology, first), is: { members } }]),
+      ...reporters.map(replica => ({ ...dtrClusterQuery(dtrTopology, replica), is: { members } })),
     ]
     return [
       ...starts,
