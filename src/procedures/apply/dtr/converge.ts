@@ -22,7 +22,7 @@ import { type DtrChanges, computeDtrChanges } from './changes.ts'
 import { buildRemoveHelperStep } from './clear.ts'
 import { buildInstallFirstReplicaStep } from './install.ts'
 import { buildJoinReplicaStep } from './join.ts'
-import { planLoginRepair } from './login.ts'
+import { planLoginRepair, listAbsentReplicaIdsNotRunning } from './login.ts'
 import { buildMigrateStorageStep } from './migrate.ts'
 import { planObjectStorage } from './objectStorage.ts'
 import { planPortChanges, planDtrReconfiguration } from './reconfigure.ts'
@@ -32,6 +32,14 @@ import { buildStartContainersStep, buildStartReplicaStep } from './start.ts'
 import { planLeavingBalancer, planUcpTrustChange } from './ucpTrustChange.ts'
 import { planDtrUpgrade } from './upgrade.ts'
 import { buildVerifyClusterStep } from './verify.ts'
+
+const UNSEEN_MEMBER = {
+  state: 'failed',
+  host: undefined,
+  version: '',
+  httpPort: undefined,
+  httpsPort: undefined,
+} as const
 
 export const convergeDtr: StepPlanner = context => planDtrSteps(context, false)
 
@@ -88,6 +96,9 @@ export function planDtrSteps(
     const willRejoin = hasId(replicas, member.id)
     steps.push(buildRemoveReplicaStep(stepContext, member, [...memberIds].sort(), needs(), willRejoin))
   }
+  // The login step removes lost replicas too, but is skipped if earlier steps have made logins work.
+  for (const id of loginsFail ? listAbsentReplicaIdsNotRunning(context) : [])
+    removeMember(context, { ...UNSEEN_MEMBER, id })
   for (const member of changes.unhealthyToRemove) removeMember(context, member)
   for (const buildStep of planLeavingBalancer(context)) steps.push(buildStep(needs()))
   if (!isShortOfReplicas) changePorts()

@@ -57,10 +57,13 @@ export function buildMoveLoginsStep(
 ): Step {
   const { contactReplica, installer, ucp, topology, facts } = context
   // A replica that DTR has dropped may still run, but never gets its database back.
-  const { leftovers } = context.changes.membership
+  const { leftovers, database } = context.changes.membership
+  const mayBeDropped = (replica: ReplicaSpec): boolean =>
+    database === 'no-login'
+      ? lookUpAnswer(dtrPingQuery(withCurrentPort(context, replica)), facts)?.database !== true
+      : leftovers.some(({ id }) => id === replica.id)
   const runningReplicas = installer.dtr.replicas.filter(
-    replica =>
-      getReplicaRunState(replica, facts) === 'running' && !leftovers.some(({ id }) => id === replica.id),
+    replica => getReplicaRunState(replica, facts) === 'running' && !mayBeDropped(replica),
   )
   const goal: readonly Check[] = [
     loginCheck,
@@ -146,7 +149,7 @@ export function buildReconfigureIfLoginFailsOp(context: DtrContext, replica: Rep
  * Returns the ids of the DTR replicas that are down and that the playbook wants removed.
  * DTR's `reconfigure` command fails while such a replica is still in the cluster.
  */
-function listAbsentReplicaIdsNotRunning({ topology, changes }: DtrContext): readonly string[] {
+export function listAbsentReplicaIdsNotRunning({ topology, changes }: DtrContext): readonly string[] {
   const isRunning = (id: string): boolean =>
     changes.membership.installed.some(replica => replica.id === id && replica.running)
   return (topology.absent?.replicas ?? []).filter(id => !isRunning(id))
