@@ -40,6 +40,8 @@ export interface Loss {
   readonly symptom: string
   /** The kinds of steps that would hide the loss, by installing anew or by backing up what is left. */
   readonly hiddenBy: readonly string[]
+  /** True if a host has seen that the registry's storage lacks its images. */
+  readonly isStorageEmptied?: boolean
   readonly isRestorableFrom: (backupSet: BackupSet) => boolean
 }
 
@@ -199,6 +201,7 @@ function findImageLoss(topology: Topology, facts: Facts): Loss | undefined {
     }[storage],
     part: 'openRegistry',
     is: storage === 'refilled' ? 'refilled' : 'gone',
+    isStorageEmptied: storage !== 'unseen',
     hiddenBy: [...registryStepKinds.map(({ kind }) => kind), 'backup.verify'],
     // Restoring a snapshot would overwrite surviving images, so a snapshot is usable only if the storage is empty.
     isRestorableFrom: ({ registry: backedUp, images }) =>

@@ -56,7 +56,7 @@ export async function findLostData(
   if (playbook.digest !== origin.inputs?.playbook && isStorageMoved)
     return `the storage in ${origin.named} was changed after run ${at.id} began, so runbook cannot tell whether the storage of that run still has its images. With the previous 'storage' setting it can`
   const { data, finding } = seen.restorable ?? {}
-  if (data?.is !== 'lost' || data.part !== 'openRegistry' || !finding) return undefined
+  if (data?.is !== 'lost' || data.part !== 'openRegistry' || finding?.severity !== 'error') return undefined
   return `${finding.code}: ${finding.message}`
 }
 

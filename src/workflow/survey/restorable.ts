@@ -159,15 +159,20 @@ function judgeLoss(
   )
   if (newest === undefined) return undefined
   if (loss.is === 'refilled') return { finding: warnOfWipedStorage(loss, newest.name), data: INTACT }
-  const isUninstalled = loss.part === 'cluster' || listRegistryAccesses(topology, facts).length === 0
-  if (loss.part !== 'dtr' && isUninstalled && wasResetSince(topology, facts, newest.name))
-    return { finding: warnOfInstallAfterReset(loss, newest.name), data: INTACT }
   const restore = formatCommand({ verb: 'restore', file, flags: { set: newest.name } })
   const mismatches = newest.set ? findRestoreBlockers(topology, newest.set, facts) : []
   const wayBack = mismatches[0] ? { explain: mismatches[0].code } : { set: newest.name }
-  return unlessAccepted({
-    finding: reportRestorableBackup(loss, newest, restore, mismatches),
+  const lost = {
     data: { is: 'lost', part: loss.part, recipe: loss.recipe, wayBack },
     source: newest,
+  } as const
+  const restorable = unlessAccepted({
+    ...lost,
+    finding: reportRestorableBackup(loss, newest, restore, mismatches),
   })
+  const isUninstalled = loss.part === 'cluster' || listRegistryAccesses(topology, facts).length === 0
+  if (loss.part === 'dtr' || !isUninstalled || !wasResetSince(topology, facts, newest.name)) return restorable
+  // A reset leaves the storage alone, so it does not explain an empty one. `apply` goes on, and `status` advises the backup.
+  const finding = warnOfInstallAfterReset(loss, newest.name)
+  return loss.isStorageEmptied ? { ...restorable, finding } : { finding, data: INTACT }
 }
