@@ -154,7 +154,10 @@ async function readSignsOfRun(run: StoredRun, look: RunLook, io: Io): Promise<Ru
     edited: isEdited ? await findEditedSteps(run, quiet) : undefined,
     lostData: await findLostData(run, quiet, look),
   }
-  return judgeRun(signs).is === 'outdated'
-    ? { ...signs, isNewPlanAccepted: await look.tryNewPlan?.(run) }
-    : signs
+  const state = judgeRun(signs)
+  if (state.is !== 'outdated') return signs
+  // Nobody who only follows advice should begin to remove a cluster.
+  return run.origin.by?.verb === 'reset'
+    ? { ...signs, givenUp: `${state.why}; type the reset again if it is still wanted` }
+    : { ...signs, isNewPlanAccepted: await look.tryNewPlan?.(run) }
 }
