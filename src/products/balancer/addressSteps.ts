@@ -146,9 +146,14 @@ export function listKeepalivedHostsWithIpHolderLast(
     const { ours: isWrittenByRunbook, holds } = lookUpAnswer(keepalivedQuery(host), facts) ?? {}
     return isWrittenByRunbook ? [{ host, holdsAddress: holds }] : []
   })
-  return [...configuredHosts]
-    .sort((a, b) => Number(a.holdsAddress) - Number(b.holdsAddress))
-    .map(({ host }) => host)
+  // keepalived goes on running when its configuration is deleted. Only the other balancers still know of it then.
+  const peers = configuredHosts.flatMap(({ host }) => lookUpAnswer(keepalivedQuery(host), facts)?.peers ?? [])
+  return [
+    ...hosts.filter(host => peers.includes(host) && lookUpAnswer(keepalivedQuery(host), facts) === null),
+    ...configuredHosts
+      .toSorted((a, b) => Number(a.holdsAddress) - Number(b.holdsAddress))
+      .map(({ host }) => host),
+  ]
 }
 
 const addressStepId = (host: HostName): string => `loadBalancer.address@${host}`
