@@ -1,4 +1,5 @@
 import { getClusterSpec } from '../compile/clusterSpec.ts'
+import { lockableHosts } from '../compile/usedHosts.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../plan/fact.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { type BackupRecord, backupSetsFact } from '../products/backupSets/facts.ts'
@@ -31,11 +32,24 @@ export function listBackupRecordQueries(topology: Topology) {
   )
 }
 
+/** Queries the other hosts if the plan prunes, since the managers that are about to leave may have the only records. */
+export function listFormerManagerRecordQueries(topology: Topology) {
+  const managers = getClusterSpec(topology)?.managers
+  const others =
+    managers && topology.prune ? lockableHosts(topology).filter(host => !managers.includes(host)) : []
+  return others.map(host => factQuery(backupSetsFact, host))
+}
+
 /** Returns the backup records of all managers, newest first; undefined if no manager answered. */
 function listBackupRecords(topology: Topology, facts: Facts): readonly BackupRecord[] | undefined {
   const recordsPerHost = listBackupRecordQueries(topology).map(query => lookUpAnswer(query, facts))
   if (!recordsPerHost.some(Boolean)) return undefined
-  return recordsPerHost.flatMap(records => records ?? []).sort((a, b) => a.ageSeconds - b.ageSeconds)
+  const swarmIds = listSwarmIds(topology, facts)
+  const ofFormerManagers = listFormerManagerRecordQueries(topology)
+    .flatMap(query => lookUpAnswer(query, facts) ?? [])
+    .filter(({ swarm = '' }) => swarmIds.includes(swarm))
+  const records = [...recordsPerHost.flatMap(records => records ?? []), ...ofFormerManagers]
+  return records.sort((a, b) => a.ageSeconds - b.ageSeconds)
 }
 
 function includesDtr({ parts }: BackupRecord): boolean {

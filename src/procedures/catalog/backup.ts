@@ -1,5 +1,5 @@
 import type { Product } from '../../compile/product.ts'
-import { listBackupRecordQueries } from '../../diagnosis/backupFreshness.ts'
+import { listBackupRecordQueries, listFormerManagerRecordQueries } from '../../diagnosis/backupFreshness.ts'
 import { backupModel } from '../../models/backup/model.ts'
 import { backupFacts } from '../../products/backupSets/facts.ts'
 import { backupStepKinds } from '../backup/kinds.ts'
@@ -11,7 +11,10 @@ export const backup: Product = {
   name: 'backup',
   wanted: topology => topology.backup !== undefined,
   facts: backupFacts,
-  listPlanningQueries: listBackupRecordQueries,
+  listPlanningQueries: topology => [
+    ...listBackupRecordQueries(topology),
+    ...listFormerManagerRecordQueries(topology),
+  ],
   plays: { converge: () => [] },
   quorums: () => [],
   healthy: () => [],
