@@ -39,6 +39,7 @@ export function checkCertificates(
       ...checkPrivateKey(supplied, chain, leaf),
       ...checkChain(supplied.path, chain, authorities),
       ...checkHostNames(supplied, leaf),
+      ...checkExtraUcpNames(topology, supplied, leaf),
       ...checkValidityDates(supplied.path, [...chain, ...authorities], nowMs),
     ]
   })
@@ -215,6 +216,17 @@ function checkHostNames({ path, names }: SuppliedCertificate, leaf: X509Certific
       : `the certificate is not for ${missing.join(', ')}, but for ${leaf.subjectAltName}`
   const help = 'get a certificate that lists these names as subject alternative names'
   return [createFinding('RB0216', [...path, 'cert'], message, help)]
+}
+
+/** Warns of the names in `ucp.sans` that UCP's certificate lacks. Only their clients fail, and no step can add them. */
+function checkExtraUcpNames(
+  { ucp }: Topology,
+  supplied: SuppliedCertificate,
+  leaf: X509Certificate,
+): readonly Finding[] {
+  const names =
+    supplied.path[0] === 'ucp' ? (ucp?.sans ?? []).filter(name => !supplied.names.includes(name)) : []
+  return checkHostNames({ ...supplied, names }, leaf).map(finding => ({ ...finding, severity: 'warning' }))
 }
 
 function checkValidityDates(
