@@ -126,6 +126,17 @@ export function isBackupFresh({ simulation, playbook }: Site, { ofRunningVersion
   )
 }
 
+/** True if the newest backup was made on a manager or replica that has been removed. A restore needs its address or id. */
+export function isBackupOfFormerMember(site: Site): boolean {
+  const { swarm, dtr } = listCompleteSets().at(-1) ?? {}
+  const holders = listDataHosts(site)
+  const replicaHosts = [...holders.dtr, ...(site.playbook.dtr?.replicas.map(({ host }) => host) ?? [])]
+  return (
+    (!!swarm?.host && ![...holders.swarm, ...listManagers(site.playbook)].includes(swarm.host)) ||
+    (dtr !== undefined && !replicaHosts.includes(dtr.host))
+  )
+}
+
 export function listStoreUrls({ simulation }: Site): readonly string[] {
   return Object.keys(simulation.shared['storage'] ?? {})
 }

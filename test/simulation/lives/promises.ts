@@ -16,8 +16,14 @@ export function listUndoneWork(site: Site, command: string, before: Before): rea
   const { simulation, playbook } = site
   const [, verb] = command.split(' ')
   if (/ --(dry-run|without)\b/.test(command)) return []
+  // No command can add a name to a certificate of the playbook. `status` must still report it as work.
+  const isWithinReach = (difference: string): boolean =>
+    !playbook.ucp?.certificates || !difference.startsWith('ucp.sans ')
   if (verb === 'apply')
-    return [...listDifferences(site), ...(command.includes('--prune') ? listLeftovers(site) : [])]
+    return [
+      ...listDifferences(site).filter(isWithinReach),
+      ...(command.includes('--prune') ? listLeftovers(site) : []),
+    ]
   if (verb === 'collect' || verb === 'drill') return before.isUntouched ? listDifferences(site) : []
   if (verb === 'backup')
     return listCompleteSets().at(-1)?.set === before.newestSet

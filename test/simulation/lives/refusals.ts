@@ -7,7 +7,14 @@ import { getOsState } from '../../../src/os/bareHost.ts'
 import { getSimulatedStore } from '../../../src/models/state/storage.ts'
 import { getSimulatedUcp } from '../../../src/models/state/ucp.ts'
 import { readSimulatedHostState } from '../../../src/steps/kinds/simulatedState.ts'
-import { isBackupFresh, listCompleteSets, listDataHosts, listStoreUrls, REPOSITORY } from './data.ts'
+import {
+  isBackupFresh,
+  isBackupOfFormerMember,
+  listCompleteSets,
+  listDataHosts,
+  listStoreUrls,
+  REPOSITORY,
+} from './data.ts'
 import { listLeftovers } from './declared.ts'
 import {
   type Certificates,
@@ -213,7 +220,8 @@ const permittedRefusals: { readonly [reason: string]: PermittedRefusal } = {
   // The others are answered by a command, and not by an edit.
   'an irreversible change needs a recent backup': {
     codes: 'RB0830 RB0869 RB0882',
-    findEdits: site => !isBackupFresh(site, { ofRunningVersions: true }) && {},
+    findEdits: site =>
+      (!isBackupFresh(site, { ofRunningVersions: true }) || isBackupOfFormerMember(site)) && {},
   },
   'a replica that has left the playbook has to be pruned first': {
     codes: 'RB0855',
@@ -225,6 +233,10 @@ const permittedRefusals: { readonly [reason: string]: PermittedRefusal } = {
   'a reset takes no node along that has left the playbook': {
     codes: 'RB0835',
     findEdits: site => listLeftovers(site).includes('a removed node is still in the swarm') && {},
+  },
+  'no layer is deleted while a member that has left the playbook takes pushes': {
+    codes: 'RB1052',
+    findEdits: site => listLeftovers(site).includes('a removed member still runs the registry') && {},
   },
   'a former balancer has to be pruned first': {
     codes: 'RB0639',
