@@ -438,3 +438,24 @@ an apply is not resumed while the logins lack their balancer:
 a backup is planned anew after an edit that changes only the playbook's text:
   - 'registry-ha: next-run link-lost 2 0; power-off r3; backup create; power-on r3; set registry.uid 5000'
   - resume --replan 0 backup.papers
+a lost replica is removed although logins work again by themselves:
+  - 'dtr-ha: power-off m1; power-off m2; power-off d1; follow-advice'
+  - recover dc-loss 0 docker.refound dtr.remove; never dc-loss 15
+nobody waits for a replica that DTR has dropped:
+  - 'dtr-ha: power-off d3; follow-advice; stop-engines'
+  - apply 15 docker.engine@m1; recover site-rejoin 0 dtr.join@d3
+nobody waits for a replica whose containers are gone:
+  - 'dtr-ha: next-run host-dies 18 0; set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply --prune; wipe-replica d2'
+  - resume 15; apply 0 dtr.join@d2
+a reset does not explain an empty storage:
+  - 'registry-ha: reset; lose-storage'
+  - status RB1120 next:restore; restore 0 restore.images
+status never advises to begin a reset:
+  - 'swarm-ha: next-run link-lost 0 8; reset'
+  - abandon 0; never docker.leave
+keepalived is stopped on a balancer that has lost its configuration:
+  - 'registry-ha: set loadBalancer.address null; delete-file lb1 /etc/keepalived/keepalived.conf'
+  - apply --prune 0 loadBalancer.addressGone@lb1
+the backup records of managers that are about to leave count:
+  - 'swarm-ha: replace-disk m1; apply; set swarm.managers ["m1","m4","m5"]; apply --prune'
+  - apply --prune 0 swarm.leave@m2; never --prune 12
