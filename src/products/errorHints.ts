@@ -167,3 +167,8 @@ export function findHintForErrorOutput(lines: readonly string[]): string | undef
   }
   return undefined
 }
+
+/** True if the swarm has refused an update because the object had changed since the client read it, as by a node's heartbeat. */
+export function isSwarmUpdateConflict(lastLines: readonly string[]): boolean {
+  return /^Error response from daemon: .*update out of sequence/.test(lastLines.at(-1) ?? '')
+}

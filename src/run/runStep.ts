@@ -26,6 +26,9 @@ const RETRY_MS = 5_000
 /** Maximum number of times a step is started automatically when its outcome keeps being unknown. */
 const MAX_STARTS = 2
 
+/** Maximum number of attempts of a step whose command keeps failing with a transient error. */
+const MAX_TRANSIENT_ATTEMPTS = 4
+
 /**
  * Runs one step and records its result in the journal. The order matters for safety:
  * 1. Check the desired state (`goal`). If it already holds, the step is done.
@@ -192,7 +195,9 @@ async function runAttempts(
       // If the success checks could not be read, fail instead of retrying, because the step may have succeeded.
       if (unmetGoal !== undefined && unmetGoal.why !== 'goal-not-met') throw new StepFailed(unmetGoal)
     } catch (error) {
-      if (retries === 0 || !isRetryableFailure(error) || context.stop.aborted) throw error
+      const mayRetry =
+        retries > 0 || (attempt < MAX_TRANSIENT_ATTEMPTS && isTransientFailure(step, error, context))
+      if (!mayRetry || !isRetryableFailure(error) || context.stop.aborted) throw error
       retries -= 1
       starts = 0
       await context.unlessBroken(context.world.clock.sleep(RETRY_MS))
@@ -219,6 +224,13 @@ async function runStepAttempt(step: Step, progress: AttemptProgress, context: St
       })
   if (!unknownOutcome && unmetGoal) throw new StepFailed(unmetGoal)
   return { unknownOutcome, unmetGoal }
+}
+
+function isTransientFailure({ inDoubt }: Step, error: unknown, { world }: StepContext): boolean {
+  const failure = error instanceof StepFailed ? error.failure : undefined
+  return (
+    inDoubt === 'repeat' && failure?.why === 'exit' && world.isTransientError?.(failure.lastLines) === true
+  )
 }
 
 function isRetryableFailure(error: unknown): boolean {

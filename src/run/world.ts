@@ -47,6 +47,8 @@ export interface World {
    */
   readonly maxPollPauseMs?: number
   readonly redact: Redact
+  /** True if a command that ended with these lines has changed nothing, and may succeed a moment later. */
+  readonly isTransientError?: (lastLines: readonly string[]) => boolean
   /** Opens a backup store. Required for backup and restore steps. @throws StoreError if the store is unusable */
   readonly openStore?: (store: StoreAddress, sessions: Sessions) => Store
   /** Copies images between registries. Required for steps that copy images. */

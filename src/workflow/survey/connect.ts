@@ -15,6 +15,7 @@ import { decodeIfDigestMatches } from '../../plan/encoding.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { Digest, HostName, Json, Plan } from '../../plan/step.ts'
 import type { SshSpec } from '../../playbook/topology.ts'
+import { isSwarmUpdateConflict } from '../../products/errorHints.ts'
 import { MAX_POLL_PAUSE_MS } from '../../run/longPoll.ts'
 import { createRedact } from '../../run/redact.ts'
 import type { World } from '../../run/world.ts'
@@ -66,6 +67,7 @@ export function connectWorld(options: WorldOptions): World {
     clock: io.clock,
     ...(io.simulation === undefined && detour === undefined && { maxPollPauseMs: MAX_POLL_PAUSE_MS }),
     redact,
+    isTransientError: isSwarmUpdateConflict,
     openStore: (store, sessions) => openStore(store, { folder, secret: masked, sessions, env: io.env }),
     copyImages: async (...args) =>
       (await import('../../adapters/imageCopy/copyImages.ts')).createImageCopier(io.clock)(...args),

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { Unreachable } from '../../../src/hosts/session.ts'
 import type { Op, Step } from '../../../src/plan/step.ts'
+import { isSwarmUpdateConflict } from '../../../src/products/errorHints.ts'
 import type { Event } from '../../../src/run/event.ts'
 import type { StepRun } from '../../../src/run/fold.ts'
 import type { World } from '../../../src/run/world.ts'
@@ -233,6 +234,29 @@ describe('an op that ends badly', () => {
     calls = -9
     const again = await go(planOf({ ...joinA, retries: 1 }), setting({ a }))
     expect(only(again)).toMatchObject({ state: 'failed', attempt: 2, failure: { why: 'exit' } })
+  })
+
+  it('is tried again, three times at most, if the swarm refused an update as out of sequence', async () => {
+    let conflicts = 2
+    let isUpdated = false
+    const a = scripted({
+      exec: (_, { onLine }) => {
+        isUpdated = --conflicts < 0
+        if (isUpdated) return ok()
+        onLine('err', 'Error response from daemon: rpc error: code = Unknown desc = update out of sequence')
+        return bad(1)
+      },
+    })
+    a.show = () => (isUpdated ? up : null)
+    const play = async (inDoubt: 'repeat' | 'ask') => {
+      const given = setting({ a })
+      const world = { ...given.world, isTransientError: isSwarmUpdateConflict }
+      return only(await go(planOf({ ...joinA, inDoubt }), { ...given, world }))
+    }
+    expect(await play('repeat')).toMatchObject({ state: 'done', attempt: 3 })
+    ;[conflicts, isUpdated] = [99, false]
+    expect(await play('repeat')).toMatchObject({ state: 'failed', attempt: 4 })
+    expect(await play('ask')).toMatchObject({ state: 'failed', attempt: 1 })
   })
 
   it('looks at every line by itself', async () => {
