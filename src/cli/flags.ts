@@ -164,7 +164,8 @@ export const flags = {
   digest: stringFlag('Sign without asking, but only the plan with this digest (at least 12 digits)'),
   listen: numberFlag('Serve the page on this port of 127.0.0.1'),
   wait: booleanFlag('Wait until it is over, and exit as it did'),
-  keep: stringFlag('Create the simulated cluster in this folder and keep it'),
+  keep: stringFlag('Create the simulated cluster in this folder and keep it, as a sandbox'),
+  bare: booleanFlag('Leave the hosts empty, instead of building what the playbook declares'),
 } as const
 
 export type FlagName = keyof typeof flags

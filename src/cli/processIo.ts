@@ -4,13 +4,26 @@ import { Quit } from '../adapters/terminal/exit.ts'
 import { isInputDisabled, canPrompt } from '../adapters/terminal/interactive.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { choosePager, showInPager } from '../adapters/terminal/pager.ts'
+import { findSandbox } from '../adapters/terminal/sandbox.ts'
 import { createSteadyClock } from '../adapters/terminal/steadyClock.ts'
 import { escapeControlsExceptColours } from '../views/escapeControls.ts'
 import { noPaint, type Paint } from '../views/layout.ts'
 import { formatWorkflowCommand } from '../views/workflowCommand.ts'
+import { enterSandbox } from './sandbox/io.ts'
 
-/** Connects runbook to the process's standard streams. If `colour` is undefined, only terminals get colour. */
+/**
+ * Connects runbook to the process's standard streams, and to the sandbox if it starts in one.
+ * If `colour` is undefined, only terminals get colour.
+ */
 export function createProcessIo(colour: boolean | undefined, noInput = false): Io {
+  const io = createStreamIo(colour, noInput)
+  const sandbox = findSandbox(io.cwd)
+  if (sandbox === undefined) return io
+  io.err(`${io.errPaint.yellow('[sandbox] simulated hosts; nothing real is reached')}\n`)
+  return enterSandbox(sandbox, io)
+}
+
+function createStreamIo(colour: boolean | undefined, noInput: boolean): Io {
   const { stdout, stderr, stdin } = process
   const env = noInput ? { ...process.env, RUNBOOK_NO_INPUT: '1' } : process.env
   const isCi = (env['CI'] ?? '') !== '' && env['CI'] !== 'false'

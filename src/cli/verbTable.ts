@@ -2,6 +2,7 @@ import { drillVerb } from './drillVerb.ts'
 import type { FlagName } from './flags.ts'
 import { migrateVerb } from './migrateVerb.ts'
 import { newVerb } from './newVerb.ts'
+import { sandboxVerb } from './sandboxVerb.ts'
 import { teamVerb } from './teamVerb.ts'
 import type { VerbEntry } from './verbEntry.ts'
 
@@ -412,6 +413,7 @@ export const verbTable: readonly VerbEntry[] = [
     requiredArguments: 'bash, zsh or fish',
     load: async () => (await import('./completionCommand.ts')).completion,
   },
+  sandboxVerb,
   {
     usage: 'demo',
     description: 'Run a demonstration on a simulated cluster; needs neither root nor a network',

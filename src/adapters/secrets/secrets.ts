@@ -3,9 +3,11 @@ import { readFileSync, statSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { toUtf8 } from '../../plan/encoding.ts'
 import { Quit } from '../terminal/exit.ts'
+import { requireSameSandbox } from '../terminal/sandbox.ts'
 import { readSecretAge } from './age.ts'
 import { readSecretCommand, promptForSecret } from './command.ts'
 import { findSecretFilePermissionProblem, describeReadError } from './fileMode.ts'
+import { makeUpSecret } from './madeUp.ts'
 
 /** Returns all `{secret: …}` references nested in a value, sorted and without duplicates. */
 export function listSecretReferences(value: unknown): readonly string[] {
@@ -32,6 +34,8 @@ export async function fetchSecrets(
   references: readonly string[],
   sources: SecretSources,
 ): Promise<(reference: string) => string> {
+  const sandbox = requireSameSandbox(sources.folder)
+  if (sandbox !== undefined) return reference => makeUpSecret(sandbox, reference)
   const decrypted = new Map<string, SecretResult>()
   for (const reference of references) {
     const [, path] = /^age:(.+)$/s.exec(reference) ?? []

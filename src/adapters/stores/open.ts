@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto'
-import { isAbsolute, join } from 'node:path'
+import { isAbsolute, join, resolve } from 'node:path'
 import type { StoreAddress } from '../../plan/step.ts'
 import type { Bytes, Store } from '../../run/store.ts'
 import type { Sessions } from '../../run/world.ts'
+import { requireSameSandbox } from '../terminal/sandbox.ts'
 import { createAgeCipher } from './age.ts'
 import { openDirectoryStore } from './directory.ts'
 import { openHostFolderStore } from './hostFolder.ts'
@@ -19,7 +20,9 @@ export interface OpenStoreOptions {
 }
 
 /** Opens the backup store that a playbook declares. Makes no request yet. */
-export function openStore(store: StoreAddress, options: OpenStoreOptions): Store {
+export function openStore(declared: StoreAddress, options: OpenStoreOptions): Store {
+  const sandbox = requireSameSandbox(options.folder)
+  const store = sandbox === undefined ? declared : moveIntoSandbox(declared, options.folder, sandbox)
   const { secret } = options
   const raw = openRawStore(store, options)
   const seal = store.age && createAgeCipher(store.age.recipients, store.age.identity, secret)
@@ -45,6 +48,13 @@ export function openStore(store: StoreAddress, options: OpenStoreOptions): Store
     folders: async () => [...(await raw.folders())].sort(),
     remove: folder => raw.remove(folder),
   }
+}
+
+/** Replaces a bucket, or a folder outside of the sandbox, by a folder in it. Drops the encryption, whose key is not there. */
+function moveIntoSandbox(store: StoreAddress, folder: string, sandbox: string): StoreAddress {
+  if ('host' in store) return { host: store.host, path: store.path }
+  const place = 's3' in store ? `/${store.s3.bucket}/${store.s3.prefix}` : resolve(folder, store.directory)
+  return { directory: place.startsWith(`${sandbox}/`) ? place : join(sandbox, 'stores', resolve(place)) }
 }
 
 function isStoredUnencrypted(name: string): boolean {

@@ -2,6 +2,7 @@ import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import type { StoreAddress } from '../../plan/step.ts'
 import { Quit } from '../terminal/exit.ts'
+import { getSandbox } from '../terminal/sandbox.ts'
 import { createAgeCipher } from './age.ts'
 
 /** Encrypts and decrypts one byte, so that a wrong backup key is detected before a long backup starts. */
@@ -9,6 +10,8 @@ export async function requireWorkingDecryptionKey(
   { recipients, identity }: NonNullable<StoreAddress['age']>,
   secret: (reference: string) => string,
 ): Promise<void> {
+  // A sandbox does not encrypt its backups.
+  if (getSandbox() !== undefined) return
   const cipher = createAgeCipher(recipients, identity, secret)
   try {
     const ciphertext = await buffer(cipher.sealed(Readable.from([Uint8Array.of(0)])))

@@ -1,6 +1,7 @@
 import type { SshOptions } from '../../hosts/login/options.ts'
 import type { Connect } from '../../hosts/session.ts'
 import type { Host } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
 import type { Clock } from '../../run/world.ts'
 import type { Paint } from '../../views/layout.ts'
 import type { Terminal } from '../../views/progress.ts'
@@ -13,9 +14,11 @@ export interface Detour {
   readonly options: Pick<SshOptions, 'knownHosts' | 'privateKeys' | 'agent'>
 }
 
-/** Simulated hosts in this process, which a command uses in place of SSH. */
+/** Simulated hosts, which a command uses in place of the playbook's. */
 interface SimulationHooks {
   readonly connect: Connect
+  /** Called with each playbook that is loaded. */
+  readonly onPlaybook?: (playbook: { readonly topology: Topology; readonly digest: string }) => void
   /** Called with each plan that is shown before a run. */
   readonly onPlan: (report: PlanReport) => void
 }

@@ -1,95 +1,118 @@
-import { randomBytes } from 'node:crypto'
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { join, relative, resolve } from 'node:path'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
-import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { OutputKind } from '../../adapters/terminal/options.ts'
-import { findOrUnpackExamplesFolder } from '../../adapters/terminal/package.ts'
+import { findOrUnpackExamplesFolder, readShippedFile } from '../../adapters/terminal/package.ts'
 import type { Connect } from '../../hosts/session.ts'
 import { hasOtherSignalHandler } from '../../hosts/signals.ts'
+import { quote } from '../../plan/quote.ts'
 import { formatDuration } from '../../views/layout.ts'
-import { serveSimulatedClusterOverSsh } from '../../workflow/demo/simulatedCluster.ts'
-import { loadValidPlaybook } from '../../workflow/survey/load.ts'
+import { copyPlaybook, createSandboxHosts } from '../../workflow/sandbox/create.ts'
+import { serveSandbox } from '../../workflow/sandbox/server.ts'
+import { enterSandbox } from '../sandbox/io.ts'
 import { apply } from './apply.ts'
+import { drillRun } from './drill.ts'
 import { plan } from './plan.ts'
 import { resume } from './resume.ts'
-import { status } from './status.ts'
 
 interface DemoArgs {
   readonly output: OutputKind
   readonly keep?: string
 }
 
-/** Number of simulated seconds per real second. */
-const SPEED_FACTOR = 40
 const file = 'dtr-ha.yml'
+const drill = 'drills/dtr-replica-loss.yml'
+const READING_SECONDS = 15
+const SCREEN_LINES = 19
 
-/** Demonstrates plan, apply, resume and status on a simulated cluster, using real SSH on the loopback interface. */
+/** Demonstrates plan, apply, resume and a drill in a sandbox. */
 export async function demo(args: DemoArgs, io: Io): Promise<number> {
   const startedMs = performance.now()
-  const folder =
-    args.keep === undefined ? mkdtempSync(join(tmpdir(), 'runbook-demo-')) : resolve(io.cwd, args.keep)
-  const cleanUp = (): void => {
-    if (args.keep === undefined) rmSync(folder, { recursive: true, force: true })
-  }
+  const folder = createDemoFolder(args.keep, io)
   // Exit on a closed output pipe or Ctrl-C, so that the exit handler cleans up after the demo.
   process.stdout.once('error', () => process.exit())
-  process.once('exit', cleanUp).once('SIGINT', () => {
+  process.once('exit', () => args.keep === undefined && rmSync(folder, { recursive: true, force: true }))
+  process.once('SIGINT', () => {
     // While `apply` is running, its own SIGINT handler stops the run cleanly, so do not exit here.
     if (!hasOtherSignalHandler('SIGINT')) process.exit(exits.interrupted)
   })
-  mkdirSync(folder, { recursive: true })
-  const playbooks = findOrUnpackExamplesFolder()
-  mkdirSync(join(folder, 'files'), { recursive: true })
-  // Write new files instead of copying the examples, because copies would inherit a read-only installation's
-  // permissions.
-  for (const name of [
-    file,
-    ...readdirSync(join(playbooks, 'files')).map(fileName => join('files', fileName)),
-  ])
-    writeFileSync(join(folder, name), readFileSync(join(playbooks, name)))
-  const { topology } = await loadValidPlaybook(file, { ...io, cwd: folder })
-  const env = { ...io.env, UCP_ADMIN_PASSWORD: randomBytes(12).toString('base64url') }
+  await copyPlaybook(join(findOrUnpackExamplesFolder(), file), folder)
+  mkdirSync(join(folder, 'drills'))
+  writeFileSync(join(folder, drill), readShippedFile(`playbooks/${drill}`))
+  await createSandboxHosts(folder, file, true, io)
+  const server = await serveSandbox(folder, {
+    spoil: connect => failFirstMatchingCommand(connect, /\bdtr:\S+ join\b/),
+  })
   const restartHint = args.keep === undefined ? { insteadOfResume: 'runbook demo' } : {}
-  const spoil = (connect: Connect): Connect => failFirstMatchingCommand(connect, /\bdtr:\S+ join\b/)
-  const { io: demoIo, close } = await serveSimulatedClusterOverSsh(
-    topology,
-    { ...io, ...restartHint, cwd: folder, env },
-    { speedFactor: SPEED_FACTOR, spoil },
-  )
-  const printHeading = (text: string): void => io.out(`\n${io.outPaint.bold(`== ${text}`)}\n`)
-  const runArgs = { output: args.output, parallel: 10, runsDir: '.runbook/runs' }
-  const applyArgs = { ...runArgs, file, dryRun: false, yes: true, brief: true }
   try {
-    printHeading(
-      `${Object.keys(topology.hosts).length} bare hosts, pretended, behind real SSH; time runs ${SPEED_FACTOR} times as fast`,
-    )
-    printHeading(formatCommand({ verb: 'plan', file }))
-    requireDemoExitCode(
-      await plan(
-        { file, format: 'text', offline: false, detailedExitcode: false },
-        { ...demoIo, page: demoIo.out },
-      ),
-      exits.ok,
-    )
-    printHeading(`${formatCommand({ verb: 'apply', file })}   (one vendor command is made to fail)`)
-    requireDemoExitCode(await apply(applyArgs, demoIo), exits.failed)
-    printHeading('runbook resume   (goes on; nothing is done twice)')
-    requireDemoExitCode(await resume(runArgs, demoIo), exits.ok)
-    printHeading(`${formatCommand({ verb: 'apply', file })}   (again)`)
-    requireDemoExitCode(await apply(applyArgs, demoIo), exits.ok)
-    printHeading(formatCommand({ verb: 'status', file }))
-    requireDemoExitCode(await status({ file, json: false }, demoIo), exits.ok)
-    const where =
-      args.keep === undefined ? 'nothing is left behind' : `playbook and journals are in ${folder}`
-    printHeading(`That was ${formatDuration((performance.now() - startedMs) / 1000)} of your time; ${where}`)
-    return exits.ok
+    await playScenes(args.output, enterSandbox(folder, { ...io, ...restartHint, cwd: folder }), io)
   } finally {
-    await close()
-    cleanUp()
+    await server.stop()
   }
+  const took = `That was ${formatDuration((performance.now() - startedMs) / 1000)} of your time`
+  const [where, first] =
+    args.keep === undefined
+      ? ['nothing is left behind', 'runbook sandbox up && cd sandbox']
+      : ['the cluster is kept as a sandbox', `cd ${quote(relative(io.cwd, folder) || '.')}`]
+  io.out(`
+${io.outPaint.bold(`== ${took}; ${where}`)}
+To lose a quorum yourself, and be told the way back:
+  ${first}
+  runbook sandbox break host d2 d3
+  runbook status ${file}
+`)
+  return exits.ok
+}
+
+/** A folder that has other files does not become a sandbox; it gets a new one in it. */
+function createDemoFolder(keep: string | undefined, io: Io): string {
+  if (keep === undefined) return mkdtempSync(join(tmpdir(), 'runbook-demo-'))
+  const folder = resolve(io.cwd, keep)
+  return existsSync(folder) && readdirSync(folder).length > 0 ? mkdtempSync(join(folder, 'sandbox-')) : folder
+}
+
+async function playScenes(output: OutputKind, sandbox: Io, io: Io): Promise<void> {
+  const printHeading = (text: string): void => io.out(`\n${io.outPaint.bold(`== ${text}`)}\n`)
+  const printLines = (name: string, from: RegExp): void =>
+    io.out(`${from.exec(readFileSync(join(sandbox.cwd, name), 'utf8'))?.[0].trimEnd() ?? ''}\n`)
+  const runArgs = { output, parallel: 10, runsDir: '.runbook/runs' }
+  const applyArgs = { ...runArgs, file, dryRun: false, yes: true, brief: true }
+
+  printHeading(`A sandbox of 9 bare, simulated hosts, and a part of ${file}`)
+  printLines(file, /^ucp:.*(?=^storage:)/ms)
+  await waitForReader(io)
+  printHeading(`runbook plan ${file}`)
+  const planArgs = { file, format: 'text', offline: false, detailedExitcode: false } as const
+  requireDemoExitCode(await plan(planArgs, { ...sandbox, page: text => io.out(shorten(text)) }), exits.ok)
+  await waitForReader(io)
+  printHeading(`runbook apply ${file}   (time is sped up, and one command is made to fail)`)
+  requireDemoExitCode(await apply(applyArgs, sandbox), exits.failed)
+  await waitForReader(io)
+  printHeading('runbook resume   (goes on where the run stopped)')
+  requireDemoExitCode(await resume(runArgs, sandbox), exits.ok)
+  await waitForReader(io)
+  printHeading(`runbook drill run ${drill} --mode live`)
+  printLines(drill, /^phases:.*/ms)
+  const drillArgs = { file: drill, mode: 'live', yes: true, drillsDir: '.runbook/drills' }
+  requireDemoExitCode(await drillRun(drillArgs, sandbox), exits.ok)
+}
+
+function shorten(text: string): string {
+  const lines = text.trimEnd().split('\n')
+  return `${lines.slice(0, SCREEN_LINES).join('\n')}\n  … and ${lines.length - SCREEN_LINES} more lines\n`
+}
+
+/** Keeps a scene on a terminal's screen until Enter is pressed, or for the time that it takes to read it. */
+async function waitForReader(io: Io): Promise<void> {
+  if (!io.interactive) return
+  const timeout = AbortSignal.timeout(READING_SECONDS * 1000)
+  await io
+    .question(`\nEnter goes on (by itself in ${READING_SECONDS} s) `, timeout)
+    .catch((error: unknown) => {
+      if (!timeout.aborted) throw error
+    })
 }
 
 function requireDemoExitCode(actual: number, expected: number): void {

@@ -17,7 +17,7 @@ const GOAL_NOT_MET: Exit = { code: 1, stdout: '', stderr: 'not yet, on pretended
 
 /** Simulates the playbook's own commands. A command that cannot be simulated is assumed to have had its intended effect. */
 export function simulateCustomCommands(
-  plan: Plan,
+  plan: Pick<Plan, 'steps'>,
   models: readonly CommandModel[],
   simulation: Simulation,
 ): CustomCommandSimulation {

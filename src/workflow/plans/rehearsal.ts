@@ -230,13 +230,16 @@ function describeStepDifference(extraSteps: readonly string[], missingSteps: rea
   ].join(', and ')
 }
 
-export function createSimulationSetup({ folder }: ValidPlaybook, simulation: Simulation): SimulationSetup {
+export function createSimulationSetup(
+  { folder, secret }: ValidPlaybook,
+  simulation: Simulation,
+): SimulationSetup {
   return {
     simulation,
     models: products.map(product => product.model),
     facts: indexFactDefinitions(products),
     // The fake secret contains characters that need escaping, so that leaks of an escaped form are detected too.
-    secret: reference => `pretended "&<'$/+ secret of ${reference}`,
+    secret: secret ?? (reference => `pretended "&<'$/+ secret of ${reference}`),
     file: (file, sha256) => readFileIfChecksumMatches(isAbsolute(file) ? file : join(folder, file), sha256),
     width: MAX_PARALLEL_STEPS,
     ask: (_, answer) => Promise.resolve({ by: 'the rehearsal', answer: pickAffirmativeAnswer(answer) }),

@@ -4,6 +4,7 @@ import { isAbsolute, join } from 'node:path'
 import { openStore } from '../../adapters/stores/open.ts'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { requireSameSandbox } from '../../adapters/terminal/sandbox.ts'
 import { refusePullRequestTargetJob } from '../../adapters/terminal/trusted.ts'
 import type { Product } from '../../compile/product.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
@@ -40,6 +41,7 @@ export interface WorldOptions {
  */
 export function connectWorld(options: WorldOptions): World {
   const { hosts, without = [], ssh, folder, products, secret, may, io } = options
+  requireSameSandbox(folder)
   if (may === 'change' && io.detour === undefined) refusePullRequestTargetJob(io.env)
   const redact = createRedact()
   const masked = (reference: string): string => {

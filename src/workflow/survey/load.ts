@@ -32,6 +32,8 @@ export interface ValidPlaybook {
   readonly without: readonly HostName[]
   /** The warnings and notes that `validate` reports, except those about certificates. */
   readonly findings?: readonly Finding[]
+  /** The values that its secrets have in a simulation, if these must outlast it. */
+  readonly secret?: (reference: string) => string
   /** Adds to each finding its file, line and column in the playbook. */
   readonly place: (findings: readonly Finding[]) => readonly PlacedFinding[]
 }
@@ -77,6 +79,7 @@ export async function loadValidPlaybook(
         : { finding, place: `${displayName(position.file)}:${position.line}:${position.column}` }
     })
   io.admit?.({ path, digest })
+  io.simulation?.onPlaybook?.({ topology, digest })
   const excluded = parseWithoutFlag(without, topology)
   const common = { file, path, folder: dirname(path), digest, set, place, findings: loaded.findings ?? [] }
   if (only === undefined) return { ...common, topology, without: excluded }

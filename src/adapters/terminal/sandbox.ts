@@ -1,0 +1,111 @@
+// The wall around a sandbox. A process that starts in a sandbox's folder is sealed before its command runs: Node's own
+// functions for opening connections and starting programs then refuse everything that is not listed here. So a command
+// needs no knowledge of the sandbox to be harmless in it.
+import childProcess from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
+import { Socket } from 'node:net'
+import { dirname, join, resolve } from 'node:path'
+import { Quit } from './exit.ts'
+
+export const SANDBOX_NOTE = 'runbook-sandbox.txt'
+export const SANDBOX_STATE = '.runbook-sandbox'
+
+/** Programs that work on local files only. git is limited to them by GIT_ALLOW_PROTOCOL. */
+const LOCAL_PROGRAMS = ['git', 'gpg', 'ssh-keygen']
+
+let sealedFolder: string | undefined
+let isExempt = false
+
+/** Returns the sandbox that contains a folder. Either of its two marks is enough. */
+export function findSandbox(start: string): string | undefined {
+  for (let folder = resolve(start); ; folder = dirname(folder)) {
+    if ([SANDBOX_NOTE, SANDBOX_STATE].some(mark => existsSync(join(folder, mark)))) return folder
+    if (folder === dirname(folder)) return undefined
+  }
+}
+
+/** Returns the sandbox in which this process is sealed. */
+export function getSandbox(): string | undefined {
+  return sealedFolder
+}
+
+/**
+ * Keeps a playbook, with its runs and drills, on its own side of the wall. Returns the sandbox, if there is one.
+ * @throws Quit if only one of this process and the playbook's folder is in the sandbox
+ */
+export function requireSameSandbox(playbookFolder: string): string | undefined {
+  const sandbox = findSandbox(playbookFolder)
+  if (sandbox === sealedFolder) return sandbox
+  throw sandbox === undefined
+    ? new Quit(
+        'refused',
+        `the playbook is in ${playbookFolder}, outside of this sandbox`,
+        'copy it into the sandbox to try it; leave the sandbox to use its real hosts',
+      )
+    : new Quit('refused', 'the playbook belongs to a sandbox', `run the command there: cd ${sandbox}`)
+}
+
+/** Cuts this process off from the network and from other programs, for good. */
+export function sealProcess(folder: string): void {
+  const wasSealed = sealedFolder !== undefined
+  sealedFolder = folder
+  if (wasSealed) return
+  process.env['GIT_ALLOW_PROTOCOL'] = 'file'
+  guardMethod(Socket.prototype, 'connect', describeConnection)
+  guardMethod(childProcess.ChildProcess.prototype, 'spawn', options =>
+    describeProgram((options as { readonly file: unknown }).file),
+  )
+  for (const name of ['spawnSync', 'execFileSync', 'execSync'])
+    guardMethod(childProcess, name, describeProgram)
+  syncBuiltinESMExports()
+}
+
+/** Lets one synchronous action through the wall: for the sandbox's own server, and for the user's pager. */
+export function bypassSeal<T>(action: () => T): T {
+  isExempt = true
+  try {
+    return action()
+  } finally {
+    isExempt = false
+  }
+}
+
+/** @param describe returns what the call would do, or undefined if it is harmless */
+function guardMethod(owner: object, name: string, describe: (argument: unknown) => string | undefined): void {
+  const original = Reflect.get(owner, name) as (...args: unknown[]) => unknown
+  Reflect.set(owner, name, function (this: unknown, ...args: unknown[]) {
+    const action = isExempt ? undefined : describe(args[0])
+    if (action === undefined) return original.apply(this, args)
+    const refusal = new Quit(
+      'refused',
+      `this command would ${action}, and nothing real can be reached from a sandbox`,
+      'run it outside of the sandbox, with the real playbook',
+    )
+    // End the command, because its caller would take the error for a network fault and try again.
+    process.nextTick(() => {
+      throw refusal
+    })
+    throw refusal
+  })
+}
+
+function describeConnection(target: unknown): string {
+  const { host, path } = [target].flat()[0] as { readonly host?: string; readonly path?: string | null }
+  return `connect to ${host ?? path ?? 'a server'}`
+}
+
+function describeProgram(program: unknown): string | undefined {
+  return LOCAL_PROGRAMS.includes(String(program)) ? undefined : `start ${String(program)}`
+}
+
+/** Calls `use` with the path of a sandbox's control socket. The path is relative, as it may have only about 100 bytes. */
+export function withControlSocket<T>(folder: string, use: (path: string) => T): T {
+  const before = process.cwd()
+  process.chdir(folder)
+  try {
+    return bypassSeal(() => use(join(SANDBOX_STATE, 'server.sock')))
+  } finally {
+    process.chdir(before)
+  }
+}

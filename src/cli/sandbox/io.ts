@@ -1,0 +1,153 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { Socket } from 'node:net'
+import { isSea } from 'node:sea'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { describeVersion } from '../../adapters/terminal/package.ts'
+import { bypassSeal, sealProcess } from '../../adapters/terminal/sandbox.ts'
+import { createSteadyClock } from '../../adapters/terminal/steadyClock.ts'
+import { type Connect, Unreachable } from '../../hosts/session.ts'
+import type { Step } from '../../plan/step.ts'
+import type { ValidPlaybook } from '../../workflow/survey/load.ts'
+import { createSkippingClock } from '../../workflow/sandbox/clock.ts'
+import {
+  type Call,
+  type CommandCalls,
+  connectToServer,
+  exchangeCalls,
+  stopServer,
+} from '../../workflow/sandbox/control.ts'
+import type { ServerCalls } from '../../workflow/sandbox/server.ts'
+import { readState } from '../../workflow/sandbox/state.ts'
+
+type Playbook = Pick<ValidPlaybook, 'topology' | 'digest'>
+
+interface Server {
+  readonly socket: Socket
+  readonly call: Call<ServerCalls>
+}
+
+interface SandboxIo extends Io {
+  /** Calls the sandbox's server, and starts one if none runs. @throws Quit if the sandbox is down */
+  readonly callServer: Call<ServerCalls>
+}
+
+/** Seals this process, and returns the input and output with which commands work on the sandbox's hosts. */
+export function enterSandbox(folder: string, io: Io): SandboxIo {
+  sealProcess(folder)
+  const clock = createSkippingClock(createSteadyClock(), readState(folder, 'clock')?.aheadMs ?? 0)
+  const open = { calls: 0, logins: 0, questions: 0 }
+  const count = <T>(kind: keyof typeof open, work: Promise<T>): Promise<T> => {
+    open[kind]++
+    return work.finally(() => open[kind]--)
+  }
+  const tick: CommandCalls['tick'] = async aheadMs => {
+    clock.setAheadMs(aheadMs)
+    await nextTurn()
+    // A person's time to answer is not sped up.
+    if (open.questions > 0) return undefined
+    const isUsingDisk = process.getActiveResourcesInfo().some(name => name.startsWith('FSReq'))
+    return open.logins > 0 || isUsingDisk ? 'busy' : clock.nextWakeMs()
+  }
+
+  let server: Promise<Server> | undefined
+  const callServer: Call<ServerCalls> = (name, ...argument) => {
+    server ??= openServer(folder, tick).then(opened => {
+      // Wait until the effects of this command are on disk.
+      process.once('beforeExit', () => void callServer('save'))
+      return opened
+    })
+    return server.then(({ socket, call }) => {
+      socket.ref()
+      return count('calls', call(name, ...argument)).finally(() => open.calls > 0 || socket.unref())
+    })
+  }
+
+  const addCommands = async (steps: readonly Step[]): Promise<void> => {
+    const commands = steps.filter(({ kind }) => kind === 'step.command')
+    if (commands.length > 0) await callServer('addCommands', commands)
+  }
+  const playbooks: Playbook[] = []
+  let added = Promise.resolve()
+  const addPlaybook = async ({ topology, digest }: Playbook): Promise<void> => {
+    await callServer('addMachines', topology)
+    if (topology.steps === undefined) return
+    const { compilePlanOffline } = await import('../../workflow/survey/survey.ts')
+    const { products } = await import('../../procedures/catalog/products.ts')
+    await addCommands(compilePlanOffline(topology, digest, products).plan.steps)
+  }
+  const logIn: Connect = async host => {
+    for (const playbook of playbooks.splice(0)) added = added.then(() => addPlaybook(playbook))
+    await added
+    const way = await callServer('locate', host)
+    const help = `the sandbox has no machine that runs at ${host.address}; runbook sandbox repair switches all on`
+    if (way === undefined) throw new Unreachable(host.name, 'timeout', `${host.name} does not answer`, help)
+    const { connectSsh } = await import('../../hosts/login/ssh.ts')
+    return connectSsh({
+      ...way,
+      ...{ host: () => undefined, secret: () => '', agent: false, knownHostsFiles: [] },
+      ...{ connectTimeoutSeconds: 60, reconnectSeconds: 0 },
+      dial: () => bypassSeal(() => new Socket().setNoDelay().connect(way.host.port, '127.0.0.1')),
+    })({ ...way.host, name: host.name })
+  }
+
+  const { page } = io
+  return {
+    ...io,
+    ...(page && { page: text => bypassSeal(() => page(text)) }),
+    clock,
+    callServer,
+    question: (text, signal) => count('questions', io.question(text.replace(/^\n*/, '$&[sandbox] '), signal)),
+    simulation: {
+      connect: host => count('logins', logIn(host)),
+      onPlaybook: playbook => playbooks.push(playbook),
+      onPlan: ({ plan }) => void addCommands(plan.steps),
+    },
+  }
+}
+
+async function openServer(folder: string, tick: CommandCalls['tick']): Promise<Server> {
+  if (readState(folder, 'settings')?.isUp !== true)
+    throw new Quit('unreachable', 'the sandbox is down', 'runbook sandbox up')
+  const socket = (await connectToServer(folder)) ?? (await startServer(folder))
+  const call = exchangeCalls<ServerCalls>(socket, { tick })
+  const onClose = (): never => {
+    throw new Quit(
+      'unreachable',
+      "the sandbox's server has ended",
+      'runbook sandbox up, then resume or repeat',
+    )
+  }
+  socket.on('close', onClose)
+  const { version, aheadMs } = await call('hello')
+  await tick(aheadMs)
+  if (version === describeVersion()) return { socket, call }
+  socket.off('close', onClose).destroy()
+  await stopServer(folder)
+  return openServer(folder, tick)
+}
+
+async function startServer(folder: string): Promise<Socket> {
+  const program = isSea() ? [] : [...process.execArgv, process.argv[1] ?? '']
+  const child = bypassSeal(() =>
+    spawn(process.execPath, [...program, 'sandbox', 'serve'], {
+      cwd: folder,
+      detached: true,
+      stdio: ['ignore', 'pipe', 'pipe'],
+    }),
+  )
+  let errors = ''
+  child.stderr.on('data', (text: Buffer) => (errors += text.toString()))
+  await Promise.race([once(child.stdout, 'data'), once(child, 'close')])
+  for (const stream of [child.stdout, child.stderr]) stream.destroy()
+  child.unref()
+  const socket = await connectToServer(folder)
+  if (socket !== undefined) return socket
+  throw new Quit(
+    'unreachable',
+    `the sandbox's server did not start\n${errors.trim()}`,
+    'runbook sandbox serve',
+  )
+}

@@ -1,0 +1,68 @@
+import type { VerbEntry } from './verbEntry.ts'
+
+const load = () => import('./verbs/sandbox.ts')
+const image = { image: { describe: 'The image; by default team/app:latest' } }
+
+export const sandboxVerb: VerbEntry = {
+  usage: 'sandbox',
+  description:
+    'Practise on simulated hosts, in a folder from which nothing real can be reached. Without a subcommand, shows what is broken there',
+  flags: [],
+  load: async () => (await load()).sandboxStatus,
+  subcommands: [
+    {
+      usage: 'up [file]',
+      description:
+        'Make the folder sandbox/ with a copy of a playbook, and simulate its hosts; or start it again',
+      positionals: {
+        file: { describe: 'The playbook; by default runbook.yml, or else an example with nine hosts' },
+      },
+      flags: ['bare', 'set'],
+      load: async () => (await load()).sandboxUp,
+    },
+    {
+      usage: 'down',
+      description: 'Stop the simulated hosts. They keep their state, and the folder stays a sandbox',
+      flags: [],
+      load: async () => (await load()).sandboxDown,
+    },
+    {
+      usage: 'break <part> [names..]',
+      description: 'Switch off a host, a site or the storage, stop an engine, or wipe a disk or the images',
+      positionals: {
+        part: { describe: 'What to break', choices: ['host', 'site', 'storage', 'engine', 'disk', 'images'] },
+        names: { describe: 'The hosts or sites' },
+      },
+      flags: [],
+      requiredArguments: 'host, site, storage, engine, disk or images',
+      load: async () => (await load()).sandboxBreak,
+    },
+    {
+      usage: 'repair [names..]',
+      description: 'Switch on what is off, and start stopped engines. What was wiped stays lost',
+      positionals: { names: { describe: 'Hosts, sites or storage; by default all' } },
+      flags: [],
+      load: async () => (await load()).sandboxRepair,
+    },
+    {
+      usage: 'push [image]',
+      description: 'Push an image as a client does. Exits with 15 if that fails',
+      positionals: image,
+      flags: [],
+      load: async () => (await load()).sandboxPush,
+    },
+    {
+      usage: 'pull [image]',
+      description: 'Pull an image as a client does. Exits with 15 if that fails',
+      positionals: image,
+      flags: [],
+      load: async () => (await load()).sandboxPull,
+    },
+    {
+      usage: 'serve',
+      description: "Run the sandbox's server in the foreground. Other commands start it when they need it",
+      flags: [],
+      load: async () => (await load()).sandboxServe,
+    },
+  ],
+}

@@ -1,0 +1,135 @@
+import { existsSync, readdirSync, rmSync } from 'node:fs'
+import { join, relative, resolve } from 'node:path'
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { findOrUnpackExamplesFolder } from '../../adapters/terminal/package.ts'
+import { findSandbox } from '../../adapters/terminal/sandbox.ts'
+import { quote } from '../../plan/quote.ts'
+import { pluralize } from '../../views/layout.ts'
+import { connectToServer, stopServer } from '../../workflow/sandbox/control.ts'
+import type { Part } from '../../workflow/sandbox/machines.ts'
+import { readState, writeState } from '../../workflow/sandbox/state.ts'
+import { enterSandbox } from '../sandbox/io.ts'
+
+const FOLDER = 'sandbox'
+const DEFAULT_IMAGE = 'team/app:latest'
+
+/** Finds the sandbox around the current folder, or else the one directly below it. */
+function findNearestSandbox({ cwd }: Io): string | undefined {
+  return findSandbox(cwd) ?? findSandbox(join(cwd, FOLDER))
+}
+
+function openSandbox(io: Io) {
+  const folder = findNearestSandbox(io)
+  const settings = folder === undefined ? undefined : readState(folder, 'settings')
+  if (folder === undefined || settings === undefined)
+    throw new Quit('usage', 'there is no sandbox with hosts here', 'runbook sandbox up [PLAYBOOK]')
+  const isInside = findSandbox(io.cwd) === folder
+  const playbook = quote(relative(isInside ? io.cwd : folder, join(folder, settings.playbook)))
+  const advise = (verb: string): string =>
+    `next: ${isInside ? '' : `cd ${FOLDER} && `}runbook ${verb} ${playbook}\n`
+  return { folder, settings, advise, callServer: enterSandbox(folder, io).callServer }
+}
+
+export async function sandboxUp(
+  args: { readonly file?: string; readonly bare: boolean },
+  io: Io,
+): Promise<number> {
+  const found = findNearestSandbox(io)
+  const settings = found === undefined ? undefined : readState(found, 'settings')
+  if (found === undefined || settings === undefined) await createSandbox(found, args, io)
+  else {
+    if (args.file !== undefined || args.bare)
+      io.err(`${found} exists, and keeps its hosts and its ${settings.playbook}; delete it to start anew\n`)
+    writeState(found, 'settings', { ...settings, isUp: true })
+  }
+  return sandboxStatus({ isBare: args.bare && settings === undefined }, io)
+}
+
+/** @param existing a sandbox without hosts, such as a clone of one */
+async function createSandbox(
+  existing: string | undefined,
+  { file, bare }: { readonly file?: string; readonly bare: boolean },
+  io: Io,
+): Promise<void> {
+  const { copyPlaybook, createSandboxHosts } = await import('../../workflow/sandbox/create.ts')
+  const folder = existing ?? join(io.cwd, FOLDER)
+  const given = resolve(io.cwd, file ?? 'runbook.yml')
+  const path =
+    file !== undefined || existsSync(given) ? given : join(findOrUnpackExamplesFolder(), 'dtr-ha.yml')
+  if (!existsSync(path))
+    throw new Quit('usage', `there is no file '${file ?? ''}'`, 'runbook new writes a playbook')
+  if (findSandbox(path) === folder) return createSandboxHosts(folder, relative(folder, path), bare, io)
+  if (existsSync(folder) && readdirSync(folder).length > 0)
+    throw new Quit('usage', `${folder} is in the way`, 'move it, or name a playbook in it if it is a sandbox')
+  try {
+    await createSandboxHosts(folder, await copyPlaybook(path, folder, io.set), bare, io)
+  } catch (error) {
+    rmSync(folder, { recursive: true, force: true })
+    throw error
+  }
+}
+
+export async function sandboxStatus({ isBare }: { readonly isBare?: boolean }, io: Io): Promise<number> {
+  const { callServer, advise } = openSandbox(io)
+  const { count, outages } = await callServer('describe')
+  io.out(`the sandbox is up, with ${pluralize(count, `${isBare ? 'bare ' : ''}simulated host`)}\n`)
+  for (const { name, state } of outages) io.out(`  ${name}: ${state}\n`)
+  io.out(advise(isBare ? 'apply' : 'status'))
+  return exits.ok
+}
+
+export async function sandboxDown(_: object, io: Io): Promise<number> {
+  const { folder, settings } = openSandbox(io)
+  await stopServer(folder)
+  writeState(folder, 'settings', { ...settings, isUp: false })
+  io.out('the sandbox is down; runbook sandbox up brings its hosts back as they are now\n')
+  return exits.ok
+}
+
+/** Accepts the names of hosts with commas too, as `--without` has them. */
+const splitNames = (names: readonly string[] = []): readonly string[] =>
+  names.flatMap(name => name.split(','))
+
+export async function sandboxBreak(
+  { part, names }: { readonly part: Part; readonly names?: readonly string[] },
+  io: Io,
+): Promise<number> {
+  const { callServer, advise } = openSandbox(io)
+  io.out(`${await callServer('break', { part, names: splitNames(names) })}\n${advise('status')}`)
+  return exits.ok
+}
+
+export async function sandboxRepair(
+  { names }: { readonly names?: readonly string[] },
+  io: Io,
+): Promise<number> {
+  const { callServer, advise } = openSandbox(io)
+  const repaired = await callServer('repair', splitNames(names))
+  io.out(repaired.length === 0 ? 'nothing to switch on\n' : `${repaired.join(', ')}: running again\n`)
+  io.out(advise('status'))
+  return exits.ok
+}
+
+async function requestImage(verb: 'push' | 'pull', image: string, io: Io): Promise<number> {
+  const digest = await openSandbox(io).callServer('request', { verb, image })
+  io.out(`${verb}ed ${image} (${digest.slice(0, 19)})\n`)
+  return exits.ok
+}
+
+type ImageArgs = { readonly image?: string }
+export const sandboxPush = ({ image = DEFAULT_IMAGE }: ImageArgs, io: Io) => requestImage('push', image, io)
+export const sandboxPull = ({ image = DEFAULT_IMAGE }: ImageArgs, io: Io) => requestImage('pull', image, io)
+
+export async function sandboxServe(_: object, io: Io): Promise<number> {
+  const { folder } = openSandbox(io)
+  const { serveSandbox } = await import('../../workflow/sandbox/server.ts')
+  const other = await connectToServer(folder)
+  other?.destroy()
+  if (other !== undefined) throw new Quit('usage', "the sandbox's server is running already")
+  const { ended } = await serveSandbox(folder)
+  io.out(`serving ${folder}\n`)
+  await ended
+  // Commands on the simulated hosts may still be waiting.
+  return process.exit(exits.ok)
+}

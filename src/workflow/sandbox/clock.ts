@@ -1,0 +1,40 @@
+import type { Clock } from '../../run/world.ts'
+
+/** The real clock plus the time that was skipped. The server and each command have one, and the server keeps them equal. */
+export interface SkippingClock extends Clock {
+  /** Returns the time at which the first sleep ends. */
+  nextWakeMs(): number | undefined
+  aheadMs(): number
+  setAheadMs(ms: number): void
+}
+
+export function createSkippingClock(real: Pick<Clock, 'now'>, startAheadMs: number): SkippingClock {
+  let sleepers: { readonly atMs: number; readonly wake: () => void }[] = []
+  let aheadMs = startAheadMs
+  let timer: NodeJS.Timeout | undefined
+  const now = (): number => real.now() + aheadMs
+  const wakeDue = (): void => {
+    while (sleepers[0] !== undefined && sleepers[0].atMs <= now()) sleepers.shift()?.wake()
+    clearTimeout(timer)
+    if (sleepers[0] !== undefined) timer = setTimeout(wakeDue, Math.min(60_000, sleepers[0].atMs - now()))
+  }
+  return {
+    now,
+    nextWakeMs: () => sleepers[0]?.atMs,
+    aheadMs: () => aheadMs,
+    setAheadMs(ms) {
+      aheadMs = Math.max(aheadMs, ms)
+      wakeDue()
+    },
+    sleep: (ms, cancel) =>
+      new Promise(wake => {
+        const sleeper = { atMs: now() + Math.max(1, Math.round(ms)), wake }
+        sleepers = [...sleepers, sleeper].sort((a, b) => a.atMs - b.atMs)
+        cancel?.addEventListener('abort', () => {
+          sleepers = sleepers.filter(other => other !== sleeper)
+          wakeDue()
+        })
+        wakeDue()
+      }),
+  }
+}

@@ -1,0 +1,74 @@
+// Calls between a command and the sandbox's server, in both directions, as lines of JSON on a Unix socket.
+import { connect, type Socket } from 'node:net'
+import { createInterface } from 'node:readline'
+import { type ExitName, Quit } from '../../adapters/terminal/exit.ts'
+import { withControlSocket } from '../../adapters/terminal/sandbox.ts'
+import { errorMessage } from '../../hosts/errors.ts'
+
+type Handlers = { readonly [name: string]: (argument: never) => unknown }
+
+export type Call<Remote extends Handlers> = <Name extends keyof Remote & string>(
+  name: Name,
+  ...argument: Parameters<Remote[Name]>
+) => Promise<Awaited<ReturnType<Remote[Name]>>>
+
+/** The calls that a command answers. */
+export type CommandCalls = {
+  /** Sets the command's clock. Returns the time up to which it only waits, or 'busy' if no time may be skipped. */
+  readonly tick: (aheadMs: number) => Promise<number | 'busy' | undefined>
+}
+
+interface Message {
+  readonly id: number
+  /** Absent in an answer. */
+  readonly name?: string
+  readonly value?: unknown
+  readonly error?: { readonly exit: ExitName; readonly message: string; readonly help: string | undefined }
+}
+
+/** Answers the calls that arrive on a socket, and returns the function for calling its other end. */
+export function exchangeCalls<Remote extends Handlers>(socket: Socket, handlers: Handlers): Call<Remote> {
+  const waiting = new Map<number, (answer: Message) => void>()
+  let lastId = 0
+  const send = (message: Message): void => void socket.write(`${JSON.stringify(message)}\n`)
+  const answer = async ({ id, value }: Message, name: string): Promise<void> => {
+    try {
+      send({ id, value: await handlers[name]?.(value as never) })
+    } catch (error) {
+      const { exit, help } = error instanceof Quit ? error : new Quit('bug', '')
+      send({ id, error: { exit, help, message: errorMessage(error) } })
+    }
+  }
+  socket.on('error', () => undefined)
+  createInterface({ input: socket })
+    .on('error', () => undefined)
+    .on('line', line => {
+      const message = JSON.parse(line) as Message
+      if (message.name !== undefined) return void answer(message, message.name)
+      waiting.get(message.id)?.(message)
+      waiting.delete(message.id)
+    })
+  return (name, ...[value]) =>
+    new Promise((resolve, reject) => {
+      waiting.set(++lastId, ({ error, value: result }) =>
+        error ? reject(new Quit(error.exit, error.message, error.help)) : resolve(result as never),
+      )
+      send({ id: lastId, name, value })
+    })
+}
+
+/** Connects to a sandbox's server. Returns undefined if none runs. */
+export function connectToServer(folder: string): Promise<Socket | undefined> {
+  return new Promise(resolve => {
+    const socket = withControlSocket(folder, path => connect(path))
+    socket.once('connect', () => resolve(socket)).once('error', () => resolve(undefined))
+  })
+}
+
+/** Has a sandbox's server save its state and end, if one runs. */
+export async function stopServer(folder: string): Promise<void> {
+  const socket = await connectToServer(folder)
+  if (socket === undefined) return
+  await exchangeCalls<{ readonly stop: () => void }>(socket, {})('stop')
+  socket.destroy()
+}

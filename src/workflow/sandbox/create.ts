@@ -1,0 +1,112 @@
+import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { basename, dirname, isAbsolute, join, relative, resolve } from 'node:path'
+import { getSandboxSecretsPath, makeUpSecret } from '../../adapters/secrets/madeUp.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { SANDBOX_NOTE } from '../../adapters/terminal/sandbox.ts'
+import type { ReadLocal } from '../../playbook/localFile.ts'
+import { createLocalFileReader, loadPlaybook, readPlaybook, readText } from '../../playbook/read.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { RULES_FILE } from '../approvals/approvalRules.ts'
+import { createSimulatedHosts } from '../plans/rehearsal.ts'
+import { loadValidPlaybook, loadWithAllRules } from '../survey/load.ts'
+import { makeUpCertificate } from './certificate.ts'
+import { addMachines } from './machines.ts'
+import { createStateFolder, type SandboxHosts, writeState } from './state.ts'
+
+const NOTE = `This folder is a sandbox. Each runbook command that starts in it works on simulated hosts,
+with made-up secrets, and cannot reach anything real. To remove it: runbook sandbox down, then delete the folder.
+`
+
+/** Marks a folder as a sandbox, and copies a playbook and the files that it reads into it. Returns the copy's path. */
+export async function copyPlaybook(
+  path: string,
+  folder: string,
+  set: readonly string[] = [],
+): Promise<string> {
+  const names = new Set([basename(path), RULES_FILE])
+  const text = readText(path)
+  const read = recordReads(createLocalFileReader(dirname(path)), names)
+  if (typeof text === 'string') await loadWithAllRules(rules => readPlaybook(text, path, read, rules, set))
+  const files = [...names].filter(name => !isAbsolute(name)).map(name => resolve(dirname(path), name))
+  // Keep the layout below the folder that holds all files, so that a path such as ../files stays in the sandbox.
+  let root = dirname(path)
+  while (files.some(file => relative(root, file).startsWith('../'))) root = dirname(root)
+  mkdirSync(folder, { recursive: true })
+  writeFileSync(join(folder, SANDBOX_NOTE), NOTE)
+  for (const file of files) {
+    const stat = statSync(file, { throwIfNoEntry: false })
+    const copy = join(folder, relative(root, file))
+    if (stat?.isDirectory()) mkdirSync(copy, { recursive: true })
+    // Write new files, because copies would inherit the permissions of a read-only installation.
+    else if (stat?.isFile()) writeFile(copy, readFileSync(file), stat.mode | 0o200)
+  }
+  return relative(root, path)
+}
+
+function recordReads(read: ReadLocal, names: Set<string>): ReadLocal {
+  const note = (name: string): string => (names.add(name), name)
+  return Object.assign((name: string) => read(note(name)), read, {
+    hash: (name: string) => read.hash?.(note(name)),
+    tree(folder: string) {
+      const entries = read.tree?.(folder)
+      for (const { name } of entries === undefined ? [] : [{ name: '' }, ...entries]) note(join(folder, name))
+      return entries
+    },
+  })
+}
+
+function writeFile(path: string, content: string | Uint8Array, mode = 0o644): void {
+  mkdirSync(dirname(path), { recursive: true })
+  writeFileSync(path, content, { mode })
+}
+
+/**
+ * Gives the sandbox's playbook a made-up licence if it lacks one, and made-up certificates. These replace the copies of the
+ * real certificates, whose private keys stay out of the sandbox. Returns the names of the made-up files.
+ */
+function makeUpFiles(folder: string, playbook: string, set: readonly string[] = []): readonly string[] {
+  const path = join(folder, playbook)
+  let topology: Topology | undefined
+  loadPlaybook(path, resolved => ((topology = resolved), []), set)
+  if (topology === undefined) return []
+  const { hosts, ucp, dtr, registry, loadBalancer: balancer, docker } = topology
+  const specs = [ucp, dtr, registry].flatMap(section => section?.certificates ?? [])
+  const urls = [dtr?.externalUrl, registry?.externalUrl].flatMap(
+    url => /\/\/([^/:[]+)/.exec(url ?? '')?.[1] ?? [],
+  )
+  const { cert, key } = makeUpCertificate([
+    ...urls,
+    ...[balancer?.ucp, balancer?.dtr, balancer?.registry].flatMap(pool => pool?.name ?? []),
+    ...Object.values(hosts).map(({ address }) => address),
+  ])
+  const isInside = (name: string): boolean => resolve(dirname(path), name).startsWith(`${folder}/`)
+  const replaced = specs.filter(spec => isInside(spec.ca.file) && isInside(spec.cert.file))
+  const missing = [ucp?.license, docker.install?.key].flatMap(local =>
+    local && isInside(local.file) && !existsSync(resolve(dirname(path), local.file)) ? local.file : [],
+  )
+  const certificates = replaced.flatMap(spec => [spec.ca.file, spec.cert.file])
+  for (const name of certificates) writeFile(resolve(dirname(path), name), cert)
+  for (const name of missing) writeFile(resolve(dirname(path), name), 'made up for the sandbox\n')
+  const secrets = Object.fromEntries(replaced.map(spec => [spec.key.secret, key]))
+  writeFile(getSandboxSecretsPath(folder), `${JSON.stringify(secrets, undefined, 2)}\n`, 0o600)
+  return [...new Set([...certificates, ...missing])]
+}
+
+/** Creates the simulated hosts of a playbook that lies in the sandbox: bare, or as `apply` leaves them. */
+export async function createSandboxHosts(
+  folder: string,
+  file: string,
+  isBare: boolean,
+  io: Io,
+): Promise<void> {
+  createStateFolder(folder)
+  const madeUp = makeUpFiles(folder, file, io.set)
+  const loaded = await loadValidPlaybook(file, { ...io, cwd: folder })
+  const playbook = { ...loaded, secret: (reference: string) => makeUpSecret(folder, reference) }
+  const { simulation } = await createSimulatedHosts(playbook, isBare ? undefined : playbook)
+  const hosts: SandboxHosts = { simulation, machines: {}, commands: {} }
+  addMachines(hosts, playbook.topology)
+  writeState(folder, 'hosts', hosts)
+  writeState(folder, 'settings', { playbook: file, isUp: true })
+  if (madeUp.length > 0) io.err(`made up for the sandbox: ${madeUp.join(', ')}\n`)
+}

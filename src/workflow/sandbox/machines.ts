@@ -1,0 +1,105 @@
+import { Quit } from '../../adapters/terminal/exit.ts'
+import * as damage from '../../models/faults/damage.ts'
+import { getSimulatedStore } from '../../models/state/storage.ts'
+import { createBareSimulation, getOsState } from '../../os/bareHost.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import type { Simulation } from '../../twin/simulation.ts'
+import { getMachineKey, type Machine, type SandboxHosts } from './state.ts'
+
+/** Adds a bare machine for each new address of a playbook. */
+export function addMachines(hosts: SandboxHosts, topology: Topology): void {
+  const { simulation, machines } = hosts
+  const bare = createBareSimulation(topology)
+  for (const host of Object.values(topology.hosts)) {
+    const { name, site } = host
+    const [known, fresh] = [machines[getMachineKey(host)], bare.hosts[name]]
+    if (fresh === undefined) continue
+    const isNameTaken = Object.values(machines).some(({ id }) => id === name)
+    const id = known?.id ?? (isNameTaken ? `${name}-${Object.keys(machines).length}` : name)
+    getOsState(bare, name).hostname = id
+    Reflect.deleteProperty(machines, getMachineKey(host))
+    machines[getMachineKey(host)] = { id, name, site, fresh }
+    simulation.hosts[id] ??= structuredClone(fresh)
+  }
+  const { ucp } = topology
+  if (ucp) hosts.login = { username: ucp.adminUsername, secret: ucp.adminPassword.secret }
+}
+
+/** Finds machines by the names of hosts or sites. Of two machines that have had a name, the later one counts. */
+function findMachines({ machines }: SandboxHosts, names: readonly string[]): readonly Machine[] {
+  const all = [...new Map(Object.values(machines).map(machine => [machine.name, machine])).values()]
+  return names.flatMap(wanted => {
+    const named = all.filter(({ name }) => name === wanted)
+    const found = named.length > 0 ? named : all.filter(({ site }) => site === wanted)
+    if (found.length > 0) return found
+    const sites = [...new Set(all.flatMap(({ site }) => site ?? []))]
+    throw new Quit(
+      'usage',
+      `the sandbox has no host or site '${wanted}'`,
+      `hosts: ${all.map(({ name }) => name).join(', ')}; sites: ${sites.join(', ') || 'none'}`,
+    )
+  })
+}
+
+const hostDamage = {
+  host: ['switched off', (simulation, { id }) => damage.powerOff(simulation, id)],
+  site: ['switched off', (simulation, { id }) => damage.powerOff(simulation, id)],
+  engine: ['Docker Engine stopped', (simulation, { id }) => damage.stopService(simulation, id, 'docker')],
+  disk: [
+    'disk wiped',
+    (simulation, { id, fresh }) => damage.replaceDisk(simulation, id, structuredClone(fresh)),
+  ],
+} satisfies { [part: string]: [string, (simulation: Simulation, machine: Machine) => void] }
+
+export type Part = keyof typeof hostDamage | 'storage' | 'images'
+
+/** Breaks a part of the cluster, and returns what has happened. */
+export function breakPart(hosts: SandboxHosts, part: Part, names: readonly string[]): string {
+  const { simulation } = hosts
+  if (part === 'storage' || part === 'images') {
+    if (names.length > 0)
+      throw new Quit('usage', `all hosts share the ${part}`, `runbook sandbox break ${part}`)
+    if (damage.listStores(simulation).length === 0)
+      throw new Quit('usage', 'the cluster has no shared storage', 'apply a playbook with `storage:` first')
+    if (part === 'images') damage.emptyStores(simulation)
+    else damage.changeStores(simulation, { down: true })
+    return part === 'images' ? 'storage: wiped, with all images' : 'storage: switched off'
+  }
+  if (names.length === 0)
+    throw new Quit('usage', 'name the hosts or sites to break', `runbook sandbox break ${part} NAME…`)
+  const machines = findMachines(hosts, names)
+  const idle = machines.find(({ id }) => !getOsState(simulation, id).services['docker'])
+  if (part === 'engine' && idle)
+    throw new Quit('usage', `${idle.name} has no Docker Engine`, `runbook sandbox break host ${idle.name}`)
+  const [outcome, strike] = hostDamage[part]
+  for (const machine of machines) strike(simulation, machine)
+  return `${machines.map(({ name }) => name).join(', ')}: ${outcome}`
+}
+
+/** Lists what `repairParts` can mend: machines that are off or whose engine is stopped, and the storage. */
+export function listOutages(hosts: SandboxHosts): readonly { id: string; name: string; state: string }[] {
+  const { simulation, machines } = hosts
+  const isStorageOff = damage.listStores(simulation).some(name => getSimulatedStore(simulation, name).down)
+  return [
+    ...Object.values(machines).flatMap(({ id, name }) => {
+      if (simulation.hosts[id]?.up === false) return { id, name, state: 'switched off' }
+      const { active, enabled } = getOsState(simulation, id).services['docker'] ?? {}
+      return enabled && !active ? { id, name, state: 'Docker Engine stopped' } : []
+    }),
+    ...(isStorageOff ? [{ id: '', name: 'storage', state: 'switched off' }] : []),
+  ]
+}
+
+/** Switches on the storage and boots the machines that have an outage: the named ones, or all. Returns their names. */
+export function repairParts(hosts: SandboxHosts, names: readonly string[]): readonly string[] {
+  const wanted = names.flatMap(name =>
+    name === 'storage' ? '' : findMachines(hosts, [name]).map(({ id }) => id),
+  )
+  const outages = listOutages(hosts).filter(({ id }) => names.length === 0 || wanted.includes(id))
+  for (const { id } of outages) {
+    if (id === '') damage.changeStores(hosts.simulation, { down: false })
+    damage.powerOff(hosts.simulation, id)
+    damage.powerOn(hosts.simulation, id)
+  }
+  return outages.map(({ name }) => name)
+}

@@ -1,0 +1,43 @@
+import { createHash } from 'node:crypto'
+import { makeUpSecret } from '../../adapters/secrets/madeUp.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import { simulateDtrCanary } from '../../models/faults/dtrCanary.ts'
+import { simulateRegistryCanary } from '../../models/faults/registryCanary.ts'
+import { getSimulatedDtr } from '../../models/state/dtr.ts'
+import { normalizeHostName } from '../../products/dtr/settings.ts'
+import type { SandboxHosts } from './state.ts'
+
+const NOT_FOUND_CODE = 3
+
+/**
+ * Pushes or pulls an image through the balancers, as the clients of a drill do. Returns its digest.
+ * @throws Quit with the registry's answer
+ */
+export function requestImage(
+  folder: string,
+  { simulation, login }: SandboxHosts,
+  verb: 'push' | 'pull',
+  image: string,
+): string {
+  const [, repository, tag = 'latest'] =
+    /^([a-z\d][a-z\d._-]*\/[a-z\d._/-]+)(?::([\w.-]+))?$/.exec(image) ?? []
+  if (repository === undefined)
+    throw new Quit('usage', `'${image}' is not the name of an image`, 'write it like team/app:1.0')
+  const dtr = getSimulatedDtr(simulation)
+  const digest = `sha256:${createHash('sha256').update(`${repository}:${tag}`).digest('hex')}`
+  const user = `${login?.username ?? ''}:${makeUpSecret(folder, login?.secret ?? '')}`
+  const request = (action: string) => {
+    const answer = (dtr ? simulateDtrCanary : simulateRegistryCanary)(
+      simulation,
+      Object.keys(simulation.hosts).find(host => simulation.hosts[host]?.up) ?? '',
+      [action, dtr ? normalizeHostName(dtr.externalHost) : 'the registry', repository, tag, digest],
+      `user = ${JSON.stringify(user)}`,
+    )
+    return 'finish' in answer ? answer.finish(simulation) : answer
+  }
+  if (verb === 'push') request('prepare')
+  const { code, stderr } = request(verb === 'push' ? 'push' : 'find')
+  if (code === 0) return digest
+  const reason = code === NOT_FOUND_CODE ? 'the registry does not have it' : stderr.trim() || 'no host is on'
+  throw new Quit('failed', `the ${verb} of ${repository}:${tag} failed: ${reason}`)
+}

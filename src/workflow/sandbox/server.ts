@@ -1,0 +1,196 @@
+// The server of a sandbox: it holds the simulation, puts each machine behind SSH on loopback, and keeps the time.
+// All of its state is on disk, so it may end at any moment; the next command starts another.
+import { once } from 'node:events'
+import { rmSync, statSync } from 'node:fs'
+import { createServer } from 'node:net'
+import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import { describeVersion } from '../../adapters/terminal/package.ts'
+import { withControlSocket } from '../../adapters/terminal/sandbox.ts'
+import { createSteadyClock } from '../../adapters/terminal/steadyClock.ts'
+import type { Connect } from '../../hosts/session.ts'
+import { resultWithinTimeout } from '../../hosts/timeout.ts'
+import { getOrCompute } from '../../plan/cached.ts'
+import type { Host, Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { products } from '../../procedures/catalog/products.ts'
+import { connectTwin } from '../../twin/connect.ts'
+import { serveTwin, type TwinServers } from '../../twin/server.ts'
+import type { CommandModel } from '../../twin/simulation.ts'
+import { simulateCustomCommands } from '../plans/customCommands.ts'
+import { createSkippingClock, type SkippingClock } from './clock.ts'
+import { type Call, type CommandCalls, exchangeCalls } from './control.ts'
+import { addMachines, breakPart, listOutages, type Part, repairParts } from './machines.ts'
+import { requestImage } from './registryClient.ts'
+import { getMachineKey, readState, type SandboxHosts, writeState } from './state.ts'
+
+/** Simulated seconds per real second, at most. */
+const SPEED_FACTOR = 400
+/** Time is skipped in steps of this length at most, so that a wrong guess that all are waiting costs little. */
+const MAX_SKIP_MS = 1_000
+/** A command that takes longer to answer, for example after Ctrl-Z, no longer holds up the time. */
+const TICK_TIMEOUT_MS = 2_000
+const IDLE_END_MS = 15 * 60_000
+/** Time that passes after damage or a repair, so that the members of the cluster have noticed it. */
+const SETTLE_MS = 60_000
+
+export type ServerCalls = ReturnType<typeof createHandlers>['calls']
+
+interface ServerOptions {
+  /** Wraps the connection to the simulated hosts, to inject failures. */
+  readonly spoil?: (connect: Connect) => Connect
+}
+
+/** Starts to serve a sandbox. `ended` resolves when it is down, deleted, taken over by another server, or long unused. */
+export async function serveSandbox(
+  folder: string,
+  options: ServerOptions = {},
+): Promise<{ readonly ended: Promise<void>; readonly stop: () => Promise<void> }> {
+  const hosts = readState(folder, 'hosts')
+  if (hosts === undefined)
+    throw new Quit('usage', 'the sandbox has lost its hosts', 'delete it, and make a new one')
+  const clock = createSkippingClock(createSteadyClock(), readState(folder, 'clock')?.aheadMs ?? 0)
+  const activity = { count: 0, saved: 0, lastMs: performance.now() }
+  const commands = new Map<Call<CommandCalls>, { answer?: ReturnType<CommandCalls['tick']> }>()
+  const findSocket = (): number | undefined => {
+    try {
+      return withControlSocket(folder, path => statSync(path).ino)
+    } catch {
+      return undefined
+    }
+  }
+  const save = (): void => {
+    if (findSocket() !== ownSocket) return
+    activity.saved = activity.count
+    writeState(folder, 'clock', { aheadMs: clock.aheadMs() })
+    writeState(folder, 'hosts', hosts)
+  }
+  const { calls, close } = createHandlers(folder, hosts, clock, {
+    ...options,
+    save,
+    onCall: () => activity.count++,
+  })
+  const listener = createServer(socket => {
+    const call = exchangeCalls<CommandCalls>(socket.unref(), calls)
+    commands.set(call, {})
+    socket.on('close', () => commands.delete(call))
+  }).unref()
+  withControlSocket(folder, path => {
+    rmSync(path, { force: true })
+    listener.listen(path)
+  })
+  await once(listener, 'listening')
+  const ownSocket = findSocket()
+
+  /** Skips the time in which the hosts and all commands only wait. */
+  const skipTime = async (): Promise<void> => {
+    const before = activity.count
+    const answers = await Promise.all(
+      [...commands].map(async ([call, asked]) => {
+        if (asked.answer !== undefined) return undefined
+        asked.answer = call('tick', clock.aheadMs()).finally(() => delete asked.answer)
+        return resultWithinTimeout(asked.answer, TICK_TIMEOUT_MS)
+      }),
+    )
+    await nextTurn()
+    if (activity.count !== before) return
+    if (answers.includes('busy')) return pause(1)
+    const wakeMs = Math.min(...[...answers, clock.nextWakeMs()].filter(ms => typeof ms === 'number'))
+    if (wakeMs === Infinity) return pause(commands.size > 0 ? 10 : 100)
+    const skipMs = Math.min(MAX_SKIP_MS, Math.max(0, wakeMs - clock.now()))
+    if (skipMs >= SPEED_FACTOR) await pause(skipMs / SPEED_FACTOR)
+    clock.setAheadMs(clock.aheadMs() + Math.min(skipMs, wakeMs - clock.now()))
+  }
+  const run = async (): Promise<void> => {
+    while (findSocket() === ownSocket && performance.now() - activity.lastMs < IDLE_END_MS) {
+      for (const untilMs = performance.now() + 500; performance.now() < untilMs;) await skipTime()
+      if (commands.size > 0) activity.lastMs = performance.now()
+      if (activity.saved !== activity.count) save()
+    }
+    await close()
+  }
+  const ended = run()
+  return { ended, stop: () => (calls.stop(), ended) }
+}
+
+function createHandlers(
+  folder: string,
+  hosts: SandboxHosts,
+  clock: SkippingClock,
+  { spoil = connect => connect, save, onCall }: ServerOptions & { save: () => void; onCall: () => void },
+) {
+  const { simulation, machines } = hosts
+  const servers = new Map<string, Promise<TwinServers>>()
+  const outageCounts = new Map<string, number>()
+  const productModels = products.map(product => product.model)
+  const simulateCommands = () =>
+    simulateCustomCommands({ steps: Object.values(hosts.commands) }, productModels, simulation).model
+  let commandModel = simulateCommands()
+
+  /** Simulates every command, and lets it die with its machine. */
+  const model: CommandModel = (line, host, _, within) => {
+    const outages = outageCounts.get(host)
+    let answer = commandModel(line, host, simulation)
+    for (const productModel of productModels) answer ??= productModel(line, host, simulation, within)
+    if (answer === undefined || !('finish' in answer)) return answer
+    const { finish, stop } = answer
+    return {
+      ...answer,
+      finish() {
+        onCall()
+        if (outageCounts.get(host) === outages) return finish(simulation)
+        stop?.(simulation)
+        return { code: undefined, stdout: '', stderr: 'the host went down' }
+      },
+    }
+  }
+  // Leases age in real time, because their heartbeats come in real time.
+  const connect = spoil(
+    connectTwin(simulation, [model], clock, { uptimeSeconds: () => Math.floor(Date.now() / 1000) }),
+  )
+
+  const change = <T>(action: () => T, thenMs = 0): T => {
+    const running = Object.entries(simulation.hosts).filter(([, host]) => host.up)
+    simulation.clockMs = clock.now()
+    const result = action()
+    for (const [id, host] of running) {
+      if (host.up) continue
+      outageCounts.set(id, (outageCounts.get(id) ?? 0) + 1)
+      void servers.get(id)?.then(server => server.dropConnections())
+    }
+    clock.setAheadMs(clock.aheadMs() + thenMs)
+    save()
+    return result
+  }
+
+  const calls = {
+    hello: () => ({ version: describeVersion(), aheadMs: clock.aheadMs() }),
+    addMachines: (topology: Topology) => addMachines(hosts, topology),
+    addCommands(steps: readonly Step[]) {
+      for (const step of steps) hosts.commands[step.id] = step
+      commandModel = simulateCommands()
+    },
+    /** Returns the way to a host's machine, or undefined if none answers at its address. */
+    async locate(host: Host) {
+      const id = machines[getMachineKey(host)]?.id
+      if (id === undefined || !simulation.hosts[id]?.up) return undefined
+      const login: Host = { name: id, address: host.address, port: 22, user: 'root', roles: [], sudo: 'no' }
+      const server = await getOrCompute(servers, id, () => serveTwin(connect, [login], { onCall }))
+      return { host: server.at(login), knownHosts: server.knownHosts, privateKeys: [server.clientKey] }
+    },
+    describe: () => ({ count: Object.keys(machines).length, outages: listOutages(hosts) }),
+    break: ({ part, names }: { part: Part; names: readonly string[] }) =>
+      change(() => breakPart(hosts, part, names), SETTLE_MS),
+    repair: (names: readonly string[]) => change(() => repairParts(hosts, names), SETTLE_MS),
+    request: ({ verb, image }: { verb: 'push' | 'pull'; image: string }) =>
+      change(() => requestImage(folder, hosts, verb, image)),
+    save,
+    /** Saves the state and removes the socket, on which the server ends. */
+    stop() {
+      save()
+      withControlSocket(folder, path => rmSync(path, { force: true }))
+    },
+  }
+  const close = () => Promise.all([...servers.values()].map(async server => (await server).close()))
+  return { calls, close }
+}

@@ -1,0 +1,73 @@
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { Quit } from '../../adapters/terminal/exit.ts'
+import { SANDBOX_STATE } from '../../adapters/terminal/sandbox.ts'
+import type { Host, Step } from '../../plan/step.ts'
+import type { SimulatedHost, Simulation } from '../../twin/simulation.ts'
+
+/** A simulated machine. Like a real one it is known by its address, so it stays the same when a playbook renames it. */
+export interface Machine {
+  /** Its key in the simulation. */
+  readonly id: string
+  /** Its name and site in the playbook that was used last. */
+  readonly name: string
+  readonly site: string | undefined
+  /** Its state with a new disk. */
+  readonly fresh: SimulatedHost
+}
+
+/** The files in a sandbox's state folder. */
+interface StateFiles {
+  /** Read by every command. */
+  readonly settings: { readonly playbook: string; readonly isUp: boolean }
+  /** The time that the sandbox has skipped, by which its clock is ahead of the real one. */
+  readonly clock: { readonly aheadMs: number }
+  readonly hosts: {
+    readonly simulation: Simulation
+    readonly machines: { [key: string]: Machine }
+    /** The playbooks' own commands by step id. Those that cannot be simulated are assumed to work. */
+    readonly commands: { [id: string]: Step }
+    /** The reference of the password with which the client logs in. */
+    login?: { readonly username: string; readonly secret: string }
+  }
+}
+
+export type SandboxHosts = StateFiles['hosts']
+
+export function getMachineKey({ address, port, jump }: Host): string {
+  return `${address} ${port} ${jump ?? ''}`
+}
+
+export function readState<Name extends keyof StateFiles>(
+  folder: string,
+  name: Name,
+): StateFiles[Name] | undefined {
+  const path = join(folder, SANDBOX_STATE, `${name}.json`)
+  if (!existsSync(path)) return undefined
+  try {
+    return JSON.parse(readFileSync(path, 'utf8')) as StateFiles[Name]
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error
+    throw new Quit(
+      'usage',
+      `${path} is damaged`,
+      `delete ${SANDBOX_STATE}, then: runbook sandbox up PLAYBOOK`,
+    )
+  }
+}
+
+/** Replaces a file as a whole, so that a killed process or a loss of power leaves the old or the new state. */
+export function writeState<Name extends keyof StateFiles>(
+  folder: string,
+  name: Name,
+  state: StateFiles[Name],
+): void {
+  const path = join(folder, SANDBOX_STATE, `${name}.json`)
+  writeFileSync(`${path}.new`, JSON.stringify(state), { flush: true })
+  renameSync(`${path}.new`, path)
+}
+
+export function createStateFolder(folder: string): void {
+  mkdirSync(join(folder, SANDBOX_STATE), { recursive: true, mode: 0o700 })
+  writeFileSync(join(folder, SANDBOX_STATE, '.gitignore'), '*\n')
+}

@@ -1,0 +1,173 @@
+import { execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { shipped } from '../../support/shipped.ts'
+
+const top = mkdtempSync(join(tmpdir(), 'runbook-sandbox-'))
+const sandbox = join(top, 'sandbox')
+const vaultMark = join(top, 'vault-was-asked')
+
+/** Stands for everything real: the hosts, the bucket, a forge and a git server. */
+let realConnections = 0
+const real = createServer(socket => {
+  realConnections++
+  socket.end('SSH-2.0-real\r\n')
+})
+let port = 0
+
+const buildEnv = () => ({
+  ...{ PATH: `${top}/bin:${process.env['PATH'] ?? ''}`, HOME: top, CI: 'true', KEY: 'key', SECRET: 'secret' },
+  ...{ GITHUB_ACTIONS: 'true', GITHUB_API_URL: `http://127.0.0.1:${port}`, GITHUB_TOKEN: 'token' },
+  ...{ GITHUB_REPOSITORY: 'shop/site', GITHUB_REF: 'refs/pull/1/merge' },
+})
+
+function runbook(line: string, cwd = sandbox): Promise<{ code: unknown; text: string }> {
+  return new Promise(resolve =>
+    execFile(process.execPath, [shipped, ...line.split(' ')], { cwd, env: buildEnv() }, (error, out, err) =>
+      resolve({ code: error?.code ?? 0, text: err + out }),
+    ),
+  )
+}
+
+async function expectExit(line: string, code: number, text = '', cwd = sandbox): Promise<void> {
+  const ended = await runbook(line, cwd)
+  expect(ended.code, `${line}\n${ended.text}`).toBe(code)
+  expect(ended.text).toContain(text)
+}
+
+const writePlaybook = (): string => `runbook: 1
+name: shop
+ssh: { port: ${port} }
+hosts:
+  r1: { address: 127.0.0.1, site: a }
+registry:
+  hosts: [r1]
+  version: '2.8'
+  externalUrl: https://registry.example.com
+  secret: cmd:vault read secret
+  certificates: { ca: tls/ca.pem, cert: tls/cert.pem, key: 'cmd:vault read key' }
+storage: { kind: nfs, url: 'nfs://127.0.0.1/images', options: 'nfsvers=4.1,hard,lookupcache=positive' }
+backup:
+  to:
+    s3: { endpoint: 'http://127.0.0.1:${port}', region: x, bucket: sets, accessKey: env:KEY, secretKey: env:SECRET }
+  images: { copy: true }
+`
+
+beforeAll(async () => {
+  await once(real.listen(0, '127.0.0.1'), 'listening')
+  port = (real.address() as AddressInfo).port
+  mkdirSync(join(top, 'bin'))
+  writeFileSync(join(top, 'bin/vault'), `#!/bin/sh\ntouch ${vaultMark}; echo secret\n`, { mode: 0o755 })
+  writeFileSync(join(top, 'site.yml'), writePlaybook())
+  await expectExit('sandbox up site.yml', 0, 'made up for the sandbox: tls/ca.pem, tls/cert.pem', top)
+})
+
+afterAll(async () => {
+  await runbook('sandbox down')
+  real.close()
+  rmSync(top, { recursive: true })
+})
+
+function editCopy(from: string, to: string): void {
+  const path = join(sandbox, 'site.yml')
+  writeFileSync(path, readFileSync(path, 'utf8').replace(from, to))
+}
+
+describe('a sandbox', () => {
+  it('has an unchanged copy of the playbook, and backs up into itself', async () => {
+    expect(readFileSync(join(sandbox, 'site.yml'), 'utf8')).toBe(writePlaybook())
+    await expectExit('sandbox push team/app:1', 0, '[sandbox]')
+    await expectExit('backup create site.yml --yes', 0)
+    expect(readdirSync(join(sandbox, 'stores/sets'))).toHaveLength(1)
+  })
+
+  it('loses images, and gets them back from the backup', async () => {
+    await expectExit('sandbox break images', 0)
+    await expectExit('sandbox pull team/app:1', 15, 'the registry does not have it')
+    await expectExit('restore site.yml --yes-name shop', 0)
+    await expectExit('sandbox pull team/app:1', 0)
+  })
+
+  it('keeps its state when its server is killed', async () => {
+    await expectExit('sandbox down', 0)
+    await expectExit('status site.yml', 11, 'the sandbox is down')
+    const server = spawn(process.execPath, [shipped, 'sandbox', 'serve'], { cwd: sandbox })
+    await once(server.stdout, 'data')
+    await expectExit('sandbox up', 0)
+    await expectExit('sandbox break site a', 0, 'r1: switched off')
+    server.kill('SIGKILL')
+    await once(server, 'exit')
+    await expectExit('plan site.yml', 11, 'r1 does not answer')
+    await expectExit('sandbox repair', 0, 'r1: running again')
+    await expectExit('sandbox pull team/app:1', 0)
+  })
+
+  it('simulates a host that is added to the copy', async () => {
+    editCopy('hosts:\n', 'hosts:\n  new: { address: 127.0.0.2 }\n')
+    await expectExit('exec new -f site.yml -- hostname', 0, 'new | new')
+  })
+
+  it('refuses what would leave it, and playbooks from the other side', async () => {
+    await expectExit('plan site.yml --offline -o plan.json', 0)
+    await expectExit('ci comment plan.json', 12, 'would connect to 127.0.0.1')
+    await expectExit('status sandbox/site.yml', 12, 'the playbook belongs to a sandbox', top)
+    cpSync(join(sandbox, 'tls'), join(top, 'tls'), { recursive: true })
+    await expectExit('status ../site.yml', 12, 'outside of this sandbox')
+  })
+
+  it.each([
+    ['fetch', `fetch('http://127.0.0.1:PORT').catch(() => {})`],
+    ['TLS', `require('node:tls').connect(PORT, '127.0.0.1')`],
+    ['a program', `require('node:child_process').execFile('vault')`],
+    ['a program, at once', `require('node:child_process').execFileSync('vault')`],
+    ['git', `require('node:child_process').execFileSync('git', ['ls-remote', 'http://127.0.0.1:PORT/x'])`],
+  ])('stops %s in code that knows nothing of it', async (_, code) => {
+    const preload = join(top, 'later.cjs')
+    writeFileSync(preload, `process.once('beforeExit', () => { ${code.replace('PORT', String(port))} })`)
+    const child = spawn(process.execPath, ['-r', preload, shipped, 'history'], {
+      cwd: sandbox,
+      env: buildEnv(),
+      stdio: 'ignore',
+    })
+    expect((await once(child, 'exit'))[0]).not.toBe(0)
+  })
+
+  it('has reached nothing real, as the same playbook does outside', async () => {
+    expect([realConnections, existsSync(vaultMark)]).toEqual([0, false])
+    await runbook('apply site.yml --yes', top)
+    expect([realConnections > 0, existsSync(vaultMark)]).toEqual([true, true])
+  })
+
+  it('takes the files of a playbook along, and assumes that unknown commands work', async () => {
+    const other = join(top, 'other')
+    mkdirSync(join(other, 'web'), { recursive: true })
+    writeFileSync(join(other, 'motd'), 'Hello\n')
+    writeFileSync(
+      join(other, 'web/site.yml'),
+      `runbook: 1
+name: web
+hosts: { web1: { address: 127.0.0.1, port: ${port} } }
+steps:
+  - { name: Greeting, file: { path: /etc/motd, source: ../motd } }
+  - { name: Tables, command: { argv: [app, migrate], unless: { argv: [app, is-migrated] } } }
+`,
+    )
+    await expectExit('sandbox up web/site.yml --bare', 0, 'runbook apply web/site.yml', other)
+    await expectExit('apply web/site.yml --yes', 0, '2 changes', join(other, 'sandbox'))
+    await expectExit('plan web/site.yml --detailed-exitcode', 0, '', join(other, 'sandbox'))
+    await expectExit('sandbox down', 0, '', other)
+  })
+})
