@@ -20,6 +20,7 @@ import { type DisplayFlags, renderPlanBeforeRun } from './display.ts'
 import { releaseRun } from './lock.ts'
 import { mayHaveStepsStillRunning, replayJournal } from './openCommands.ts'
 import { connectToContinueRun } from './reconnect.ts'
+import { requireQuorumsOutlastRollback } from './rollbackGuard.ts'
 import { type StoredRun, loadRun, createRunFolder, readRunJournal, formatRunArgument } from './runFolder.ts'
 import { runLocked, listHostsToLock } from './runLocked.ts'
 import { createRunRefusal } from './runRefusal.ts'
@@ -109,6 +110,7 @@ export async function undoRun(
     await requireNoRunningCommands(storedRun, sessions)
     const observed = await readFactsFromHosts(refs, world, sessions)
     requireReachable(observed)
+    await requireQuorumsOutlastRollback(plan, observed.facts, origin, io)
     await showAndConfirmRollback(plan, observed.facts, args, io)
     const at = createRunFolder(runsDir, plan, { ...origin, winds: [old.id] }, world.clock.now())
     const code = await runLocked({
