@@ -131,6 +131,9 @@ export function findObstacleToRun(diagnosis: Diagnosis, kinds: readonly string[]
   const lacks = (...repairs: string[]): boolean => !repairs.some(kind => kinds.includes(kind))
   if (diagnosis.isAsleep && lacks('docker.start', 'dtr.start'))
     return 'the cluster is stopped, and the run would not start it'
+  const mayRegainQuorum = diagnosis.isAsleep || diagnosis.nodes.areLocked || diagnosis.silent.length > 0
+  if (diagnosis.swarm === 'noQuorum' && !mayRegainQuorum)
+    return 'the managers have no quorum, and the run would not bring it back'
   if (diagnosis.dtr === 'noBalancer' && lacks('dtr.login'))
     return "DTR's logins lack their balancer, and the run would not start it first"
   return diagnosis.isDtrStorageFailing && lacks('storage.mark', 'storage.client')
