@@ -77,7 +77,8 @@ function listSetsOfRegistry(
     ({ name, set, assessment }) =>
       (topology.dtr ? set?.dtr && swarmIds.includes(set.swarm.clusterId) : set?.registry) &&
       assessment?.marked === undefined &&
-      !wasResetSince(topology, facts, name),
+      // A reset removes DTR's tags, but leaves the open registry's images in its storage.
+      !(topology.dtr && wasResetSince(topology, facts, name)),
   )
 }
 
