@@ -15,7 +15,7 @@ export function isUcpOnHost(facts: Facts, host: HostName): boolean {
 
 /**
  * While UCP moves to another CA, returns the managers that do not serve the playbook's certificate yet. After an interrupted
- * step, a manager may have the new CA's file and still serve the old certificate.
+ * step, a manager may have the new CA's file and still serve the old certificate. So may one that is yet to start or join.
  */
 export function findManagersAwaitingNewCa(ucp: UcpSpec, facts: Facts): readonly HostName[] {
   const { certificates } = ucp
@@ -23,5 +23,7 @@ export function findManagersAwaitingNewCa(ucp: UcpSpec, facts: Facts): readonly 
   const getCa = (host: HostName) => lookUpAnswer(ownCertificateQuery(ucp, host), facts)?.ca
   const managers = ucp.managers.filter(host => isUcpOnHost(facts, host) && getCa(host) !== undefined)
   if (managers.every(host => getCa(host) === certificates.ca.sha256)) return []
-  return managers.filter(host => !checkHolds(buildCertificateServedCheck(ucp, certificates, host), facts))
+  return [...new Set([...managers, ...ucp.managers])].filter(
+    host => !checkHolds(buildCertificateServedCheck(ucp, certificates, host), facts),
+  )
 }

@@ -459,3 +459,18 @@ keepalived is stopped on a balancer that has lost its configuration:
 the backup records of managers that are about to leave count:
   - 'swarm-ha: replace-disk m1; apply; set swarm.managers ["m1","m4","m5"]; apply --prune'
   - apply --prune 0 swarm.leave@m2; never --prune 12
+a rollback does not demote a manager while another is dead:
+  - 'swarm-ha: replace-disk m1; apply; replace-disk m3; rollback'
+  - rollback 12; never undo:swarm.join
+images that are missing after a reset and a new apply are restored:
+  - 'registry-ha: lose-storage; reset; apply'
+  - apply 0 RB1120; restore 0 restore.images
+a manager whose engine is off gets the new authority too:
+  - 'dtr-ha: stop m3 docker; set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply'
+  - apply 0 docker.engine@m3 ucp.recertify@m3 dtr.balanceLogins
+a rebuilt manager gets the new authority too:
+  - 'dtr-ha: replace-disk m1; set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply'
+  - apply 0 ucp.join@m1 ucp.recertify@m1 dtr.balanceLogins
+status gives up a run that has no quorum to go on with:
+  - 'swarm-ha: set swarm.nodes.w1.availability "drain"; set swarm.nodes.w2.availability "drain"; next-run killed 1 0; apply; replace-disk m2; replace-disk m3'
+  - abandon 0; recover swarm-quorum-loss 0; never resume

@@ -47,7 +47,9 @@ export function planCaRotation(
     return { why: 'DTR does not report which UCP manager it uses to authenticate users' }
   const isDtrInstalled = answer !== null
   const loginManager = isDtrInstalled
-    ? (answer.manager ?? outdatedManagers.at(-1) ?? '')
+    ? (answer.manager ??
+      outdatedManagers.findLast(host => isUcpOnHost(facts, host)) ??
+      chooseHealthyManager(dtrTopology, facts))
     : chooseHealthyManager(dtrTopology, facts)
   if (!outdatedManagers.includes(loginManager))
     return { loginManager, needsDirectAddress: false, renewFirst: outdatedManagers }

@@ -31,8 +31,15 @@ export function buildReplaceCertificateSteps(
   const { certificates } = ucp
   if (!certificates || !isUcpInstalled(ucp, facts)) return []
   if ((topology.dtr?.replicas.length ?? 0) > 0 && findManagersAwaitingNewCa(ucp, facts).length > 0) return []
+  // A manager that starts or joins in this plan comes up with the certificate that the others have now.
+  const isChanging = ucp.managers.some(
+    host =>
+      isUcpOnHost(facts, host) &&
+      lookUpAnswer(ownCertificateQuery(ucp, host), facts) !== undefined &&
+      !checkHolds(buildCertificateServedCheck(ucp, certificates, host), facts),
+  )
   const steps = ucp.managers
-    .filter(host => isUcpOnHost(facts, host))
+    .filter(host => isChanging || isUcpOnHost(facts, host))
     .map(host => buildReplaceCertificateStep(topology, ucp, certificates, facts, host, []))
   return chainSteps(after, steps)
 }
