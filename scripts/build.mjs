@@ -98,15 +98,6 @@ for (const folder of ['schemas', 'playbooks'])
   cpSync(join(root, folder), join(outdir, folder), { recursive: true })
 writeFileSync(join(outdir, 'licenses.txt'), licenses(root, Object.keys(metafile.inputs)))
 
-// Store the output of --help, because rendering it with yargs takes about 150 ms.
-const help = spawnSync(process.execPath, [entry, '--help'], {
-  encoding: 'utf8',
-  env: { ...process.env, LC_ALL: 'C' },
-})
-if (help.status !== 0 || !help.stdout.includes('runbook <command>'))
-  throw new Error(`--help: ${help.stdout}${help.stderr}`)
-writeFileSync(join(outdir, 'help.txt'), help.stdout)
-
 // Fail the build if startup, validate or tab completion would load ssh2 or listr2.
 const lazy = /node_modules\/(ssh2|listr2)\//
 const outputs = Object.entries(metafile.outputs)

@@ -1,8 +1,14 @@
 import { readFileSync } from 'node:fs'
 import { exitMeanings, exits } from '../src/adapters/terminal/exit.ts'
-import { flags } from '../src/cli/flags.ts'
-import type { VerbEntry } from '../src/cli/verbEntry.ts'
-import { verbTable } from '../src/cli/verbTable.ts'
+import { globalFlags } from '../src/cli/flags.ts'
+import { describeFlag, formatUsage, listArguments, listOtherSpellings } from '../src/cli/help.ts'
+import {
+  type Command,
+  describeCommand,
+  listCommandsBelow,
+  listFlags,
+  listSpellings,
+} from '../src/cli/typedCommand.ts'
 import { codePages, factPages, kindPages } from '../src/cli/verbs/explainPages.ts'
 import type { RulePage } from '../src/findings/registry.ts'
 import { formatInlineYaml } from '../src/playbook/inlineYaml.ts'
@@ -138,39 +144,29 @@ function exitCodes(): string {
 }
 
 function commands(): string {
+  const listAll = (parent?: Command): readonly Command[] =>
+    listCommandsBelow(parent).flatMap(one => [one, ...listAll(one)])
   return page(
     'Commands',
-    'The same as `runbook COMMAND --help`. `--help`, `--version`, `--debug` and `--no-color` go with every one.',
-    ...verbTable.flatMap(entry =>
-      [entry, ...(entry.subcommands ?? []).map(one => ({ ...one, under: entry }))].map(command),
-    ),
+    `The same as \`runbook help COMMAND\`. Every command takes ${globalFlags.map(({ word }) => `\`${word}\``).join(', ')}.`,
+    ...listAll().map(command),
   )
 }
 
-function command(entry: VerbEntry & { readonly under?: VerbEntry }): string {
-  const before = entry.under === undefined ? '' : `${entry.under.usage.split(' ')[0] ?? ''} `
-  const words = Object.entries(entry.positionals ?? {}).map(([name, { describe, choices }]) => [
-    `\`${name}\``,
-    `${describe}${choices === undefined ? '' : `: ${choices.join(', ')}`}`,
+function command(one: Command): string {
+  const words = listArguments(one).map(([name, text]) => [`\`${name}\``, text])
+  const own = listFlags(one).map(([name, flag]) => [
+    [...new Set([`--${name}`, ...listSpellings(name, flag)])].map(word => `\`${word}\``).join(', '),
+    describeFlag(flag),
   ])
-  const own = entry.flags.map(name => {
-    const flag: Flag = { ...flags[name], ...entry.flagOverrides?.[name] }
-    const more = [
-      ...(flag.choices === undefined ? [] : [`one of ${flag.choices.join(', ')}`]),
-      ...(flag.default === undefined || flag.default === false ? [] : [`default ${String(flag.default)}`]),
-    ]
-    const short = flag.alias === undefined ? '' : `, \`-${flag.alias}\``
-    return [`\`--${name}\`${short}`, `${flag.describe}${more.length === 0 ? '' : ` (${more.join('; ')})`}`]
-  })
-  const all = [...words, ...own]
-  return `## runbook ${before}${entry.usage}\n\n${entry.description}.${all.length === 0 ? '' : `\n\n${table(['', ''], all)}`}`
-}
-
-interface Flag {
-  readonly describe: string
-  readonly choices?: readonly string[]
-  readonly default?: string | number | boolean
-  readonly alias?: string
+  // The flags of a command with actions stand under each of them.
+  const actions = one.action === undefined ? Object.keys(one.entry.actions ?? {}) : []
+  const rows =
+    actions.length === 0
+      ? [...words, ...own]
+      : [['`what`', `The subcommand: ${actions.join(', ')}`], ...words]
+  const text = [describeCommand(one), ...listOtherSpellings(one)].join('. ')
+  return `## runbook ${formatUsage(one)}\n\n${text}.${rows.length === 0 ? '' : `\n\n${table(['', ''], rows)}`}`
 }
 
 interface Schema {

@@ -1,18 +1,12 @@
 import yargs, { type Argv } from 'yargs'
 import { exits } from '../adapters/terminal/exit.ts'
-import { flags } from './flags.ts'
 import { createProcessIo } from './processIo.ts'
 import { rememberSetOptions } from './setOptions.ts'
+import { normalizeSpellings } from './spellings.ts'
+import { listFlags } from './typedCommand.ts'
 import { toUsageError, rejectAmbiguousFlags } from './usageErrors.ts'
 import type { VerbEntry } from './verbEntry.ts'
 import { getCommandName, verbTable } from './verbTable.ts'
-
-const examples = `Examples:
-  runbook validate dtr-ha.yml    what is wrong, with line, reason and fix
-  runbook plan dtr-ha.yml        what would happen, exactly; touches nothing
-  runbook apply dtr-ha.yml       do it: shows the plan and asks first
-  runbook resume                 go on with the run that was stopped
-  runbook demo                   all of it on a pretend cluster, needs nothing`
 
 /**
  * Thrown to stop yargs as soon as a command matches. This saves startup time, because yargs would go on to format a
@@ -21,10 +15,11 @@ const examples = `Examples:
 const COMMAND_MATCHED = new Error('a verb was found')
 
 export async function runCommand(
-  argv: readonly string[],
+  typedWords: readonly string[],
   version: string,
   set: readonly string[] = [],
 ): Promise<number> {
+  const argv = normalizeSpellings(typedWords)
   rejectAmbiguousFlags(argv)
   let runMatchedCommand: (() => Promise<number>) | undefined
   const addCommand = (parent: Argv, entry: VerbEntry, typed = entry.usage): Argv =>
@@ -40,13 +35,7 @@ export async function runCommand(
           })
         // For a command that takes a list of arguments, make yargs keep all values instead of only the last.
         if (entry.usage.endsWith('..]')) builder.parserConfiguration({ 'duplicate-arguments-array': true })
-        return builder
-          .options(
-            Object.fromEntries(
-              entry.flags.map(name => [name, { ...flags[name], ...entry.flagOverrides?.[name] }]),
-            ),
-          )
-          .group([...entry.flags], 'Options:')
+        return builder.options(Object.fromEntries(listFlags({ entry })))
       },
       parsed => {
         runMatchedCommand = async () => {
@@ -59,8 +48,6 @@ export async function runCommand(
       },
     )
   const root = yargs([...argv])
-    .scriptName('runbook')
-    .usage(`Usage: runbook <command> [flags]\n\n${examples}`)
   for (const entry of verbTable) {
     const { subcommands } = entry
     if (subcommands === undefined) addCommand(root, entry)
@@ -72,12 +59,7 @@ export async function runCommand(
       })
   }
   const parser = root
-    .options({
-      color: { describe: 'Coloured output; --no-color or NO_COLOR turns it off', type: 'boolean' },
-      input: { describe: 'Ask questions; --no-input fails instead (exit 19, 64)', type: 'boolean' },
-      debug: { describe: 'Print a stack trace when runbook itself fails', type: 'boolean' },
-    })
-    .group(['color', 'input', 'debug', 'version', 'help'], 'Options of every command:')
+    .options({ color: { type: 'boolean' }, input: { type: 'boolean' }, debug: { type: 'boolean' } })
     .demandCommand(1, 'which command?')
     .strict()
     .parserConfiguration({
@@ -87,9 +69,7 @@ export async function runCommand(
       'parse-positional-numbers': false,
     })
     .version(version)
-    .help()
-    .alias('h', 'help')
-    .wrap(80)
+    .help(false)
     .exitProcess(false)
     .fail((message: string | null, error: Error | undefined) => {
       if (error !== undefined && error.name !== 'YError') throw error

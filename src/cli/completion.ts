@@ -1,6 +1,13 @@
-import { type FlagName, flags } from './flags.ts'
-import type { VerbEntry } from './verbEntry.ts'
-import { getCommandName, verbTable } from './verbTable.ts'
+import { flags, globalFlags } from './flags.ts'
+import { findJsonFlag } from './spellings.ts'
+import {
+  type Command,
+  describeCommand,
+  listCommandsBelow,
+  listFlags,
+  splitCommandLine,
+  takesFileFlag,
+} from './typedCommand.ts'
 
 export interface Completion {
   readonly words: readonly { readonly word: string; readonly about: string }[]
@@ -19,61 +26,48 @@ const FILE_PATTERNS_BY_ARGUMENT: { readonly [word: string]: readonly string[] } 
   before: PLAN_PATTERNS,
   after: PLAN_PATTERNS,
 }
-const FOLDER_FLAG_BY_ID_ARGUMENT: { readonly [word: string]: FlagName } = {
+const FOLDER_FLAG_BY_ID_ARGUMENT: { readonly [word: string]: 'runs-dir' | 'drills-dir' } = {
   run: 'runs-dir',
   drill: 'drills-dir',
 }
-const GLOBAL_FLAGS = [
-  { word: '--help', about: 'Show help' },
-  { word: '--no-input', about: 'Ask nothing: fail instead' },
-  { word: '--no-color', about: 'No colours' },
-]
 const NO_COMPLETION: Completion = { words: [] }
 
 export function completeCommandLine(line: string, listIdsIn: ListIds): Completion {
-  const typed = splitShellWords(line)
-  const [, commandName = '', ...rest] = typed
-  if (typed.length <= 2) return { words: completeCommandNames(verbTable) }
-  const command = verbTable.find(entry => getCommandName(entry) === commandName)
-  const subcommand = command?.subcommands?.find(entry => getCommandName(entry) === rest[0])
-  const entry = subcommand !== undefined && rest.length > 1 ? subcommand : command
-  if (entry === undefined || rest.slice(0, -1).includes('--')) return NO_COMPLETION
-  const before = rest.slice(entry === subcommand ? 1 : 0, -1)
-  const current = rest.at(-1) ?? ''
-
-  const [, flagName, value] = /^--([^=]+)=(.*)$/s.exec(current) ?? []
-  if (flagName !== undefined && value !== undefined) {
-    const { words, files } = completeFlagValue(entry, flagName)
+  const [, ...typed] = splitShellWords(line)
+  const current = typed.pop() ?? ''
+  const isHelp = typed[0] === 'help'
+  const before = typed.slice(isHelp ? 1 : 0)
+  const command = splitCommandLine(before)
+  if (command === undefined) return { words: completeTopCommands(before) }
+  const { entry, parts, tail } = command
+  if (tail.length > 0) return NO_COMPLETION
+  const [, joinedFlag] = /^(--[^=]+)=/.exec(current) ?? []
+  const last =
+    joinedFlag === undefined ? parts.at(-1) : splitCommandLine([...before, joinedFlag])?.parts.at(-1)
+  const value = last?.flag !== undefined && last.value === undefined && completeFlagValue(command, last.flag)
+  if (value && joinedFlag !== undefined)
     return {
-      words: words.map(candidate => ({ ...candidate, word: `--${flagName}=${candidate.word}` })),
-      ...(files && { files }),
+      ...value,
+      words: value.words.map(({ word, about }) => ({ word: `${joinedFlag}=${word}`, about })),
     }
-  }
-  const previousFlag = parseFlagName(before.at(-1))
-  if (previousFlag !== undefined && isFlagWithValue(before.at(-1)))
-    return completeFlagValue(entry, previousFlag)
-  if (current.startsWith('-')) return { words: [...completeFlagNames(entry), ...GLOBAL_FLAGS] }
+  if (value) return value
+  if (current.startsWith('-')) return { words: [...completeFlagNames(command), ...globalFlags] }
 
-  const position = before.filter((word, i) => !word.startsWith('-') && !isFlagWithValue(before[i - 1])).length
+  const position = parts.filter(({ flag }) => flag === undefined).length
+  const below = position === 0 ? completeCommandNames(listCommandsBelow(command)) : []
   const words = entry.usage.split(' ').slice(1)
   const name = (words[position] ?? words.find(word => word.endsWith('..]')))?.slice(1, -1)
-  const subcommandNames = position === 0 ? completeCommandNames(entry.subcommands ?? []) : []
-  if (name === undefined) return { words: subcommandNames }
+  if (name === undefined || isHelp || (position === 0 && entry.actions)) return { words: below }
   const choices = entry.positionals?.[name]?.choices
   if (choices !== undefined) return { words: toCandidates(choices) }
-  const folder = FOLDER_FLAG_BY_ID_ARGUMENT[name]
-  if (folder !== undefined)
-    return {
-      words: [
-        ...subcommandNames,
-        ...toCandidates([...listIdsIn(findFlagValue(before, folder) ?? getFlagDefault(folder))].reverse()),
-      ],
-    }
+  const folderFlag = FOLDER_FLAG_BY_ID_ARGUMENT[name]
+  if (folderFlag !== undefined) {
+    const folder = parts.find(({ flag }) => flag === folderFlag)?.value ?? flags[folderFlag].default
+    return { words: [...below, ...toCandidates(listIdsIn(folder).toReversed())] }
+  }
   const files =
-    getCommandName(entry) === 'apply'
-      ? [...PLAYBOOK_PATTERNS, ...PLAN_PATTERNS]
-      : FILE_PATTERNS_BY_ARGUMENT[name]
-  return { words: subcommandNames, ...(files && { files }) }
+    command.name === 'apply' ? [...PLAYBOOK_PATTERNS, ...PLAN_PATTERNS] : FILE_PATTERNS_BY_ARGUMENT[name]
+  return { words: below, ...(files && { files }) }
 }
 
 const SHELL_WORD = /(?:\\.|'[^']*'?|"(?:\\.|[^"\\])*"?|[^\s\\'"])+/gs
@@ -86,52 +80,54 @@ function splitShellWords(line: string): readonly string[] {
   return UNESCAPED_TRAILING_SPACE.test(line) ? [...words, ''] : words
 }
 
-function completeCommandNames(entries: readonly VerbEntry[]): Completion['words'] {
-  return entries.map(entry => ({ word: getCommandName(entry), about: entry.description }))
+/** Completes a command's name or alias, of which these words are typed. */
+function completeTopCommands(typed: readonly string[]): Completion['words'] {
+  const names = listCommandsBelow().flatMap(({ name, entry: { alias, description } }) =>
+    [name, ...(alias === undefined ? [] : [alias])].map(text => ({ text, about: description })),
+  )
+  return [
+    ...names,
+    { text: 'help', about: 'Show the help of a command' },
+    { text: 'version', about: 'Show the version' },
+  ].flatMap(({ text, about }) => {
+    const words = text.split(' ')
+    const word = words[typed.length]
+    return word !== undefined && typed.every((own, i) => own === words[i]) ? { word, about } : []
+  })
+}
+
+function completeCommandNames(commands: readonly Command[]): Completion['words'] {
+  return commands.map(command => ({
+    word: command.name.split(' ').at(-1) ?? '',
+    about: describeCommand(command),
+  }))
 }
 
 function toCandidates(words: readonly string[]): Completion['words'] {
   return words.map(word => ({ word, about: '' }))
 }
 
-function completeFlagNames({ flags: flagNames, flagOverrides }: VerbEntry): Completion['words'] {
-  return flagNames.map(name => ({
-    word: `--${name}`,
-    about: flagOverrides?.[name]?.describe ?? flags[name].describe,
-  }))
+function completeFlagNames(command: Command): Completion['words'] {
+  const own = listFlags(command).flatMap(([name, { preferred, describe }]) =>
+    [...(preferred === undefined ? [] : [preferred]), name].map(word => ({
+      word: `--${word}`,
+      about: describe,
+    })),
+  )
+  const lacksJson = (findJsonFlag(command) ?? 'json') !== 'json'
+  return [
+    ...own,
+    ...(lacksJson ? [{ word: '--json', about: 'Print JSON' }] : []),
+    ...(takesFileFlag(command.entry) ? [{ word: '--file', about: flags.file.describe }] : []),
+  ]
 }
 
-function completeFlagValue({ flagOverrides }: VerbEntry, name: string): Completion {
-  if (!isFlagName(name)) return NO_COMPLETION
-  const flag = flags[name]
-  const choices = flagOverrides?.[name]?.choices ?? ('choices' in flag ? flag.choices : undefined)
-  return choices === undefined ? { words: [], files: ['*'] } : { words: toCandidates(choices) }
-}
-
-const isFlagName = (name: string): name is FlagName => Object.hasOwn(flags, name)
-
-/** Returns the name of the flag for an argument such as `--out` or `-o`. */
-function parseFlagName(word: string | undefined): FlagName | undefined {
-  const nameFromAlias = Object.entries(flags).find(
-    ([, flag]) => 'alias' in flag && word === `-${flag.alias}`,
-  )?.[0]
-  const name = nameFromAlias ?? (word?.startsWith('--') === true ? word.slice(2) : '')
-  return isFlagName(name) ? name : undefined
-}
-
-function isFlagWithValue(word: string | undefined): boolean {
-  const name = parseFlagName(word)
-  return name !== undefined && !('type' in flags[name] && flags[name].type === 'boolean')
-}
-
-function findFlagValue(words: readonly string[], name: FlagName): string | undefined {
-  const flagIndex = words.indexOf(`--${name}`)
-  return flagIndex < 0
-    ? words.find(word => word.startsWith(`--${name}=`))?.slice(name.length + 3)
-    : words[flagIndex + 1]
-}
-
-function getFlagDefault(name: FlagName): string {
-  const flag = flags[name]
-  return 'default' in flag ? String(flag.default) : '.'
+/** Returns undefined if the command has no such flag, or if the flag takes no value. */
+function completeFlagValue(command: Command, name: string): Completion | undefined {
+  if (name === 'file' || name === 'playbook') return { words: [], files: PLAYBOOK_PATTERNS }
+  const flag = listFlags(command).find(([own]) => own === name)?.[1]
+  if (flag === undefined && name === 'format')
+    return findJsonFlag(command) && { words: toCandidates(['text', 'json']) }
+  if (flag === undefined || flag.type === 'boolean') return undefined
+  return flag.choices === undefined ? { words: [], files: ['*'] } : { words: toCandidates(flag.choices) }
 }

@@ -8,7 +8,7 @@ export const drillVerb: VerbEntry = {
   description:
     'Run disaster-recovery drills, which break something on purpose and measure the recovery. Without a subcommand, shows the status of a drill',
   positionals: drillId,
-  flags: ['drills-dir'],
+  flags: ['json', 'drills-dir'],
   load: async () => (await import('./verbs/drillReports.ts')).drillStatus,
   subcommands: [
     {
@@ -25,7 +25,7 @@ export const drillVerb: VerbEntry = {
       description:
         'Run a drill and write its report. Exits with 18 if the drill missed an objective or ended early',
       positionals: drillFile,
-      flags: ['mode', 'answers', 'yes', 'drills-dir', 'lock-timeout', 'set'],
+      flags: ['mode', 'answers', 'yes', 'json', 'drills-dir', 'lock-timeout', 'set'],
       requiredArguments: 'a drill',
       load: async () => (await import('./verbs/drill.ts')).drillRun,
     },
@@ -33,7 +33,7 @@ export const drillVerb: VerbEntry = {
       usage: 'resume [drill]',
       description: 'Continue a drill that was stopped or killed',
       positionals: drillId,
-      flags: ['answers', 'drills-dir', 'lock-timeout'],
+      flags: ['answers', 'json', 'drills-dir', 'lock-timeout'],
       load: async () => (await import('./verbs/drill.ts')).drillResume,
     },
     {
@@ -49,7 +49,7 @@ export const drillVerb: VerbEntry = {
       usage: 'status [drill]',
       description: "Show a drill's progress and its active faults. Exits with 18 if a fault is still active",
       positionals: drillId,
-      flags: ['drills-dir'],
+      flags: ['json', 'drills-dir'],
       load: async () => (await import('./verbs/drillReports.ts')).drillStatus,
     },
     {
@@ -57,8 +57,9 @@ export const drillVerb: VerbEntry = {
       description:
         "Print a drill's report. --sign signs the report, --verify checks its signature, and --format in-toto prints it as a signed attestation",
       positionals: drillId,
-      flags: ['format', 'sign', 'key', 'verify', 'drills-dir'],
+      flags: ['format', 'sign', 'key', 'verify', 'out', 'drills-dir'],
       flagOverrides: {
+        out: { describe: 'The file to write; by default stdout' },
         format: {
           describe: 'The output format',
           choices: ['text', 'md', 'json', 'html', 'junit', 'csv', 'chaostoolkit', 'in-toto'],

@@ -1,5 +1,25 @@
-import { outputs, RUNS_DIR } from '../adapters/terminal/options.ts'
+import { DEFAULT_PLAYBOOK, outputs, RUNS_DIR } from '../adapters/terminal/options.ts'
 import { planFormats } from '../views/planFormats.ts'
+
+export interface Flag {
+  readonly describe: string
+  readonly type?: 'string' | 'boolean' | 'number'
+  readonly choices?: readonly string[]
+  readonly default?: string | boolean | number
+  /** The letter of the short form. */
+  readonly alias?: string
+  /** A clearer name, which the help shows first. Both names work. */
+  readonly preferred?: string
+}
+
+/** The flags that every command takes. */
+export const globalFlags = [
+  { word: '--help', about: 'Show the help of the command; also -h' },
+  { word: '--version', about: 'Show the version; also -V, or the command version' },
+  { word: '--no-input', about: 'Ask nothing: fail instead (exit 19, 64)' },
+  { word: '--no-color', about: 'No colours, as with NO_COLOR; --color forces them' },
+  { word: '--debug', about: 'Print a stack trace when runbook itself fails' },
+]
 
 const stringFlag = (describe: string) => ({ describe, type: 'string', requiresArg: true }) as const
 const numberFlag = (describe: string) => ({ describe, type: 'number', requiresArg: true }) as const
@@ -7,13 +27,13 @@ const booleanFlag = (describe: string) => ({ describe, type: 'boolean', default:
 
 /** Definitions of all command-line flags. `verbTable.ts` lists which command accepts which flags. */
 export const flags = {
-  file: { describe: 'The playbook', type: 'string', demandOption: true },
+  file: { ...stringFlag('The file, in place of the argument'), alias: 'f' },
   json: booleanFlag('Print the result as one JSON document'),
   format: { describe: 'The output format of the plan', choices: planFormats, default: 'text' },
   commands: booleanFlag("Show every command of the plan, also runbook's own"),
   step: numberFlag('Show only the step with this number, with all its commands'),
   verbose: booleanFlag('Without a terminal, log the whole plan, every command and all output'),
-  offline: booleanFlag('Contact no host: plan for empty hosts, or for the snapshot given with --from'),
+  offline: booleanFlag('Contact no host: plan for empty hosts, or for the snapshot given with --snapshot'),
   from: stringFlag('Plan from a snapshot that inspect wrote; with --offline'),
   after: stringFlag('Assume the hosts are as this playbook leaves them; with --offline or --rehearse'),
   rehearse: booleanFlag('Also run the plan on simulated hosts, injecting each kind of failure at each call'),
@@ -43,7 +63,7 @@ export const flags = {
   },
   link: stringFlag('URL of the whole plan'),
   replan: booleanFlag('If the saved plan is stale, show the difference and ask again'),
-  out: { ...stringFlag('Also save the plan as a file'), alias: 'o' },
+  out: { ...stringFlag('Also save the plan as a JSON file, for apply, show and approve'), alias: 'o' },
   'detailed-exitcode': booleanFlag('Exit 2 when something would change'),
   prune: booleanFlag('Also remove what is no longer in the playbook'),
   without: stringFlag('Skip these hosts or sites (d3,w1), and the steps that need them'),
@@ -63,6 +83,7 @@ export const flags = {
   output: {
     describe: 'How progress is shown, on stderr (json: on stdout)',
     choices: outputs,
+    preferred: 'progress',
     default: 'auto',
   },
   parallel: {
@@ -112,7 +133,7 @@ export const flags = {
     ...stringFlag('Where to find the password (env:NAME, file:PATH), never the password itself'),
     default: 'env:UCP_ADMIN_PASSWORD',
   },
-  playbook: { ...stringFlag('The playbook with the hosts'), alias: 'f', default: 'runbook.yml' },
+  playbook: { ...stringFlag('The playbook with the hosts'), alias: 'f', default: DEFAULT_PLAYBOOK },
   write: booleanFlag('The command changes something: lock the hosts, as apply does'),
   timeout: stringFlag('Stop the command after this time; by default 30s, with --write 10m'),
   set: stringFlag('Override a variable of the playbook (NAME=VALUE); may be repeated'),
@@ -138,9 +159,10 @@ export const flags = {
   'prefer-new': stringFlag("Where the last push of these tags is unknown, take the new registry's image"),
   'export-settings': stringFlag("Write DTR's rights and policies to this file, in Harbor's terms"),
   'import-settings': stringFlag('Create the projects, members and policies of this file in Harbor'),
+  settings: { ...stringFlag('The file with the settings'), default: 'settings.yml' },
   clients: booleanFlag("Report who still uses DTR's name"),
-  since: stringFlag('With --clients: how far back to read logs; by default 7d'),
-  'kubectl-on': stringFlag('With --clients: the host where kubectl works; by default the first manager'),
+  since: stringFlag('How far back to read logs; by default 7d'),
+  'kubectl-on': stringFlag('The host where kubectl works; by default the first manager'),
   'yes-name': stringFlag('The name of the cluster to remove, instead of typing it'),
   watch: booleanFlag('Repeat until Ctrl-C'),
   every: { ...stringFlag('With --watch: how often'), default: '10s' },
@@ -169,6 +191,16 @@ export const flags = {
 } as const
 
 export type FlagName = keyof typeof flags
+
+/** The flags of every command that carries out a plan. */
+export const runFlags: readonly FlagName[] = [
+  'output',
+  'verbose',
+  'parallel',
+  'runs-dir',
+  'lock-timeout',
+  'despite-freeze',
+]
 
 const LIST_FLAGS: readonly FlagName[] = [
   'without',

@@ -1,6 +1,10 @@
+import type { Io } from '../adapters/terminal/io.ts'
+import { type FlagName, flags } from './flags.ts'
 import type { VerbEntry } from './verbEntry.ts'
+import type { MigrateArgs } from './verbs/migrate.ts'
 
-export const migrateVerb: VerbEntry = {
+/** The command with the flags of all its subcommands, where a flag such as `--cutover` chooses what it does. */
+const withAllFlags: VerbEntry = {
   usage: 'migrate <file>',
   description:
     'Migrate images, settings and clients from DTR to another registry. Can also copy images from any registry into the open-source registry',
@@ -49,10 +53,92 @@ export const migrateVerb: VerbEntry = {
       describe: "Copy only these repositories (team/app,'ops/*'); without *, the registry need not list them",
     },
     out: {
-      describe: 'With --clients and --to: write a playbook that moves the workloads to the new registry',
+      describe: 'With --to: write a playbook that moves the workloads to the new registry',
     },
     'dry-run': { describe: 'Show what would be copied or changed, and stop' },
   },
   requiredArguments: 'a playbook',
   load: async () => (await import('./verbs/migrate.ts')).migrate,
 }
+
+const CHOOSING: readonly FlagName[] = ['cutover', 'back', 'clients', 'export-settings', 'import-settings']
+const FOR_SWITCHING: readonly FlagName[] = ['keep-name', 'quiet-time', 'prefer-old', 'prefer-new']
+const FOR_PLANS: readonly FlagName[] = ['commands', 'output', 'verbose', 'lock-timeout', 'despite-freeze']
+const FOR_CLIENTS: readonly FlagName[] = ['since', 'kubectl-on', 'out', 'force']
+const SELECTION: readonly FlagName[] = ['to', 'map', 'only', 'except']
+const LOGIN: readonly FlagName[] = ['username', 'password', 'token', 'credential-helper', 'ca']
+
+const listFlagsExcept = (...others: readonly FlagName[]): readonly FlagName[] =>
+  withAllFlags.flags.filter(flag => !CHOOSING.includes(flag) && !others.includes(flag))
+
+interface SettingsArgs {
+  readonly what: 'export' | 'import'
+  readonly settings: string
+}
+
+/** Loads the command with the flags that a subcommand stands for. */
+function loadWith(choose: (args: SettingsArgs) => Partial<MigrateArgs>): VerbEntry['load'] {
+  return async () => {
+    const { migrate } = await import('./verbs/migrate.ts')
+    const unused = { cutover: false, back: false, dryRun: false, parallel: 1 }
+    return (args: MigrateArgs & SettingsArgs, io: Io) =>
+      migrate({ ...unused, ...(args as MigrateArgs), ...choose(args) }, io)
+  }
+}
+
+const subcommands: readonly VerbEntry[] = [
+  {
+    ...withAllFlags,
+    usage: 'copy <file>',
+    description: 'Copy the images to the new registry while clients go on pushing; may be repeated',
+    flags: listFlagsExcept(...FOR_SWITCHING, ...FOR_CLIENTS, ...FOR_PLANS),
+    load: loadWith(() => ({})),
+  },
+  {
+    ...withAllFlags,
+    usage: 'cutover <file>',
+    description: flags.cutover.describe,
+    flags: listFlagsExcept(...FOR_CLIENTS),
+    load: loadWith(() => ({ cutover: true })),
+  },
+  {
+    ...withAllFlags,
+    usage: 'back <file>',
+    description: flags.back.describe,
+    flags: listFlagsExcept(...FOR_CLIENTS),
+    load: loadWith(() => ({ back: true })),
+  },
+  {
+    ...withAllFlags,
+    usage: 'clients <file>',
+    description: flags.clients.describe,
+    flags: [...SELECTION, ...FOR_CLIENTS, 'json', 'set'],
+    load: loadWith(() => ({ clients: true })),
+  },
+  {
+    ...withAllFlags,
+    usage: 'settings <what> <file>',
+    description: "Bring DTR's rights and policies to Harbor, through a file that you review",
+    actions: {
+      export: {
+        description: "Write DTR's rights and policies to a file, in Harbor's terms",
+        ignores: ['dry-run'],
+      },
+      import: {
+        description: 'Create the projects, members and policies of that file in Harbor',
+        ignores: ['map', 'only', 'except', 'force'],
+      },
+    },
+    positionals: {
+      what: { describe: 'What to do', choices: ['export', 'import'] },
+      file: { describe: "DTR's playbook" },
+    },
+    flags: ['settings', ...SELECTION, ...LOGIN, 'force', 'dry-run', 'set'],
+    requiredArguments: 'export or import, and a playbook',
+    load: loadWith(({ what, settings }) =>
+      what === 'export' ? { exportSettings: settings } : { importSettings: settings },
+    ),
+  },
+]
+
+export const migrateVerb: VerbEntry = { ...withAllFlags, subcommands, hidesFlags: true }

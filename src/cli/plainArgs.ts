@@ -1,14 +1,9 @@
 import { parseArgs } from 'node:util'
-import { flags, findRepeatedListFlag } from './flags.ts'
+import { type Flag, findRepeatedListFlag } from './flags.ts'
+import { normalizeSpellings } from './spellings.ts'
+import { listFlags } from './typedCommand.ts'
 import type { VerbEntry } from './verbEntry.ts'
 import { getCommandName, verbTable } from './verbTable.ts'
-
-interface Flag {
-  readonly type?: 'string' | 'boolean' | 'number'
-  readonly choices?: readonly string[]
-  readonly default?: string | boolean | number
-  readonly alias?: string
-}
 
 /**
  * Parses a simple command line without the yargs library, which is slow to load. Returns undefined if the command line
@@ -17,15 +12,12 @@ interface Flag {
 export function parseSimpleArgs(
   argv: readonly string[],
 ): { readonly entry: VerbEntry; readonly args: { readonly [name: string]: unknown } } | undefined {
-  const [verb, ...rest] = argv
+  const [verb, ...rest] = normalizeSpellings(argv)
   const entry = verbTable.find(candidate => getCommandName(candidate) === verb)
   if (entry === undefined || rest.some(needsFullParser) || findRepeatedListFlag(rest) !== undefined)
     return undefined
   if (entry.subcommands?.some(candidate => getCommandName(candidate) === rest[0]) === true) return undefined
-  const verbFlags = entry.flags.map((name): readonly [string, Flag] => [
-    name,
-    { ...flags[name], ...entry.flagOverrides?.[name] },
-  ])
+  const verbFlags = listFlags({ entry })
   const given = tryParseArgs(rest, verbFlags)
   if (given === undefined) return undefined
   const args: { [name: string]: unknown } = {}

@@ -1,11 +1,13 @@
 import { resolve } from 'node:path'
 import { Quit } from '../adapters/terminal/exit.ts'
 import { COMMANDS_WITH_SET, rememberSetValues } from '../adapters/terminal/setValues.ts'
+import { splitCommandLine } from './typedCommand.ts'
 
 /** Commands in which `--set NAME` selects a backup by name, unlike `--set NAME=VALUE`, which sets an input. */
 const BACKUP_SET_COMMANDS = ['backup', 'restore']
 
-function findCommandAcceptingSetFlag(argv: readonly string[]): string | undefined {
+function findCommandAcceptingSetFlag(typed: readonly string[]): string | undefined {
+  const argv = splitCommandLine(typed)?.head ?? typed
   const commandIndex = argv.findIndex(arg => arg === 'drill' || COMMANDS_WITH_SET.includes(arg))
   const [command = '', subcommand = ''] = commandIndex < 0 ? [] : argv.slice(commandIndex)
   const fullName = command === 'drill' ? `drill ${subcommand}` : command

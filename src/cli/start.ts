@@ -1,8 +1,9 @@
 import { exits, Quit } from '../adapters/terminal/exit.ts'
-import { describeVersion, readPrebuiltHelp } from '../adapters/terminal/package.ts'
+import { describeVersion } from '../adapters/terminal/package.ts'
 import { handleSignalsAsPid1 } from '../hosts/signals.ts'
 import { parseSimpleArgs } from './plainArgs.ts'
 import { extractSetOptions, rememberSetOptions } from './setOptions.ts'
+import { describeIgnoredFlags } from './spellings.ts'
 
 /** Runs one command line and returns the exit code. Never throws. */
 export async function start(argv: readonly string[]): Promise<number> {
@@ -14,12 +15,13 @@ export async function start(argv: readonly string[]): Promise<number> {
   })
   try {
     // Answer --version and --help without loading yargs, which saves about 150 ms.
-    const quickAnswer = argv.length === 1 ? readVersionOrHelp(argv[0]) : undefined
+    const quickAnswer = await answerVersionOrHelp(argv)
     if (quickAnswer !== undefined) {
       process.stdout.write(quickAnswer)
       return exits.ok
     }
     const { words, set } = extractSetOptions(argv)
+    process.stderr.write(describeIgnoredFlags(words))
     const plain = parseSimpleArgs(words)
     if (plain !== undefined) {
       const [verb, { createProcessIo }] = await Promise.all([plain.entry.load(), import('./processIo.ts')])
@@ -33,9 +35,15 @@ export async function start(argv: readonly string[]): Promise<number> {
   }
 }
 
-function readVersionOrHelp(flag: string | undefined): string | undefined {
-  if (flag === '--version' || flag === '-v') return `${describeVersion()}\n`
-  return flag === '--help' || flag === '-h' ? readPrebuiltHelp() : undefined
+async function answerVersionOrHelp(argv: readonly string[]): Promise<string | undefined> {
+  if (argv.length === 1 && ['--version', '-v', '-V', 'version'].includes(argv[0] ?? ''))
+    return `${describeVersion()}\n`
+  const words = argv.includes('--') ? argv.slice(0, argv.indexOf('--')) : argv
+  if (!words.some(word => /^(?:--help|-h|help)$/.test(word))) return undefined
+  return (await import('./help.ts')).answerHelpRequest(
+    words,
+    process.stdout.isTTY ? process.stdout.columns : 80,
+  )
 }
 
 async function reportFatalError(thrown: unknown, argv: readonly string[]): Promise<number> {

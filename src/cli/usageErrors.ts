@@ -1,30 +1,23 @@
+import { existsSync } from 'node:fs'
 import { Quit } from '../adapters/terminal/exit.ts'
 import { findClosestMatch } from '../plan/nearest.ts'
-import { type FlagName, flags, findRepeatedListFlag } from './flags.ts'
-import type { VerbEntry } from './verbEntry.ts'
+import { flags, findRepeatedListFlag } from './flags.ts'
+import { type Command, getDefaultFile, listCommandsBelow, listFlags } from './typedCommand.ts'
 import { getCommandName, verbTable } from './verbTable.ts'
 
 const GLOBAL_FLAGS = ['help', 'version', 'debug', 'color', 'input']
 const verbs = verbTable.map(getCommandName)
 
-interface NamedCommand {
-  readonly name: string
-  readonly entry: VerbEntry
-}
-
-const allCommands: readonly NamedCommand[] = verbTable.flatMap(entry => [
-  { name: getCommandName(entry), entry },
-  ...(entry.subcommands ?? []).map(subcommand => ({
-    name: `${getCommandName(entry)} ${getCommandName(subcommand)}`,
-    entry: subcommand,
-  })),
+const allCommands = listCommandsBelow().flatMap(command => [
+  command,
+  ...listCommandsBelow(command).filter(({ action }) => action === undefined),
 ])
 
 /** Returns the arguments before `--`. Those after it are the command that `runbook exec` runs on the hosts. */
 const argsBeforeSeparator = (argv: readonly string[]): readonly string[] =>
   argv.includes('--') ? argv.slice(0, argv.indexOf('--')) : argv
 
-function findCommandInArgs(argv: readonly string[]): NamedCommand | undefined {
+function findCommandInArgs(argv: readonly string[]): Command | undefined {
   const commandIndex = argv.findIndex(arg => verbs.includes(arg))
   const [command, subcommand] = commandIndex < 0 ? [] : argv.slice(commandIndex)
   return (
@@ -46,20 +39,41 @@ export function toUsageError(message: string, typed: readonly string[]): Quit {
       `${command.name} takes no '${word}'`,
       command.name === 'exec' ? 'the command stands behind --: runbook exec m1 -- docker ps' : help,
     )
-  if (word !== undefined) {
-    const closestMatch = findClosestMatch(word, verbs)
-    const suggestion =
-      closestMatch === undefined
-        ? `commands: ${verbs.join(', ')}`
-        : `did you mean \`runbook ${closestMatch}\`?`
-    return new Quit('usage', `unknown command '${word}'`, suggestion)
+  if (word !== undefined) return createUnknownCommandError(word)
+  if (message.startsWith('Not enough non-option arguments') && command !== undefined) {
+    const file = getDefaultFile(command)
+    const hint =
+      file === undefined || existsSync(file)
+        ? ''
+        : `there is no ${file} here, and \`runbook new\` writes one; see `
+    return new Quit(
+      'usage',
+      `${command.name} needs ${command.entry.requiredArguments ?? 'more'}`,
+      hint + help,
+    )
   }
-  if (message.startsWith('Not enough non-option arguments') && command !== undefined)
-    return new Quit('usage', `${command.name} needs ${command.entry.requiredArguments ?? 'more'}`, help)
   const [, name = '', given = '', choices = ''] =
     /Argument: ([^,]+), Given: (.*), Choices: (.*)/.exec(message) ?? []
-  if (name !== '') return new Quit('usage', `${name} cannot be ${given}`, `one of ${choices}`)
+  const subject = name === 'what' && command?.entry.actions ? `the subcommand of ${command.name}` : name
+  if (name !== '') return new Quit('usage', `${subject} cannot be ${given}`, `one of ${choices}`)
   return new Quit('usage', message.replaceAll(/\s*\n\s*/g, ' '), help)
+}
+
+export function createUnknownCommandError(word: string): Quit {
+  const closestMatch = findClosestMatch(word, [
+    ...verbs,
+    ...verbTable.flatMap(({ alias }) => alias ?? []),
+    'help',
+  ])
+  const help =
+    closestMatch === undefined ? `commands: ${verbs.join(', ')}` : `did you mean \`runbook ${closestMatch}\`?`
+  return new Quit('usage', `unknown command '${word}'`, help)
+}
+
+/** Lists the long names of a command's flags. */
+function listFlagNames(command: Command | undefined): readonly string[] {
+  const own = command === undefined ? [] : listFlags(command)
+  return [...own.map(([name]) => name), ...own.flatMap(([, { preferred }]) => preferred ?? [])]
 }
 
 const BOOLEAN_FLAGS = Object.entries(flags).flatMap(([name, flag]) =>
@@ -92,14 +106,13 @@ export function rejectAmbiguousFlags(argv: readonly string[]): void {
   }
 }
 
-function findUnknownFlagError(argv: readonly string[], command: NamedCommand | undefined): Quit | undefined {
-  const commandFlags: readonly FlagName[] = command?.entry.flags ?? []
-  const validFlags = [...commandFlags, ...GLOBAL_FLAGS]
+function findUnknownFlagError(argv: readonly string[], command: Command | undefined): Quit | undefined {
+  const validFlags = [...listFlagNames(command), ...GLOBAL_FLAGS]
   const typed = argv.flatMap(word => /^--(?:no-)?([^=]+)/.exec(word)?.[1] ?? [])
   const unknown = typed.find(name => !validFlags.includes(name))
   if (unknown === undefined) return undefined
   const closestMatch = findClosestMatch(unknown, validFlags)
-  const commandsWithFlag = allCommands.filter(({ entry }) => entry.flags.some(flag => flag === unknown))
+  const commandsWithFlag = allCommands.filter(other => listFlagNames(other).includes(unknown))
   if (commandsWithFlag.length > 0)
     return new Quit(
       'usage',

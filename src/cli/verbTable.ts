@@ -1,5 +1,7 @@
+import { backupVerb, restoreVerb } from './backupVerbs.ts'
 import { drillVerb } from './drillVerb.ts'
-import type { FlagName } from './flags.ts'
+import { runFlags } from './flags.ts'
+import { lockVerb } from './lockVerb.ts'
 import { migrateVerb } from './migrateVerb.ts'
 import { newVerb } from './newVerb.ts'
 import { sandboxVerb } from './sandboxVerb.ts'
@@ -24,16 +26,9 @@ const schemaNames = [
 const playbook = { file: { describe: 'The playbook' } }
 const savedPlan = { describe: 'A saved plan' }
 const runId = { run: { describe: 'The id of the run; by default the newest' } }
-const runFlags: readonly FlagName[] = [
-  'output',
-  'verbose',
-  'parallel',
-  'runs-dir',
-  'lock-timeout',
-  'despite-freeze',
-]
+const savePlan = { preferred: 'save-plan' }
 
-/** All commands, in the order in which `--help` lists them. */
+/** All commands, in the order of the reference. `help.ts` puts them into groups. */
 export const verbTable: readonly VerbEntry[] = [
   {
     usage: 'validate <file> [more..]',
@@ -69,6 +64,7 @@ export const verbTable: readonly VerbEntry[] = [
       'runs-dir',
       'set',
     ],
+    flagOverrides: { out: savePlan, from: { preferred: 'snapshot' } },
     requiredArguments: 'a playbook',
     load: async () => (await import('./verbs/plan.ts')).plan,
     subcommands: [
@@ -90,6 +86,7 @@ export const verbTable: readonly VerbEntry[] = [
     positionals: { file: { describe: 'The playbook, or a drill' } },
     flags: ['after', 'faults', 'pairs', 'seed', 'format', 'commands', 'out', 'set'],
     flagOverrides: {
+      out: savePlan,
       after: { describe: 'Assume that this playbook was applied to the hosts; by default they are empty' },
       format: { describe: 'The output format; md is for a pull request', choices: ['text', 'md', 'json'] },
     },
@@ -100,7 +97,8 @@ export const verbTable: readonly VerbEntry[] = [
     usage: 'show <plan>',
     description: 'Print a saved plan in the chosen format',
     positionals: { plan: savedPlan },
-    flags: ['format', 'commands', 'step'],
+    flags: ['format', 'commands', 'step', 'out'],
+    flagOverrides: { out: { describe: 'The file to write; by default stdout' } },
     requiredArguments: 'a saved plan',
     load: async () => (await import('./verbs/show.ts')).show,
   },
@@ -114,6 +112,14 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     usage: 'ci <what> <plan>',
+    actions: {
+      comment: {
+        description: 'Post a saved plan as a comment on the pull request, and update it on each push',
+        ignores: ['fail-on'],
+      },
+      summary: { description: "Write a saved plan into the CI job's summary", ignores: ['fail-on'] },
+      check: { description: 'Report a saved plan as a check of the commit', ignores: [] },
+    },
     description: 'Post a saved plan to a pull request as a comment, job summary or check',
     positionals: {
       what: {
@@ -167,6 +173,7 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     usage: 'inspect <file>',
+    alias: 'snapshot',
     description: "Save a snapshot of the hosts' current state, for planning offline later",
     positionals: playbook,
     flags: ['out', 'set'],
@@ -176,6 +183,7 @@ export const verbTable: readonly VerbEntry[] = [
   },
   {
     usage: 'update [file]',
+    alias: 'steps update',
     description:
       'Fetch the shared step files that playbooks include from git, pin their commits in runbook.lock, and show how the plans change',
     positionals: {
@@ -194,7 +202,10 @@ export const verbTable: readonly VerbEntry[] = [
     flagOverrides: {
       out: { describe: 'The folder; by default the one under `bundle`, else `bundle` beside the playbook' },
       after: { describe: 'The playbook that is applied now: adds every version needed to upgrade from it' },
-      from: { describe: 'Like --after, but reads the current versions from a snapshot that inspect wrote' },
+      from: {
+        preferred: 'snapshot',
+        describe: 'Like --after, but reads the current versions from a snapshot that inspect wrote',
+      },
     },
     requiredArguments: 'a playbook',
     load: async () => (await import('./verbs/bundle.ts')).bundle,
@@ -219,6 +230,9 @@ export const verbTable: readonly VerbEntry[] = [
       ...runFlags,
       'set',
     ],
+    flagOverrides: {
+      'dry-run': { describe: 'Show the plan and stop; takes the flags of `runbook plan` too' },
+    },
     requiredArguments: 'a playbook or a saved plan',
     load: async () => (await import('./verbs/apply.ts')).apply,
   },
@@ -275,6 +289,7 @@ export const verbTable: readonly VerbEntry[] = [
       'set',
     ],
     flagOverrides: {
+      out: savePlan,
       'yes-name': { describe: 'As --yes, but only if the cluster has this name' },
       without: {
         describe:
@@ -293,22 +308,10 @@ export const verbTable: readonly VerbEntry[] = [
     requiredArguments: 'a playbook',
     load: async () => (await import('./verbs/reset.ts')).reset,
   },
-  {
-    usage: 'backup <what> <file>',
-    description: 'Create a backup, verify that a backup can be restored, or list the backups',
-    positionals: { what: { describe: 'What to do', choices: ['create', 'verify', 'list'] }, ...playbook },
-    flags: ['set', 'dry-run', 'commands', 'yes', 'json', ...runFlags],
-    flagOverrides: {
-      set: {
-        describe:
-          "Name of the set; by default a new one named by the time; to verify: the newest complete one. Or a value in place of the playbook's (NAME=VALUE)",
-      },
-    },
-    requiredArguments: 'create, verify or list, and a playbook',
-    load: async () => (await import('./verbs/backup.ts')).backup,
-  },
+  backupVerb,
   {
     usage: 'collect <file>',
+    alias: 'gc',
     description: 'Delete unreferenced image layers from the open registry, without losing any pushed image',
     positionals: playbook,
     flags: ['dry-run', 'commands', 'yes', ...runFlags, 'set'],
@@ -316,21 +319,7 @@ export const verbTable: readonly VerbEntry[] = [
     load: async () => (await import('./verbs/collect.ts')).collect,
   },
   migrateVerb,
-  {
-    usage: 'restore <file>',
-    description: "Rebuild the cluster from a backup. You must type the cluster's name to confirm",
-    positionals: playbook,
-    flags: ['set', 'dry-run', 'commands', 'yes-name', ...runFlags],
-    flagOverrides: {
-      set: {
-        describe:
-          "Name of a backup set; by default the newest complete one. Or a value in place of the playbook's (NAME=VALUE)",
-      },
-      'yes-name': { describe: 'The name of the cluster to rebuild, instead of typing it' },
-    },
-    requiredArguments: 'a playbook',
-    load: async () => (await import('./verbs/restore.ts')).restore,
-  },
+  restoreVerb,
   drillVerb,
   {
     usage: 'exec <where>',
@@ -341,18 +330,7 @@ export const verbTable: readonly VerbEntry[] = [
     requiredArguments: 'a role or a host, and a command behind --',
     load: async () => (await import('./verbs/exec.ts')).exec,
   },
-  {
-    usage: 'lock <what> <file>',
-    description:
-      'Show, release or break the lock that a run holds on the hosts, or freeze the hosts so that no run can change them',
-    positionals: {
-      what: { describe: 'What to do', choices: ['status', 'freeze', 'release', 'break'] },
-      ...playbook,
-    },
-    flags: ['reason', 'ttl', 'allow', 'json', 'set'],
-    requiredArguments: 'status, freeze, release or break, and a playbook',
-    load: async () => (await import('./verbs/lock.ts')).lock,
-  },
+  lockVerb,
   {
     usage: 'history [file]',
     description: "List past runs, from this folder or from the audit logs on a playbook's hosts",
@@ -373,11 +351,15 @@ export const verbTable: readonly VerbEntry[] = [
   teamVerb,
   {
     usage: 'explain <what>',
-    description:
-      'Explain an error or warning code (such as RB0312), a step type, or a fact that runbook reads from hosts',
-    positionals: { what: { describe: 'Code, kind or fact' } },
+    description: 'Explain an error code, an exit code, a key, a kind of step or a fact',
+    positionals: {
+      what: {
+        describe:
+          'Such as RB0312, 12, exit-codes, playbook, drill, ucp.managers, file, dtr.join or docker.node',
+      },
+    },
     flags: [],
-    requiredArguments: 'a code (RB0312), a kind of step or a fact',
+    requiredArguments: 'a code (RB0312 or 12), a key, a kind of step or a fact',
     load: async () => (await import('./verbs/explain.ts')).explain,
   },
   newVerb,

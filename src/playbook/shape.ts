@@ -336,7 +336,7 @@ function shortenHighlightOfLongCollection(range: Range, value: unknown): Range {
   return isCollection && isTooLong ? { start: range.start, end: range.start + 1 } : range
 }
 
-function firstSentence(text: string): string {
+export function firstSentence(text: string): string {
   return /^.*?[.](?= |$)/.exec(text)?.[0].slice(0, -1) ?? text
 }
 

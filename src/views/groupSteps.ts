@@ -70,6 +70,7 @@ export function describeGroup(plan: Plan, steps: StepGroup['steps']): StepGroup 
       namesOwnHost = true
       if (title.endsWith(' on ')) title = title.slice(0, -' on '.length)
       else if (title === 'Join ' && part.startsWith(' as ')) title = title.trimEnd()
+      else if (title.endsWith(' node ') && distinct.length > 1) title = title.replace(/node $/, 'each node')
       else title += distinct.length > 1 ? 'each host' : distinct.join('')
     } else {
       namesOtherHost ||= distinct.some(value => Object.hasOwn(plan.hosts, value))

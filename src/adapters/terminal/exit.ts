@@ -24,7 +24,7 @@ export const exits = {
 
 export const exitMeanings: { readonly [name in ExitName]: string } = {
   ok: 'Success.',
-  bug: 'A bug in runbook. `--debug` adds a stack trace; please report it.',
+  bug: 'A bug in runbook. `--debug` adds a stack trace; please report it. (`exec` passes on the highest exit code of its command, which may be 1 too.)',
   changes: '`--detailed-exitcode`: something would change, or two plans differ.',
   invalid: 'The playbook is wrong. Each message names the line, the reason and the fix.',
   unreachable: 'A host cannot be reached, its host key is not the known one, or the login failed.',
@@ -37,10 +37,10 @@ export const exitMeanings: { readonly [name in ExitName]: string } = {
   inDoubt:
     'The result of a step is unknown. Check the host, then `runbook resume RUN STEP --assume done|not-done`.',
   unsteady:
-    '`status`: the cluster differs from the playbook, is degraded or is not installed; no majority is lost.',
-  unanswered: 'A secret, an answer or a confirmation is missing, and runbook cannot ask for it.',
-  lost: '`status`: a group has lost its majority.',
-  usage: 'The command line is wrong.',
+    '`status`: the cluster differs from the playbook, is degraded or is not installed; no quorum is lost. `drill`: an objective was missed, a fault is still active, or a drill is overdue.',
+  unanswered: 'A secret, an answer, an approval or a confirmation is missing, and runbook cannot ask for it.',
+  lost: '`status`: a group has lost its quorum.',
+  usage: 'The command line is wrong, or `--yes` is missing where there is no terminal.',
   interrupted: 'Ctrl-C. `runbook resume` continues the run.',
   terminated: 'SIGTERM. `runbook resume` continues the run.',
 }

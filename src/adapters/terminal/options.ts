@@ -6,3 +6,6 @@ export type OutputKind = (typeof outputs)[number]
 export type OnFailure = 'stop' | 'rollback'
 
 export const RUNS_DIR = '.runbook/runs'
+
+/** The playbook that commands read and write unless another one is named. */
+export const DEFAULT_PLAYBOOK = 'runbook.yml'

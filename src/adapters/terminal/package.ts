@@ -73,12 +73,3 @@ export function findSchemaUrl(): string | undefined {
   const { releaseUrl } = readManifest()
   return releaseUrl && `${releaseUrl}/playbook.schema.json`
 }
-
-/** Returns the `--help` text that the build stored, or undefined when running from source. */
-export function readPrebuiltHelp(): string | undefined {
-  try {
-    return readShippedFile('help.txt').toString()
-  } catch {
-    return undefined
-  }
-}

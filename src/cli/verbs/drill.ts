@@ -24,7 +24,7 @@ import {
 import { runDrillWithLocks } from '../../drills/live.ts'
 import { loadValidDrill, type ValidDrill } from '../../drills/load.ts'
 import { createDrillLogger } from '../../drills/report/lines.ts'
-import { writeDrillReports } from '../../drills/reports.ts'
+import { renderSavedDrill, writeDrillReports } from '../../drills/reports.ts'
 import { rehearseDrill } from '../../drills/runSegment.ts'
 import { runTabletopDrill } from '../../drills/tabletop.ts'
 import { products } from '../../procedures/catalog/products.ts'
@@ -38,6 +38,7 @@ import { compilePlanOffline } from '../../workflow/survey/survey.ts'
 
 interface DrillArgs {
   readonly answers?: string
+  readonly json?: boolean
   readonly drillsDir: string
   readonly lockTimeout?: string
 }
@@ -91,7 +92,11 @@ export async function drillResume(args: DrillArgs & { readonly drill?: string },
       io.err(`could not look for locks that the drill still holds: ${error.message}\n`)
       return 0
     })
-    io.out(`${at.id} is done already${freed === 0 ? '' : `; hosts that it still held are free: ${freed}`}\n`)
+    if (args.json === true) io.out(renderSavedDrill({ at, record, journal: past }, 'json'))
+    else
+      io.out(
+        `${at.id} is done already${freed === 0 ? '' : `; hosts that it still held are free: ${freed}`}\n`,
+      )
     return exits.ok
   }
   for (const path of [record.playbook, record.file]) rememberSetValues(path, path, record.set)
@@ -198,7 +203,11 @@ async function executeDrill(
   // Cancel open prompts when the drill ends, so that undoing the faults does not wait for an answer.
   const drillAborted = new AbortController()
   const promptSignal = AbortSignal.any([interrupt.signal, drillAborted.signal])
-  const promptIo: Io = { ...io, question: text => io.question(text, promptSignal) }
+  const promptIo: Io = {
+    ...io,
+    ...(args.json === true && { out: io.err }),
+    question: text => io.question(text, promptSignal),
+  }
   const job = {
     validDrill: loaded,
     id: drillFolder.id,
@@ -237,7 +246,11 @@ async function executeDrill(
   const missed = evaluateObjectives(computeDrillMetrics(events, drill), drill).filter(
     verdict => verdict.met === false,
   )
-  io.out(reports.summary)
+  io.out(
+    args.json === true
+      ? renderSavedDrill(readSavedDrill(dirname(drillFolder.folder), drillFolder.id), 'json')
+      : reports.summary,
+  )
   if (outcome !== 'stopped') io.err(`report: ${reports.files.join(' ')}\n`)
   if (drill.mode !== 'rehearse' && drill.mode !== 'tabletop')
     io.err(describeRemainingFaults(drillFolder.id, loaded, outcome, events))

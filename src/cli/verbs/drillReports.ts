@@ -22,25 +22,40 @@ import { signDrillFiles, verifyReport } from '../../drills/sign.ts'
 import { signDsseEnvelope, buildInTotoStatement } from '../../drills/statement.ts'
 import { drillModes } from '../../plan/drill.ts'
 import { alignColumns } from '../../views/layout.ts'
+import { redirectResult } from '../../workflow/plans/planFile.ts'
 
 interface DrillsDirArgs {
   readonly drillsDir: string
 }
 
-export function drillStatus(args: DrillsDirArgs & { readonly drill?: string }, io: Io): number {
+export function drillStatus(
+  args: DrillsDirArgs & { readonly drill?: string; readonly json?: boolean },
+  io: Io,
+): number {
   const { at, record, journal } = readSavedDrill(resolve(io.cwd, args.drillsDir), args.drill)
   const state = computeDrillState(journal.events)
   if (journal.note !== undefined) io.err(`${at.journal}: ${journal.note}\n`)
-  io.out(`${at.id} (${record.drill.mode}): ${state.ended ?? 'not ended'}\n`)
-  for (const { id, title } of record.drill.phases)
-    io.out(`  ${state.done.has(id) ? 'done' : 'open'}  ${id}: ${title}\n`)
-  for (const { fault, host } of state.faults) io.out(`  fault on: ${fault} on ${host}\n`)
   // Warn if the drill stopped while injecting a fault. That fault may be active on the host, although it was not recorded.
   const last = journal.events.findLast(({ kind }) => kind === 'phase-started' || kind === 'phase-ended')
   const isInFaultPhase =
     last?.kind === 'phase-started' &&
     record.drill.phases.some(({ id, kind }) => id === last.phase && kind === 'fault')
-  if (isInFaultPhase) io.out(`  fault on: perhaps, ${last.phase} has not come to its end\n`)
+  const status = {
+    format: 'runbook.drill-status/1',
+    id: at.id,
+    mode: record.drill.mode,
+    outcome: state.ended ?? 'not ended',
+    phases: record.drill.phases.map(({ id, title }) => ({ id, title, done: state.done.has(id) })),
+    faults: state.faults.map(({ fault, host }) => ({ fault, host })),
+    ...(isInFaultPhase && { unfinishedFaultPhase: last.phase }),
+  }
+  const lines = [
+    `${status.id} (${status.mode}): ${status.outcome}`,
+    ...status.phases.map(({ id, title, done }) => `  ${done ? 'done' : 'open'}  ${id}: ${title}`),
+    ...status.faults.map(({ fault, host }) => `  fault on: ${fault} on ${host}`),
+    ...(isInFaultPhase ? [`  fault on: perhaps, ${last.phase} has not come to its end`] : []),
+  ]
+  io.out(`${args.json === true ? JSON.stringify(status) : lines.join('\n')}\n`)
   const isSimulated = record.drill.mode === 'rehearse' || record.drill.mode === 'tabletop'
   const isAborted = journal.events.some(({ kind }) => kind === 'aborted')
   const mayHaveActiveFaults =
@@ -60,6 +75,7 @@ export interface DrillReportArgs extends DrillsDirArgs {
   readonly sign: boolean
   readonly key?: string
   readonly verify?: string
+  readonly out?: string
 }
 
 export function drillReportVerb(args: DrillReportArgs, io: Io): number {
@@ -70,6 +86,12 @@ export function drillReportVerb(args: DrillReportArgs, io: Io): number {
       `there is nothing to report: ${savedDrill.at.journal} has no whole record`,
       `runbook drill status ${savedDrill.at.id} says what to do next`,
     )
+  if (args.out !== undefined && (args.sign || args.verify !== undefined))
+    throw new Quit(
+      'usage',
+      '--out cannot be combined with --sign or --verify',
+      'they work on the files in the folder of the drill',
+    )
   if (args.verify !== undefined) return verifyReport(savedDrill.at, args.verify, io)
   if (args.sign) {
     if (args.key === undefined)
@@ -77,18 +99,19 @@ export function drillReportVerb(args: DrillReportArgs, io: Io): number {
     writeDrillReports(savedDrill.at, io)
     return signDrillFiles(savedDrill.at, args.key, io)
   }
+  const { out, outPaint } = redirectResult(args.out, io)
   if (args.format === 'in-toto') {
     if (args.key === undefined) throw new Quit('usage', 'name the private key to sign with: --key drill.pem')
     const statement = buildInTotoStatement(
       buildSavedDrillReport(savedDrill),
       renderSavedDrill(savedDrill, 'json'),
     )
-    io.out(signDsseEnvelope(statement, resolve(io.cwd, args.key)))
+    out(signDsseEnvelope(statement, resolve(io.cwd, args.key)))
     return exits.ok
   }
-  io.out(
+  out(
     args.format === 'text'
-      ? renderDrillSummary(buildSavedDrillReport(savedDrill), io.outPaint)
+      ? renderDrillSummary(buildSavedDrillReport(savedDrill), outPaint)
       : renderSavedDrill(savedDrill, args.format),
   )
   return exits.ok

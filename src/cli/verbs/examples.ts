@@ -1,15 +1,18 @@
-import { existsSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { existsSync, writeFileSync } from 'node:fs'
+import { basename, dirname, join, relative, resolve } from 'node:path'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { copyShippedFiles, listShippedFiles } from '../../adapters/terminal/package.ts'
+import { copyShippedFiles, listShippedFiles, readShippedFile } from '../../adapters/terminal/package.ts'
+import { getOrCompute } from '../../plan/cached.ts'
+
+const INDEX = 'playbooks/README.md'
 
 /** Writes the example playbooks and the JSON schemas that they refer to. Never overwrites a file. */
 export function examples({ folder = '.' }: { readonly folder?: string }, io: Io): number {
   const target = resolve(io.cwd, folder)
   const paths = [...listShippedFiles('playbooks'), ...listShippedFiles('schemas')]
-  const existing = paths.find(path => existsSync(join(target, path)))
+  const existing = [...paths, INDEX].find(path => existsSync(join(target, path)))
   if (existing !== undefined)
     throw new Quit(
       'usage',
@@ -18,6 +21,26 @@ export function examples({ folder = '.' }: { readonly folder?: string }, io: Io)
     )
   copyShippedFiles(paths, target)
   io.out(`wrote ${paths.length} files to ${join(folder, 'playbooks')} and ${join(folder, 'schemas')}\n`)
+  const index = join(folder, INDEX)
+  writeFileSync(resolve(io.cwd, index), renderIndex(paths))
+  io.out(`${index} says what each example shows\n`)
   io.err(`next: ${formatCommand({ verb: 'plan', file: join(folder, 'playbooks/dtr-ha.yml') })} --offline\n`)
   return exits.ok
+}
+
+/** Lists the examples by folder, each with the first line of the comment at its head. */
+function renderIndex(paths: readonly string[]): string {
+  const byFolder = new Map<string, string[]>()
+  for (const path of paths.filter(name => name.endsWith('.yml')).sort()) {
+    const [, about] =
+      /^(?:# yaml-language-server.*\n)?# (?!yaml-)(.*)/.exec(readShippedFile(path).toString()) ?? []
+    const link = `[${basename(path)}](${relative('playbooks', path)})`
+    getOrCompute(byFolder, dirname(path), () => []).push(
+      `- ${link}${about === undefined ? '' : `: ${about}`}\n`,
+    )
+  }
+  const sections = [...byFolder.keys()]
+    .sort()
+    .map(folder => `## ${folder}\n\n${byFolder.get(folder)?.join('')}`)
+  return ['# Examples\n', ...sections].join('\n')
 }

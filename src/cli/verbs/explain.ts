@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { exitMeanings, type ExitName, exits, Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { findOrUnpackExamplesFolder } from '../../adapters/terminal/package.ts'
 import type { RulePage } from '../../findings/registry.ts'
@@ -12,6 +12,7 @@ import { loadPlaybook } from '../../playbook/read.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { pluralize, wrapText, wrapCommand } from '../../views/layout.ts'
 import { compilePlanOffline } from '../../workflow/survey/survey.ts'
+import { listKeyPaths, renderKeyPages } from './explainKeys.ts'
 import { codePages, factPages, kindPages } from './explainPages.ts'
 
 export function explain(args: { readonly what: string }, io: Io): number {
@@ -24,10 +25,19 @@ export function explain(args: { readonly what: string }, io: Io): number {
     ...(codePage === undefined ? [] : [renderCodePage(codePage, columns)]),
     ...(stepKindPage === undefined ? [] : [renderStepKindPage(stepKindPage, columns)]),
     ...(factPage === undefined ? [] : [renderFactPage(factPage, columns)]),
+    ...renderExitCodes(args.what, columns),
+    ...renderKeyPages(args.what, columns),
   ]
   if (renderedPages.length === 0) throw createUnknownTopicError(args.what)
   io.out(renderedPages.join('\n'))
   return exits.ok
+}
+
+function renderExitCodes(topic: string, width: number): readonly string[] {
+  const lines = Object.entries(exits)
+    .filter(([, code]) => topic === String(code) || /^exit(-codes?)?$/.test(topic))
+    .flatMap(([name, code]) => wrapText(`exit code ${code}: ${exitMeanings[name as ExitName]}`, width, '  '))
+  return lines.length === 0 ? [] : [`${lines.join('\n')}\n`]
 }
 
 function renderCodePage(page: RulePage, width: number): string {
@@ -110,16 +120,21 @@ function planExamplePlaybookSteps(): readonly Step[] {
 }
 
 function createUnknownTopicError(topic: string): Quit {
+  return new Quit('usage', `there is no help page for '${topic}'`, suggestTopic(topic))
+}
+
+function suggestTopic(topic: string): string {
+  if (/^\d{1,3}$/.test(topic)) return '`runbook explain exit-codes` lists all exit codes'
+  const keys = listKeyPaths()
+  const longerKeys = keys.filter(key => key.endsWith(`.${topic}`)).slice(0, 8)
+  if (longerKeys.length > 0) return `did you mean ${longerKeys.map(key => `'${key}'`).join(' or ')}?`
   const closestMatch = findClosestMatch(topic, [
     ...kindPages.map(page => page.kind),
     ...factPages.map(fact => fact.name),
     ...codePages.map(page => page.code),
+    ...keys.map(key => key.replace(/^steps\./, '')),
   ])
-  return new Quit(
-    'usage',
-    `there is no help page for '${topic}'`,
-    closestMatch === undefined
-      ? 'a code like RB0101, a kind of step like dtr.join, or a fact like docker.node'
-      : `did you mean '${closestMatch}'?`,
-  )
+  return closestMatch === undefined
+    ? 'a code like RB0101 or 12, a key like ucp.managers, a kind of step like file or dtr.join, or a fact like docker.node'
+    : `did you mean '${closestMatch}'?`
 }

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { join, relative, resolve } from 'node:path'
 import { exits } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { usedHosts } from '../../compile/usedHosts.ts'
@@ -29,6 +29,10 @@ function printLocalHistory(runsDir: string, json: boolean, io: Io): number {
     const path = join(runsDir, id, 'journal.jsonl')
     return existsSync(path) ? [summarizeRun(id, path)] : []
   })
+  if (runs.length === 0)
+    io.err(
+      `there are no runs in ${relative(io.cwd, runsDir) || '.'}; \`runbook history FILE\` lists those that the hosts have recorded\n`,
+    )
   const lines = json
     ? runs.map(run => JSON.stringify(run))
     : alignColumns(
@@ -99,6 +103,7 @@ async function printAuditHistory(file: string, json: boolean, io: Io): Promise<n
   }
   const lines = [...hostsByLine].map(([line, hosts]) => ({ auditEntry: parseAuditLine(line), hosts }))
   lines.sort((a, b) => (a.auditEntry.at < b.auditEntry.at ? -1 : a.auditEntry.at > b.auditEntry.at ? 1 : 0))
+  if (lines.length === 0 && unreachableCount === 0) io.err('the hosts have recorded no runs\n')
   for (const { auditEntry, hosts } of lines)
     io.out(json ? `${JSON.stringify({ ...auditEntry, hosts })}\n` : formatAuditEntry(auditEntry, hosts))
   return unreachableCount > 0 ? exits.unreachable : exits.ok

@@ -3,6 +3,7 @@ import { stringify } from 'yaml'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { DEFAULT_PLAYBOOK } from '../../adapters/terminal/options.ts'
 import { loadDrill } from '../../drills/file/read.ts'
 import { importExperiment } from '../../import/chaosToolkit.ts'
 import { importLaunchpad } from '../../import/launchpad.ts'
@@ -17,7 +18,7 @@ import { writeOutputFile } from '../../workflow/plans/planFile.ts'
 import { checkPlaybook } from '../../workflow/survey/load.ts'
 import { importAnsibleInventoryFile, isInventory, readTextOrQuit } from './importInventory.ts'
 import { isAnsiblePlaybook, importAnsiblePlaybook, writeTemplates } from './importPlaybook.ts'
-import { DEFAULT_OUT, requireNewFile, writeGeneratedPlaybook } from './init.ts'
+import { requireNewFile, writeGeneratedPlaybook } from './init.ts'
 
 export interface ImportArgs {
   readonly file: string
@@ -45,7 +46,7 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
   // Recognize a Chaos Toolkit experiment: it has a `method` key and, unlike a Mirantis Launchpad file, no `apiVersion`.
   if (!/^apiVersion[ \t]*:/m.test(text) && /(^|[{,\s])"?method"?[ \t]*:/m.test(text))
     return importChaosExperiment(text, args, io)
-  const out = args.out ?? DEFAULT_OUT
+  const out = args.out ?? DEFAULT_PLAYBOOK
   requireNewFile(out, args.force, io)
   if (args.inventory !== undefined && !isAnsiblePlaybook(text))
     throw new Quit('usage', `--inventory only applies to an Ansible playbook, and ${args.file} is not one`)
@@ -88,7 +89,7 @@ function importChaosExperiment(text: string, args: ImportArgs, io: Io): number {
   const outputFile = args.out ?? 'drill.yml'
   requireNewFile(outputFile, args.force, io)
   const path = resolve(io.cwd, outputFile)
-  const cluster = relative(dirname(path), resolve(io.cwd, args.playbook ?? DEFAULT_OUT))
+  const cluster = relative(dirname(path), resolve(io.cwd, args.playbook ?? DEFAULT_PLAYBOOK))
   const imported = importExperiment(text, { cluster, file: basename(args.file) })
   if ('message' in imported)
     throw new Quit('invalid', `${args.file}:${imported.line}: ${sanitizeOutput(imported.message)}`)

@@ -3,6 +3,7 @@ import { basename, dirname, join, resolve } from 'node:path'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { DEFAULT_PLAYBOOK } from '../../adapters/terminal/options.ts'
 import { findSchemaUrl, readShippedFile } from '../../adapters/terminal/package.ts'
 import { forecastPlan } from '../../plan/preview.ts'
 import { type Draft, renderDraft } from '../../playbook/draft.ts'
@@ -29,8 +30,6 @@ export interface InitArgs {
   readonly adminPassword: string
 }
 
-export const DEFAULT_OUT = 'runbook.yml'
-
 /** Generates a playbook from a running cluster, then checks that its plan is empty. Changes nothing on the hosts. */
 export async function init(args: InitArgs, io: Io): Promise<number> {
   if (args.from === undefined)
@@ -39,7 +38,7 @@ export async function init(args: InitArgs, io: Io): Promise<number> {
       'init needs --from with the address of a running cluster',
       'runbook init --from ssh://USER@MANAGER; without a cluster, `runbook new` writes a first playbook',
     )
-  const out = args.out ?? DEFAULT_OUT
+  const out = args.out ?? DEFAULT_PLAYBOOK
   requireNewFile(out, args.force, io)
   if (!/^(env|file|age|cmd|prompt):./.test(args.adminPassword))
     throw new Quit(

@@ -2,11 +2,12 @@ import { dirname, relative, resolve } from 'node:path'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import { formatFlagName } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { DEFAULT_PLAYBOOK } from '../../adapters/terminal/options.ts'
 import { loadValidPlaybook } from '../../workflow/survey/load.ts'
 import { askDrill } from '../new/firstDrill.ts'
 import { askPlaybook, PLAYBOOK_KINDS } from '../new/firstPlaybook.ts'
 import { askChoice, createAsk } from '../new/questions.ts'
-import { DEFAULT_OUT, requireNewFile, writeWithSchema } from './init.ts'
+import { requireNewFile, writeWithSchema } from './init.ts'
 import { validate } from './validate.ts'
 
 interface NewArgs {
@@ -32,7 +33,7 @@ export async function writeFirstFile(args: NewArgs, io: Io): Promise<number> {
   const kind = await askChoice(ask, 'kind', 'What do you want to write?', options)
   requireFlagsOfKind(kind, args)
   const isDrill = kind === 'drill'
-  const out = args.out ?? (isDrill ? 'drill.yml' : DEFAULT_OUT)
+  const out = args.out ?? (isDrill ? 'drill.yml' : DEFAULT_PLAYBOOK)
   requireNewFile(out, args.force, io)
   const cluster = relative(dirname(resolve(io.cwd, out)), resolve(io.cwd, args.playbook))
   const text = isDrill

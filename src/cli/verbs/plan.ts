@@ -69,6 +69,10 @@ export async function plan(args: PlanArgs, io: Io): Promise<number> {
   const show = io.page ?? io.out
   const renderOptions = { ...args, ...(args.out !== undefined && { savedFileName: args.out }) }
   show(await renderPlan(saved, args.format, io.outPaint, renderOptions))
+  if (args.out !== undefined && !args.out.endsWith('.json'))
+    io.err(
+      `${args.out} is the saved plan, which is always JSON; \`runbook show PLAN --format html -o page.html\` writes a file in another format\n`,
+    )
   if (saved.level === 'snapshot' && saved.seen !== undefined)
     io.err(
       `this plan was made from a snapshot of the hosts, taken ${formatAge(saved.seen.at, io.clock.now())} ago\n`,

@@ -1,8 +1,10 @@
+import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { confirmPlan, countIrreversible, requireClusterName } from '../../adapters/terminal/consent.ts'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { DEFAULT_PLAYBOOK } from '../../adapters/terminal/options.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import { findClosestMatch } from '../../plan/nearest.ts'
 import { products } from '../../procedures/catalog/products.ts'
@@ -45,7 +47,8 @@ export interface RecoverArgs extends RunArgs {
 }
 
 /** Runs the named recovery procedure. If none is named, lists the procedures and marks those that fit the failure. */
-export async function recover(args: RecoverArgs, io: Io): Promise<number> {
+export async function recover(typed: RecoverArgs, io: Io): Promise<number> {
+  const args = orderRecipeBeforeFile(typed, io)
   const recipe = findRecipeByName(args.scenario)
   if (args.file === undefined) {
     if (recipe === undefined) return listRecipes(args.scenario, args.without, io)
@@ -62,6 +65,19 @@ export async function recover(args: RecoverArgs, io: Io): Promise<number> {
   }
   if (recipe.restores === true) return recoverFromBackup(recipe, args.file, args, io)
   return runRecipe(recipe, args.file, args, io)
+}
+
+/** Accepts `recover FILE RECIPE`, and a recipe alone for the default playbook. */
+function orderRecipeBeforeFile(args: RecoverArgs, io: Io): RecoverArgs {
+  const { scenario, file } = args
+  if (findRecipeByName(scenario) === undefined) {
+    const isSwapped =
+      file !== undefined && (findRecipeByName(file) !== undefined || /\.ya?ml$/.test(scenario))
+    return isSwapped ? { ...args, scenario: file, file: scenario } : args
+  }
+  return file === undefined && existsSync(resolve(io.cwd, DEFAULT_PLAYBOOK))
+    ? { ...args, file: DEFAULT_PLAYBOOK }
+    : args
 }
 
 /** Checks that the cluster really is lost, then restores it from a backup. */

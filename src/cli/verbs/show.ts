@@ -1,17 +1,25 @@
-import { exits } from '../../adapters/terminal/exit.ts'
+import { resolve } from 'node:path'
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { PlanFormat } from '../../views/planFormats.ts'
-import { type PlanDetailFlags, loadSavedPlan, renderPlan } from '../../workflow/plans/planFile.ts'
+import {
+  type PlanDetailFlags,
+  loadSavedPlan,
+  redirectResult,
+  renderPlan,
+} from '../../workflow/plans/planFile.ts'
 import { formatAge } from '../../workflow/plans/snapshot.ts'
 
 /** Prints a saved plan in the requested format without contacting any host. Throws if the plan was tampered with. */
 export async function show(
-  args: PlanDetailFlags & { readonly plan: string; readonly format: PlanFormat },
+  args: PlanDetailFlags & { readonly plan: string; readonly format: PlanFormat; readonly out?: string },
   io: Io,
 ): Promise<number> {
   const savedPlan = loadSavedPlan(args.plan, io)
-  const print = io.page ?? io.out
-  print(await renderPlan(savedPlan, args.format, io.outPaint, { ...args, savedFileName: args.plan }))
+  if (args.out !== undefined && resolve(io.cwd, args.out) === resolve(io.cwd, args.plan))
+    throw new Quit('usage', `--out would overwrite the saved plan ${args.plan}`, 'name another file')
+  const { out, page = out, outPaint } = redirectResult(args.out, io)
+  page(await renderPlan(savedPlan, args.format, outPaint, { ...args, savedFileName: args.plan }))
   if (savedPlan.seen !== undefined)
     io.err(
       `this plan was made from the state that the hosts had ${formatAge(savedPlan.seen.at, io.clock.now())} ago\n`,

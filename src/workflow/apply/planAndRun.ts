@@ -16,7 +16,7 @@ import { findBackupThatPlanReliesOn } from '../../procedures/backup/backupRequir
 import { listPendingSteps } from '../../views/overview.ts'
 import type { PlanReport } from '../../views/text.ts'
 import { readCurrentFiles } from '../plans/currentFiles.ts'
-import { getPlanReport, savePlanOrSnapshot, buildSavedPlan } from '../plans/planFile.ts'
+import { getPlanReport, renderPlan, savePlanOrSnapshot, buildSavedPlan } from '../plans/planFile.ts'
 import { concludeRun, suggestCommandInSummary } from '../runs/conclude.ts'
 import { type DisplayFlags, renderPlanBeforeRun } from '../runs/display.ts'
 import { readRecentDurations } from '../runs/durations.ts'
@@ -116,7 +116,9 @@ export async function planAndRun(
   try {
     if (request.defer?.(hosts.seen) === true) return { code: exits.ok, steps: 0 }
     const { saved, report } = await buildLivePlan(request, hosts, args, io)
-    choosePlanStream(args, io)(renderPlanBeforeRun(report, { ...args, brief: request.brief === true }, io))
+    if (args.dryRun && args.output === 'json') io.out(await renderPlan(saved, 'json', io.outPaint))
+    else
+      choosePlanStream(args, io)(renderPlanBeforeRun(report, { ...args, brief: request.brief === true }, io))
     io.simulation?.onPlan(report)
     if (request.out !== undefined) savePlanOrSnapshot(request.out, serializeSavedPlan(saved), io)
     await requirePlanWithoutErrors(request, hosts, args)
@@ -179,9 +181,9 @@ async function buildLivePlan({ playbook }: PlanRequest, hosts: HostsRead, { runs
   return { saved, report: getPlanReport(saved) }
 }
 
-/** Returns stderr if stdout is reserved for JSON events, and stdout otherwise. */
-function choosePlanStream({ output, dryRun }: RunArgs, io: Io): (text: string) => void {
-  return output === 'json' && !dryRun ? io.err : io.out
+/** Returns stderr if stdout is reserved for JSON, and stdout otherwise. */
+function choosePlanStream({ output }: RunArgs, io: Io): (text: string) => void {
+  return output === 'json' ? io.err : io.out
 }
 
 /**

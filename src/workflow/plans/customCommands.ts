@@ -13,7 +13,7 @@ export interface CustomCommandSimulation {
 }
 
 const SUCCESS: Exit = { code: 0, stdout: '', stderr: '' }
-const GOAL_NOT_MET: Exit = { code: 1, stdout: '', stderr: 'not yet, on pretended hosts' }
+const GOAL_NOT_MET: Exit = { code: 1, stdout: '', stderr: 'not yet, on simulated hosts' }
 
 /** Simulates the playbook's own commands. A command that cannot be simulated is assumed to have had its intended effect. */
 export function simulateCustomCommands(

@@ -19,9 +19,10 @@ import {
 } from '../../plan/saved.ts'
 import { stepDescriber } from '../../procedures/catalog/describeStep.ts'
 import { products } from '../../procedures/catalog/products.ts'
+import { escapeControlsExceptColours } from '../../views/escapeControls.ts'
 import { markPreexistingFindings } from '../../views/findings.ts'
 import { renderPlanJson } from '../../views/json.ts'
-import type { Paint } from '../../views/layout.ts'
+import { type Paint, noPaint } from '../../views/layout.ts'
 import type { PlanFormat } from '../../views/planFormats.ts'
 import { type PlanReport, renderPlanText } from '../../views/text.ts'
 import { renderStepText } from '../../views/textEntries.ts'
@@ -197,6 +198,13 @@ export function writeOutputFile(file: string, text: string, io: Io): void {
       'choose a path in a folder that you can write to',
     )
   }
+}
+
+/** Returns an `Io` that writes a command's one result to a file, without colours. Without a file, returns `io` itself. */
+export function redirectResult(file: string | undefined, io: Io): Io {
+  if (file === undefined) return io
+  const write = (text: string): void => writeOutputFile(file, escapeControlsExceptColours(text), io)
+  return { ...io, out: write, page: write, outPaint: noPaint }
 }
 
 /** Writes a plan or snapshot. Refuses to overwrite a file that is not JSON, such as the playbook itself. */

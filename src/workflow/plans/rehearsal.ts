@@ -120,7 +120,7 @@ async function applyEarlierPlaybook(
         : `the run ${ended.run.outcome ?? 'did not end'}`
       const help =
         'plan without --after, or against a snapshot of the real hosts: runbook inspect, then --from'
-      throw new Quit('refused', `${playbook.file} could not be applied to pretended hosts: ${reason}`, help)
+      throw new Quit('refused', `${playbook.file} could not be applied to simulated hosts: ${reason}`, help)
     }
     for (const step of failed) skipped.add(withoutHost(step))
   }

@@ -4,6 +4,7 @@ import { parseSync, Visitor } from 'oxc-parser'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { runCommand } from '../../../src/cli/commands.ts'
 import { flags } from '../../../src/cli/flags.ts'
+import { answerHelpRequest } from '../../../src/cli/help.ts'
 import { verbTable } from '../../../src/cli/verbTable.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 
@@ -83,6 +84,8 @@ it('every command that is named in a message, a help line or a fix can be typed 
     for (const text of textsOf(join(findPackageRoot(), 'src', name)))
       for (const words of commandsIn(text)) {
         count += 1
+        if (words[0] === 'help' && words.includes(FILLED)) continue
+        if (answerHelpRequest(words, 80) !== undefined) continue
         await runCommand(words, '1').catch((error: unknown) => {
           // Which word it will be is only known then.
           if (!/(cannot be|unknown command) \W*X1/.test((error as Error).message))

@@ -16,6 +16,9 @@ it('writes the examples with the schema that they name, and their private key cl
   const playbooks = join(cwd, 'my site/playbooks')
   const schema = /\$schema=(.*)/.exec(readFileSync(join(playbooks, 'dtr-ha.yml'), 'utf8'))?.[1] ?? 'none'
   expect(existsSync(join(playbooks, schema))).toBe(true)
+  expect(readFileSync(join(playbooks, 'README.md'), 'utf8')).toContain(
+    '[minimal.yml](minimal.yml): The smallest',
+  )
   expect(statSync(join(playbooks, 'everyday/keys/w1.key')).mode & 0o777).toBe(0o600)
 })
 

@@ -125,6 +125,11 @@ describe('on bare hosts', () => {
     expect(readdirSync(folder)).not.toContain('runs')
   })
 
+  it('apply --dry-run --output json prints the document of plan', async () => {
+    const seen = await run(io => apply({ ...applyArgs, dryRun: true, output: 'json' }, io))
+    expect(seen.out).toBe((await run(io => plan({ ...planArgs, format: 'json' }, io))).out)
+  })
+
   it('apply does nothing without a yes', async () => {
     const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
     await expect(run(io => apply(applyArgs, io), ['n'])).rejects.toMatchObject({ exit: 'unanswered' })

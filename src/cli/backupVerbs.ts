@@ -1,0 +1,48 @@
+import { type FlagName, runFlags } from './flags.ts'
+import type { VerbEntry } from './verbEntry.ts'
+
+const planFlags: readonly FlagName[] = ['dry-run', 'commands', 'yes', ...runFlags]
+
+export const backupVerb: VerbEntry = {
+  usage: 'backup <what> <file>',
+  actions: {
+    create: { description: 'Create a backup of the cluster', ignores: ['json'] },
+    verify: { description: 'Verify that a backup can be restored', ignores: planFlags },
+    list: {
+      description: 'List the backups, with their age and whether they are complete',
+      ignores: planFlags,
+    },
+  },
+  description: 'Create a backup, verify that a backup can be restored, or list the backups',
+  positionals: {
+    what: { describe: 'What to do', choices: ['create', 'verify', 'list'] },
+    file: { describe: 'The playbook' },
+  },
+  flags: ['set', 'dry-run', 'commands', 'yes', 'json', ...runFlags],
+  flagOverrides: {
+    set: {
+      preferred: 'backup',
+      describe:
+        'Name of the backup to create (by default the time) or to verify (by default the newest complete one). --set NAME=VALUE overrides a variable',
+    },
+  },
+  requiredArguments: 'create, verify or list, and a playbook',
+  load: async () => (await import('./verbs/backup.ts')).backup,
+}
+
+export const restoreVerb: VerbEntry = {
+  usage: 'restore <file>',
+  description: "Rebuild the cluster from a backup. You must type the cluster's name to confirm",
+  positionals: { file: { describe: 'The playbook' } },
+  flags: ['set', 'dry-run', 'commands', 'yes-name', ...runFlags],
+  flagOverrides: {
+    set: {
+      preferred: 'backup',
+      describe:
+        'Name of the backup; by default the newest complete one. --set NAME=VALUE overrides a variable',
+    },
+    'yes-name': { describe: 'The name of the cluster to rebuild, instead of typing it' },
+  },
+  requiredArguments: 'a playbook',
+  load: async () => (await import('./verbs/restore.ts')).restore,
+}

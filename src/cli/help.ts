@@ -1,0 +1,183 @@
+import { wrapText } from '../views/layout.ts'
+import { type Flag, globalFlags } from './flags.ts'
+import { findJsonFlag } from './spellings.ts'
+import {
+  type Command,
+  describeCommand,
+  getDefaultFile,
+  listCommandsBelow,
+  listFlags,
+  listSpellings,
+  splitCommandLine,
+  takesFileFlag,
+} from './typedCommand.ts'
+import { createUnknownCommandError } from './usageErrors.ts'
+
+type Row = readonly [name: string, text: string]
+
+/** The commands by their purpose. All that are not named here are listed under 'More'. */
+const GROUPS = {
+  Start: 'new sandbox demo examples init import',
+  Change: 'validate plan apply status',
+  Review: 'show graph approve ci rehearse inspect',
+  Runs: 'resume rollback abort abandon history lock',
+  Disasters: 'recover backup restore drill',
+  Maintain: 'exec collect migrate bundle update reset',
+}
+
+const FIRST_STEPS: readonly Row[] = [
+  ['runbook new', 'write a first playbook, runbook.yml'],
+  ['runbook plan', 'show what would change; touches nothing'],
+  ['runbook apply', 'show the plan, ask, and carry it out'],
+  ['runbook demo', 'watch all of it on simulated hosts'],
+]
+
+const MORE_HELP: readonly Row[] = [
+  ['runbook help COMMAND', 'its arguments and flags'],
+  ['runbook help all', 'what each command does, and the flags that all take'],
+  ['runbook explain TOPIC', 'an error code, an exit code, or a key of a playbook'],
+]
+
+/** Returns the help that a command line asks for, or undefined if `help` is only one of its values. @throws Quit */
+export function answerHelpRequest(argv: readonly string[], columns: number): string | undefined {
+  const width = Math.min(Math.max(columns, 60), 100) - 1
+  const words = argv.filter(word => word !== '--help' && word !== '-h')
+  const first = words.find(word => !word.startsWith('-'))
+  const isAsked = words.length < argv.length || first === 'help'
+  const topic = first === 'help' ? words.toSpliced(words.indexOf(first), 1) : words
+  const command = splitCommandLine(topic)
+  if (command !== undefined) {
+    // In `exec help -- uptime`, `help` names a host.
+    const last = command.name === 'exec' ? undefined : command.parts.at(-1)
+    return isAsked || (last?.flag === undefined && last?.value === 'help')
+      ? renderCommand(command, width)
+      : undefined
+  }
+  if (!isAsked) return undefined
+  if (first !== 'help') return renderOverview(width)
+  const name = topic.find(word => !word.startsWith('-')) ?? 'help'
+  if (name === 'help' || name === 'version') return renderOverview(width)
+  if (name === 'all') return renderAllCommands(width)
+  throw createUnknownCommandError(name)
+}
+
+function listGroups(): readonly (readonly [string, readonly Command[]])[] {
+  const all = listCommandsBelow()
+  const groups = Object.entries(GROUPS).map(
+    ([title, names]) =>
+      [title, names.split(' ').flatMap(name => all.filter(command => command.name === name))] as const,
+  )
+  return [
+    ...groups,
+    ['More', all.filter(command => !groups.some(([, members]) => members.includes(command)))],
+  ]
+}
+
+function renderOverview(width: number): string {
+  const groups = listGroups().map(([title, members]): Row => [
+    title,
+    members.map(({ name }) => name).join('  '),
+  ])
+  return [
+    'Usage: runbook <command> [flags]\n',
+    renderRows('Commands', groups, width),
+    renderRows('First steps', FIRST_STEPS, width),
+    renderRows('More help', MORE_HELP, width),
+  ].join('\n')
+}
+
+function renderAllCommands(width: number): string {
+  const groups = listGroups().map(([title, members]) =>
+    renderRows(
+      title,
+      members.map(command => [command.name.padEnd(10), summarize(command)]),
+      width,
+    ),
+  )
+  return [
+    ...groups,
+    renderRows(
+      'Flags of every command',
+      globalFlags.map(({ word, about }) => [word, about]),
+      width,
+    ),
+  ].join('\n')
+}
+
+/** Returns the first sentence of a command's description. */
+function summarize(command: Command): string {
+  return describeCommand(command).split('. ')[0] ?? ''
+}
+
+function renderCommand(command: Command, width: number): string {
+  const below = listCommandsBelow(command)
+  const paragraphs = [describeCommand(command), ...listOtherSpellings(command)]
+  return [
+    `Usage: runbook ${formatUsage(command)} [flags]\n`,
+    ...paragraphs.map(text => `${wrapText(`${text}.`, width).join('\n')}\n`),
+    renderRows(
+      'Subcommands',
+      below.map(child => [child.name.split(' ').at(-1) ?? '', describeCommand(child)]),
+      width,
+    ),
+    renderRows('Arguments', listArguments(command), width),
+    command.entry.hidesFlags || below.some(({ action }) => action !== undefined)
+      ? `\`runbook help ${below[0]?.name}\` shows the flags of one subcommand.\n`
+      : renderRows(
+          'Flags',
+          listFlags(command).map(([name, flag]) => [
+            listSpellings(name, flag).join(', '),
+            describeFlag(flag),
+          ]),
+          width,
+        ),
+  ]
+    .filter(section => section !== '')
+    .join('\n')
+}
+
+/** Formats the words of a command and its arguments, such as 'backup list <file>'. */
+export function formatUsage({ name, entry, action }: Command): string {
+  return [name, ...entry.usage.split(' ').slice(action === undefined ? 1 : 2)].join(' ')
+}
+
+/** Lists a command's positional arguments with their descriptions, except the one that chooses an action. */
+export function listArguments(command: Command): readonly Row[] {
+  const { entry } = command
+  const fallback = getDefaultFile(command)
+  return Object.entries(entry.positionals ?? {})
+    .slice(entry.actions === undefined ? 0 : 1)
+    .map(([name, { describe, choices }]) => {
+      const isFile = name === 'file' && takesFileFlag(entry)
+      const file = isFile ? ` (also -f FILE${fallback === undefined ? '' : `; default ${fallback}`})` : ''
+      return [name, `${describe}${choices === undefined ? '' : `: ${choices.join(', ')}`}${file}`]
+    })
+}
+
+export function describeFlag({ describe, choices, default: fallback }: Flag): string {
+  const more = [
+    ...(choices === undefined ? [] : [`one of ${choices.join(', ')}`]),
+    ...(fallback === undefined || fallback === false ? [] : [`default ${String(fallback)}`]),
+  ]
+  return more.length === 0 ? describe : `${describe} (${more.join('; ')})`
+}
+
+/** Returns a sentence, if any, about the other ways to type this command or its flag for JSON. */
+export function listOtherSpellings(command: Command): readonly string[] {
+  const jsonFlag = findJsonFlag(command)
+  const hasJson = listFlags(command).some(([name]) => name === jsonFlag)
+  const sentences = [
+    ...(command.entry.alias === undefined ? [] : [`Also typed as \`runbook ${command.entry.alias}\``]),
+    ...(hasJson ? ['Prints JSON with --json or --format json'] : []),
+  ]
+  return sentences.length === 0 ? [] : [sentences.join('. ')]
+}
+
+function renderRows(title: string, rows: readonly Row[], width: number): string {
+  if (rows.length === 0) return ''
+  const indent = Math.max(...rows.map(([name]) => name.length)) + 4
+  const lines = rows.flatMap(([name, text]) =>
+    wrapText(text, width - indent).map((line, i) => (i === 0 ? `  ${name}` : '').padEnd(indent) + line),
+  )
+  return `${title}:\n${lines.join('\n')}\n`
+}

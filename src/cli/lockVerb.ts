@@ -1,0 +1,26 @@
+import type { VerbEntry } from './verbEntry.ts'
+
+export const lockVerb: VerbEntry = {
+  usage: 'lock <what> <file>',
+  actions: {
+    status: { description: 'Show who has locked or frozen the hosts', ignores: ['reason', 'ttl', 'allow'] },
+    freeze: {
+      description: 'Freeze the hosts, so that no run can change them; needs --reason',
+      ignores: ['json'],
+    },
+    release: { description: 'End a freeze', ignores: ['ttl', 'allow', 'json'] },
+    break: {
+      description: 'End the lock of a run by force; needs --reason',
+      ignores: ['ttl', 'allow', 'json'],
+    },
+  },
+  description:
+    'Show, release or break the lock that a run holds on the hosts, or freeze the hosts so that no run can change them',
+  positionals: {
+    what: { describe: 'What to do', choices: ['status', 'freeze', 'release', 'break'] },
+    file: { describe: 'The playbook' },
+  },
+  flags: ['reason', 'ttl', 'allow', 'json', 'set'],
+  requiredArguments: 'status, freeze, release or break, and a playbook',
+  load: async () => (await import('./verbs/lock.ts')).lock,
+}

@@ -1,0 +1,123 @@
+import { type Flag, type FlagName, flags } from './flags.ts'
+import type { VerbEntry } from './verbEntry.ts'
+import { getCommandName, verbTable } from './verbTable.ts'
+
+/** A command as users see it: an entry of the table, a subcommand, or one action of either. */
+export interface Command {
+  /** The words that select it, such as 'backup list'. */
+  readonly name: string
+  readonly entry: VerbEntry
+  /** The value of the entry's first argument, if that chooses among its `actions`. */
+  readonly action?: string
+}
+
+/** A flag with its value, or else one positional argument. */
+export interface Part {
+  /** The name under which the flag is defined. For an unknown flag, the word as it was typed. */
+  readonly flag?: string
+  readonly value?: string | undefined
+  readonly words: readonly string[]
+}
+
+/** A command line, split without judging it. */
+export interface TypedCommand extends Command {
+  /** The words that select the entry, and the flags before them. */
+  readonly head: readonly string[]
+  readonly parts: readonly Part[]
+  /** `--` and all words after it. */
+  readonly tail: readonly string[]
+}
+
+/** Lists a command's subcommands and actions, or without one all commands. */
+export function listCommandsBelow(parent?: Command): readonly Command[] {
+  if (parent === undefined) return verbTable.map(entry => ({ name: getCommandName(entry), entry }))
+  const { name, entry, action } = parent
+  if (action !== undefined) return []
+  return [
+    ...(entry.subcommands ?? []).map(below => ({ name: `${name} ${getCommandName(below)}`, entry: below })),
+    ...Object.keys(entry.actions ?? {}).map(word => ({ name: `${name} ${word}`, entry, action: word })),
+  ]
+}
+
+/** Returns the flags that have an effect on a command, with the command's own descriptions. */
+export function listFlags({ entry, action }: Omit<Command, 'name'>): readonly (readonly [FlagName, Flag])[] {
+  const ignored = action === undefined ? [] : (entry.actions?.[action]?.ignores ?? [])
+  return entry.flags
+    .filter(name => !ignored.includes(name))
+    .map(name => [name, { ...flags[name], ...entry.flagOverrides?.[name] }])
+}
+
+export function describeCommand({ entry, action }: Command): string {
+  return (action === undefined ? undefined : entry.actions?.[action]?.description) ?? entry.description
+}
+
+/** True if the command's file may also be given as `-f FILE`. The others have a flag `-f` of their own, or no file. */
+export function takesFileFlag({ positionals, flags: names }: VerbEntry): boolean {
+  return positionals?.['file'] !== undefined && !names.includes('playbook')
+}
+
+/** Returns the file that a command takes if its required file is not named. */
+export function getDefaultFile({ name, entry }: Command): string | undefined {
+  if (!takesFileFlag(entry) || !(entry.usage.includes('<file>') || name === 'recover')) return undefined
+  return name.startsWith('drill ') ? 'drill.yml' : flags.playbook.default
+}
+
+const GLOBAL_FLAG = /^--(?:no-)?(?:color|input|debug)$/
+
+/** Splits a command line. Returns undefined unless it begins with a command, apart from the flags of every command. */
+export function splitCommandLine(argv: readonly string[]): TypedCommand | undefined {
+  const tail = argv.includes('--') ? argv.slice(argv.indexOf('--')) : []
+  const before = argv.slice(
+    0,
+    Math.max(
+      0,
+      argv.findIndex(word => !GLOBAL_FLAG.test(word)),
+    ),
+  )
+  const words = argv.slice(before.length, argv.length - tail.length)
+  const isTyped = (name: string): boolean => name.split(' ').every((word, i) => word === words[i])
+  const top = listCommandsBelow().find(({ name, entry }) => isTyped(name) || isTyped(entry.alias ?? name))
+  if (top === undefined) return undefined
+  const command =
+    listCommandsBelow(top).find(({ name, action }) => action === undefined && isTyped(name)) ?? top
+  const typedName = isTyped(command.name) ? command.name : (top.entry.alias ?? '')
+  const parts = splitParts(words.slice(typedName.split(' ').length), command.entry)
+  const first = parts.find(({ flag }) => flag === undefined)?.value
+  const chosen = listCommandsBelow(command).find(({ action }) => action !== undefined && action === first)
+  return { ...(chosen ?? command), head: [...before, ...command.name.split(' ')], parts, tail }
+}
+
+function splitParts(words: readonly string[], entry: VerbEntry): readonly Part[] {
+  const definitions = [
+    ...(takesFileFlag(entry) ? ([['file', flags.file]] as const) : []),
+    ...listFlags({ entry }),
+    ...(Object.entries(flags) as [string, Flag][]),
+  ]
+  const parts: Part[] = []
+  for (let i = 0; i < words.length; i++) {
+    const word = words[i] ?? ''
+    const [, typed, joined] = /^(-[^=]+)(?:=(.*))?$/s.exec(word) ?? []
+    const [flag = typed, definition] =
+      definitions.find(([name, own]) => listSpellings(name, own).includes(typed ?? '')) ?? []
+    const next = words[i + 1]
+    if (flag === undefined) parts.push({ value: word, words: [word] })
+    else if (
+      joined !== undefined ||
+      (definition ?? { type: 'boolean' }).type === 'boolean' ||
+      next === undefined ||
+      /^-\D/.test(next)
+    )
+      parts.push({ flag, value: joined, words: [word] })
+    else parts.push({ flag, value: words[++i], words: [word, next] })
+  }
+  return parts
+}
+
+/** Lists the ways to type a flag, the preferred one first. */
+export function listSpellings(name: string, { preferred, alias }: Flag): readonly string[] {
+  return [
+    ...(preferred === undefined ? [] : [`--${preferred}`]),
+    `--${name}`,
+    ...(alias === undefined ? [] : [`-${alias}`]),
+  ]
+}

@@ -1,0 +1,121 @@
+import drillSchema from '../../../schemas/drill.schema.json' with { type: 'json' }
+import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
+import { playbookSchema, resolveSchemaRef, type Schema, type SchemaNode } from '../../playbook/schemaAt.ts'
+import { firstSentence } from '../../playbook/shape.ts'
+import { describeSchemaType } from '../../playbook/typeWords.ts'
+import { wrapText } from '../../views/layout.ts'
+
+const SCHEMAS = { playbook: playbookSchema, drill: drillSchema as unknown as Schema }
+
+/** A key of a playbook or drill. */
+interface Key {
+  readonly name: string
+  readonly node: SchemaNode
+  readonly isRequired: boolean
+  /** The value of `kind` with which the key is allowed, such as 'nfs' for the key `url` of `storage`. */
+  readonly kind?: string
+}
+
+/** Renders the pages of a key such as 'ucp.managers', 'hosts.m1.site', 'file' (of a step) or 'drill.phases[0].fault'. */
+export function renderKeyPages(topic: string, width: number): readonly string[] {
+  const words = topic.replaceAll(/\[\d*\]/g, '').split('.')
+  // A topic that is no key at the top of a playbook may be one of a step, or of a drill.
+  for (const [file = '', ...path] of [
+    words,
+    ['playbook', ...words],
+    ['playbook', 'steps', ...words],
+    ['drill', ...words],
+  ]) {
+    if (file !== 'playbook' && file !== 'drill') continue
+    const schema = SCHEMAS[file]
+    const root: Key = { name: file, node: schema, isRequired: false }
+    const keys = path.reduce((found, word) => found.flatMap(key => findKeysBelow(key, word, schema)), [root])
+    const title = path.length === 0 ? `A ${file}` : `${path.join('.')}: a key of a ${file}`
+    if (keys.length > 0) return keys.map(key => renderKey(title, key, schema, width))
+  }
+  return []
+}
+
+/** Lists the paths of the keys of playbooks and drills, down to the third level. */
+export function listKeyPaths(): readonly string[] {
+  const listBelow = (node: SchemaNode, schema: Schema, prefix: string, depth: number): readonly string[] =>
+    listKeys(node, schema).flatMap(({ name, node: child }) => [
+      prefix + name,
+      ...(depth > 1 && prefix + name !== 'steps.steps'
+        ? listBelow(child, schema, `${prefix}${name}.`, depth - 1)
+        : []),
+    ])
+  const { playbook, drill } = SCHEMAS
+  return [...new Set([...listBelow(playbook, playbook, '', 3), ...listBelow(drill, drill, 'drill.', 3)])]
+}
+
+function findKeysBelow({ node }: Key, word: string, schema: Schema): readonly Key[] {
+  const keys = listKeys(node, schema).filter(({ name }) => name === word)
+  const { additionalProperties: entry } = node
+  // In a map whose keys are names, such as `hosts`, any other word is one of those names.
+  if (keys.length > 0 || typeof entry !== 'object') return keys
+  return [{ name: word, node: resolveNode(entry, schema), isRequired: false }]
+}
+
+/** Lists the keys of a map, of each of its variants, or of the entries of a list or of a map of names. */
+function listKeys(node: SchemaNode, schema: Schema): readonly Key[] {
+  const entry = node.items ?? node.additionalProperties
+  if (node.properties === undefined && typeof entry === 'object')
+    return listKeys(resolveNode(entry, schema), schema)
+  const own = Object.entries(node.properties ?? {}).map(([name, child]) => ({
+    name,
+    node: resolveNode(child, schema),
+    isRequired: node.required?.includes(name) === true,
+  }))
+  const ofVariants = (node.oneOf ?? []).flatMap(option => {
+    const variant = resolveNode(option, schema)
+    const kind = listValues(variant.properties?.['kind'] ?? {}).join(' or ')
+    return listKeys(variant, schema).map(key => ({ ...key, ...(kind !== '' && { kind }) }))
+  })
+  return [...own, ...ofVariants]
+}
+
+function resolveNode(node: SchemaNode, schema: Schema): SchemaNode {
+  return { ...resolveSchemaRef(node, schema), ...node }
+}
+
+function listValues(node: SchemaNode): readonly string[] {
+  return (node.enum ?? (node.const === undefined ? [] : [node.const])).map(formatInlineYaml)
+}
+
+function renderKey(
+  title: string,
+  { name, node, isRequired, kind }: Key,
+  schema: Schema,
+  width: number,
+): string {
+  const wrap = (text: string, indent = ''): string => wrapText(text, width, indent).join('\n')
+  const values = listValues(node)
+  const kinds = listKeys(node, schema).flatMap(key => (key.name === 'kind' ? listValues(key.node) : []))
+  const value = [
+    values.length > 0 ? values.join(', ') : describeSchemaType([node.type ?? 'object'].flat().join()),
+    ...(kinds.length === 0 ? [] : [`its kind is one of ${kinds.join(', ')}`]),
+    ...(isRequired ? ['required'] : []),
+    ...(node.default === undefined ? [] : [`by default ${formatInlineYaml(node.default)}`]),
+  ]
+  const examples =
+    node === schema
+      ? []
+      : (node.examples ?? []).map(example => wrap(`  ${name}: ${formatInlineYaml(example)}`, '    '))
+  const keys = listKeys(node, schema).filter(key => key.name !== 'kind' || key.kind === undefined)
+  const indent = Math.max(0, ...keys.map(key => key.name.length)) + 2
+  const rows = keys.flatMap((key, i) => [
+    ...(key.kind === keys[i - 1]?.kind ? [] : [`  with kind: ${key.kind ?? ''}`]),
+    wrap(
+      `  ${key.isRequired ? '*' : ' '} ${key.name.padEnd(indent)}${firstSentence(key.node.description ?? '')}`,
+      ' '.repeat(indent + 4),
+    ),
+  ])
+  return `${[
+    `${title}${kind === undefined ? '' : `, with kind: ${kind}`}`,
+    ...(node.description === undefined ? [] : [wrap(node.description)]),
+    wrap(`Value: ${value.join('; ')}.`),
+    ...(examples.length === 0 ? [] : [['Examples', ...examples].join('\n')]),
+    ...(rows.length === 0 ? [] : [['Keys (* required)', ...rows].join('\n')]),
+  ].join('\n\n')}\n`
+}
