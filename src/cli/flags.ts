@@ -153,6 +153,7 @@ export const flags = {
   'quiet-time': stringFlag(
     'Stop copying from a registry that stays writable when nothing was pushed for this long; by default 60s',
   ),
+  quick: booleanFlag('Do not compare tags again that the source has not moved since the last copy on record'),
   'prefer-old': stringFlag(
     "Where the last push of these tags is unknown, take the old registry's image (team/app:prod,'ops/*')",
   ),

@@ -24,6 +24,7 @@ const withAllFlags: VerbEntry = {
     'back',
     'keep-name',
     'quiet-time',
+    'quick',
     'prefer-old',
     'prefer-new',
     'export-settings',
@@ -50,7 +51,8 @@ const withAllFlags: VerbEntry = {
       describe: 'The URL of the old registry; only repositories below its path are copied, without that path',
     },
     only: {
-      describe: "Copy only these repositories (team/app,'ops/*'); without *, the registry need not list them",
+      describe:
+        "Copy only these repositories or images (team/app,'ops/*',team/web@sha256:…); without *, the registry need not list them",
     },
     out: {
       describe: 'With --to: write a playbook that moves the workloads to the new registry',

@@ -15,6 +15,18 @@ export function isRepositoryName(name: string): boolean {
   return name.split('/').every(part => NAME_PART.test(part))
 }
 
+/** Harbor allows only one separator at a time: https://github.com/goharbor/harbor/blob/main/src/pkg/project/manager.go */
+export const isHarborProjectName = (name: string): boolean => /^[a-z0-9]+(?:[._-][a-z0-9]+)*$/.test(name)
+
+/** Says why Harbor cannot have a repository of this name, if so. */
+export function findHarborNameProblem(name: string): string | undefined {
+  const [project = '', ...rest] = name.split('/')
+  if (rest.length === 0) return `its new name '${name}' has no project`
+  return isHarborProjectName(project)
+    ? undefined
+    : `Harbor refuses the project name '${project}'; rename it with --map`
+}
+
 /** True for a valid renaming rule 'OLD=NEW': both sides are repository names with the same number of wildcards. */
 export function isValidRepositoryRenameRule(rule: string): boolean {
   const [from = [], to = [], ...rest] = rule.split('=').map(side => side.split('*'))
@@ -52,17 +64,66 @@ export function renameRepository(
 export const matchesAny = (patterns: readonly string[], name: string): boolean =>
   patterns.some(pattern => matchPattern(pattern, name) !== undefined)
 
-/** Returns a tag's name in the old registry, such as 'team/app:1.0'. Flags use this name, also on the way back. */
+/** A reference is a tag or a digest, and only a digest has a colon. */
+export const isTag = (reference: string): boolean => !reference.includes(':')
+
+export const formatImageName = (repository: string, reference: string): string =>
+  `${repository}${isTag(reference) ? ':' : '@'}${reference}`
+
+/** Returns an image's name in the old registry, such as 'team/app:1.0'. Flags use this name, also on the way back. */
 export function formatOldTagName(
   { source, target }: RepositoryPair,
-  tag: string,
+  reference: string,
   { reverse }: Selection,
 ): string {
-  return `${reverse ? target : source}:${tag}`
+  return formatImageName(reverse ? target : source, reference)
+}
+
+/** Returns the digest of the image that a tag of cosign (sha256-DIGEST.sig) or a referrers tag (sha256-DIGEST) describes. */
+export function findTagSubject(tag: string): string | undefined {
+  return /^sha256-[0-9a-f]{64}(?=$|\.)/.exec(tag)?.[0].replace('-', ':')
+}
+
+/** Returns the repository of an `--only` pattern, which may end with a digest. */
+export const stripDigest = (pattern: string): string =>
+  pattern.replace(/@sha(256:[0-9a-f]{64}|512:[0-9a-f]{128})$/, '')
+
+/** Lists the digests that `--only NAME@DIGEST` names in a repository. */
+export function listNamedDigests(
+  { source, target }: RepositoryPair,
+  { only = [], reverse }: Selection,
+): readonly string[] {
+  return only.flatMap(pattern => {
+    const [name = '', digest] = pattern.split('@')
+    return digest !== undefined && matchesAny([name], reverse ? target : source) ? [digest] : []
+  })
+}
+
+/** True if `--only` selects nothing of a repository but single images. */
+export function isLimitedToDigests(
+  { source, target }: RepositoryPair,
+  { only, reverse }: Selection,
+): boolean {
+  return only !== undefined && !matchesAny(only, reverse ? target : source)
 }
 
 export function isTagExcludedFromCopy(names: RepositoryPair, tag: string, selection: Selection): boolean {
-  return matchesAny(selection.except, formatOldTagName(names, tag, selection))
+  if (matchesAny(selection.except, formatOldTagName(names, tag, selection))) return true
+  return (
+    isLimitedToDigests(names, selection) &&
+    !listNamedDigests(names, selection).includes(findTagSubject(tag) ?? '')
+  )
+}
+
+/** True if `--except` names an image without a tag, or all tags of its repository. */
+export function isDigestExcludedFromCopy(
+  names: RepositoryPair,
+  digest: string,
+  selection: Selection,
+): boolean {
+  return [digest, '*'].some(reference =>
+    matchesAny(selection.except, formatOldTagName(names, reference, selection)),
+  )
 }
 
 /** Pairs each repository to copy with its name in the target registry. `problems` lists invalid names and name collisions. */
@@ -70,7 +131,8 @@ export function pairRepositories(
   sources: readonly string[],
   selection: Selection,
 ): { readonly pairs: readonly RepositoryPair[]; readonly problems: readonly string[] } {
-  const { except, only = ['*'], reverse } = selection
+  const { except, reverse } = selection
+  const only = selection.only?.map(stripDigest) ?? ['*']
   const pairs = new Map<string, RepositoryPair>()
   const problems: string[] = []
   for (const source of sources) {
@@ -90,5 +152,6 @@ export function pairRepositories(
 /** Returns the repositories to copy if the user named them all without wildcards, which saves listing the source registry's catalog. */
 export function listExactNames({ only, map, reverse }: Selection): readonly string[] | undefined {
   if (only === undefined || only.some(name => name.includes('*'))) return undefined
-  return reverse && map ? only.flatMap(name => renameRepository(name, { map }) ?? []) : only
+  const names = only.map(stripDigest)
+  return reverse && map ? names.flatMap(name => renameRepository(name, { map }) ?? []) : names
 }

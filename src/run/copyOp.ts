@@ -113,6 +113,8 @@ function formatCopyResult(result: CopyResult): readonly string[] {
     others: targetOnlyTags,
     kept: newerInTarget = [],
     conflicts = [],
+    left = [],
+    warnings = [],
     ledgerProblem,
   } = result
   const listedTags = targetOnlyTags.slice(0, MAX_LISTED_IMAGES).join(', ')
@@ -124,7 +126,8 @@ function formatCopyResult(result: CopyResult): readonly string[] {
     ...broken.map(({ image, why }) => `cannot be pulled from the source registry either: ${image}: ${why}`),
     ...newerInTarget.map(tag => `not overwritten, because its last push went to the target registry: ${tag}`),
     ...conflicts.map(({ image, why }) => `last push unknown: ${image}: ${why}`),
-    ...(ledgerProblem === undefined ? [] : [`warning: ${ledgerProblem}`]),
+    ...left.map(({ image, why }) => `stays behind: ${image}: ${why}`),
+    ...warnings.concat(ledgerProblem ?? []).map(warning => `warning: ${warning}`),
     ...(targetOnlyTags.length === 0 ? [] : [`only the target registry has ${listedTags}${more}`]),
   ]
 }

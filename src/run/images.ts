@@ -16,7 +16,7 @@ export interface SkippedImage {
 
 export interface CopyResult {
   readonly repositories: number
-  /** Number of tags and requested digests in the source registry. */
+  /** Number of tags, and of images without a tag that were found, in the source registry. */
   readonly images: number
   /** Number of images that already had the same digest in both registries. */
   readonly same: number
@@ -35,6 +35,10 @@ export interface CopyResult {
   readonly kept?: readonly string[]
   /** Tags that differ and were not overwritten, because their last push is unknown. They have their names in the old registry. */
   readonly conflicts?: readonly SkippedImage[]
+  /** Images without a tag that nobody asked for, and that a registry refused to give or take. */
+  readonly left?: readonly SkippedImage[]
+  /** Warnings of the registries, tags that change their spelling, and lists that could not be read. */
+  readonly warnings?: readonly string[]
   /** Why the ledger could not be read or written. */
   readonly ledgerProblem?: string
 }
@@ -43,7 +47,14 @@ export interface CopyOptions {
   /** Dry run: compare the registries without copying. */
   readonly look?: boolean
   /** Where to keep the ledger of what the copies have seen: in the folder of the runs. */
-  readonly ledger?: { readonly runsDir: string; readonly isReadOnly?: boolean }
+  readonly ledger?: {
+    readonly runsDir: string
+    readonly isReadOnly?: boolean
+    /** True if a tag that the source has not moved since an earlier command need not be compared again. */
+    readonly isTrusted?: boolean
+    /** The digests that the passes of this command have compared. A later pass does not ask the target for them again. */
+    readonly verified?: Map<string, string>
+  }
   readonly parallel?: number
   readonly signal?: AbortSignal
   readonly onState?: (state: CopyProgress) => void

@@ -63,7 +63,10 @@ export async function sendWithRetries<Answer extends ResponseHead>(
   }
 }
 
-type ResponseHead = Pick<Response, 'status' | 'headers'>
+interface ResponseHead {
+  readonly status: number
+  readonly headers: Pick<Headers, 'get' | 'has'>
+}
 
 /** GitHub reports a rate limit with 403 as well as 429: https://docs.github.com/en/rest/using-the-rest-api/rate-limits-for-the-rest-api */
 function isRateLimited({ status, headers }: ResponseHead): boolean {

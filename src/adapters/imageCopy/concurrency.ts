@@ -1,3 +1,31 @@
+/** Yields the results of an async function in the order of the items, with up to `concurrency` calls under way. */
+export async function* mapAhead<T, Result>(
+  items: readonly T[],
+  concurrency: number,
+  work: (item: T) => Promise<Result>,
+): AsyncIterable<Result> {
+  const started: Promise<Result>[] = []
+  for (const item of items) {
+    const result = work(item)
+    // A failure is thrown in its turn, and must not count as unhandled before.
+    result.catch(() => undefined)
+    started.push(result)
+    const oldest = started.length >= concurrency ? started.shift() : undefined
+    if (oldest) yield await oldest
+  }
+  for (const result of started) yield await result
+}
+
+/** Wraps an async function so that it runs once for each key. */
+export function cacheByKey<Result>(work: (key: string) => Promise<Result>): (key: string) => Promise<Result> {
+  const results = new Map<string, Promise<Result>>()
+  return key => {
+    const result = results.get(key) ?? work(key)
+    results.set(key, result)
+    return result
+  }
+}
+
 /**
  * Runs an async function on each item with limited concurrency. After a failure, starts no new items, waits for the
  * running ones and rethrows.
@@ -5,7 +33,7 @@
 export async function forEachConcurrently<T>(
   items: Iterable<T> | AsyncIterable<T>,
   concurrency: number,
-  work: (item: T) => Promise<void>,
+  work: (item: T) => Promise<unknown>,
 ): Promise<void> {
   const queue = (async function* () {
     yield* items

@@ -25,7 +25,7 @@ export interface RegistryRequest {
 /** An HTTP response. The body must be read or discarded to free the connection. */
 export interface RegistryResponse {
   readonly status: number
-  readonly headers: Headers
+  readonly headers: Pick<Headers, 'get' | 'has'>
   readonly body: Dispatcher.ResponseData['body']
 }
 
@@ -181,11 +181,15 @@ function createRoundRobinConnector(
   }
 }
 
-function toHeaders(raw: Dispatcher.ResponseData['headers']): Headers {
-  const headers = new Headers()
-  for (const [name, value] of Object.entries(raw))
-    for (const item of Array.isArray(value) ? value : [value ?? '']) headers.append(name, item)
-  return headers
+/** Wraps raw headers, which is cheaper than a `Headers` object. Names must be given in lower case. */
+function toHeaders(raw: Dispatcher.ResponseData['headers']): RegistryResponse['headers'] {
+  return {
+    has: name => raw[name] !== undefined,
+    get(name) {
+      const value = raw[name] ?? null
+      return Array.isArray(value) ? value.join(', ') : value
+    },
+  }
 }
 
 /**

@@ -1,29 +1,48 @@
-import { Readable } from 'node:stream'
-import { RegistryError } from '../../run/images.ts'
+import { createHash } from 'node:crypto'
 import type { RegistryResponse } from './connection.ts'
+import { formatPullScope } from './login.ts'
+import { findAlgorithm } from './manifest.ts'
 import type { CheckedRequest } from './requests.ts'
 
-const REDIRECTS = [301, 302, 303, 307, 308]
-const MAX_REDIRECTS = 5
 /** Number of times that one download is continued after its connection broke. */
 const MAX_CONTINUATIONS = 8
 
+/** Thrown if an image is incomplete or corrupt in the source registry. */
+export class IncompleteImageError extends Error {
+  override readonly name = 'NotWhole'
+}
+
 export interface Download {
-  readonly body: Readable
+  /** The blob's bytes. Fails before its end if they do not have the digest. */
+  readonly body: AsyncIterable<Buffer>
   readonly bytes?: number
+  readonly receivedBytes: () => number
+  /** Returns the error of the download itself, as opposed to one of its reader. */
+  readonly failure: () => Error | undefined
+  readonly close: () => void
 }
 
 /** Streams a blob. If the connection breaks, asks for the rest with a `Range` header. Returns null if the blob is missing. */
 export async function downloadBlob(
   request: CheckedRequest,
+  host: string,
   repository: string,
   digest: string,
 ): Promise<Download | null> {
   const first = await requestBlob(request, repository, digest, 0)
   if (first === null) return null
+  const bytes = Number(first.headers.get('content-length') ?? Number.NaN)
+  const algorithm = findAlgorithm(digest)
+  const hash = createHash(algorithm ?? 'sha256')
   let reply = first
-  async function* readChunks(): AsyncIterable<Buffer> {
-    let received = 0
+  let received = 0
+  let isClosed = false
+  let failure: Error | undefined
+  const requireDigest = (): void => {
+    if (algorithm !== undefined && `${algorithm}:${hash.digest('hex')}` !== digest)
+      throw new IncompleteImageError(`${host} returns corrupt data for layer ${digest}: its checksum differs`)
+  }
+  async function* readChunks(): AsyncGenerator<Buffer> {
     for (let attemptsLeft = MAX_CONTINUATIONS; ; attemptsLeft--) {
       // 206 means that the server sends only the remaining bytes. Otherwise it ignored `Range` and sends the whole blob
       // again.
@@ -32,27 +51,43 @@ export async function downloadBlob(
         for await (const chunk of reply.body as AsyncIterable<Buffer>) {
           const fresh = chunk.subarray(Math.max(0, received - position))
           position += chunk.length
+          if (fresh.length === 0) continue
           received += fresh.length
-          if (fresh.length > 0) yield fresh
+          hash.update(fresh)
+          if (received === bytes) requireDigest()
+          yield fresh
         }
+        if (received !== bytes || bytes === 0) requireDigest()
         return
       } catch (error) {
-        const next =
-          attemptsLeft === 0 || body.destroyed
-            ? null
-            : await requestBlob(request, repository, digest, received)
+        const isOver = attemptsLeft === 0 || isClosed || error instanceof IncompleteImageError
+        const next = isOver ? null : await requestBlob(request, repository, digest, received)
         if (next === null) throw error
         reply = next
       }
     }
   }
-  const body: Readable = Readable.from(readChunks(), { objectMode: false })
-  body.once('close', () => reply.body.destroy())
-  const bytes = Number(first.headers.get('content-length') ?? Number.NaN)
-  return { body, ...(Number.isInteger(bytes) && { bytes }) }
+  const chunks = readChunks()
+  const read = () => {
+    const chunk = chunks.next()
+    chunk.catch((error: unknown) => (failure = error as Error))
+    return chunk
+  }
+  // The first chunk is read at once, because a connection that breaks discards what nobody has read.
+  const ahead = [read()]
+  return {
+    // The reader gets only `next`, so that it cannot throw its own error into the download.
+    body: { [Symbol.asyncIterator]: () => ({ next: () => ahead.pop() ?? read() }) },
+    ...(Number.isInteger(bytes) && { bytes }),
+    receivedBytes: () => received,
+    failure: () => failure,
+    close() {
+      isClosed = true
+      reply.body.destroy()
+    },
+  }
 }
 
-/** Follows redirects, since the registry may redirect to an object store, which may redirect again. */
 async function requestBlob(
   request: CheckedRequest,
   repository: string,
@@ -60,22 +95,13 @@ async function requestBlob(
   offset: number,
 ): Promise<RegistryResponse | null> {
   const headers = offset === 0 ? {} : { range: `bytes=${String(offset)}-` }
-  let at = `/v2/${repository}/blobs/${digest}`
-  for (let hops = 0; hops < MAX_REDIRECTS; hops++) {
-    const expected = [200, 206, 404, ...REDIRECTS]
-    const reply = await request(`${repository} pull`, { method: 'GET', at, headers }, expected)
-    if (reply.status === 200 || reply.status === 206) {
-      // Add a no-op listener, so that a stream error cannot crash the process before the caller starts reading the body.
-      reply.body.on('error', () => undefined)
-      return reply
-    }
+  const at = `/v2/${repository}/blobs/${digest}`
+  const reply = await request(formatPullScope(repository), { method: 'GET', at, headers }, [200, 206, 404])
+  if (reply.status === 404) {
     await reply.body.dump()
-    if (reply.status === 404) return null
-    const location = reply.headers.get('location') ?? ''
-    at = URL.canParse(at) ? new URL(location, at).href : location
+    return null
   }
-  throw new RegistryError(
-    `the download of ${digest} in ${repository} is redirected too often`,
-    "check the registry's storage settings",
-  )
+  // Add a no-op listener, so that a stream error cannot crash the process before the caller starts reading the body.
+  reply.body.on('error', () => undefined)
+  return reply
 }

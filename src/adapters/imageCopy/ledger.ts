@@ -14,22 +14,34 @@ import type { CopyOptions, OpenImageCopy } from '../../run/images.ts'
 
 export interface Ledger {
   readonly get: (names: RepositoryPair, tag: string) => string | undefined
-  readonly set: (names: RepositoryPair, tag: string, digest: string) => void
+  /** @param isEqual true if both registries were just seen to have the digest; otherwise one of them has moved on from it */
+  readonly set: (names: RepositoryPair, tag: string, digest: string, isEqual?: true) => void
+  /** Says when both registries were seen to have this digest, if that spares asking the target again. */
+  readonly findAgreement: (
+    names: RepositoryPair,
+    tag: string,
+    digest: string,
+  ) => 'this command' | 'earlier' | undefined
   /** Says why the file could not be read or written, if so. The copy goes on with what the ledger has in memory. */
   readonly problem: () => string | undefined
   readonly close: () => void
 }
 
+interface Entry {
+  readonly digest: string
+  readonly isEqual?: true
+}
+
 const FORMAT = 'runbook.ledger/1'
 
 /** Opens the ledger of a copy's two registries. Without a place, the ledger lasts only as long as the copy. */
-export function openLedger({ copy, into }: OpenImageCopy, place: CopyOptions['ledger']): Ledger {
+export function openLedger({ copy, into, keepNewer }: OpenImageCopy, place: CopyOptions['ledger']): Ledger {
   const [sourceHost, targetHost] = [new URL(copy.url).host, new URL(into.url).host]
   const id = createHash('sha256').update([sourceHost, targetHost].sort().join(' ')).digest('hex').slice(0, 16)
   const path = place && join(place.runsDir, 'ledgers', `${id}.jsonl`)
   const formatKey = ({ source, target }: RepositoryPair, tag: string): string =>
     [`${sourceHost}/${source}:${tag}`, `${targetHost}/${target}:${tag}`].sort().join(' ')
-  let digests = new Map<string, string>()
+  let entries = new Map<string, Entry>()
   let file: number | undefined
   let problem: string | undefined
   const useFile = (action: (path: string) => void): void => {
@@ -40,17 +52,28 @@ export function openLedger({ copy, into }: OpenImageCopy, place: CopyOptions['le
       problem = `the ledger ${path} cannot be used, so a later copy may not know which registry has moved a tag: ${(error as Error).message}`
     }
   }
-  useFile(path => (digests = readLedger(path)))
+  useFile(path => (entries = readLedger(path)))
   return {
-    get: (names, tag) => digests.get(formatKey(names, tag)),
-    set(names, tag, digest) {
+    get: (names, tag) => entries.get(formatKey(names, tag))?.digest,
+    set(names, tag, digest, isEqual) {
       const tags = formatKey(names, tag)
-      if (digests.get(tags) === digest) return
-      digests.set(tags, digest)
+      if (isEqual) place?.verified?.set(tags, digest)
+      else place?.verified?.delete(tags)
+      const before = entries.get(tags)
+      if (before?.digest === digest && before.isEqual === isEqual) return
+      entries.set(tags, { digest, ...(isEqual && { isEqual }) })
       if (place?.isReadOnly !== true)
         useFile(path =>
-          appendFileSync((file ??= openToAppend(path)), `${JSON.stringify({ tags, digest })}\n`),
+          appendFileSync((file ??= openToAppend(path)), `${JSON.stringify({ tags, digest, isEqual })}\n`),
         )
+    },
+    findAgreement(names, tag, digest) {
+      // Clients push to the target, so only the target can say what it has.
+      if (keepNewer) return undefined
+      const tags = formatKey(names, tag)
+      if (place?.verified?.get(tags) === digest) return 'this command'
+      const entry = entries.get(tags)
+      return place?.isTrusted && entry?.isEqual && entry.digest === digest ? 'earlier' : undefined
     },
     problem: () => problem,
     close() {
@@ -70,7 +93,7 @@ function openToAppend(path: string): number {
   return file
 }
 
-function readLedger(path: string): Map<string, string> {
+function readLedger(path: string): Map<string, Entry> {
   try {
     return new Map(readFileSync(path, 'utf8').split('\n').flatMap(parseEntry))
   } catch (error) {
@@ -80,11 +103,12 @@ function readLedger(path: string): Map<string, string> {
 }
 
 /** Parses one line of the ledger. Returns nothing for a heading or an unfinished line. */
-function parseEntry(line: string): readonly (readonly [string, string])[] {
+function parseEntry(line: string): readonly (readonly [string, Entry])[] {
   try {
     const entry = JSON.parse(line) as Json
     const [tags, digest] = [getProperty(entry, 'tags'), getProperty(entry, 'digest')]
-    return typeof tags === 'string' && typeof digest === 'string' ? [[tags, digest]] : []
+    if (typeof tags !== 'string' || typeof digest !== 'string') return []
+    return [[tags, { digest, ...(getProperty(entry, 'isEqual') === true && { isEqual: true }) }]]
   } catch {
     return []
   }

@@ -10,6 +10,14 @@ import { askCredentialHelper } from './credentialHelper.ts'
 
 /** Marks a request to the management API of DTR or Harbor, which uses basic authentication instead of tokens. */
 export const VENDOR_API = 'own'
+export const HARBOR_API = '/api/v2.0'
+export const HARBOR_LOGIN_HELP =
+  "Harbor's API takes no --token, and an OIDC user's CLI secret only for a few lists: give --username and --password of a robot account or a local user"
+
+/** The scope of requests that name no repository. */
+export const NO_SCOPE = ''
+export const formatPullScope = (repository: string): string => `repository:${repository}:pull`
+export const formatPushScope = (repository: string): string => `repository:${repository}:pull,push`
 
 /** Minimum lifetime of a registry's bearer token. Also assumed if the token response has no `expires_in`. */
 const MIN_TOKEN_SECONDS = 60
@@ -33,27 +41,28 @@ export interface Challenge {
   readonly scope: string
 }
 
-/** Parses a `WWW-Authenticate` header. Returns undefined for schemes other than Basic and Bearer. */
+/** Parses a `WWW-Authenticate` header, which may offer several schemes. Prefers Bearer to Basic, and knows no other. */
 export function parseAuthChallenge(header: string | null): Challenge | undefined {
-  const [, scheme = '', rest = ''] = /^\s*(basic|bearer)\b(.*)$/i.exec(header ?? '') ?? []
-  if (scheme === '') return undefined
-  const parameters = new Map(
-    [...rest.matchAll(/(\w+)="((?:[^"\\]|\\.)*)"/g)].map(([, name = '', value = '']) => [name, value]),
-  )
-  return {
-    scheme: scheme.toLowerCase() === 'basic' ? 'basic' : 'bearer',
-    realm: parameters.get('realm') ?? '',
-    service: parameters.get('service') ?? '',
-    scope: parameters.get('scope') ?? '',
-  }
+  const schemes = new Map<string, Map<string, string>>()
+  let parameters = new Map<string, string>()
+  const items = (header ?? '').matchAll(/([\w-]+)(?:\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s,]*)))?/g)
+  for (const [, name = '', quoted, value = quoted] of items)
+    if (value === undefined) schemes.set(name.toLowerCase(), (parameters = new Map<string, string>()))
+    else parameters.set(name.toLowerCase(), value)
+  const scheme = (['bearer', 'basic'] as const).find(name => schemes.has(name))
+  if (scheme === undefined) return undefined
+  const read = (name: string): string => schemes.get(scheme)?.get(name) ?? ''
+  return { scheme, realm: read('realm'), service: read('service'), scope: read('scope') }
 }
 
 export interface AuthenticatedClient {
   /**
    * Sends an authenticated request. Throws `RegistryError` if the login is rejected.
-   * @param purpose the repository and the action (pull or push), used as the key of the token cache
+   * @param scope the scopes that the request's token needs, separated by spaces, or `VENDOR_API`
    */
-  readonly call: (purpose: string, request: RegistryRequest) => Promise<RegistryResponse>
+  readonly call: (scope: string, request: RegistryRequest) => Promise<RegistryResponse>
+  /** The token service that the registry names to a client without a login, if any. */
+  readonly tokenService: Challenge | undefined
 }
 
 /**
@@ -69,47 +78,53 @@ export async function createAuthenticatedClient(
   const { helper } = registry
   let login = helper === undefined ? registry.login : await askCredentialHelper(helper, registryUrl.host)
   let renewal: Promise<Login> | undefined
-  const tokens = new Map<string, Token>()
-  /** Set once the registry asks for bearer tokens. Basic authentication is no longer sent after that. */
-  let isBearer = false
+  const tokens = new Map<string, Promise<Token>>()
+  // The first request has no login, because Gitea names its token service only then.
+  const greeting = await connection.call({ method: 'GET', at: '/v2/' })
+  await greeting.body.dump()
+  let tokenService = findTokenService(greeting)
 
-  const getAuthorization = (purpose: string): string | undefined => {
+  const renewToken = (scope: string, service: Challenge, demanded = ''): Promise<Token> => {
+    const account = { ...registry, ...(login && { login }) }
+    const token = fetchToken(connection, account, { ...service, scope: `${demanded} ${scope}` }, clock)
+    tokens.set(scope, token)
+    token.catch(() => tokens.delete(scope))
+    return token
+  }
+  const getAuthorization = async (scope: string): Promise<string | undefined> => {
     if (registry.token !== undefined) return `Bearer ${registry.token}`
-    if (purpose === VENDOR_API) return formatBasicLogin(login)
-    const token = tokens.get(purpose)
-    if (token !== undefined && token.untilMs > clock.now()) return `Bearer ${token.text}`
-    return isBearer ? undefined : formatBasicLogin(login)
+    if (scope === VENDOR_API || tokenService === undefined) return formatBasicLogin(login)
+    const token = await (tokens.get(scope) ?? renewToken(scope, tokenService))
+    return `Bearer ${(token.untilMs > clock.now() ? token : await renewToken(scope, tokenService)).text}`
   }
-  const send = (purpose: string, request: RegistryRequest): Promise<RegistryResponse> => {
-    const authorization = getAuthorization(purpose)
-    return connection.call({
-      ...request,
-      headers: { ...request.headers, ...(authorization && { authorization }) },
-    })
-  }
-  const sendWithToken = async (purpose: string, request: RegistryRequest): Promise<RegistryResponse> => {
-    const reply = await send(purpose, request)
-    if (reply.status !== 401) return reply
-    const challenge = parseAuthChallenge(reply.headers.get('www-authenticate'))
-    const body = await reply.body.text()
-    if (challenge?.scheme !== 'bearer' || registry.token !== undefined)
-      throw createLoginRejectedError({ ...registry, ...(login && { login }) }, reply.status, body)
-    isBearer = true
-    tokens.set(
-      purpose,
-      await fetchToken(connection, { ...registry, ...(login && { login }) }, challenge, clock),
+  const send = async (scope: string, request: RegistryRequest): Promise<RegistryResponse> => {
+    const authorization = await getAuthorization(scope)
+    return connection.call(
+      authorization === undefined ? request : { ...request, headers: { ...request.headers, authorization } },
     )
+  }
+  const sendWithToken = async (scope: string, request: RegistryRequest): Promise<RegistryResponse> => {
+    const reply = await send(scope, request)
+    if (reply.status !== 401) return reply
+    const body = await reply.body.text()
+    // Harbor answers a token that has expired with a Basic challenge, so the last known service is asked again.
+    const demand = findTokenService(reply)
+    tokenService = demand ?? tokenService
+    if (tokenService === undefined || scope === VENDOR_API || registry.token !== undefined)
+      throw createLoginRejectedError({ ...registry, ...(login && { login }) }, reply.status, body, request.at)
+    await renewToken(scope, tokenService, demand?.scope)
     if (hasStreamBody(request)) throw createInterruptedUploadError(registryUrl)
-    return send(purpose, request)
+    return send(scope, request)
   }
   return {
-    async call(purpose, request) {
+    tokenService,
+    async call(scope, request) {
       if (new URL(request.at, registryUrl).origin !== registryUrl.origin) return connection.call(request)
-      if (helper === undefined) return sendWithToken(purpose, request)
+      if (helper === undefined) return sendWithToken(scope, request)
       // A login from a Docker credential helper expires within hours. If the registry rejects it, ask the helper for a new
       // login and retry. Status 403 counts as a rejection too, because Amazon ECR uses it for expired logins.
       const usedLogin = login
-      const result = await sendWithToken(purpose, request).catch((error: unknown) => {
+      const result = await sendWithToken(scope, request).catch((error: unknown) => {
         if (error instanceof RegistryError && [400, 401, 403].includes(error.status ?? 0)) return error
         throw error
       })
@@ -120,10 +135,15 @@ export async function createAuthenticatedClient(
       }
       if (!(result instanceof RegistryError)) await result.body.dump()
       if (hasStreamBody(request)) throw createInterruptedUploadError(registryUrl)
-      tokens.delete(purpose)
-      return sendWithToken(purpose, request)
+      tokens.delete(scope)
+      return sendWithToken(scope, request)
     },
   }
+}
+
+function findTokenService({ status, headers }: RegistryResponse): Challenge | undefined {
+  const challenge = status === 401 ? parseAuthChallenge(headers.get('www-authenticate')) : undefined
+  return challenge?.scheme === 'bearer' ? challenge : undefined
 }
 
 function formatBasicLogin(login: Login): string | undefined {
@@ -150,6 +170,7 @@ async function fetchToken(
       "no credentials were sent; check the registry's token service settings",
       { isGeneral: true },
     )
+  const scopes = [...new Set(scope.split(' ').filter(Boolean))]
   let request: RegistryRequest
   if (login?.username === REFRESH_TOKEN_USER) {
     const form = {
@@ -157,14 +178,14 @@ async function fetchToken(
       refresh_token: login.password,
       client_id: 'runbook',
       service,
-      scope,
+      scope: scopes.join(' '),
     }
     const headers = { 'content-type': 'application/x-www-form-urlencoded' }
     request = { method: 'POST', at: realm, headers, body: new URLSearchParams(form).toString() }
   } else {
     const tokenUrl = new URL(realm)
     if (service !== '') tokenUrl.searchParams.set('service', service)
-    for (const scopeName of scope.split(' ').filter(Boolean)) tokenUrl.searchParams.append('scope', scopeName)
+    for (const scopeName of scopes) tokenUrl.searchParams.append('scope', scopeName)
     if (login) tokenUrl.searchParams.set('account', login.username)
     const authorization = formatBasicLogin(login)
     request = {
@@ -201,6 +222,7 @@ function createLoginRejectedError(
   { url, members, login, token }: OpenImageRegistry,
   status: number,
   body: string,
+  path = '',
 ): RegistryError {
   const isAnonymous = login === undefined && token === undefined
   const subject = login ? `the login of '${login.username}'` : isAnonymous ? 'anonymous access' : 'the token'
@@ -208,9 +230,12 @@ function createLoginRejectedError(
     members.length > 0
       ? "add a user to the registry's playbook"
       : 'add --username NAME --password env:NAME, --token env:NAME or --credential-helper NAME'
+  const accountHelp = path.startsWith(HARBOR_API)
+    ? HARBOR_LOGIN_HELP
+    : "check the password or token, and the account's permissions"
   return new RegistryError(
     `${new URL(url).host} rejected ${subject} with status ${String(status)} ${extractErrorMessage(body)}`.trimEnd(),
-    isAnonymous ? loginHelp : "check the password or token, and the account's permissions",
+    isAnonymous ? loginHelp : accountHelp,
     { isGeneral: true, status },
   )
 }

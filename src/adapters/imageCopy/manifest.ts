@@ -20,15 +20,22 @@ export interface Part {
 export interface Parts {
   readonly manifests: readonly Part[]
   readonly blobs: readonly Part[]
+  /** The digest of the image that this manifest describes, for example as its signature. The registry need not have it. */
+  readonly subject?: string
 }
+
+export const OCI_INDEX = 'application/vnd.oci.image.index.v1+json'
+export const INDEX_TYPES: readonly string[] = [
+  OCI_INDEX,
+  'application/vnd.docker.distribution.manifest.list.v2+json',
+]
 
 /**
  * Manifest types for the `Accept` header, best first. If an image's type were missing here, the registry would convert its
  * manifest to another type, which changes the digest.
  */
 export const MANIFEST_TYPES = [
-  'application/vnd.oci.image.index.v1+json',
-  'application/vnd.docker.distribution.manifest.list.v2+json',
+  ...INDEX_TYPES,
   'application/vnd.oci.image.manifest.v1+json',
   'application/vnd.docker.distribution.manifest.v2+json',
   'application/vnd.oci.artifact.manifest.v1+json',
@@ -38,13 +45,17 @@ export const MANIFEST_TYPES = [
 
 /** Strict digest format. Digests from manifests end up in URLs, so anything else is rejected. */
 const DIGEST = /^[a-z0-9]+(?:[+._-][a-z0-9]+)*:[a-f0-9]{32,}$/
+export const isDigest = (text: unknown): text is string => typeof text === 'string' && DIGEST.test(text)
+
+/** Returns the algorithm of a digest, if it is one of the two that the OCI image specification registers. */
+export const findAlgorithm = (digest: string): string | undefined => /^sha(256|512)(?=:)/.exec(digest)?.[0]
 
 /**
  * Computes a manifest's digest. In the old schema 1 format, the signatures are left out of the hash, because the registry
  * creates new ones for each request.
  */
-export function computeManifestDigest(bytes: Buffer): string {
-  return `sha256:${createHash('sha256')
+export function computeManifestDigest(bytes: Buffer, algorithm = 'sha256'): string {
+  return `${algorithm}:${createHash(algorithm)
     .update(stripSchema1ManifestSignatures(bytes) ?? bytes)
     .digest('hex')}`
 }
@@ -88,12 +99,13 @@ export function listManifestParts({ bytes }: Pick<Manifest, 'bytes'>): Parts | u
       ...blobLists.flatMap(list => list ?? []),
     ]),
   }
+  const [subject] = parseManifestDescriptors([document['subject']]) ?? []
   return found.manifests === undefined || found.blobs === undefined
     ? undefined
-    : { manifests: found.manifests, blobs: found.blobs }
+    : { manifests: found.manifests, blobs: found.blobs, ...(subject && { subject: subject.digest }) }
 }
 
-function parseJsonObject(bytes: Buffer): { readonly [member: string]: unknown } | undefined {
+export function parseJsonObject(bytes: Buffer): { readonly [member: string]: unknown } | undefined {
   try {
     const value: unknown = JSON.parse(bytes.toString('utf8'))
     return isObject(value) ? { ...value } : undefined
@@ -112,7 +124,7 @@ function parseManifestDescriptors(descriptors: readonly unknown[]): readonly Par
   for (const descriptor of descriptors) {
     if (typeof descriptor !== 'object' || descriptor === null) return undefined
     const { digest, size, urls } = descriptor as { readonly [member: string]: unknown }
-    if (typeof digest !== 'string' || !DIGEST.test(digest)) return undefined
+    if (!isDigest(digest)) return undefined
     parts.set(digest, {
       digest,
       ...(typeof size === 'number' && { bytes: size }),

@@ -1,14 +1,20 @@
 import { stringOrEmpty } from '../../os/text.ts'
+import { isTag } from '../../products/repositoryNames.ts'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import { type RegistryRequest, type RegistryConnectionOptions, connectToRegistry } from './connection.ts'
 import { type Download, downloadBlob } from './download.ts'
-import { createAuthenticatedClient } from './login.ts'
+import { createAuthenticatedClient, formatPullScope, formatPushScope, NO_SCOPE } from './login.ts'
 import {
   getManifestRejectionAdvice,
   computeManifestDigest,
+  findAlgorithm,
+  INDEX_TYPES,
+  listManifestParts,
   type Manifest,
   MANIFEST_TYPES,
+  parseJsonObject,
 } from './manifest.ts'
+import { createReferrersApi, type ReferrersApi } from './referrers.ts'
 import { chooseRepositoryApi, PAGE_SIZE, type RepositoryApi } from './repositoryApis.ts'
 import {
   type CheckedRequest,
@@ -16,6 +22,7 @@ import {
   discardBody,
   hasStatus,
   listEntries,
+  readContentType,
 } from './requests.ts'
 import { createUploadApi, type UploadApi } from './upload.ts'
 
@@ -27,15 +34,20 @@ import { createUploadApi, type UploadApi } from './upload.ts'
 export interface Registry extends UploadApi {
   readonly host: string
   readonly repositories: RepositoryApi
-  /** Lists a repository's tags. Yields nothing if the repository does not exist. */
-  readonly tags: (repository: string) => AsyncIterable<string>
+  /** Lists a repository's tags. A repository that does not exist has none. */
+  readonly tags: (repository: string) => Promise<ReadonlySet<string>>
+  readonly referrers: ReferrersApi
   readonly getDigest: (repository: string, reference: string) => Promise<string | null>
   readonly manifest: (repository: string, digest: string) => Promise<Manifest | null>
+  /** Lists the images of an index for which `getDigest` was asked. Any other digest has none, and costs no request. */
+  readonly children: (repository: string, digest: string) => Promise<readonly string[]>
   readonly put: (repository: string, reference: string, manifest: Manifest) => Promise<void>
   readonly hasBlob: (repository: string, digest: string) => Promise<boolean>
   readonly blob: (repository: string, digest: string) => Promise<Download | null>
   /** Sends an arbitrary request to the registry, for example to the management API of DTR or Harbor. */
   readonly request: CheckedRequest
+  /** The registry's warnings, and the lists that it has refused to give. */
+  readonly warnings: Set<string>
   readonly close: () => Promise<void>
 }
 
@@ -48,15 +60,17 @@ async function openRegistry(
 ): Promise<Registry> {
   const connection = await connectToRegistry(config, options)
   const { host } = new URL(config.url)
+  const warnings = new Set<string>()
+  const warn = (text: string): void => void warnings.add(text)
   let request: CheckedRequest
   let repositories: RepositoryApi
   try {
-    request = createStatusCheckingRequester(
-      await createAuthenticatedClient(connection, config, options.clock),
-      host,
-    )
-    await discardBody(request('all', { method: 'GET', at: '/v2/' }, [200]))
-    repositories = await chooseRepositoryApi(config, connection, request)
+    const client = await createAuthenticatedClient(connection, config, options.clock)
+    request = createStatusCheckingRequester(client, config.url, warn)
+    // Without a login there is nothing to check, and Quay gives tokens only for a repository.
+    if (client.tokenService === undefined || (config.login ?? config.token ?? config.helper) !== undefined)
+      await discardBody(request(NO_SCOPE, { method: 'GET', at: '/v2/' }, [200]))
+    repositories = await chooseRepositoryApi(config, connection, client.tokenService, { request, warn })
   } catch (error) {
     await connection.close()
     throw error
@@ -66,24 +80,33 @@ async function openRegistry(
   return {
     host,
     repositories,
-    async *tags(repository) {
-      if (!(await repositories.mayExist(repository))) return
+    async tags(repository) {
+      const tags = new Set<string>()
+      if (!(await repositories.mayExist(repository))) return tags
       const path = `/v2/${repository}/tags/list?n=${String(PAGE_SIZE)}`
       try {
-        for await (const tag of listEntries(request, `${repository} pull`, path, 'tags'))
-          yield stringOrEmpty(tag)
+        for await (const tag of listEntries(request, formatPullScope(repository), path, 'tags'))
+          tags.add(stringOrEmpty(tag))
       } catch (error) {
-        if (!hasStatus(error, 404)) throw error
+        if (!hasStatus(error, 404) || tags.size > 0) throw error
       }
+      return tags
     },
-    ...createManifestApi(request),
+    referrers:
+      repositories.vendor === 'DTR' ? () => Promise.resolve(null) : createReferrersApi(request, warn),
+    ...createManifestApi(request, repositories),
     ...createUploadApi(request, config.url, chunkBytes),
     async hasBlob(repository, digest) {
       const call = { method: 'HEAD', at: `/v2/${repository}/blobs/${digest}` } as const
-      return (await discardBody(request(`${repository} pull`, call, [200, 302, 307, 404]))).status !== 404
+      // The redirect is not followed, because an object store may have signed its URL for GET only.
+      return (
+        (await discardBody(request(formatPullScope(repository), call, [200, 302, 307, 403, 404]))).status <
+        400
+      )
     },
-    blob: (repository, digest) => downloadBlob(request, repository, digest),
+    blob: (repository, digest) => downloadBlob(request, host, repository, digest),
     request,
+    warnings,
     close: () => connection.close(),
   }
 }
@@ -101,36 +124,63 @@ export async function withRegistry<T>(
   }
 }
 
-function createManifestApi(request: CheckedRequest): Pick<Registry, 'getDigest' | 'manifest' | 'put'> {
-  const accept = MANIFEST_TYPES.join(', ')
+/**
+ * Adapts a registry that images are copied to. Artifactory answers 403 for a manifest that it lacks. A tag then counts as
+ * missing only if the list of tags agrees; an image without a tag overwrites nothing.
+ */
+export function asTarget(registry: Registry): Registry {
+  return {
+    ...registry,
+    getDigest: (repository, reference) =>
+      registry.getDigest(repository, reference).catch(async (error: unknown) => {
+        if (!hasStatus(error, 403) || (isTag(reference) && (await registry.tags(repository)).has(reference)))
+          throw error
+        return null
+      }),
+  }
+}
+
+function createManifestApi(
+  request: CheckedRequest,
+  { findBlockedDigest }: RepositoryApi,
+): Pick<Registry, 'getDigest' | 'manifest' | 'children' | 'put'> {
+  const headers = { accept: MANIFEST_TYPES.join(', ') }
+  const indexes = new Set<string>()
+  const ask = (method: 'GET' | 'HEAD', repository: string, reference: string, statuses = [200, 404]) =>
+    request(
+      formatPullScope(repository),
+      { method, at: `/v2/${repository}/manifests/${reference}`, headers },
+      statuses,
+    )
   const get = async (repository: string, reference: string): Promise<Manifest | null> => {
-    const call: RegistryRequest = {
-      method: 'GET',
-      at: `/v2/${repository}/manifests/${reference}`,
-      headers: { accept },
-    }
-    const reply = await request(`${repository} pull`, call, [200, 404])
+    const reply = await ask('GET', repository, reference)
     if (reply.status === 404) {
       await reply.body.dump()
       return null
     }
     const bytes = Buffer.from(await reply.body.arrayBuffer())
-    const type = reply.headers.get('content-type')?.split(';')[0]?.trim() ?? ''
-    return { bytes, type, digest: reply.headers.get('docker-content-digest') ?? computeManifestDigest(bytes) }
+    const declared = parseJsonObject(bytes)?.['mediaType']
+    const type = typeof declared === 'string' && declared !== '' ? declared : readContentType(reply)
+    return { bytes, type, digest: isTag(reference) ? computeManifestDigest(bytes) : reference }
   }
   return {
     async getDigest(repository, reference) {
-      const call: RegistryRequest = {
-        method: 'HEAD',
-        at: `/v2/${repository}/manifests/${reference}`,
-        headers: { accept },
-      }
-      const reply = await request(`${repository} pull`, call, [200, 404])
-      await reply.body.dump()
+      const reply = await discardBody(
+        ask('HEAD', repository, reference, findBlockedDigest && [200, 404, 412]),
+      )
       if (reply.status === 404) return null
-      return reply.headers.get('docker-content-digest') ?? (await get(repository, reference))?.digest ?? null
+      if (reply.status === 412 && findBlockedDigest) return findBlockedDigest(repository, reference)
+      // The header may use another algorithm than the digest that was asked for.
+      const named = isTag(reference) ? reply.headers.get('docker-content-digest') : reference
+      const digest = named ?? (await get(repository, reference))?.digest ?? null
+      if (digest !== null && INDEX_TYPES.includes(readContentType(reply))) indexes.add(digest)
+      return digest
     },
     manifest: get,
+    async children(repository, digest) {
+      const index = indexes.has(digest) ? await get(repository, digest) : null
+      return (index && listManifestParts(index))?.manifests.map(child => child.digest) ?? []
+    },
     async put(repository, reference, { bytes, type, digest }) {
       const call: RegistryRequest = {
         method: 'PUT',
@@ -141,10 +191,10 @@ function createManifestApi(request: CheckedRequest): Pick<Registry, 'getDigest' 
         // rejects such a manifest with status 500, which looks like a temporary error.
         ...(getManifestRejectionAdvice({ bytes }) !== undefined && { waitMs: 2000 }),
       }
-      const reply = await request(`${repository} push`, call, [201])
+      const reply = await request(formatPushScope(repository), call, [201])
       await reply.body.dump()
       const now = reply.headers.get('docker-content-digest') ?? digest
-      if (now !== digest)
+      if (now !== digest && now !== computeManifestDigest(bytes, findAlgorithm(now)))
         throw new RegistryError(
           `the digest of ${repository} ${reference} changed from ${digest} to ${now}`,
           'the target registry converted the manifest, so it cannot store this image unchanged',

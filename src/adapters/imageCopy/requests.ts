@@ -1,7 +1,7 @@
 import { getProperty, parseJson, stringOrEmpty } from '../../os/text.ts'
 import type { Json } from '../../plan/step.ts'
 import { RegistryError } from '../../run/images.ts'
-import type { RegistryRequest, RegistryResponse } from './connection.ts'
+import { hasStreamBody, type RegistryRequest, type RegistryResponse } from './connection.ts'
 import { type AuthenticatedClient, extractErrorMessage } from './login.ts'
 
 /** Placeholder origin, needed to parse a bare path with `new URL`. No request is sent to it. */
@@ -9,23 +9,49 @@ export const PATH_BASE = 'http://registry'
 
 /** Sends a request, and throws the registry's error message unless the status is one of the expected codes. */
 export type CheckedRequest = (
-  purpose: string,
+  scope: string,
   call: RegistryRequest,
   expectedStatuses: readonly number[],
 ) => Promise<RegistryResponse>
 
-export function createStatusCheckingRequester(client: AuthenticatedClient, host: string): CheckedRequest {
-  return async (purpose, call, expectedStatuses) => {
-    const reply = await client.call(purpose, call)
-    if (expectedStatuses.includes(reply.status)) return reply
-    const detail = extractErrorMessage(await reply.body.text())
-    const { pathname } = new URL(call.at, PATH_BASE)
-    throw new RegistryError(
-      `${host} answers ${String(reply.status)} to ${call.method} ${pathname}${detail === '' ? '' : `: ${detail}`}`,
-      helpForHttpStatus(reply.status),
-      { status: reply.status },
-    )
+const MAX_REDIRECTS = 5
+
+/** @param warn gets the text of each `Warning` header */
+export function createStatusCheckingRequester(
+  client: AuthenticatedClient,
+  url: string,
+  warn: (text: string) => void,
+): CheckedRequest {
+  const { host } = new URL(url)
+  return async (scope, first, expectedStatuses) => {
+    for (let [call, redirects] = [first, 0]; ; redirects++) {
+      const reply = await client.call(scope, call)
+      for (const [, text = ''] of reply.headers.get('warning')?.matchAll(/299 - "([^"]*)"/g) ?? [])
+        warn(`${host} says: ${text}`)
+      if (expectedStatuses.includes(reply.status)) return reply
+      const detail = extractErrorMessage(await reply.body.text())
+      const at = redirects < MAX_REDIRECTS ? findRedirect(first, new URL(call.at, url), reply) : undefined
+      if (at === undefined)
+        throw new RegistryError(
+          `${host} answers ${String(reply.status)} to ${first.method} ${new URL(first.at, url).pathname}${detail === '' ? '' : `: ${detail}`}`,
+          helpForHttpStatus(reply.status),
+          { status: reply.status },
+        )
+      call = { ...call, at }
+    }
   }
+}
+
+/** Returns the URL at which a request is to be repeated. Only a blob, which its digest protects, may leave HTTPS. */
+function findRedirect(request: RegistryRequest, from: URL, reply: RegistryResponse): string | undefined {
+  const isRead = request.method === 'GET' || request.method === 'HEAD'
+  const statuses = isRead ? [301, 302, 303, 307, 308] : hasStreamBody(request) ? [] : [307, 308]
+  const location = reply.headers.get('location')
+  if (!statuses.includes(reply.status) || location === null || !URL.canParse(location, from.href))
+    return undefined
+  const to = new URL(location, from)
+  const mayLeaveTls = from.protocol === 'http:' || (isRead && /\/blobs\/\w+:/.test(request.at))
+  return to.protocol === 'https:' || mayLeaveTls ? to.href : undefined
 }
 
 function helpForHttpStatus(status: number): string {
@@ -34,6 +60,9 @@ function helpForHttpStatus(status: number): string {
   if (status === 405) return 'the registry is read-only and refuses pushes'
   return "find the cause in the registry's log, then run the same command again"
 }
+
+export const readContentType = ({ headers }: RegistryResponse): string =>
+  headers.get('content-type')?.split(';')[0]?.trim() ?? ''
 
 /** Frees the connection of a response whose body is not needed. */
 export async function discardBody(response: Promise<RegistryResponse>): Promise<RegistryResponse> {
@@ -48,10 +77,14 @@ interface Page {
   readonly body: Json | undefined
 }
 
-/** Fetches all pages of a list. Stops if a page URL repeats. */
+/**
+ * Fetches all pages of a list. Stops if a page URL repeats.
+ * @param member the JSON key that holds the entries of a page
+ */
 export async function* fetchAllPages(
   get: (path: string) => Promise<RegistryResponse>,
   first: string,
+  member?: string,
 ): AsyncIterable<Page> {
   const visited = new Set<string>()
   for (let at: string | undefined = first; at !== undefined && !visited.has(at);) {
@@ -59,12 +92,17 @@ export async function* fetchAllPages(
     const reply: RegistryResponse = await get(at)
     const body = parseJson(await reply.body.text())
     yield { status: reply.status, body }
-    at = getNextPagePath(reply.headers, body, at)
+    at = getNextPagePath(reply, body, at, member)
   }
 }
 
-/** Returns the path of a list's next page, from the standard `Link` header or from the paging fields of DTR and UCP. */
-function getNextPagePath(headers: Headers, body: Json | undefined, currentPath: string): string | undefined {
+/** Returns the path of a list's next page, from the `Link` header, the paging fields of DTR and UCP, or a full page. */
+function getNextPagePath(
+  { headers }: RegistryResponse,
+  body: Json | undefined,
+  currentPath: string,
+  member = '',
+): string | undefined {
   const [, link] = /<([^>]+)>\s*;[^,]*\brel="?next\b/i.exec(headers.get('link') ?? '') ?? []
   const url = new URL(currentPath, PATH_BASE)
   // Use only the path of the next-page link, because a registry behind a TLS proxy reports the wrong scheme and host.
@@ -74,8 +112,11 @@ function getNextPagePath(headers: Headers, body: Json | undefined, currentPath: 
   }
   const inHeader = headers.get('x-next-page-start') ?? ''
   const inBody = stringOrEmpty(getProperty(body, 'nextPageStart'))
+  const entries = getProperty(body, member)
+  const isFull = Array.isArray(entries) && String(entries.length) === url.searchParams.get('n')
   if (inHeader !== '') url.searchParams.set('pageStart', inHeader)
   else if (inBody !== '') url.searchParams.set('start', inBody)
+  else if (isFull) url.searchParams.set('last', stringOrEmpty((entries as readonly Json[]).at(-1)))
   else return undefined
   return `${url.pathname}${url.search}`
 }
@@ -86,12 +127,12 @@ function getNextPagePath(headers: Headers, body: Json | undefined, currentPath: 
  */
 export async function* listEntries(
   request: CheckedRequest,
-  purpose: string,
+  scope: string,
   first: string,
   member?: string,
 ): AsyncIterable<Json> {
-  const get = (at: string): Promise<RegistryResponse> => request(purpose, { method: 'GET', at }, [200])
-  for await (const { body } of fetchAllPages(get, first)) {
+  const get = (at: string): Promise<RegistryResponse> => request(scope, { method: 'GET', at }, [200])
+  for await (const { body } of fetchAllPages(get, first, member)) {
     const list = member === undefined ? body : getProperty(body, member)
     // Servers written in Go return null for an empty list.
     if (list === null) continue

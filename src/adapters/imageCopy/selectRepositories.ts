@@ -1,12 +1,14 @@
 import {
   isTagExcludedFromCopy,
   listExactNames,
+  listNamedDigests,
   matchesAny,
   pairRepositories,
   type RepositoryPair,
 } from '../../products/repositoryNames.ts'
 import { EmptySelectionError, type OpenImageCopy, RegistryError } from '../../run/images.ts'
 import type { Registry } from './registry.ts'
+import { hasStatus } from './requests.ts'
 
 const MAX_LISTED_PROBLEMS = 5
 const MAX_EXAMPLES = 3
@@ -95,7 +97,9 @@ async function hasAnyImage(
 ): Promise<boolean> {
   for (const names of pairs) {
     if (request.also.some(image => image.startsWith(`${names.source}@`))) return true
-    for await (const tag of source.tags(names.source))
+    for (const digest of listNamedDigests(names, request))
+      if ((await source.getDigest(names.source, digest)) !== null) return true
+    for (const tag of await source.tags(names.source))
       if (!isTagExcludedFromCopy(names, tag, request)) return true
   }
   return false
@@ -110,7 +114,13 @@ async function requirePathInOldRegistry(
   const path = getPath(request, 'old')
   if (path === undefined) return
   const below = pairs.filter(({ target }) => matchesAny([`${path}/*`], target))
-  for (const { target } of below) for await (const _ of old.tags(target)) return
+  for (const { target } of below) {
+    const tags = await old.tags(target).catch((error: unknown) => {
+      if (hasStatus(error, 401, 403)) return undefined
+      throw error
+    })
+    if (tags !== undefined && tags.size > 0) return
+  }
   // With exact names the user has spelled the path a second time, and the registry may not list its repositories.
   if (listExactNames(request) !== undefined) return
   const names: string[] = []

@@ -1,27 +1,24 @@
-import { createHash } from 'node:crypto'
-import { PassThrough, type Readable } from 'node:stream'
-import { pipeline } from 'node:stream/promises'
 import type { RepositoryPair } from '../../products/repositoryNames.ts'
 import { RegistryError } from '../../run/images.ts'
-import { forEachConcurrently } from './concurrency.ts'
+import { cacheByKey, forEachConcurrently } from './concurrency.ts'
+import { IncompleteImageError } from './download.ts'
 import {
   getManifestRejectionAdvice,
   computeManifestDigest,
+  findAlgorithm,
   type Part,
   listManifestParts,
 } from './manifest.ts'
 import type { Registry } from './registry.ts'
+import { hasStatus } from './requests.ts'
 
 const PARALLEL_LAYERS = 3
 const MAX_UPLOAD_ATTEMPTS = 4
 /** Maximum number of uploaded layers to remember. A remembered layer is linked into other repositories, not sent again. */
 const MAX_CACHED_LAYERS = 50_000
 const MAX_MANIFEST_DEPTH = 4
-
-/** Thrown if an image is incomplete or corrupt in the source registry. */
-export class IncompleteImageError extends Error {
-  override readonly name = 'NotWhole'
-}
+const EMPTY_LAYER_ADVICE =
+  'the image has an empty layer, which registry 2 cannot store in a bucket; registry 3 can'
 
 export interface ImageTransfer {
   /**
@@ -39,18 +36,18 @@ export interface ImageTransfer {
   readonly sentBytes: () => number
 }
 
-export function createImageTransfer(source: Registry, target: Registry): ImageTransfer {
+/** @param onSubject gets the digest of each image that a copied manifest describes */
+export function createImageTransfer(
+  source: Registry,
+  target: Registry,
+  onSubject: (names: RepositoryPair, digest: string) => void,
+): ImageTransfer {
   let sentBytes = 0
-  const preparedRepositories = new Map<string, Promise<void>>()
+  const prepare = cacheByKey(target.repositories.prepare)
   /** Maps a layer digest to a target repository that already has the layer. */
   const layerLocations = new Map<string, Promise<string | undefined>>()
   const addedManifests = new Set<string>()
 
-  const prepare = (repository: string): Promise<void> => {
-    const preparation = preparedRepositories.get(repository) ?? target.repositories.prepare(repository)
-    preparedRepositories.set(repository, preparation)
-    return preparation
-  }
   const copyBlob = async (names: RepositoryPair, part: Part): Promise<void> => {
     const repository = names.target
     const { digest } = part
@@ -79,25 +76,24 @@ export function createImageTransfer(source: Registry, target: Registry): ImageTr
         if (isForeign) return
         throw new IncompleteImageError(`${source.host} does not have its layer ${digest}`)
       }
-      const measured = measureStream(download.body)
       try {
-        await target.upload(names.target, digest, measured.body, download.bytes)
-        sentBytes += measured.bytes()
+        await target.upload(names.target, digest, download.body, download.bytes)
+        sentBytes += download.receivedBytes()
         return
       } catch (error) {
-        download.body.destroy()
-        const broken = measured.broken()
-        // If the downloaded bytes do not match the digest, the source registry is at fault.
-        if (measured.isWhole(download.bytes) && digest.startsWith('sha256:') && measured.digest() !== digest)
-          throw new IncompleteImageError(
-            `${source.host} returns corrupt data for layer ${digest}: its checksum differs`,
-          )
-        if (attemptsLeft > 0 && (broken !== undefined || isRetryableUploadError(error))) continue
-        if (broken === undefined) throw error
+        // An upload also fails if its download does, and only the download knows that.
+        const sourceError = download.failure()
+        if (sourceError instanceof IncompleteImageError) throw sourceError
+        if (attemptsLeft > 0 && (sourceError !== undefined || isRetryableUploadError(error))) continue
+        if (download.bytes === 0 && hasStatus(error, 500))
+          throw new RegistryError(`${error.message}; ${EMPTY_LAYER_ADVICE}`, error.help, { status: 400 })
+        if (sourceError === undefined) throw error
         throw new RegistryError(
-          `${source.host} closed the connection during the download of layer ${digest}: ${broken.message}`,
+          `${source.host} closed the connection during the download of layer ${digest}: ${sourceError.message}`,
           "check the registry's log, then run the same command again",
         )
+      } finally {
+        download.close()
       }
     }
   }
@@ -111,7 +107,8 @@ export function createImageTransfer(source: Registry, target: Registry): ImageTr
     const manifest = await source.manifest(names.source, digest)
     if (manifest === null)
       throw new IncompleteImageError(`${source.host} does not have its manifest ${digest}`)
-    if (digest.startsWith('sha256:') && computeManifestDigest(manifest.bytes) !== digest)
+    const algorithm = findAlgorithm(digest)
+    if (algorithm !== undefined && computeManifestDigest(manifest.bytes, algorithm) !== digest)
       throw new IncompleteImageError(
         `${source.host} returns a corrupt manifest for ${digest}: its checksum differs`,
       )
@@ -121,6 +118,7 @@ export function createImageTransfer(source: Registry, target: Registry): ImageTr
         `its manifest ${digest} (${manifest.type}) cannot be read`,
         'push the image again',
       )
+    if (parts.subject !== undefined) onSubject(names, parts.subject)
     await prepare(names.target)
     // If the target already has the manifest, it also has all the layers.
     if ((await target.getDigest(names.target, digest)) === null) {
@@ -152,42 +150,4 @@ function isRetryableUploadError(error: unknown): boolean {
   if (!(error instanceof RegistryError)) return false
   const { status = 0 } = error
   return status === 0 || status >= 500 || [401, 404, 408, 416, 429].includes(status)
-}
-
-/** Passes a stream through while counting and hashing its bytes. */
-function measureStream(source: Readable): {
-  readonly body: Readable
-  readonly bytes: () => number
-  readonly digest: () => string
-  readonly isWhole: (expected: number | undefined) => boolean
-  /** Returns the error of the source stream, if it failed. */
-  readonly broken: () => Error | undefined
-} {
-  const hash = createHash('sha256')
-  let bytes = 0
-  let isEnded = false
-  let broken: Error | undefined
-  source.once('error', (error: Error) => {
-    broken = error
-  })
-  const body = new PassThrough()
-  pipeline(
-    source,
-    async function* (chunks: AsyncIterable<Buffer>) {
-      for await (const chunk of chunks) {
-        hash.update(chunk)
-        bytes += chunk.length
-        yield chunk
-      }
-      isEnded = true
-    },
-    body,
-  ).catch(() => undefined)
-  return {
-    body,
-    bytes: () => bytes,
-    digest: () => `sha256:${hash.copy().digest('hex')}`,
-    isWhole: expected => isEnded && (expected === undefined || expected === bytes),
-    broken: () => broken,
-  }
 }

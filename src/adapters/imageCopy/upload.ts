@@ -1,13 +1,15 @@
-import type { Readable } from 'node:stream'
-import { buffer } from 'node:stream/consumers'
+import { Readable } from 'node:stream'
 import { RegistryError } from '../../run/images.ts'
 import type { RegistryResponse } from './connection.ts'
+import { formatPullScope, formatPushScope } from './login.ts'
 import { type CheckedRequest, discardBody, hasStatus, PATH_BASE } from './requests.ts'
 
 /** Options of a request that carries data. Object stores can take minutes to move a large layer into place. */
 const UPLOAD_OPTIONS = { timeoutMs: 900_000, isUnsafeToRetry: true } as const
 const MAX_CHUNK_ATTEMPTS = 4
 const CHUNKS_UNSUPPORTED_STATUSES = [400, 405, 411, 415, 416, 501]
+/** NGINX refuses larger bodies by default, so chunks shrink to this size and no further. */
+const MIN_CHUNK_BYTES = 1024 * 1024
 const OCTET_STREAM = { 'content-type': 'application/octet-stream' }
 
 /** @see https://github.com/opencontainers/distribution-spec/blob/main/spec.md#pushing-blobs */
@@ -17,12 +19,17 @@ export interface UploadApi {
   /** Mounts a blob from another repository. Returns false if the blob must be uploaded instead. */
   readonly mount: (repository: string, digest: string, from: string) => Promise<boolean>
   /** Uploads a blob, which the registry verifies against the digest. */
-  readonly upload: (repository: string, digest: string, body: Readable, bytes?: number) => Promise<void>
+  readonly upload: (
+    repository: string,
+    digest: string,
+    body: AsyncIterable<Buffer>,
+    bytes?: number,
+  ) => Promise<void>
 }
 
 /** An upload in progress. Every response names the location of the next request. */
 interface Session {
-  readonly purpose: string
+  readonly scope: string
   location: string
   readonly minChunkBytes: number
 }
@@ -32,23 +39,27 @@ interface Session {
  * @param chunkBytes if given, blobs are uploaded in chunks of this size; otherwise each blob is sent in one request
  */
 export function createUploadApi(request: CheckedRequest, url: string, chunkBytes?: number): UploadApi {
-  let acceptsChunks = true
-  const startUpload = async (repository: string, query = ''): Promise<Session & { status: number }> => {
-    const purpose = `${repository} push`
+  let acceptsChunks = chunkBytes !== undefined
+  let maxBodyBytes = chunkBytes ?? MIN_CHUNK_BYTES
+  const startUpload = async (
+    repository: string,
+    query = '',
+    scope = formatPushScope(repository),
+  ): Promise<Session & { status: number }> => {
     const at = `/v2/${repository}/blobs/uploads/${query}`
-    const reply = await discardBody(request(purpose, { method: 'POST', at }, [201, 202]))
+    const reply = await discardBody(request(scope, { method: 'POST', at }, [201, 202]))
     const minChunkBytes = Number(reply.headers.get('oci-chunk-min-length')) || 0
     const location = resolveNextUploadUrl(reply, at, chunkBytes === undefined ? undefined : url)
-    return { purpose, location, minChunkBytes, status: reply.status }
+    return { scope, location, minChunkBytes, status: reply.status }
   }
   /** Cancels a blob upload. Ignores failures, because the registry purges stale uploads itself. */
-  const cancelUpload = ({ purpose, location }: Session): Promise<unknown> =>
-    discardBody(request(purpose, { method: 'DELETE', at: location, waitMs: 0 }, [204])).catch(() => undefined)
+  const cancelUpload = ({ scope, location }: Session): Promise<unknown> =>
+    discardBody(request(scope, { method: 'DELETE', at: location, waitMs: 0 }, [204])).catch(() => undefined)
   const finishUpload = async (session: Session, digest: string, body: Readable | Buffer, bytes?: number) => {
     const at = `${session.location}${session.location.includes('?') ? '&' : '?'}digest=${encodeURIComponent(digest)}`
     const headers = { ...OCTET_STREAM, ...(bytes !== undefined && { 'content-length': String(bytes) }) }
     const call = { method: 'PUT', at, headers, body, ...UPLOAD_OPTIONS } as const
-    await discardBody(request(session.purpose, call, [201]))
+    await discardBody(request(session.scope, call, [201, 204]))
   }
   return {
     async acceptsPushes(repository) {
@@ -62,37 +73,56 @@ export function createUploadApi(request: CheckedRequest, url: string, chunkBytes
     },
     async mount(repository, digest, from) {
       try {
-        const session = await startUpload(repository, `?mount=${digest}&from=${encodeURIComponent(from)}`)
+        const scope = `${formatPushScope(repository)} ${formatPullScope(from)}`
+        const session = await startUpload(
+          repository,
+          `?mount=${digest}&from=${encodeURIComponent(from)}`,
+          scope,
+        )
         if (session.status === 201) return true
         await cancelUpload(session)
       } catch (error) {
-        if (!hasStatus(error, 400, 401, 403, 404)) throw error
+        if (!(error instanceof RegistryError) || error.status === undefined) throw error
       }
       return false
     },
     async upload(repository, digest, body, bytes) {
-      const session = await startUpload(repository)
-      if (chunkBytes === undefined) return finishUpload(session, digest, body, bytes)
-      const size = Math.max(chunkBytes, session.minChunkBytes)
-      if (bytes !== undefined && bytes <= size) return finishUpload(session, digest, await buffer(body))
-      if (!acceptsChunks) return finishUpload(session, digest, body, bytes)
+      const [algorithm = ''] = digest.split(':')
+      const session = await startUpload(
+        repository,
+        algorithm === 'sha256' ? '' : `?digest-algorithm=${algorithm}`,
+      )
+      const size = Math.max(maxBodyBytes, session.minChunkBytes)
+      const isSmall = bytes !== undefined && bytes <= size
+      const isChunked = acceptsChunks && !isSmall
       try {
-        let offset = 0
-        for await (const chunk of splitIntoChunks(body, size)) {
-          await sendChunk(request, url, session, chunk, offset)
-          offset += chunk.length
-        }
+        if (isSmall) await finishUpload(session, digest, await readAll(body))
+        else if (isChunked) {
+          let offset = 0
+          for await (const chunk of splitIntoChunks(body, size)) {
+            await sendChunk(request, url, session, chunk, offset)
+            offset += chunk.length
+          }
+          await finishUpload(session, digest, Buffer.alloc(0))
+        } else await finishUpload(session, digest, Readable.from(body, { objectMode: false }), bytes)
       } catch (error) {
         await cancelUpload(session)
-        if (!hasStatus(error, ...CHUNKS_UNSUPPORTED_STATUSES)) throw error
-        acceptsChunks = false
-        // The registry does not support chunked uploads. Rethrow the error without its HTTP status: the caller then treats
-        // it as temporary and retries, and the retry sends the blob in one piece.
+        const sentBytes = isSmall ? bytes : size
+        if (acceptsChunks && hasStatus(error, 413) && sentBytes > MIN_CHUNK_BYTES)
+          maxBodyBytes = Math.min(maxBodyBytes, Math.max(MIN_CHUNK_BYTES, Math.floor(sentBytes / 4)))
+        else if (isChunked && hasStatus(error, ...CHUNKS_UNSUPPORTED_STATUSES)) acceptsChunks = false
+        else throw error
+        // An error without a status counts as temporary, so the caller repeats the upload, which then goes the other way.
         throw new RegistryError(error.message, error.help)
       }
-      return finishUpload(session, digest, Buffer.alloc(0))
     },
   }
+}
+
+async function readAll(body: AsyncIterable<Buffer>): Promise<Buffer> {
+  const pieces: Buffer[] = []
+  for await (const piece of body) pieces.push(piece)
+  return Buffer.concat(pieces)
 }
 
 /** Sends one chunk. If the connection breaks, asks the registry how much has arrived and sends the rest. */
@@ -105,16 +135,20 @@ async function sendChunk(
 ): Promise<void> {
   const end = offset + chunk.length
   for (let [start, attemptsLeft] = [offset, MAX_CHUNK_ATTEMPTS - 1]; start < end; attemptsLeft--) {
-    const { purpose, location: at } = session
+    const { scope, location: at } = session
     const headers = { ...OCTET_STREAM, 'content-range': `${String(start)}-${String(end - 1)}` }
     const body = chunk.subarray(start - offset)
     try {
       const call = { method: 'PATCH', at, headers, body, ...UPLOAD_OPTIONS } as const
-      session.location = resolveNextUploadUrl(await discardBody(request(purpose, call, [202, 204])), at, url)
+      session.location = resolveNextUploadUrl(
+        await discardBody(request(scope, call, [201, 202, 204])),
+        at,
+        url,
+      )
       return
     } catch (error) {
       if (attemptsLeft === 0 || !(error instanceof RegistryError)) throw error
-      const state = await discardBody(request(purpose, { method: 'GET', at }, [204])).catch(() => undefined)
+      const state = await discardBody(request(scope, { method: 'GET', at }, [204])).catch(() => undefined)
       const lastByte = Number(/-(\d+)$/.exec(state?.headers.get('range') ?? '')?.[1])
       // The registry reports an upload without any data as the range '0-0'.
       start = lastByte === 0 ? 0 : lastByte + 1
@@ -136,16 +170,16 @@ function resolveNextUploadUrl({ headers }: RegistryResponse, requestedPath: stri
   return isOnOtherServer ? location.href : `${location.pathname}${location.search}`
 }
 
+/** Yields chunks of exactly this size, and then the rest. All chunks share one buffer. */
 async function* splitIntoChunks(body: AsyncIterable<Buffer>, size: number): AsyncIterable<Buffer> {
-  let pieces: Buffer[] = []
+  const chunk = Buffer.allocUnsafe(size)
   let length = 0
-  for await (const piece of body) {
-    pieces.push(piece)
-    length += piece.length
-    if (length < size) continue
-    yield Buffer.concat(pieces)
-    pieces = []
-    length = 0
-  }
-  if (length > 0) yield Buffer.concat(pieces)
+  for await (const piece of body)
+    for (let offset = 0; offset < piece.length;) {
+      const copied = piece.copy(chunk, length, offset)
+      offset += copied
+      length = (length + copied) % size
+      if (length === 0) yield chunk
+    }
+  if (length > 0) yield chunk.subarray(0, length)
 }

@@ -38,13 +38,14 @@ export interface MigrateArgs extends RunArgs, MigrationOptions, ClientsArgs {
   readonly cutover: boolean
   readonly back: boolean
   readonly clients?: boolean
+  readonly quick?: boolean
   readonly exportSettings?: string
   readonly importSettings?: string
   readonly yes: boolean
 }
 
 const EXCLUSIVE_FLAGS = [
-  ['cutover', 'back', 'clients', 'exportSettings', 'importSettings'],
+  ['cutover', 'back', 'quick', 'clients', 'exportSettings', 'importSettings'],
   ['from', 'to'],
   ['from', 'clients', 'exportSettings', 'importSettings'],
   ['from', 'keepName'],
@@ -136,7 +137,7 @@ async function takeOverFrom(
     ...(isSwitch && { keepNewer: true as const, quietSeconds: parseQuietTime(args) }),
   }
   const text =
-    'not copied: accounts, rights, policies, and images without a tag, such as signatures attached as referrers\n'
+    'not copied: accounts, rights, policies, and images without a tag that no signature, referrer, list or --only NAME@DIGEST names\n'
   const code = await compareAndCopy(request, { data: { left: [], untold: [] }, text }, args, io)
   if (!args.dryRun && !isSwitch)
     io.err(

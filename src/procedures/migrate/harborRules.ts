@@ -1,4 +1,4 @@
-import { getProperty, stringOrEmpty } from '../../os/text.ts'
+import { getProperty, parseJson, stringOrEmpty } from '../../os/text.ts'
 import { matchesSubset } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
 import type { RepositorySettings } from './harborSettings.ts'
@@ -6,13 +6,23 @@ import type { RepositorySettings } from './harborSettings.ts'
 const joinPatterns = (patterns: readonly string[]): string =>
   patterns.length === 1 ? patterns.join('') : `{${patterns.join(',')}}`
 
-function buildHarborRuleSelectors(repositories: readonly string[], exceptTags: readonly string[] = []) {
+/** Harbor allows 15 rules in a policy, and one is needed for the images without a tag. */
+const MAX_RETENTION_GROUPS = 14
+
+/** @param skipsUntagged true if the rule must not select images without a tag, which it does by default */
+function buildHarborRuleSelectors(
+  repositories: readonly string[],
+  exceptTags: readonly string[] = [],
+  skipsUntagged = false,
+) {
   const tags =
     exceptTags.length === 0
       ? { decoration: 'matches', pattern: '**' }
       : { decoration: 'excludes', pattern: joinPatterns(exceptTags) }
+  // `untagged` says whether the pattern matches such images, so its sense is reversed in a rule that excludes.
+  const extras = JSON.stringify({ untagged: exceptTags.length > 0 })
   return {
-    tag_selectors: [{ kind: 'doublestar', ...tags }],
+    tag_selectors: [{ kind: 'doublestar', ...tags, ...(skipsUntagged && { extras }) }],
     scope_selectors: {
       repository: [{ kind: 'doublestar', decoration: 'repoMatches', pattern: joinPatterns(repositories) }],
     },
@@ -26,15 +36,17 @@ function summarizeRule(rule: Json | undefined): {
 } {
   const describeSelector = (list: Json | undefined): readonly string[] => {
     const [first] = Array.isArray(list) ? (list as readonly Json[]) : []
-    return ['decoration', 'pattern'].map(name => stringOrEmpty(getProperty(first, name)))
+    return ['decoration', 'pattern', 'extras'].map(name => stringOrEmpty(getProperty(first, name)))
   }
   const [decoration, pattern = ''] = describeSelector(
     getProperty(getProperty(rule, 'scope_selectors'), 'repository'),
   )
+  const [tagDecoration, tagPattern, extras = ''] = describeSelector(getProperty(rule, 'tag_selectors'))
   const action = {
     template: stringOrEmpty(getProperty(rule, 'template')),
     count: getProperty(getProperty(rule, 'params'), 'latestPushedK') ?? null,
-    tags: describeSelector(getProperty(rule, 'tag_selectors')).join(' '),
+    tags: [tagDecoration, tagPattern].join(' '),
+    untagged: getProperty(parseJson(extras), 'untagged') ?? tagDecoration !== 'excludes',
   }
   const isActive = getProperty(rule, 'disabled') !== true && decoration === 'repoMatches'
   return { action, repositories: isActive ? pattern.replaceAll(/^\{|\}$/g, '').split(',') : [] }
@@ -53,22 +65,30 @@ export function buildImmutabilityRule(repositories: readonly string[]) {
 }
 
 /**
- * Returns one Harbor retention rule per group of repositories with the same pruning policy, since Harbor allows
- * only 15 rules.
+ * Returns one Harbor retention rule per group of repositories with the same pruning policy. Harbor deletes whatever no rule
+ * retains in a repository that any rule names. DTR's tag limit neither counts nor deletes images without a tag, so a last
+ * rule retains those.
+ * @returns the rules, and the repositories that no rule names because Harbor allows no more
  */
-export function buildHarborRetentionRules(repositories: {
-  readonly [name: string]: RepositorySettings
-}): readonly Json[] {
+export function buildHarborRetentionRules(repositories: { readonly [name: string]: RepositorySettings }): {
+  readonly rules: readonly Json[]
+  readonly unpruned: readonly string[]
+} {
   const groups = new Map<string, RepositorySettings & { readonly names: readonly string[] }>()
   for (const [name, settings] of Object.entries(repositories)) {
     const { keepLatest, deleteTags = [] } = settings
     const key = [keepLatest, ...deleteTags].join(' ')
     if (key !== '') groups.set(key, { ...settings, names: [...(groups.get(key)?.names ?? []), name] })
   }
-  return [...groups.values()].map(({ keepLatest, deleteTags, names }) => ({
-    action: 'retain',
-    template: keepLatest === undefined ? 'always' : 'latestPushedK',
-    params: keepLatest === undefined ? {} : { latestPushedK: keepLatest },
-    ...buildHarborRuleSelectors(names, deleteTags),
+  const kept = [...groups.values()]
+  const unpruned = kept.splice(MAX_RETENTION_GROUPS).flatMap(({ names }) => names)
+  const retainAll = { action: 'retain', template: 'always', params: {} }
+  const limited = kept.flatMap(({ keepLatest, names }) => (keepLatest === undefined ? [] : names))
+  const rules = kept.map(({ keepLatest, deleteTags, names }) => ({
+    ...retainAll,
+    ...(keepLatest !== undefined && { template: 'latestPushedK', params: { latestPushedK: keepLatest } }),
+    ...buildHarborRuleSelectors(names, deleteTags, keepLatest !== undefined),
   }))
+  if (limited.length > 0) rules.push({ ...retainAll, ...buildHarborRuleSelectors(limited, ['**']) })
+  return { rules, unpruned }
 }

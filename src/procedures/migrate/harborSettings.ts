@@ -1,4 +1,4 @@
-import { pairRepositories, type Selection } from '../../products/repositoryNames.ts'
+import { findHarborNameProblem, pairRepositories, type Selection } from '../../products/repositoryNames.ts'
 import { formatWebhookHost } from './dtrOnlyFeatures.ts'
 
 /** DTR's access levels, lowest first. */
@@ -21,6 +21,10 @@ export interface DtrMirror {
   readonly direction: 'pull' | 'push'
   readonly url: string
   readonly remoteRepository: string
+  /** The authority of the remote registry's certificate, in PEM format. */
+  readonly ca?: string
+  /** True if that certificate is not checked. */
+  readonly insecure?: boolean
   /** True if DTR's mirroring policy filters or renames tags. */
   readonly isSelective: boolean
 }
@@ -116,9 +120,10 @@ export function convertSettings(dtr: DtrSettings, selection: Selection): Convers
   for (const { source, target } of pairs) {
     const [project = '', ...rest] = target.split('/')
     const repository = byName.get(source)
-    if (repository === undefined || rest.length === 0)
-      notMigrated.push(`${source}: its new name '${target}' has no project`)
-    else groups.set(project, [...(groups.get(project) ?? []), { ...repository, inProject: rest.join('/') }])
+    const problem = findHarborNameProblem(target)
+    if (problem !== undefined) notMigrated.push(`${source}: ${problem}`)
+    else if (repository)
+      groups.set(project, [...(groups.get(project) ?? []), { ...repository, inProject: rest.join('/') }])
   }
   const reasons = new Map<string, string>()
   const reportUnmigrated = (text: string): void => void notMigrated.push(text)
@@ -131,6 +136,11 @@ export function convertSettings(dtr: DtrSettings, selection: Selection): Convers
         reportUnmigrated(`${name}: promotion to ${target}; Harbor has no promotions`)
     }
     const members = convertGrants(project, repositories, reportUnmigrated)
+    const developers = members.flatMap(({ user, role }) => (role === 'developer' ? [user] : []))
+    if (developers.length > 0)
+      reportUnmigrated(
+        `${developers.join(', ')}: deleting tags in project ${project}; in Harbor that needs the role maintainer`,
+      )
     for (const { user, reason } of members) reasons.set(`${project}/${user}`, reason)
     return [
       project,

@@ -30,6 +30,7 @@ export interface CopyArgs {
   readonly dryRun: boolean
   readonly yes: boolean
   readonly json: boolean
+  readonly quick?: boolean
   readonly parallel: number
   readonly runsDir: string
 }
@@ -48,7 +49,12 @@ export async function compareAndCopy(
   const names = { from: new URL(request.copy.url).host, into: new URL(request.into.url).host }
   const print = args.json ? io.err : io.out
   const { quietSeconds, ...singlePass } = request
-  const ledger = { runsDir: resolve(io.cwd, args.runsDir), isReadOnly: args.dryRun }
+  const ledger = {
+    runsDir: resolve(io.cwd, args.runsDir),
+    isReadOnly: args.dryRun,
+    isTrusted: args.quick === true,
+    verified: new Map<string, string>(),
+  }
   const options = { parallel: args.parallel, ledger }
   const copy = async (what: OpenImageCopy): Promise<CopyResult> => {
     const copied = await runPassWithProgress(what, options, io)

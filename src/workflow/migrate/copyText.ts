@@ -13,10 +13,14 @@ interface RegistryNames {
 
 export function formatRegistryComparison(result: CopyResult, names: RegistryNames): string {
   const { repositories, images, same: identicalCount, copied, broken, others: onlyInTarget, failed } = result
+  const unasked = identicalCount - result.compared
   return formatLines([
     `${names.from} has ${pluralize(images, 'image')} in ${pluralize(repositories, 'repository', 'repositories')}: ${identicalCount} are in ${names.into} already, ${copied} are missing there or differ`,
+    ...(unasked > 0
+      ? [`--quick: for ${unasked} of them the ledger was believed, and ${names.into} was not asked`]
+      : []),
     ...formatTitledList(`could not be compared`, failed.map(formatImageFailure)),
-    ...formatDifferingTags(result, names),
+    ...formatRemarks(result, names),
     ...formatBrokenImages(broken, names.from),
     ...formatTitledList(`found only in ${names.into}, and kept`, onlyInTarget),
   ])
@@ -27,13 +31,13 @@ export function formatCopyResult(result: CopyResult, names: RegistryNames): stri
   return formatLines([
     `${pluralize(copied, 'image')} copied (${formatBytes(bytes)}), ${compared} of ${images} digests verified`,
     ...formatTitledList('not copied', failed.map(formatImageFailure)),
-    ...formatDifferingTags(result, names),
+    ...formatRemarks(result, names),
     ...formatBrokenImages(broken, names.from),
   ])
 }
 
-function formatDifferingTags(
-  { kept = [], conflicts = [], ledgerProblem }: CopyResult,
+function formatRemarks(
+  { kept = [], conflicts = [], left = [], warnings = [], ledgerProblem }: CopyResult,
   { into }: RegistryNames,
 ): readonly string[] {
   return [
@@ -42,6 +46,8 @@ function formatDifferingTags(
       'these tags differ, and their last push is unknown',
       conflicts.map(formatImageFailure),
     ),
+    ...formatTitledList('these images without a tag stay behind', left.map(formatImageFailure)),
+    ...formatTitledList('warnings', warnings),
     ...(ledgerProblem === undefined ? [] : [`warning: ${ledgerProblem}`]),
   ]
 }

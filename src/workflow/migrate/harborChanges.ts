@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
-import { VENDOR_API } from '../../adapters/imageCopy/login.ts'
-import { HARBOR_API, HARBOR_PAGE } from '../../adapters/imageCopy/repositoryApis.ts'
+import { HARBOR_API, VENDOR_API } from '../../adapters/imageCopy/login.ts'
+import { HARBOR_PAGE } from '../../adapters/imageCopy/repositoryApis.ts'
 import { type CheckedRequest, discardBody, listEntries } from '../../adapters/imageCopy/requests.ts'
 import { getProperty, parseJson, stringOrEmpty } from '../../os/text.ts'
 import { matchesSubset } from '../../plan/check.ts'
@@ -179,21 +179,29 @@ async function planRetention(
   harbor: Harbor,
   { repositories = {}, current }: Project,
 ): Promise<readonly HarborChange[]> {
-  const rules = buildHarborRetentionRules(repositories)
+  const { rules, unpruned } = buildHarborRetentionRules(repositories)
   if (rules.length === 0) return []
   const id = stringOrEmpty(getProperty(getProperty(current, 'metadata'), 'retention_id'))
   const existing = id === '' ? [] : getProperty(await harbor.get(`/retentions/${id}`), 'rules')
-  const names = rules
-    .flatMap(rule =>
-      listRepositoriesLackingHarborRule(rule, Array.isArray(existing) ? (existing as readonly Json[]) : []),
-    )
-    .join(', ')
-  if (names === '') return []
+  const lacking = rules.flatMap(rule =>
+    listRepositoriesLackingHarborRule(rule, Array.isArray(existing) ? (existing as readonly Json[]) : []),
+  )
+  const names = [...new Set(lacking)].join(', ')
+  const overflow =
+    unpruned.length === 0
+      ? []
+      : [
+          {
+            title: `Harbor allows 15 retention rules, so ${unpruned.join(', ')} will not be pruned; give more repositories the same settings`,
+          },
+        ]
+  if (names === '') return overflow
   if (id !== '')
     return [
       {
-        title: `the Harbor project already has a retention policy; add the rules for repositories ${names} to it`,
+        title: `the Harbor project already has a retention policy; add or correct the rules for repositories ${names}. A rule that keeps the latest images must not count untagged artifacts, or it deletes releases`,
       },
+      ...overflow,
     ]
   const scope = { level: 'project', ref: getProperty(current, 'project_id') }
   const policy = { algorithm: 'or', rules, scope, trigger: { kind: 'Schedule', settings: { cron: '' } } }
@@ -202,6 +210,7 @@ async function planRetention(
       title: `add tag retention rules for repositories ${names}, without scheduling them`,
       apply: () => harbor.send('POST', '/retentions', policy),
     },
+    ...overflow,
   ]
 }
 
@@ -239,7 +248,7 @@ function planMirror(
   mirror: Mirror,
   policies: readonly Json[],
 ): readonly HarborChange[] {
-  const { direction, url, remoteRepository } = mirror
+  const { direction, url, remoteRepository, ca, insecure } = mirror
   const local = `${project}/${mirror.repository}`
   const name = `dtr-${direction}-${local.replaceAll('/', '-')}-${shortHash(`${url}/${remoteRepository}`)}`
   if (policies.some(policy => getProperty(policy, 'name') === name)) return []
@@ -251,6 +260,8 @@ function planMirror(
         name: new URL(url).host.replace(':', '-'),
         url,
         type: 'docker-registry',
+        ...(ca !== undefined && { ca_certificate: ca }),
+        ...(insecure === true && { insecure }),
       })
     const endpoint = { id: getProperty(await findEndpoint(), 'id') }
     const [source, destination] = direction === 'pull' ? [remoteRepository, local] : [local, remoteRepository]

@@ -97,7 +97,7 @@ export function describeUnmigratedData(
     `  accounts and their rights: ${rights}`,
     '  access tokens, scan results, and the history of events',
     used === undefined
-      ? '  images without a tag: the manager did not say which ones its services use'
-      : `  images without a tag, but for ${used.length} that services of the swarm use: no registry lists them`,
+      ? '  images without a tag that DTR does not list: the manager did not say which ones its services use'
+      : `  images without a tag that DTR does not list, but for ${used.length} that services of the swarm use`,
   ])
 }

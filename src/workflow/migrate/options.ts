@@ -8,6 +8,7 @@ import {
   isValidRepositoryRenameRule,
   isRepositoryName,
   type Selection,
+  stripDigest,
 } from '../../products/repositoryNames.ts'
 import type { MigrationOptions } from '../runs/migrationOptions.ts'
 
@@ -151,12 +152,12 @@ export function parseSelection(options: MigrationOptions, lastRule?: string): Se
       `--map '${wrongRule}' is not a valid renaming rule`,
       "write OLD=NEW in lower case, with the same number of * on both sides: --map 'a/*=team/a-*'",
     )
-  const wrongName = only.find(name => !isRepositoryName(name.replaceAll('*', 'x')))
+  const wrongName = only.find(name => !isRepositoryName(stripDigest(name).replaceAll('*', 'x')))
   if (wrongName !== undefined)
     throw new Quit(
       'usage',
       `--only '${wrongName}' is not a repository name`,
-      "for example: --only 'team/app,ops/*'",
+      "for example: --only 'team/app,ops/*', or --only team/app@sha256:DIGEST",
     )
   return {
     except: splitList(options.except),

@@ -142,6 +142,8 @@ async function readPolicies(
     direction,
     url: getString(policy, 'remoteHost').replace(/\/+$/, ''),
     remoteRepository: getString(policy, 'remoteRepository'),
+    ...(getString(policy, 'remoteCA') !== '' && { ca: getString(policy, 'remoteCA') }),
+    ...(getProperty(policy, 'skipTLSVerification') === true && { insecure: true }),
     isSelective:
       getArray(policy, 'rules').length > 0 || !['', '%n'].includes(getString(policy, 'tagTemplate')),
   })

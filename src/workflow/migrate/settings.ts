@@ -1,11 +1,12 @@
 import { writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { withRegistry } from '../../adapters/imageCopy/registry.ts'
+import { requireHarborApiLogin } from '../../adapters/imageCopy/repositoryApis.ts'
 import { hasStatus } from '../../adapters/imageCopy/requests.ts'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { convertSettings, type HarborProjects } from '../../procedures/migrate/harborSettings.ts'
-import { matchesAny, type Selection } from '../../products/repositoryNames.ts'
+import { matchesAny, type Selection, stripDigest } from '../../products/repositoryNames.ts'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import { pluralize } from '../../views/layout.ts'
 import { quitOnRegistryError } from './access.ts'
@@ -30,7 +31,8 @@ export async function exportSettings(
     ),
   )
   const names = settings.repositories.map(({ name }) => name)
-  const unmatched = selection.only?.filter(pattern => !names.some(name => matchesAny([pattern], name))) ?? []
+  const unmatched =
+    selection.only?.filter(pattern => !names.some(name => matchesAny([stripDigest(pattern)], name))) ?? []
   if (unmatched.length > 0)
     throw new Quit(
       'usage',
@@ -71,6 +73,7 @@ export function importSettings(
           `${host} is not Harbor: it does not answer /api/v2.0/ping`,
           "create the settings of the file with that registry's own tools",
         )
+      if (harbor.token !== undefined) await requireHarborApiLogin(request)
       const planned = await planHarborChanges(request, projects)
       const count = planned.filter(({ apply }) => apply).length
       io.out(
@@ -107,6 +110,14 @@ export function importSettings(
   return quitOnRegistryError(work)
 }
 
+function explainRefusal(error: RegistryError): string {
+  if (hasStatus(error, 400, 404) && error.message.includes('/members'))
+    return '; create the account in Harbor, or have its owner log in once'
+  if (hasStatus(error, 400, 500) && error.message.includes('/registries'))
+    return "; Harbor has to reach the mirror's registry and trust its certificate. If this version of Harbor ignores 'ca', add that authority to its trust store"
+  return ''
+}
+
 async function applyHarborChangesAndListFailures(changes: readonly HarborChange[]): Promise<string[]> {
   const failures: string[] = []
   for (const { title, apply } of changes) {
@@ -114,10 +125,7 @@ async function applyHarborChangesAndListFailures(changes: readonly HarborChange[
       await apply?.()
     } catch (error) {
       if (!(error instanceof RegistryError) || error.isGeneral) throw error
-      const isUnknownAccount = hasStatus(error, 400, 404) && error.message.includes('/members')
-      failures.push(
-        `  ${title}: ${error.message}${isUnknownAccount ? '; create the account in Harbor, or have its owner log in once' : ''}`,
-      )
+      failures.push(`  ${title}: ${error.message}${explainRefusal(error)}`)
     }
   }
   return failures

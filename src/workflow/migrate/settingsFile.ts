@@ -11,7 +11,7 @@ import {
   HARBOR_ROLES,
   type HarborProjects,
 } from '../../procedures/migrate/harborSettings.ts'
-import { isRepositoryName } from '../../products/repositoryNames.ts'
+import { isHarborProjectName, isRepositoryName } from '../../products/repositoryNames.ts'
 
 const FORMAT = 'runbook.harbor-settings/1'
 
@@ -84,6 +84,8 @@ const PROJECT: Shape = {
           direction: oneOf('pull', 'push'),
           url,
           remoteRepository: repositoryName,
+          ca: anyText,
+          insecure: flag,
         },
         required: ['repository', 'direction', 'url', 'remoteRepository'],
       },
@@ -94,7 +96,7 @@ const PROJECT: Shape = {
 const FILE: Shape = {
   keys: {
     format: oneOf(FORMAT),
-    projects: { names: name => isRepositoryName(name) && !name.includes('/'), values: PROJECT },
+    projects: { names: isHarborProjectName, values: PROJECT },
     notMigrated: { items: anyText },
   },
   required: ['format', 'projects'],

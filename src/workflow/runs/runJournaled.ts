@@ -193,7 +193,7 @@ function wrapWorld(
 ): World {
   const syncJournal = (): Promise<void> => journal.settled()
   const { openStore, copyImages } = world
-  const ledger = { runsDir: dirname(at.folder) }
+  const ledger = { runsDir: dirname(at.folder), verified: new Map<string, string>() }
   return {
     ...world,
     ...(openStore && {

@@ -56,7 +56,9 @@ const answers: Record<string, object> = {
     { enabled: false, rules: [{ field: 'tag', operator: 'eq', values: ['latest'] }] },
   ],
   '/api/v0/repositories/dev/api/promotionPolicies': [{ enabled: true, targetRepository: 'prod/api' }],
-  '/api/v0/repositories/dev/api/mirroringPolicies': [{ ...mirror, remoteRepository: 'copy/api' }],
+  '/api/v0/repositories/dev/api/mirroringPolicies': [
+    { ...mirror, remoteRepository: 'copy/api', remoteCA: 'PEM' },
+  ],
   '/api/v0/repositories/dev/web/pollMirroringPolicies': [
     { ...mirror, remoteRepository: 'up/web' },
     { ...mirror, remoteRepository: 'up/site' },
@@ -144,6 +146,7 @@ it('writes a private file that widens no right, and names what has no counterpar
             direction: push
             url: https://other.invalid
             remoteRepository: copy/api
+            ca: PEM
           - repository: web
             direction: pull
             url: https://other.invalid
@@ -153,6 +156,7 @@ it('writes a private file that widens no right, and names what has no counterpar
       - "dev/web: is public, but project dev also has private repositories"
       - "bob: read-write on dev/api; the role would hold for all of project dev"
       - "cat: admin on dev/web; the role would hold for all of project dev"
+      - "robot: deleting tags in project dev; in Harbor that needs the role maintainer"
       - "dev/web: pruning of tags where tag matches ^x+$"
       - "dev/api: webhook PROMOTION to hooks.invalid; Harbor has no such event"
       - "dev/web: pull mirror of https://other.invalid/up/site; Harbor's replication cannot rename a repository"
@@ -201,10 +205,11 @@ it('creates the settings in Harbor, names accounts that it lacks, and changes no
       trigger: { settings: { cron: '' } },
       rules: [
         { params: { latestPushedK: 10 }, tag_selectors: [{ decoration: 'excludes', pattern: 'tmp-*' }] },
+        { template: 'always', tag_selectors: [{ decoration: 'excludes', pattern: '**' }] },
       ],
     },
   ])
-  expect(harbor.list('/registries')).toHaveLength(1)
+  expect(harbor.list('/registries')).toMatchObject([{ ca_certificate: 'PEM' }])
   expect(harbor.list('/replication/policies')).toMatchObject([
     { enabled: false, dest_namespace: 'copy', filters: [{ value: 'dev/api' }] },
     { enabled: false, dest_namespace: 'dev', filters: [{ value: 'up/web' }] },
@@ -240,10 +245,10 @@ it("follows edits of the file, but does not publish somebody else's repository",
 it('names the line of each mistake in the file', () => {
   writeFileSync(
     file,
-    'format: runbook.harbor-settings/1\nprojects:\n  dev:\n    webhooks:\n    publik: true\n    members: { ann: boss }\n  ../x: {}\n',
+    'format: runbook.harbor-settings/1\nprojects:\n  dev:\n    webhooks:\n    publik: true\n    members: { ann: boss }\n  ../x: {}\n  a--b: {}\n',
   )
   expect(() => loadSettingsFile('harbor.yml', folder)).toThrow(
-    /^harbor.yml:5: unknown key 'publik'.*\nharbor.yml:6: expected guest or .*\nharbor.yml:7: '..\/x' is not a valid name$/,
+    /^harbor.yml:5: unknown key 'publik'.*\nharbor.yml:6: expected guest or .*\nharbor.yml:7: '..\/x' is not a valid name\nharbor.yml:8: 'a--b' is not a valid name$/,
   )
 })
 

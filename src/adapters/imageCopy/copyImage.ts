@@ -1,0 +1,156 @@
+import { findTagSubject, isTag, type RepositoryPair } from '../../products/repositoryNames.ts'
+import { RegistryError, type SkippedImage } from '../../run/images.ts'
+import { type DifferingTag, findLastPush, type Pass } from './lastPush.ts'
+import type { ListedRepository } from './listRepository.ts'
+import { buildReferrersIndex, parseReferrersIndex, type Referrer, subtractReferrers } from './referrers.ts'
+
+/**
+ * The result for one image of the source.
+ * - `same`: both registries have it; `recorded`: they had at an earlier command, and the target was not asked again
+ * - `copied`: it was copied, or would be in a dry run
+ * - `kept`: the target has a later push under the tag; a `SkippedImage`: the tag's last push is unknown
+ */
+export type Outcome = 'same' | 'recorded' | 'copied' | 'kept' | SkippedImage
+
+/**
+ * Compares one image and copies it if necessary. Lists and the ledger only ever show that there is nothing to do; before
+ * anything is pushed, both registries are asked.
+ * @returns null if the source no longer has the image
+ */
+export async function copyImage(
+  repository: ListedRepository,
+  reference: string,
+  pass: Pass,
+  attempt: 'by lists' | 'first' | 'second' = 'by lists',
+): Promise<{ readonly digest: string; readonly outcome: Outcome } | null> {
+  const { names, inSource, inTarget } = repository
+  const { request, source, target, ledger } = pass
+  const listed = attempt === 'by lists' ? inSource.digests.get(reference) : undefined
+  const digest = listed ?? (await source.getDigest(names.source, reference))
+  if (digest === null) return null
+  await requireRoomInTarget(repository, reference, digest, pass)
+
+  const isListed = inTarget?.tags.has(reference) === true
+  const listedInTarget = attempt === 'by lists' ? inTarget?.digests.get(reference) : undefined
+  const mayUseLedger =
+    attempt === 'by lists' && listedInTarget === undefined && (isListed || !isTag(reference))
+  const agreement = mayUseLedger ? ledger.findAgreement(names, reference, digest) : undefined
+  if (agreement !== undefined) return { digest, outcome: agreement === 'earlier' ? 'recorded' : 'same' }
+
+  // `keepNewer` means that clients already push to the target registry. They may have created this tag after we listed the
+  // target's tags, so ask the target again.
+  const mayBeUnlisted = !isTag(reference) || request.keepNewer === true || attempt === 'second'
+  const mayExist =
+    isListed ||
+    (inTarget !== undefined && mayBeUnlisted && (await target.repositories.mayExist(names.target)))
+  const targetDigest = listedInTarget ?? (mayExist ? await target.getDigest(names.target, reference) : null)
+  if (targetDigest === digest) {
+    ledger.set(names, reference, digest, true)
+    return { digest, outcome: 'same' }
+  }
+  if ((listed ?? listedInTarget) !== undefined) return copyImage(repository, reference, pass, 'first')
+
+  const decision =
+    targetDigest === null
+      ? undefined
+      : await settleDifferingTag({ names, tag: reference, sourceDigest: digest, targetDigest }, pass)
+  if (decision !== undefined) return { digest, outcome: decision }
+  if (pass.look || (await pushImage(names, reference, digest, targetDigest, pass)))
+    return { digest, outcome: 'copied' }
+  if (attempt !== 'second') return copyImage(repository, reference, pass, 'second')
+  throw new RegistryError(`clients keep pushing this tag to ${target.host}`, 'run the same command again', {
+    status: 409,
+  })
+}
+
+async function requireRoomInTarget(
+  { names, rivals, problem }: ListedRepository,
+  reference: string,
+  digest: string,
+  { source, target }: Pass,
+): Promise<void> {
+  if (problem !== undefined) throw new RegistryError(problem, 'change --map', { status: 400 })
+  const rival = rivals.get(reference)
+  if (rival !== undefined && (await source.getDigest(names.source, rival)) !== digest)
+    throw new RegistryError(
+      `${target.host} takes this tag and ${rival} for the same, but they name different images`,
+      'leave one of them out with --except',
+      { status: 409 },
+    )
+}
+
+/** Returns false if a client has pushed the tag to the target registry while the layers were uploaded. */
+async function pushImage(
+  names: RepositoryPair,
+  reference: string,
+  digest: string,
+  targetDigest: string | null,
+  { request, source, target, transfer, ledger }: Pass,
+): Promise<boolean> {
+  const isUnmoved = async (): Promise<boolean> =>
+    (await target.getDigest(names.target, reference)) === targetDigest
+  const mayBeMoved = isTag(reference) && (targetDigest !== null || request.keepNewer === true)
+  if (!(await transfer.image(names, reference, digest, mayBeMoved ? isUnmoved : undefined))) return false
+  const copiedDigest = await target.getDigest(names.target, reference)
+  if (copiedDigest !== digest)
+    throw new RegistryError(
+      `after the copy, the image has digest ${copiedDigest ?? 'none'} in ${target.host}, and ${digest} in ${source.host}`,
+      'check whether another client pushes the same tag to the target registry',
+    )
+  ledger.set(names, reference, digest, true)
+  // Gitea deletes an image that loses its tag, although clients may pull it by digest.
+  const isReplacedLost =
+    targetDigest !== null && (await target.getDigest(names.target, targetDigest)) === null
+  if (isReplacedLost && (await source.getDigest(names.source, targetDigest)) !== null)
+    await transfer.image(names, targetDigest, targetDigest)
+  return true
+}
+
+/** Returns undefined if the source's image is to replace the target's. */
+async function settleDifferingTag(differing: DifferingTag, pass: Pass): Promise<Outcome | undefined> {
+  const { names, tag, sourceDigest, targetDigest } = differing
+  const { source, target, transfer, ledger, look } = pass
+  // A referrers tag holds a list to which clients add, so the two lists are joined and no push is the last.
+  const ours =
+    findTagSubject(tag) &&
+    !tag.includes('.') &&
+    parseReferrersIndex(await source.manifest(names.source, sourceDigest))
+  const theirs = ours && parseReferrersIndex(await target.manifest(names.target, targetDigest))
+  if (ours && theirs) return addToReferrersTag(names, tag, ours, pass)
+
+  const lastPush = await findLastPush(differing, pass)
+  if (lastPush !== 'target') return lastPush === 'source' ? undefined : lastPush
+  if (look) return 'kept'
+  // The source's image is the older one. It comes along without the tag, for clients that pull by digest.
+  ledger.set(names, tag, sourceDigest)
+  if ((await target.getDigest(names.target, sourceDigest)) === null)
+    await transfer.image(names, sourceDigest, sourceDigest)
+  return 'kept'
+}
+
+/** Makes the index under the target's referrers tag list these referrers, besides those that it lists already. */
+export async function addToReferrersTag(
+  names: RepositoryPair,
+  tag: string,
+  referrers: readonly Referrer[],
+  { target, transfer, look }: Pass,
+): Promise<'same' | 'copied'> {
+  const readIndex = async (): Promise<readonly Referrer[]> => {
+    const manifest =
+      (await target.getDigest(names.target, tag)) === null ? null : await target.manifest(names.target, tag)
+    const listed = manifest === null ? [] : parseReferrersIndex(manifest)
+    if (listed !== undefined) return listed
+    throw new RegistryError(`in ${target.host}, ${tag} is no list of referrers`, 'remove that tag', {
+      status: 409,
+    })
+  }
+  const missing = subtractReferrers(referrers, await readIndex())
+  if (missing.length === 0) return 'same'
+  if (look) return 'copied'
+  for (const { digest } of missing) await transfer.image(names, digest, digest)
+  // The list is read again, because a client may have added to it during the uploads.
+  const listed = await readIndex()
+  await target.put(names.target, tag, buildReferrersIndex([...listed, ...subtractReferrers(missing, listed)]))
+  if (subtractReferrers(referrers, await readIndex()).length === 0) return 'copied'
+  throw new RegistryError(`a client has replaced ${tag} in ${target.host}`, 'run the same command again')
+}

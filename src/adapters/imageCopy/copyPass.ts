@@ -1,0 +1,215 @@
+import {
+  formatImageName,
+  isDigestExcludedFromCopy,
+  isLimitedToDigests,
+  listNamedDigests,
+  pairRepositories,
+  type RepositoryPair,
+} from '../../products/repositoryNames.ts'
+import { type CopyOptions, type CopyResult, RegistryError, type SkippedImage } from '../../run/images.ts'
+import { forEachConcurrently, mapAhead } from './concurrency.ts'
+import { addToReferrersTag, copyImage, type Outcome } from './copyImage.ts'
+import { IncompleteImageError } from './download.ts'
+import type { Pass } from './lastPush.ts'
+import { type ListedRepository, listRepository } from './listRepository.ts'
+import { formatReferrersTag } from './referrers.ts'
+import { hasStatus } from './requests.ts'
+import { selectRepositories } from './selectRepositories.ts'
+import { createImageTransfer } from './transferImage.ts'
+
+/** Number of consecutive server failures after which the whole copy is aborted. */
+const MAX_CONSECUTIVE_FAILURES = 25
+const MAX_LISTED_EXTRA_TAGS = 1000
+/** Statuses with which a registry refuses one image for good. */
+const REFUSALS = [400, 403, 409, 412, 413, 415, 422]
+
+interface Image {
+  readonly repository: ListedRepository
+  readonly reference: string
+  /** True if the image has no tag and the user did not name it. It may be gone, or be refused, without failing the copy. */
+  readonly isExtra?: true
+}
+
+/** Compares and copies all tags, and then the images without a tag that belong to them or that anything else names. */
+export async function copyAllImages(
+  sides: Omit<Pass, 'transfer' | 'look'>,
+  { look = false, parallel, signal, onState }: CopyOptions & { readonly parallel: number },
+): Promise<CopyResult> {
+  const { source, target, request } = sides
+  const pairs = await selectRepositories(source, target, request)
+  const repositories = new Map<string, ListedRepository>()
+  /** Images by digest, whose turn comes after the tags. */
+  const queue: Image[] = []
+  const transfer = createImageTransfer(source, target, (names, reference) => {
+    const repository = repositories.get(names.source)
+    if (repository) queue.push({ repository, reference, isExtra: true })
+  })
+  const pass = { ...sides, transfer, look }
+  const tally = createTally(look, signal, () =>
+    onState?.({
+      repositories: { done: Math.min(repositories.size, pairs.length), all: pairs.length },
+      images: tally.counts.images,
+      copied: tally.counts.copied,
+      bytes: transfer.sentBytes(),
+    }),
+  )
+  /** The outcome for each digest that has had its turn; undefined if it is not in the target. */
+  const outcomes = new Map<string, Promise<Outcome | undefined>>()
+  const followed = new Set<string>()
+  const formatKey = ({ repository, reference }: Image): string => `${repository.names.source}@${reference}`
+
+  const copyTag = (image: Image) =>
+    tally.count(image, async () => {
+      const result = await copyImage(image.repository, image.reference, pass)
+      if (result === null) return undefined
+      const tagged = { repository: image.repository, reference: result.digest }
+      // An image whose tag is undecided stays where it is, because its arrival would look like proof of an order.
+      const isUndecided = typeof result.outcome === 'object'
+      if (!isUndecided || !outcomes.has(formatKey(tagged)))
+        outcomes.set(formatKey(tagged), Promise.resolve(isUndecided ? undefined : result.outcome))
+      queue.push(tagged)
+      return result.outcome
+    })
+  const copyDigest = async (image: Image): Promise<Outcome | undefined> => {
+    const { repository, reference, isExtra } = image
+    if (isExtra && isDigestExcludedFromCopy(repository.names, reference, request)) return undefined
+    const outcome =
+      outcomes.get(formatKey(image)) ??
+      tally.count(image, async () => {
+        const result = await copyImage(repository, reference, pass)
+        if (result === null && !isExtra)
+          throw new IncompleteImageError('the source registry no longer has this image')
+        return result?.outcome
+      })
+    outcomes.set(formatKey(image), outcome)
+    const result = await outcome
+    if (result !== undefined) await copyReferrers(image)
+    return result
+  }
+  const copyReferrers = async ({ repository, reference }: Image): Promise<void> => {
+    const key = formatKey({ repository, reference })
+    if (followed.has(key)) return
+    followed.add(key)
+    const { names } = repository
+    const tag = formatReferrersTag(reference)
+    await tally.count({ repository, reference: tag, isExtra: true }, async () => {
+      const referrers = await source.referrers(names.source, reference)
+      if (referrers === null) return undefined
+      for (const child of await source.children(names.source, reference))
+        await copyReferrers({ repository, reference: child })
+      const results: (Outcome | undefined)[] = []
+      for (const { digest } of referrers)
+        results.push(await copyDigest({ repository, reference: digest, isExtra: true }))
+      const arrived = referrers.filter((_, i) => results[i] !== undefined)
+      // In a dry run the repository may be missing, and then cannot say whether it has the API.
+      if (arrived.length === 0 || (look && results.includes('copied'))) return undefined
+      if ((await target.referrers(names.target, reference)) !== null) return undefined
+      return addToReferrersTag(names, tag, arrived, pass)
+    })
+  }
+
+  const targetOnlyTags: string[] = []
+  const inUse = request.also.map(image => image.split('@'))
+  const unlisted = pairRepositories(
+    [...new Set(inUse.map(([name = '']) => name))].filter(
+      name => !pairs.some(({ source }) => source === name),
+    ),
+    request,
+  ).pairs
+  const listAskedDigests = (names: RepositoryPair): readonly string[] => [
+    ...listNamedDigests(names, request),
+    ...inUse.flatMap(([name, digest = '']) =>
+      name === names.source && !isLimitedToDigests(names, request) ? [digest] : [],
+    ),
+  ]
+  async function* listTags(): AsyncIterable<Image> {
+    for await (const repository of mapAhead([...pairs, ...unlisted], parallel, names =>
+      listRepository(names, pass),
+    )) {
+      const { names } = repository
+      repositories.set(names.source, repository)
+      for (const reference of listAskedDigests(names)) queue.push({ repository, reference })
+      for (const reference of repository.untagged) queue.push({ repository, reference, isExtra: true })
+      for (const tag of repository.targetOnlyTags.slice(0, MAX_LISTED_EXTRA_TAGS - targetOnlyTags.length))
+        targetOnlyTags.push(`${names.target}:${tag}`)
+      for (const reference of repository.tags) yield { repository, reference }
+    }
+  }
+  await forEachConcurrently(listTags(), parallel, copyTag)
+  while (queue.length > 0) await forEachConcurrently(queue.splice(0), parallel, copyDigest)
+
+  const { failed, broken, left, conflicts, kept } = tally.lists
+  const warnings = [...source.warnings, ...target.warnings]
+  return {
+    repositories: pairs.length,
+    ...tally.counts,
+    bytes: transfer.sentBytes(),
+    failed: failed.sort(compareByImageName),
+    broken: broken.sort(compareByImageName),
+    others: targetOnlyTags.sort(),
+    ...(kept.length > 0 && { kept: kept.sort() }),
+    ...(conflicts.length > 0 && { conflicts: conflicts.sort(compareByImageName) }),
+    ...(left.length > 0 && { left: left.sort(compareByImageName) }),
+    ...(warnings.length > 0 && { warnings }),
+  }
+}
+
+function createTally(look: boolean, signal: AbortSignal | undefined, reportProgress: () => void) {
+  const counts = { images: 0, same: 0, copied: 0, compared: 0 }
+  const createList = (): SkippedImage[] => []
+  const lists = {
+    failed: createList(),
+    broken: createList(),
+    left: createList(),
+    conflicts: createList(),
+    kept: [] as string[],
+  }
+  let consecutiveFailures = 0
+  const addOutcome = ({ repository, reference }: Image, outcome: Outcome): void => {
+    consecutiveFailures = 0
+    counts.images++
+    if (typeof outcome === 'object') lists.conflicts.push(outcome)
+    else if (outcome === 'kept') lists.kept.push(`${repository.names.target}:${reference}`)
+    else counts[outcome === 'copied' ? 'copied' : 'same']++
+    if (outcome === 'same' || (outcome === 'copied' && !look)) counts.compared++
+  }
+  const addFailure = ({ repository, reference, isExtra }: Image, error: unknown): void => {
+    if (signal?.aborted === true || (error instanceof RegistryError && error.isGeneral)) throw error
+    const skipped = {
+      image: formatImageName(repository.names.source, reference),
+      why: (error as Error).message,
+    }
+    const isIncomplete = error instanceof IncompleteImageError
+    if (isExtra && (isIncomplete || hasStatus(error, ...REFUSALS))) return void lists.left.push(skipped)
+    counts.images++
+    lists[isIncomplete ? 'broken' : 'failed'].push(skipped)
+    if (isServerFault(error) && ++consecutiveFailures >= MAX_CONSECUTIVE_FAILURES)
+      throw new RegistryError(
+        `${String(consecutiveFailures)} images in a row could not be copied; the last one: ${skipped.image}: ${skipped.why}`,
+        'fix that error, then run the same command again; images that were already copied are kept',
+        { isGeneral: true },
+      )
+  }
+  /** Does the work for one image and counts its outcome or failure. Work without an outcome does not count. */
+  const count = async (
+    image: Image,
+    work: () => Promise<Outcome | undefined>,
+  ): Promise<Outcome | undefined> => {
+    signal?.throwIfAborted()
+    const outcome = await work().catch((error: unknown) => {
+      addFailure(image, error)
+      return undefined
+    })
+    if (outcome !== undefined) addOutcome(image, outcome)
+    reportProgress()
+    return outcome
+  }
+  return { counts, lists, count }
+}
+
+/** True for connection and server errors, as opposed to problems with one image or its permissions. */
+function isServerFault(error: unknown): boolean {
+  return error instanceof RegistryError && (error.status === undefined || error.status >= 500)
+}
+
+const compareByImageName = (a: SkippedImage, b: SkippedImage): number => (a.image < b.image ? -1 : 1)
