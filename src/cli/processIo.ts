@@ -10,6 +10,7 @@ import { escapeControlsExceptColours } from '../views/escapeControls.ts'
 import { noPaint, type Paint } from '../views/layout.ts'
 import { formatWorkflowCommand } from '../views/workflowCommand.ts'
 import { enterSandbox } from './sandbox/io.ts'
+import { labelScreens } from './sandbox/label.ts'
 
 /**
  * Connects runbook to the process's standard streams, and to the sandbox if it starts in one.
@@ -18,9 +19,7 @@ import { enterSandbox } from './sandbox/io.ts'
 export function createProcessIo(colour: boolean | undefined, noInput = false): Io {
   const io = createStreamIo(colour, noInput)
   const sandbox = findSandbox(io.cwd)
-  if (sandbox === undefined) return io
-  io.err(`${io.errPaint.yellow('[sandbox] simulated hosts; nothing real is reached')}\n`)
-  return enterSandbox(sandbox, io)
+  return sandbox === undefined ? io : enterSandbox(sandbox, labelScreens(io))
 }
 
 function createStreamIo(colour: boolean | undefined, noInput: boolean): Io {

@@ -1,6 +1,7 @@
 import { dirname, isAbsolute, join, resolve } from 'node:path'
 import { Quit } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
+import { getSandbox } from '../adapters/terminal/sandbox.ts'
 import { rememberSetValues } from '../adapters/terminal/setValues.ts'
 import { createFinding } from '../findings/finding.ts'
 import { type Drill, type DrillIdentity, type DrillMode, drillModes } from '../plan/drill.ts'
@@ -83,7 +84,12 @@ export async function loadValidDrill(file: string, io: Io, mode?: string): Promi
   return {
     file,
     path,
-    drill: mode === undefined ? drill : { ...drill, mode: mode as DrillMode },
+    drill: {
+      ...drill,
+      ...(mode !== undefined && { mode: mode as DrillMode }),
+      // A report from a sandbox must not pass for evidence about real hosts.
+      ...(getSandbox() !== undefined && { title: `[sandbox] ${drill.title}` }),
+    },
     identity: { file: parsed.digest ?? '', playbook: validPlaybook.digest },
     playbook: validPlaybook,
   }

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
-import { isAbsolute, join, resolve } from 'node:path'
+import { existsSync, realpathSync } from 'node:fs'
+import { basename, dirname, isAbsolute, join, resolve } from 'node:path'
 import type { StoreAddress } from '../../plan/step.ts'
 import type { Bytes, Store } from '../../run/store.ts'
 import type { Sessions } from '../../run/world.ts'
@@ -54,7 +55,13 @@ export function openStore(declared: StoreAddress, options: OpenStoreOptions): St
 function moveIntoSandbox(store: StoreAddress, folder: string, sandbox: string): StoreAddress {
   if ('host' in store) return { host: store.host, path: store.path }
   const place = 's3' in store ? `/${store.s3.bucket}/${store.s3.prefix}` : resolve(folder, store.directory)
-  return { directory: place.startsWith(`${sandbox}/`) ? place : join(sandbox, 'stores', resolve(place)) }
+  const isInside = followLinks(place).startsWith(`${followLinks(sandbox)}/`)
+  return { directory: isInside ? place : join(sandbox, 'stores', resolve(place)) }
+}
+
+/** Like `realpath`, but also for a path whose end does not exist yet. */
+function followLinks(path: string): string {
+  return existsSync(path) ? realpathSync(path) : join(followLinks(dirname(path)), basename(path))
 }
 
 function isStoredUnencrypted(name: string): boolean {

@@ -6,7 +6,8 @@ import { existsSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { Socket } from 'node:net'
 import { dirname, join, resolve } from 'node:path'
-import { Quit } from './exit.ts'
+import { escapeForDisplay } from '../../plan/visible.ts'
+import { exits, Quit } from './exit.ts'
 
 export const SANDBOX_NOTE = 'runbook-sandbox.txt'
 export const SANDBOX_STATE = '.runbook-sandbox'
@@ -77,16 +78,11 @@ function guardMethod(owner: object, name: string, describe: (argument: unknown) 
   Reflect.set(owner, name, function (this: unknown, ...args: unknown[]) {
     const action = isExempt ? undefined : describe(args[0])
     if (action === undefined) return original.apply(this, args)
-    const refusal = new Quit(
-      'refused',
-      `this command would ${action}, and nothing real can be reached from a sandbox`,
-      'run it outside of the sandbox, with the real playbook',
+    // End the process, because the caller would take an error for a network fault and try again.
+    process.stderr.write(
+      `runbook: this command would ${escapeForDisplay(action)}, and nothing real can be reached from a sandbox\n  = help: run it outside of the sandbox, with the real playbook\n`,
     )
-    // End the command, because its caller would take the error for a network fault and try again.
-    process.nextTick(() => {
-      throw refusal
-    })
-    throw refusal
+    return process.exit(exits.refused)
   })
 }
 

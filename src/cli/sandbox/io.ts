@@ -17,6 +17,7 @@ import {
   type CommandCalls,
   connectToServer,
   exchangeCalls,
+  SERVER_ENDED,
   stopServer,
 } from '../../workflow/sandbox/control.ts'
 import type { ServerCalls } from '../../workflow/sandbox/server.ts'
@@ -99,7 +100,7 @@ export function enterSandbox(folder: string, io: Io): SandboxIo {
     ...(page && { page: text => bypassSeal(() => page(text)) }),
     clock,
     callServer,
-    question: (text, signal) => count('questions', io.question(text.replace(/^\n*/, '$&[sandbox] '), signal)),
+    question: (text, signal) => count('questions', io.question(text, signal)),
     simulation: {
       connect: host => count('logins', logIn(host)),
       onPlaybook: playbook => playbooks.push(playbook),
@@ -114,11 +115,7 @@ async function openServer(folder: string, tick: CommandCalls['tick']): Promise<S
   const socket = (await connectToServer(folder)) ?? (await startServer(folder))
   const call = exchangeCalls<ServerCalls>(socket, { tick })
   const onClose = (): never => {
-    throw new Quit(
-      'unreachable',
-      "the sandbox's server has ended",
-      'runbook sandbox up, then resume or repeat',
-    )
+    throw new Quit(SERVER_ENDED.exit, SERVER_ENDED.message, SERVER_ENDED.help)
   }
   socket.on('close', onClose)
   const { version, aheadMs } = await call('hello')

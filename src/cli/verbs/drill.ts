@@ -314,7 +314,7 @@ async function confirmDrill({ drill, path, playbook }: ValidDrill, io: Io): Prom
       `${formatCommand({ verb: 'drill run', file: path })} --yes, or --mode rehearse`,
     )
   io.err(
-    `${drill.title}, on ${playbook.topology.name}, will inject these faults on real hosts:\n${faultList}\n${questionCount} questions will be asked\n`,
+    `${drill.title}, on ${playbook.topology.name}, will inject these faults on ${io.simulation ? 'simulated' : 'real'} hosts:\n${faultList}\n${questionCount} questions will be asked\n`,
   )
   const answer = (await io.question(`Type ${playbook.topology.name} to begin: `)).trim()
   if (answer !== playbook.topology.name)

@@ -6,7 +6,7 @@ import { findOrUnpackExamplesFolder } from '../../adapters/terminal/package.ts'
 import { findSandbox } from '../../adapters/terminal/sandbox.ts'
 import { quote } from '../../plan/quote.ts'
 import { pluralize } from '../../views/layout.ts'
-import { connectToServer, stopServer } from '../../workflow/sandbox/control.ts'
+import { stopServer } from '../../workflow/sandbox/control.ts'
 import type { Part } from '../../workflow/sandbox/machines.ts'
 import { readState, writeState } from '../../workflow/sandbox/state.ts'
 import { enterSandbox } from '../sandbox/io.ts'
@@ -124,9 +124,6 @@ export const sandboxPull = ({ image = DEFAULT_IMAGE }: ImageArgs, io: Io) => req
 export async function sandboxServe(_: object, io: Io): Promise<number> {
   const { folder } = openSandbox(io)
   const { serveSandbox } = await import('../../workflow/sandbox/server.ts')
-  const other = await connectToServer(folder)
-  other?.destroy()
-  if (other !== undefined) throw new Quit('usage', "the sandbox's server is running already")
   const { ended } = await serveSandbox(folder)
   io.out(`serving ${folder}\n`)
   await ended

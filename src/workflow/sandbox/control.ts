@@ -26,6 +26,12 @@ interface Message {
   readonly error?: { readonly exit: ExitName; readonly message: string; readonly help: string | undefined }
 }
 
+export const SERVER_ENDED = {
+  exit: 'unreachable',
+  message: "the sandbox's server has ended",
+  help: 'repeat the command, or resume the run; that starts another server',
+} as const
+
 /** Answers the calls that arrive on a socket, and returns the function for calling its other end. */
 export function exchangeCalls<Remote extends Handlers>(socket: Socket, handlers: Handlers): Call<Remote> {
   const waiting = new Map<number, (answer: Message) => void>()
@@ -40,6 +46,9 @@ export function exchangeCalls<Remote extends Handlers>(socket: Socket, handlers:
     }
   }
   socket.on('error', () => undefined)
+  socket.on('close', () => {
+    for (const [id, settle] of waiting) settle({ id, error: SERVER_ENDED })
+  })
   createInterface({ input: socket })
     .on('error', () => undefined)
     .on('line', line => {

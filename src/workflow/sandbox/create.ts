@@ -1,6 +1,8 @@
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { isIPv4 } from 'node:net'
 import { basename, dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { getSandboxSecretsPath, makeUpSecret } from '../../adapters/secrets/madeUp.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { SANDBOX_NOTE } from '../../adapters/terminal/sandbox.ts'
 import type { ReadLocal } from '../../playbook/localFile.ts'
@@ -78,6 +80,8 @@ function makeUpFiles(folder: string, playbook: string, set: readonly string[] = 
     ...urls,
     ...[balancer?.ucp, balancer?.dtr, balancer?.registry].flatMap(pool => pool?.name ?? []),
     ...Object.values(hosts).map(({ address }) => address),
+    // UCP's certificate must also name the managers that are added later.
+    ...new Set((ucp?.managers ?? []).flatMap(name => listNeighbours(hosts[name]?.address ?? ''))),
   ])
   const isInside = (name: string): boolean => resolve(dirname(path), name).startsWith(`${folder}/`)
   const replaced = specs.filter(spec => isInside(spec.ca.file) && isInside(spec.cert.file))
@@ -92,6 +96,11 @@ function makeUpFiles(folder: string, playbook: string, set: readonly string[] = 
   return [...new Set([...certificates, ...missing])]
 }
 
+/** Lists the addresses of an IPv4 address's /24 network. */
+function listNeighbours(address: string): readonly string[] {
+  return isIPv4(address) ? Array.from({ length: 254 }, (_, i) => address.replace(/\d+$/, String(i + 1))) : []
+}
+
 /** Creates the simulated hosts of a playbook that lies in the sandbox: bare, or as `apply` leaves them. */
 export async function createSandboxHosts(
   folder: string,
@@ -103,7 +112,12 @@ export async function createSandboxHosts(
   const madeUp = makeUpFiles(folder, file, io.set)
   const loaded = await loadValidPlaybook(file, { ...io, cwd: folder })
   const playbook = { ...loaded, secret: (reference: string) => makeUpSecret(folder, reference) }
-  const { simulation } = await createSimulatedHosts(playbook, isBare ? undefined : playbook)
+  const { simulation } = await createSimulatedHosts(playbook, isBare ? undefined : playbook).catch(
+    (error: unknown) => {
+      if (!(error instanceof Quit)) throw error
+      throw new Quit(error.exit, error.message, 'add --bare, then watch `runbook apply` in the sandbox')
+    },
+  )
   const hosts: SandboxHosts = { simulation, machines: {}, commands: {} }
   addMachines(hosts, playbook.topology)
   writeState(folder, 'hosts', hosts)

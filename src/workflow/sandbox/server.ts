@@ -14,12 +14,13 @@ import { getOrCompute } from '../../plan/cached.ts'
 import type { Host, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { products } from '../../procedures/catalog/products.ts'
+import { loadStepTools } from '../../steps/language/interpreters.ts'
 import { connectTwin } from '../../twin/connect.ts'
 import { serveTwin, type TwinServers } from '../../twin/server.ts'
 import type { CommandModel } from '../../twin/simulation.ts'
 import { simulateCustomCommands } from '../plans/customCommands.ts'
 import { createSkippingClock, type SkippingClock } from './clock.ts'
-import { type Call, type CommandCalls, exchangeCalls } from './control.ts'
+import { type Call, type CommandCalls, connectToServer, exchangeCalls } from './control.ts'
 import { addMachines, breakPart, listOutages, type Part, repairParts } from './machines.ts'
 import { requestImage } from './registryClient.ts'
 import { getMachineKey, readState, type SandboxHosts, writeState } from './state.ts'
@@ -46,6 +47,10 @@ export async function serveSandbox(
   folder: string,
   options: ServerOptions = {},
 ): Promise<{ readonly ended: Promise<void>; readonly stop: () => Promise<void> }> {
+  await loadStepTools()
+  const other = await connectToServer(folder)
+  other?.destroy()
+  if (other !== undefined) throw new Quit('usage', "the sandbox's server is running already")
   const hosts = readState(folder, 'hosts')
   if (hosts === undefined)
     throw new Quit('usage', 'the sandbox has lost its hosts', 'delete it, and make a new one')
@@ -88,7 +93,9 @@ export async function serveSandbox(
     const answers = await Promise.all(
       [...commands].map(async ([call, asked]) => {
         if (asked.answer !== undefined) return undefined
-        asked.answer = call('tick', clock.aheadMs()).finally(() => delete asked.answer)
+        asked.answer = call('tick', clock.aheadMs())
+          .catch(() => undefined)
+          .finally(() => delete asked.answer)
         return resultWithinTimeout(asked.answer, TICK_TIMEOUT_MS)
       }),
     )

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { getSandbox } from '../../adapters/terminal/sandbox.ts'
 import { getOverallState, renderStatusLine, type StatusReport, renderStatusText } from '../../views/status.ts'
 
 interface WatchOptions {
@@ -50,7 +51,8 @@ export async function watchStatus(
 
 function renderStatusWatchFrame(report: StatusReport, everySeconds: number, rows: number, io: Io): string {
   const paint = io.terminal?.paint ?? io.errPaint
-  const head = paint.dim(`${report.at.slice(0, 19)}Z, every ${everySeconds} s, Ctrl-C ends`)
+  const label = getSandbox() === undefined ? '' : '[sandbox] '
+  const head = paint.dim(`${label}${report.at.slice(0, 19)}Z, every ${everySeconds} s, Ctrl-C ends`)
   const lines = [head, ...renderStatusText(report, paint).trimEnd().split('\n')]
   const maxLines = Math.max(2, rows - 1)
   const shown =

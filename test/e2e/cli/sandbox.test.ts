@@ -162,11 +162,12 @@ name: web
 hosts: { web1: { address: 127.0.0.1, port: ${port} } }
 steps:
   - { name: Greeting, file: { path: /etc/motd, source: ../motd } }
+  - { name: Port, line: { path: /etc/app.conf, match: '^port=', line: port=80, create: true } }
   - { name: Tables, command: { argv: [app, migrate], unless: { argv: [app, is-migrated] } } }
 `,
     )
     await expectExit('sandbox up web/site.yml --bare', 0, 'runbook apply web/site.yml', other)
-    await expectExit('apply web/site.yml --yes', 0, '2 changes', join(other, 'sandbox'))
+    await expectExit('apply web/site.yml --yes', 0, '3 changes', join(other, 'sandbox'))
     await expectExit('plan web/site.yml --detailed-exitcode', 0, '', join(other, 'sandbox'))
     await expectExit('sandbox down', 0, '', other)
   })
