@@ -14,5 +14,5 @@ export function formatStepsRunVersusPlanned({
     ...(ifNeeded.spared > 0 ? [`${pluralize(ifNeeded.spared, 'conditional step')} not needed`] : []),
     ...(repeated > 0 ? [`${repeated} started again`] : []),
   ]
-  return `Plan fidelity ${asPlanned}/${planned}${parts.length === 0 ? '' : ` (${parts.join(', ')})`}`
+  return `Commands run as planned: ${asPlanned} of ${planned}${parts.length === 0 ? '' : ` (${parts.join(', ')})`}`
 }

@@ -117,7 +117,7 @@ describe.skipIf(reason !== undefined)('the plan on paper', () => {
     await fresh()
     const done = await runbook(directory, ['apply', 'lab.yml', '--yes'])
     expect(done.code, done.err.slice(-1500)).toBe(0)
-    expect(done.out).toMatch(/Plan fidelity (\d+)\/\1( \(1 conditional step not needed\))?\n/)
+    expect(done.out).toMatch(/Commands run as planned: (\d+) of \1( \(1 conditional step not needed\))?\n/)
     const again = await runbook(directory, ['apply', 'lab.yml', '--yes'])
     expect(again.out, again.err.slice(-1500)).toMatch(/\b0 changes\b/)
     expect(made).toEqual(shapeOf(await estateOf(lab)))

@@ -273,7 +273,7 @@ describe('on what was built', () => {
     await run(io => plan({ ...planArgs, out: 'now.json' }, io))
     const seen = await run(io => apply({ ...applyArgs, file: 'now.json', yes: true }, io))
     expect(seen).toMatchObject({ code: 0 })
-    expect(seen.out).toMatch(/Plan fidelity 0\/0\n/)
+    expect(seen.out).toMatch(/Commands run as planned: 0 of 0\n/)
   })
 
   it('status says that all is well', async () => {

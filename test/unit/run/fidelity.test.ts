@@ -24,30 +24,30 @@ const line = (events: readonly Event[], outlooks?: readonly StepForecast[]): str
 
 describe('fidelity', () => {
   it('is whole when every command was run as it was planned', () => {
-    expect(line(all, will('run'))).toBe('Plan fidelity 6/6')
-    expect(line(all)).toBe('Plan fidelity 6/6')
-    expect(line([], will('hold'))).toBe('Plan fidelity 0/0')
+    expect(line(all, will('run'))).toBe('Commands run as planned: 6 of 6')
+    expect(line(all)).toBe('Commands run as planned: 6 of 6')
+    expect(line([], will('hold'))).toBe('Commands run as planned: 0 of 0')
   })
 
   it('counts what was not run', () => {
-    expect(line(all.slice(1), will('run'))).toBe('Plan fidelity 5/6 (1 not run)')
+    expect(line(all.slice(1), will('run'))).toBe('Commands run as planned: 5 of 6 (1 not run)')
   })
 
   it('counts what nobody had planned', () => {
-    expect(line(all, will('hold'))).toBe('Plan fidelity 0/0 (6 not in the plan)')
+    expect(line(all, will('hold'))).toBe('Commands run as planned: 0 of 0 (6 not in the plan)')
     const other = all.map((event, i) =>
       i === 0 && event.kind === 'op-started' ? { ...event, shown: 'x' } : event,
     )
-    expect(line(other, will('run'))).toBe('Plan fidelity 5/6 (1 not run, 1 not in the plan)')
+    expect(line(other, will('run'))).toBe('Commands run as planned: 5 of 6 (1 not run, 1 not in the plan)')
   })
 
   it('takes what could not be told as planned when it was begun, and not otherwise', () => {
-    expect(line(all.slice(0, 1), will('depend'))).toBe('Plan fidelity 1/1')
+    expect(line(all.slice(0, 1), will('depend'))).toBe('Commands run as planned: 1 of 1')
   })
 
   it('takes a step that is needed only if something does not come true by itself as planned either way, and says so', () => {
     const after = will('depend').map(one => ({ ...one, after: ['x'] }))
-    expect(line(all, after)).toBe('Plan fidelity 6/6')
+    expect(line(all, after)).toBe('Commands run as planned: 6 of 6')
     expect(compareRunWithPlan(plan, all, after).ifNeeded).toEqual({ begun: after.length, spared: 0 })
     const held = plan.steps.map((step): Event => ({
       at: '',
@@ -55,12 +55,16 @@ describe('fidelity', () => {
       step: step.id,
       how: 'already',
     }))
-    expect(line(held, after)).toBe(`Plan fidelity 0/0 (${after.length} conditional steps not needed)`)
+    expect(line(held, after)).toBe(
+      `Commands run as planned: 0 of 0 (${after.length} conditional steps not needed)`,
+    )
     // A run that ended before it came to them says nothing of them.
-    expect(line([], after)).toBe('Plan fidelity 0/0')
+    expect(line([], after)).toBe('Commands run as planned: 0 of 0')
   })
 
   it('says what was begun again', () => {
-    expect(line([...all, ...all.slice(0, 1)], will('run'))).toBe('Plan fidelity 6/6 (1 started again)')
+    expect(line([...all, ...all.slice(0, 1)], will('run'))).toBe(
+      'Commands run as planned: 6 of 6 (1 started again)',
+    )
   })
 })

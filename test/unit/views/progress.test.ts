@@ -42,14 +42,14 @@ describe('progress', () => {
     await settle()
     view.tick(startMs + 45_000)
     expect(term.screen().join('\n')).toMatch(
-      /1\/5 site, 45s.*\n✔ Packages +1\/1\n +Group +0\/3\n +. Start the group on node-1 +node-1 +44s\n +│ INFO\[0001\] pulling\n +│ INFO\[0039\] ready\n· Gate +0\/1$/,
+      /1\/5 site, 45s.*\n✔ Packages +1\/1\n +Group +0\/3\n +. Start the group on node-1 +44s\n +│ INFO\[0001\] pulling\n +│ INFO\[0039\] ready\n· Gate +0\/1$/,
     )
     expect(term.screen()[0]).toContain(' left')
     for (const event of events.slice(6)) view.show(event)
     await view.end()
     expect(term.screen()[0]).not.toContain(' left')
     expect(term.screen().join('\n')).toMatch(
-      /2\/5 site, 1m 21s.*\n✔ Packages +1\/1\n✖ Group +1\/3\n +✖ Join node-2 to the group +node-2\n +│ FATA\[0004\] a member is unhealthy\n +│ exit code 1 on node-2\n· Gate +0\/1$/,
+      /2\/5 site, 1m 21s.*\n✔ Packages +1\/1\n✖ Group +1\/3\n +✖ Join node-2 to the group\n +│ FATA\[0004\] a member is unhealthy\n +│ exit code 1 on node-2\n· Gate +0\/1$/,
     )
   })
 
