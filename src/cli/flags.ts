@@ -104,6 +104,7 @@ export const flags = {
   assume: stringFlag(
     'Declare the outcome of a step that is in doubt, after checking the host: STEP=done or STEP=not-done',
   ),
+  answer: { describe: 'Answer the question of the pause at which the run stopped', choices: ['yes', 'no'] },
   'on-failure': {
     describe: 'When a step fails: stop and hold, or undo what the run changed (exit 16)',
     choices: ['stop', 'rollback'],

@@ -240,7 +240,7 @@ export const verbTable: readonly VerbEntry[] = [
     usage: 'resume [run] [step]',
     description: 'Continue a run that was stopped, failed or killed',
     positionals: { ...runId, step: { describe: 'With --assume: which step' } },
-    flags: [...runFlags, 'commands', 'from-host', 'assume', 'replan', 'yes', 'on-failure'],
+    flags: [...runFlags, 'commands', 'from-host', 'assume', 'answer', 'replan', 'yes', 'on-failure'],
     flagOverrides: {
       replan: { describe: 'Continue with a new plan, made from the current state of the hosts' },
     },

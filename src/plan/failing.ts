@@ -55,6 +55,6 @@ export function listContinuableSteps(
 }
 
 /** Returns 'step.file:release' for 'step.file@w1:release'. */
-function stepIdWithoutHost({ id }: Step): string {
+export function stepIdWithoutHost({ id }: Step): string {
   return id.replace(/@[^:]*/, '')
 }

@@ -55,7 +55,7 @@ export function findQuorumBreakingSteps(
   const expectedFacts = new Map(facts)
   return plan.steps.flatMap(step => {
     const { id, goal, leaves = [], afterwards = [] } = step
-    if (forecastByStep.get(id) === 'hold') return []
+    if (forecastByStep.get(id) === 'hold' || step.cleanup?.part === 'rescue') return []
     const isGoalMet = goal.length > 0 && goal.every(check => checkHolds(check, expectedFacts))
     const brokenQuorums = isGoalMet ? [] : findBrokenQuorums(step, [], plan.quorums, expectedFacts)
     updateFactsAsIfChecksPass(expectedFacts, [...goal, ...(isGoalMet ? [] : leaves), ...afterwards])

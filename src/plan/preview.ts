@@ -39,7 +39,13 @@ export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] 
   const triggerTracker = new TriggerTracker()
   const countMargins = (at: Facts) => computeQuorumMargins(plan.quorums, at, predictedFactKeys)
   let margins = countMargins(facts)
-  return plan.steps.map(step => {
+  const activeGroups = new Set<string>()
+  return plan.steps.map((step): StepForecast => {
+    // A rescue runs only after a failure, so no later step can count on its effects.
+    if (step.cleanup?.part === 'rescue') {
+      const will = activeGroups.has(step.cleanup.group) ? 'depend' : 'hold'
+      return { step: step.id, will, lowest: margins, margins }
+    }
     const knownAfter = (step.knownAfter ?? []).filter(id => activeIds.has(id))
     if (knownAfter.length > 0) dropPredictionsThatDependOnRuntimeValues(step, expectedFacts)
     const changedBy = effectTracker.applyEarlierEffects(step, expectedFacts)
@@ -54,6 +60,7 @@ export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] 
     if (will !== 'hold') {
       activeSteps.push(step)
       activeIds.add(step.id)
+      for (const group of step.within ?? []) activeGroups.add(group)
       guess([...step.during, ...step.goal])
     }
     const lowest = will === 'hold' ? margins : countMargins(factsAfterChecksPass(expectedFacts, step.during))

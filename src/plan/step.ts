@@ -173,6 +173,7 @@ export interface ImageCopy {
  * - `failsOn`: a regular expression for output lines that mean failure despite exit code 0.
  * - `replaces`: the file that a temporary file will replace after validation. Plans show the diff for that file.
  * - `answer`: a JSON schema for the user's reply to a prompt. The reply `false` stops the step.
+ * - `shows`: the prompt with its values that are known only during the run. `ask` has placeholders for them.
  */
 export type Op =
   | {
@@ -192,7 +193,7 @@ export type Op =
   | FileUpload
   | ImageCopy
   | { readonly await: readonly Check[]; readonly withinSeconds: number }
-  | { readonly ask: string; readonly answer: Json }
+  | { readonly ask: string; readonly answer: Json; readonly shows?: Value }
 
 export interface Change {
   readonly goal: readonly Check[]
@@ -200,6 +201,8 @@ export interface Change {
   /** How long to wait for the host to reach the desired state (`goal`) after the operations (`run`) have finished. */
   readonly withinSeconds: number
 }
+
+export type CleanupPart = 'rescue' | 'always'
 
 export type Risk = 'none' | 'interrupts' | 'irreversible'
 
@@ -247,6 +250,8 @@ export interface Step extends Change {
   /** Whether to repeat `run` or ask the user when an earlier attempt's outcome is unknown. */
   readonly inDoubt: 'repeat' | 'ask'
   readonly retries?: number
+  /** The pause before each retry. Defaults to 5 seconds. */
+  readonly retryDelaySeconds?: number
   /** A named lock: steps with the same lane never run at the same time, for example because they use the same installer. */
   readonly lane?: string
   /** Steps on the same host that may run concurrently with this one. Only one of two such steps needs to list the other. */
@@ -267,6 +272,10 @@ export interface Step extends Change {
   readonly knownAfter?: readonly StepId[]
   /** Number of hosts in the group that may fail without stopping the other hosts. Defaults to 0. */
   readonly mayFail?: { readonly group: string; readonly hosts: number }
+  /** The enclosing groups that have `rescue` or `always`, without the group that the step itself cleans up. */
+  readonly within?: readonly string[]
+  /** Set for a step under `rescue` or `always` of a group. */
+  readonly cleanup?: { readonly group: string; readonly part: CleanupPart }
   /** True if runbook cannot check whether the step is needed, so the step runs on every apply. */
   readonly opaque?: true
   /** A `when` condition that could not be evaluated during planning, and the host query (`ask`) that it depends on. */

@@ -66,7 +66,8 @@ function setYamlFlowStyleOnShortStepActions(steps: unknown): void {
   for (const step of steps.items) {
     if (!isMap(step)) continue
     for (const { key, value } of step.items) {
-      if (isScalar(key) && key.value === 'steps') setYamlFlowStyleOnShortStepActions(value)
+      if (isScalar(key) && ['steps', 'rescue', 'always'].includes(String(key.value)))
+        setYamlFlowStyleOnShortStepActions(value)
       else if (isMap(value)) {
         const text = JSON.stringify(value)
         value.flow = text.length <= MAX_FLOW_LENGTH && !text.includes('\\n')

@@ -98,6 +98,8 @@ type InheritedSettings = Pick<StepSpec, 'hosts' | 'before' | 'after'> & {
   readonly group?: string
   /** Chain of step files that include this step through `uses`, outermost first. */
   readonly within: readonly string[]
+  /** True for the steps under `rescue` or `always`, at any depth. */
+  readonly isCleanup?: true
 }
 
 function resolveStep(
@@ -106,7 +108,7 @@ function resolveStep(
   inherited: InheritedSettings,
   context: StepContext,
 ): StepSpec {
-  const { when, risk, onChange, atOnce, mayFail, drain, retries, uses } = step
+  const { when, risk, onChange, atOnce, mayFail, drain, retries, retryDelaySeconds, tags, uses } = step
   // Treat a misspelt `forEach` key as present, so that the loop variable `item` is not also reported as undefined.
   const forEach = step.forEach ?? (Object.keys(step).some(isMisspeltForEach) ? [] : undefined)
   const name = step.name ?? (uses === undefined ? path.join(' ') : stepNameFromFile(uses))
@@ -138,7 +140,11 @@ function resolveStep(
     ...(risk !== undefined && { risk }),
     ...(onChange !== undefined && { onChange }),
     ...(retries !== undefined && retries > 0 && { retries }),
+    ...(retryDelaySeconds !== undefined && { retryDelaySeconds }),
+    ...(tags !== undefined && { tags: [tags].flat() }),
   }
+  const inner = { ...inherited, ...here, group: name, within }
+  const cleanup = resolveCleanupSteps(step, path, inner, context)
   const hasSingleAction = Object.keys(written).filter(isActionKey).length === 1
   if (folder !== undefined && written.file !== undefined && hasSingleAction)
     return expandFolderCopy({ ...base, actions: [] }, written.file, folder, path, files, context.report)
@@ -147,9 +153,10 @@ function resolveStep(
     actions: resolveStepActions(written, path, files),
     ...(whole.length > 0 && { whole }),
     ...(steps !== undefined && {
-      steps: steps.map((child, i) =>
-        resolveStep(child, [...path, 'steps', i], { ...here, group: name, within }, context),
-      ),
+      steps: [
+        ...steps.map((child, i) => resolveStep(child, [...path, 'steps', i], inner, context)),
+        ...cleanup,
+      ],
     }),
     ...(used !== undefined && {
       uses: { file: used.file, vars: used.vars, with: (step.with ?? {}) as NamedValues },
@@ -163,6 +170,32 @@ function resolveStep(
           : { ...drain, on: expandHostsAndRoles(drain.on, [...path, 'drain', 'on'], context) },
     }),
   }
+}
+
+function resolveCleanupSteps(
+  group: OwnStep,
+  path: Path,
+  inherited: InheritedSettings,
+  context: StepContext,
+): readonly StepSpec[] {
+  return (['rescue', 'always'] as const).flatMap(part => {
+    const reject = (message: string, help: string): readonly StepSpec[] => {
+      context.report('RB0903', [...path, part], message, help)
+      return []
+    }
+    if (group[part] === undefined) return []
+    if (group.steps === undefined || group.uses !== undefined)
+      return reject(`'${part}' goes with 'steps'`, 'put the steps that it is meant for into a group')
+    if (inherited.isCleanup)
+      return reject(
+        `a step under 'rescue' or 'always' cannot have '${part}'`,
+        'move these steps to the outer group',
+      )
+    return group[part].map((child, index) => ({
+      ...resolveStep(child, [...path, part, index], { ...inherited, isCleanup: true }, context),
+      cleanup: { part, index },
+    }))
+  })
 }
 
 function isMisspeltForEach(key: string): boolean {

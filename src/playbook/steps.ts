@@ -1,4 +1,4 @@
-import type { HostName, Json, Risk } from '../plan/step.ts'
+import type { CleanupPart, HostName, Json, Risk } from '../plan/step.ts'
 import type { LocalFile } from './topology.ts'
 
 /** A string that may still contain `${{ … }}` expressions. */
@@ -26,11 +26,16 @@ export interface StepSpec {
   /** Number or percentage of the group's hosts that may fail before the run stops. */
   readonly mayFail?: number | string
   readonly retries?: number
+  readonly retryDelaySeconds?: number
+  /** The step's own tags. It also has those of its groups. */
+  readonly tags?: readonly string[]
+  /** The step's position under `rescue` or `always` of its group. Absent for a step under `steps`. */
+  readonly cleanup?: { readonly part: CleanupPart; readonly index: number }
   /** The step's actions. A valid step has exactly one, and a group has none. */
   readonly actions: readonly ActionSpec[]
   /** Actions whose settings are all computed by one `${{ … }}` expression, instead of being written as a map. */
   readonly whole?: readonly WholeAction[]
-  /** Child steps, if this step is a group. Children run on the group's hosts or a subset of them. */
+  /** Child steps, if this step is a group: its `steps`, `rescue` and `always`. Children run on the group's hosts or a subset of them. */
   readonly steps?: readonly StepSpec[]
   /** The step file that this group includes, with its parameters. */
   readonly uses?: {

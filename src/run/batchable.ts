@@ -10,7 +10,8 @@ const MAX_BATCH_STEPS = 100
 /**
  * Selects consecutive steps to send to a host as one batch. Returns [] if the step `first` must run alone.
  * A step can be batched if its commands are short and the host can evaluate its checks.
- * Steps that affect a cluster's quorum or need a lock are never batched.
+ * Steps that affect a cluster's quorum or need a lock are never batched, and neither are those of a group with a cleanup,
+ * which has to know exactly which steps have begun.
  */
 export function selectBatch(
   first: Step,
@@ -42,6 +43,8 @@ function isBatchable(step: Step, { facts }: Pick<World, 'facts'>): boolean {
   return (
     step.lane === undefined &&
     step.retries === undefined &&
+    step.within === undefined &&
+    step.cleanup === undefined &&
     step.onlyFor === undefined &&
     step.during.length === 0 &&
     (goal.length > 0

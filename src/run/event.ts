@@ -22,6 +22,10 @@ export type Failure =
       readonly detail: string
       readonly help: string
       readonly refused?: true
+      /** The question of a prompt that got no answer. */
+      readonly unanswered?: string
+      /** Set if the operator answered a prompt with no. */
+      readonly declined?: true
       /** Set if a backup archive failed its check, or could not be read for it. */
       readonly archive?: 'corrupt' | 'unread'
     }
@@ -80,6 +84,14 @@ export type Event = { readonly at: string } & (
     }
   /** Lists the steps of a batch that the host never started, because an earlier step did not finish. */
   | { readonly kind: 'came-back'; readonly host: HostName; readonly steps: readonly StepId[] }
+  /** Lists the `rescue` and `always` steps that are due, and the steps that a resume has to `repeat` because of them. */
+  | {
+      readonly kind: 'cleanup-started'
+      readonly steps: readonly StepId[]
+      readonly repeat: readonly StepId[]
+    }
+  /** A resume begins the groups that were cleaned up again: these steps no longer count as done. */
+  | { readonly kind: 'steps-reopened'; readonly steps: readonly StepId[] }
   | { readonly kind: 'step-started'; readonly step: StepId; readonly attempt: number }
   | {
       readonly kind: 'op-started'

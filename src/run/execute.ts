@@ -2,11 +2,13 @@ import { planDigest } from '../plan/canonical.ts'
 import type { Facts } from '../plan/fact.ts'
 import { listMissingHosts } from '../plan/only.ts'
 import type { FactRef, HostName, Plan, StepId } from '../plan/step.ts'
+import { Cleanup } from './cleanup.ts'
 import type { Event, Outcome } from './event.ts'
 import { createFactCache, type FactCache } from './factCache.ts'
 import { applyEvents, createRunState, type Run } from './fold.ts'
 import { Recorder } from './recorder.ts'
 import { recordUnstartedSteps, Scheduler } from './scheduler.ts'
+import type { StepContext } from './stepContext.ts'
 import { openSessions, type Sessions, type World } from './world.ts'
 
 export interface ExecuteOptions {
@@ -47,12 +49,26 @@ export async function executePlan(plan: Plan, dependencies: World, options: Exec
   const recorder = new Recorder(plan, restoreRun(plan, options), world, options.emit)
   const sessions = options.sessions ?? openSessions(world.hosts, world.connect)
   const cache = createFactCache(options.observed.facts, options.observed.refs, world, sessions)
+  const context: StepContext = {
+    world,
+    sessions,
+    cache,
+    runId: options.runId,
+    continued: options.continued ?? new Set(),
+    listChecksToPrefetch: () => [],
+    record: recorder.record,
+    stop: options.signal,
+    unlessBroken: recorder.unlessBroken,
+  }
   try {
     recordRunStarted(plan, recorder, options)
     recordAssumedStepOutcome(plan, recorder, options)
-    const scheduler = new Scheduler(plan, recorder, { world, sessions, cache }, options)
-    const { unstartedCount, held: blockedSteps } = await scheduler.runSteps()
-    const outcome = determineRunOutcome(recorder.run, unstartedCount)
+    recorder.noteKeptFailures()
+    const cleanup = new Cleanup(plan, recorder, context, options.width)
+    await cleanup.resume(options.assume?.step)
+    const blockedSteps = await new Scheduler(plan, recorder, context, cleanup, options).runSteps()
+    if (options.signal.aborted || !isWaitingForAnswer(recorder.run)) await cleanup.start()
+    const outcome = determineRunOutcome(recorder.run)
     recorder.record({ kind: 'run-ended', outcome, ...(blockedSteps.length > 0 && { held: blockedSteps }) })
     return recorder.run
   } finally {
@@ -89,9 +105,15 @@ function recordAssumedStepOutcome(plan: Plan, recorder: Recorder, { assume }: Ex
   if (step && !assume.done) recordUnstartedSteps(step, plan, recorder)
 }
 
-function determineRunOutcome(run: Run, unstartedCount: number): Outcome {
+/** True if only unanswered prompts have stopped the run. Their groups stay as they are until a resume brings the answer. */
+function isWaitingForAnswer({ steps }: Run): boolean {
+  const failures = [...steps.values()].flatMap(({ failure }) => failure ?? [])
+  return failures.length > 0 && failures.every(failure => 'unanswered' in failure)
+}
+
+function determineRunOutcome(run: Run): Outcome {
   const steps = [...run.steps.values()]
   if (steps.some(step => step.state === 'in-doubt' && step.failure)) return 'in-doubt'
   if (steps.some(step => step.state === 'failed')) return 'failed'
-  return unstartedCount === 0 ? 'done' : 'stopped'
+  return steps.every(step => step.state === 'done') ? 'done' : 'stopped'
 }

@@ -18,6 +18,8 @@ export interface StepRun {
   readonly sent?: true
   /** The previous step in the same batch, as 'id.attempt'. Cleared once the host confirms this step's progress. */
   readonly previousInBatch?: string
+  /** Set from the moment at which a resume reopens the step's group until the step begins again. */
+  readonly reopened?: true
   readonly how?: StepResult
   readonly startedAt?: string
   readonly endedAt?: string
@@ -32,6 +34,8 @@ export interface Run {
   readonly outcome?: Outcome
   /** Steps that were held back to protect a quorum when the run ended. */
   readonly held?: readonly HeldStep[]
+  /** The cleanups that have started, until a resume reopens their groups. */
+  readonly cleanup?: { readonly steps: readonly StepId[]; readonly repeat: readonly StepId[] }
 }
 
 const NOT_STARTED: StepRun = { state: 'waiting', attempt: 0, ended: [], touched: false }
@@ -74,7 +78,13 @@ function advanceRun(run: Run, event: Event, writable: ToWritable): Run {
     case 'run-started':
       if (event.plan !== run.plan)
         throw new Error(`run-started is of another plan: ${event.plan}, not ${run.plan}`)
-      return { id: run.id, plan: run.plan, steps: prepareUnfinishedStepsForResume(writable(run.steps)) }
+      return resumeRun(run, writable(run.steps))
+    case 'cleanup-started': {
+      const { steps = [], repeat = [] } = run.cleanup ?? {}
+      return { ...run, cleanup: { steps: [...steps, ...event.steps], repeat: [...repeat, ...event.repeat] } }
+    }
+    case 'steps-reopened':
+      return reopenSteps(run, new Set(event.steps), writable(run.steps))
     case 'sent-ahead':
       return { ...run, steps: markStepsSentInBatch(run, event, writable(run.steps)) }
     case 'came-back':
@@ -95,9 +105,14 @@ function advanceRun(run: Run, event: Event, writable: ToWritable): Run {
 type StepMap = Map<StepId, StepRun>
 type EventOfKind<Kind extends Event['kind']> = Extract<Event, { kind: Kind }>
 
-/** Prepares step states for a resume. A step that may have started gets an unknown outcome, and a failed step is reset. */
-function prepareUnfinishedStepsForResume(steps: StepMap): StepMap {
+/**
+ * Prepares step states for a resume. A step that may have started gets an unknown outcome, and a failed step is reset.
+ * A run that was killed during a cleanup keeps its failures, so that the resume ends as the run would have ended.
+ */
+function resumeRun({ id: runId, plan, outcome, cleanup }: Run, steps: StepMap): Run {
+  const keepsFailures = cleanup !== undefined && outcome === undefined
   for (const [id, step] of steps) {
+    if (keepsFailures && step.failure) continue
     if (step.state === 'running' || step.state === 'in-doubt') {
       const batchPosition = step.previousInBatch !== undefined && { previousInBatch: step.previousInBatch }
       steps.set(id, { ...clearFailure(step), state: 'in-doubt', ...batchPosition })
@@ -107,7 +122,16 @@ function prepareUnfinishedStepsForResume(steps: StepMap): StepMap {
       steps.set(id, { ...NOT_STARTED, attempt: step.attempt, touched: step.touched })
     }
   }
-  return steps
+  return { id: runId, plan, steps, ...(cleanup && { cleanup }) }
+}
+
+function reopenSteps({ cleanup, ...run }: Run, ids: ReadonlySet<StepId>, steps: StepMap): Run {
+  for (const [id, { state, attempt, touched }] of steps)
+    if (ids.has(id) && state !== 'in-doubt')
+      steps.set(id, { ...NOT_STARTED, attempt, touched, reopened: true })
+  const keep = (all: readonly StepId[] = []): readonly StepId[] => all.filter(id => !ids.has(id))
+  const rest = { steps: keep(cleanup?.steps), repeat: keep(cleanup?.repeat) }
+  return { ...run, steps, ...(rest.repeat.length > 0 && { cleanup: rest }) }
 }
 
 function markStepsSentInBatch(run: Run, event: EventOfKind<'sent-ahead'>, steps: StepMap): StepMap {

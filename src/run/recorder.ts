@@ -1,6 +1,6 @@
 import { FailedHosts } from '../plan/failing.ts'
 import type { Plan, StepId } from '../plan/step.ts'
-import type { Event } from './event.ts'
+import type { Event, Failure } from './event.ts'
 import { applyEventInPlace, type Run } from './fold.ts'
 import type { UntimedEvent } from './stepContext.ts'
 import type { World } from './world.ts'
@@ -37,7 +37,7 @@ export class Recorder {
       const at = new Date(this.world.clock.now()).toISOString()
       const event = this.world.redact.event({ at, ...untimed })
       this.run = applyEventInPlace(this.run, event)
-      if (event.kind === 'step-failed') this.noteFailure(event.step)
+      if (event.kind === 'step-failed') this.noteFailure(event.step, event.failure)
       this.emit(event)
     } catch (error) {
       this.abort(error)
@@ -65,9 +65,16 @@ export class Recorder {
     for (const rejectWait of this.pendingWaits) rejectWait(this.fatal.error)
   }
 
-  private noteFailure(stepId: StepId): void {
+  /** Takes over the failures of a run that was killed during its cleanup. */
+  noteKeptFailures(): void {
+    for (const [id, { failure }] of this.run.steps) if (failure) this.noteFailure(id, failure)
+  }
+
+  private noteFailure(stepId: StepId, failure: Failure): void {
     const step = this.plan.steps.find(({ id }) => id === stepId)
-    if (step === undefined || !this.failing.tolerates(step)) this.isHalted = true
+    // A prompt speaks for all hosts, so `mayFail` must not let the other hosts pass it.
+    const lacksConsent = 'unanswered' in failure || 'declined' in failure
+    if (step === undefined || lacksConsent || !this.failing.tolerates(step)) this.isHalted = true
     this.hasNewFailure = true
   }
 }

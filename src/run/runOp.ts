@@ -2,13 +2,14 @@ import type { ExecOptions, Session } from '../hosts/session.ts'
 import type { Exit } from '../plan/fact.ts'
 import { showOp } from '../plan/show.ts'
 import type { Command, Op, Step } from '../plan/step.ts'
+import { escapeForDisplay } from '../plan/visible.ts'
 import { resolveCommandPlaceholders, bindValue, type LateFactReader } from './bind.ts'
 import type { Failure } from './event.ts'
 import { getQueryResultOrThrow } from './observe.ts'
 import { runCopyOp } from './copyOp.ts'
 import { runTransferOp } from './transfer.ts'
 import { LAST_LINES, maskAndSplitLine } from './outputLines.ts'
-import { waitUntil } from './waitFor.ts'
+import { createStopFailure, waitUntil } from './waitFor.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
 
 export type InDoubtFailure = Extract<Failure, { why: 'in-doubt' }>
@@ -49,20 +50,22 @@ async function askOperator(
   position: OpPosition,
   context: StepContext,
 ): Promise<void> {
-  const { world, record, unlessBroken } = context
-  const reply = await unlessBroken(world.ask(op.ask, op.answer)).catch((error: unknown) => {
+  const { world, record, unlessBroken, stop } = context
+  const stopped = { why: 'interrupted', host: step.host } as const
+  const question =
+    op.shows === undefined
+      ? op.ask
+      : escapeForDisplay(world.redact.text(await bindValue(op.shows, world, createHostQueryReader(context))))
+  if (stop.aborted) throw new StepFailed(createStopFailure(step, 'stopped before the question was asked'))
+  const reply = await unlessBroken(world.ask(question, op.answer)).catch((error: unknown) => {
     if (!(error instanceof Error)) throw error
-    const help = 'resume the run in a terminal, to answer the question'
-    throw new StepFailed({ why: 'interrupted', host: step.host, detail: error.message, help })
+    const help = 'resume the run in a terminal, or with --answer yes or --answer no'
+    throw new StepFailed({ ...stopped, detail: error.message, help, unanswered: question })
   })
   record({ kind: 'answered', step: step.id, op: position.op, by: reply.by, answer: reply.answer })
   if (reply.answer !== false) return
-  throw new StepFailed({
-    why: 'interrupted',
-    host: step.host,
-    detail: `${reply.by} said no to: ${op.ask}`,
-    help: 'to answer the question again, resume the run',
-  })
+  const help = 'to answer the question again, resume the run'
+  throw new StepFailed({ ...stopped, detail: `${reply.by} said no to: ${question}`, help, declined: true })
 }
 
 async function runEffect(

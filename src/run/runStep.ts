@@ -14,6 +14,7 @@ import {
   explainFactValue,
   waitForChecksToSelfRecover,
   waitForPreconditionsWithTimeout,
+  waitUnlessStopped,
   waitUntil,
 } from './waitFor.ts'
 import type { FactCache } from './factCache.ts'
@@ -21,7 +22,7 @@ import type { FactCache } from './factCache.ts'
 /** Maximum time to wait for a step's desired state if nothing is known to bring it about. */
 const SHORT_WAIT_SECONDS = 30
 
-const RETRY_MS = 5_000
+const RETRY_DELAY_SECONDS = 5
 
 /** Maximum number of times a step is started automatically when its outcome keeps being unknown. */
 const MAX_STARTS = 2
@@ -200,7 +201,11 @@ async function runAttempts(
       if (!mayRetry || !isRetryableFailure(error) || context.stop.aborted) throw error
       retries -= 1
       starts = 0
-      await context.unlessBroken(context.world.clock.sleep(RETRY_MS))
+      const delayMs = (step.retryDelaySeconds ?? RETRY_DELAY_SECONDS) * 1000
+      await context.unlessBroken(
+        waitUnlessStopped(context.world.clock.sleep(delayMs, context.stop), context.stop),
+      )
+      if (context.stop.aborted) throw error
     }
     await readChecks(step.requires, context)
     attempt += 1

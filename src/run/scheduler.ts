@@ -2,6 +2,7 @@ import { listContinuableSteps } from '../plan/failing.ts'
 import type { Plan, Step, StepId } from '../plan/step.ts'
 import { runBatch } from './batch.ts'
 import { selectBatch } from './batchable.ts'
+import type { Cleanup } from './cleanup.ts'
 import type { HeldStep } from './event.ts'
 import type { ExecuteOptions } from './execute.ts'
 import type { StepRun, StepState } from './fold.ts'
@@ -36,7 +37,6 @@ export class Scheduler {
   private readonly prepared = new Set<StepId>()
   /** Updated dependencies of each step, after removing the steps that were cancelled because their host failed. */
   private readonly reducedNeeds = new Map<StepId, readonly StepId[]>()
-  private droppedCount = 0
   /**
    * True if the cluster's health has been read again since the last step started.
    * Ensures that steps held back to protect a quorum trigger only one such recheck.
@@ -46,16 +46,19 @@ export class Scheduler {
   private readonly recorder: Recorder
   private readonly options: ExecuteOptions
   private readonly context: StepContext
+  private readonly cleanup: Cleanup
 
   constructor(
     plan: Plan,
     recorder: Recorder,
-    services: Pick<StepContext, 'world' | 'sessions' | 'cache'>,
+    context: StepContext,
+    cleanup: Cleanup,
     options: ExecuteOptions,
   ) {
     this.plan = plan
     this.recorder = recorder
     this.options = options
+    this.cleanup = cleanup
     const unfinished = sortByCriticalPath(plan.steps).filter(step => this.stateOf(step.id) !== 'done')
     this.waiting = new Map(unfinished.map(step => [step.id, step]))
     this.inDoubt = trackStepsInDoubt(
@@ -64,27 +67,29 @@ export class Scheduler {
     )
     const checksToPrefetch = createGoalPrefetcher(plan)
     this.context = {
-      ...services,
-      runId: options.runId,
-      continued: options.continued ?? new Set(),
+      ...context,
       listChecksToPrefetch: step => {
         const isAnyStepActing = [...this.running.keys()].some(id => this.stateOf(id) !== 'waiting')
-        return isAnyStepActing ? [] : checksToPrefetch(step, recorder.run, services.cache)
+        return isAnyStepActing ? [] : checksToPrefetch(step, recorder.run, context.cache)
       },
-      record: recorder.record,
-      stop: options.signal,
-      unlessBroken: recorder.unlessBroken,
     }
   }
 
-  /** Runs steps until no step is running and no further step can start. */
-  async runSteps(): Promise<{ readonly unstartedCount: number; readonly held: readonly HeldStep[] }> {
+  /** Runs steps until no step is running and no further step can start. Returns the steps that were held back for a quorum. */
+  async runSteps(): Promise<readonly HeldStep[]> {
     const { recorder, options, running } = this
     const { cache } = this.context
     const runningSteps = (): Promise<void>[] => [...running.values()].map(({ ended }) => ended)
     try {
       for (;;) {
-        if (recorder.hasNewFailure && !recorder.isHalted) this.dropStepsOfFailedHosts()
+        if (recorder.hasNewFailure && !recorder.isHalted) {
+          // A host that may fail is cleaned up before the next hosts begin.
+          if (this.plan.steps.some(({ cleanup }) => cleanup)) {
+            await Promise.all(runningSteps())
+            await this.cleanup.start(recorder.failing.hosts())
+          }
+          this.dropStepsOfFailedHosts()
+        }
         if (options.atRest && this.isAtRest()) options.atRest(recorder.run, cache)
         const held = this.startReadySteps()
         if (running.size > 0) {
@@ -96,8 +101,7 @@ export class Scheduler {
           ...listChecksOfQuorumsAtRisk(this.plan, held),
           ...held.flatMap(({ step }) => this.waiting.get(step)?.goal ?? []),
         ]
-        if (this.hasRecounted || cache.isFresh(checks))
-          return { unstartedCount: this.waiting.size + this.droppedCount, held }
+        if (this.hasRecounted || cache.isFresh(checks)) return held
         this.hasRecounted = true
         await cache.ask(checks)
       }
@@ -115,7 +119,8 @@ export class Scheduler {
       if (this.inBatch.has(step.id)) continue
       const before = recorder.run.steps.get(step.id)
       if (!before || !areNeedsDone(this.reducedNeeds.get(step.id) ?? step.needs, recorder.run)) continue
-      if (step.barrier) {
+      // A rescue whose turn comes is not needed: all steps before it are done.
+      if (step.barrier || step.cleanup?.part === 'rescue') {
         recorder.record({ kind: 'step-done', step: step.id, how: 'already' })
         this.waiting.delete(step.id)
         continue
@@ -184,7 +189,6 @@ export class Scheduler {
     for (const id of [...this.waiting.keys()]) {
       if (this.reducedNeeds.has(id) || this.inBatch.has(id)) continue
       this.waiting.delete(id)
-      this.droppedCount += 1
     }
   }
 

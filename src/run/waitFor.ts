@@ -213,7 +213,7 @@ async function sleepAndMeasureClockJumpMs(
   return oversleptMs < CLOCK_JUMP_MS ? 0 : oversleptMs
 }
 
-async function waitUnlessStopped(promise: Promise<void>, stop: AbortSignal): Promise<void> {
+export async function waitUnlessStopped(promise: Promise<void>, stop: AbortSignal): Promise<void> {
   let onStop = (): void => undefined
   const stopped = new Promise<void>(resolve => (onStop = resolve))
   stop.addEventListener('abort', onStop, { once: true })

@@ -39,7 +39,12 @@ export interface World {
   readonly file: (file: string, sha256: Digest) => string
   /** Streams a byte range of a large local file. @throws StoreError if the range cannot be read */
   readonly stream?: (range: FileRange) => Bytes
-  readonly ask: (question: string, answer: Json) => Promise<{ readonly by: string; readonly answer: Json }>
+  /** Asks the operator. @throws Error if nobody answers, or if `cancel` is aborted */
+  readonly ask: (
+    question: string,
+    answer: Json,
+    cancel?: AbortSignal,
+  ) => Promise<{ readonly by: string; readonly answer: Json }>
   readonly clock: Clock
   /**
    * Longest pause between two polls of a query that no event announces. Unset for simulated hosts, whose pauses keep growing

@@ -41,9 +41,22 @@ function flattenEntries(
   groups: readonly StepSpec[] = [],
 ): readonly StepEntry[] {
   return specs.flatMap((spec, i): readonly StepEntry[] => {
-    const path = [...parentPath, 'steps', i]
+    const path = locateStep(spec, parentPath, i)
     return [{ spec, path, groups }, ...flattenEntries(spec.steps ?? [], path, [...groups, spec])]
   })
+}
+
+/** Returns the key path of the child `index` of a group. */
+export function locateStep({ cleanup }: StepSpec, groupPath: KeyPath, index: number): KeyPath {
+  return [...groupPath, cleanup?.part ?? 'steps', cleanup?.index ?? index]
+}
+
+/** Returns the group that a step cleans up, if the step stands under `rescue` or `always` at any depth. */
+export function findCleanedGroup({ spec, groups }: Pick<StepEntry, 'spec' | 'groups'>) {
+  const lineage = [...groups, spec]
+  const depth = lineage.findIndex(({ cleanup }) => cleanup !== undefined)
+  const [group, part] = [groups[depth - 1], lineage[depth]?.cleanup?.part]
+  return group && part && { group, part }
 }
 
 /** Returns the groups around a step, up to the start of its file. An included file cannot see the names or loops outside it. */

@@ -84,8 +84,11 @@ async function compareWithPreview(
   const { facts: before } = await observeSimulatedFacts(plan, setup, setup.simulation)
   const { facts: after } = await observeSimulatedFacts(plan, setup, whole.simulation)
   const goalChecks = new Map<string, Check>()
-  // Skip steps with a temporary effect, such as draining a host, because a later step reverses that effect.
-  const lasting = plan.steps.filter(({ onlyFor }) => !onlyFor?.every(check => checkHolds(check, after)))
+  // Skip steps with a temporary effect, such as draining a host, because a later step or a cleanup reverses that effect.
+  const lasting = plan.steps.filter(
+    ({ onlyFor, within, cleanup }) =>
+      !within && cleanup?.part !== 'rescue' && !onlyFor?.every(check => checkHolds(check, after)),
+  )
   for (const step of lasting)
     for (const check of step.goal) goalChecks.set(`${factKey(check)} ${canonicalJson(check.is)}`, check)
   const unfaithful = [...goalChecks.values()].filter(check => !checkHolds(check, after)).map(showCheck)

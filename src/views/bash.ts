@@ -36,12 +36,16 @@ export function renderPlanBash(rawReport: PlanReport, facts: FactDefinitions): s
     "# host  user@address  port  jump host  how commands become root's",
     ...Object.values(hosts).map(host => renderHostLine(host, script)),
     ...[...script.files].map(([file, { name, sha256 }]) => `pinned ${name} ${quoteForBash(file)} ${sha256}`),
+    ...(pending.some(({ cleanup }) => cleanup) ? [NO_CLEANUP_WARNING] : []),
     ...pending.flatMap(step => renderStepFunction(report, step, script)),
     '',
     "echo 'All steps are done.'",
     '',
   ].join('\n')
 }
+
+const NO_CLEANUP_WARNING =
+  "echo 'If this script stops, it does not run the steps under rescue and always: do them by hand.' >&2"
 
 /** The variables of an exported bash script: one for each secret, each file and each value looked up at run time. */
 class ScriptScope {
@@ -121,7 +125,7 @@ function renderStepFunction(report: PlanReport, step: Step, script: ScriptScope)
     `step_${number}() {`,
     ...body.map(line => `  ${line}`),
     '}',
-    `step_${number}`,
+    step.cleanup?.part === 'rescue' ? `# step_${number} is a rescue, for use by hand` : `step_${number}`,
   ]
 }
 

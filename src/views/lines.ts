@@ -101,6 +101,7 @@ function formatRunEventAsLogLine(event: Event): string | undefined {
   if (event.kind === 'run-started')
     return `run ${event.run} ${event.resumed ? 'resumes' : 'begins'}: ${event.name}, ${pluralize(event.steps, 'step')}`
   if (event.kind === 'run-ended') return `run ended: ${event.outcome}`
+  if (event.kind === 'cleanup-started') return `cleaning up: ${pluralize(event.steps.length, 'step')}`
   if (event.kind === 'op-started') return `$ ${collapseMultilineArguments(event.shown)}`
   if (event.kind === 'output') return `| ${event.line}`
   if (event.kind === 'op-ended' && event.code !== 0) return `exit code ${event.code}`

@@ -104,7 +104,8 @@ function listStepCaveats(report: PlanReport, [step, ...others]: StepGroup['steps
   return [
     ...(condition === '' ? [] : [condition]),
     ...(isUnexplained ? ['only if needed, which could not be checked yet'] : []),
-    ...(step.opaque ? ['runs every time'] : []),
+    ...(step.cleanup?.part === 'always' ? ['always: also after a failure or Ctrl-C'] : []),
+    ...(step.opaque && step.cleanup?.part !== 'rescue' ? ['runs every time'] : []),
     ...(step.risk === 'interrupts' ? ['interrupts'] : []),
     ...(step.risk === 'irreversible'
       ? [step.undo === undefined ? 'cannot be undone' : 'marked irreversible']

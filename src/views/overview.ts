@@ -94,6 +94,11 @@ export function describeRunCondition(report: PlanReport, step: Step, siblings: r
     because: triggeringSteps,
     knownAfter,
   } = mergeStepForecasts(report, [step, ...siblings])
+  if (step.cleanup?.part === 'rescue')
+    return [
+      'rescue: only after a failure or Ctrl-C',
+      ...(step.given ? [`if ${step.given.condition}`] : []),
+    ].join(', ')
   const decidingStepsText = knownAfter === undefined ? '' : formatStepList(report, knownAfter)
   if (step.given !== undefined && will !== 'hold' && will !== 'run')
     return `only if ${step.given.condition}${decidingStepsText === '' ? '' : `, known after ${decidingStepsText}`}`

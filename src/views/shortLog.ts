@@ -90,9 +90,11 @@ export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): Vie
           active.waitsFor =
             event.kind === 'waiting' ? describeWhatStepWaitsFor(event.for, event.seen, subjects) : ''
       } else if (event.kind === 'step-done' || event.kind === 'step-failed') endStep(event)
-      else if (event.kind === 'run-ended')
+      else if (event.kind === 'run-ended' || event.kind === 'cleanup-started') {
         for (const { progress } of progressByStep.values())
           if (progress.ended.length > 0) flushGroup(event.at, progress)
+        if (event.kind === 'cleanup-started') log(event.at, 'cleaning up')
+      }
     },
     tick(nowMs): void {
       const [oldest] = running.values()
@@ -127,7 +129,10 @@ function trackGroups(
     groupSteps(plan, steps, ({ id }) => String(holding.has(id))).flatMap(group => {
       const progress = {
         group,
-        isExpectedToHold: holding.has(group.steps[0].id) || isCheck(group.steps[0]),
+        isExpectedToHold:
+          holding.has(group.steps[0].id) ||
+          isCheck(group.steps[0]) ||
+          group.steps[0].cleanup?.part === 'rescue',
         ended: [],
         open: group.steps.length,
       }

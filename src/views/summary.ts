@@ -4,6 +4,7 @@ import type { Plan, Step } from '../plan/step.ts'
 import type { Failure, StepResult } from '../run/event.ts'
 import type { Fidelity } from '../run/fidelity.ts'
 import type { Run } from '../run/fold.ts'
+import { describeCleanup } from './cleanup.ts'
 import { describeWhereRunSpentMostTime } from './criticalPath.ts'
 import { formatStepsRunVersusPlanned } from './fidelity.ts'
 import { listFailureDetails, describeFailure, getFailureOutputTail } from './failure.ts'
@@ -26,9 +27,14 @@ export interface RunReport {
   readonly next: string
 }
 
-function countStepsByOutcome(run: Run): Record<StepResult | 'failed' | 'in-doubt' | 'left', number> {
+function countStepsByOutcome({
+  plan,
+  run,
+}: RunReport): Record<StepResult | 'failed' | 'in-doubt' | 'left', number> {
   const tally = { changed: 0, already: 0, assumed: 0, failed: 0, 'in-doubt': 0, left: 0 }
-  for (const step of run.steps.values()) {
+  const rescues = new Set(plan.steps.filter(({ cleanup }) => cleanup?.part === 'rescue').map(({ id }) => id))
+  for (const [id, step] of run.steps) {
+    if (rescues.has(id) && !step.touched && !step.failure) continue
     if (step.state === 'done') tally[step.how ?? 'changed'] += 1
     else if (step.state === 'failed' || step.state === 'in-doubt') tally[step.state] += 1
     else tally.left += 1
@@ -51,6 +57,7 @@ export function renderRunSummary(rawReport: RunReport, paint: Paint = noPaint): 
       ({ step, quorum, up, members }) =>
         `held back: ${step} would take ${quorum} (${up} of ${members} up) below its majority`,
     ),
+    ...describeCleanup(plan, run).flatMap(line => wrapText(line, paint.columns, '  ')),
     ...renderExcludedHosts(plan, paint),
     ...renderReasonsForAllowingQuorumLoss(plan),
   ]
@@ -127,7 +134,7 @@ function renderExcludedHosts(plan: Plan, paint: Paint): readonly string[] {
 }
 
 function renderHeadline(report: RunReport, paint: Paint): readonly string[] {
-  const { changed, already, assumed, failed, left, 'in-doubt': doubt } = countStepsByOutcome(report.run)
+  const { changed, already, assumed, failed, left, 'in-doubt': doubt } = countStepsByOutcome(report)
   const opaque = report.plan.steps.filter(
     step => step.opaque && report.run.steps.get(step.id)?.how === 'changed',
   ).length

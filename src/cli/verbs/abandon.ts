@@ -3,8 +3,10 @@ import { exits } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
+import { describeCleanup } from '../../views/cleanup.ts'
 import { loadOrFetchRun } from '../../workflow/runs/fetchRun.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
+import { replayJournal } from '../../workflow/runs/openCommands.ts'
 import { getRunAddress } from '../../workflow/runs/outdated.ts'
 import { discardRun, markAbandoned } from '../../workflow/runs/runFolder.ts'
 import { getWithoutAndOnlyFlagValues } from '../../workflow/survey/onlyFlag.ts'
@@ -30,6 +32,8 @@ export async function abandon(args: AbandonArgs, io: Io): Promise<number> {
   io.out(
     `${runFolder.id} is given up; ${freedHosts === 1 ? '1 host it held is' : `${freedHosts} hosts it held are`} free\n`,
   )
+  if (plan.steps.some(({ cleanup }) => cleanup))
+    for (const line of describeCleanup(plan, replayJournal(storedRun))) io.err(`${line}\n`)
   for (const failure of unreachable) io.err(`could not reach ${failure.host} to release its lock\n`)
   // Only `plan` can look at the part of the cluster that an `apply` had chosen.
   const flags = origin.by === undefined && plan.only ? getWithoutAndOnlyFlagValues(plan) : undefined

@@ -6,6 +6,7 @@ import type { OnFailure } from '../../adapters/terminal/options.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import { judgeRun, type RunSigns } from '../../diagnosis/run.ts'
 import { loadToolsToRun } from '../../steps/language/interpreters.ts'
+import { answerOpenQuestions } from '../../workflow/runs/answerFlag.ts'
 import { concludeRun, suggestCommandInSummary } from '../../workflow/runs/conclude.ts'
 import type { DisplayFlags } from '../../workflow/runs/display.ts'
 import { loadOrFetchRun } from '../../workflow/runs/fetchRun.ts'
@@ -39,6 +40,8 @@ export interface ResumeArgs extends DisplayFlags {
   readonly step?: string
   /** Outcome to assume for an interrupted step: 'done' or 'not-done', optionally prefixed with 'STEP='. */
   readonly assume?: string
+  /** The answer to the question at which the run stopped. */
+  readonly answer?: 'yes' | 'no'
   readonly fromHost?: string
   readonly parallel: number
   readonly runsDir: string
@@ -56,6 +59,12 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   const { storedRun, assume } = await selectRunToResume(args, runsDir, io)
   const { at, plan, origin, past } = storedRun
   rememberSetValues(origin.playbook, origin.named, origin.set)
+  if (args.replan === true && args.answer !== undefined)
+    throw new Quit(
+      'usage',
+      '--answer does not go with --replan: a new plan asks its own questions',
+      'remove one of them',
+    )
   if (args.replan === true) return replanRun(args, storedRun, io)
   const folderSigns = readFolderSigns(storedRun)
   if (folderSigns.unstarted !== undefined) {
@@ -73,6 +82,8 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   const { world, sessions, refs } = await connectToContinueRun(origin, plan, io)
   try {
     await requireResumable(storedRun, await readHostSigns(storedRun, { world, sessions }), io)
+    const answering =
+      args.answer === undefined ? world : answerOpenQuestions(world, storedRun, args.answer, io)
     markAbandoned(at, false)
     const changes = [
       ...(isEdited ? [describeEdit(storedRun)] : []),
@@ -90,7 +101,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
       past,
       ...(assume && { assume }),
       observed: { facts: new Map(), refs },
-      world,
+      world: answering,
       sessions,
       output: args.output,
       verbose: args.verbose === true,

@@ -37,6 +37,7 @@ export function assembleStep(
     ...determineStepRisk(spec.risk, action, draft),
     inDoubt: draft.inDoubt ?? 'repeat',
     ...(spec.retries !== undefined && { retries: spec.retries }),
+    ...(spec.retryDelaySeconds !== undefined && { retryDelaySeconds: spec.retryDelaySeconds }),
     ...(draft.undo !== undefined && !isDeclaredFinal && { undo: draft.undo }),
     ...(draft.touches !== undefined && { touches: draft.touches }),
     ...(draft.opaque && { opaque: true }),

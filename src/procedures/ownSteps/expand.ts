@@ -48,6 +48,7 @@ import { buildSlugs } from '../../steps/language/slug.ts'
 import type { RawVars } from '../../steps/language/variables.ts'
 import { assembleStep } from './assembleStep.ts'
 import { splitIntoBatches } from './batches.ts'
+import { attachCleanupGroups } from './cleanupGroups.ts'
 import { listPathsCreatedOnHost } from './createdPaths.ts'
 import { addDrainSteps } from './drain.ts'
 import { mergeDuplicateFindings } from './duplicateFindings.ts'
@@ -222,7 +223,7 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
     return [toFinding(path, error, adviseOnFailedFact(error, path, made))]
   })
   return {
-    selectedEntries: attachFailedHostLimitsToSteps(withDrains, topology),
+    selectedEntries: attachFailedHostLimitsToSteps(attachCleanupGroups(withDrains), topology),
     unselectedEntries,
     findings: mergeDuplicateFindings(findings),
     undecided,

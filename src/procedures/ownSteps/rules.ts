@@ -13,6 +13,7 @@ import {
   listGroupEntries,
   groupsInSameFile,
   listActions,
+  findCleanedGroup,
 } from '../../steps/entries.ts'
 import { StepError, type KeyPath } from '../../steps/errors.ts'
 import { warnIfBranchCommitIsUnknown } from '../../steps/kinds/git.ts'
@@ -85,12 +86,13 @@ export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
   ]
 }
 
-/** Reports steps that undo each other on every apply. Conditional steps are skipped, because they may apply to different hosts. */
+/** Reports steps that undo each other on every apply. Conditional steps may apply to different hosts, and a cleanup is meant to undo. */
 function findConflictingSteps({ selectedEntries: expanded, undecided }: Expansion): readonly Finding[] {
   const undecidedPaths = new Set(undecided.map(({ path }) => pathKey(path)))
   const unconditional = expanded.filter(
     entry =>
       !undecidedPaths.has(pathKey(entry.path)) &&
+      findCleanedGroup(entry) === undefined &&
       entry.steps.every(({ onlyFor, given }) => !onlyFor && !given),
   )
   const conflicts = [
@@ -286,7 +288,9 @@ function findUrlPasswords(expanded: readonly ExpandedEntry[]): readonly Finding[
 }
 
 function rejectStepOnlyKeysOnGroup(group: StepSpec, path: KeyPath): readonly Finding[] {
-  const stepOnlyKey = (['risk', 'onChange', 'retries'] as const).find(key => group[key] !== undefined)
+  const stepOnlyKey = (['risk', 'onChange', 'retries', 'retryDelaySeconds'] as const).find(
+    key => group[key] !== undefined,
+  )
   const misplacedKey = listActions(group)[0]?.kind ?? stepOnlyKey
   if (misplacedKey === undefined) return []
   const message = `'${group.name}' is a group of steps, so it cannot have '${misplacedKey}'`
@@ -316,6 +320,7 @@ function validateStepShape(spec: StepSpec, path: KeyPath): readonly Finding[] {
     report('RB0919', ['download'], `nothing tells whether '${name}' fetches what is meant`, "add 'sha256'")
   const hasNoCheck =
     action?.kind === 'command' &&
+    spec.cleanup?.part !== 'rescue' &&
     (spec.onChange ?? action.goal ?? action.creates ?? action.unless) === undefined
   if (hasNoCheck) {
     const message = `nothing tells whether '${name}' is needed: opaque, runs every time`

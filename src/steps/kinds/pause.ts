@@ -1,5 +1,8 @@
+import { showValue } from '../../plan/show.ts'
 import type { PauseSpec } from '../../playbook/steps.ts'
 import type { KeyPath } from '../errors.ts'
+import { isKnownOnlyAtRunTime } from '../language/data.ts'
+import { createVisibleSecretError } from '../language/reader.ts'
 import { buildFileContentCheck } from './paths.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 
@@ -7,10 +10,17 @@ import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 const ANSWERS_FOLDER = '/var/lib/runbook/answers'
 
 function draftPauseStep(spec: PauseSpec, { host, slug, read }: HostContext, keyPath: KeyPath): StepDraft {
-  const message = read.text(spec.message, [...keyPath, 'message'])
-  const promptOp = { ask: message, answer: { enum: ['yes'] } }
+  const message = read.value(spec.message, [...keyPath, 'message'])
+  const isText = typeof message === 'string'
+  if (!isText && !isKnownOnlyAtRunTime(message)) throw createVisibleSecretError([...keyPath, 'message'])
+  const promptOp = {
+    ask: isText ? message : showValue(message),
+    answer: { enum: ['yes'] },
+    ...(!isText && { shows: message }),
+  }
   const duration = { p50Seconds: 60, p90Seconds: 600 }
-  if (spec.always) return { goal: [], run: [promptOp], withinSeconds: 0, takes: duration, opaque: true }
+  if (spec.always || !isText)
+    return { goal: [], run: [promptOp], withinSeconds: 0, takes: duration, opaque: true }
   const path = `${ANSWERS_FOLDER}/${slug}`
   const content = `${message}\n`
   return {
@@ -23,7 +33,7 @@ function draftPauseStep(spec: PauseSpec, { host, slug, read }: HostContext, keyP
 
 export const pauseKind: StepKind<PauseSpec> = {
   title: 'Wait for a person',
-  does: 'Asks the operator a question, and continues only if the answer is `yes`. The question is not asked again in later runs, unless the step sets `always`. Without a terminal, the run stops with exit code 19.',
+  does: 'Asks the operator a question, and continues only if the answer is `yes`; `no` fails the step. The question is not asked again in later runs, unless the step sets `always` or shows a fact with `after`. Without a terminal, the run stops with exit code 19, and `runbook resume --answer yes` continues it.',
   care: 'Changes nothing except the stored answer.',
   draft: draftPauseStep,
   touches: () => ({}),

@@ -1,7 +1,7 @@
 import { mapValues } from '../../plan/collections.ts'
 import type { HostName, Json } from '../../plan/step.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
-import { type StepEntry, groupsInSameFile } from '../entries.ts'
+import { type StepEntry, groupsInSameFile, locateStep } from '../entries.ts'
 import { StepError, UndecidedError, type KeyPath } from '../errors.ts'
 import { type Data, isKnownOnlyAtRunTime, isList, isMap, isDeferred, describeType } from './data.ts'
 import { type ExpressionLanguage, getUntypedLanguage } from './expression.ts'
@@ -54,7 +54,7 @@ function expandSpecs(
   loopContext: LoopContext,
 ): readonly StepInstance[] {
   return specs.flatMap((spec, i): readonly StepInstance[] => {
-    const entry: StepEntry = { spec, path: [...parentPath, 'steps', i], groups }
+    const entry: StepEntry = { spec, path: locateStep(spec, parentPath, i), groups }
     const frames =
       spec.forEach === undefined
         ? [restrictLoopScopesToStepHosts(spec, frame)]

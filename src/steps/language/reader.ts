@@ -191,7 +191,7 @@ function createErrorForRuntimeValueOrSecret(path: KeyPath, value: Value): StepEr
       'RB0921',
       path,
       `'${showValue(value)}' is known only later, but this value is needed during planning`,
-      "such a value is allowed in a command's argv, env and stdin, a file's content, a template's variables, and in 'when'",
+      "such a value is allowed in a command's argv, env and stdin, a file's content, a template's variables, a pause's message, and in 'when'",
     )
   return createVisibleSecretError(path)
 }

@@ -101,7 +101,22 @@ async function createRunView(job: JournaledRun, catchErrors: (action: () => void
       : openShortLog(job, write, catchErrors)
   }
   const { createProgressView } = await import('../../views/progress.ts')
-  return createProgressView(plan, io.terminal, past?.events, world.facts)
+  return createProgressView(plan, io.terminal, listStepsThatStayDone(past?.events), world.facts)
+}
+
+/** Lists the ends of the steps that a resume does not run again. */
+function listStepsThatStayDone(events: readonly Event[] = []) {
+  const ends = new Map<string, Extract<Event, { kind: 'step-done' }>>()
+  const repeated = new Set<string>()
+  for (const event of events) {
+    if (event.kind === 'step-done' && !repeated.has(event.step)) ends.set(event.step, event)
+    if (event.kind === 'steps-reopened') repeated.clear()
+    for (const step of event.kind === 'cleanup-started' ? event.repeat : []) {
+      repeated.add(step)
+      ends.delete(step)
+    }
+  }
+  return [...ends.values()]
 }
 
 /** Prints the short log, and writes the plan and the verbose log to the run's folder. */
@@ -118,7 +133,7 @@ function openShortLog(
     write,
     subjects: world.facts,
     forecasts: report?.outlooks ?? [],
-    endedEarlier: new Set(past?.events.flatMap(event => (event.kind === 'step-done' ? [event.step] : []))),
+    endedEarlier: new Set(listStepsThatStayDone(past?.events).map(({ step }) => step)),
     fullLog: relative(io.cwd, path).startsWith('..') ? path : relative(io.cwd, path),
   })
   return {

@@ -148,11 +148,14 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
 }
 
 /** Stops the run gracefully on the first signal, and exits immediately on the second. */
-function handleSignals({ io, next }: JournaledRun, journal: Journal, display: Display): Interrupt {
+function handleSignals({ io, next, plan }: JournaledRun, journal: Journal, display: Display): Interrupt {
+  const work = plan.steps.some(({ cleanup }) => cleanup)
+    ? 'the running steps and the cleanup'
+    : 'the running steps'
   return handleInterrupts(
     signal =>
       display.showNotice(
-        `${signal === 'SIGINT' ? 'Ctrl-C' : signal}: stops once the running steps end; repeat it to stop immediately`,
+        `${signal === 'SIGINT' ? 'Ctrl-C' : signal}: stops once ${work} end; repeat it to stop immediately`,
       ),
     signal => {
       journal.close()
@@ -208,7 +211,12 @@ function wrapWorld(
     async ask(question, answer) {
       display.suspend()
       try {
-        return await world.ask(question, answer)
+        // A signal ends the prompt. The cleanup that follows Ctrl-C may ask again, since the operator is still there.
+        return await world.ask(
+          question,
+          answer,
+          interrupt.stoppedBy() === 'SIGINT' ? undefined : interrupt.signal,
+        )
       } catch (error) {
         // The prompt consumes Ctrl-C, so forward the signal to the run.
         if (error instanceof Quit && error.exit === 'interrupted' && interrupt.stoppedBy() === undefined)
@@ -270,9 +278,11 @@ function chooseExitCode(
   if (wasFenced || (wasLeaseLost && run.outcome !== 'done')) return exits.locked
   // A step also counts as failed if nobody answered its prompt, or if the user cancelled its wait. If those are the only
   // failures, the cluster is fine, so do not exit with the code for a failed run.
-  const isUnanswered = (step: Step): boolean =>
-    run.steps.get(step.id)?.failure?.why === 'interrupted' &&
-    (isWaitOnlyStep(step) || step.run.some(op => 'ask' in op))
+  const isUnanswered = (step: Step): boolean => {
+    const { failure } = run.steps.get(step.id) ?? {}
+    if (failure?.why !== 'interrupted' || failure.declined) return false
+    return isWaitOnlyStep(step) || step.run.some(op => 'ask' in op)
+  }
   const failed = plan.steps.filter(({ id }) => run.steps.get(id)?.failure !== undefined)
   if (run.outcome === 'failed' && failed.every(isUnanswered)) {
     if (signal !== undefined) return exitCodeOfRun('stopped', signal)

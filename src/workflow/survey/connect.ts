@@ -65,7 +65,7 @@ export function connectWorld(options: WorldOptions): World {
     secret: masked,
     file: (file, sha256) => readFileIfChecksumMatches(pathOf(file), file, sha256),
     stream: range => streamFileRange({ ...range, file: pathOf(range.file) }),
-    ask: (question, answer) => promptOperator(question, answer, io),
+    ask: (question, answer, cancel) => promptOperator(question, answer, io, cancel),
     clock: io.clock,
     ...(io.simulation === undefined && detour === undefined && { maxPollPauseMs: MAX_POLL_PAUSE_MS }),
     redact,
@@ -93,18 +93,24 @@ function readFileIfChecksumMatches(path: string, displayName: string, sha256: Di
 }
 
 /** Prompts the operator, and repeats the prompt until the answer is one of the choices that the JSON schema allows. */
-async function promptOperator(question: string, schema: Json, io: Io): ReturnType<World['ask']> {
+async function promptOperator(
+  question: string,
+  schema: Json,
+  io: Io,
+  cancel?: AbortSignal,
+): ReturnType<World['ask']> {
   const userName = localUserName()
   const isBoolean = getProperty(schema, 'type') === 'boolean'
   const enumValues = getProperty(schema, 'enum')
-  const booleanChoices = isBoolean ? ['yes', 'no'] : undefined
-  const choices = Array.isArray(enumValues) ? enumValues.map(String) : booleanChoices
+  const listed = Array.isArray(enumValues) ? enumValues.map(String) : undefined
+  const isYesOrNo = isBoolean || listed?.join() === 'yes'
+  const choices = isYesOrNo ? ['yes', 'no'] : listed
   const choicesHint = choices === undefined ? '' : ` (${choices.join(' / ')})`
   for (;;) {
-    const typedAnswer = (await io.question(`${question}${choicesHint} `)).trim()
+    const typedAnswer = (await io.question(`${question}${choicesHint} `, cancel)).trim()
     if (choices === undefined) return { by: userName, answer: typedAnswer }
-    if (choices.includes(typedAnswer))
-      return { by: userName, answer: isBoolean ? typedAnswer === 'yes' : typedAnswer }
+    if (isYesOrNo && typedAnswer === 'no') return { by: userName, answer: false }
+    if (choices.includes(typedAnswer)) return { by: userName, answer: isBoolean || typedAnswer }
     io.err(`answer with ${choices.join(' or ')}, or press Ctrl-C to stop; the run can be resumed later\n`)
   }
 }

@@ -1,0 +1,108 @@
+/**
+ * Runs the `rescue` and `always` steps of groups that a failure or a stop request has cut short. The journal gets the list of
+ * these steps first, so a resume finishes the same cleanup. The scheduler runs the `always` steps of all other groups.
+ */
+import { groupByKey } from '../plan/collections.ts'
+import { stepIdWithoutHost } from '../plan/failing.ts'
+import type { HostName, Plan, Step, StepId } from '../plan/step.ts'
+import { findDueCleanup } from './dueCleanup.ts'
+import type { Recorder } from './recorder.ts'
+import { runStep } from './runStep.ts'
+import { findQuorumThatStepWouldBreak } from './schedule.ts'
+import type { StepContext } from './stepContext.ts'
+
+export class Cleanup {
+  private readonly plan: Plan
+  private readonly recorder: Recorder
+  private readonly context: StepContext
+  private readonly width: number
+  private readonly stepsByHost: ReadonlyMap<HostName, readonly Step[]>
+
+  constructor(plan: Plan, recorder: Recorder, context: StepContext, width: number) {
+    this.plan = plan
+    this.recorder = recorder
+    // A stop request is one of the reasons for a cleanup, so it must not cancel the cleanup's waits and retries.
+    this.context = { ...context, stop: new AbortController().signal }
+    this.width = width
+    this.stepsByHost = groupByKey(plan.steps, ({ host }) => host)
+  }
+
+  /** Cleans up on these hosts, or on all. No step may be running. */
+  async start(hosts?: readonly HostName[]): Promise<void> {
+    const { run, record } = this.recorder
+    const due = findDueCleanup(this.plan, run, host => (hosts?.includes(host) ?? true) && !this.isBusy(host))
+    const started = new Set(run.cleanup?.steps)
+    const steps = due.steps.map(({ id }) => id).filter(id => !started.has(id))
+    if (steps.length === 0) return
+    record({ kind: 'cleanup-started', steps, repeat: due.repeat.map(({ id }) => id) })
+    await this.runSteps(steps)
+  }
+
+  /**
+   * Finishes the cleanup of an earlier part of the run, then lets the groups begin again on the hosts that have not failed.
+   * @param assumed a step whose outcome the operator has just declared
+   */
+  async resume(assumed: StepId | undefined): Promise<void> {
+    const { recorder } = this
+    const { cleanup } = recorder.run
+    if (cleanup === undefined) return
+    await this.runSteps(cleanup.steps)
+    if (recorder.isHalted) return
+    const [repeat, failedHosts] = [new Set(cleanup.repeat), recorder.failing.hosts()]
+    const steps = this.plan.steps.filter(
+      ({ id, host }) => repeat.has(id) && id !== assumed && !failedHosts.includes(host),
+    )
+    recorder.record({ kind: 'steps-reopened', steps: steps.map(({ id }) => id) })
+  }
+
+  /** Runs one playbook step after another, each on its hosts at the same time unless it takes a member of a quorum down. */
+  private async runSteps(ids: readonly StepId[]): Promise<void> {
+    const wanted = new Set(ids)
+    const rounds: [Step, ...Step[]][] = []
+    for (const step of this.plan.steps.filter(({ id }) => wanted.has(id))) {
+      const round = rounds.at(-1)
+      const fits =
+        round && round.length < this.width && stepIdWithoutHost(round[0]) === stepIdWithoutHost(step)
+      if (fits && step.during.length === 0) round.push(step)
+      else rounds.push([step])
+    }
+    for (const round of rounds) await Promise.all(round.map(step => this.tryStep(step)))
+  }
+
+  private async tryStep(step: Step): Promise<void> {
+    const { plan, context } = this
+    const before = this.recorder.run.steps.get(step.id)
+    if (!before || before.state === 'done' || before.failure) return
+    if (!this.isNext(step) || this.isBusy(step.host, step)) return
+    if (step.during.length > 0) {
+      await context.cache.ask(
+        plan.quorums.flatMap(({ voters }) => voters.flatMap(({ member, up }) => [member, up])),
+      )
+      if (findQuorumThatStepWouldBreak(step, [], plan, context.cache)) return
+    }
+    await runStep(step, before, context)
+  }
+
+  /** A failed step ends its `rescue` or `always` on that host. After the `always`, it is too late for the `rescue`. */
+  private isNext(step: Step): boolean {
+    const isDone = ({ id }: Step): boolean => this.recorder.run.steps.get(id)?.state === 'done'
+    const steps =
+      this.stepsByHost.get(step.host)?.filter(({ cleanup }) => cleanup?.group === step.cleanup?.group) ?? []
+    const index = steps.indexOf(step)
+    return (
+      steps
+        .slice(0, index)
+        .every(earlier => earlier.cleanup?.part !== step.cleanup?.part || isDone(earlier)) &&
+      !steps.slice(index).some(isDone)
+    )
+  }
+
+  /** True if a command may still be at work on the host. A command that timed out or was aborted has been killed. */
+  private isBusy(host: HostName, except?: Step): boolean {
+    return (this.stepsByHost.get(host) ?? []).some(step => {
+      const { state, open, failure } = this.recorder.run.steps.get(step.id) ?? {}
+      const wasKilled = failure?.why === 'timeout' || (failure?.why === 'in-doubt' && failure.aborted)
+      return step !== except && state === 'in-doubt' && open !== undefined && !wasKilled
+    })
+  }
+}

@@ -1,0 +1,67 @@
+/** Decides which `rescue` and `always` steps are due in a run that cannot go on. Pure. */
+import { groupByKey } from '../plan/collections.ts'
+import type { HostName, Plan, Step, StepId } from '../plan/step.ts'
+import type { Run, StepRun } from './fold.ts'
+
+export interface DueCleanup {
+  /** The steps that are due and not done, in plan order. */
+  readonly steps: readonly Step[]
+  /** The steps that a resume has to repeat, since the cleanup takes away what they had prepared. */
+  readonly repeat: readonly Step[]
+}
+
+/**
+ * `always` is due on each host that began the group, and `rescue` if the group was also cut short there.
+ * A host with cleanup steps only, such as a balancer, has begun if any host has.
+ */
+export function findDueCleanup(
+  plan: Plan,
+  run: Run,
+  isChosen: (host: HostName) => boolean = () => true,
+): DueCleanup {
+  const cleanups = groupByKey(
+    plan.steps.filter(({ cleanup }) => cleanup),
+    ({ cleanup }) => cleanup?.group ?? '',
+  )
+  const blocking = listBlockingSteps(plan, run)
+  const memberships = plan.steps.flatMap(step => (step.within ?? []).map(group => ({ group, step })))
+  const bodies = groupByKey(memberships, ({ group }) => group)
+  const [due, repeat] = [new Set<Step>(), new Set<Step>()]
+  for (const [group, cleanupSteps] of cleanups) {
+    const body = (bodies.get(group) ?? []).map(({ step }) => step)
+    const bodyByHost = groupByKey(body, ({ host }) => host)
+    const cleanupByHost = groupByKey(cleanupSteps, ({ host }) => host)
+    for (const [host, steps] of cleanupByHost) {
+      const ownBody = bodyByHost.get(host)
+      if (!isChosen(host) || !(ownBody ?? body).some(({ id }) => hasBegun(run.steps.get(id)))) continue
+      const isCutShort = steps[0]?.needs.some(need => blocking.has(need)) === true
+      const open = steps.filter(
+        ({ id, cleanup }) =>
+          run.steps.get(id)?.state !== 'done' && (isCutShort || cleanup?.part === 'always'),
+      )
+      for (const step of open) due.add(step)
+      if (!isCutShort || open.length === 0) continue
+      for (const step of [...steps, ...(ownBody ?? [])]) repeat.add(step)
+      for (const step of body) if (!cleanupByHost.has(step.host)) repeat.add(step)
+    }
+  }
+  return {
+    steps: plan.steps.filter(step => due.has(step)),
+    repeat: plan.steps.filter(step => repeat.has(step) || (step.barrier && repeat.size > 0)),
+  }
+}
+
+function hasBegun(step: StepRun | undefined): boolean {
+  return step !== undefined && (step.state !== 'waiting' || (step.touched && !step.reopened))
+}
+
+/** Lists the unfinished steps, except for cleanup steps and barriers that merely have not had their turn. */
+function listBlockingSteps({ steps }: Plan, run: Run): ReadonlySet<StepId> {
+  const blocking = new Set<StepId>()
+  for (const { id, needs, cleanup, barrier } of steps) {
+    const { state, failure } = run.steps.get(id) ?? {}
+    const isWork = !cleanup && !barrier
+    if (state !== 'done' && (isWork || failure || needs.some(need => blocking.has(need)))) blocking.add(id)
+  }
+  return blocking
+}

@@ -1,0 +1,33 @@
+import { Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { localUserName } from '../../hosts/login/localUser.ts'
+import { getProperty } from '../../os/text.ts'
+import type { World } from '../../run/world.ts'
+import { replayJournal } from './openCommands.ts'
+import { formatRunArgument, type StoredRun } from './runFolder.ts'
+
+/**
+ * Gives the answer of `resume --answer` to the questions at which the run stopped, once each. The operator has seen no other
+ * question, so a later pause is asked as usual, and so is a question whose values have changed.
+ */
+export function answerOpenQuestions(world: World, run: StoredRun, answer: 'yes' | 'no', io: Io): World {
+  const open = [...replayJournal(run).steps.values()].flatMap(({ failure }) =>
+    failure?.why === 'interrupted' ? (failure.unanswered ?? []) : [],
+  )
+  if (open.length === 0)
+    throw new Quit(
+      'usage',
+      `run ${run.at.id} has no open question to answer`,
+      `runbook resume ${formatRunArgument(run.at, io.cwd)}`,
+    )
+  return {
+    ...world,
+    ask(question, schema, cancel) {
+      const index = open.indexOf(world.redact.text(question))
+      if (index < 0) return world.ask(question, schema, cancel)
+      open.splice(index, 1)
+      const yes = getProperty(schema, 'type') === 'boolean' || 'yes'
+      return Promise.resolve({ by: localUserName(), answer: answer === 'yes' && yes })
+    },
+  }
+}
