@@ -73,6 +73,7 @@ export const suites: readonly Suite[] = [
     env: { RUNS: process.env['RUNS'] ?? '200' },
   },
   { id: 'sim/fuzz', command: 'tsx test/simulation/fuzz/fuzz.ts' },
+  { id: 'sim/estimate', command: 'vitest run test/e2e/changes/estimate.test.ts', env: { ALL_CHANGES: '1' } },
   { id: 'sim/memory', command: 'tsx test/simulation/memory/backupMemory.ts' },
   { id: 'sim/team', command: 'vitest run test/e2e/team', env: { RUNBOOK_TEAM_LONG: '1' } },
   { id: 'sim/killed-drill', command: 'tsx test/lab/drills/drills.ts killed', env: longLab, needsBuild: true },

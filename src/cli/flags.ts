@@ -68,6 +68,9 @@ export const flags = {
   prune: booleanFlag('Also remove what is no longer in the playbook'),
   without: stringFlag('Skip these hosts or sites (d3,w1), and the steps that need them'),
   only: stringFlag('Limit the run to these hosts, roles or playbook steps (web,db1)'),
+  tags: { ...stringFlag("Only the playbook's steps that have one of these tags (web,config)"), alias: 't' },
+  'skip-tags': stringFlag("Skip the playbook's steps that have one of these tags"),
+  limit: { ...stringFlag("Only the hosts of this Ansible pattern (web,db1 or 'web*:!w3')"), alias: 'l' },
   'may-fail': numberFlag("Number of hosts on which the playbook's own steps may fail before the run stops"),
   'dry-run': booleanFlag('Show the plan and stop'),
   locked: booleanFlag('Only fetch the commits that runbook.lock pins'),
@@ -207,6 +210,7 @@ export const runFlags: readonly FlagName[] = [
 const LIST_FLAGS: readonly FlagName[] = [
   'without',
   'only',
+  'limit',
   'balancer',
   'managers',
   'workers',
@@ -226,4 +230,23 @@ export function findRepeatedListFlag(argv: readonly string[]): FlagName | undefi
   return LIST_FLAGS.find(
     name => argv.filter(arg => arg === `--${name}` || arg.startsWith(`--${name}=`)).length > 1,
   )
+}
+
+/** Joins the values of repeated `--tags` and `--skip-tags`, which Ansible adds up. The parser would keep only the last. */
+export function joinRepeatedTagFlags(argv: readonly string[]): readonly string[] {
+  if (!argv.includes('plan') && !argv.includes('apply')) return argv
+  const words: string[] = []
+  const positions = new Map<string, number>()
+  for (let i = 0; i < argv.length; i++) {
+    const [word = '', next = '-'] = argv.slice(i)
+    const [, flag, joined] = /^(--tags|--skip-tags|-t)(?:=(.*))?$/.exec(word) ?? []
+    if (flag === undefined || (joined === undefined && next.startsWith('-'))) words.push(word)
+    else {
+      const [name, value] = [flag === '-t' ? '--tags' : flag, joined ?? argv[++i] ?? '']
+      const position = positions.get(name)
+      if (position === undefined) positions.set(name, words.push(`${name}=${value}`) - 1)
+      else words[position] = [words[position], value].join()
+    }
+  }
+  return words
 }

@@ -1,6 +1,7 @@
 import { exits, Quit } from '../adapters/terminal/exit.ts'
 import { describeVersion } from '../adapters/terminal/package.ts'
 import { handleSignalsAsPid1 } from '../hosts/signals.ts'
+import { joinRepeatedTagFlags } from './flags.ts'
 import { parseSimpleArgs } from './plainArgs.ts'
 import { extractSetOptions, rememberSetOptions } from './setOptions.ts'
 import { describeIgnoredFlags } from './spellings.ts'
@@ -20,7 +21,7 @@ export async function start(argv: readonly string[]): Promise<number> {
       process.stdout.write(quickAnswer)
       return exits.ok
     }
-    const { words, set } = extractSetOptions(argv)
+    const { words, set } = extractSetOptions(joinRepeatedTagFlags(argv))
     process.stderr.write(describeIgnoredFlags(words))
     const plain = parseSimpleArgs(words)
     if (plain !== undefined) {

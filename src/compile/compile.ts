@@ -3,7 +3,7 @@ import { digest } from '../plan/canonical.ts'
 import { filterStepsKeepingDependencies } from '../plan/dependencies.ts'
 import type { Facts } from '../plan/fact.ts'
 import { MAJORITY_LOSS_CODE } from '../plan/majority.ts'
-import { comesFromPlaybook } from '../plan/only.ts'
+import { comesFromPlaybook, keepsProducts } from '../plan/only.ts'
 import { sortByDependencies } from '../plan/order.ts'
 import { listPlanQueries, uniqueQueries } from '../plan/refs.ts'
 import type { Digest, FactRef, Plan, Step, StepId } from '../plan/step.ts'
@@ -36,12 +36,13 @@ export function compilePlan(
     from: { playbook, facts: digest(Object.fromEntries(withoutVolatileOrSecretFacts(products, facts))) },
     hosts: Object.fromEntries(Object.entries(hosts).sort(([a], [b]) => (a < b ? -1 : 1))),
     quorums,
-    steps: only?.steps === undefined ? ordered : filterStepsKeepingDependencies(ordered, comesFromPlaybook),
+    steps: keepsProducts(only) ? ordered : filterStepsKeepingDependencies(ordered, comesFromPlaybook),
     ...(only && {
       only: {
         chosen: only.chosen,
         hosts: only.hosts,
         follow: customStepsProduct?.listUnselectedHandlers?.(topology, facts) ?? [],
+        ...(only.leftOut && { leftOut: only.leftOut }),
       },
     }),
   }

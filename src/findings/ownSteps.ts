@@ -1,3 +1,10 @@
+import {
+  MAX_EXPRESSION_ITEMS,
+  MAX_STEPS,
+  MAX_STEPS_MB,
+  MAX_VALUE_MB,
+  STEPS_PER_INCLUDE,
+} from '../plan/limits.ts'
 import { ACTION_KINDS } from '../plan/actionKinds.ts'
 import type { Pages } from './page.ts'
 
@@ -171,6 +178,12 @@ export const ownStepsPages = {
     title: 'A `forEach` loop creates steps without unique names',
     why: 'A `forEach` loop creates one step for each item, and each of these steps needs a unique name. runbook identifies steps by name, so that removing one item does not affect the others.',
     fix: 'Say in the name of the step what tells the items apart, as in `Account ${{ item.name }}`.',
+  },
+  RB0932: {
+    severity: 'error',
+    title: 'The playbook expands to too much',
+    why: `A plan is made in memory, so there are limits: ${MAX_STEPS} steps of your own, counted for each host and loop item, with ${MAX_STEPS_MB} MB of commands and file contents together; ${MAX_VALUE_MB} MB for one value; and ${MAX_EXPRESSION_ITEMS} list items that one expression makes or goes through. Loops in loops multiply, and so do files that include each other several times; there, each \`uses\` counts as ${STEPS_PER_INCLUDE} steps.`,
+    fix: 'Let one step do the work of many, such as a template or a command with a loop of its own. Send large files with `source`. Or split the playbook.',
   },
   RB0960: {
     severity: 'note',

@@ -182,6 +182,7 @@ export const packageFact: Fact<{ readonly version: string }> = {
 /** Tells whether a TCP port is in use. Reads the kernel's socket table, so that the host needs neither ss nor netstat. */
 export const listeningFact: Fact<{ readonly listening: boolean }> = {
   name: 'os.listening',
+  subject: (args, host) => `port ${formatJsonValue(getProperty(args, 'port'))} on ${host}`,
   about: 'Whether something listens on the TCP port args {port}: {listening}.',
   scope: 'cluster',
   probe: () => ({

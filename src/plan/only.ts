@@ -6,6 +6,16 @@ export function comesFromPlaybook({ kind }: Pick<Step, 'kind'>): boolean {
   return /^steps?\./.test(kind)
 }
 
+/** True if a selection keeps the steps of products, which have neither names nor tags in the playbook. */
+export function keepsProducts({
+  steps,
+  tags = ['all'],
+  skippedTags = [],
+}: { readonly [Key in 'steps' | 'tags' | 'skippedTags']?: readonly string[] } = {}): boolean {
+  const meansUntagged = (tag: string): boolean => tag === 'all' || tag === 'untagged'
+  return steps === undefined && tags.some(meansUntagged) && !skippedTags.some(meansUntagged)
+}
+
 /** Returns the hosts that are excluded from the plan for a reason other than `--only`, such as `--without`. */
 export function listMissingHosts({ without, only }: Pick<Plan, 'without' | 'only'>): readonly HostName[] {
   const hosts = without?.hosts ?? []

@@ -340,6 +340,8 @@ export interface PlanSelection {
   readonly hosts: readonly HostName[]
   /** The `onChange` steps that were not selected, but that a change on the selected hosts can trigger. */
   readonly follow: readonly ChangeHandler[]
+  /** With `--tags`, `--skip-tags` or `--limit`: the names of the steps, groups and products, and the hosts, that are not selected. */
+  readonly leftOut?: { readonly steps: readonly string[]; readonly hosts: readonly HostName[] }
 }
 
 /** An `onChange` step, such as a restart. `owed` is the name of the folder on the host that marks the step as pending. */

@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import { toUtf8 } from '../plan/encoding.ts'
+import { MAX_STEPS, STEPS_PER_INCLUDE } from '../plan/limits.ts'
 import { findClosestMatch, suggestName } from '../plan/nearest.ts'
 import type { HostName } from '../plan/step.ts'
 import type { NamedValues } from '../plan/valuesByFile.ts'
@@ -26,6 +27,8 @@ interface StepContext extends LocalFileAccess {
   readonly hostNames: readonly HostName[]
   readonly roles: { readonly [role: string]: readonly HostName[] }
   readonly report: ReportFinding
+  /** Number of steps resolved so far. Files that include each other several times multiply it. */
+  readonly resolved: { count: number }
 }
 
 export function resolveSteps(
@@ -90,8 +93,16 @@ export function resolveSteps(
     warnAboutCrlf,
     tree,
     folder: '',
+    resolved: { count: 0 },
   }
-  return steps.map((step, i) => resolveStep(step, ['steps', i], { hosts: hostNames, within: [] }, context))
+  return steps.flatMap((step, i) => {
+    if (context.resolved.count > MAX_STEPS) return []
+    const spec = resolveStep(step, ['steps', i], { hosts: hostNames, within: [] }, context)
+    if (context.resolved.count <= MAX_STEPS) return [spec]
+    const message = `with the files that '${spec.name}' uses, the playbook passes the limit of ${MAX_STEPS} steps`
+    report('RB0932', ['steps', i], message, 'include them less often')
+    return []
+  })
 }
 
 type InheritedSettings = Pick<StepSpec, 'hosts' | 'before' | 'after'> & {
@@ -112,7 +123,10 @@ function resolveStep(
   // Treat a misspelt `forEach` key as present, so that the loop variable `item` is not also reported as undefined.
   const forEach = step.forEach ?? (Object.keys(step).some(isMisspeltForEach) ? [] : undefined)
   const name = step.name ?? (uses === undefined ? path.join(' ') : stepNameFromFile(uses))
-  const used = uses === undefined ? undefined : loadStepFile(step, path, inherited.within, context)
+  context.resolved.count += uses === undefined ? 1 : STEPS_PER_INCLUDE
+  const isOverLimit = context.resolved.count > MAX_STEPS
+  const used =
+    uses === undefined || isOverLimit ? undefined : loadStepFile(step, path, inherited.within, context)
   const steps = uses === undefined ? step.steps : (used?.steps ?? [])
   const within = used === undefined ? inherited.within : [...inherited.within, used.file]
   reportMissingStepName(step, path, context)

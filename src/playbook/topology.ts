@@ -1,4 +1,4 @@
-import type { Host, HostName, Json, StoreAddress } from '../plan/step.ts'
+import type { Host, HostName, Json, PlanSelection, StoreAddress } from '../plan/step.ts'
 import type { FactSpec, StepSpec } from './steps.ts'
 
 type SecretReference = { readonly secret: string }
@@ -51,6 +51,12 @@ export interface SelectedScope {
   readonly hosts: readonly HostName[]
   /** Names of the selected steps and groups. If absent, all steps run, including built-in ones. */
   readonly steps?: readonly string[]
+  /** The tags of `--tags`, of which a step needs one. Built-in steps count as untagged. */
+  readonly tags?: readonly string[]
+  /** The tags of `--skip-tags`. */
+  readonly skippedTags?: readonly string[]
+  /** What `--tags`, `--skip-tags` and `--limit` leave out, for display. */
+  readonly leftOut?: PlanSelection['leftOut']
 }
 
 /** An offline bundle: images and packages for hosts that cannot reach a registry or package repository. */

@@ -39,6 +39,8 @@ export type Failure =
       readonly afterSeconds: number
       /** Explanation from the host, or advice for the operator. */
       readonly reason?: string
+      /** For a `waitFor` step: what it waited for, in words. Such a step has no commands. */
+      readonly awaited?: string
     }
   | (FailedOp & { readonly why: 'exit'; readonly code: number; readonly lastLines: OutputLines })
   | (FailedOp & { readonly why: 'fatal-line'; readonly line: string; readonly lastLines: OutputLines })

@@ -201,11 +201,7 @@ async function runAttempts(
       if (!mayRetry || !isRetryableFailure(error) || context.stop.aborted) throw error
       retries -= 1
       starts = 0
-      const delayMs = (step.retryDelaySeconds ?? RETRY_DELAY_SECONDS) * 1000
-      await context.unlessBroken(
-        waitUnlessStopped(context.world.clock.sleep(delayMs, context.stop), context.stop),
-      )
-      if (context.stop.aborted) throw error
+      if (!(await pauseBeforeRetry(step, context))) throw error
     }
     await readChecks(step.requires, context)
     attempt += 1
@@ -214,6 +210,13 @@ async function runAttempts(
     record({ kind: 'step-started', step: step.id, attempt })
     assertPreconditions(step, context)
   }
+}
+
+/** Returns false if a stop request has ended the pause. */
+async function pauseBeforeRetry(step: Step, { world, stop, unlessBroken }: StepContext): Promise<boolean> {
+  const delayMs = (step.retryDelaySeconds ?? RETRY_DELAY_SECONDS) * 1000
+  await unlessBroken(waitUnlessStopped(world.clock.sleep(delayMs, stop), stop))
+  return !stop.aborted
 }
 
 /** Runs a step's operations once and waits for its desired state. Throws if the attempt is known to have failed. */

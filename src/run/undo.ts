@@ -1,5 +1,6 @@
 import { factKey } from '../plan/fact.ts'
 import { PENDING_MARKERS_FACT } from '../plan/markers.ts'
+import { isKeptByRollback, stopsRollback } from '../plan/reversible.ts'
 import type { Plan, Step, StepId } from '../plan/step.ts'
 import type { Event } from './event.ts'
 import type { Run } from './fold.ts'
@@ -22,9 +23,10 @@ export function planRollback(plan: Plan, run: Run, events: readonly Event[]): Ro
       const state = run.steps.get(step.id)
       return state !== undefined && (state.touched || state.sent === true) && state.how !== 'already'
     })
+    .filter(step => !isKeptByRollback(step))
     .reverse()
     .sort((a, b) => (endOrder.get(b.id) ?? Infinity) - (endOrder.get(a.id) ?? Infinity) || 0)
-  const irreversibleIndex = touched.findIndex(step => step.undo === undefined)
+  const irreversibleIndex = touched.findIndex(stopsRollback)
   const reversible = irreversibleIndex === -1 ? touched : touched.slice(0, irreversibleIndex)
   const leftBehind = new Set(reversible.flatMap(({ leaves = [] }) => leaves.map(factKey)))
   const handlersToRerun = plan.steps.filter(({ undo }) =>

@@ -1,6 +1,7 @@
 import type { Unreachable } from '../hosts/session.ts'
 import { checkHolds } from '../plan/check.ts'
 import { factKey, type Facts } from '../plan/fact.ts'
+import { comesFromPlaybook } from '../plan/only.ts'
 import { showCheck } from '../plan/show.ts'
 import type { Check, FactRef, Json, Step } from '../plan/step.ts'
 import type { Failure } from './event.ts'
@@ -89,7 +90,13 @@ export async function waitUntil(
     const deadEnd = failing.find(check => findDeadEnd(check, observed.facts, context) !== undefined)
     deadEndSinceMs = deadEnd && (deadEndSinceMs ?? nowMs)
     if (nowMs >= Math.min(deadlineMs(), (deadEndSinceMs ?? Infinity) + DEAD_END_MS) || lockedOutCheck)
-      return describeUnmetCheck(lockedOutCheck ?? deadEnd ?? firstFailing, observed, elapsedSeconds, context)
+      return describeUnmetCheck(
+        step,
+        lockedOutCheck ?? deadEnd ?? firstFailing,
+        observed,
+        elapsedSeconds,
+        context,
+      )
     const value = observed.facts.get(factKey(firstFailing))
     const status = JSON.stringify([firstFailing, value ?? null])
     if (status !== lastStatus) {
@@ -128,6 +135,7 @@ export async function waitUntil(
 }
 
 function describeUnmetCheck(
+  step: Step,
   check: Check,
   observed: Observed,
   elapsedSeconds: number,
@@ -144,7 +152,15 @@ function describeUnmetCheck(
     return { why: 'unobservable', host: check.host, detail, help: HELP }
   }
   const reason = findDeadEnd(check, observed.facts, context) ?? explainFactValue(check, value, context)
-  const failure: Failure = { why: 'goal-not-met', check, seen: value, afterSeconds: elapsedSeconds }
+  const subject = context.world.facts.get(check.fact)?.subject?.(check.args, check.host)
+  const awaited = comesFromPlaybook(step) && isWaitOnlyStep(step) && { awaited: subject ?? check.fact }
+  const failure: Failure = {
+    why: 'goal-not-met',
+    check,
+    seen: value,
+    afterSeconds: elapsedSeconds,
+    ...awaited,
+  }
   return reason === undefined ? failure : { ...failure, reason }
 }
 

@@ -20,7 +20,11 @@ export function classifySimulatedRunOutcome(
 ): CaseOutcome {
   if (result.run.outcome === 'done') {
     const actualState = serializeSimulationWithoutJobsAndTimestamps(result.simulation)
-    return actualState === expectedState
+    // A rescue runs only after a failure, so the undisturbed run lacks what it leaves on the hosts.
+    const wasRescued = plan.steps.some(
+      ({ id, cleanup }) => cleanup?.part === 'rescue' && result.run.steps.get(id)?.touched,
+    )
+    return wasRescued || actualState === expectedState
       ? { kind: 'recovered' }
       : { kind: 'diverged', where: describeFirstDifference(expectedState, actualState) }
   }

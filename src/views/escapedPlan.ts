@@ -24,11 +24,13 @@ function escapeSelectedNamesForDisplay({
   chosen: selectedNames,
   hosts,
   follow: deferredHandlers,
+  leftOut,
 }: PlanSelection): PlanSelection {
   return {
     chosen: selectedNames.map(escapeToOneLine),
     hosts,
     follow: deferredHandlers.map(handler => ({ ...handler, name: escapeToOneLine(handler.name) })),
+    ...(leftOut && { leftOut: { ...leftOut, steps: leftOut.steps.map(escapeToOneLine) } }),
   }
 }
 

@@ -40,6 +40,11 @@ export function estimateCriticalPath(steps: readonly Step[], durations?: Paces):
   return path
 }
 
+/** Returns a step that takes no time and no host. The step stays in the schedule, because it still orders the steps around it. */
+export function withoutWork(step: Step): Step {
+  return { ...step, barrier: true, takes: { p50Seconds: 0, p90Seconds: 0 } }
+}
+
 /** Simulates the schedule and returns the step that ends last, or undefined if there are no steps. */
 function scheduleSteps(
   steps: readonly Step[],
@@ -48,7 +53,8 @@ function scheduleSteps(
   const scheduledById = new Map<StepId, ScheduledStep>()
   const lastByResource = new Map<string, ScheduledStep>()
   let last: ScheduledStep | undefined
-  for (const step of steps) {
+  for (const planned of steps) {
+    const step = planned.cleanup?.part === 'rescue' ? withoutWork(planned) : planned
     const resources = listExclusiveResources(step)
     const findBlocker = (resource: string): ScheduledStep | undefined => {
       const scheduled = lastByResource.get(resource)

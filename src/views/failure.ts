@@ -1,5 +1,7 @@
 import { canonicalJson } from '../plan/canonical.ts'
+import { isObject, matchesSubset } from '../plan/check.ts'
 import { showCheck } from '../plan/show.ts'
+import type { Json } from '../plan/step.ts'
 import type { Failure } from '../run/event.ts'
 import { collapseMultilineArguments, formatDuration } from './layout.ts'
 
@@ -16,6 +18,8 @@ export function describeFailure(failure: Failure): string {
     case 'diverged':
       return `not where the plan left it: ${failure.detail}`
     case 'goal-not-met':
+      if (failure.awaited !== undefined)
+        return `waited ${formatDuration(failure.afterSeconds)} for ${failure.awaited}: ${failure.reason ?? describeMismatch(failure.check.is, failure.seen)}`
       return `every command ended well, yet after ${formatDuration(failure.afterSeconds)} this is not so: ${showCheck(failure.check)}`
     case 'exit':
       return `exit code ${failure.code} on ${failure.host}`
@@ -28,6 +32,19 @@ export function describeFailure(failure: Failure): string {
   }
 }
 
+/** Describes an answer that differs from the expected one, as in 'not listening' or 'status 503, expected 200'. */
+function describeMismatch(expected: Json, seen: Json): string {
+  if (!isObject(expected) || !isObject(seen)) return 'nothing there'
+  return Object.entries(expected)
+    .filter(([name, value]) => !matchesSubset(value, seen[name]))
+    .map(([name, value]) =>
+      value === true
+        ? `not ${name}`
+        : `${name} ${JSON.stringify(seen[name] ?? null)}, expected ${JSON.stringify(value)}`,
+    )
+    .join('; ')
+}
+
 export function listFailureDetails(failure: Failure): readonly string[] {
   switch (failure.why) {
     case 'unreachable':
@@ -37,6 +54,7 @@ export function listFailureDetails(failure: Failure): readonly string[] {
       return [`help: ${failure.help}`]
     case 'diverged':
     case 'goal-not-met':
+      if ('awaited' in failure) return []
       return [
         ...('reason' in failure ? [`because:  ${failure.reason}`] : []),
         `expected: ${showCheck(failure.check)}`,

@@ -1,4 +1,4 @@
-import { pluralize, truncate, formatDuration, type Paint } from './layout.ts'
+import { pluralize, truncate, formatDuration, type Paint, wrapText } from './layout.ts'
 
 export interface ProgressRow {
   readonly title: string
@@ -50,14 +50,19 @@ export interface FrameOptions {
   readonly nowMs: number
   readonly sinceMs: number
   readonly remainingSeconds?: number
-  /** A notice to show below the progress bar. */
+  /** A notice for the last lines, next to the cursor. */
   readonly notice?: string
   readonly glyphs: Glyphs
   readonly paint: Paint
 }
 
 export function renderProgressFrame(rows: readonly ProgressRow[], options: FrameOptions): readonly string[] {
-  const height = Math.max(3, options.rows - 1)
+  const { notice, paint, columns } = options
+  const noticeLines = notice === undefined ? [] : wrapText(notice, columns - 1, '  ').map(paint.yellow)
+  return [...renderSteps(rows, Math.max(3, options.rows - 1 - noticeLines.length), options), ...noticeLines]
+}
+
+function renderSteps(rows: readonly ProgressRow[], height: number, options: FrameOptions): readonly string[] {
   // Try decreasing levels of detail until the frame fits the terminal.
   const levels: readonly DetailLevel[] = [
     { outputLines: 3, sections: 'all' },
@@ -100,7 +105,6 @@ function renderAtDetailLevel(
       columns - 1,
     )
   const lines: string[] = [renderProgressBar(rows, options)]
-  if (options.notice !== undefined) lines.push(paint.yellow(truncate(options.notice, columns - 1)))
   if (level.sections !== 'all' && finishedSections.length > 0)
     lines.push(paint.green(`${glyphs.done} ${pluralize(finishedSections.length, 'section')} done`))
   for (const section of sections) {

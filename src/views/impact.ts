@@ -1,6 +1,7 @@
 import { isPlaybookAction } from '../plan/effects.ts'
 import { computeQuorumMargins, type Margin } from '../plan/quorum.ts'
 import { isRehearsalClean, summarizeRehearsal } from '../plan/rehearsed.ts'
+import { stopsRollback } from '../plan/reversible.ts'
 import type { Step } from '../plan/step.ts'
 import { escapeToOneLine } from '../plan/visible.ts'
 import { formatStepNumbers } from './groupSteps.ts'
@@ -13,6 +14,7 @@ import {
   listPendingSteps,
 } from './overview.ts'
 import { describeQuorumFailureTolerance } from './quorumText.ts'
+import { getStepPosition } from './stepLookup.ts'
 import type { PlanReport } from './text.ts'
 import { groupBy } from './lists.ts'
 
@@ -60,9 +62,12 @@ export function listPlanImpacts(report: PlanReport): readonly ImpactLine[] {
   // Assume that an irreversible user-defined step may also interrupt a service. A playbook can declare only one risk per
   // step, so its author had no way to state both.
   const mayInterrupt = irreversible.some(({ steps: [step] }) => isPlaybookAction(step))
+  const withoutUndo = changes
+    .filter(entry => !irreversible.includes(entry))
+    .flatMap(({ steps }) => steps.filter(stopsRollback))
   const harmless = [
     ...(interruptions.length === 0 && !mayInterrupt ? ['interrupts nobody'] : []),
-    ...(irreversible.length === 0 ? ['nothing is irreversible'] : []),
+    ...(irreversible.length + withoutUndo.length === 0 ? ['nothing is irreversible'] : []),
   ].join('; ')
   const caveat = hasOwnCommands ? ", unless the playbook's own commands do more than they declare" : ''
   const note = (label: string): ImpactLine => ({ severity: 'note', label, text: '' })
@@ -71,9 +76,17 @@ export function listPlanImpacts(report: PlanReport): readonly ImpactLine[] {
     ...listIrreversible(report, irreversible),
     ...(mayInterrupt ? [note("the playbook's irreversible steps may also interrupt a service")] : []),
     ...(harmless === '' ? [] : [note(harmless + caveat)]),
+    ...(withoutUndo.length === 0 ? [] : [note(describeRollbackLimit(report, withoutUndo))]),
     ...listQuorumChanges(report),
     ...listRehearsalResultLines(report),
   ]
+}
+
+function describeRollbackLimit({ plan }: PlanReport, withoutUndo: readonly Step[]): string {
+  const last = withoutUndo.reduce((max, { id }) => Math.max(max, getStepPosition(plan, id)), 0)
+  return withoutUndo.length === 1
+    ? `rollback stops at step ${last}, which has no undo`
+    : `rollback stops at ${withoutUndo.length} steps that have no undo; the last is step ${last}`
 }
 
 function listInterruptedServices(

@@ -12,6 +12,7 @@ import {
   type DurationEstimate,
   estimateTotalDurationOfSteps,
   type CriticalStep,
+  withoutWork,
 } from './estimate.ts'
 import { summarizePath } from './criticalPath.ts'
 import { formatMinutes, pluralize } from './layout.ts'
@@ -74,7 +75,7 @@ export function describeCriticalPathAndEstimateSource(report: PlanReport): strin
 
 function listStepsToSchedule(report: PlanReport): readonly Step[] {
   const pending = new Set(listPendingSteps(report))
-  return report.plan.steps.filter(step => pending.has(step) || step.barrier)
+  return report.plan.steps.map(step => (pending.has(step) ? step : withoutWork(step)))
 }
 
 export function formatStepDependencies({ plan }: PlanReport, { needs }: Step, idQuote = ''): string {

@@ -1,13 +1,23 @@
 import { listPendingHandlers } from '../plan/only.ts'
-import type { ChangeHandler } from '../plan/step.ts'
+import type { ChangeHandler, Plan } from '../plan/step.ts'
 import { formatHostRanges } from './hostRanges.ts'
 import type { PlanReport } from './text.ts'
 import { groupBy } from './lists.ts'
 
-/** Describes the onChange handlers that a run limited by `--only` triggers but does not run. The next full apply runs them. */
+/** Names what `--tags`, `--skip-tags` and `--limit` leave out. */
+export function describeUnselected({ only }: Plan): readonly string[] {
+  const { steps = [], hosts = [] } = only?.leftOut ?? {}
+  return [
+    ...(steps.length === 0 ? [] : [`steps left out: ${steps.join('; ')}`]),
+    ...(hosts.length === 0 ? [] : [`hosts left out: ${formatHostRanges(hosts)}`]),
+  ]
+}
+
+/** Describes what a selection leaves out, and the onChange handlers that it triggers but leaves to the next full apply. */
 export function describeDeferredHandlers({ plan, outlooks }: PlanReport): readonly string[] {
   const { sure: certain, may: possible } = listPendingHandlers(plan, outlooks)
   return [
+    ...describeUnselected(plan),
     ...(certain.length === 0 ? [] : [`left for the next apply: ${formatHandlerNamesWithHosts(certain)}`]),
     ...(possible.length === 0
       ? []

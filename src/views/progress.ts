@@ -8,7 +8,7 @@ import {
 } from 'listr2'
 import type { Plan, Step, StepId } from '../plan/step.ts'
 import type { Event, StepResult } from '../run/event.ts'
-import { estimateTotalDurationOfSteps } from './estimate.ts'
+import { estimateTotalDurationOfSteps, withoutWork } from './estimate.ts'
 import { describeFailure } from './failure.ts'
 import { asciiGlyphs, renderProgressFrame, type ProgressRow, unicodeGlyphs } from './frame.ts'
 import type { Paint } from './layout.ts'
@@ -176,12 +176,12 @@ function estimateTimeLeft(
   steps: readonly StepProgress[],
   nowMs: number,
 ): { readonly remainingSeconds?: number } {
-  const unfinished = steps.filter(({ result }) => result === undefined)
-  const remainingWork = unfinished.map(({ step, startedMs = nowMs }) => {
+  const remainingWork = steps.map(({ step, result, startedMs = nowMs }) => {
+    if (result !== undefined) return withoutWork(step)
     const p50Seconds = Math.max(1, step.takes.p50Seconds - (nowMs - startedMs) / 1000)
     return { ...step, takes: { ...step.takes, p50Seconds } }
   })
-  return unfinished.length === 0
+  return steps.every(({ result }) => result !== undefined)
     ? {}
     : { remainingSeconds: estimateTotalDurationOfSteps(remainingWork).p50Seconds }
 }

@@ -4,11 +4,11 @@ import type { Plan, Step } from '../plan/step.ts'
 import type { Failure, StepResult } from '../run/event.ts'
 import type { Fidelity } from '../run/fidelity.ts'
 import type { Run } from '../run/fold.ts'
-import { describeCleanup } from './cleanup.ts'
 import { describeWhereRunSpentMostTime } from './criticalPath.ts'
 import { formatStepsRunVersusPlanned } from './fidelity.ts'
 import { listFailureDetails, describeFailure, getFailureOutputTail } from './failure.ts'
 import { pluralize, formatDuration, noPaint, type Paint, alignColumns, wrapText } from './layout.ts'
+import { describeUnselected } from './pendingHandlers.ts'
 import { isMajorityUnknown, formatQuorumRow } from './quorumText.ts'
 import { escapePlanForDisplay } from './escapedPlan.ts'
 import type { WorkflowCommand } from './workflowCommand.ts'
@@ -24,6 +24,8 @@ export interface RunReport {
   readonly fidelity?: Fidelity
   /** The output of the steps whose output is a result, by the id of the step. */
   readonly results?: ReadonlyMap<string, readonly string[]>
+  /** Lines about the `rescue` and `always` steps that have run or are still due. */
+  readonly cleanup?: readonly string[]
   readonly next: string
 }
 
@@ -57,7 +59,9 @@ export function renderRunSummary(rawReport: RunReport, paint: Paint = noPaint): 
       ({ step, quorum, up, members }) =>
         `held back: ${step} would take ${quorum} (${up} of ${members} up) below its majority`,
     ),
-    ...describeCleanup(plan, run).flatMap(line => wrapText(line, paint.columns, '  ')),
+    ...[...(report.cleanup ?? []), ...describeUnselected(plan)].flatMap(line =>
+      wrapText(line, paint.columns, '  '),
+    ),
     ...renderExcludedHosts(plan, paint),
     ...renderReasonsForAllowingQuorumLoss(plan),
   ]

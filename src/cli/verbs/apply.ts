@@ -19,7 +19,7 @@ import { resolveApplyInput, requireSamePlan, describePlanChanges } from '../../w
 import { loadValidPlaybook } from '../../workflow/survey/load.ts'
 import { applyMayFailFlag } from '../../workflow/survey/mayFail.ts'
 import { getWithoutAndOnlyFlagValues } from '../../workflow/survey/onlyFlag.ts'
-import { type PlanScopeFlags, pickScopeFlags } from './nextFlags.ts'
+import { type PlanScopeFlags, mergeSelectionFlags, pickScopeFlags } from './nextFlags.ts'
 
 export interface ApplyArgs extends RunArgs, PlanScopeFlags {
   readonly file: string
@@ -33,7 +33,8 @@ export interface ApplyArgs extends RunArgs, PlanScopeFlags {
   readonly brief?: boolean
 }
 
-export async function apply(args: ApplyArgs, io: Io): Promise<number> {
+export async function apply(typed: ApplyArgs, io: Io): Promise<number> {
+  const args = mergeSelectionFlags(typed, io.cwd)
   if (!args.dryRun && !args.yes && !io.interactive) {
     throw new Quit(
       'usage',

@@ -1,3 +1,7 @@
+import { readFileSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { Quit } from '../../adapters/terminal/exit.ts'
+
 export interface PlanScopeFlags {
   /** If true, the plan also removes cluster members that are no longer in the playbook. */
   readonly prune?: boolean
@@ -5,6 +9,10 @@ export interface PlanScopeFlags {
   readonly without?: string
   /** Comma-separated hosts, roles and step names to restrict the plan to. */
   readonly only?: string
+  readonly tags?: string
+  readonly skipTags?: string
+  /** An Ansible host pattern, or '@FILE' with one pattern on each line. */
+  readonly limit?: string
   /** Number of hosts on which user-defined steps may fail before the run stops. */
   readonly mayFail?: number
 }
@@ -12,4 +20,35 @@ export interface PlanScopeFlags {
 /** Picks the flags that an advised command repeats. */
 export function pickScopeFlags({ prune, without, only, mayFail }: PlanScopeFlags) {
   return { prune, without, only, mayFail }
+}
+
+/** Turns `--tags`, `--skip-tags` and `--limit` into terms of `--only`, which saved plans, resumes and advice keep. */
+export function mergeSelectionFlags<Args extends PlanScopeFlags>(args: Args, cwd: string): Args {
+  const split = (flag: string, list: string | undefined): readonly string[] => {
+    const words = (list ?? '').split(/[,\n]/).flatMap(word => word.trim() || [])
+    if (list === undefined || words.length > 0) return words
+    throw new Quit('usage', `--${flag} is empty`, 'list at least one name, or leave the flag out')
+  }
+  const limit = split(
+    'limit',
+    args.limit?.startsWith('@') ? readHostList(args.limit.slice(1), cwd) : args.limit,
+  )
+  const terms = [
+    ...split('tags', args.tags).map(tag => `tag:${tag}`),
+    ...split('skip-tags', args.skipTags).map(tag => `skip-tag:${tag}`),
+    ...(limit.length === 0 ? [] : [`limit:${limit.join(':')}`]),
+  ]
+  return terms.length === 0 ? args : { ...args, only: [args.only ?? [], terms].flat().join(',') }
+}
+
+function readHostList(file: string, cwd: string): string {
+  try {
+    return readFileSync(resolve(cwd, file), 'utf8')
+  } catch {
+    throw new Quit(
+      'usage',
+      `--limit: the file '${file}' cannot be read`,
+      'name a file with one host on each line',
+    )
+  }
 }

@@ -32,7 +32,7 @@ import { addPlaybookFindings } from '../../workflow/survey/playbookFindings.ts'
 import { addSafetyFindings } from '../../workflow/survey/quorumGuard.ts'
 import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/survey/readHosts.ts'
 import { compilePlanOffline, type Survey } from '../../workflow/survey/survey.ts'
-import { type PlanScopeFlags, pickScopeFlags } from './nextFlags.ts'
+import { type PlanScopeFlags, mergeSelectionFlags, pickScopeFlags } from './nextFlags.ts'
 
 export interface PlanArgs extends PlanDetailFlags, PlanScopeFlags {
   readonly file: string
@@ -55,7 +55,8 @@ export interface PlanArgs extends PlanDetailFlags, PlanScopeFlags {
   readonly runsDir?: string
 }
 
-export async function plan(args: PlanArgs, io: Io): Promise<number> {
+export async function plan(typed: PlanArgs, io: Io): Promise<number> {
+  const args = mergeSelectionFlags(typed, io.cwd)
   const loaded = await loadValidPlaybook(args.file, io, args.prune, args.without, args.only)
   const playbook = applyMayFailFlag(loaded, args.mayFail)
   validatePlanFlags(args)

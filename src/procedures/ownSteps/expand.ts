@@ -53,6 +53,7 @@ import { listPathsCreatedOnHost } from './createdPaths.ts'
 import { addDrainSteps } from './drain.ts'
 import { mergeDuplicateFindings } from './duplicateFindings.ts'
 import { adviseOnFailedFact } from './failedFacts.ts'
+import { createByteCounter, expandWithinLimits } from './limits.ts'
 import { attachFailedHostLimitsToSteps } from './mayFail.ts'
 import { locatePendingMarkersOfHandler, addTriggerMarkers } from './onChange.ts'
 import { isLocationInSelectedSteps, splitIntoSelectedAndOtherSteps } from './only.ts'
@@ -133,7 +134,7 @@ export function expandSteps(topology: Topology, facts: Facts): Expansion {
   const recent = expansionCache.get(topology) ?? []
   const cached = recent.find(entry => entry.inputsKey === inputsKey)
   if (cached !== undefined) return cached.expansion
-  const expansion = expandStepsUncached(topology, facts)
+  const expansion = expandWithinLimits(() => expandStepsUncached(topology, facts))
   expansionCache.set(topology, [...recent.slice(-1), { inputsKey, expansion }])
   return expansion
 }
@@ -153,7 +154,7 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
     host: HostName,
     { message, missingQuery }: UndecidedError,
   ): void => {
-    if (isLocationInSelectedSteps(path, host, entries, topology.only))
+    if (isLocationInSelectedSteps(path, host, topology))
       undecided.push({ path, host, asked: missingQuery?.host ?? host, why: message })
   }
   const pathOf = (host: HostName, name: string): KeyPath => [
@@ -163,13 +164,14 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
   const scopeOf = (host: HostName): Scope => scopes.of(host)
   const instances = expandLoops(specs, { language, scopeOf, pathOf, reportError, reportUndecided })
   const slugOf = createStepSlugLookup(instances)
+  const countBytes = createByteCounter()
   const expand = (instance: StepInstance, otherEntries: readonly ExpandedEntry[] = []): ExpandedEntry => {
     const { entry, name, items, scopes: hostScopes } = instance
     const { spec, path } = entry
     const slug = slugOf(instance)
     // Skip a step that does not have exactly one action. Validation reports that error.
     if (listActions(spec).length !== 1) return { ...entry, name, items, slug, steps: [] }
-    const built = selectTargetHosts(entry, topology.only?.hosts).flatMap(host => {
+    const buildOn = (host: HostName) => {
       const scope = hostScopes.get(host)
       if (scope === undefined) return []
       try {
@@ -189,7 +191,10 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
         reportError([...path, ...error.path], error)
         return []
       }
-    })
+    }
+    const built = selectTargetHosts(entry, topology.only?.hosts).flatMap(host =>
+      countBytes(entry, buildOn(host)),
+    )
     const disruptions = new Map(
       built.flatMap(({ step, draft }) => (draft.disruptions?.length ? [[step.id, draft.disruptions]] : [])),
     )
@@ -212,14 +217,14 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
   }
   const { chosen, others: unselectedEntries } = splitIntoSelectedAndOtherSteps(
     addTriggerMarkers(made, topology.name),
-    topology.only,
+    topology,
   )
   const withDrains = addDrainSteps(chosen, topology, readerOn, error => reportError(error.path, error))
   const findings = errors.flatMap(({ path, error }) => {
     if (!(error instanceof FailedFactError)) return [toFinding(path, error, error.help)]
     // A fact may fail as long as `--only` leaves out the steps that use it.
     const hosts = topology.only?.hosts ?? Object.keys(topology.hosts)
-    if (!hosts.some(host => isLocationInSelectedSteps(path, host, entries, topology.only))) return []
+    if (!hosts.some(host => isLocationInSelectedSteps(path, host, topology))) return []
     return [toFinding(path, error, adviseOnFailedFact(error, path, made))]
   })
   return {

@@ -1,22 +1,33 @@
+import { getOrCompute } from '../../plan/cached.ts'
 import type { HostName } from '../../plan/step.ts'
-import type { SelectedScope } from '../../playbook/topology.ts'
-import type { StepEntry } from '../../steps/entries.ts'
+import type { StepSpec } from '../../playbook/steps.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { listStepEntries, type StepEntry } from '../../steps/entries.ts'
+import { selectSteps } from '../../steps/selection.ts'
 import type { ExpandedEntry } from './expand.ts'
 
-/** True if `--only` names the step or an enclosing group, or names no steps at all. */
-export function isSelectedByName({ spec, groups }: StepEntry, { steps }: SelectedScope): boolean {
-  return steps === undefined || [...groups, spec].some(({ name }) => steps.includes(name))
+const selectionCache = new WeakMap<Topology, ReadonlySet<StepSpec>>()
+
+function isSelected({ spec }: StepEntry, topology: Topology): boolean {
+  return getOrCompute(selectionCache, topology, () => selectSteps(topology.steps ?? [], topology.only)).has(
+    spec,
+  )
 }
 
 export function splitIntoSelectedAndOtherSteps(
   expanded: readonly ExpandedEntry[],
-  selection: SelectedScope | undefined,
+  topology: Topology,
 ): { readonly chosen: readonly ExpandedEntry[]; readonly others: readonly ExpandedEntry[] } {
-  if (selection === undefined) return { chosen: expanded, others: [] }
-  const filterSteps = (isSelected: boolean): readonly ExpandedEntry[] =>
+  const { only } = topology
+  if (only === undefined)
+    return {
+      chosen: expanded.filter(entry => isSelected(entry, topology)),
+      others: expanded.filter(entry => !isSelected(entry, topology)),
+    }
+  const filterSteps = (isWanted: boolean): readonly ExpandedEntry[] =>
     expanded.flatMap(entry => {
       const steps = entry.steps.filter(
-        ({ host }) => (isSelectedByName(entry, selection) && selection.hosts.includes(host)) === isSelected,
+        ({ host }) => (isSelected(entry, topology) && only.hosts.includes(host)) === isWanted,
       )
       return steps.length === 0 ? [] : [{ ...entry, steps }]
     })
@@ -27,14 +38,15 @@ export function splitIntoSelectedAndOtherSteps(
 export function isLocationInSelectedSteps(
   path: StepEntry['path'],
   host: HostName,
-  entries: readonly StepEntry[],
-  selection: SelectedScope | undefined,
+  topology: Topology,
 ): boolean {
-  if (selection === undefined) return true
-  if (!selection.hosts.includes(host)) return false
+  const { only, steps = [] } = topology
+  if (only === undefined) return true
+  if (!only.hosts.includes(host)) return false
   // A problem in a group concerns every step inside the group.
-  const stepPath = path.slice(0, path.findLastIndex((_, i) => path[i - 1] === 'steps') + 1)
-  return entries.some(
-    entry => isSelectedByName(entry, selection) && stepPath.every((key, i) => key === entry.path[i]),
+  const isStepIndex = (_: unknown, i: number): boolean => /^(steps|rescue|always)$/.test(String(path[i - 1]))
+  const stepPath = path.slice(0, path.findLastIndex(isStepIndex) + 1)
+  return listStepEntries(steps).some(
+    entry => isSelected(entry, topology) && stepPath.every((key, i) => key === entry.path[i]),
   )
 }

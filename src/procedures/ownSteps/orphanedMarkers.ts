@@ -25,8 +25,9 @@ function findOrphanedMarkers(
 ): readonly { readonly host: HostName; readonly step: string; readonly run: string }[] {
   const queries = listPendingHandlerQueries(topology)
   if (queries.length === 0) return []
+  const { selectedEntries, unselectedEntries } = expandSteps(topology, facts)
   const expectedMarkers = new Set(
-    expandSteps(topology, facts).selectedEntries.flatMap(({ slug, spec: { hosts, onChange, drain } }) =>
+    [...selectedEntries, ...unselectedEntries].flatMap(({ slug, spec: { hosts, onChange, drain } }) =>
       onChange === undefined && drain === undefined
         ? []
         : hosts.flatMap(host => ['', '+boot'].map(end => `${slug}@${host}${end}`)),

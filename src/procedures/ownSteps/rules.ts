@@ -73,7 +73,10 @@ export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
     ...entries.flatMap(({ spec, path }) => validateStepShape(spec, path)),
     ...groups.flatMap(({ spec, path }) => rejectStepOnlyKeysOnGroup(spec, path)),
     ...groups.flatMap(group => validateDrain(group, topology)),
-    ...findIdCollisions(expansion.selectedEntries),
+    ...findIdCollisions([
+      ...expansion.selectedEntries,
+      ...(topology.only ? [] : expansion.unselectedEntries),
+    ]),
     ...entries.flatMap(entry => validateOnChange(entry, entries)),
     ...entries.flatMap(reportUnderstatedRiskOfDeletion),
     ...findUrlPasswords(expansion.selectedEntries),

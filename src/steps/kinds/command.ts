@@ -27,7 +27,7 @@ const MAX_OUTPUT_CHARS = 2_000
 /** Runs a read-only check command from the playbook. Its output is recorded only if the check expects one. */
 export const commandFact: Fact = {
   name: 'step.command',
-  subject: (_, host) => `what the goal's command says on ${host}`,
+  subject: (_, host) => `the check's command on ${host}`,
   about:
     "How the playbook's own read-only command ends, args {argv, env?, output?}: {exit}, and {exit, output} if an output is expected.",
   scope: 'cluster',

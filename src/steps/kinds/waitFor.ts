@@ -31,6 +31,10 @@ export const portFact: Fact = {
 export const httpFact: Fact = {
   name: 'step.http',
   subject: (args, host) => `${formatJsonValue(getProperty(args, 'url'))}, seen from ${host}`,
+  reason: answer =>
+    getProperty(answer, 'status') === 0
+      ? 'no HTTP answer (refused, timed out, or an untrusted certificate)'
+      : undefined,
   about:
     'The HTTP status of args {url}, as seen from the host: {status}; 0: no answer. args {insecure}: accept any certificate.',
   scope: 'cluster',

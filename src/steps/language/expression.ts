@@ -21,6 +21,7 @@ import { HOST_TYPES, MACHINE_TYPES, type Scope } from './scope.ts'
 import { listFailedInputs } from './failedInputs.ts'
 import { registerFunctions } from './functions.ts'
 import { getLoadedInterpreter } from './interpreters.ts'
+import { countItems, startCountingItems } from './size.ts'
 
 /** Type-checks and evaluates the CEL expressions of one playbook, whose `vars` and `facts` determine the types. */
 export interface ExpressionLanguage {
@@ -112,6 +113,7 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
       if (runtimeInputs.size > 0) return resolveRuntimeReference(source, runtimeInputs)
       try {
         const context = toCelContext(scope)
+        startCountingItems(source)
         if (lookUpLocal === undefined) return run(context)
         const locals = [...names]
           .filter(name => !Object.hasOwn(context, name))
@@ -196,6 +198,7 @@ function parseExpression(
     })
     if (factsMentions > factNames.length) factNames.push('')
     const { valid, type = '', error } = expression.check()
+    if (valid) walkAst(expression.ast, countItemsOfLoop)
     if (valid) return { type, names, varNames: [...varNames], factNames, run: expression }
     const declaredFacts = Object.keys(facts)
     const unknown = vars && factNames.find(name => name !== '' && !declaredFacts.includes(name))
@@ -213,6 +216,15 @@ function parseExpression(
       ? invalid(`'${abbreviateSource(source)}' is no expression: ${summarizeError(error)}`)
       : invalid(`'${abbreviateSource(source)}' is no expression: operators are signs`, operatorHelp)
   }
+}
+
+/** Makes `map`, `filter`, `all` and `exists` count their items. cel-js has no such limit, so this wraps its loop handler. */
+function countItemsOfLoop(node: ASTNode): void {
+  type Loop = { op: string; handle: (items: unknown, ...rest: unknown[]) => unknown }
+  const loop = (node as { meta?: { alternate?: Loop } }).meta?.alternate
+  if (loop?.op !== 'comprehension') return
+  const { handle } = loop
+  loop.handle = (items, ...rest) => handle(countItems(items), ...rest)
 }
 
 const OPERATOR_SYMBOLS: { readonly [word: string]: string } = {

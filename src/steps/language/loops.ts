@@ -1,4 +1,5 @@
 import { mapValues } from '../../plan/collections.ts'
+import { MAX_STEPS } from '../../plan/limits.ts'
 import type { HostName, Json } from '../../plan/step.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
 import { type StepEntry, groupsInSameFile, locateStep } from '../entries.ts'
@@ -7,8 +8,11 @@ import { type Data, isKnownOnlyAtRunTime, isList, isMap, isDeferred, describeTyp
 import { type ExpressionLanguage, getUntypedLanguage } from './expression.ts'
 import { type ValueReader, createValueReader } from './reader.ts'
 import type { Scope } from './scope.ts'
+import { createTooLargeError } from './size.ts'
 import { buildSlugs } from './slug.ts'
 import { evaluateIncludedFileVariables, type RawVars } from './variables.ts'
+
+const STEP_LIMIT = `${MAX_STEPS} steps`
 
 /** A playbook step for one combination of items of its enclosing loops. */
 export interface StepInstance {
@@ -39,11 +43,31 @@ interface LoopFrame {
   readonly scopes: ReadonlyMap<HostName, Scope>
 }
 
-/** Expands `forEach` and `uses`, in playbook order. A looped group runs all its steps for one item before the next item. */
+/**
+ * Expands `forEach` and `uses`, in playbook order. A looped group runs all its steps for one item before the next item.
+ * @throws StepError if that gives too many steps
+ */
 export function expandLoops(specs: readonly StepSpec[], loopContext: LoopContext): readonly StepInstance[] {
   const hosts = [...new Set(specs.flatMap(spec => spec.hosts))]
   const scopes = new Map(hosts.map(host => [host, loopContext.scopeOf(host)]))
-  return expandSpecs(specs, [], [], { labels: [], items: [], prefix: '', scopes }, loopContext)
+  const frame = { labels: [], items: [], prefix: '', scopes }
+  return expandSpecs(specs, [], [], frame, { ...loopContext, counts: { steps: 0, items: 0 } })
+}
+
+/** Loop items are counted beside the steps, because nested loops take time even if no step comes of them. */
+type CountingContext = LoopContext & { readonly counts: { steps: number; items: number } }
+
+/** Creates the error for a playbook that expands beyond `limit`. The error points to the outermost loop around the step. */
+export function blameLoops({ spec, path, groups }: StepEntry, limit: string): StepError {
+  const lineage = [...groups, spec]
+  const loops = lineage.filter(({ forEach }) => forEach !== undefined).map(({ name }) => `'${name}'`)
+  const depth = lineage.findIndex(({ forEach }) => forEach !== undefined)
+  const cause =
+    depth < 0 ? `step '${spec.name}'` : `the ${loops.length > 1 ? 'loops' : 'loop'} of ${loops.join(' and ')}`
+  return createTooLargeError(
+    depth < 0 ? path : [...path.slice(0, 2 * (depth + 1)), 'forEach'],
+    `with ${cause}, the playbook expands to more than ${limit}`,
+  )
 }
 
 function expandSpecs(
@@ -51,7 +75,7 @@ function expandSpecs(
   parentPath: KeyPath,
   groups: readonly StepSpec[],
   frame: LoopFrame,
-  loopContext: LoopContext,
+  loopContext: CountingContext,
 ): readonly StepInstance[] {
   return specs.flatMap((spec, i): readonly StepInstance[] => {
     const entry: StepEntry = { spec, path: locateStep(spec, parentPath, i), groups }
@@ -59,6 +83,11 @@ function expandSpecs(
       spec.forEach === undefined
         ? [restrictLoopScopesToStepHosts(spec, frame)]
         : buildItemFrames(entry, spec.forEach, frame, loopContext)
+    const { counts } = loopContext
+    const count = frames.reduce((sum, { scopes }) => sum + Math.max(1, scopes.size), 0)
+    if (spec.steps === undefined) counts.steps += count
+    if (spec.forEach !== undefined) counts.items += count
+    if (counts.steps > MAX_STEPS || counts.items > 2 * MAX_STEPS) throw blameLoops(entry, STEP_LIMIT)
     return frames.flatMap((itemFrame): readonly StepInstance[] => {
       const { prefix, items, scopes } = itemFrame
       if (spec.steps === undefined)
@@ -128,6 +157,7 @@ function buildItemFrames(
 ): readonly LoopFrame[] {
   const { spec, path } = entry
   const frames = new Map<string, Map<HostName, Scope>>()
+  let itemCount = 0
   for (const [host, scope] of restrictLoopScopesToStepHosts(spec, frame).scopes) {
     const usedLabels = new Set<string>()
     const fail = (error: unknown, where?: KeyPath): void => {
@@ -142,6 +172,7 @@ function buildItemFrames(
     try {
       if (!mayConditionHoldForSomeLoopItem(entry, scope, loopContext)) continue
       for (const { item, itemKey } of evaluateLoopItems(forEach, scope, loopContext)) {
+        if (++itemCount > MAX_STEPS) break
         const pathOf = scope.pathOf ?? ((name: string) => loopContext.pathOf(host, name))
         const where = findSourcePathOfLoopItem(forEach, itemKey, path, pathOf)
         try {
@@ -162,6 +193,7 @@ function buildItemFrames(
     } catch (error) {
       fail(error)
     }
+    if (itemCount > MAX_STEPS) throw blameLoops(entry, STEP_LIMIT)
   }
   return [...frames].map(([label, scopes]) => ({
     prefix: frame.prefix,

@@ -14,6 +14,7 @@ import type { DeferredCondition } from './deferredExpressions.ts'
 import type { ExpressionLanguage } from './expression.ts'
 import { StepError, type KeyPath } from '../errors.ts'
 import type { Scope } from './scope.ts'
+import { requireSizeWithinLimit } from './size.ts'
 
 /** A piece of a string: literal text, or an expression between `${{` and `}}`. */
 export type TextPiece = string | { readonly expression: string }
@@ -82,7 +83,9 @@ export interface ValueReader {
 
 export function createValueReader(language: ExpressionLanguage, scope: Scope): ValueReader {
   const evaluate = (source: string, path: KeyPath): Data =>
-    withDefaultErrorLocation(path, () => fromCel(language.evaluate(source, scope), source, path))
+    withDefaultErrorLocation(path, () =>
+      fromCel(requireSizeWithinLimit(language.evaluate(source, scope), source, path), source, path),
+    )
   const evaluateSingle = (input: Interpolated, path: KeyPath): Data => {
     const [only] = splitExpressions(input, path)
     return typeof only === 'object' ? evaluate(only.expression, path) : input
@@ -98,6 +101,7 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
       const { expression } = piece
       return toStringOrDeferredValue(evaluate(expression, path), expression, path, 'stands inside a text')
     })
+    requireSizeWithinLimit(parts, input, path)
     if (parts.every(part => typeof part === 'string')) return parts.join('')
     return { join: parts.map(part => (typeof part === 'string' ? part : part.value)) }
   }

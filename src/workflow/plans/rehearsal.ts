@@ -246,7 +246,7 @@ export function createSimulationSetup(
   }
 }
 
-function addCustomCommandModel(plan: Plan, stage: SimulationSetup) {
+export function addCustomCommandModel(plan: Plan, stage: SimulationSetup) {
   const { taken, model } = simulateCustomCommands(plan, stage.models, stage.simulation)
   return { stage: { ...stage, models: [model, ...stage.models] }, taken: taken.length }
 }

@@ -16,6 +16,7 @@ import { readFactsFromHosts } from '../../run/observe.ts'
 import { planRollback } from '../../run/undo.ts'
 import type { PlanReport } from '../../views/text.ts'
 import { requireReachable } from '../survey/readHosts.ts'
+import { describeCleanup } from './describeCleanup.ts'
 import { type DisplayFlags, renderPlanBeforeRun } from './display.ts'
 import { releaseRun } from './lock.ts'
 import { mayHaveStepsStillRunning, replayJournal } from './openCommands.ts'
@@ -91,6 +92,7 @@ export async function undoRun(
   requireJournalValid(storedRun, readFolderSigns(storedRun), io)
   const run = replayJournal(storedRun)
   const { plan, noReturn } = planRollback(originalPlan, run, past.events)
+  for (const line of describeCleanup(originalPlan, run)) io.err(`${line}\n`)
   if (noReturn !== undefined) io.err(explainWhyRollbackStopsAtStep(noReturn))
   if (plan.steps.length === 0) {
     if (noReturn !== undefined) refuseRollback(storedRun, run, io)

@@ -32,6 +32,7 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import { getFailureOutputTail } from '../../views/failure.ts'
 import { buildFailureAnnotations, renderRunSummary, type RunReport } from '../../views/summary.ts'
 import type { PlanReport } from '../../views/text.ts'
+import { describeCleanup } from './describeCleanup.ts'
 import { type Display, openDisplay } from './display.ts'
 import { formatInDoubtAdvice } from './inDoubt.ts'
 import { mayHaveStepsStillRunning } from './openCommands.ts'
@@ -240,6 +241,7 @@ async function printSummary(
     plan,
     run,
     results,
+    cleanup: describeCleanup(plan, run),
     tookSeconds: (world.clock.now() - startedMs) / 1000,
     ...(run.outcome === 'done' ? {} : await readQuorumMargins(job)),
     // Compare the executed commands with the plan. The third argument predicts which steps had to run. A resumed run omits

@@ -1,10 +1,13 @@
 import { Quit } from '../../adapters/terminal/exit.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
-import { findClosestMatch } from '../../plan/nearest.ts'
-import { listMissingHosts } from '../../plan/only.ts'
+import { findClosestMatch, suggestName } from '../../plan/nearest.ts'
+import { keepsProducts, listMissingHosts } from '../../plan/only.ts'
 import type { HostName, Plan } from '../../plan/step.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
 import type { SelectedScope, Topology } from '../../playbook/topology.ts'
+import { listStepEntries } from '../../steps/entries.ts'
+import { listTags, selectSteps, SPECIAL_TAGS } from '../../steps/selection.ts'
+import { resolveHostPattern } from './limitFlag.ts'
 
 /** The parsed `--only` flag: the selected hosts and steps, and the hosts that can be left out of the run. */
 export interface OnlySelection {
@@ -12,11 +15,14 @@ export interface OnlySelection {
   readonly out: readonly HostName[]
 }
 
-/** One term of `--only`, resolved to hosts or to a step. */
+/** One term of `--only`, resolved to hosts or to a step. `--tags`, `--skip-tags` and `--limit` become terms too. */
 type OnlyTerm = { readonly word: string } & (
   | { readonly hosts: readonly HostName[] }
   | { readonly step: string }
+  | { readonly flag: string; readonly value: string }
 )
+
+const FLAG_TERM = /^(tag|skip-tag|limit):(.*)$/
 
 /** Parses the `--only` flag, a comma-separated list of host, role and step names that limits a run. */
 export async function parseOnlyFlag(text: string, topology: Topology): Promise<OnlySelection> {
@@ -26,21 +32,79 @@ export async function parseOnlyFlag(text: string, topology: Topology): Promise<O
   const named = new Set(terms.flatMap(term => ('hosts' in term ? term.hosts : [])))
   const steps = [...new Set(terms.flatMap(term => ('step' in term ? [term.step] : [])))].sort()
   const all = Object.keys(topology.hosts)
-  const stepHosts = new Set(steps.length === 0 ? all : listHostsOfNamedSteps(steps, topology.steps ?? []))
-  const hosts = all.filter(host => stepHosts.has(host) && (named.size === 0 || named.has(host)))
+  const listValues = (flag: string): readonly string[] =>
+    terms.flatMap(term => ('flag' in term && term.flag === flag ? term.value : []))
+  const [tags, skippedTags] = [listValues('tag'), listValues('skip-tag')]
+  requireKnownTags([...tags, ...skippedTags], topology)
+  const limits = listValues('limit').map(pattern => resolveHostPattern(pattern, topology))
+  const selection = {
+    ...(steps.length > 0 && { steps }),
+    ...(tags.length > 0 && { tags }),
+    ...(skippedTags.length > 0 && { skippedTags }),
+  }
+  const selected = selectSteps(topology.steps ?? [], selection)
+  const hasProducts = keepsProducts(selection)
+  const stepHosts = new Set(hasProducts ? all : [...selected].flatMap(({ hosts }) => hosts))
+  const wanted = all.filter(
+    host => (named.size === 0 || named.has(host)) && limits.every(list => list.includes(host)),
+  )
+  const hosts = wanted.filter(host => stepHosts.has(host))
+  if (stepHosts.size === 0)
+    throw new Quit(
+      'usage',
+      'the selection leaves no step',
+      'a step needs one of --tags, and none of --skip-tags',
+    )
   if (hosts.length === 0)
     throw new Quit(
       'usage',
-      `none of the chosen steps runs on ${[...named].join(', ')}`,
+      wanted.length === 0
+        ? '--only and --limit have no host in common'
+        : `none of the chosen steps runs on ${wanted.join(', ')}`,
       `they run on ${[...stepHosts].join(', ')}`,
     )
+  const leftOut = terms.some(term => 'flag' in term) && {
+    steps: [
+      ...(hasProducts ? [] : listProducts(topology)),
+      ...nameUnselectedSteps(topology.steps ?? [], selected),
+    ],
+    hosts: all.filter(host => !wanted.includes(host)),
+  }
   const only: SelectedScope = {
     chosen: [...new Set(terms.map(({ word }) => word))].sort(),
     hosts,
-    ...(steps.length > 0 && { steps }),
+    ...selection,
+    ...(leftOut && { leftOut }),
   }
-  const involved = new Set([...hosts, ...(await findSupportingHosts(only, topology, named.size > 0))])
+  const involved = new Set([
+    ...hosts,
+    ...(await findSupportingHosts(only, topology, wanted.length < all.length || named.size > 0)),
+  ])
   return { only, out: all.filter(host => !involved.has(host)) }
+}
+
+function requireKnownTags(tags: readonly string[], { steps = [] }: Topology): void {
+  const known = [...new Set(listStepEntries(steps).flatMap(listTags))].sort()
+  const unknown = tags.find(tag => !known.includes(tag) && !SPECIAL_TAGS.includes(tag))
+  if (unknown === undefined) return
+  const help = known.length === 0 ? "write 'tags' on a step or group" : suggestName(unknown, known, 'tags')
+  throw new Quit('usage', `no step has the tag '${unknown}'`, help)
+}
+
+function listProducts(topology: Topology): readonly string[] {
+  const sections = (['ucp', 'swarm', 'dtr', 'registry', 'loadBalancer'] as const).filter(
+    name => topology[name],
+  )
+  return [...(topology.docker.hosts.length > 0 ? ['docker'] : []), ...sections]
+}
+
+/** Names the steps that are left out. A group that is left out as a whole stands for its steps. */
+function nameUnselectedSteps(specs: readonly StepSpec[], selected: ReadonlySet<StepSpec>): readonly string[] {
+  const hasSelected = (spec: StepSpec): boolean =>
+    selected.has(spec) || spec.steps?.some(hasSelected) === true
+  return specs.flatMap(spec =>
+    hasSelected(spec) ? nameUnselectedSteps(spec.steps ?? [], selected) : spec.name,
+  )
 }
 
 /** Lists the hosts that the steps selected by `--only` depend on, such as load balancers and quorum peers. */
@@ -92,6 +156,7 @@ export function formatOnlyFlagValueForHosts(names: readonly HostName[], topology
     ...(topology.only?.steps ?? []).map(name =>
       resolveHostOrRole(name, topology) === undefined ? name : `step:${name}`,
     ),
+    ...(topology.only?.chosen ?? []).filter(word => FLAG_TERM.test(word)),
   ].join(',')
 }
 
@@ -138,6 +203,8 @@ function resolveOnlyTerm(word: string, topology: Topology): OnlyTerm {
   // prefix that says which kind of name follows.
   const term = resolve(undefined, word) ?? (kind === undefined ? undefined : resolve(kind, rest.trim()))
   if (term !== undefined) return term
+  const [, flag, value = ''] = FLAG_TERM.exec(word) ?? []
+  if (flag !== undefined) return { word, flag, value }
   const candidates = kind === 'host' ? hostNames : kind === 'step' ? [...names] : [...hostNames, ...names]
   const subject =
     kind === 'host' ? 'no host and no role is' : kind === 'step' ? 'no step is' : 'nothing here is'
@@ -160,13 +227,4 @@ function resolveHostOrRole(name: string, { hosts, roles }: Topology): readonly H
 
 function collectStepNames(stepSpecs: readonly StepSpec[]): ReadonlySet<string> {
   return new Set(stepSpecs.flatMap(({ name, steps = [] }) => [name, ...collectStepNames(steps)]))
-}
-
-function listHostsOfNamedSteps(
-  names: readonly string[],
-  stepSpecs: readonly StepSpec[],
-): readonly HostName[] {
-  return stepSpecs.flatMap(({ name, hosts, steps = [] }) =>
-    names.includes(name) ? hosts : listHostsOfNamedSteps(names, steps),
-  )
 }

@@ -286,7 +286,7 @@ export async function playbooksOf(change: Change): Promise<{
   })
 }
 
-async function staged<T>(
+export async function staged<T>(
   change: Change,
   turned: boolean,
   act: (after: ValidPlaybook, before: ValidPlaybook, simulation: Simulation) => Promise<T>,

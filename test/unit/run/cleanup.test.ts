@@ -9,7 +9,7 @@ import type { World } from '../../../src/run/world.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
 import { ControllerKilled, type Fault, injectFault } from '../../../src/twin/faults.ts'
 import type { CommandModel } from '../../../src/twin/simulation.ts'
-import { describeCleanup } from '../../../src/views/cleanup.ts'
+import { describeCleanup } from '../../../src/workflow/runs/describeCleanup.ts'
 import { products, stageOf } from '../steps/toy.ts'
 import { writtenPlaybooks } from '../steps/written.ts'
 

@@ -764,7 +764,7 @@ describe('a question to a person', () => {
       failure: {
         why: 'interrupted',
         detail: 'nobody is there',
-        help: 'resume the run in a terminal, to answer the question',
+        help: 'resume the run in a terminal, or with --answer yes or --answer no',
       },
     })
     expect(effects(a)).toEqual([])

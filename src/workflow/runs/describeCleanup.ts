@@ -1,10 +1,12 @@
-import type { Plan, Step } from '../plan/step.ts'
-import { findDueCleanup } from '../run/dueCleanup.ts'
-import type { Run } from '../run/fold.ts'
-import { groupSteps } from './groupSteps.ts'
+import type { Plan, Step } from '../../plan/step.ts'
+import { findDueCleanup } from '../../run/dueCleanup.ts'
+import type { Run } from '../../run/fold.ts'
+import { escapePlanForDisplay } from '../../views/escapedPlan.ts'
+import { groupSteps } from '../../views/groupSteps.ts'
 
 /** Says which `rescue` and `always` steps have run after a failure or a stop, and which are still due. */
-export function describeCleanup(plan: Plan, run: Run): readonly string[] {
+export function describeCleanup(rawPlan: Plan, run: Run): readonly string[] {
+  const plan = escapePlanForDisplay(rawPlan)
   const started = new Set(run.cleanup?.steps)
   const isDone = ({ id }: Step): boolean => run.steps.get(id)?.state === 'done'
   const due = new Set(findDueCleanup(plan, run).steps)

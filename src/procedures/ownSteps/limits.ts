@@ -1,0 +1,29 @@
+import { createFinding } from '../../findings/finding.ts'
+import { MAX_STEPS_MB } from '../../plan/limits.ts'
+import type { Step } from '../../plan/step.ts'
+import type { StepEntry } from '../../steps/entries.ts'
+import { StepError } from '../../steps/errors.ts'
+import { blameLoops } from '../../steps/language/loops.ts'
+import { measureBytes } from '../../steps/language/size.ts'
+import type { Expansion } from './expand.ts'
+
+/** Creates a function that adds up the size of the steps built so far, and throws beyond the limit. */
+export function createByteCounter() {
+  let bytes = 0
+  return <Built extends readonly { readonly step: Step }[]>(entry: StepEntry, built: Built): Built => {
+    for (const { step } of built) bytes += measureBytes(step)
+    if (bytes > MAX_STEPS_MB * 1e6) throw blameLoops(entry, `${MAX_STEPS_MB} MB`)
+    return built
+  }
+}
+
+/** A playbook that passes a limit expands to no steps and one error. Other errors of steps are collected, not thrown. */
+export function expandWithinLimits(expand: () => Expansion): Expansion {
+  try {
+    return expand()
+  } catch (error) {
+    if (!(error instanceof StepError)) throw error
+    const findings = [createFinding(error.code, error.path, error.message, error.help)]
+    return { selectedEntries: [], unselectedEntries: [], findings, undecided: [] }
+  }
+}

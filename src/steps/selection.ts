@@ -1,0 +1,46 @@
+/** Decides which of the playbook's own steps `--only`, `--tags` and `--skip-tags` select. Tags work as in Ansible. */
+import type { StepSpec } from '../playbook/steps.ts'
+import type { SelectedScope } from '../playbook/topology.ts'
+import { findCleanedGroup, isNamedWithinScopeOf, listStepEntries, type StepEntry } from './entries.ts'
+
+type Selection = Pick<SelectedScope, 'steps' | 'tags' | 'skippedTags'>
+
+/** Tags that mean something on the command line without being in the playbook. */
+export const SPECIAL_TAGS: readonly string[] = ['all', 'tagged', 'untagged', 'always', 'never']
+
+export function listTags({ spec, groups }: StepEntry): readonly string[] {
+  return [...groups, spec].flatMap(({ tags = [] }) => tags)
+}
+
+/**
+ * Returns the selected steps. Unless they are skipped by a tag, two kinds of steps come along: the cleanup of a group with a
+ * selected step, and, as Ansible's handlers do under `--tags`, the steps that follow a selected step by `onChange`.
+ */
+export function selectSteps(specs: readonly StepSpec[], selection: Selection = {}): ReadonlySet<StepSpec> {
+  const { steps: names, tags: wanted = ['all'], skippedTags = [] } = selection
+  const selected: StepEntry[] = []
+  const begunGroups = new Set<StepSpec>()
+  for (const entry of listStepEntries(specs)) {
+    const { spec, groups } = entry
+    const tags = listTags(entry)
+    if (skippedTags.some(tag => hasTag(tags, tag) && (tag !== 'all' || !tags.includes('always')))) continue
+    const isNamed = names === undefined || [...groups, spec].some(({ name }) => names.includes(name))
+    const isTagged = tags.includes('always') || wanted.some(tag => hasTag(tags, tag))
+    const cleaned = findCleanedGroup(entry)?.group
+    const followsSelected = (name: string): boolean =>
+      selected.some(other => isNamedWithinScopeOf(other, name, entry))
+    const comesAlong = (): boolean =>
+      (cleaned !== undefined && begunGroups.has(cleaned)) ||
+      (isNamed && spec.onChange?.some(followsSelected) === true)
+    if (!(isNamed && isTagged) && (spec.tags?.includes('never') || !comesAlong())) continue
+    selected.push(entry)
+    for (const group of groups) if (group !== cleaned) begunGroups.add(group)
+  }
+  return new Set(selected.map(({ spec }) => spec))
+}
+
+function hasTag(tags: readonly string[], tag: string): boolean {
+  if (tag === 'untagged') return tags.length === 0
+  if (tag === 'all' || tag === 'tagged') return !tags.includes('never') && (tag === 'all' || tags.length > 0)
+  return tags.includes(tag)
+}

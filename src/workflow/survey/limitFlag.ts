@@ -1,0 +1,61 @@
+import { Quit } from '../../adapters/terminal/exit.ts'
+import { suggestName } from '../../plan/nearest.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+
+/**
+ * Resolves an Ansible host pattern such as 'web:db:&east:!w3'. As there, the order of its parts does not matter: first the
+ * plain ones are joined, then those with `&` are intersected, then those with `!` are taken away.
+ */
+export function resolveHostPattern(pattern: string, topology: Topology): readonly HostName[] {
+  const parts = pattern.match(/(?:[^:[]|\[[^\]]*\]?)+/g)?.map(part => part.trim()) ?? []
+  const select = (operator: string): readonly (readonly HostName[])[] =>
+    parts
+      .filter(part => (/^[&!]/.exec(part)?.[0] ?? '') === operator)
+      .map(part => resolvePart(part.slice(operator.length), topology))
+  const [joined, intersected, removed] = [select(''), select('&'), select('!')]
+  const hosts = Object.keys(topology.hosts).filter(host => {
+    const hasHost = (list: readonly HostName[]): boolean => list.includes(host)
+    return (
+      (joined.length === 0 || joined.some(hasHost)) && intersected.every(hasHost) && !removed.some(hasHost)
+    )
+  })
+  if (parts.length > 0 && hosts.length > 0) return hosts
+  throw new Quit(
+    'usage',
+    `--limit '${pattern}' leaves no host`,
+    'for example: --limit web,db1 or --limit web:!w3',
+  )
+}
+
+/** Resolves a host, a role or `all`, which may have the wildcards `*` and `?`, and a subscript such as `[0]` or `[0:2]`. */
+function resolvePart(part: string, { hosts, roles }: Topology): readonly HostName[] {
+  const [, name = part, from, range, to] = /^(.+)\[(-?\d+)(:(\d*))?\]$/.exec(part) ?? []
+  const wildcard = name
+    .replaceAll(/[^\w*?]/g, '\\$&')
+    .replaceAll('?', '.')
+    .replaceAll(/\*+/g, '.*')
+  const names = Object.keys(hosts)
+  const lists = [
+    ['all', names] as const,
+    ...Object.entries(roles),
+    ...names.map(host => [host, [host]] as const),
+  ]
+  const matching = lists.filter(
+    ([key]) => new RegExp(`^${wildcard}$`).test(key) && (key !== 'all' || name === 'all'),
+  )
+  const found = [...new Set(matching.flatMap(([, members]) => members))]
+  if (found.length === 0)
+    throw new Quit(
+      'usage',
+      `--limit: no host and no role matches '${name}'`,
+      suggestName(
+        name,
+        lists.flatMap(([key, members]) => (members.length > 0 ? key : [])),
+        'hosts and roles',
+      ),
+    )
+  if (from === undefined) return found
+  if (range === undefined) return found.slice(Number(from)).slice(0, 1)
+  return found.slice(Number(from), to === '' ? undefined : Number(to) + 1)
+}
