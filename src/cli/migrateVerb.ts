@@ -124,7 +124,7 @@ const subcommands: readonly VerbEntry[] = [
     actions: {
       export: {
         description: "Write DTR's rights and policies to a file, in Harbor's terms",
-        ignores: ['dry-run'],
+        ignores: ['dry-run', 'yes'],
       },
       import: {
         description: 'Create the projects, members and policies of that file in Harbor',
@@ -135,7 +135,7 @@ const subcommands: readonly VerbEntry[] = [
       what: { describe: 'What to do', choices: ['export', 'import'] },
       file: { describe: "DTR's playbook" },
     },
-    flags: ['settings', ...SELECTION, ...LOGIN, 'force', 'dry-run', 'set'],
+    flags: ['settings', ...SELECTION, ...LOGIN, 'force', 'dry-run', 'yes', 'set'],
     requiredArguments: 'export or import, and a playbook',
     load: loadWith(({ what, settings }) =>
       what === 'export' ? { exportSettings: settings } : { importSettings: settings },

@@ -95,7 +95,7 @@ describe('other spellings', () => {
     ['back a.yml', { cutover: false, back: true }],
     ['clients a.yml --since 1d', { clients: true, since: '1d' }],
     ['settings export a.yml', { exportSettings: 'settings.yml' }],
-    ['settings import a.yml --settings s.yml --dry-run', { importSettings: 's.yml', dryRun: true }],
+    ['settings import a.yml --settings s.yml -y', { importSettings: 's.yml', yes: true }],
   ])('of `migrate %s` stand for its flags', async (line, expected) => {
     const { entry, args } = await readLine(`migrate ${line} --to b.yml`.split(' '))
     await (
