@@ -100,14 +100,14 @@ const subcommands: readonly VerbEntry[] = [
     ...withAllFlags,
     usage: 'cutover <file>',
     description: flags.cutover.describe,
-    flags: listFlagsExcept(...FOR_CLIENTS),
+    flags: listFlagsExcept('quick', ...FOR_CLIENTS),
     load: loadWith(() => ({ cutover: true })),
   },
   {
     ...withAllFlags,
     usage: 'back <file>',
     description: flags.back.describe,
-    flags: listFlagsExcept(...FOR_CLIENTS),
+    flags: listFlagsExcept('quick', ...FOR_CLIENTS),
     load: loadWith(() => ({ back: true })),
   },
   {

@@ -67,9 +67,10 @@ export function helpForAnsibleKey(key: string): string | undefined {
   return help === undefined ? undefined : `that is Ansible's word; ${help}`
 }
 
-/** In Ansible, `block` is a list of tasks. In runbook it is a step that edits a file, so Ansible users need a hint. */
-export function helpForAnsibleBlock(path: readonly (string | number)[], value: unknown): string | undefined {
-  return path.at(-1) === 'block' && Array.isArray(value)
-    ? "'block' is Ansible's word; write 'steps' to group steps"
-    : undefined
+/** In Ansible, a whole file and a `block` are lists. In runbook both are maps, so Ansible users need a hint. */
+export function helpForAnsibleList(path: readonly (string | number)[], value: unknown): string | undefined {
+  if (!Array.isArray(value)) return undefined
+  if (path.length === 0)
+    return 'write a map; if this is an Ansible playbook, `runbook import FILE` converts it'
+  return path.at(-1) === 'block' ? "'block' is Ansible's word; write 'steps' to group steps" : undefined
 }

@@ -1,5 +1,5 @@
 import { getOrCompute } from '../plan/cached.ts'
-import { helpForAnsibleBlock, helpForAnsibleKey, suggestStateForAnsibleWord } from './ansibleWords.ts'
+import { helpForAnsibleList, helpForAnsibleKey, suggestStateForAnsibleWord } from './ansibleWords.ts'
 import { PLAINTEXT_SECRET_CODE } from './diagnostic.ts'
 import { formatInlineYaml } from './inlineYaml.ts'
 import { findKeyNamingRule } from './keyNames.ts'
@@ -171,7 +171,7 @@ function describeSchemaError(
         message: `${subject} should be ${describeSchemaType(wanted)}, but is ${describeValueType(value)}`,
         help: isBadText
           ? describeFormat(invalidValue)
-          : (helpForAnsibleBlock(path, value) ??
+          : (helpForAnsibleList(path, value) ??
             suggestFixForWrongType(wanted, value, sourceText, exampleHint)),
         range: shortenHighlightOfLongCollection(range, value),
       }

@@ -81,7 +81,7 @@ name: ${formatInlineYaml(name)}
 title: ${title}
 cluster: ${formatInlineYaml(cluster)}
 
-# TODO set your own limits: how long a service may be down (rto), and how much may be lost (rpo)
+# TODO set your own limits for downtime (rto) and lost data (rpo)
 objectives:
   rto: { pull: 40m, push: 40m }
   rpo: { images: 5m }

@@ -80,7 +80,7 @@ async function askDtr(ask: Ask): Promise<Parts> {
     formatSection(
       'docker',
       { version: '19.03', install },
-      'TODO name your package source, or delete `install` if the hosts have the engine',
+      'TODO name your package source, or delete `install` if Docker is there',
     ),
     formatSection(
       'ucp',

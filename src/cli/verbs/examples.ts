@@ -5,6 +5,7 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { copyShippedFiles, listShippedFiles, readShippedFile } from '../../adapters/terminal/package.ts'
 import { getOrCompute } from '../../plan/cached.ts'
+import { firstSentence } from '../../playbook/shape.ts'
 
 const INDEX = 'playbooks/README.md'
 
@@ -28,16 +29,19 @@ export function examples({ folder = '.' }: { readonly folder?: string }, io: Io)
   return exits.ok
 }
 
-/** Lists the examples by folder, each with the first line of the comment at its head. */
+/** Lists the examples by folder, each with the first sentence of the comment at its head. */
 function renderIndex(paths: readonly string[]): string {
   const byFolder = new Map<string, string[]>()
   for (const path of paths.filter(name => name.endsWith('.yml')).sort()) {
-    const [, about] =
-      /^(?:# yaml-language-server.*\n)?# (?!yaml-)(.*)/.exec(readShippedFile(path).toString()) ?? []
-    const link = `[${basename(path)}](${relative('playbooks', path)})`
-    getOrCompute(byFolder, dirname(path), () => []).push(
-      `- ${link}${about === undefined ? '' : `: ${about}`}\n`,
+    const [head = ''] = /^(?:#.*\n)*/.exec(readShippedFile(path).toString()) ?? []
+    const about = firstSentence(
+      head
+        .replace(/^# yaml-language-server.*\n/, '')
+        .replaceAll(/^#\s*(.*)\n/gm, '$1 ')
+        .trim(),
     )
+    const link = `[${basename(path)}](${relative('playbooks', path)})`
+    getOrCompute(byFolder, dirname(path), () => []).push(`- ${link}${about === '' ? '' : `: ${about}`}\n`)
   }
   const sections = [...byFolder.keys()]
     .sort()

@@ -51,7 +51,7 @@ export async function recover(typed: RecoverArgs, io: Io): Promise<number> {
   const args = orderRecipeBeforeFile(typed, io)
   const recipe = findRecipeByName(args.scenario)
   if (args.file === undefined) {
-    if (recipe === undefined) return listRecipes(args.scenario, args.without, io)
+    if (recipe === undefined) return listRecipes(args, io)
     throw new Quit('usage', 'recover needs a playbook', `runbook recover ${recipe.name} FILE`)
   }
   if (recipe === undefined) {
@@ -103,7 +103,7 @@ async function recoverFromBackup(recipe: Recipe, file: string, args: RecoverArgs
 }
 
 /** Prints all recovery procedures and marks those that fit the cluster's state. Unreachable hosts count as lost. */
-async function listRecipes(file: string, without: string | undefined, io: Io): Promise<number> {
+async function listRecipes({ scenario: file, without, output }: RecoverArgs, io: Io): Promise<number> {
   const playbook = await loadValidPlaybook(file, io, false, without)
   const hosts = await readHosts(playbook, products, 'look', io)
   const { seen: survey } = hosts
@@ -115,7 +115,11 @@ async function listRecipes(file: string, without: string | undefined, io: Io): P
     fits: advice.recipes,
     silent: [...survey.unreachable.values()].map(({ host, message }) => ({ host, message })),
   }
-  io.out(renderRecipeList(recipeList, io.outPaint))
+  const { name, fits, silent: unreachable } = recipeList
+  const names = recipeList.recipes.map(recipe => recipe.name)
+  if (output === 'json')
+    io.out(`${JSON.stringify({ format: 'runbook.recipes/1', name, recipes: names, fits, unreachable })}\n`)
+  else io.out(renderRecipeList(recipeList, io.outPaint))
   const next = advice.recipes.length > 0 && advice.next.length > 0 ? advice.next : [{ verb: 'status', file }]
   for (const command of next) io.err(`next: ${formatCommand(command)}\n`)
   return exits.ok

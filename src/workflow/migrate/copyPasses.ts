@@ -30,6 +30,7 @@ export interface CopyArgs {
   readonly dryRun: boolean
   readonly yes: boolean
   readonly json: boolean
+  readonly output?: string
   readonly quick?: boolean
   readonly parallel: number
   readonly runsDir: string
@@ -47,7 +48,8 @@ export async function compareAndCopy(
   io: Io,
 ): Promise<number> {
   const names = { from: new URL(request.copy.url).host, into: new URL(request.into.url).host }
-  const print = args.json ? io.err : io.out
+  const isJson = args.json || args.output === 'json'
+  const print = isJson ? io.err : io.out
   const { quietSeconds, ...singlePass } = request
   const ledger = {
     runsDir: resolve(io.cwd, args.runsDir),
@@ -77,7 +79,7 @@ export async function compareAndCopy(
       result = await copy(request)
     }
   }
-  if (args.json) {
+  if (isJson) {
     const document = {
       format: 'runbook.migration/1',
       ...names,

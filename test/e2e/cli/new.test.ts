@@ -98,3 +98,11 @@ it('mentions the end of support beside the plan, which stays the same', async ()
   await run('validate runbook.yml')
   expect(shown.err.match(/^support of DTR 2\.7 ended on /gm)).toHaveLength(2)
 })
+
+it('shows settings of several nodes as one step', async () => {
+  await run('new swarm')
+  const nodes = '  nodes: { m1: { availability: drain }, m2: { availability: drain } }\n'
+  writeFileSync(join(folder, 'runbook.yml'), read('runbook.yml') + nodes)
+  await run('plan runbook.yml --offline')
+  expect(shown.out).toContain('Set on each node: availability drain')
+})

@@ -9,6 +9,7 @@ import { explain } from '../../../src/cli/verbs/explain.ts'
 import { inspect } from '../../../src/cli/verbs/inspect.ts'
 import { plan } from '../../../src/cli/verbs/plan.ts'
 import { planDiff } from '../../../src/cli/verbs/planDiff.ts'
+import { recover } from '../../../src/cli/verbs/recover.ts'
 import { resume } from '../../../src/cli/verbs/resume.ts'
 import { show } from '../../../src/cli/verbs/show.ts'
 import { status } from '../../../src/cli/verbs/status.ts'
@@ -128,6 +129,12 @@ describe('on bare hosts', () => {
   it('apply --dry-run --output json prints the document of plan', async () => {
     const seen = await run(io => apply({ ...applyArgs, dryRun: true, output: 'json' }, io))
     expect(seen.out).toBe((await run(io => plan({ ...planArgs, format: 'json' }, io))).out)
+  })
+
+  it('recover --output json lists the recipes as JSON', async () => {
+    const { file: scenario, ...others } = applyArgs
+    const seen = await run(io => recover({ ...others, scenario, output: 'json' }, io))
+    expect(JSON.parse(seen.out)).toMatchObject({ format: 'runbook.recipes/1', unreachable: [] })
   })
 
   it('apply does nothing without a yes', async () => {

@@ -77,7 +77,8 @@ describe('short forms', () => {
       withCluster('{ m1: a, d1: b, lb1: c }', '[d1]', 'x.example').replace('3.2.6', '3.7'),
       /all three numbers.*'3.2.6'$/,
     ],
-    ['- hosts: all\n  tasks: []', /an Ansible playbook; `runbook import/],
+    ['- hosts: all\n  tasks: []', /an Ansible playbook, `runbook import/],
+    ['- { name: task, apt: { name: nginx } }', /`runbook import/],
     ['all:\n  hosts: { a: }', /an Ansible inventory; `runbook import/],
   ])('have their errors where they are written: %s', async (text, expected) => {
     expect(await describeErrors(text)).toContainEqual(expect.stringMatching(expected))
