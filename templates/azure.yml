@@ -12,20 +12,20 @@ pool: bastion
 steps:
   - checkout: self
     fetchDepth: 0
-  - name: review
-    condition: and(succeeded(), eq(variables['Build.Reason'], 'PullRequest'))
-    bash: |
+  - bash: |
       set -e
       # A plan that a rule refuses (12) is shown like any other, and fails at the check.
       runbook plan site.yml --out plan.json || [ $? = 12 ]
       runbook ci comment plan.json
       runbook ci check plan.json
+    name: review
+    condition: and(succeeded(), eq(variables['Build.Reason'], 'PullRequest'))
     env:
       SYSTEM_ACCESSTOKEN: $(System.AccessToken)
       UCP_ADMIN_PASSWORD: $(UCP_ADMIN_PASSWORD)
-  - name: apply
+  - bash: runbook apply site.yml --yes --no-input --approvals-from origin/main
+    name: apply
     condition: and(succeeded(), eq(variables['Build.SourceBranch'], 'refs/heads/main'))
-    bash: runbook apply site.yml --yes --no-input --approvals-from origin/main
     env:
       SYSTEM_ACCESSTOKEN: $(System.AccessToken)
       UCP_ADMIN_PASSWORD: $(UCP_ADMIN_PASSWORD)

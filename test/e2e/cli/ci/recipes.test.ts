@@ -217,6 +217,11 @@ describe('the ready-made checks', () => {
   )
 })
 
+it('begins each step of templates/azure.yml with its kind, as Azure Pipelines demands', () => {
+  const { steps } = parse(readFileSync(join(root, 'templates/azure.yml'), 'utf8')) as { steps: object[] }
+  expect(steps.map(step => Object.keys(step)[0])).toEqual(['checkout', 'bash', 'bash'])
+})
+
 describe('.pre-commit-hooks.yaml', () => {
   it('runs validate on the files it is for', async () => {
     const [hook] = parse(readFileSync(join(root, '.pre-commit-hooks.yaml'), 'utf8')) as {
