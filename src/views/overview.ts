@@ -78,10 +78,15 @@ function listStepsToSchedule(report: PlanReport): readonly Step[] {
   return report.plan.steps.map(step => (pending.has(step) ? step : withoutWork(step)))
 }
 
-export function formatStepDependencies({ plan }: PlanReport, { needs }: Step, idQuote = ''): string {
+export function formatStepDependencies(
+  { plan }: PlanReport,
+  { needs }: Step,
+  idQuote = '',
+  escapeTitle = (title: string) => title,
+): string {
   const names = needs.map(id => {
     const dependency = plan.steps[getStepPosition(plan, id) - 1]
-    return dependency?.barrier ? dependency.title : `${idQuote}${id}${idQuote}`
+    return dependency?.barrier ? escapeTitle(dependency.title) : `${idQuote}${id}${idQuote}`
   })
   return names.join(', ')
 }

@@ -4,7 +4,7 @@ import { showCheck, showCommand, showOp } from '../plan/show.ts'
 import type { Check, Step } from '../plan/step.ts'
 import * as overview from './overview.ts'
 import { formatApproxDuration, pluralize } from './layout.ts'
-import { chooseFence } from './markdownText.ts'
+import { chooseFence, escapeMarkdown, renderInlineCode } from './markdownText.ts'
 import { renderMarkdownTable } from './markup.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
 import type { PlanReport } from './text.ts'
@@ -19,9 +19,9 @@ export function renderPrintableRunbook(rawReport: PlanReport, facts: FactDefinit
   const pending = overview.listPendingSteps(report)
   const hosts = Object.values(report.plan.hosts)
   return [
-    `# ${report.plan.name}: runbook on paper`,
+    `# ${escapeMarkdown(report.plan.name)}: runbook on paper`,
     '',
-    `Plan \`${report.digest}\`. ${overview.describePlanSource(report)}. ${pluralize(pending.length, 'step')}.`,
+    `Plan \`${report.digest}\`. ${escapeMarkdown(overview.describePlanSource(report))}. ${pluralize(pending.length, 'step')}.`,
     '',
     'Do the steps in this order, one at a time. Look first: a step whose end already holds is done. Stop when something is not',
     'as it says. `secret://…` is a secret to fetch from where it is kept; `fact://…` is what the question of that name answers.',
@@ -30,12 +30,9 @@ export function renderPrintableRunbook(rawReport: PlanReport, facts: FactDefinit
     '',
     ...renderMarkdownTable(
       ['host', 'address', 'user', 'roles'],
-      hosts.map(({ name, address, port, user, roles }) => [
-        name,
-        port === 22 ? address : `${address}:${port}`,
-        user,
-        roles.join(', '),
-      ]),
+      hosts.map(({ name, address, port, user, roles }) =>
+        [name, port === 22 ? address : `${address}:${port}`, user, roles.join(', ')].map(escapeMarkdown),
+      ),
     ),
     ...pending.flatMap(step => renderManualStep(report, step, facts)),
     '',
@@ -56,18 +53,22 @@ function renderManualStep(report: PlanReport, step: Step, facts: FactDefinitions
   const { goal, requires } = getManualChecks(step)
   return [
     '',
-    `## ${getStepPosition(report.plan, step.id)}. ${step.title}`,
+    `## ${getStepPosition(report.plan, step.id)}. ${escapeMarkdown(step.title)}`,
     '',
-    `On **${step.host}**, ${formatApproxDuration(estimateStepDuration(step, report.paces).p50Seconds)}, risk: ${step.risk}${step.risk !== 'none' && step.undo === undefined ? ', nothing undoes it' : ''}. \`${step.id}\``,
-    ...(step.needs.length === 0 ? [] : [`After ${overview.formatStepDependencies(report, step, '`')}.`]),
-    ...(needed === '' ? [] : [`Needed ${needed}${goal.length === 0 ? '' : ': look at its end first'}.`]),
+    `On **${escapeMarkdown(step.host)}**, ${formatApproxDuration(estimateStepDuration(step, report.paces).p50Seconds)}, risk: ${step.risk}${step.risk !== 'none' && step.undo === undefined ? ', nothing undoes it' : ''}. ${renderInlineCode(step.id)}`,
+    ...(step.needs.length === 0
+      ? []
+      : [`After ${overview.formatStepDependencies(report, step, '`', escapeMarkdown)}.`]),
+    ...(needed === ''
+      ? []
+      : [`Needed ${escapeMarkdown(needed)}${goal.length === 0 ? '' : ': look at its end first'}.`]),
     ...renderChecklist('Begin only when', requires, facts),
     ...(step.run.length === 0 ? [] : ['', 'Type:', '']),
     ...step.run.flatMap(op => {
       const on = 'await' in op || 'ask' in op ? step.host : (op.on ?? step.host)
       const shown = 'exec' in op ? showCommand(op.exec) : showOp(op)
       const instruction = 'write' in op ? `${shown}, content:\n${formatFileContent(op.content)}` : shown
-      return [`- [ ] on ${on}`, '', ...renderIndentedCode(instruction), '']
+      return [`- [ ] on ${escapeMarkdown(on)}`, '', ...renderIndentedCode(instruction), '']
     }),
     ...renderChecklist('Done when', goal, facts),
   ]
@@ -87,7 +88,7 @@ function renderChecklist(title: string, items: readonly Check[], facts: FactDefi
       const probe = facts.get(check.fact)?.probe(check.args)
       const command = probe === undefined ? `(no question is called ${check.fact})` : showCommand(probe)
       return [
-        `- [ ] \`${showCheck(check)}\`, asked on ${check.host} by`,
+        `- [ ] ${renderInlineCode(showCheck(check))}, asked on ${escapeMarkdown(check.host)} by`,
         '',
         ...renderIndentedCode(command),
         '',
