@@ -106,6 +106,17 @@ export const verbTable: readonly VerbEntry[] = [
     load: async () => (await import('./verbs/show.ts')).show,
   },
   {
+    usage: 'graph <file>',
+    description: 'Draw the cluster as Mermaid or SVG',
+    positionals: { file: { describe: 'The playbook, or a saved plan, whose changes are marked' } },
+    flags: ['format', 'set'],
+    flagOverrides: {
+      format: { describe: 'The format of the picture', choices: ['mermaid', 'svg'], default: 'mermaid' },
+    },
+    requiredArguments: 'a playbook or a saved plan',
+    load: async () => (await import('./verbs/graph.ts')).graph,
+  },
+  {
     usage: 'approve <plan>',
     description: 'Approve a saved plan by signing it with your SSH key',
     positionals: { plan: savedPlan },

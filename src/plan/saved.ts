@@ -1,4 +1,5 @@
 import { canonicalJson, digest, planDigest } from './canonical.ts'
+import type { ClusterOverview } from './clusterOverview.ts'
 import { groupByKey } from './collections.ts'
 import type { Facts } from './fact.ts'
 import { parseFactKey } from './factChanges.ts'
@@ -58,6 +59,8 @@ export interface SavedPlan {
   /** For an offline plan: the playbook that is assumed to be applied already. Without it, the hosts count as empty. */
   readonly after?: string
   readonly rehearsed?: RehearsalResult
+  /** Absent in plans of older versions. */
+  readonly overview?: ClusterOverview
 }
 
 export class InvalidSavedPlanError extends Error {

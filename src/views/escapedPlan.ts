@@ -40,12 +40,13 @@ function escapeStepLabels(step: Step): Step {
 }
 
 export function escapeReportForDisplay(report: PlanReport): PlanReport {
-  const { after, rehearsed } = report
+  const { after, rehearsed, overview } = report
   return {
     ...report,
     plan: escapePlanForDisplay(report.plan),
     findings: escapeStringsDeep(report.findings),
     ...(after !== undefined && { after: escapeToOneLine(after) }),
     ...(rehearsed !== undefined && { rehearsed: escapeStringsDeep(rehearsed) }),
+    ...(overview !== undefined && { overview: escapeStringsDeep(overview) }),
   }
 }

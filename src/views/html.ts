@@ -1,20 +1,19 @@
 import { isMajorityLost } from '../plan/quorum.ts'
-import type { Host } from '../plan/step.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
 import { FACT_COMMANDS_HEADING, listFactCommandsWithTheirHosts } from './factCommands.ts'
 import { listFindings } from './findings.ts'
 import { formatPlanHeadline, listPlanImpacts } from './impact.ts'
-import { pluralize } from './layout.ts'
 import { escapeMarkup, renderHtmlTable, renderHtmlPage } from './markup.ts'
 import { getPlanOutline, type OutlineEntry } from './outline.ts'
 import * as overview from './overview.ts'
 import { describeDeferredHandlers } from './pendingHandlers.ts'
+import { buildPlanPicture } from './picture.ts'
+import { BOTH_WIDTHS_STYLE, renderAtBothWidths, renderPictureSvg } from './pictureSvg.ts'
 import { formatQuorumTableCell } from './quorumText.ts'
 import { type Detail, listCommandsAndDiffs, listChangeDetails, ShellPrograms } from './stepDetails.ts'
 import type { PlanReport } from './text.ts'
 import { formatRuntimeValueName, listRuntimeValues, describeWhenKnown } from './unknowns.ts'
 import { mergeStepDetails, type Variant } from './variants.ts'
-import { groupBy } from './lists.ts'
 
 /** Renders the plan as a self-contained HTML page without scripts or external resources, in light and dark mode. */
 export function renderPlanHtml(rawReport: PlanReport, playbook: string): string {
@@ -22,6 +21,7 @@ export function renderPlanHtml(rawReport: PlanReport, playbook: string): string 
   const title = `${report.plan.name}: ${formatPlanHeadline(report)}`
   const { changes, checks } = getPlanOutline(report)
   const programs = new ShellPrograms()
+  const picture = buildPlanPicture(report)
   const impact = listPlanImpacts(report).map(
     ({ severity, label, text }) =>
       `<li class="${severity}">${severity === 'note' ? escapeHtml(label) : `<strong>${escapeHtml(label)}</strong>`}${text === '' ? '' : `: ${escapeHtml(text.replaceAll(' -> ', ' → '))}`}</li>`,
@@ -33,7 +33,10 @@ export function renderPlanHtml(rawReport: PlanReport, playbook: string): string 
     renderFactCommands(report),
     ...describeDeferredHandlers(report).map(line => `<p>${escapeHtml(line)}</p>`),
     renderQuorumTimeline(report),
-    renderHostDiagram(report),
+    renderSection(
+      'Hosts',
+      renderAtBothWidths(width => renderPictureSvg(picture, width)),
+    ),
     renderRuntimeValues(report),
     renderShellPrograms(programs),
   ]
@@ -49,8 +52,8 @@ ${sections.filter(section => section !== '').join('\n')}
 }
 
 const STYLE = `
-:root{color-scheme:light dark;--ink:#1c2024;--dim:#5b636b;--page:#fff;--panel:#f4f6f8;--line:#cfd6dd;--bad:#b42318;--warn:#8f5000;--good:#176b3a;--move:#dcebfb;--link:#0b57b0}
-@media (prefers-color-scheme:dark){:root{--ink:#e8eaed;--dim:#a3abb3;--page:#14171a;--panel:#1f2428;--line:#3a4249;--bad:#ff8d80;--warn:#f0b35a;--good:#74d69b;--move:#1d3a57;--link:#8ab8ff}}
+:root{color-scheme:light dark;--ink:#1c2024;--dim:#5b636b;--page:#fff;--panel:#f4f6f8;--line:#cfd6dd;--bad:#b42318;--warn:#8f5000;--good:#176b3a;--link:#0b57b0}
+@media (prefers-color-scheme:dark){:root{--ink:#e8eaed;--dim:#a3abb3;--page:#14171a;--panel:#1f2428;--line:#3a4249;--bad:#ff8d80;--warn:#f0b35a;--good:#74d69b;--link:#8ab8ff}}
 body{font:15px/1.5 system-ui,sans-serif;color:var(--ink);background:var(--page);max-width:70rem;margin:0 auto;padding:1.5rem}
 h1{font-size:1.5rem;margin:0}h2{font-size:1.1rem;margin:2rem 0 .5rem}.dim{color:var(--dim)}code,pre{font:13px/1.45 ui-monospace,monospace}code{overflow-wrap:anywhere}
 pre{background:var(--panel);padding:.6rem;overflow-x:auto;white-space:pre-wrap;overflow-wrap:anywhere;border-radius:4px;margin:.3rem 0}
@@ -59,9 +62,9 @@ pre{background:var(--panel);padding:.6rem;overflow-x:auto;white-space:pre-wrap;o
 header ul{margin:.5rem 0;padding-left:1.2rem}summary{cursor:pointer;color:var(--dim)}details{margin:.2rem 0}
 article{display:grid;grid-template-columns:5.5rem minmax(0,1fr) fit-content(30%);gap:0 1rem;border-top:1px solid var(--line);padding:.4rem 0}
 article h3{font-size:1rem;margin:0}article p{margin:.2rem 0;overflow-wrap:anywhere}article>span:first-child{text-align:right;color:var(--dim)}article>span:last-child{text-align:right}
-svg{max-width:100%;height:auto}.steps td:first-child{min-width:11rem}td code{overflow-wrap:normal}a{color:var(--link)}svg text{fill:var(--ink);font:13px system-ui,sans-serif}svg .small{fill:var(--dim);font-size:11px}
-svg rect{fill:var(--panel);stroke:var(--line)}svg .moves{fill:var(--move)}svg .zone{fill:none;stroke-dasharray:4 3}
-@media (max-width:40rem){svg{max-width:none}body{padding:1rem}article{display:block}}
+.steps td:first-child{min-width:11rem}td code{overflow-wrap:normal}a{color:var(--link)}
+${BOTH_WIDTHS_STYLE}
+@media (max-width:40rem){body{padding:1rem}article{display:block}}
 @media print{details::details-content{content-visibility:visible;display:block;height:auto}body{max-width:none;padding:0}article,tr,svg{break-inside:avoid}h2,h3{break-after:avoid}}`
 
 function renderFindings(report: PlanReport): string {
@@ -147,42 +150,6 @@ function renderQuorumTimeline(report: PlanReport): string {
   return renderSection('Quorum timeline', `${table}<p class="dim">${legend}</p>`)
 }
 
-const box = { width: 190, height: 58, gap: 14, head: 26 }
-
-/** Draws the hosts as SVG boxes, in one column per site (or per role if there are no sites). Changed hosts are highlighted. */
-function renderHostDiagram(report: PlanReport): string {
-  const hosts = Object.values(report.plan.hosts)
-  const hasSites = hosts.some(host => host.site !== undefined)
-  const getColumnName = ({ site, roles }: Host): string => {
-    if (!hasSites) return roles[0] ?? 'hosts'
-    return site === undefined ? 'no site' : `site ${site}`
-  }
-  const columns = groupBy(hosts, getColumnName)
-  const pendingSteps = overview.listPendingSteps(report)
-  const pendingByHost = new Map(
-    groupBy(pendingSteps, ({ host }) => host).map(steps => [steps[0].host, steps]),
-  )
-  const changedCount = hosts.filter(({ name }) => pendingByHost.has(name)).length
-  const tallest = Math.max(0, ...columns.map(column => column.length))
-  const width = columns.length * (box.width + 3 * box.gap)
-  const height = box.head + tallest * (box.height + box.gap) + box.gap
-  const drawn = columns.map((column, i) => {
-    const name = getColumnName(column[0])
-    const left = i * (box.width + 3 * box.gap) + box.gap / 2
-    const zone = `<rect class="zone" x="${left}" y="1" width="${box.width + 2 * box.gap}" height="${height - 2}" rx="6"/><text x="${left + box.gap}" y="18">${escapeHtml(name)}</text>`
-    const boxes = column.map((host, j) => {
-      const [x, y] = [left + box.gap, box.head + j * (box.height + box.gap)]
-      const steps = pendingByHost.get(host.name)?.length ?? 0
-      return `<rect${steps > 0 ? ' class="moves"' : ''} x="${x}" y="${y}" width="${box.width}" height="${box.height}" rx="4"/><text x="${x + 8}" y="${y + 18}">${escapeHtml(truncateLabel(host.name, 24))}</text><text class="small" x="${x + 8}" y="${y + 34}">${escapeHtml(truncateLabel(`${host.address} ${host.roles.join(', ')}`, 29))}</text><text class="small" x="${x + 8}" y="${y + 50}">${steps === 0 ? 'stays as it is' : pluralize(steps, 'step')}</text>`
-    })
-    return zone + boxes.join('')
-  })
-  return renderSection(
-    'Hosts',
-    `<div class="scroll"><svg role="img" aria-label="${escapeHtml(`${pluralize(hosts.length, 'host')}, ${changedCount} of them changed`)}" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" xmlns="http://www.w3.org/2000/svg">${drawn.join('')}</svg></div>`,
-  )
-}
-
 function renderRuntimeValues(report: PlanReport): string {
   const runtimeValues = listRuntimeValues(report)
   if (runtimeValues.length === 0) return ''
@@ -203,10 +170,6 @@ function renderSection(title: string, body: string): string {
 function renderDiffLine(line: string): string {
   if (line.startsWith('+')) return `<ins>${escapeHtml(line)}</ins>`
   return line.startsWith('-') ? `<del>${escapeHtml(line)}</del>` : escapeHtml(line)
-}
-
-function truncateLabel(text: string, maxLength: number): string {
-  return text.length <= maxLength ? text : `${text.slice(0, maxLength - 1)}…`
 }
 
 function escapeHtml(text: string): string {

@@ -44,6 +44,11 @@ export function formatApproxDuration(seconds: number): string {
   return rounded.startsWith('under') ? rounded : `about ${rounded}`
 }
 
+/** Formats an RFC 3339 time in UTC to the minute, such as '2026-03-01 14:05 UTC'. */
+export function formatUtcTime(time: string): string {
+  return `${time.slice(0, 16).replace('T', ' ')} UTC`
+}
+
 export function pluralize(number: number, noun: string, plural = `${noun}s`): string {
   return `${number} ${number === 1 ? noun : plural}`
 }

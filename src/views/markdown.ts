@@ -3,8 +3,9 @@ import { quote } from '../plan/quote.ts'
 import type { Plan, Step, StepId } from '../plan/step.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
 import { FACT_COMMANDS_HEADING, listFactCommandsWithTheirHosts } from './factCommands.ts'
-import { summarizePreexistingFindings, listFindings } from './findings.ts'
+import { type FindingEntry, summarizePreexistingFindings, listFindings } from './findings.ts'
 import { formatPlanHeadline, listPlanImpacts } from './impact.ts'
+import { formatUtcTime } from './layout.ts'
 import { renderChangeTable, renderEntryDetails } from './markdownEntries.ts'
 import {
   escapeMarkdown,
@@ -17,6 +18,8 @@ import { renderMarkdownTable } from './markup.ts'
 import { getPlanOutline } from './outline.ts'
 import * as overview from './overview.ts'
 import { describeDeferredHandlers } from './pendingHandlers.ts'
+import { buildPlanPicture } from './picture.ts'
+import { renderMermaid } from './pictureMermaid.ts'
 import { formatQuorumTableCell } from './quorumText.ts'
 import { type Detail, listCommandsAndDiffs, listChangeDetails, ShellPrograms } from './stepDetails.ts'
 import type { PlanReport } from './text.ts'
@@ -36,8 +39,10 @@ export interface MarkdownOptions {
   readonly previous?: Plan
   /** Steps that are also in the base branch's plan, and are therefore not caused by the pull request. */
   readonly drift?: readonly StepId[]
-  /** How long ago the hosts were read, as text. The caller formats it, so that rendering needs no clock. */
-  readonly age?: string
+  /** Time at which the hosts of a live plan were read (RFC 3339, UTC). */
+  readonly seenAt?: string
+  /** Leaves out the picture of the cluster, where Mermaid is not rendered or does not fit. */
+  readonly withoutPicture?: boolean
   readonly link?: string
   /** Maximum number of entries per table or list. The rest are only counted. */
   readonly rows?: number
@@ -59,13 +64,16 @@ export function renderPlanMarkdown(rawReport: PlanReport, options: MarkdownOptio
     variants:
       detail === 'titles' ? [] : mergeStepDetails(report.plan, entry.steps, listDetails, showsAllDetails),
   }))
+  const findings = listFindings(report, showsAllDetails)
+  const errors = findings.filter(({ severity }) => severity === 'error')
   const paragraphs = [
-    renderPlanHeadlineAndImpacts(report, rows),
+    [renderHeadline(report), ...renderRefusal(errors, rows), ...renderImpacts(report, rows)],
     renderChangeTable(entries.slice(0, changes.length), rows, !showsAllDetails),
     renderVerificationSteps(report, rows),
+    changes.length === 0 || detail === 'titles' || options.withoutPicture ? [] : renderPicture(report),
     ...entries.map(detailed => renderEntryDetails(detailed, !showsAllDetails)),
     ...(detail === 'titles' ? [] : renderFactCommands(report)),
-    renderFindings(report, showsAllDetails, rows),
+    renderFindings(findings.slice(errors.length), showsAllDetails, rows),
     ...describeDeferredHandlers(report).map(line => [escapeMarkdown(line)]),
     renderChangesSinceLastPush(report, options),
     renderPreexistingDriftSection(options),
@@ -88,6 +96,7 @@ export function renderMarkdownWithinBudget(
   const attempts: readonly Partial<MarkdownOptions>[] = [
     ...(options.detail === 'commands' ? [{}] : []),
     { detail: 'changes' },
+    { detail: 'changes', withoutPicture: true },
     ...[Infinity, 100, 40, 15, 5].map(rows => ({ detail: 'titles' as const, rows })),
   ]
   let text = ''
@@ -98,19 +107,36 @@ export function renderMarkdownWithinBudget(
   return text
 }
 
+function hasErrors({ findings }: PlanReport): boolean {
+  return findings.some(({ finding }) => finding.severity === 'error')
+}
+
 function getEmojiForWorstPlanSeverity(report: PlanReport): string {
   const severities = new Set(listPlanImpacts(report).map(({ severity }) => severity))
-  if (report.findings.some(({ finding }) => finding.severity === 'error')) return '🔴'
+  if (hasErrors(report)) return '🔴'
   if (overview.listPendingSteps(report).length === 0) return '⚪'
   return severities.has('error') ? '🔴' : severities.has('warning') ? '🟠' : '🟢'
 }
 
-function renderPlanHeadlineAndImpacts(report: PlanReport, maxRows: number): readonly string[] {
+function renderHeadline(report: PlanReport): string {
+  return `### ${getEmojiForWorstPlanSeverity(report)} runbook plan · ${escapeMarkdown(`${report.plan.name}: ${formatPlanHeadline(report)}`)}`
+}
+
+function renderRefusal(errors: readonly FindingEntry[], maxRows: number): readonly string[] {
+  if (errors.length === 0) return []
+  return [...renderFindings(errors, false, maxRows), '', '**This plan cannot be applied.**', '']
+}
+
+function renderPicture(report: PlanReport): readonly string[] {
+  const diagram = renderCodeBlock('mermaid', renderMermaid(buildPlanPicture(report)))
+  return renderCollapsible('Picture of the cluster', diagram)
+}
+
+function renderImpacts(report: PlanReport, maxRows: number): readonly string[] {
   const impact = listPlanImpacts(report)
   // If the list must be cut short, sort it by severity so that errors and warnings remain.
   const lines = impact.length <= maxRows ? impact : impact.toSorted(compareSeverity)
   return [
-    `### ${getEmojiForWorstPlanSeverity(report)} runbook plan · ${escapeMarkdown(`${report.plan.name}: ${formatPlanHeadline(report)}`)}`,
     ...lines.slice(0, maxRows).map(({ severity, label, text }) => {
       const emoji = severity === 'note' ? '' : `${severityEmojis[severity]} `
       const subject = severity === 'note' ? escapeMarkdown(label) : `**${escapeMarkdown(label)}**`
@@ -139,8 +165,11 @@ function renderFactCommands(report: PlanReport): readonly (readonly string[])[] 
   return paragraphs.length === 0 ? [] : [[`**${FACT_COMMANDS_HEADING}**`], ...paragraphs]
 }
 
-function renderFindings(report: PlanReport, showsAllDetails: boolean, maxRows: number): readonly string[] {
-  const findings = listFindings(report, showsAllDetails)
+function renderFindings(
+  findings: readonly FindingEntry[],
+  showsAllDetails: boolean,
+  maxRows: number,
+): readonly string[] {
   return [
     ...findings.slice(0, maxRows).map(({ severity, code, message, where, help }) => {
       const advice = help === undefined || (severity === 'note' && !showsAllDetails) ? '' : `. Help: ${help}`
@@ -151,7 +180,7 @@ function renderFindings(report: PlanReport, showsAllDetails: boolean, maxRows: n
 }
 
 function renderFooter(report: PlanReport, options: MarkdownOptions): readonly string[] {
-  const { playbook, saved, age, commit, link, detail } = options
+  const { playbook, saved, seenAt, commit, link, detail } = options
   const counts = [
     overview.describeOmittedStepCounts(report),
     detail === 'commands'
@@ -167,11 +196,11 @@ function renderFooter(report: PlanReport, options: MarkdownOptions): readonly st
   const sentences = [
     ...counts.map(escapeMarkdown),
     `Plan \`${report.digest.slice(0, 12)}\`${commit === undefined ? '' : ` of commit ${commit.slice(0, 12)}`} for ${escapeMarkdown(playbook)},`,
-    `${escapeMarkdown(overview.describePlanSource(report))}${age === undefined ? '' : `, ${age} old`}.`,
+    `${escapeMarkdown(overview.describePlanSource(report))}${seenAt === undefined ? '' : ` on ${formatUtcTime(seenAt)}`}.`,
     detail === 'titles' ? 'Changes to files and commands are left out to fit.' : '',
     detail === 'commands' || !hasChanges ? '' : commandsHint,
-    // Do not suggest `apply` for an offline plan: such a plan only assumes the hosts' state, so `apply` refuses it.
-    saved === undefined || !hasChanges || report.level === 'offline'
+    // `apply` refuses a plan with errors, and an offline plan, which only assumes the hosts' state.
+    saved === undefined || !hasChanges || hasErrors(report) || report.level === 'offline'
       ? ''
       : `Apply with ${renderInlineCode(`runbook apply ${quote(saved)}`)}.`,
   ]

@@ -1,3 +1,4 @@
+import type { ClusterOverview } from '../plan/clusterOverview.ts'
 import type { Facts } from '../plan/fact.ts'
 import type { StoredFinding } from '../plan/finding.ts'
 import type { StepDescriber } from '../plan/kind.ts'
@@ -53,6 +54,7 @@ export interface PlanReport {
   readonly outlooks: readonly StepForecast[]
   readonly findings: readonly PlacedFinding[]
   readonly describer?: StepDescriber
+  readonly overview?: ClusterOverview
 }
 
 export interface TextOptions {

@@ -39,6 +39,7 @@ export function createAzureForge(job: CiJob): Forge {
     name: 'azure',
     commentBudget: 140_000,
     rendersHtml: true,
+    rendersMermaid: false,
     async find(marker, pullNumber) {
       for (const thread of await readList(callApi, `${pull(pullNumber)}/threads?${VERSION}`)) {
         const firstComment = filterObjects(thread['comments'])[0]

@@ -40,6 +40,7 @@ export function createBitbucketForge(job: CiJob): Forge {
     name: 'bitbucket',
     commentBudget: 30_000,
     rendersHtml: false,
+    rendersMermaid: false,
     async find(marker, pullNumber) {
       for await (const comment of readPaginatedItems(callApi, `${comments(pullNumber)}?pagelen=100`)) {
         const body = getStringField(comment, 'content', 'raw')

@@ -43,7 +43,7 @@ export function renderApprovableComment(forge: Forge, saved: SavedPlan, fullComm
   const commit = fullCommit.slice(0, 12)
   const planMarkdown = renderMarkdownWithinBudget(
     getPlanReport({ ...reproduciblePlan, findings: [] }),
-    { playbook: saved.playbook, commit },
+    { playbook: saved.playbook, commit, withoutPicture: !forge.rendersMermaid },
     forge.commentBudget - RESERVED_CHARACTERS,
   )
   const approvalLine = `**Approving commit ${commit} approves the plan above:** \`${saved.digest}\``

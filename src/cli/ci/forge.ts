@@ -60,6 +60,7 @@ export interface Forge {
   readonly commentBudget: number
   /** True if the code hosting service renders HTML in pull request comments, such as `<details>`. */
   readonly rendersHtml: boolean
+  readonly rendersMermaid: boolean
   /** Escapes lines of a comment that the hosting service would run as slash commands, as GitLab does. */
   escapeCommands?(text: string): string
   /** Finds the comment that runbook posted on a pull request. Defaults to the pull request that triggered the CI job. */

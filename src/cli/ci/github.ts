@@ -35,6 +35,7 @@ export function createGithubForge(job: CiJob): Forge {
     name: 'github',
     commentBudget: 60_000,
     rendersHtml: true,
+    rendersMermaid: true,
     ...createIssueCommentApi(base, env, callApi, 'per_page=100', `${api}/user`),
     findPullRequest: (commit, branch) => findPullRequest(base, callApi, commit, branch),
     async check({ name, state, title, summary, annotations }) {
@@ -75,6 +76,7 @@ export function createGiteaForge(job: CiJob): Forge {
     name: 'gitea',
     commentBudget: 60_000,
     rendersHtml: true,
+    rendersMermaid: true,
     ...createIssueCommentApi(base, env, callApi, 'limit=50', `${server}/api/v1/user`),
     async check({ name, state, title }) {
       const status = {

@@ -33,6 +33,7 @@ export function createGitlabForge(job: CiJob): Forge {
     name: 'gitlab',
     commentBudget: 900_000,
     rendersHtml: true,
+    rendersMermaid: true,
     // Indent lines that start with a slash, or GitLab would run them as commands (older versions even in code blocks).
     // https://docs.gitlab.com/user/project/quick_actions/
     escapeCommands: text => text.replace(/^\//gm, ' /'),

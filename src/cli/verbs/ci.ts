@@ -19,7 +19,6 @@ import {
   RULES_FILE,
 } from '../../workflow/approvals/approvalRules.ts'
 import { loadSavedPlan, getPlanReport } from '../../workflow/plans/planFile.ts'
-import { formatAge } from '../../workflow/plans/snapshot.ts'
 import {
   adaptMarkdownToForge,
   beginsWithText,
@@ -125,7 +124,7 @@ function renderComment(
   if (savedPlan.level !== 'live' && isSameCommit(readApprovalLine(currentText)?.commit ?? '', commit ?? ''))
     return currentText
   const marker = formatHiddenCommentMarker(forge, savedPlan)
-  const options = buildMarkdownOptions(args, savedPlan, io)
+  const options = { ...buildMarkdownOptions(args, savedPlan, io), withoutPicture: !forge.rendersMermaid }
   const budget = forge.commentBudget - marker.length - 1
   return `${marker}\n${adaptMarkdownToForge(forge, renderMarkdownWithinBudget(getPlanReport(savedPlan), options, budget))}`
 }
@@ -230,8 +229,7 @@ function buildMarkdownOptions(args: CiArgs, saved: SavedPlan, io: Io): MarkdownO
   return {
     playbook: saved.playbook,
     ...(commit !== undefined && { commit }),
-    saved: args.plan.split('/').at(-1) ?? args.plan,
-    ...(saved.seen !== undefined && { age: formatAge(saved.seen.at, io.clock.now()) }),
+    ...(saved.level === 'live' && saved.seen !== undefined && { seenAt: saved.seen.at }),
     ...(previous !== undefined && { previous: previous.plan }),
     ...(base !== undefined && { drift: findStepsAlsoPendingOnBaseBranch(saved, base) }),
     ...(link !== undefined && { link }),

@@ -17,6 +17,7 @@ import {
   type SavedPlan,
   createSavedPlan,
 } from '../../plan/saved.ts'
+import { buildClusterOverview } from '../../procedures/catalog/clusterOverview.ts'
 import { stepDescriber } from '../../procedures/catalog/describeStep.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { escapeControlsExceptColours } from '../../views/escapeControls.ts'
@@ -65,6 +66,7 @@ export function buildSavedPlan(
     findings: markPreexistingFindings(playbook.place(survey.findings), extras.earlierFindings ?? []),
     places: Object.fromEntries(places),
     present: extras.present ?? {},
+    overview: buildClusterOverview(playbook.topology),
     ...(extras.hostKeys !== undefined && { hostKeys: extras.hostKeys }),
     ...(Object.keys(extras.paces ?? {}).length > 0 && { paces: extras.paces ?? {} }),
     ...(extras.at !== undefined && { seen: { at: extras.at } }),
@@ -92,6 +94,7 @@ function buildPlanReport(saved: SavedPlan): PlanReport {
     ...(saved.after !== undefined && { after: saved.after }),
     ...(saved.rehearsed !== undefined && { rehearsed: saved.rehearsed }),
     ...(saved.paces !== undefined && { paces: saved.paces }),
+    ...(saved.overview !== undefined && { overview: saved.overview }),
     present: new Map(Object.entries(saved.present)),
     outlooks: forecastPlan(saved.plan, facts),
     findings: saved.findings,

@@ -1,0 +1,17 @@
+import type { HostName } from './step.ts'
+
+/** The parts of a cluster that a plan's hosts do not show. Stored with plans and drills, and used only for display. */
+export interface ClusterOverview {
+  readonly name: string
+  /** The declared products, each with its version. */
+  readonly software: readonly string[]
+  readonly balancer?: {
+    readonly kind: string
+    /** Empty for an external balancer. */
+    readonly hosts: readonly HostName[]
+    /** The names that clients use, each with the hosts that serve it. */
+    readonly frontends: readonly { readonly name: string; readonly backends: readonly HostName[] }[]
+  }
+  /** The shared storage, and the hosts that use it. */
+  readonly storage?: { readonly kind: string; readonly location: string; readonly users: readonly HostName[] }
+}
