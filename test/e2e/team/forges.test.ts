@@ -3,9 +3,8 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSy
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
-import type { ReviewingForge } from '../../../src/workflow/approvals/approvalRules.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
-import { accountName, openPullRequest } from '../cli/ci/pullRequest.ts'
+import { accountName, openPullRequest, type StandInForge } from '../cli/ci/pullRequest.ts'
 import { environments } from '../cli/ci/standIn.ts'
 import { installs, playbook, serveHosts } from '../../simulation/faults/processes.ts'
 import { shipped } from '../../support/shipped.ts'
@@ -22,7 +21,7 @@ const jobs = {
   azure: ['steps/1/bash', 'steps/2/bash'],
 }
 
-function readScript(forge: ReviewingForge, path: string): string {
+function readScript(forge: StandInForge, path: string): string {
   const template: unknown = parse(readFileSync(join(findPackageRoot(), 'templates', `${forge}.yml`), 'utf8'))
   const found = path
     .split('/')
@@ -33,7 +32,7 @@ function readScript(forge: ReviewingForge, path: string): string {
 }
 
 /** Simulated hosts, and a repository whose branch `change` has a pull request. Two of pat, ann and bob must approve. */
-async function setUp(forge: ReviewingForge) {
+async function setUp(forge: StandInForge) {
   const hosts = await serveHosts()
   const folder = hosts.desk('repository')
   const git = (...words: string[]): string =>

@@ -1,5 +1,4 @@
-import type { ReviewingForge } from '../../../../src/workflow/approvals/approvalRules.ts'
-import { type Comment, page, type Shape, standIn, tick } from './standIn.ts'
+import { type Comment, type ForgeName, page, type Shape, standIn, tick } from './standIn.ts'
 
 /**
  * Pull request 7 at a forge on loopback, with pushes, reviews and a merge. The members of the answers are those of
@@ -21,18 +20,21 @@ interface Verdict {
   readonly state: 'approved' | 'withdrawn' | 'commented' | 'imitated'
 }
 
+/** Gitea needs no stand-in: test/external/gitea tries its reviews on the real program. */
+export type StandInForge = Exclude<ForgeName, 'gitea'>
+
 const AUTHOR = 'pat'
 const ACCOUNTS = [AUTHOR, 'ann', 'bob', 'eve', 'robot']
 const idOf = (name: string): number => 100 + ACCOUNTS.indexOf(name)
 
 /** Returns an account as approvals.yml names it: by name where the forge has unique ones, and for bob by id. */
-export function accountName(forge: ReviewingForge, name: string): string | number {
+export function accountName(forge: StandInForge, name: string): string | number {
   if (forge === 'bitbucket') return `{uuid-${name}}`
   if (forge === 'azure') return name === 'bob' ? `guid-${name}` : `${name}@Example.com`
   return name === 'bob' || name === 'robot' ? idOf(name) : name.toUpperCase()
 }
 
-export async function openPullRequest(forge: ReviewingForge, base: string, head: string) {
+export async function openPullRequest(forge: StandInForge, base: string, head: string) {
   const history: History = { pushes: [{ commit: head, at: tick() }], verdicts: [], target: 'main', base }
   const header: Shape['header'] =
     forge === 'gitlab' ? ['PRIVATE-TOKEN', 't0ken'] : ['Authorization', 'Bearer t0ken']

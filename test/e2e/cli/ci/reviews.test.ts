@@ -8,11 +8,11 @@ import { requireReviewsOrSignatures } from '../../../../src/cli/ci/reviews.ts'
 import { ci } from '../../../../src/cli/verbs/ci.ts'
 import { digest } from '../../../../src/plan/canonical.ts'
 import { createSavedPlan, type SavedPlan, serializeSavedPlan } from '../../../../src/plan/saved.ts'
-import { parseApprovalRules, type ReviewingForge } from '../../../../src/workflow/approvals/approvalRules.ts'
+import { parseApprovalRules } from '../../../../src/workflow/approvals/approvalRules.ts'
 import { approvePlan, findRequiredApprovals } from '../../../../src/workflow/approvals/approvals.ts'
 import { bare, half, plan } from '../../../unit/views/sample.ts'
 import { captureIo } from '../captureIo.ts'
-import { accountName, openPullRequest } from './pullRequest.ts'
+import { accountName, openPullRequest, type StandInForge } from './pullRequest.ts'
 import { BOT, environments, tick } from './standIn.ts'
 
 const forges = ['github', 'gitlab', 'bitbucket', 'azure'] as const
@@ -83,7 +83,7 @@ afterEach(async () => {
 afterAll(() => rmSync(root, { recursive: true }))
 
 /** Opens a pull request that is squashed into the repository's last commit, and posts the plan of its first push. */
-async function open(forge: ReviewingForge, { folder, base, head: merged } = usual, first = savedPlan()) {
+async function open(forge: StandInForge, { folder, base, head: merged } = usual, first = savedPlan()) {
   const head = 'a'.repeat(40)
   const pull = await openPullRequest(forge, base, head)
   opened.push(pull)
