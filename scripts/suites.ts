@@ -83,6 +83,7 @@ export const suites: readonly Suite[] = [
   { id: 'external/interop', command: 'tsx test/external/interop/interop.ts' },
   { id: 'external/versions', command: 'tsx test/external/versions/versions.ts' },
   { id: 'external/browser', command: 'tsx test/external/browser/screenshots.ts' },
+  { id: 'external/gitea', command: 'tsx test/external/gitea/reviews.ts' },
   { id: 'external/node', command: 'tsx test/external/node/goldenNode.ts' },
 
   { id: 'lab/quick', command: labTests },

@@ -61,6 +61,13 @@ export const flags = {
     choices: ['error', 'irreversible', 'interrupts', 'changes'],
     default: 'error',
   },
+  forge: {
+    describe: "The forge of --repo, in a CI service that is not the forge's own",
+    choices: ['github', 'gitlab', 'gitea', 'forgejo', 'bitbucket', 'azure'],
+  },
+  repo: stringFlag("With --forge: the URL of the repository's web page"),
+  pr: numberFlag('With --forge: the number of the pull request'),
+  commit: stringFlag("With --forge: the pull request's last commit; by default HEAD"),
   link: stringFlag('URL of the whole plan'),
   replan: booleanFlag('If the saved plan is stale, show the difference and ask again'),
   out: { ...stringFlag('Also save the plan as a JSON file, for apply, show and approve'), alias: 'o' },

@@ -3,7 +3,7 @@ import { sendWithRetries } from '../../adapters/http/retry.ts'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import { digest } from '../../plan/canonical.ts'
 import type { Clock } from '../../run/world.ts'
-import type { AccountName } from '../../workflow/approvals/approvalRules.ts'
+import type { AccountName, ReviewingForge } from '../../workflow/approvals/approvalRules.ts'
 
 export interface ExistingComment {
   readonly id: string
@@ -55,7 +55,7 @@ export interface CheckResult {
 
 /** Client for the current pull request on a code hosting service ("forge") such as GitHub or GitLab. */
 export interface Forge {
-  readonly name: 'github' | 'gitlab' | 'bitbucket' | 'azure' | 'gitea'
+  readonly name: ReviewingForge
   /** Maximum length of a pull request comment in characters, somewhat below the hosting service's limit. */
   readonly commentBudget: number
   /** True if the code hosting service renders HTML in pull request comments, such as `<details>`. */
@@ -63,10 +63,10 @@ export interface Forge {
   readonly rendersMermaid: boolean
   /** Escapes lines of a comment that the hosting service would run as slash commands, as GitLab does. */
   escapeCommands?(text: string): string
-  /** Finds the comment that runbook posted on a pull request. Defaults to the pull request that triggered the CI job. */
+  /** Finds the comment that runbook posted on a pull request. `pullNumber` is given to check approvals; the default is the CI job's. */
   find(marker: string, pullNumber?: string): Promise<ExistingComment | undefined>
   /** Finds the pull request into `branch` that was merged as `commit`, or that is open with `commit` as its head. */
-  findPullRequest?(commit: string, branch: string): Promise<PullRequest | undefined>
+  findPullRequest(commit: string, branch: string): Promise<PullRequest | undefined>
   create(body: string): Promise<void>
   update(comment: ExistingComment, body: string): Promise<void>
   check(verdict: CheckResult): Promise<void>

@@ -11,6 +11,7 @@ import {
   getTimeField,
   type JsonObject,
   type PullRequest,
+  type Review,
   toReviewAccount,
   readPages,
   requireEnvVars,
@@ -36,7 +37,15 @@ export function createGithubForge(job: CiJob): Forge {
     commentBudget: 60_000,
     rendersHtml: true,
     rendersMermaid: true,
-    ...createIssueCommentApi(base, env, callApi, 'per_page=100', `${api}/user`),
+    // In GitHub Actions, runbook cannot look up which account it posts as. It then assumes that a bot's comment is its own.
+    ...createIssueCommentApi(
+      base,
+      env,
+      callApi,
+      'per_page=100',
+      `${api}/user`,
+      user => !readUser(user).isPerson,
+    ),
     findPullRequest: (commit, branch) => findPullRequest(base, callApi, commit, branch),
     async check({ name, state, title, summary, annotations }) {
       await callApi('POST', `${base}/check-runs`, {
@@ -61,51 +70,23 @@ export function createGithubForge(job: CiJob): Forge {
   }
 }
 
-/** Creates a Gitea or Forgejo client (API v1). Comments work as on GitHub, but commit statuses replace check runs. */
-export function createGiteaForge(job: CiJob): Forge {
-  const { env } = job
-  const [repository, token, server] = requireEnvVars(
-    env,
-    'GITHUB_REPOSITORY',
-    'GITHUB_TOKEN',
-    'GITHUB_SERVER_URL',
-  )
-  const base = `${server}/api/v1/repos/${repository}`
-  const callApi = createApiClient(job, { Authorization: `token ${token}`, Accept: 'application/json' })
-  return {
-    name: 'gitea',
-    commentBudget: 60_000,
-    rendersHtml: true,
-    rendersMermaid: true,
-    ...createIssueCommentApi(base, env, callApi, 'limit=50', `${server}/api/v1/user`),
-    async check({ name, state, title }) {
-      const status = {
-        context: name,
-        state: state === 'failure' ? 'failure' : 'success',
-        description: title.slice(0, 140),
-      }
-      await callApi('POST', `${base}/statuses/${requireHeadSha(env)}`, status, true)
-    },
-  }
-}
-
-function createIssueCommentApi(
+/** @param isPresumedOwn decides whose comment is runbook's own if the token's account cannot be looked up */
+export function createIssueCommentApi(
   base: string,
   env: NodeJS.ProcessEnv,
   callApi: CallApi,
   pageSize: string,
   account: string,
+  isPresumedOwn: (user: unknown, isForApproval: boolean) => boolean,
 ): Pick<Forge, 'find' | 'create' | 'update'> {
   const isOwnComment = createIsTokenOwnerCheck(callApi, account, 'login')
   return {
-    async find(marker, pullNumber = requirePullNumber(env)) {
-      const url = `${base}/issues/${pullNumber}/comments?${pageSize}`
+    async find(marker, pullNumber) {
+      const url = `${base}/issues/${pullNumber ?? requirePullNumber(env)}/comments?${pageSize}`
       for await (const comment of readPages(page => callApi('GET', `${url}&page=${page}`))) {
         const body = getStringField(comment, 'body')
-        // In GitHub Actions, runbook cannot look up which account it posts as. It then assumes that a bot's comment is its
-        // own.
-        const isBot = getStringField(comment, 'user', 'type') !== 'User'
-        if (body.startsWith(marker) && (await isOwnComment(comment['user'], isBot)))
+        const isPresumed = isPresumedOwn(comment['user'], pullNumber !== undefined)
+        if (body.startsWith(marker) && (await isOwnComment(comment['user'], isPresumed)))
           return { id: getStringField(comment, 'id'), body, editedMs: getTimeField(comment, 'updated_at') }
       }
       return undefined
@@ -131,33 +112,43 @@ async function findPullRequest(
   branch: string,
 ): Promise<PullRequest | undefined> {
   const list = (path: string) => readAllPages(callApi, `${base}/${path}`)
-  const pull = (await list(`commits/${commit}/pulls`)).find(
-    candidate =>
-      getField(candidate, 'base', 'ref') === branch &&
-      (typeof candidate['merged_at'] === 'string'
-        ? candidate['merge_commit_sha'] === commit
-        : candidate['state'] === 'open' && getField(candidate, 'head', 'sha') === commit),
+  const pull = (await list(`commits/${commit}/pulls`)).find(candidate =>
+    isPullRequestOfCommit(candidate, commit, branch),
   )
   if (pull === undefined) return undefined
   const number = getStringField(pull, 'number')
-  // Keep each reviewer's latest verdict, ignoring comment-only reviews. GitHub lists reviews oldest first.
-  const verdicts = new Map<string, JsonObject>()
-  for (const review of await list(`pulls/${number}/reviews`))
-    if (review['state'] !== 'COMMENTED' && review['state'] !== 'PENDING')
-      verdicts.set(getStringField(review, 'user', 'id'), review)
   return {
     number,
     author: readUser(pull['user']),
     head: getStringField(pull, 'head', 'sha'),
     base: getStringField(pull, 'base', 'sha'),
-    reviews: [...verdicts.values()]
-      .filter(review => review['state'] === 'APPROVED')
-      .map(review => ({
-        reviewer: readUser(review['user']),
-        atMs: getTimeField(review, 'submitted_at'),
-        commit: getStringField(review, 'commit_id'),
-      })),
+    reviews: listApprovals(await list(`pulls/${number}/reviews`), readUser),
   }
+}
+
+export function isPullRequestOfCommit(pull: JsonObject, commit: string, branch: string): boolean {
+  if (getField(pull, 'base', 'ref') !== branch) return false
+  return typeof pull['merged_at'] === 'string'
+    ? pull['merge_commit_sha'] === commit
+    : pull['state'] === 'open' && getField(pull, 'head', 'sha') === commit
+}
+
+/** Lists the approvals that are their reviewer's latest verdict. GitHub and Gitea list reviews oldest first. */
+export function listApprovals(
+  reviews: readonly JsonObject[],
+  toAccount: (user: unknown) => Account,
+): readonly Review[] {
+  const verdicts = new Map<string, JsonObject>()
+  for (const review of reviews)
+    if (!['COMMENTED', 'COMMENT', 'PENDING'].includes(getStringField(review, 'state')))
+      verdicts.set(getStringField(review, 'user', 'id'), review)
+  return [...verdicts.values()]
+    .filter(review => review['state'] === 'APPROVED' && review['dismissed'] !== true)
+    .map(review => ({
+      reviewer: toAccount(review['user']),
+      atMs: getTimeField(review, 'submitted_at'),
+      commit: getStringField(review, 'commit_id'),
+    }))
 }
 
 function readUser(user: unknown): Account {
@@ -191,7 +182,7 @@ export function isGithubForkOrDependabotPullRequest(env: NodeJS.ProcessEnv): boo
   )
 }
 
-function requireHeadSha(env: NodeJS.ProcessEnv): string {
+export function requireHeadSha(env: NodeJS.ProcessEnv): string {
   return getGithubPullRequestHead(env) ?? requireEnvVars(env, 'GITHUB_SHA')[0]
 }
 

@@ -2,17 +2,13 @@ import { Quit } from '../../adapters/terminal/exit.ts'
 import { createAzureForge } from './azure.ts'
 import { createBitbucketForge } from './bitbucket.ts'
 import type { Forge, CiJob } from './forge.ts'
-import {
-  createGiteaForge,
-  createGithubForge,
-  isGithubForkOrDependabotPullRequest,
-  getGithubPullRequestHead,
-} from './github.ts'
+import { createGiteaForge } from './gitea.ts'
+import { createGithubForge, isGithubForkOrDependabotPullRequest, getGithubPullRequestHead } from './github.ts'
 import { createGitlabForge } from './gitlab.ts'
 
 export function detectForge(job: CiJob): Forge {
   const { env } = job
-  if (isEnvFlagSet(env, 'GITEA_ACTIONS') || isEnvFlagSet(env, 'FORGEJO_ACTIONS')) return createGiteaForge(job)
+  if (isGiteaJob(env)) return createGiteaForge(job)
   if (isEnvFlagSet(env, 'GITHUB_ACTIONS')) return createGithubForge(job)
   if (isEnvFlagSet(env, 'GITLAB_CI')) return createGitlabForge(job)
   if (isEnvFlagSet(env, 'BITBUCKET_BUILD_NUMBER')) return createBitbucketForge(job)
@@ -20,8 +16,12 @@ export function detectForge(job: CiJob): Forge {
   throw new Quit(
     'usage',
     'runbook is not running in a CI job of GitHub, GitLab, Bitbucket, Azure DevOps or Gitea',
-    'runbook show PLAN --format md prints the text of the comment',
+    'in another CI service, add --forge NAME --repo URL --pr NUMBER; runbook show PLAN --format md prints the comment',
   )
+}
+
+export function isGiteaJob(env: NodeJS.ProcessEnv): boolean {
+  return isEnvFlagSet(env, 'GITEA_ACTIONS') || isEnvFlagSet(env, 'FORGEJO_ACTIONS')
 }
 
 /**

@@ -111,8 +111,6 @@ async function readReviewedChange(
     if (!(error instanceof Quit)) throw error
     return { noReviews: error.message }
   }
-  if (forge.name === 'gitea' || forge.findPullRequest === undefined)
-    return { noReviews: `runbook does not read the reviews of ${forge.name}` }
   const folder = resolve(io.cwd, dirname(playbook))
   const commit = resolveCommit(folder, 'HEAD') ?? ''
   const fullName = tryGitCommand(folder, ['rev-parse', '--symbolic-full-name', branch]) ?? ''

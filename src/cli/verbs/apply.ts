@@ -19,9 +19,10 @@ import { resolveApplyInput, requireSamePlan, describePlanChanges } from '../../w
 import { loadValidPlaybook } from '../../workflow/survey/load.ts'
 import { applyMayFailFlag } from '../../workflow/survey/mayFail.ts'
 import { getWithoutAndOnlyFlagValues } from '../../workflow/survey/onlyFlag.ts'
+import { applyForgeFlags, type ForgeFlags } from '../ci/namedForge.ts'
 import { type PlanScopeFlags, mergeSelectionFlags, pickScopeFlags } from './nextFlags.ts'
 
-export interface ApplyArgs extends RunArgs, PlanScopeFlags {
+export interface ApplyArgs extends RunArgs, PlanScopeFlags, ForgeFlags {
   readonly file: string
   readonly yes: boolean
   readonly plan?: string
@@ -43,6 +44,7 @@ export async function apply(typed: ApplyArgs, io: Io): Promise<number> {
     )
   }
   requireRunnable(args, io)
+  const forgeIo = applyForgeFlags(args, io)
   const { playbook, saved } = resolveApplyInput(args, io)
   const prune = args.prune === true || saved?.prune === true
   const savedScope = saved && getWithoutAndOnlyFlagValues(saved.plan)
@@ -72,7 +74,7 @@ export async function apply(typed: ApplyArgs, io: Io): Promise<number> {
       if (required !== undefined)
         await (
           await import('../ci/reviews.ts')
-        ).requireReviewsOrSignatures(required, playbook, currentPlan, io)
+        ).requireReviewsOrSignatures(required, playbook, currentPlan, forgeIo)
       if (isReplanned(currentPlan)) return confirmChangedPlan(report, io)
       return args.yes ? undefined : confirmPlan(report, io)
     },

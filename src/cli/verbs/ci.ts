@@ -28,9 +28,10 @@ import {
   renderPlanWarnings,
 } from '../ci/comment.ts'
 import { type Forge, isSameCommit, NotAllowed, Unanswered, type CheckResult } from '../ci/forge.ts'
-import { getPushedCommit, detectForge, isPullRequestFromFork } from '../ci/pullRequest.ts'
+import { applyForgeFlags, type ForgeFlags } from '../ci/namedForge.ts'
+import { getPushedCommit, detectForge, isGiteaJob, isPullRequestFromFork } from '../ci/pullRequest.ts'
 
-export interface CiArgs {
+export interface CiArgs extends ForgeFlags {
   readonly what: 'comment' | 'summary' | 'check'
   readonly plan: string
   /** Saved plan of the previous push, for comparison. */
@@ -49,7 +50,10 @@ const CHECK_BYTES = 60_000
 const MAX_ANNOTATIONS = 10
 
 /** Publishes a saved plan as a pull request comment, job summary or check. Contacts no host. */
-export async function ci(args: CiArgs, io: Io): Promise<number> {
+export async function ci(args: CiArgs, jobIo: Io): Promise<number> {
+  const io = applyForgeFlags(args, jobIo)
+  if (args.forge !== undefined && args.pr === undefined && args.what !== 'summary')
+    throw new Quit('usage', `ci ${args.what} --forge needs the number of the pull request`, 'add --pr NUMBER')
   const loadedPlan = loadSavedPlan(args.plan, io)
   const baseFindings =
     args.base === undefined ? [] : loadSavedPlan(args.base, io).findings.map(({ finding }) => finding)
@@ -111,11 +115,7 @@ function renderComment(
   io: Io,
 ): string {
   const commit = getPushedCommit(io.env)
-  if (
-    commit !== undefined &&
-    forge.findPullRequest !== undefined &&
-    canApprovePlanByPullRequestReview(savedPlan, io)
-  ) {
+  if (commit !== undefined && canApprovePlanByPullRequestReview(savedPlan, io)) {
     const approvableText = renderApprovableComment(forge, savedPlan, commit)
     return beginsWithText(currentText, approvableText)
       ? currentText
@@ -236,10 +236,12 @@ function buildMarkdownOptions(args: CiArgs, saved: SavedPlan, io: Io): MarkdownO
   }
 }
 
-/** Returns the URL of the GitHub Actions run, whose page shows the job summary with the full plan. */
+/** Returns the URL of the GitHub Actions run, whose page shows the job summary with the full plan. Gitea shows none. */
 function findJobSummaryUrl(env: Io['env']): string | undefined {
   const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: repository, GITHUB_RUN_ID: run } = env
-  return server && repository && run ? `${server}/${repository}/actions/runs/${run}` : undefined
+  return server && repository && run && !isGiteaJob(env)
+    ? `${server}/${repository}/actions/runs/${run}`
+    : undefined
 }
 
 /** Returns the steps that are also pending on the base branch, meaning that the pull request did not cause them. */

@@ -7,7 +7,7 @@ import { readCommittedFile, resolveCommit } from './git.ts'
 
 export const RULES_FILE = 'approvals.yml'
 
-const forgeNames = ['github', 'gitlab', 'bitbucket', 'azure'] as const
+const forgeNames = ['github', 'gitlab', 'bitbucket', 'azure', 'gitea'] as const
 export type ReviewingForge = (typeof forgeNames)[number]
 const ruleNames = ['changes', 'interrupts', 'irreversible'] as const
 export type RuleName = (typeof ruleNames)[number]

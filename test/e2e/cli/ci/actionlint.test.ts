@@ -16,6 +16,12 @@ describe('actionlint has nothing to say', () => {
     expect(listProblems(readFileSync('templates/github.yml', 'utf8'))).toEqual([])
   })
 
+  it("of templates/gitea.yml, but for its runner's label", () => {
+    const text = readFileSync('templates/gitea.yml', 'utf8')
+    expect(listProblems(text.replace('runs-on: bastion', 'runs-on: self-hosted'))).toEqual([])
+    expect(text).not.toContain('uses:')
+  })
+
   it.each(['ci', 'nightly'])('of our own workflow %s', name => {
     const messages = listProblems(readFileSync(`.github/workflows/${name}.yml`, 'utf8'))
     // The build of actionlint on npm is older than the context `vars`.

@@ -3,7 +3,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { ci, type CiArgs } from '../../../../src/cli/verbs/ci.ts'
 import { digest } from '../../../../src/plan/canonical.ts'
 import type { Facts } from '../../../../src/plan/fact.ts'
@@ -65,6 +65,61 @@ async function run(
   }).io
   return ci({ what, plan: file, failOn: 'error', ...more }, io)
 }
+
+describe('--forge, --repo and --pr', () => {
+  it.each([
+    [
+      'gitea',
+      'https://me:pw@example.com/git/o/r.git',
+      'GITEA_TOKEN',
+      'https://example.com/git/api/v1/repos/o/r/issues/7/',
+    ],
+    [
+      'forgejo',
+      'https://example.com/o/r/',
+      'FORGEJO_TOKEN',
+      'https://example.com/api/v1/repos/o/r/issues/7/',
+    ],
+    ['github', 'https://github.com/o/r', 'GITHUB_TOKEN', 'https://api.github.com/repos/o/r/issues/7/'],
+    ['github', 'https://example.com/o/r', 'GITHUB_TOKEN', 'https://example.com/api/v3/repos/o/r/issues/7/'],
+    [
+      'gitlab',
+      'https://example.com/a/b/r',
+      'GITLAB_TOKEN',
+      'https://example.com/api/v4/projects/a%2Fb%2Fr/merge_requests/7/',
+    ],
+    [
+      'bitbucket',
+      'https://bitbucket.org/w/r',
+      'BITBUCKET_TOKEN',
+      'https://api.bitbucket.org/2.0/repositories/w/r/pullrequests/7/',
+    ],
+    [
+      'azure',
+      'https://example.com/o/My%20P/_git/r',
+      'SYSTEM_ACCESSTOKEN',
+      'https://example.com/o/My%20P/_apis/git/repositories/r/pullRequests/7/',
+    ],
+  ] as const)('lead to the API of %s at %s', async (forge, repo, token, api) => {
+    const fetch = vi.spyOn(globalThis, 'fetch').mockResolvedValue(new Response('', { status: 404 }))
+    onTestFinished(() => fetch.mockRestore())
+    const flags = { forge, repo, pr: 7, commit: sha }
+    await expect(run('comment', write('bare.json', bare), { [token]: 't' }, flags)).rejects.toThrow(
+      `GET ${api}`,
+    )
+  })
+
+  it.each([
+    [{ pr: 7 }, 'name both the forge and the repository'],
+    [{ forge: 'gitea', repo: 'o/r', pr: 7 }, '--repo is not the URL of a repository at gitea'],
+    [{ forge: 'gitea', repo: 'http://127.0.0.1:9/o/r' }, 'needs the number of the pull request'],
+    // The job's own token is for another server.
+    [{ forge: 'gitea', repo: 'http://127.0.0.1:9/o/r', pr: 7 }, 'GITEA_TOKEN is not set'],
+  ] as const)('are refused as %j', async (flags, message) => {
+    const env = environments.github('http://127.0.0.1:9')
+    await expect(run('comment', write('bare.json', bare), env, flags)).rejects.toThrow(message)
+  })
+})
 
 describe.each(forges)('%s', forge => {
   it('keeps one comment, found again among many, and says nothing of a plan without changes', async () => {
