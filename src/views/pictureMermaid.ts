@@ -1,5 +1,7 @@
 import type { Group, Picture, Tone } from './picture.ts'
 
+/** Tight, since a phone scales the picture down. With less `nodeSpacing`, boxes cover the title of their group. */
+const SPACING = '%%{init:{"flowchart":{"nodeSpacing":26,"rankSpacing":16,"padding":6}}}%%'
 const FILLS: { readonly [tone in Tone]: string } = { changed: '#cdf', added: '#beb', lost: '#fcc' }
 
 /** Renders a flowchart. The text is terse, since it counts towards the size of a pull request comment. */
@@ -8,6 +10,7 @@ export function renderMermaid({ front, zones, storage }: Picture): string {
     [front ?? [], zones].flat().flatMap(({ boxes }) => boxes.flatMap(box => box.tone ?? [])),
   )
   return [
+    SPACING,
     'flowchart TB',
     ...renderGroup('f', front),
     ...zones.flatMap((zone, i) => renderGroup(`z${i}`, zone)),

@@ -29,7 +29,7 @@ const RAIL = 18
 const GAP = 8
 const LINE = 17
 /** A generous average: the reader's font is not known. */
-const CHARACTER = 7.2
+const CHARACTER = 7.8
 
 /** Draws the groups one below the other. Requests go down on the left, and data goes to the storage on the right. */
 export function renderPictureSvg({ front, zones, storage }: Picture, width: number): string {
