@@ -1,4 +1,4 @@
-import { createInterface } from 'node:readline/promises'
+import { createInterface, type Interface } from 'node:readline/promises'
 import { createColors } from 'picocolors'
 import { Quit } from '../adapters/terminal/exit.ts'
 import { isInputDisabled, canPrompt } from '../adapters/terminal/interactive.ts'
@@ -42,9 +42,14 @@ function createStreamIo(colour: boolean | undefined, noInput: boolean): Io {
   const errPaint = paint(coloured.err, stderr)
   const canRedraw = stderr.isTTY && !isDumb && !isCi
   const interactive = canPrompt(env)
+  let openPrompt: Interface | undefined
   return {
     out: text => void stdout.write(escapeControlsExceptColours(text)),
-    err: text => void stderr.write(escapeControlsExceptColours(text)),
+    err(text) {
+      const safe = escapeControlsExceptColours(text)
+      if (openPrompt === undefined) stderr.write(safe)
+      else writeAbovePrompt(safe, openPrompt, stderr, isDumb)
+    },
     page(text) {
       const pager = choosePager(env, stdout.isTTY && interactive)
       const safe = escapeControlsExceptColours(text)
@@ -69,6 +74,7 @@ function createStreamIo(colour: boolean | undefined, noInput: boolean): Io {
             : `nobody is there to answer: ${text}`,
         )
       const reader = createInterface({ input: stdin, output: stderr })
+      openPrompt = reader
       const cancelPrompt = new AbortController()
       // Abort the prompt on Ctrl-C or Ctrl-D, since readline would otherwise wait forever.
       reader.once('SIGINT', () => cancelPrompt.abort()).once('close', () => cancelPrompt.abort())
@@ -80,10 +86,25 @@ function createStreamIo(colour: boolean | undefined, noInput: boolean): Io {
         stderr.write('\n')
         throw new Quit('interrupted', 'no answer')
       } finally {
+        openPrompt = undefined
         reader.close()
       }
     },
   }
+}
+
+/** Writes whole lines, then shows the open question again, with what was typed so far. */
+export function writeAbovePrompt(
+  lines: string,
+  prompt: Interface,
+  output: NodeJS.WritableStream,
+  isDumb: boolean,
+): void {
+  const { rows } = prompt.getCursorPos()
+  const erase = `${'\u001B[A'.repeat(rows)}\r\u001B[J`
+  // Readline moves up by the question's rows before it draws the question again, so those rows are left empty.
+  output.write(isDumb ? `\n${lines}` : `${erase}${lines}${'\n'.repeat(rows)}`)
+  prompt.prompt(true)
 }
 
 function getWrapWidth({ isTTY, columns }: NodeJS.WriteStream): number {

@@ -110,15 +110,22 @@ export async function getAnswer(phase: Phase, drill: Drill, answers: Answers, io
     'prompt' in phase
       ? phase.prompt
       : `${phase.title}: what would you do, who does it, how long does it take?`
-  io.err(`\n${escapeToOneLine(phase.title)}\n${escapeForDisplay(prompt)}\n`)
-  const by = await promptForName(drill, io)
-  if (phase.kind === 'declare')
-    return { by, answer: (await promptLine('go on? [y/N] ', io)).toLowerCase().startsWith('y') }
+  const answer = await promptForAnswer(
+    phase,
+    `\n${escapeToOneLine(phase.title)}\n${escapeForDisplay(prompt)}\n`,
+    io,
+  )
+  return { by: await promptForName(drill, io), answer }
+}
+
+/** The heading is part of each question, so that it stays on the screen while the drill logs above it. */
+async function promptForAnswer(phase: Phase, heading: string, io: Io): Promise<Json> {
+  if (phase.kind === 'declare') return /^y/i.test(await promptLine(`${heading}go on? [y/N] `, io))
   const expected = phase.kind === 'manual' ? Object.entries(phase.expect) : []
-  if (expected.length === 0) return { by, answer: await promptLine('what came of it? ', io) }
+  if (expected.length === 0) return promptLine(`${heading}what came of it? `, io)
   const answer: { [name: string]: Json } = {}
-  for (const [name, type] of expected) answer[name] = await promptForValue(name, type, io)
-  return { by, answer }
+  for (const [name, type] of expected) answer[name] = await promptForValue(`${heading}${name}`, type, io)
+  return answer
 }
 
 /** @throws Unanswered if the prompt is cancelled, for example with Ctrl-C */
@@ -132,16 +139,16 @@ async function promptLine(question: string, io: Io): Promise<string> {
 
 async function promptForName(drill: Drill, io: Io): Promise<string> {
   for (;;) {
-    const name = (await promptLine('who is answering? ', io)) || localUserName()
+    const name = (await promptLine(`who is answering? [${localUserName()}] `, io)) || localUserName()
     const exclusionMessage = checkExcludedPerson(drill, name)
     if (exclusionMessage === undefined) return name
     io.err(`${exclusionMessage}\n`)
   }
 }
 
-async function promptForValue(name: string, type: AnswerType, io: Io): Promise<Json> {
+async function promptForValue(label: string, type: AnswerType, io: Io): Promise<Json> {
   for (;;) {
-    const text = await promptLine(`${name} (${type})? `, io)
+    const text = await promptLine(`${label} (${type})? `, io)
     if (type === 'string') return text
     if (type === 'boolean' && /^(y|yes|true|n|no|false)$/i.test(text)) return /^(y|t)/i.test(text)
     const number = Number(text)

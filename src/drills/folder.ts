@@ -2,6 +2,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync 
 import { join, resolve } from 'node:path'
 import { Quit } from '../adapters/terminal/exit.ts'
 import { packageVersion } from '../adapters/terminal/package.ts'
+import type { ClusterOverview } from '../plan/clusterOverview.ts'
 import type { Drill, DrillIdentity } from '../plan/drill.ts'
 import type { Plan } from '../plan/step.ts'
 import { type JournalContents, readJournal } from '../run/journal.ts'
@@ -21,6 +22,8 @@ export interface DrillRecord {
   /** Input values passed to the playbook, as 'NAME=VALUE'. */
   readonly set?: readonly string[]
   readonly hosts: Plan['hosts']
+  /** Absent in records of older versions. */
+  readonly overview?: ClusterOverview
 }
 
 /** The folder of one drill run, with drill.json, journal.jsonl, the phase plans and the reports. */

@@ -17,7 +17,8 @@ export function countDaysSinceLastCompletedDrill(
   const lastCompleted = reports.findLast(
     report => report.name === name && report.outcome === 'done' && modes.includes(report.mode),
   )
-  return lastCompleted === undefined ? undefined : (nowMs - Date.parse(lastCompleted.endedAt)) / 86_400_000
+  // A rehearsal begins now and runs in simulated time, so it may end in the future.
+  return lastCompleted && Math.max(0, nowMs - Date.parse(lastCompleted.endedAt)) / 86_400_000
 }
 
 /** Builds the reports of the drills that ran on these hosts. Compares host addresses, as drill names are not unique. */

@@ -106,9 +106,12 @@ function isBusinessHours(now: Date): boolean {
 }
 
 /** Builds the environment for a drill on simulated hosts, in virtual time. */
-export function createSimulatedWorld(playbook: ValidPlaybook, simulation: Simulation): World {
+export function createSimulatedWorld(
+  playbook: ValidPlaybook,
+  simulation: Simulation,
+  clock = createVirtualClock(simulation.clockMs),
+): World {
   const { models, facts, secret, file } = createSimulationSetup(playbook, simulation)
-  const clock = createVirtualClock(simulation.clockMs)
   const connect = connectTwin(simulation, models, clock)
   const ask = (question: string): Promise<never> =>
     Promise.reject(new Error(`cannot prompt during a simulation: ${question}`))
@@ -121,6 +124,25 @@ export function createSimulatedWorld(playbook: ValidPlaybook, simulation: Simula
 export async function rehearseDrill(segment: DrillSegment): Promise<DrillOutcome> {
   const { playbook } = segment.validDrill
   const { simulation } = await createSimulatedHosts(playbook, playbook)
-  const world = createSimulatedWorld(playbook, simulation)
-  return runDrillSegment(segment, world, openSessions(world.hosts, world.connect), 'simulated')
+  const clock = createVirtualClock(simulation.clockMs)
+  const world = createSimulatedWorld(playbook, simulation, clock)
+  const { io } = segment
+  // Simulated time would race ahead while a person thinks. It passes afterwards, by as much as the answer took.
+  const question: Io['question'] = async text => {
+    const askedMs = io.clock.now()
+    const answer = await clock.pauseDuring(io.question(text))
+    await clock.sleep(io.clock.now() - askedMs)
+    return answer
+  }
+  // The simulator always starts on the same day, but the journal must say when the rehearsal took place.
+  const offsetMs = Math.round(io.clock.now() - clock.now())
+  const shift = (time: string): string => new Date(Date.parse(time) + offsetMs).toISOString()
+  const emit = (event: Event): void =>
+    segment.emit({
+      ...event,
+      at: shift(event.at),
+      ...(event.kind === 'canary' && { startedAt: shift(event.startedAt) }),
+    })
+  const rehearsal = { ...segment, emit, io: { ...io, question } }
+  return runDrillSegment(rehearsal, world, openSessions(world.hosts, world.connect), 'simulated')
 }

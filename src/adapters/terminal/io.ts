@@ -4,7 +4,7 @@ import type { Host } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { Clock } from '../../run/world.ts'
 import type { Paint } from '../../views/layout.ts'
-import type { Terminal } from '../../views/progress.ts'
+import type { Terminal } from '../../views/screen.ts'
 import type { WorkflowCommand } from '../../views/workflowCommand.ts'
 import type { PlanReport } from '../../views/text.ts'
 

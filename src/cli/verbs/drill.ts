@@ -23,10 +23,11 @@ import {
 } from '../../drills/folder.ts'
 import { runDrillWithLocks } from '../../drills/live.ts'
 import { loadValidDrill, type ValidDrill } from '../../drills/load.ts'
-import { createDrillLogger } from '../../drills/report/lines.ts'
+import { openDrillDisplay } from '../../drills/report/display.ts'
 import { renderSavedDrill, writeDrillReports } from '../../drills/reports.ts'
 import { rehearseDrill } from '../../drills/runSegment.ts'
 import { runTabletopDrill } from '../../drills/tabletop.ts'
+import { buildClusterOverview } from '../../procedures/catalog/clusterOverview.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { startsNewCluster } from '../../procedures/faults/abandonedHosts.ts'
 import type { DrillOutcome } from '../../run/drillEvent.ts'
@@ -69,6 +70,7 @@ export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
     file: loaded.path,
     playbook: playbook.path,
     hosts: playbook.topology.hosts,
+    overview: buildClusterOverview(playbook.topology),
     ...(commit !== undefined && { commit }),
     ...(playbook.set.length > 0 && { set: playbook.set }),
   }
@@ -189,13 +191,15 @@ async function executeDrill(
   const journal = openJournal(drillFolder.journal, resumedJournal)
   const past = resumedJournal?.events ?? []
   const events: Event[] = [...past]
-  const logEvent = createDrillLogger(io.err)
+  const answers = readAnswers(args.answers, io)
+  const display = openDrillDisplay(drill, past, io)
   const interrupt = handleInterrupts(
     () =>
-      io.err(
+      display.io.err(
         `stops when what runs now has ended; the faults stay on until \`${formatCommand({ verb: 'drill stop', file: loaded.path })}\` or their timers\n`,
       ),
     signal => {
+      display.close()
       journal.close()
       process.exit(signal === 'SIGTERM' ? exits.terminated : exits.interrupted)
     },
@@ -204,19 +208,19 @@ async function executeDrill(
   const drillAborted = new AbortController()
   const promptSignal = AbortSignal.any([interrupt.signal, drillAborted.signal])
   const promptIo: Io = {
-    ...io,
-    ...(args.json === true && { out: io.err }),
-    question: text => io.question(text, promptSignal),
+    ...display.io,
+    ...(args.json === true && { out: display.io.err }),
+    question: text => display.io.question(text, promptSignal),
   }
   const job = {
     validDrill: loaded,
     id: drillFolder.id,
-    answers: readAnswers(args.answers, io),
+    answers,
     past,
     emit: (event: Event): void => {
       journal.append(event)
       events.push(event)
-      logEvent(event)
+      display.show(event)
       if (event.kind === 'aborted') drillAborted.abort()
     },
     signal: interrupt.signal,
@@ -238,6 +242,7 @@ async function executeDrill(
     else if (drill.mode === 'tabletop') outcome = await runTabletopDrill(job)
     else outcome = await runDrillWithLocks(job, promptIo)
   } finally {
+    display.close()
     interrupt.release()
     journal.close()
     if (events.length === 0) removeUnstartedDrill(drillFolder)

@@ -2,55 +2,66 @@ import type { Event } from '../../run/event.ts'
 import { type DrillReport, filterByKind } from './report.ts'
 import { listMilestones } from './content.ts'
 import { escapeMarkup } from '../../views/markup.ts'
+import { buildPicture } from '../../views/picture.ts'
+import { renderPictureSvg, wrapSvg } from '../../views/pictureSvg.ts'
 import { truncate, formatDuration } from '../../views/layout.ts'
 
-const WIDTH = 960
-const LEFT_MARGIN = 130
-const RIGHT_MARGIN = 16
-const PLOT_WIDTH = WIDTH - LEFT_MARGIN - RIGHT_MARGIN
+const RIGHT_MARGIN = 20
+/** Room for the milestones' labels. */
+const TOP = 46
 
 /** Maps time to x coordinates. All charts use the same scale so that they line up. */
 interface TimeScale {
   readonly x: (at: string) => number
   readonly from: number
   readonly to: number
+  readonly left: number
+  readonly right: number
 }
 
-function createTimeScale({ startedAt, endedAt }: DrillReport): TimeScale {
+function createTimeScale({ startedAt, endedAt }: DrillReport, width: number): TimeScale {
   const from = Date.parse(startedAt)
   const to = Math.max(Date.parse(endedAt), from + 1000)
-  return { from, to, x: time => LEFT_MARGIN + ((Date.parse(time) - from) / (to - from)) * PLOT_WIDTH }
+  const [left, right] = [120, width - RIGHT_MARGIN]
+  return {
+    from,
+    to,
+    left,
+    right,
+    x: time => left + ((Date.parse(time) - from) / (to - from)) * (right - left),
+  }
 }
 
-export function renderTimelineChart(report: DrillReport): string {
-  const scale = createTimeScale(report)
+export function renderTimelineChart(report: DrillReport, width: number): string {
+  const scale = createTimeScale(report, width)
   const rows = report.phases.filter(phase => phase.startedAt !== undefined)
-  const top = 46
-  const height = top + rows.length * 24 + 26
+  const height = TOP + rows.length * 24 + 26
   const bars = rows.map((phase, i) => {
-    const y = top + i * 24
+    const y = TOP + i * 24
     const x = scale.x(phase.startedAt ?? '')
-    const width = Math.max(3, ((phase.seconds ?? 0) * 1000 * PLOT_WIDTH) / (scale.to - scale.from))
+    const length = Math.max(
+      3,
+      ((phase.seconds ?? 0) * 1000 * (scale.right - scale.left)) / (scale.to - scale.from),
+    )
     const cssClass = phase.outcome !== 'done' ? 'bad' : phase.kind === 'fault' ? 'warn' : 'move'
     const label = phase.seconds === undefined ? '' : formatDuration(phase.seconds)
-    const labelFitsOnRight = x + width + 70 < WIDTH
-    return `<text x="4" y="${y + 15}">${escapeMarkup(truncate(phase.id, 18))}</text><rect class="${cssClass}" x="${formatCoord(x)}" y="${y + 3}" width="${formatCoord(width)}" height="16" rx="2"><title>${escapeMarkup(`${phase.title}: ${label}`)}</title></rect><text class="small" x="${formatCoord(labelFitsOnRight ? x + width + 4 : x - 4)}" y="${y + 15}"${labelFitsOnRight ? '' : ' text-anchor="end"'}>${escapeMarkup(label)}</text>`
+    const labelFitsOnRight = x + length + 55 < width
+    return `<text x="4" y="${y + 15}">${escapeMarkup(truncate(phase.id, 16))}</text><rect class="${cssClass}" x="${formatCoord(x)}" y="${y + 3}" width="${formatCoord(length)}" height="16" rx="2"><title>${escapeMarkup(`${phase.title}: ${label}`)}</title></rect><text class="small" x="${formatCoord(labelFitsOnRight ? x + length + 4 : x - 4)}" y="${y + 15}"${labelFitsOnRight ? '' : ' text-anchor="end"'}>${escapeMarkup(label)}</text>`
   })
-  return renderTimeChart('Phases over time', report, height, bars)
+  return renderTimeChart('Phases over time', report, scale, height, bars)
 }
 
 /** Draws one tick per test request: short for a success, tall for a failure. */
-export function renderCanaryChart(report: DrillReport, events: readonly Event[]): string {
-  const scale = createTimeScale(report)
+export function renderCanaryChart(report: DrillReport, events: readonly Event[], width: number): string {
+  const scale = createTimeScale(report, width)
   const tries = filterByKind(events, 'canary')
   const services = (['pull', 'push', 'metadata'] as const).filter(service =>
     tries.some(attempt => attempt.service === service),
   )
   if (services.length === 0) return ''
-  const top = 46
-  const height = top + services.length * 40 + 26
+  const height = TOP + services.length * 40 + 26
   const rows = services.map((service, i) => {
-    const y = top + i * 40
+    const y = TOP + i * 40
     const attempts = tries.filter(attempt => attempt.service === service)
     // Per pixel column of the chart, draw one tick for each distinct result, so that a success never hides a failure.
     const drawn = new Set<string>()
@@ -64,21 +75,20 @@ export function renderCanaryChart(report: DrillReport, events: readonly Event[])
       return [`<rect class="${kind}" x="${x}" y="${y + 30 - tickHeight}" width="2" height="${tickHeight}"/>`]
     })
     const failed = attempts.filter(attempt => attempt.ok === false).length
-    return `<text x="4" y="${y + 20}">${service}</text><text class="small" x="4" y="${y + 34}">${failed} of ${attempts.length} failed</text>${ticks.join('')}<line class="base" x1="${LEFT_MARGIN}" x2="${WIDTH - RIGHT_MARGIN}" y1="${y + 30.5}" y2="${y + 30.5}"/>`
+    return `<text x="4" y="${y + 20}">${service}</text><text class="small" x="4" y="${y + 34}">${failed} of ${attempts.length} failed</text>${ticks.join('')}<line class="base" x1="${scale.left}" x2="${scale.right}" y1="${y + 30.5}" y2="${y + 30.5}"/>`
   })
-  return renderTimeChart('Tries of clients over time', report, height, rows)
+  return renderTimeChart('Tries of clients over time', report, scale, height, rows)
 }
 
-export function renderQuorumChart(report: DrillReport, events: readonly Event[]): string {
-  const scale = createTimeScale(report)
+export function renderQuorumChart(report: DrillReport, events: readonly Event[], width: number): string {
+  const scale = createTimeScale(report, width)
   const snapshots = filterByKind(events, 'quorums')
   const names = [...new Set(snapshots.flatMap(snapshot => Object.keys(snapshot.groups)))]
   if (names.length === 0) return ''
-  const top = 46
   const row = 54
-  const height = top + names.length * row + 26
+  const height = TOP + names.length * row + 26
   const rows = names.map((name, i) => {
-    const base = top + i * row + 42
+    const base = TOP + i * row + 42
     const maxMembers = Math.max(1, ...snapshots.map(snapshot => snapshot.groups[name]?.members ?? 0))
     const y = (up: number): number => base - (up / maxMembers) * 34
     const majority = Math.floor(maxMembers / 2) + 1
@@ -94,73 +104,49 @@ export function renderQuorumChart(report: DrillReport, events: readonly Event[])
       last = `${up}/${snapshot.groups[name]?.members ?? 0}`
     }
     const lowest = Math.min(...snapshots.flatMap(snapshot => snapshot.groups[name]?.up ?? []))
-    return `<text x="4" y="${base - 18}">${escapeMarkup(truncate(name, 18))}</text><text class="small" x="4" y="${base - 4}">lowest ${lowest}, last ${last}</text><line class="majority" x1="${LEFT_MARGIN}" x2="${WIDTH - RIGHT_MARGIN}" y1="${formatCoord(y(majority))}" y2="${formatCoord(y(majority))}"/><line class="base" x1="${LEFT_MARGIN}" x2="${WIDTH - RIGHT_MARGIN}" y1="${base + 0.5}" y2="${base + 0.5}"/><path class="${lowest < majority ? 'line bad' : 'line'}" d="${path}"/>`
+    return `<text x="4" y="${base - 18}">${escapeMarkup(truncate(name, 16))}</text><text class="small" x="4" y="${base - 4}">lowest ${lowest}, last ${last}</text><line class="majority" x1="${scale.left}" x2="${scale.right}" y1="${formatCoord(y(majority))}" y2="${formatCoord(y(majority))}"/><line class="base" x1="${scale.left}" x2="${scale.right}" y1="${base + 0.5}" y2="${base + 0.5}"/><path class="${lowest < majority ? 'line bad' : 'line'}" d="${path}"/>`
   })
-  return renderTimeChart('Members of each group that were up', report, height, rows)
+  return renderTimeChart('Members of each group that were up', report, scale, height, rows)
 }
 
-/** Draws the hosts grouped by site, or else by first role, and highlights hosts that had a fault. */
-export function renderTopologyChart(report: DrillReport): string {
-  const hosts = Object.entries(report.hosts)
-  const hasSites = hosts.some(([, host]) => host.site !== undefined)
-  const columns = new Map<string, (typeof hosts)[number][]>()
-  for (const entry of hosts) {
-    const [, { site, roles }] = entry
-    const name = hasSites ? (site === undefined ? 'no site' : `site ${site}`) : (roles[0] ?? 'hosts')
-    columns.set(name, [...(columns.get(name) ?? []), entry])
-  }
-  const [boxWidth, boxHeight, gap] = [180, 44, 10]
-  const tallest = Math.max(1, ...[...columns.values()].map(column => column.length))
-  const width = Math.max(WIDTH, columns.size * (boxWidth + 3 * gap))
-  const height = 30 + tallest * (boxHeight + gap) + gap
-  const drawn = [...columns].map(([name, column], i) => {
-    const left = i * (boxWidth + 3 * gap) + gap / 2
-    const boxes = column.map(([host, { roles }], j) => {
-      const [x, y] = [left + gap, 28 + j * (boxHeight + gap)]
-      const broken = report.faults.filter(fault => fault.host === host)
-      const caption = broken.length === 0 ? roles.join(', ') : `broken: ${roles.join(', ')}`
-      return `<rect class="${broken.length > 0 ? 'bad-box' : 'box'}" x="${x}" y="${y}" width="${boxWidth}" height="${boxHeight}" rx="4"/><text x="${x + 8}" y="${y + 18}">${escapeMarkup(truncate(host, 24))}</text><text class="small" x="${x + 8}" y="${y + 34}">${escapeMarkup(truncate(caption, 30))}</text>`
-    })
-    return `<rect class="zone" x="${left}" y="1" width="${boxWidth + 2 * gap}" height="${height - 2}" rx="6"/><text x="${left + gap}" y="19">${escapeMarkup(name)}</text>${boxes.join('')}`
-  })
-  return wrapSvg('Hosts', height, drawn.join(''), width)
+/** Draws the cluster, and marks the hosts that had a fault. */
+export function renderTopologyChart({ hosts, overview, faults }: DrillReport, width: number): string {
+  const named = Object.entries(hosts).map(([name, host]) => ({ name, ...host }))
+  const marks = new Map(faults.map(({ host }) => [host, { tone: 'lost', text: 'had a fault' }] as const))
+  return renderPictureSvg(buildPicture(named, overview, marks), width)
 }
 
 function renderTimeChart(
   title: string,
   report: DrillReport,
+  scale: TimeScale,
   height: number,
   rows: readonly string[],
 ): string {
-  const scale = createTimeScale(report)
   const milestones = renderMilestoneLines(report, scale, height - 22)
-  return wrapSvg(title, height, `${milestones}${rows.join('')}${renderTimeAxis(scale, height - 18)}`)
+  const body = `${milestones}${rows.join('')}${renderTimeAxis(scale, height - 18)}`
+  return wrapSvg(title, scale.right + RIGHT_MARGIN, height, body)
 }
 
-function wrapSvg(name: string, height: number, body: string, width = WIDTH): string {
-  return `<div class="scroll"><svg role="img" aria-label="${escapeMarkup(name)}" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" xmlns="http://www.w3.org/2000/svg">${body}</svg></div>`
-}
-
-/** Draws a vertical line per milestone. Labels that would overlap move down one row. */
+/** Draws a vertical line per milestone. Labels that would overlap move down a row, and from the last row to the right. */
 function renderMilestoneLines(report: DrillReport, scale: TimeScale, bottom: number): string {
-  let previousX = -100
-  let labelRow = 0
+  const rowEnds = [0, 0, 0]
   return listMilestones(report)
     .toSorted((a, b) => Date.parse(a.at) - Date.parse(b.at))
     .map(({ name, what, at }) => {
       const x = scale.x(at)
-      const overlapsPreviousLabel = x - previousX < 22
-      labelRow = overlapsPreviousLabel ? (labelRow + 1) % 3 : 0
-      previousX = x
-      return `<line class="mark" x1="${formatCoord(x)}" x2="${formatCoord(x)}" y1="${14 + labelRow * 12}" y2="${bottom}"/><text class="small" x="${formatCoord(x + 2)}" y="${12 + labelRow * 12}">${name}<title>${escapeMarkup(`${name} ${what} ${at}`)}</title></text>`
+      const labelX = Math.max(x + 2, Math.min(...rowEnds))
+      const labelRow = rowEnds.findIndex(end => end <= labelX)
+      rowEnds[labelRow] = labelX + 18
+      return `<line class="mark" x1="${formatCoord(x)}" x2="${formatCoord(x)}" y1="${14 + labelRow * 12}" y2="${bottom}"/><text class="small" x="${formatCoord(labelX)}" y="${12 + labelRow * 12}">${name}<title>${escapeMarkup(`${name} ${what} ${at}`)}</title></text>`
     })
     .join('')
 }
 
-function renderTimeAxis({ from, to }: TimeScale, y: number): string {
-  return [0, 0.25, 0.5, 0.75, 1]
+function renderTimeAxis({ from, to, left, right }: TimeScale, y: number): string {
+  return (right - left < 400 ? [0, 0.5, 1] : [0, 0.25, 0.5, 0.75, 1])
     .map(fraction => {
-      const x = LEFT_MARGIN + fraction * PLOT_WIDTH
+      const x = left + fraction * (right - left)
       const anchor = fraction === 0 ? 'start' : fraction === 1 ? 'end' : 'middle'
       return `<text class="small" x="${formatCoord(x)}" y="${y + 12}" text-anchor="${anchor}">${formatDuration(((to - from) * fraction) / 1000)}</text>`
     })

@@ -1,5 +1,6 @@
+import type { DataLossMetrics, ObjectiveResult } from '../engine/metrics.ts'
 import type { DrillReport } from './report.ts'
-import { formatDuration } from '../../views/layout.ts'
+import { formatDuration, formatUtcTime, pluralize } from '../../views/layout.ts'
 
 export function formatSeconds(seconds: number | null | undefined): string {
   if (seconds === null || seconds === undefined) return 'not known'
@@ -9,12 +10,32 @@ export function formatSeconds(seconds: number | null | undefined): string {
 export const formatObjectiveStatus = (met: boolean | null): string =>
   met === null ? 'unknown' : met ? 'met' : 'MISSED'
 
-export const modeDescriptions: { readonly [mode in DrillReport['mode']]: string } = {
+const modeDescriptions: { readonly [mode in DrillReport['mode']]: string } = {
   tabletop: 'tabletop: no host was touched',
   readiness: 'readiness check: nothing was broken',
   rehearse: 'rehearsal on simulated hosts, in simulated time',
   isolated: 'functional test on disposable hosts',
   live: 'full test on the real cluster',
+}
+
+const headlinePrefixes: { readonly [mode in DrillReport['mode']]?: string } = {
+  tabletop: 'Tabletop exercise: ',
+  readiness: 'Readiness check: ',
+  rehearse: 'Rehearsal: ',
+}
+
+/** Returns the drill's title. A drill that broke nothing real says so first, so that it cannot pass for one that did. */
+export function formatDrillHeadline({ mode, title }: DrillReport): string {
+  return `${headlinePrefixes[mode] ?? ''}${title}`
+}
+
+/** Says in a few sentences when a drill ran, who ran it, and on what. */
+export function describeDrillCircumstances(report: DrillReport): string {
+  const { startedAt, endedAt, by, overview, mode, tool } = report
+  const duration = formatDuration((Date.parse(endedAt) - Date.parse(startedAt)) / 1000)
+  const when = startedAt === '' ? '' : ` on ${formatUtcTime(startedAt)} for ${duration}`
+  const cluster = overview ? ` Cluster ${overview.name}, declared as ${overview.software.join(', ')}.` : ''
+  return `Run by ${by}${when} with runbook ${tool}; ${modeDescriptions[mode]}.${cluster}`
 }
 
 export function describeDrillResult(report: DrillReport): string {
@@ -49,6 +70,16 @@ export function listMilestones({ figures }: DrillReport) {
   ).flatMap(([name, what, at]) => (at === undefined ? [] : [{ name, what, at }]))
 }
 
+function countWrites({ of }: DataLossMetrics, count: number): string {
+  return of === 'images' ? pluralize(count, 'image') : pluralize(count, 'repository', 'repositories')
+}
+
+/** Formats an objective's measurement. An RPO says on how many writes it rests, since that may be a single one. */
+export function formatMeasurement({ objective, seconds }: ObjectiveResult, { figures }: DrillReport): string {
+  const loss = figures.losses.find(({ of }) => objective === `RPO ${of}`)
+  return `${formatSeconds(seconds)}${loss ? `; rests on ${countWrites(loss, loss.before)} from before the fault` : ''}`
+}
+
 export function buildMetricRows({ figures }: DrillReport): readonly (readonly [string, string, string])[] {
   return [
     ...figures.services.map(service => {
@@ -62,7 +93,7 @@ export function buildMetricRows({ figures }: DrillReport): readonly (readonly [s
     ...figures.losses.map(loss => {
       const value =
         loss.rpoSeconds === 0 && loss.lost.length === 0
-          ? 'nothing lost'
+          ? `nothing lost of ${countWrites(loss, loss.before + loss.after - loss.unknown)}`
           : `${loss.atLeast ? 'at least ' : ''}${formatSeconds(loss.rpoSeconds)}`
       const counts = `${loss.before} written before the fault, ${loss.after} after it; ${loss.lost.length} lost${loss.unknown > 0 ? `, ${loss.unknown} unknown` : ''}`
       return [`RPO ${loss.of}`, value, counts] as const

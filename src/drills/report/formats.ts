@@ -1,7 +1,14 @@
 import { escapeStringsDeep } from '../../plan/visible.ts'
 import type { DrillReport } from './report.ts'
-import { buildMetricRows, formatObjectiveStatus, describeDrillResult, formatSeconds } from './content.ts'
-import type { Paint } from '../../views/layout.ts'
+import {
+  buildMetricRows,
+  formatObjectiveStatus,
+  describeDrillCircumstances,
+  describeDrillResult,
+  formatDrillHeadline,
+  formatSeconds,
+} from './content.ts'
+import { type Paint, wrapText } from '../../views/layout.ts'
 import { countLostWrites, getRpoSeconds, getRtoSeconds } from '../engine/metrics.ts'
 import { escapeMarkup } from '../../views/markup.ts'
 
@@ -13,12 +20,16 @@ export function renderDrillSummary(unescapedReport: DrillReport, paint: Paint): 
     if (result.met === null) return paint.yellow(line)
     return result.met ? paint.green(line) : paint.red(line)
   })
-  const figures = buildMetricRows(report).map(
-    ([name, value, explanation]) => `  ${name.padEnd(labelWidth)}  ${value.padEnd(14)}  ${explanation}`,
+  const metrics = buildMetricRows(report)
+  const valueWidth = Math.max(...metrics.map(([, value]) => value.length), 14)
+  const figures = metrics.map(
+    ([name, value, explanation]) =>
+      `  ${name.padEnd(labelWidth)}  ${value.padEnd(valueWidth)}  ${explanation}`,
   )
   const findings = report.findings.map(finding => `  - ${finding}`)
   return [
-    `${paint.bold(report.title)}: ${describeDrillResult(report)} (${report.mode})`,
+    `${paint.bold(formatDrillHeadline(report))}: ${describeDrillResult(report)} (${report.mode})`,
+    ...wrapText(describeDrillCircumstances(report), paint.columns),
     ...(objectives.length > 0 ? ['Objectives', ...objectives] : []),
     'Measured',
     ...figures,

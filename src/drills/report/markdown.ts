@@ -1,12 +1,13 @@
 import type { DrillReport } from './report.ts'
-import { describeDrillResult, modeDescriptions } from './content.ts'
+import { describeDrillCircumstances, describeDrillResult, formatDrillHeadline } from './content.ts'
 import { type Block, buildDrillOutline, buildProvenanceTable } from './outline.ts'
 import { renderMarkdownTable } from '../../views/markup.ts'
 
 export function renderDrillMarkdown(report: DrillReport): string {
   const parts = [
-    `# ${escapeReportText(report.title)}`,
-    `**${escapeReportText(describeDrillResult(report))}** (${modeDescriptions[report.mode]})`,
+    `# ${escapeReportText(formatDrillHeadline(report))}`,
+    `**${escapeReportText(describeDrillResult(report))}**`,
+    escapeReportText(describeDrillCircumstances(report)),
     renderBlock(buildProvenanceTable(report)),
     ...buildDrillOutline(report)
       .filter(({ blocks }) => blocks.length > 0)

@@ -1,5 +1,11 @@
 import type { DrillReport, ReportPhase } from './report.ts'
-import { buildMetricRows, formatObjectiveStatus, formatSeconds, listMilestones } from './content.ts'
+import {
+  buildMetricRows,
+  formatMeasurement,
+  formatObjectiveStatus,
+  formatSeconds,
+  listMilestones,
+} from './content.ts'
 import { formatDuration } from '../../views/layout.ts'
 
 /** Unescaped text of a table cell. Only HTML colours a cell by `passed`, and appends `detail`. */
@@ -25,11 +31,11 @@ export interface Section {
 /** Lists the sections of a drill report, which the Markdown and HTML formats share. */
 export function buildDrillOutline(report: DrillReport): readonly Section[] {
   const { groups, findings, shortcomings } = report
-  const objectives = report.objectives.map(({ objective, targetSeconds, seconds, met }) => [
-    objective,
-    formatDuration(targetSeconds),
-    formatSeconds(seconds),
-    { text: formatObjectiveStatus(met), passed: met },
+  const objectives = report.objectives.map(result => [
+    result.objective,
+    formatDuration(result.targetSeconds),
+    formatMeasurement(result, report),
+    { text: formatObjectiveStatus(result.met), passed: result.met },
   ])
   const moments = listMilestones(report).map(({ name, what, at }) => [name, what, at])
   const faults = report.faults.map(row => [
@@ -61,8 +67,8 @@ export function buildDrillOutline(report: DrillReport): readonly Section[] {
     section('Figures', table(['', '', ''], buildMetricRows(report))),
     { ...section('Moments', table(['', 'what', 'when'], moments)), chart: 'timeline' },
     { ...section('What clients saw'), chart: 'canary' },
-    { ...section('What was left of each group'), chart: 'quorum' },
-    { ...section('Where'), chart: 'topology' },
+    { ...section('Members that were up, and the quorum'), chart: 'quorum' },
+    { ...section('The cluster'), chart: 'topology' },
     buildPhaseSection(report.phases),
     buildStepSection(report.phases),
     section('Faults', faults.length === 0 ? 'None.' : table(['fault', 'host', 'on', 'undone', 'by'], faults)),

@@ -1,3 +1,4 @@
+import type { ClusterOverview } from '../../plan/clusterOverview.ts'
 import { type Drill, type DrillRecords, type Phase, pickDrillComplianceFields } from '../../plan/drill.ts'
 import type { Digest, Host, Json } from '../../plan/step.ts'
 import {
@@ -15,6 +16,7 @@ export interface DrillSource {
   readonly identity: { readonly file: Digest; readonly playbook: Digest }
   readonly commit?: string
   readonly hosts: { readonly [name: string]: Host }
+  readonly overview?: ClusterOverview
   /** SHA-256 of the journal, which ties the report to its source. */
   readonly journal: Digest
   /** Warning that the drill's journal was truncated and its incomplete end was skipped. */
@@ -85,6 +87,7 @@ export interface DrillReport extends DrillRecords {
   }
   readonly findings: readonly string[]
   readonly hosts: { readonly [name: string]: { readonly roles: readonly string[]; readonly site?: string } }
+  readonly overview?: ClusterOverview
 }
 
 type EventOfKind<K extends Event['kind']> = Extract<Event, { kind: K }>
@@ -161,6 +164,7 @@ export function buildDrillReport(
         { roles, ...(site !== undefined && { site }) },
       ]),
     ),
+    ...(source.overview !== undefined && { overview: source.overview }),
   }
 }
 

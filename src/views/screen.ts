@@ -1,0 +1,38 @@
+import { ProcessOutput } from 'listr2'
+import type { Paint } from './layout.ts'
+
+export interface Terminal {
+  readonly stream: NodeJS.WriteStream
+  readonly paint: Paint
+  readonly unicode: boolean
+}
+
+/** Redraws the frame in place with a single write. Other output to stderr is buffered until the display ends. */
+export function createScreen({ stream }: Terminal) {
+  // Pass stderr to listr2 as both of its streams, so that listr2 never intercepts or buffers the real stdout.
+  const output = new ProcessOutput(stream, stream, { dump: ['stderr'], leaveEmptyLine: false })
+  let height = 0
+  let open = false
+  return {
+    begin(): void {
+      if (open) return
+      open = true
+      height = 0
+      output.hijack()
+    },
+    draw(drawn: (size: { readonly columns: number; readonly rows: number }) => readonly string[]): void {
+      if (!open) return
+      const lines = drawn({ columns: stream.columns || 80, rows: stream.rows || 24 })
+      const up = height === 0 ? '' : `\u001B[${height}A\r`
+      // Turn off line wrapping, because wide characters could wrap a line and misplace the next frame.
+      const content = lines.map(line => `${line}\u001B[K\n`).join('')
+      output.toStderr(`${up}\u001B[?7l${content}\u001B[?7h\u001B[J`, false)
+      height = lines.length
+    },
+    end(): void {
+      if (!open) return
+      open = false
+      output.release()
+    },
+  }
+}

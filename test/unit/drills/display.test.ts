@@ -1,0 +1,90 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline/promises'
+import { PassThrough } from 'node:stream'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { stripVTControlCharacters } from 'node:util'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
+import { writeAbovePrompt } from '../../../src/cli/processIo.ts'
+import { drillRun } from '../../../src/cli/verbs/drill.ts'
+import { readSavedDrill } from '../../../src/drills/folder.ts'
+import { buildSavedDrillReport, renderSavedDrill } from '../../../src/drills/reports.ts'
+import { noPaint } from '../../../src/views/layout.ts'
+import { captureIo } from '../../e2e/cli/captureIo.ts'
+
+describe('a rehearsal at a terminal', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'runbook-drill-display-'))
+  const stream = new PassThrough()
+  const questions: string[] = []
+  let [drawn, writtenWhileAsking] = ['', '']
+  let nowMs = Date.parse('2031-05-06T07:08:00Z')
+  stream.on('data', (chunk: Buffer) => (drawn += chunk.toString()))
+  const said = captureIo(folder, {
+    interactive: true,
+    terminal: { stream: stream as unknown as NodeJS.WriteStream, paint: noPaint, unicode: false },
+    clock: { now: () => nowMs, sleep: () => Promise.resolve() },
+    async question(text) {
+      questions.push(text)
+      await sleep(0)
+      const [logged, framed] = [said.err.length, drawn.length]
+      await sleep(250)
+      writtenWhileAsking += said.err.slice(logged) + drawn.slice(framed)
+      nowMs += 30_000
+      return text.endsWith('[y/N] ') ? 'y' : 'ann'
+    },
+  })
+  const readDrill = () => readSavedDrill(join(folder, 'drills'), undefined)
+  beforeAll(async () => {
+    const file = join(findPackageRoot(), 'playbooks/drills/dtr-majority-loss.yml')
+    expect(await drillRun({ file, yes: false, drillsDir: 'drills' }, said.io)).toBe(0)
+  })
+  afterAll(() => rmSync(folder, { recursive: true }))
+
+  it('asks for the decision before the name, and waits for both', () => {
+    expect(questions).toEqual([
+      expect.stringMatching(/Are both hosts gone.*\ngo on\? \[y\/N\] $/),
+      expect.stringMatching(/^who is answering/),
+    ])
+    expect(writtenWhileAsking).toBe('')
+    const { figures, phases } = buildSavedDrillReport(readDrill())
+    expect([figures.decisionSeconds, phases[2]?.by]).toEqual([60, 'ann'])
+  })
+
+  it('shows its progress', () => {
+    expect(drawn).toMatch(/\d\/6 phases of dtr-majority-loss \(rehearse\)[^]*DTR database \d\/3/)
+  })
+
+  it.each(['md', 'html'] as const)(
+    'says in %s what it was, when, on what, and how much it proves',
+    format => {
+      const text = renderSavedDrill(readDrill(), format)
+      expect(text).toMatch(/(^# |<h1>)Rehearsal: Loss of the majority/)
+      expect(text).toMatch(
+        /Run by \S+ on 2031-05-06 07:08 UTC .* Cluster dtr-ha, declared as UCP 3.2.6, DTR 2.7.6/,
+      )
+      expect(text).toMatch(/rests on 1 image from before the fault[^]*nothing lost of \d+ images/)
+      expect(text).not.toContain('2026-01-01')
+    },
+  )
+
+  it('draws every chart at the width of a phone too', () => {
+    const html = renderSavedDrill(readDrill(), 'html')
+    expect(html.match(/<div class="narrow"><svg [^>]*width="360"/g)).toHaveLength(4)
+  })
+})
+
+it('shows an open question again below a message, with what was typed', async () => {
+  const [input, output] = [new PassThrough(), new PassThrough()]
+  const prompt = createInterface({ input, output, terminal: true })
+  const answer = prompt.question('Really?\ngo on? ')
+  input.write('ye')
+  await sleep(0)
+  output.read()
+  writeAbovePrompt('pull fails\n', prompt, output, false)
+  expect(stripVTControlCharacters(String(output.read()))).toMatch(/pull fails\n+Really\?\ngo on\? ye$/)
+  input.write('s\r')
+  expect(await answer).toBe('yes')
+  prompt.close()
+})
