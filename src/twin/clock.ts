@@ -6,20 +6,15 @@ export interface VirtualClock {
 
 /**
  * Creates a simulated clock that jumps to the next timer as soon as Node has no promise callbacks left to run.
- * `sleepers` returns the number of pending timers. `pauseDuring` stops the clock for something real, such as a prompt.
+ * `sleepers` returns the number of pending timers.
  */
-export function createVirtualClock(startMs: number): VirtualClock & {
-  readonly sleepers: () => number
-  readonly pauseDuring: <T>(work: Promise<T>) => Promise<T>
-} {
+export function createVirtualClock(startMs: number): VirtualClock & { readonly sleepers: () => number } {
   let nowMs = startMs
   let count = 0
   let scheduled = false
-  let isPaused = false
   const sleepers: { readonly atMs: number; readonly order: number; readonly wake: () => void }[] = []
   const wakeNext = (): void => {
     scheduled = false
-    if (isPaused) return
     sleepers.sort((a, b) => a.atMs - b.atMs || a.order - b.order)
     const next = sleepers.shift()
     if (!next) return
@@ -36,13 +31,6 @@ export function createVirtualClock(startMs: number): VirtualClock & {
   return {
     now: () => nowMs,
     sleepers: () => sleepers.length,
-    pauseDuring(work) {
-      isPaused = true
-      return work.finally(() => {
-        isPaused = false
-        schedule()
-      })
-    },
     sleep: ms =>
       new Promise(resolve => {
         // Round to whole milliseconds, because the code that compares simulated states recognizes only integer timestamps.

@@ -265,7 +265,13 @@ phases:
       const own = join(folder, 'asked')
       const code = await drillRun(
         { file: asks, yes: true, drillsDir: own },
-        { ...io, interactive: true, question: answer },
+        // A rehearsal keeps pace with this clock while it asks, so its minutes must not be real ones.
+        {
+          ...io,
+          interactive: true,
+          question: answer,
+          clock: { ...io.clock, sleep: () => Promise.resolve() },
+        },
       )
       takeOutput()
       const { at, journal: past } = readSavedDrill(own, undefined)
