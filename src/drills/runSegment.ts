@@ -127,13 +127,8 @@ export async function rehearseDrill(segment: DrillSegment): Promise<DrillOutcome
   const clock = createVirtualClock(simulation.clockMs)
   const world = createSimulatedWorld(playbook, simulation, clock)
   const { io } = segment
-  // Simulated time would race ahead while a person thinks. It passes afterwards, by as much as the answer took.
-  const question: Io['question'] = async text => {
-    const askedMs = io.clock.now()
-    const answer = await clock.pauseDuring(io.question(text))
-    await clock.sleep(io.clock.now() - askedMs)
-    return answer
-  }
+  // Simulated time would race ahead while a person thinks, until the drill's time limit aborts it.
+  const question: Io['question'] = text => clock.paceDuring(io.question(text), io.clock)
   // The simulator always starts on the same day, but the journal must say when the rehearsal took place.
   const offsetMs = Math.round(io.clock.now() - clock.now())
   const shift = (time: string): string => new Date(Date.parse(time) + offsetMs).toISOString()

@@ -4,18 +4,29 @@ export interface VirtualClock {
   sleep(ms: number): Promise<void>
 }
 
+const PACED_STEP_MS = 100
+
 /**
  * Creates a simulated clock that jumps to the next timer as soon as Node has no promise callbacks left to run.
- * `sleepers` returns the number of pending timers.
+ * `sleepers` returns the number of pending timers. `paceDuring` keeps pace with a real clock until some real work has ended.
  */
-export function createVirtualClock(startMs: number): VirtualClock & { readonly sleepers: () => number } {
+export function createVirtualClock(startMs: number): VirtualClock & {
+  readonly sleepers: () => number
+  readonly paceDuring: <T>(work: Promise<T>, realClock: VirtualClock) => Promise<T>
+} {
   let nowMs = startMs
   let count = 0
   let scheduled = false
+  let pace: VirtualClock | undefined
   const sleepers: { readonly atMs: number; readonly order: number; readonly wake: () => void }[] = []
   const wakeNext = (): void => {
-    scheduled = false
     sleepers.sort((a, b) => a.atMs - b.atMs || a.order - b.order)
+    const stepMs = Math.min(PACED_STEP_MS, (sleepers[0]?.atMs ?? nowMs) - nowMs)
+    if (pace !== undefined && stepMs > 0) {
+      nowMs += stepMs
+      return void pace.sleep(stepMs).then(wakeNext)
+    }
+    scheduled = false
     const next = sleepers.shift()
     if (!next) return
     nowMs = Math.max(nowMs, next.atMs)
@@ -31,6 +42,10 @@ export function createVirtualClock(startMs: number): VirtualClock & { readonly s
   return {
     now: () => nowMs,
     sleepers: () => sleepers.length,
+    paceDuring(work, realClock) {
+      pace = realClock
+      return work.finally(() => (pace = undefined))
+    },
     sleep: ms =>
       new Promise(resolve => {
         // Round to whole milliseconds, because the code that compares simulated states recognizes only integer timestamps.

@@ -18,20 +18,18 @@ describe('a rehearsal at a terminal', () => {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-drill-display-'))
   const stream = new PassThrough()
   const questions: string[] = []
-  let [drawn, writtenWhileAsking] = ['', '']
-  let nowMs = Date.parse('2031-05-06T07:08:00Z')
+  let [drawn, drawnWhileAsking] = ['', '']
   stream.on('data', (chunk: Buffer) => (drawn += chunk.toString()))
   const said = captureIo(folder, {
     interactive: true,
     terminal: { stream: stream as unknown as NodeJS.WriteStream, paint: noPaint, unicode: false },
-    clock: { now: () => nowMs, sleep: () => Promise.resolve() },
+    clock: { now: () => Date.parse('2031-05-06T07:08:00Z'), sleep },
     async question(text) {
       questions.push(text)
       await sleep(0)
-      const [logged, framed] = [said.err.length, drawn.length]
-      await sleep(250)
-      writtenWhileAsking += said.err.slice(logged) + drawn.slice(framed)
-      nowMs += 30_000
+      const { length } = drawn
+      await sleep(300)
+      drawnWhileAsking += drawn.slice(length)
       return text.endsWith('[y/N] ') ? 'y' : 'ann'
     },
   })
@@ -42,14 +40,15 @@ describe('a rehearsal at a terminal', () => {
   })
   afterAll(() => rmSync(folder, { recursive: true }))
 
-  it('asks for the decision before the name, and waits for both', () => {
+  it('asks for the decision before the name, in real time', () => {
     expect(questions).toEqual([
       expect.stringMatching(/Are both hosts gone.*\ngo on\? \[y\/N\] $/),
       expect.stringMatching(/^who is answering/),
     ])
-    expect(writtenWhileAsking).toBe('')
+    expect(drawnWhileAsking).toBe('')
     const { figures, phases } = buildSavedDrillReport(readDrill())
-    expect([figures.decisionSeconds, phases[2]?.by]).toEqual([60, 'ann'])
+    expect(phases[2]?.by).toBe('ann')
+    expect(figures.decisionSeconds).toBeLessThan(10)
   })
 
   it('shows its progress', () => {
