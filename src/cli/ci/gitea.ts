@@ -21,8 +21,12 @@ const ACTIONS_USER_ID = -2
 /** Creates a Gitea or Forgejo client (API v1). Comments work as on GitHub, but commit statuses replace check runs. */
 export function createGiteaForge(job: CiJob): Forge {
   const { env } = job
-  const tokenName = ['GITEA_TOKEN', 'FORGEJO_TOKEN', 'GITHUB_TOKEN'].find(name => env[name]) ?? 'GITEA_TOKEN'
-  const [repository, token, server] = requireEnvVars(env, 'GITHUB_REPOSITORY', tokenName, 'GITHUB_SERVER_URL')
+  const [repository, token, server] = requireEnvVars(
+    env,
+    'GITHUB_REPOSITORY',
+    findTokenName(env),
+    'GITHUB_SERVER_URL',
+  )
   const api = `${server.replace(/\/$/, '')}/api/v1`
   const base = `${api}/repos/${repository}`
   const callApi = createApiClient(job, { Authorization: `token ${token}`, Accept: 'application/json' })
@@ -50,6 +54,12 @@ export function createGiteaForge(job: CiJob): Forge {
       await callApi('POST', `${base}/statuses/${requireHeadSha(env)}`, status, true)
     },
   }
+}
+
+/** Returns the variable that holds the token, or for the error message those that could. */
+function findTokenName(env: NodeJS.ProcessEnv): string {
+  const names = ['GITEA_TOKEN', 'FORGEJO_TOKEN', 'GITHUB_TOKEN']
+  return names.find(name => env[name]) ?? 'GITEA_TOKEN, or in Actions GITHUB_TOKEN'
 }
 
 /** Looks among the 50 last updated pull requests, since Gitea finds only merged ones by their commit. */

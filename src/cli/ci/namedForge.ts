@@ -113,10 +113,18 @@ export function applyForgeFlags({ forge: name, repo, pr, commit }: ForgeFlags, i
     throw new Quit('usage', `--repo is not the URL of a repository at ${name}`, `expected ${forge.example}`)
   if (pr !== undefined && !(Number.isInteger(pr) && pr > 0))
     throw new Quit('usage', '--pr takes the number of a pull request, such as 7')
-  const sha = /^[0-9a-f]{40,64}$/.test(commit ?? '') ? commit : resolveCommit(io.cwd, commit ?? 'HEAD')
-  if (sha === undefined && commit !== undefined)
-    throw new Quit('usage', `--commit ${commit} is not a commit of this checkout`, 'give its full hash')
   const kept = Object.entries(io.env).filter(([key]) => !CI_VARIABLE.test(key) || forge.token.test(key))
-  const variables = forge.getVariables({ origin, parts, pr: String(pr ?? ''), commit: sha ?? '' })
+  const variables = forge.getVariables({
+    origin,
+    parts,
+    pr: String(pr ?? ''),
+    commit: pr === undefined ? '' : resolveFullCommit(commit ?? 'HEAD', io),
+  })
   return { ...io, env: { ...Object.fromEntries(kept), ...variables } }
+}
+
+function resolveFullCommit(name: string, io: Io): string {
+  const commit = /^[0-9a-f]{40,64}$/.test(name) ? name : resolveCommit(io.cwd, name)
+  if (commit !== undefined) return commit
+  throw new Quit('usage', `${name} is not a commit of this checkout`, 'give the full hash with --commit')
 }

@@ -114,7 +114,10 @@ describe('--forge, --repo and --pr', () => {
     [{ forge: 'gitea', repo: 'o/r', pr: 7 }, '--repo is not the URL of a repository at gitea'],
     [{ forge: 'gitea', repo: 'http://127.0.0.1:9/o/r' }, 'needs the number of the pull request'],
     // The job's own token is for another server.
-    [{ forge: 'gitea', repo: 'http://127.0.0.1:9/o/r', pr: 7 }, 'GITEA_TOKEN is not set'],
+    [
+      { forge: 'gitea', repo: 'http://127.0.0.1:9/o/r', pr: 7, commit: sha },
+      'GITEA_TOKEN, or in Actions GITHUB_TOKEN is not set',
+    ],
   ] as const)('are refused as %j', async (flags, message) => {
     const env = environments.github('http://127.0.0.1:9')
     await expect(run('comment', write('bare.json', bare), env, flags)).rejects.toThrow(message)
