@@ -1,12 +1,12 @@
 import { unescape } from 'node:querystring'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import type { ReviewingForge } from '../../workflow/approvals/approvalRules.ts'
 import { resolveCommit } from '../../workflow/approvals/git.ts'
-import type { flags } from '../flags.ts'
 
 /** Flags that name the forge in a CI service that is not the forge's own, such as Jenkins. */
 export interface ForgeFlags {
-  readonly forge?: (typeof flags.forge.choices)[number]
+  readonly forge?: ReviewingForge | 'forgejo'
   /** The URL of the repository's web page. */
   readonly repo?: string
   readonly pr?: number
