@@ -23,7 +23,7 @@ describe('a rehearsal at a terminal', () => {
   const said = captureIo(folder, {
     interactive: true,
     terminal: { stream: stream as unknown as NodeJS.WriteStream, paint: noPaint, unicode: false },
-    clock: { now: () => Date.parse('2031-05-06T07:08:00Z'), sleep },
+    clock: { now: () => Date.parse('2031-05-06T07:08:00Z'), sleep: ms => sleep(ms) },
     async question(text) {
       questions.push(text)
       await sleep(0)
