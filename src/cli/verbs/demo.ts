@@ -25,7 +25,7 @@ interface DemoArgs {
 const file = 'dtr-ha.yml'
 const drill = 'drills/dtr-replica-loss.yml'
 const READING_SECONDS = 15
-const SCREEN_LINES = 19
+const SCREEN_LINES = 14
 
 /** Demonstrates plan, apply, resume and a drill in a sandbox. */
 export async function demo(args: DemoArgs, io: Io): Promise<number> {
