@@ -1,5 +1,6 @@
 import type { ProductSteps } from '../../compile/product.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
+import { getOrCompute } from '../../plan/cached.ts'
 import { factKey } from '../../plan/fact.ts'
 import { suggestName } from '../../plan/nearest.ts'
 import type { FactRef, HostName, Step, StepId } from '../../plan/step.ts'
@@ -40,14 +41,22 @@ export function linkRuntimeFacts(
     ].flatMap(key => runtimeFactsByKey.get(key) ?? [])
     if (runtimeFacts.length > 0) factsByStep.set(step.id, runtimeFacts)
   }
+  const listAncestors = (id: StepId): ReadonlySet<StepId> =>
+    findReachable([id], next => byId.get(next)?.needs ?? [])
+  const siblings = new Map(expanded.flatMap(({ steps }) => steps.map(({ id }) => [id, steps] as const)))
+  /** Hosts do not wait for each other between steps, so a step waits for the other host whose fact it uses. */
+  const addedNeeds = new Map<StepId, StepId[]>()
   const tooEarly = expanded.flatMap(({ path, steps, name }) => {
     const unavailable = steps.flatMap(({ id }) => {
       const runtimeFacts = factsByStep.get(id) ?? []
-      const ancestors =
-        runtimeFacts.length === 0
-          ? new Set<StepId>()
-          : findReachable([id], next => byId.get(next)?.needs ?? [])
-      return runtimeFacts.filter(fact => fact.steps.some(other => !ancestors.has(other)))
+      const ancestors = runtimeFacts.length === 0 ? new Set<StepId>() : listAncestors(id)
+      const waitFor = (other: StepId): boolean => {
+        const comesLater = siblings.get(other)?.some(sibling => ancestors.has(sibling.id)) === true
+        if (!comesLater || listAncestors(other).has(id)) return false
+        getOrCompute(addedNeeds, id, () => []).push(other)
+        return true
+      }
+      return runtimeFacts.filter(fact => !fact.steps.every(other => ancestors.has(other) || waitFor(other)))
     })
     return unavailable.slice(0, 1).map(fact => {
       const message = `'${name}' uses 'facts.${fact.name}', which is known only after '${fact.after}', and does not come after that`
@@ -56,7 +65,8 @@ export function linkRuntimeFacts(
   })
   const steps = allSteps.map(step => {
     const knownAfter = [...new Set((factsByStep.get(step.id) ?? []).flatMap(fact => fact.steps))]
-    return knownAfter.length === 0 ? step : { ...step, knownAfter }
+    if (knownAfter.length === 0) return step
+    return { ...step, needs: [...new Set([...step.needs, ...(addedNeeds.get(step.id) ?? [])])], knownAfter }
   })
   return {
     steps,

@@ -355,6 +355,14 @@ describe('facts of a playbook', () => {
       expect(on.simulation.hosts['b']?.files['/x']).toBeUndefined()
     })
 
+    it('make each host wait for the host that tells them', async () => {
+      const everywhere = made.replace('hosts: [a], ', '')
+      const rest = `${known()}steps: [${everywhere}, { name: Use, file: { path: /x, content: "\${{ facts.made }}" } }]\n`
+      const on = await stage(rest, {})
+      await on.apply()
+      expect(on.simulation.hosts['b']?.files['/x']?.content).toBe('r5')
+    })
+
     it('have their default, and hold for groups, files of steps and members of JSON', async () => {
       const file = {
         'u.yml': 'vars: { port: }\nsteps: [{ name: x, file: { path: /x, content: "${{ vars.port }}" } }]\n',
