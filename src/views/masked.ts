@@ -72,7 +72,9 @@ function isFalseSecretMatch(lineStart: string, prefix: string, matchedValue: str
   const isSudoersTag = /(^|[\s:,)=])(NO)?PASSWD:\s*$/.test(key) && lineStart.includes('=')
   const isNsswitchEntry = /^\s*passwd:\s*$/.test(key) && NAME_SERVICE.test(value)
   const isPamRule = /^\s*-?password\s+$/.test(key) && PAM_CONTROL.test(value)
-  return NON_SECRET_VALUE.test(value) || isSudoersTag || isNsswitchEntry || isPamRule
+  // A service of a stack file lists the names of its secrets.
+  const namesSecrets = /^ {4,}secrets: +$/.test(key) && /^\[[\w, .-]+\]$/.test(matchedValue)
+  return NON_SECRET_VALUE.test(value) || namesSecrets || isSudoersTag || isNsswitchEntry || isPamRule
 }
 
 /**

@@ -2,6 +2,11 @@ import { describe, expect, it } from 'vitest'
 import { countHiddenChanges, maskSecrets, maskOldText } from '../../../src/views/masked.ts'
 
 describe('masked', () => {
+  it('shows which secrets a service of a stack gets, but no other list of secrets', () => {
+    expect(maskSecrets('    secrets: [billing_db, tls.key]')).toBe('    secrets: [billing_db, tls.key]')
+    expect(maskSecrets('secrets: [Hunter2x]\n    passwords: [Hunter2x]')).not.toContain('Hunter2x')
+  })
+
   it.each([
     'password = Hunter2x',
     'db_password: "Hunter2x"',
