@@ -8,10 +8,21 @@ export interface ImportReportEntry {
   /** 'carried': copied as is. 'changed': converted to another form. 'left': dropped, with the reason in `text`. */
   readonly became: 'carried' | 'changed' | 'left'
   readonly text: string
+  readonly weight?: Weight
 }
 
-export type Outcome = Pick<ImportReportEntry, 'became' | 'text'>
+/**
+ * The weight of a remark on something that was converted. 'differs': it may change what runs where, as whom or with which values.
+ * 'section': a section of the playbook does the same better. 'detail': a module differs in some cases. 'none': no host is affected.
+ */
+export type Weight = 'differs' | 'section' | 'detail' | 'none'
+
+export type Outcome = Pick<ImportReportEntry, 'became' | 'text' | 'weight'>
 
 export const reportCopied = (text: string): Outcome => ({ became: 'carried', text })
 export const reportChanged = (text: string): Outcome => ({ became: 'changed', text })
 export const reportDropped = (text: string): Outcome => ({ became: 'left', text })
+export const reportWithWeight = (weight: Weight, text: string): Outcome => ({
+  ...reportChanged(text),
+  weight,
+})

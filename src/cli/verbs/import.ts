@@ -7,7 +7,6 @@ import { DEFAULT_PLAYBOOK } from '../../adapters/terminal/options.ts'
 import { loadDrill } from '../../drills/file/read.ts'
 import { importExperiment } from '../../import/chaosToolkit.ts'
 import { importLaunchpad } from '../../import/launchpad.ts'
-import type { ImportReportEntry } from '../../import/outcome.ts'
 import { quote } from '../../plan/quote.ts'
 import { hasErrors, type Diagnostic } from '../../playbook/diagnostic.ts'
 import { getVendorImageRepository } from '../../playbook/images.ts'
@@ -17,8 +16,9 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import { writeOutputFile } from '../../workflow/plans/planFile.ts'
 import { checkPlaybook } from '../../workflow/survey/load.ts'
 import { importAnsibleInventoryFile, isInventory, readTextOrQuit } from './importInventory.ts'
-import { isAnsiblePlaybook, importAnsiblePlaybook, writeTemplates } from './importPlaybook.ts'
 import { requireNewFile, writeGeneratedPlaybook } from './init.ts'
+import { isAnsiblePlaybook, importAnsiblePlaybook, writeTemplates, findSettings } from './importPlaybook.ts'
+import { printWeightedReport, printImportReport } from './importReport.ts'
 
 export interface ImportArgs {
   readonly file: string
@@ -56,7 +56,13 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
   const imported =
     plays ??
     (isInventory(text)
-      ? importAnsibleInventoryFile(text, resolve(io.cwd, args.file), from, args.vaultVars)
+      ? importAnsibleInventoryFile(
+          text,
+          resolve(io.cwd, args.file),
+          from,
+          args.vaultVars,
+          findSettings(io.cwd, io),
+        )
       : importLaunchpad(text, {
           env: name => io.env[name],
           publicRepository: getVendorImageRepository,
@@ -68,11 +74,13 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
   if ('message' in imported)
     throw new Quit('invalid', `${args.file}:${imported.line}: ${sanitizeOutput(imported.message)}`)
   writeGeneratedPlaybook(imported.draft, out, io)
-  if (plays !== undefined && 'templates' in plays)
+  if (plays !== undefined && 'tasks' in plays) {
+    const { translated, left, unreadFiles } = plays.tasks
     writeTemplates(plays.templates, dirname(resolve(io.cwd, out)), io)
-  printImportReport(args.file, imported.said, io, plays && 'values and tasks')
-  if (plays !== undefined && 'tasks' in plays)
-    io.out(`${plays.tasks.translated} of ${plays.tasks.translated + plays.tasks.left} tasks are translated\n`)
+    printWeightedReport(args.file, imported.said, io)
+    const unread = `; a role or file that could not be read counts as one task (${unreadFiles} here)`
+    io.out(`${translated} of ${translated + left} tasks are translated${unreadFiles > 0 ? unread : ''}\n`)
+  } else printImportReport(args.file, imported.said, io)
   const checked = await checkPlaybook(resolve(io.cwd, out))
   // Hide error RB0901 (a step has no action), because the import report has already listed the untranslated tasks.
   const diagnostics = checked.diagnostics.filter(({ code }) => plays === undefined || code !== 'RB0901')
@@ -100,28 +108,6 @@ function importChaosExperiment(text: string, args: ImportArgs, io: Io): number {
   printDiagnostics(diagnostics, outputFile, io)
   io.err(`next: ${formatCommand({ verb: 'drill plan', file: outputFile })}\n`)
   return hasErrors(diagnostics) ? exits.invalid : exits.ok
-}
-
-function printImportReport(
-  file: string,
-  entries: readonly ImportReportEntry[],
-  io: Io,
-  noun = 'values',
-): void {
-  const count = (outcome: ImportReportEntry['became']): number =>
-    entries.filter(entry => entry.became === outcome).length
-  for (const entry of entries) if (entry.became !== 'carried') io.out(formatImportReportEntry(file, entry))
-  io.out(
-    `${entries.length} ${noun}: ${count('carried')} carried over, ${count('changed')} converted, ${count('left')} not carried over\n`,
-  )
-}
-
-function formatImportReportEntry(
-  importedFile: string,
-  { file = importedFile, line, at: keyPath, became: outcome, text }: ImportReportEntry,
-): string {
-  const outcomeLabel = outcome === 'left' ? 'not carried over' : 'converted'
-  return `${file}:${line}: ${sanitizeOutput(keyPath)}: ${outcomeLabel}: ${sanitizeOutput(text)}\n`
 }
 
 function printDiagnostics(diagnostics: readonly Diagnostic[], file: string, io: Io): void {

@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
-import { basename, dirname, extname, join, relative } from 'node:path'
+import { basename, dirname, extname, join, relative, resolve } from 'node:path'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import { importInventory } from '../../import/ansible/importInventory.ts'
 import { parseIniInventory } from '../../import/ansible/ini.ts'
@@ -11,6 +11,7 @@ import {
 } from '../../import/ansible/inventory.ts'
 import type { VarsFiles, VarsFolder } from '../../import/ansible/precedence.ts'
 import type { VariableMap } from '../../import/ansible/samples.ts'
+import { NO_SETTINGS, reportSettings } from '../../import/ansible/settings.ts'
 import { createVaultNote, isEncrypted, parseVaultNames, VAULT_KEY } from '../../import/ansible/vaultFiles.ts'
 import { readYamlInventory } from '../../import/ansible/yamlInventory.ts'
 import { parseVarsFile } from '../../import/ansible/yamlValues.ts'
@@ -41,14 +42,19 @@ export function importAnsibleInventoryFile(
   path: string,
   headerComment: string,
   vaultVars?: string,
+  settings = NO_SETTINGS,
 ): ImportResult {
   const inventory = parseInventory(text)
   if ('message' in inventory) return inventory
-  return importInventory(inventory, readVarsFolders(inventory, [dirname(path)]), {
+  const imported = importInventory(inventory, readVarsFolders(inventory, [dirname(path)]), {
     name: playbookNameFromPath(path),
     head: [headerComment],
     mayBeInVault: parseVaultNames(vaultVars),
+    settings,
   })
+  return 'message' in imported
+    ? imported
+    : { ...imported, said: [...reportSettings(settings), ...imported.said] }
 }
 
 export function playbookNameFromPath(path: string): string {
@@ -76,18 +82,20 @@ export function listInventoryFiles(path: string): readonly string[] {
 const isFolder = (path: string): boolean => existsSync(path) && statSync(path).isDirectory()
 
 /**
- * Reads an inventory, with the variable files beside it and beside the playbook.
- * @param named the inventory's path as the user has typed it
+ * Reads the sources of an inventory. `readVars` reads the variable files beside them and beside a playbook.
+ * @param sources paths as the user has typed them, relative to `cwd`
  */
 export function readInventoryWithVars(
-  path: string,
-  named: string,
-  playbookFolder: string,
-): { readonly inventory: Inventory; readonly beside: VarsFiles } {
+  sources: readonly string[],
+  cwd: string,
+): { readonly inventory: Inventory; readonly readVars: (playbookFolder: string) => VarsFiles } {
   const inventory = emptyInventory()
   const encrypted: InventoryValues[] = []
-  for (const file of listInventoryFiles(path)) {
-    const shown = join(named, relative(path, file))
+  const paths = sources.map(source => resolve(cwd, source))
+  const files = paths.flatMap((path, i) =>
+    listInventoryFiles(path).map(file => [file, join(sources[i] ?? '', relative(path, file))] as const),
+  )
+  for (const [file, shown] of files) {
     const text = readTextOrQuit(file, 'name the inventory that the playbook is for')
     if (isEncrypted(text)) {
       encrypted.push(readVarsFile(file, shown))
@@ -96,12 +104,12 @@ export function readInventoryWithVars(
     const parsed = parseInventory(text)
     if ('message' in parsed)
       throw new Quit('invalid', `${shown}:${parsed.line}: ${sanitizeOutput(parsed.message)}`)
-    mergeInventory(inventory, parsed, file === path ? undefined : shown)
+    mergeInventory(inventory, parsed, file === paths[0] ? undefined : shown)
   }
-  if (inventory.hosts.size === 0 && (encrypted.length > 0 || isFolder(path)))
+  if (inventory.hosts.size === 0)
     throw new Quit(
       'invalid',
-      `the inventory ${named} names no host in a file that runbook reads`,
+      `the inventory ${sources.join(', ')} names no host in a file that runbook reads`,
       'encrypted files are not opened, and in a folder Ansible passes over *.ini; name a readable file with --inventory',
     )
   // An encrypted file of the inventory may set variables for any host.
@@ -109,8 +117,8 @@ export function readInventoryWithVars(
     groups: new Map(),
     hosts: new Map([...inventory.hosts.keys()].map(host => [host, encrypted])),
   }
-  const folders = readVarsFolders(inventory, [isFolder(path) ? path : dirname(path), playbookFolder])
-  return { inventory, beside: [ofInventory, ...folders] }
+  const homes = paths.map(path => (isFolder(path) ? path : dirname(path)))
+  return { inventory, readVars: folder => [ofInventory, ...readVarsFolders(inventory, [...homes, folder])] }
 }
 
 /** Returns a note of the first file with encrypted values in the folders' `group_vars` and `host_vars`, or else nothing. */

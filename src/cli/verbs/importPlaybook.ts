@@ -8,6 +8,7 @@ import {
   type PlayImportOptions,
 } from '../../import/ansible/convert/plays.ts'
 import { importInventory } from '../../import/ansible/importInventory.ts'
+import { type Settings, NO_SETTINGS, parseSettings, getSetting } from '../../import/ansible/settings.ts'
 import type { PlaybookFiles, FoundFile } from '../../import/ansible/task.ts'
 import { parseVaultNames, type VaultNames } from '../../import/ansible/vaultFiles.ts'
 import type { ParseError } from '../../import/leaves.ts'
@@ -19,6 +20,7 @@ import {
   listInventoryFiles,
   readInventoryWithVars,
   playbookNameFromPath,
+  readTextOrQuit,
 } from './importInventory.ts'
 
 /** True if the text looks like an Ansible playbook, whose top level is a YAML list. */
@@ -43,15 +45,29 @@ export function importAnsiblePlaybook(
   const path = resolve(io.cwd, options.file)
   const folder = dirname(path)
   const outputFolder = dirname(resolve(io.cwd, options.out))
-  const inventory = options.inventory ?? findDefaultInventory(folder, io)
+  const settings = findSettings(folder, io)
+  const named = listPaths(settings, ['inventory'], ',', io)
+  const isUsable = named.length > 0 && named.every(isStaticInventory)
+  const sources = options.inventory ?? (isUsable ? named.map(one => relative(io.cwd, one) || '.') : undefined)
   const mayBeInVault = parseVaultNames(options.vaultVars)
-  const hosts = inventory === undefined ? undefined : loadInventoryHosts(inventory, folder, mayBeInVault, io)
+  const hosts =
+    sources && loadInventoryHosts([sources].flat(), [folder, outputFolder], { mayBeInVault, settings }, io)
+  const foldersWithVars = [folder, ...named.flatMap(one => [one, dirname(one)])]
+  const shared = {
+    roles: [
+      ...listPaths(settings, ['roles_path'], ':', io),
+      ...[folder, io.cwd].map(base => join(base, 'roles')),
+    ],
+    collections: listPaths(settings, ['collections_path', 'collections_paths'], ':', io),
+  }
   const imported = importPlays(text, {
     name: playbookNameFromPath(path),
-    head: [options.from, ...listTodosForIgnoredAnsibleSettings(folder)],
-    beside: createAnsibleFileLookup(folder, outputFolder),
+    head: [options.from],
+    beside: createAnsibleFileLookup([folder], outputFolder, shared),
     mayBeInVault,
-    ...(hosts ? { hosts } : { unplacedVault: findUnplacedVault(listFoldersWithVars(folder), folder) }),
+    settings,
+    unread: [...listUnreadEnvironment(io), ...(hosts ? [] : listUnreadInventory(named, foldersWithVars, io))],
+    ...(hosts ? { hosts } : { unplacedVault: findUnplacedVault(foldersWithVars, folder) }),
   })
   if ('message' in imported) return imported
   const conflict = [...imported.templates].find(([name, content]) =>
@@ -66,55 +82,91 @@ export function importAnsiblePlaybook(
   return imported
 }
 
-function listTodosForIgnoredAnsibleSettings(folder: string): readonly string[] {
-  return ['ansible_managed', 'hash_behaviour', 'jinja2_native', 'private_role_vars', 'become_user']
-    .filter(name => readAnsibleConfigSetting(folder, name) !== undefined)
-    .map(
-      name => `TODO '${name}' in ansible.cfg is ignored: the imported steps use Ansible's default behaviour.`,
-    )
-}
-
 function existsWithOtherContent(path: string, text: string): boolean {
   return existsSync(path) && decodeText(readFileSync(path)) !== text
 }
 
-function readAnsibleConfigSetting(folder: string, name: string): string | undefined {
-  const settings = join(folder, 'ansible.cfg')
-  const text = existsSync(settings) ? decodeText(readFileSync(settings)) : ''
-  return new RegExp(`^[ \\t]*${name}[ \\t]*=[ \\t]*(\\S.*?)[ \\t]*$`, 'm').exec(text)?.[1]
+/** Reads the `ansible.cfg` that Ansible would take in the current folder, or else in the playbook's. */
+export function findSettings(playbookFolder: string, { cwd, env }: Io): Settings {
+  const named = env['ANSIBLE_CONFIG']
+  const path = [
+    ...(named ? [resolve(cwd, named, 'ansible.cfg'), resolve(cwd, named)] : []),
+    ...[cwd, playbookFolder].map(folder => join(folder, 'ansible.cfg')),
+    ...(env['HOME'] ? [join(env['HOME'], '.ansible.cfg'), '/etc/ansible/ansible.cfg'] : []),
+  ].find(candidate => existsSync(candidate) && statSync(candidate).isFile())
+  if (path === undefined) return NO_SETTINGS
+  return parseSettings(readTextOrQuit(path, 'make the file readable'), relative(cwd, path))
 }
 
-/** Returns the inventory named in `ansible.cfg` next to the playbook, unless it is or has an executable, or has no file. */
-function findDefaultInventory(folder: string, io: Io): string | undefined {
-  const name = readAnsibleConfigSetting(folder, 'inventory')
-  const path = name === undefined ? undefined : resolve(folder, name)
-  if (path === undefined || !existsSync(path)) return undefined
-  const files = listInventoryFiles(path)
-  const isStatic = (file: string): boolean =>
-    (statSync(file).mode & 0o111) === 0 && !/^plugin:/m.test(decodeText(readFileSync(file)))
-  return files.length > 0 && files.every(isStatic) ? relative(io.cwd, path) || '.' : undefined
+/** Returns the paths of a setting, which are relative to its file. */
+function listPaths(
+  settings: Settings,
+  names: readonly string[],
+  separator: string,
+  io: Io,
+): readonly string[] {
+  const paths = getSetting(settings, ...names)?.split(separator) ?? []
+  const folder = dirname(resolve(io.cwd, settings.file))
+  return paths.map(path => resolve(folder, path.trim().replace(/^(~|\$HOME)(?=\/)/, io.env['HOME'] ?? '~')))
 }
 
-/** Lists where Ansible looks for `group_vars` and `host_vars`: beside the playbook, and in or beside the inventories of `ansible.cfg`. */
-function listFoldersWithVars(folder: string): readonly string[] {
-  const inventories = readAnsibleConfigSetting(folder, 'inventory')?.split(',') ?? []
+function isStaticInventory(path: string): boolean {
+  const files = existsSync(path) ? listInventoryFiles(path) : []
+  return files.length > 0 && files.every(file => !/^#!|^plugin:/m.test(decodeText(readFileSync(file))))
+}
+
+function listUnreadEnvironment({ env }: Io): readonly string[] {
+  const names = Object.keys(env).filter(name => name.startsWith('ANSIBLE_') && name !== 'ANSIBLE_CONFIG')
+  return names.length === 0 ? [] : [`settings in the environment are not read: ${names.sort().join(', ')}`]
+}
+
+/** Says what is passed over if no inventory is read. */
+function listUnreadInventory(
+  named: readonly string[],
+  folders: readonly string[],
+  { cwd }: Io,
+): readonly string[] {
+  const show = (paths: readonly string[]): string =>
+    [...new Set(paths)].map(path => relative(cwd, path)).join(', ')
+  const varsFolders = folders
+    .flatMap(folder => ['group_vars', 'host_vars'].map(name => join(folder, name)))
+    .filter(path => existsSync(path))
   return [
-    folder,
-    ...inventories.map(name => resolve(folder, name.trim())).flatMap(path => [path, dirname(path)]),
+    ...(named.length > 0
+      ? [
+          `the inventory of ansible.cfg is missing or dynamic, and is not read: ${show(named)}; save \`ansible-inventory --list --export\` to a file, and name it with --inventory`,
+        ]
+      : []),
+    ...(varsFolders.length > 0
+      ? [
+          `without an inventory, the values in ${show(varsFolders)} are not read, and defaults stand in their place`,
+        ]
+      : []),
   ]
 }
 
 function loadInventoryHosts(
-  file: string,
-  playbookFolder: string,
-  mayBeInVault: VaultNames,
+  sources: readonly string[],
+  [playbookFolder, outputFolder]: readonly [string, string],
+  options: { readonly mayBeInVault: VaultNames; readonly settings: Settings },
   io: Io,
 ): PlayImportOptions['hosts'] {
-  const parsed = readInventoryWithVars(resolve(io.cwd, file), file, playbookFolder)
-  const imported = importInventory(parsed.inventory, parsed.beside, { name: 'hosts', head: [], mayBeInVault })
+  const [file = ''] = sources
+  const { inventory, readVars } = readInventoryWithVars(sources, io.cwd)
+  const imported = importInventory(inventory, readVars(playbookFolder), {
+    name: 'hosts',
+    head: [],
+    ...options,
+  })
   if ('message' in imported)
     throw new Quit('invalid', `${file}:${imported.line}: ${sanitizeOutput(imported.message)}`)
-  return { ...parsed, ...imported, said: imported.said.map(reportEntry => ({ file, ...reportEntry })) }
+  return {
+    ...imported,
+    said: imported.said.map(reportEntry => ({ file, ...reportEntry })),
+    inventory,
+    readVarsFiles: playbook =>
+      readVars(playbook === undefined ? playbookFolder : dirname(resolve(outputFolder, playbook))),
+  }
 }
 
 export function writeTemplates(templates: ReadonlyMap<string, string>, folder: string, io: Io): void {
@@ -125,14 +177,23 @@ export function writeTemplates(templates: ReadonlyMap<string, string>, folder: s
   }
 }
 
-/** Creates a file lookup with Ansible's search order: the role first, then the playbook's folder. */
-function createAnsibleFileLookup(folder: string, outputFolder: string): PlaybookFiles {
+/**
+ * Creates a file lookup with Ansible's search order: the role first, then the folders.
+ * @param folders that of the current file of tasks, if any, and last that of the playbook
+ */
+function createAnsibleFileLookup(
+  folders: readonly string[],
+  outputFolder: string,
+  shared: { readonly roles: readonly string[]; readonly collections: readonly string[] },
+): PlaybookFiles {
   const toRelativePath = (path: string): string => relative(outputFolder, path) || '.'
-  const roleFolders = ['roles', ...(readAnsibleConfigSetting(folder, 'roles_path')?.split(':') ?? []), '.']
+  const folder = folders.at(-1) ?? ''
   const findRoleFolder = (role: string): string =>
     [
-      ...roleFolders.map(roles => resolve(folder, roles, role)),
-      resolve(folder, role.replace(/^(\w+)\.(\w+)\./, 'collections/ansible_collections/$1/$2/roles/')),
+      ...[join(folder, 'roles'), ...shared.roles, folder].map(roles => resolve(roles, role)),
+      ...[join(folder, 'collections'), ...shared.collections].map(collections =>
+        resolve(collections, role.replace(/^(\w+)\.(\w+)\./, 'ansible_collections/$1/$2/roles/')),
+      ),
     ].find(path => existsSync(path)) ?? resolve(folder, role)
   const describeFile = (path: string): FoundFile | undefined => {
     if (!existsSync(path)) return undefined
@@ -146,11 +207,15 @@ function createAnsibleFileLookup(folder: string, outputFolder: string): Playbook
   return {
     find(name, kind, role) {
       if (isAbsolute(name)) return describeFile(name)
-      const bases = [...(role === undefined ? [] : [findRoleFolder(role)]), folder]
+      const bases = [...(role === undefined ? [] : [findRoleFolder(role)]), ...folders]
       return bases
         .flatMap(base => [join(base, kind, name), join(base, name)])
         .map(describeFile)
         .find(match => match !== undefined)
+    },
+    enter(path, kind) {
+      const inner = dirname(resolve(outputFolder, path))
+      return createAnsibleFileLookup(kind === 'playbook' ? [inner] : [inner, folder], outputFolder, shared)
     },
     part(role, part, file = 'main') {
       const path = ['.yml', '.yaml', '']

@@ -97,8 +97,7 @@ export function writeGeneratedPlaybook(draft: Draft, out: string, io: Io): void 
   io.out(
     `${basename(out)}: ${pluralize(Object.keys(draft.playbook.hosts).length, 'host')}, ${pluralize(todos.length, 'TODO')} to review\n`,
   )
-  // Skip TODOs that refer to a line of an imported file, because the import report prints those.
-  for (const { path: keyPath, text } of todos.filter(({ original }) => original === undefined))
+  for (const { path: keyPath, text } of todos.filter(({ isReported }) => !isReported))
     io.out(`  TODO ${keyPath.join('.')}: ${sanitizeOutput(text)}\n`)
 }
 

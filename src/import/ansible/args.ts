@@ -175,6 +175,20 @@ export class ModuleArgs {
   }
 }
 
+/** Drops each backslash that stands alone and outside of quotes, and the end of its line, as Ansible does with a line of arguments. */
+export function dropLoneBackslashes(text: string): string {
+  let quote = ''
+  return text.replaceAll(/.*\n?/g, line => {
+    const words = line.replace(/\n$/, '').split(' ')
+    const kept = words.filter(word => {
+      for (const [mark] of word.matchAll(/(?<!\\)["']/g))
+        quote = quote === '' ? mark : quote === mark ? '' : quote
+      return word !== '\\' || quote !== ''
+    })
+    return kept.length === words.length ? line : `${kept.join(' ')} `
+  })
+}
+
 const KEY_VALUE_PAIR =
   /(?<=^|\s)([\w-]+)=((?:\{\{[^]*?\}\}|\{%[^]*?%\}|"(?:[^"\\]|\\[^])*"|'(?:[^'\\]|\\[^])*'|\\[^]|[^\s'"\\])*)(?=\s|$)/g
 

@@ -1,3 +1,4 @@
+import type { Json } from '../../plan/step.ts'
 import {
   asOperand,
   type CelValue,
@@ -9,10 +10,10 @@ import {
 } from './celValue.ts'
 import { COUNTS, findFactCommand, INTERFACE, LISTS } from './factCommands.ts'
 import { toRoleName } from './importInventory.ts'
+import { readOnHost } from './otherHosts.ts'
 import type { Scope } from './scope.ts'
 import { buildSystemName } from './systems.ts'
 import { UnsupportedError } from './unsupported.ts'
-import type { Json } from '../../plan/step.ts'
 import { findOverridingVault } from './vaultFiles.ts'
 import { containsVaulted } from './yamlValues.ts'
 
@@ -25,7 +26,6 @@ const EXPRESSIONS = new Map<string, CelValue>([
   ['ansible_ssh_user', { cel: 'host.user', kind: 'text' }],
   ['ansible_ssh_port', { cel: 'host.port', kind: 'number' }],
   ['ansible_port', { cel: 'host.port', kind: 'number' }],
-  ['group_names', { cel: 'sortBy(host.roles, host.roles)', kind: 'list' }],
   ['ansible_nodename', { cel: 'machine.hostname', kind: 'text' }],
   ['ansible_hostname', { cel: 'machine.hostname.split(".")[0]', kind: 'text' }],
   ['ansible_processor_vcpus', { cel: 'machine.cpus', kind: 'number' }],
@@ -60,11 +60,12 @@ export function resolveBuiltin(name: string, scope: Scope): CelValue | undefined
   const expression = EXPRESSIONS.get(name)
   if (name === 'ansible_distribution_version')
     scope.warn("Debian's version has no point release here: it is '12' where Ansible may say '12.11'")
-  if (expression !== undefined) return { ...expression }
+  if (name === 'group_names') return translateGroupNames(scope)
+  if (expression !== undefined && !Object.hasOwn(vars, name)) return { ...expression }
   if (name === 'omit') return { cel: 'null', mayBeOmitted: true }
   if (/^(ansible_)?role_name$/.test(name) && role !== undefined) return createLiteral(role)
   if (name === 'groups')
-    return { cel: 'roles', kind: 'map', member: key => translateHostsOfGroup(key, scope) }
+    return { cel: defineGroups(scope), kind: 'map', member: key => translateHostsOfGroup(key, scope) }
   if (name === 'hostvars')
     return createFieldOnlyValue(host =>
       createFieldOnlyValue(key => translateHostvarsLookup(host, key, scope)),
@@ -227,19 +228,46 @@ function readCurrentName(key: CelValue, scope: Scope): string {
   return name
 }
 
+/** Returns the expression for all groups. Unlike `roles`, it has Ansible's names and order, and empty groups. */
+function defineGroups({ fields: { store } }: Scope): string {
+  return store.groups.size === 0
+    ? 'roles'
+    : `vars.${store.define('groups', Object.fromEntries(store.groups))}`
+}
+
 function translateHostsOfGroup(groupName: CelValue, scope: Scope): CelValue {
-  const hostNames = scope.fields.store.hosts.map(({ view }) => view.name)
-  const isInventorySorted = hostNames.join() === hostNames.toSorted().join()
-  if (!isInventorySorted)
-    scope.warn(
-      "'groups' lists hosts in the order of their names here, and in that of the inventory in Ansible",
-    )
-  if (groupName.constant === 'all') return { cel: 'hosts.map(h, h.name)', kind: 'list' }
-  const role =
-    groupName.constant === undefined
-      ? requireOperand(groupName)
-      : createLiteral(toRoleName(requireName(groupName)))
-  return { cel: `roles[${role.cel}]`, kind: 'list', definedIf: `${asOperand(role)} in roles` }
+  const { groups, hosts } = scope.fields.store
+  const name = groupName.constant === undefined ? undefined : requireName(groupName)
+  const sorted = hosts
+    .filter(({ view }) => name === 'all' || view.roles.includes(toRoleName(name ?? '')))
+    .map(({ view }) => view.name)
+    .sort()
+  const isRole = groups.size === 0 || (sorted.length > 0 && groups.get(name ?? '')?.join() === sorted.join())
+  if (isRole && name === 'all') return { cel: 'hosts.map(h, h.name)', kind: 'list' }
+  const key = isRole && name !== undefined ? createLiteral(toRoleName(name)) : requireOperand(groupName)
+  const map = isRole ? 'roles' : defineGroups(scope)
+  return { cel: `${map}[${key.cel}]`, kind: 'list', definedIf: `${asOperand(key)} in ${map}` }
+}
+
+function translateGroupNames(scope: Scope): CelValue {
+  const groups = [...scope.fields.store.groups].filter(([name, hosts]) => name !== 'all' && hosts.length > 0)
+  const areRoles = groups.every(([name]) => name !== 'ungrouped' && toRoleName(name) === name)
+  if (areRoles) return { cel: 'sortBy(host.roles, host.roles)', kind: 'list' }
+  const names = createLiteral(groups.map(([name]) => name).sort()).cel
+  return { cel: `${names}.filter(group, host.name in ${defineGroups(scope)}[group])`, kind: 'list' }
+}
+
+/** Translates a value that `register` or `set_fact` has left on another host. */
+function translateAssignedValueOf(host: CelValue, name: string, scope: Scope): CelValue {
+  const value = scope.with({ params: {}, locals: new Map() }).resolve(name)
+  const [other, ...more] = scope.listValues(host.cel).map(stringifyValue)
+  if (other === undefined || more.length > 0) throw new UnsupportedError(`'${name}' of several other hosts`)
+  if (host.constant === undefined)
+    scope.warn(`'${name}' is taken from ${other} by today's values, and does not follow a change of them`)
+  const moved = readOnHost(value, other, scope)
+  if (scope.sample(moved.definedIf ?? 'true').every(sample => sample.value === false))
+    throw new UnsupportedError(`'${name}' of ${other}, where the last task that sets it does not run`)
+  return moved
 }
 
 function translateHostvarsLookup(host: CelValue, variableName: CelValue, scope: Scope): CelValue {
@@ -250,6 +278,7 @@ function translateHostvarsLookup(host: CelValue, variableName: CelValue, scope: 
   if (builtin?.cel.startsWith('host.'))
     return { ...builtin, cel: builtin.cel.replace('host', () => otherHost) }
   const { inventory, assigned, facts } = scope.fields.store
+  if (assigned.has(name)) return translateAssignedValueOf(host, name, scope)
   const asked = askFact(name, (fact, shell) => {
     const hosts = scope.listValues(host.cel).map(stringifyValue)
     if (hosts.length === 0 || hosts.some(other => !inventory.has(other)))
@@ -261,7 +290,7 @@ function translateHostvarsLookup(host: CelValue, variableName: CelValue, scope: 
   const inventoryValues = [...inventory.values()].flatMap(vars =>
     Object.hasOwn(vars, name) ? [vars[name]] : [],
   )
-  if (name.startsWith('ansible_') || assigned.has(name) || JSON.stringify(inventoryValues).includes('{{'))
+  if (name.startsWith('ansible_') || JSON.stringify(inventoryValues).includes('{{'))
     throw new UnsupportedError(`'${name}' of another host is not a plain value of the inventory`)
   const mayBeOverridden = [...inventory.values()].some(vars => findOverridingVault(vars, name) !== undefined)
   if (containsVaulted(inventoryValues as Json) || (mayBeOverridden && scope.fields.store.mayBeInVault(name)))

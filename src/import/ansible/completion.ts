@@ -1,27 +1,46 @@
 import type { Remark } from '../../playbook/draft.ts'
 import type { OwnStep, Playbook } from '../../playbook/generated/schema.gen.ts'
 import type { ImportReport } from './report.ts'
+import { listAllSteps, STEP_LISTS } from './task.ts'
 import type { PlaybookVariables } from './variables.ts'
 
 /** Adds the converted steps to the playbook, with the variables and facts they use. Also returns TODO notes for the user. */
 export function completePlaybook(
   base: Playbook,
-  steps: readonly OwnStep[],
+  draftedSteps: readonly OwnStep[],
   store: PlaybookVariables,
   report: ImportReport,
   templates: readonly string[],
 ): { readonly playbook: Playbook; readonly remarks: Remark[] } {
-  const facts = store.facts.selectUsed(steps, [
+  const facts = store.facts.selectUsed(draftedSteps, [
     ...templates,
-    JSON.stringify(store.selectUsed([JSON.stringify(steps), ...templates])),
+    JSON.stringify(store.selectUsed([JSON.stringify(draftedSteps), ...templates])),
   ])
+  const steps = dissolveGroups(draftedSteps)
   const vars = store.selectUsed([JSON.stringify([steps, facts]), ...templates])
   const todo = (path: Remark['path'], text: string): Remark => ({ path, text, todo: true })
   const asked = Object.keys(vars).filter(name => vars[name] === null)
   const secrets = [JSON.stringify([steps, vars]), ...templates].flatMap(text =>
     [...text.matchAll(/secret\(\\?"env:(\w+)/g)].map(([, name]) => name),
   )
+  const sections = (['ucp', 'dtr', 'swarm'] as const).filter(section => report.sections.has(section))
+  const manager = base.hosts[report.sections.get('swarm') ?? report.sections.get('ucp') ?? '']
+  const cluster = todo(
+    ['steps'],
+    `these tasks build a cluster by hand, which ${sections.map(section => `'${section}:'`).join(', ')} can keep, upgrade, back up and recover: for one that runs, \`runbook init --from ssh://${manager?.address ?? 'MANAGER'} --out cluster.yml\` writes the sections, and for a new one \`runbook new\`; then add the steps that are left`,
+  )
+  const hasTags = listAllSteps(steps).some(({ tags }) => tags !== undefined)
+  const setsValues = report.entries.some(({ text }) => text === 'vars' || text === 'facts')
   const remarks = [
+    ...(sections.length > 0 ? [cluster] : []),
+    ...(hasTags && setsValues
+      ? [
+          todo(
+            ['steps'],
+            'the values of set_fact, include_vars and commands that only read hold whichever tags are chosen',
+          ),
+        ]
+      : []),
     ...asked.map(name =>
       todo(['vars', name], `nobody sets it: write it here, or give it with --set ${name}=…`),
     ),
@@ -36,7 +55,10 @@ export function completePlaybook(
           ),
         ]
       : []),
-    ...[...report.differences].map(([text, names]) => todo(['steps'], `${text}: ${names.join(', ')}`)),
+    ...[...report.differences].map(([text, names]) => ({
+      ...todo(['steps'], `${text}: ${names.join(', ')}`),
+      isReported: true as const,
+    })),
     ...listTodosForUntranslatedTasks(steps, ['steps'], report),
   ]
   // A playbook that mentions an undeclared `vars.NAME` fails to load, even if that expression is never evaluated.
@@ -57,6 +79,21 @@ export function completePlaybook(
   return { playbook, remarks }
 }
 
+/** Replaces each group without a name by its steps, and leaves out empty groups and lists. */
+function dissolveGroups(steps: readonly OwnStep[]): readonly OwnStep[] {
+  return steps.flatMap(step => {
+    if (step.steps === undefined) return [step]
+    const { steps: _, rescue: __, always: ___, ...keys } = step
+    const lists = STEP_LISTS.map(key => [key, dissolveGroups(step[key] ?? [])] as const).filter(
+      ([, list]) => list.length > 0,
+    )
+    const group = { ...keys, ...Object.fromEntries(lists) } as OwnStep
+    return step.name === undefined || group.steps === undefined
+      ? (group.steps ?? group.always ?? [])
+      : [group]
+  })
+}
+
 function listTodosForUntranslatedTasks(
   steps: readonly OwnStep[],
   path: Remark['path'],
@@ -65,13 +102,16 @@ function listTodosForUntranslatedTasks(
   return steps.flatMap((step, i): readonly Remark[] => {
     const untranslatedTask = report.placeholders.get(step)
     if (untranslatedTask === undefined)
-      return listTodosForUntranslatedTasks(step.steps ?? [], [...path, i, 'steps'], report)
+      return STEP_LISTS.flatMap(key =>
+        listTodosForUntranslatedTasks(step[key] ?? [], [...path, i, key], report),
+      )
     return [
       {
         path: [...path, i],
         text: `not translated: ${untranslatedTask.why}`,
         original: untranslatedTask.original,
         todo: true,
+        isReported: true,
       },
     ]
   })

@@ -2,6 +2,7 @@ import type { OwnStep } from '../../playbook/generated/schema.gen.ts'
 import { allOf, negate, usesLoopItem } from './celValue.ts'
 import { definePathExistsFact } from './results.ts'
 import type { Scope } from './scope.ts'
+import { listAllSteps } from './task.ts'
 import { fallBackIfUnsupported } from './unsupported.ts'
 
 /**
@@ -9,9 +10,7 @@ import { fallBackIfUnsupported } from './unsupported.ts'
  * the path, as in "do this before the first configuration", `creates` becomes a condition.
  */
 export function replaceCreatesOfLaterFiles(steps: readonly OwnStep[], scope: Scope): void {
-  const listLeaves = (some: readonly OwnStep[]): readonly OwnStep[] =>
-    some.flatMap(step => (step.steps === undefined ? [step] : listLeaves(step.steps)))
-  const leaves = listLeaves(steps)
+  const leaves = listAllSteps(steps).filter(step => step.steps === undefined)
   for (const [i, step] of leaves.entries()) {
     if (typeof step.command !== 'object') continue
     const { creates, ...command } = step.command

@@ -1,11 +1,17 @@
 import type { OwnStep } from '../../playbook/generated/schema.gen.ts'
-import { anyOf, fromPlaybookValue, stringifyValue } from './celValue.ts'
+import { anyOf, fromPlaybookValue, stringifyValue, allOf } from './celValue.ts'
+import { RUNS_LOCALLY } from './hostPatterns.ts'
 import type { InheritedContext } from './keywords.ts'
 import type { Scope } from './scope.ts'
 import { convertString } from './strings.ts'
+import { LOGIN_USER } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
+import { selectHosts } from './vaultOverrides.ts'
 
 export const EACH_HOST_FOR_ITSELF = "despite 'run_once', each host works out the value for itself"
+
+const OUTSIDE_OF_PLAY =
+  "'delegate_to' a host outside of the play: name the hosts of the step, or 'drain' around a change behind a balancer"
 
 /** Ansible modules that do the same on any machine. A task that runs one on localhost can run on a managed host instead. */
 const RUNS_ANYWHERE = /^(assert|fail|pause|uri)$/
@@ -20,12 +26,11 @@ export interface Placement {
   readonly delegate?: string
 }
 
-export function placeTask(module: string, { delegate, targets, scope }: InheritedContext): Placement {
+export function placeTask(module: string, { delegate, scope }: InheritedContext): Placement {
   if (delegate === undefined) return { isLocal: false, guard: 'true' }
   const { cel, constant } = fromPlaybookValue(convertString(delegate, scope))
   if (/^(localhost|127\.0\.0\.1)$/.test(stringifyValue(constant))) {
-    if (!RUNS_ANYWHERE.test(module))
-      throw new UnsupportedError('it runs on this machine, and steps run on hosts')
+    if (!RUNS_ANYWHERE.test(module)) throw new UnsupportedError(RUNS_LOCALLY)
     if (module === 'uri') scope.warn('the host asks the address, and not the machine that runs the playbook')
     return { isLocal: true, guard: 'true' }
   }
@@ -38,30 +43,50 @@ export function placeTask(module: string, { delegate, targets, scope }: Inherite
       guard: anyOf([/\bnull\b/.test(cel) ? `dyn(${cel}) == null` : 'false', requireHost('host.name')]),
     }
   const [host, ...others] = scope.listValues(cel).map(stringifyValue)
-  if (host === undefined || others.length > 0 || targets?.includes(host) !== true)
-    throw new UnsupportedError(
-      "'delegate_to' a host outside of the play: name the hosts of the step, or 'drain' around a change behind a balancer",
-    )
+  if (host === undefined || others.length > 0 || !scope.fields.store.inventory.has(host))
+    throw new UnsupportedError(OUTSIDE_OF_PLAY)
   return { isLocal: false, guard: requireHost(JSON.stringify(host)), delegate: host }
 }
 
-/** Limits the steps of a task to the host that `delegate_to` or `run_once` selects. */
+/** Lists the hosts on which a task with `run_once` runs. */
+function listFirstHosts({ batches }: InheritedContext): readonly string[] {
+  if (batches === undefined) throw new UnsupportedError("'run_once' without an inventory")
+  return batches.flatMap(batch => batch.slice(0, 1))
+}
+
+/**
+ * Limits the steps of a task to the hosts that `delegate_to` or `run_once` selects.
+ * @param notifies true if a handler follows. After a step that names its `hosts`, it would follow on all hosts.
+ */
 export function applyDelegateToAndRunOnce(
   steps: readonly OwnStep[],
   { delegate }: Placement,
-  { runsOnce, targets, scope }: InheritedContext,
+  inherited: InheritedContext,
+  notifies: boolean,
 ): readonly OwnStep[] {
+  const { runsOnce, batches = [], targets = [], scope } = inherited
   if (delegate === undefined && !runsOnce) return steps
-  const host = delegate ?? targets?.[0]
-  if (host === undefined) throw new UnsupportedError("'run_once' without an inventory")
-  // Reject a delegated task that uses values which differ between hosts.
-  // Ansible takes such values from the host that delegates, but runbook would take them from the host that runs the step.
-  if (delegate !== undefined && usesHostSpecificValues(JSON.stringify(steps), scope))
+  const hosts = delegate === undefined ? listFirstHosts(inherited) : [delegate]
+  if (delegate !== undefined) {
+    if (!targets.includes(delegate)) throw new UnsupportedError(OUTSIDE_OF_PLAY)
+    rejectValuesOfEachHost(steps, scope)
+    if (!runsOnce || batches.length > 1)
+      scope.warn(
+        `the step runs once on ${delegate}, and the task once for each ${runsOnce ? 'batch' : 'host'}`,
+        'differs',
+      )
+    else if (notifies) scope.warn('the handler follows on all hosts, and in Ansible on the first', 'differs')
+  } else if (notifies)
+    return steps.map(step => ({ ...step, when: allOf([selectHosts(hosts), step.when ?? 'true']) }))
+  return steps.map(({ name = '', ...step }) => ({ name, hosts: [...hosts], ...step }))
+}
+
+/** Ansible takes the values of a delegated task from the host that delegates, and runbook from the host that runs the step. */
+export function rejectValuesOfEachHost(converted: unknown, scope: Scope): void {
+  if (usesHostSpecificValues(JSON.stringify(converted).replaceAll(`"${LOGIN_USER}"`, ''), scope))
     throw new UnsupportedError(
       "'delegate_to' with values of each host: write a step on that host, with 'forEach' over 'hosts'",
     )
-  if (!runsOnce) scope.warn(`the step runs once on ${host}, and the task once for each host`)
-  return steps.map(({ name = '', ...step }) => ({ name, hosts: [host], ...step }))
 }
 
 function usesHostSpecificValues(steps: string, scope: Scope): boolean {

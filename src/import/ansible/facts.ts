@@ -1,4 +1,7 @@
+import { keepResult } from '../../plan/wrapped.ts'
 import type { OwnStep, Playbook } from '../../playbook/generated/schema.gen.ts'
+import { omitUndefined, listAllSteps } from './task.ts'
+import { UnsupportedError } from './unsupported.ts'
 
 type Facts = NonNullable<Playbook['facts']>
 
@@ -10,6 +13,14 @@ export interface Reading {
   readonly after: string | undefined
   /** Reports to the user that the converted task behaves differently from Ansible. */
   readonly remark: (text: string) => void
+  /** The host to ask in place of each host itself. */
+  readonly host?: string
+  /** Adds a step in the task's place that runs this command, and returns its name. */
+  readonly addStep?: (argv: readonly string[]) => string
+  /** Set if the command only prints what the step `after` has kept. Called if the fact is used, and makes the step keep it. */
+  readonly keep?: () => void
+  /** True if some hosts skip the task. */
+  readonly mayBeSkipped?: boolean
 }
 
 const READ_BEFORE_THE_RUN =
@@ -17,16 +28,58 @@ const READ_BEFORE_THE_RUN =
 const READ_BEFORE_EACH_USE =
   'the result is read again before each step that uses it, so it changes if one of those steps changes it'
 
+export const KEPT_ON_HOST =
+  'the step runs every time, and keeps its output for later steps under /var/lib/runbook/results, where only root can read it'
+
+/** Host names may hold any of `-`, `.` and `_`, and must not give the same name. */
+function appendHost(fact: string, host: string): string {
+  return `${fact}_${host.replaceAll(/[^A-Za-z0-9]/g, char => `_${char.charCodeAt(0)}_`)}`
+}
+
 /** Collects the `facts:` section of the generated playbook. */
 export class PlaybookFacts {
   readonly #fixed = new Map<string, Facts[string]>()
   readonly #readings = new Map<string, Reading>()
 
+  readonly #playbook: string
+  #folders = 0
+
+  constructor(playbook: string) {
+    this.#playbook = playbook
+  }
+
+  /** Returns a new folder on the hosts in which a step keeps its result. */
+  takeFolder(name: string): string {
+    return `/var/lib/runbook/results/${this.#playbook}/${name}-${++this.#folders}`
+  }
+
+  /** True if the text mentions the result of a step, which is known only during the run. */
+  usesKeptResult(text: string): boolean {
+    return [...text.matchAll(/\bfacts\.(\w+)/g)].some(
+      ([, name = '']) => this.#readings.get(name)?.keep !== undefined,
+    )
+  }
+
+  /** Throws if the plan would need the result of a step to build this one. */
+  rejectEarlyUse(step: OwnStep | string): void {
+    if (this.usesKeptResult(typeof step === 'string' ? step : serializePartsNeededForPlanning(step)))
+      throw new UnsupportedError(
+        "an earlier step's output is known only during the run: it can stand in a condition, and unchanged in a command or a file's content",
+      )
+  }
+
+  /** Returns the expression for a fact as another host tells it. */
+  askOn(name: string, host: string): string {
+    const [fixed, reading] = [this.#fixed.get(name), this.#readings.get(name)]
+    if ((fixed ?? reading)?.host !== undefined) return `facts.${name}`
+    if (reading === undefined) return this.defineFixed(name, fixed?.shell ?? '', host)
+    this.#readings.set(appendHost(name, host), { ...reading, host })
+    return `facts.${appendHost(name, host)}`
+  }
+
   /** Defines a playbook fact whose value no step changes, and returns the CEL expression that reads it. */
   defineFixed(fact: string, shell: string, host?: string): string {
-    // Host names may hold any of `-`, `.` and `_`, and must not give the same name.
-    const suffix = host?.replaceAll(/[^A-Za-z0-9]/g, char => `_${char.charCodeAt(0)}_`)
-    const name = suffix === undefined ? fact : `${fact}_${suffix}`
+    const name = host === undefined ? fact : appendHost(fact, host)
     this.#fixed.set(name, { shell, ...(host !== undefined && { host }) })
     return `facts.${name}`
   }
@@ -47,7 +100,8 @@ export class PlaybookFacts {
     for (const [name, fact] of this.#fixed)
       if ([JSON.stringify(steps), readingTexts, ...others].some(text => mentions(name, text)))
         facts[name] = fact
-    for (const [name, { argv, format, after, remark }] of this.#readings) {
+    for (const [name, reading] of this.#readings) {
+      const { argv, format, after, remark, host, addStep, keep, mayBeSkipped } = reading
       const users = leaves.filter(step => mentions(name, JSON.stringify(step)))
       const isNeededEarly = [...others, ...users.map(serializePartsNeededForPlanning)].some(text =>
         mentions(name, text),
@@ -58,11 +112,35 @@ export class PlaybookFacts {
       const asksForAbsence = users.some(({ when = '' }) =>
         new RegExp(`!\\(?facts\\.${name}\\b|facts\\.${name} (!=|>) 0`).test(when),
       )
-      const isLate = after !== undefined && !isNeededEarly && !(users.length > 1 && asksForAbsence)
+      const isLate =
+        keep !== undefined || (after !== undefined && !isNeededEarly && !(users.length > 1 && asksForAbsence))
       if (after !== undefined && !isLate) remark(READ_BEFORE_THE_RUN)
       const hasSeveralUses = users.length > 1 || users[0]?.forEach !== undefined
-      if (isLate && (hasSeveralUses || !isNextUser(leaves, after, users[0]))) remark(READ_BEFORE_EACH_USE)
-      facts[name] = { argv: [...argv], ...(format === 'json' && { format }), ...(isLate && { after }) }
+      const fact = {
+        argv: [...argv],
+        ...omitUndefined({ host, after: isLate ? after : undefined }),
+        ...(format === 'json' && { format }),
+      }
+      const keptDefault = mayBeSkipped === true && { default: format === 'json' ? null : '' }
+      // A step must not end the condition of the next, so the result that decides on several steps is read once and kept.
+      const decidesOnSeveral = hasSeveralUses && users.some(({ when = '' }) => mentions(name, when))
+      if (keep !== undefined) {
+        keep()
+        facts[name] = { ...fact, ...keptDefault }
+      } else if (isLate && decidesOnSeveral && addStep !== undefined) {
+        const folder = this.takeFolder(name)
+        facts[name] = {
+          ...fact,
+          argv: ['cat', `${folder}/stdout`],
+          after: addStep(keepResult(argv, folder)),
+          ...keptDefault,
+        }
+        remark(KEPT_ON_HOST)
+      } else {
+        if (isLate && (hasSeveralUses || !isNextUser(leaves, after ?? '', users[0])))
+          remark(READ_BEFORE_EACH_USE)
+        facts[name] = fact
+      }
     }
     return facts
   }
@@ -73,11 +151,10 @@ function isNextUser(leaves: readonly OwnStep[], after: string, user: OwnStep | u
 }
 
 function listLeafAndLoopSteps(steps: readonly OwnStep[]): readonly OwnStep[] {
-  return steps.flatMap(step => {
-    const { steps: children, ...group } = step
+  return listAllSteps(steps).flatMap(step => {
+    const { steps: children, rescue, always, ...group } = step
     if (children === undefined) return [step]
-    const isLoop = group.forEach !== undefined
-    return isLoop ? [group, ...listLeafAndLoopSteps(children)] : listLeafAndLoopSteps(children)
+    return group.forEach === undefined ? [] : [group]
   })
 }
 
@@ -87,7 +164,7 @@ function listLeafAndLoopSteps(steps: readonly OwnStep[]): readonly OwnStep[] {
  */
 function serializePartsNeededForPlanning({ when, ...step }: OwnStep): string {
   const omitDeferredFacts = (key: string, value: unknown): unknown =>
-    key === 'content' || (key === 'argv' && Array.isArray(value))
+    /^(content|env|stdin)$/.test(key) || (key === 'argv' && Array.isArray(value))
       ? JSON.stringify(value).replaceAll(/\$\{\{ facts\.\w+ \}\}/g, '')
       : value
   const { command, file, ...otherKeys } = step

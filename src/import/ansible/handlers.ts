@@ -81,7 +81,12 @@ export class Handlers {
       )
       for (const notification of notifications) handled.add(notification)
       if (notifications.length === 0) return []
-      return convert(location, { ...inherited, causes: [...new Set(notifications.map(({ step }) => step))] })
+      // A handler comes along with the steps that it follows, so it needs no tags.
+      return convert(location, {
+        ...inherited,
+        tags: [],
+        causes: [...new Set(notifications.map(({ step }) => step))],
+      })
     })
     const unhandled = this.pending.filter(notification => !handled.has(notification))
     for (const { topic, step, location } of unhandled)
@@ -89,6 +94,7 @@ export class Handlers {
         location,
         step,
         `no handler that comes later is called '${topic}', so nothing follows the change`,
+        'differs',
       )
     const refused = this.#refused
     this.pending = []

@@ -1,49 +1,103 @@
-import type { Json } from '../../plan/step.ts'
 import type { HostSpec, Playbook } from '../../playbook/generated/schema.gen.ts'
-import { anyOf, stringifyValue } from './celValue.ts'
+import { anyOf } from './celValue.ts'
 import { toRoleName } from './importInventory.ts'
+import type { Groups } from './inventory.ts'
 import { UnsupportedError } from './unsupported.ts'
-import { asList } from './variables.ts'
+
+export const RUNS_LOCALLY = 'it runs on this machine, and steps run on hosts'
+
+/** Splits a play's `hosts` into its terms, such as `web`, `!old` and `db[1:]`. */
+export function splitHostPattern(patterns: readonly string[]): readonly string[] {
+  const terms = patterns
+    .flatMap(part =>
+      part.includes(',') ? part.split(',') : (part.match(/(?:[^\s:[\]]|\[[^\]]*\])+/g) ?? []),
+    )
+    .map(term => term.trim())
+    .filter(Boolean)
+  if (terms.length === 0) throw new UnsupportedError("the play has no 'hosts'")
+  if (terms.includes('localhost') || terms.includes('127.0.0.1')) throw new UnsupportedError(RUNS_LOCALLY)
+  return terms
+}
+
+/** Lists the hosts that the terms of a pattern select, in Ansible's order. Exclusions and intersections apply last. */
+export function matchHosts(terms: readonly string[], groups: Groups): readonly string[] {
+  const [filters, added] = [true, false].map(isFilter =>
+    terms.filter(term => /^[!&]/.test(term) === isFilter),
+  )
+  const hosts = (added?.length ? added : ['all']).flatMap(term =>
+    groups.get('all')?.includes(term) ? [term] : matchTerm(term, groups),
+  )
+  return (filters ?? []).reduce(
+    (left, term) => {
+      const matched = matchTerm(term.slice(1), groups)
+      return left.filter(host => matched.includes(host) === term.startsWith('&'))
+    },
+    [...new Set(hosts)],
+  )
+}
+
+function matchTerm(term: string, groups: Groups): readonly string[] {
+  const isRegex = term.startsWith('~')
+  const [, name = term, from, colon, to] = (!isRegex && /^(.+)\[(-?\d+)(?:([:-])(\d*))?\]$/.exec(term)) || []
+  const pattern = compilePattern(name)
+  const named = [...groups].filter(([group]) => pattern.test(group))
+  const mayNameHosts = named.length === 0 || isRegex || /[.?*[]/.test(name)
+  const hosts = [
+    ...named.flatMap(([, members]) => members),
+    ...(groups.get('all') ?? []).filter(host => mayNameHosts && pattern.test(host)),
+  ]
+  if (from === undefined) return hosts
+  // Unlike in Python, the end of a range is included.
+  if (colon !== undefined) return hosts.slice(Number(from), to ? Number(to) + 1 : undefined)
+  return hosts.slice(Number(from)).slice(0, 1)
+}
+
+function compilePattern(name: string): RegExp {
+  const glob = name
+    .replaceAll(/[.+^$(){}|\\]/g, '\\$&')
+    .replaceAll('*', '.*')
+    .replaceAll('?', '.')
+    .replaceAll('[!', '[^')
+  try {
+    return new RegExp(name.startsWith('~') ? `^(?:${name.slice(1)})` : `^${glob}$`)
+  } catch {
+    throw new UnsupportedError(`the pattern '${name}' is not valid`)
+  }
+}
 
 /**
- * Converts a play's `hosts` pattern to role and host names. Returns undefined for all hosts.
- * Without an inventory, each group gets a placeholder host in the playbook, whose address the user fills in.
+ * Returns `hosts` of a group of steps: undefined for all hosts, or the pattern's own names where they select the same hosts.
+ * A role has its hosts in the order of their names, so where another order matters, the hosts are listed.
  */
-export function convertHostPattern(
-  pattern: Json | undefined,
+export function nameHosts(
+  terms: readonly string[],
+  targets: readonly string[],
+  isOrdered: boolean,
   { hosts }: Playbook,
-  hasInventory: boolean,
 ): readonly string[] | undefined {
-  const names = asList(pattern)
-    .flatMap(part => stringifyValue(part).split(/[,:]/))
-    .map(part => part.trim())
-  if (names.length === 0 || names.includes('')) throw new UnsupportedError("the play has no 'hosts'")
-  if (names.includes('localhost') || names.includes('127.0.0.1'))
-    throw new UnsupportedError('it runs on this machine, and steps run on hosts')
-  const unsupported = names.find(name => !/^[\w.-]+$/.test(name) && name !== '*')
+  const all = Object.keys(hosts).sort()
+  const areTargets = (some: readonly string[]): boolean =>
+    some.length > 0 &&
+    (isOrdered ? some.join() === targets.join() : some.toSorted().join() === targets.toSorted().join())
+  if (terms.every(term => term === 'all' || term === '*')) return areTargets(all) ? undefined : targets
+  const names = terms.map(term => (Object.hasOwn(hosts, term) ? term : toRoleName(term)))
+  const members = names.map(name => all.filter(host => host === name || hosts[host]?.roles?.includes(name)))
+  return members.every(some => some.length > 0) && areTargets([...new Set(members.flat())]) ? names : targets
+}
+
+/** Without an inventory, each group gets a placeholder host in the playbook, whose address the user fills in. */
+export function addPlaceholderHosts(
+  terms: readonly string[],
+  { hosts }: Playbook,
+): readonly string[] | undefined {
+  const unsupported = terms.find(term => !/^[\w.-]+$/.test(term) && term !== '*')
   if (unsupported !== undefined)
-    throw new UnsupportedError(`hosts by the pattern '${unsupported}': name roles and hosts`)
-  if (names.includes('all') || names.includes('*')) return undefined
-  return names.map(name => {
-    const role = toRoleName(name)
-    if (Object.values(hosts).some(host => host.roles?.includes(role))) return role
-    if (Object.hasOwn(hosts, name)) return name
-    if (hasInventory) throw new UnsupportedError(`no host of the inventory is in '${name}'`)
+    throw new UnsupportedError(`hosts by the pattern '${unsupported}': name the inventory with --inventory`)
+  if (terms.includes('all') || terms.includes('*')) return undefined
+  return terms.map(toRoleName).map(role => {
     hosts[`${role}1`] = { address: null, roles: [role] } as unknown as HostSpec
     return role
   })
-}
-
-export function listHostsByNameOrRole(
-  selection: readonly string[] | undefined,
-  { hosts }: Playbook,
-): readonly string[] {
-  return Object.entries(hosts)
-    .filter(
-      ([name, { roles = [] }]) =>
-        selection === undefined || [name, ...roles].some(nameOrRole => selection.includes(nameOrRole)),
-    )
-    .map(([name]) => name)
 }
 
 export function buildHostCondition(selection: readonly string[] | undefined, { hosts }: Playbook): string {

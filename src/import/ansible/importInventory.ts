@@ -1,5 +1,7 @@
+import { BUILT_IN_ROLES } from '../../plan/builtInRoles.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
+import { isSecretName } from '../../plan/secretNames.ts'
 import type { Json } from '../../plan/step.ts'
 import type { Remark } from '../../playbook/draft.ts'
 import type { HostSpec, Playbook } from '../../playbook/generated/schema.gen.ts'
@@ -11,6 +13,7 @@ import {
   type Outcome,
   type ImportReportEntry,
 } from '../outcome.ts'
+import { reportAnsibleVariable, USER_VARIABLES } from './decisions.ts'
 import type { Inventory, InventoryValue, InventoryValues } from './inventory.ts'
 import { convertInventoryValue } from './inventoryValues.ts'
 import {
@@ -20,20 +23,24 @@ import {
   mergeLayers,
   computeGroupOrder,
 } from './precedence.ts'
+import { type Settings, getDefaultLogin } from './settings.ts'
 import { findOverridingVault, VAULT_KEY, type VaultNames } from './vaultFiles.ts'
 import { VAULTED } from './yamlValues.ts'
 
 type VariableMap = { [name: string]: Json }
 
+interface InventoryImportOptions {
+  readonly name: string
+  readonly head: readonly string[]
+  readonly mayBeInVault: VaultNames
+  readonly settings: Settings
+}
+
 /** Converts an Ansible inventory with its `group_vars` and `host_vars`. Secrets are never copied or printed. */
 export function importInventory(
   inventory: Inventory,
   varsFiles: VarsFiles,
-  {
-    name,
-    head,
-    mayBeInVault,
-  }: { readonly name: string; readonly head: readonly string[]; readonly mayBeInVault: VaultNames },
+  { name, head, mayBeInVault, settings }: InventoryImportOptions,
 ): ImportResult {
   const order = computeGroupOrder(inventory)
   const report: ImportReportEntry[] = []
@@ -56,7 +63,6 @@ export function importInventory(
   const convertLayers = (at: string, ...layers: readonly (InventoryValues | undefined)[]): VariableMap => {
     const values: VariableMap = {}
     for (const [key, variable] of layers.flatMap(layer => [...(layer ?? [])])) {
-      if (key.startsWith('ansible_')) continue
       if (!converted.has(variable)) converted.set(variable, convertAndReport(key, variable, at))
       const value = converted.get(variable)
       if (value === undefined) Reflect.deleteProperty(values, key)
@@ -66,6 +72,10 @@ export function importInventory(
   }
   const convertAndReport = (key: string, variable: InventoryValue, at: string): Json | undefined => {
     const place = `${at}.${key}`
+    if (key.startsWith('ansible_')) {
+      addToReport(place, variable, reportAnsibleVariable(key, variable.value, true))
+      return undefined
+    }
     const vault = overridable.get(variable)
     if (key === VAULT_KEY || vault !== undefined) {
       const why =
@@ -126,12 +136,14 @@ export function importInventory(
     if (conflicts.length > 0) remarks.push({ path: ['hosts', host], text })
     const values = { ...hostVars, ...Object.fromEntries(conflicts) }
     hosts[host] = {
-      ...convertConnection(host, effectiveVars, remarks),
+      ...convertConnection(host, { ...getDefaultLogin(settings), ...mergeLayers([effectiveVars]) }, remarks),
       ...(groups.length > 0 && { roles: groups.map(toRoleName) }),
       ...(Object.keys(values).length > 0 && { vars: values }),
     }
     addToReport(`hosts.${host}`, at, reportCopied(`hosts.${host}`))
   }
+  for (const group of [...roles.keys()].filter(name => toRoleName(name) !== name))
+    remarks.push({ path: ['hosts'], text: `the group '${group}' is the role '${toRoleName(group)}' here` })
   remarks.push({ path: ['steps'], text: 'write what shall be so on these hosts', todo: true })
   return { draft: { playbook: buildPlaybook(name, hosts, roles, vars), remarks, head }, said: report }
 }
@@ -239,35 +251,43 @@ function toOptionalString(value: Json | undefined): string | undefined {
   return typeof value === 'string' || typeof value === 'number' ? String(value) : undefined
 }
 
+/** Returns the role that a group becomes. The roles that runbook assigns itself, such as `manager`, cannot be given to a host. */
 export function toRoleName(group: string): string {
   const name = group.replaceAll(/[^A-Za-z0-9_-]/g, '-')
+  if (BUILT_IN_ROLES.some(role => role === name)) return `${name}-hosts`
   return /^[A-Za-z]/.test(name) ? name : `g${name}`
 }
 
 /** Converts connection variables such as `ansible_host` and `ansible_user` to a host entry. */
-function convertConnection(
-  host: string,
-  effectiveVars: ReadonlyMap<string, InventoryValue>,
-  remarks: Remark[],
-): HostSpec {
-  const firstDefined = (...names: readonly string[]): Json | undefined =>
-    names.map(name => effectiveVars.get(name)?.value).find(value => value !== undefined && value !== null)
-  const user = toOptionalString(firstDefined('ansible_user', 'ansible_ssh_user'))
-  const port = Number(firstDefined('ansible_port', 'ansible_ssh_port') ?? 22)
-  const key = toOptionalString(firstDefined('ansible_ssh_private_key_file', 'ansible_private_key_file'))
-  const isRoot = user === undefined || user === 'root'
+function convertConnection(host: string, variables: VariableMap, remarks: Remark[]): HostSpec {
   const todo = (text: string): void => void remarks.push({ path: ['hosts', host], text, todo: true })
-  if (firstDefined('ansible_password', 'ansible_ssh_pass') !== undefined)
+  const findName = (...names: readonly string[]): string | undefined =>
+    names.find(name => (variables[name] ?? null) !== null)
+  const readText = (...names: readonly string[]): string | undefined => {
+    const name = findName(...names)
+    const text = toOptionalString(variables[name ?? ''])?.replaceAll(
+      /\{\{ *(\w+) *\}\}/g,
+      (whole, other: string) =>
+        other === 'inventory_hostname'
+          ? host
+          : (!isSecretName(other) && toOptionalString(variables[other])) || whole,
+    )
+    if (text === undefined || !(/\{[{%]/.test(text) || text.includes(VAULTED))) return text
+    todo(`'${name ?? ''}' is encrypted or computed, and is left out: write its value`)
+    return undefined
+  }
+  const user = readText(...USER_VARIABLES.login)
+  const port = Number(readText('ansible_ssh_port', 'ansible_port') ?? 22)
+  const key = readText('ansible_ssh_private_key_file', 'ansible_private_key_file')
+  const isRoot = user === undefined || user === 'root'
+  if (findName('ansible_password', 'ansible_ssh_pass', 'ansible_ssh_password') !== undefined)
     todo('it is logged in to by password: name it, as in password: env:SSH_PASSWORD')
   const hasPassword =
-    firstDefined('ansible_become_password', 'ansible_become_pass', 'ansible_sudo_pass') !== undefined
+    findName('ansible_become_password', 'ansible_become_pass', 'ansible_sudo_pass') !== undefined
   if (hasPassword) todo('sudo asks for a password: name it, as in sudoPassword: env:SUDO_PASSWORD')
-  if (firstDefined('ansible_ssh_common_args', 'ansible_ssh_extra_args') !== undefined)
-    todo('options for ssh belong into ~/.ssh/config, which is read; a host to go through is its `jump`')
   return {
-    address: toOptionalString(firstDefined('ansible_host', 'ansible_ssh_host')) ?? host,
-    ...(user !== undefined && user !== 'root' && { user }),
-    ...(!isRoot && { sudo: hasPassword ? ('password' as const) : ('nopasswd' as const) }),
+    address: readText('ansible_ssh_host', 'ansible_host') ?? host,
+    ...(!isRoot && { user, sudo: hasPassword ? ('password' as const) : ('nopasswd' as const) }),
     ...(port !== 22 && port > 0 && { port }),
     ...(key !== undefined && { identityFile: key }),
   }

@@ -12,6 +12,9 @@ import { asList, asMap, type IncludedVariables } from './variables.ts'
 import { createVaultNote, isEncrypted, VAULT_KEY } from './vaultFiles.ts'
 import { VAULTED } from './yamlValues.ts'
 
+/** Stops cycles of files that include each other. */
+export const MAX_INCLUDE_DEPTH = 20
+
 /**
  * Makes the tasks inside an Ansible block or include inherit its `vars` and `when`.
  * The `when` of a dynamic include (`include_tasks`) is evaluated once, and not again for each task.
@@ -48,6 +51,12 @@ export function findTaskFile(
   const taskFile = files.find(`${folder}/${name}`, 'tasks', role) ?? files.find(name, 'tasks', role)
   if (taskFile === undefined || taskFile.isFolder) throw new MissingFileError(name)
   return taskFile.path
+}
+
+/** Returns the scope for the content of a file of tasks or a template. The files that it names may lie beside it. */
+export function enterFile(path: string, scope: Scope): Scope {
+  const { files } = scope.fields
+  return scope.with({ files: files.enter?.(path, 'tasks') ?? files })
 }
 
 /** One of the files that an include such as `setup-{{ os }}.yml` may load, with the condition that selects the file. */
@@ -190,7 +199,7 @@ function noteEncryptedFilesOfFolder(folder: Json | undefined, when: string, scop
 
 /** Loads one entry of an Ansible play's `vars_files`. If the entry is a list, the first existing file is used. */
 export function loadOrDeferVarsFile(entry: Json, scope: Scope): VariableMap {
-  const { files: playbookFiles, store } = scope.fields
+  const { files: playbookFiles, store, vars } = scope.fields
   const candidates = listCandidates({ with_first_found: entry }, '{{ item }}', scope, name => {
     const varsFile = playbookFiles.find(name, 'vars')
     if (varsFile === undefined) throw new MissingFileError(name)
@@ -199,6 +208,11 @@ export function loadOrDeferVarsFile(entry: Json, scope: Scope): VariableMap {
   const [firstFile] = candidates.files
   const isSameOnAllHosts = firstFile?.when === 'true'
   if (isSameOnAllHosts) return loadVariablesUnlessEncrypted(firstFile.path, scope)
-  store.included.push({ when: 'true', files: loadCandidates(candidates, scope), isRequired: true })
+  store.included.push({
+    when: 'true',
+    files: loadCandidates(candidates, scope),
+    isRequired: true,
+    over: vars,
+  })
   return {}
 }

@@ -33,6 +33,10 @@ export function parseIniInventory(text: string): Inventory | ParseError {
           line,
           message: `[${section}:${sectionKind}] is not a valid section: only :children and :vars are allowed`,
         }
+      // Ansible adds a child to its parents only when the child's own section begins.
+      if (!inventory.groups.has(section))
+        for (const { children } of inventory.groups.values())
+          if (children.delete(section)) children.add(section)
       getOrCreateGroup(inventory, section)
       continue
     }
@@ -55,7 +59,6 @@ function addChildGroupFromLine(
 ): ErrorMessage | undefined {
   const [, name] = /^([^\s#]+)\s*(?:#.*)?$/.exec(content) ?? []
   if (name === undefined) return `'${content}' is not a valid group name`
-  getOrCreateGroup(inventory, name)
   getOrCreateGroup(inventory, parent).children.add(name)
   return undefined
 }

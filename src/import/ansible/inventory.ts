@@ -48,6 +48,28 @@ export function mergeInventory(inventory: Inventory, later: Inventory, file: str
   }
 }
 
+/** The hosts of each group, as Ansible's variable `groups` has them. */
+export type Groups = ReadonlyMap<string, readonly string[]>
+
+/** Lists each group's hosts in Ansible's order: its own as they are written, then those of its children, level by level. */
+export function listGroups({ hosts, groups }: Inventory): Groups {
+  const others = [...groups].filter(([name]) => name !== 'all' && name !== 'ungrouped')
+  const ungrouped = [...hosts.keys()].filter(host => others.every(([, group]) => !group.hosts.has(host)))
+  const tops = others.filter(([name]) => others.every(([, { children }]) => !children.has(name)))
+  const listHosts = (name: string): readonly string[] => {
+    const family = new Set([name])
+    if (name === 'all')
+      for (const top of ['ungrouped', ...(groups.get(name)?.children ?? []), ...tops.map(([top]) => top)])
+        family.add(top)
+    for (const member of family) for (const child of groups.get(member)?.children ?? []) family.add(child)
+    const members = [...family].flatMap(member =>
+      member === 'ungrouped' ? ungrouped : [...(groups.get(member)?.hosts ?? [])],
+    )
+    return [...new Set(members)]
+  }
+  return new Map(['all', 'ungrouped', ...others.map(([name]) => name)].map(name => [name, listHosts(name)]))
+}
+
 const MAX_HOSTS_PER_RANGE = 10_000
 
 /** Expands ranges such as `web[01:03]`, `db-[a:c]` or `[0:10:5]` (step 5). Returns undefined for an invalid range. */

@@ -1,11 +1,13 @@
 import { isObject } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
-import { parseKeyValuePairs } from './args.ts'
-import { stringifyValue } from './celValue.ts'
+import type { OwnStep } from '../../playbook/generated/schema.gen.ts'
+import { parseKeyValuePairs, dropLoneBackslashes } from './args.ts'
+import { stringifyValue, fromPlaybookValue } from './celValue.ts'
+import { decideTaskKeyword, parseBoolean, reportDecision } from './decisions.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
 import { convertString, translateIfSingleExpression } from './strings.ts'
-import { LOGIN_USER } from './task.ts'
+import { omitUndefined } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { asList, asMap } from './variables.ts'
 import { mergeVariables } from './vaultFiles.ts'
@@ -13,10 +15,17 @@ import { mergeVariables } from './vaultFiles.ts'
 /** Settings that a task inherits from its enclosing block, role and play. */
 export interface InheritedContext {
   readonly scope: Scope
-  /** True if the Ansible task may switch users, because it has `become` or logs in as root. */
+  /** The values of `become`, `become_user` and `remote_user`. Variables may override each. */
   readonly becomes: boolean
-  /** The value of `become_user`. */
   readonly user?: string
+  readonly login?: string
+  readonly tags: readonly string[]
+  /** True below `no_log`. */
+  readonly hidesOutput?: true
+  /** True below `rescue` and `always`. */
+  readonly cleansUp?: true
+  /** The reason why no task can be converted here. Each still gets a placeholder of its own, and is counted. */
+  readonly refusal?: string
   readonly env?: { readonly [name: string]: string }
   /** The `when` conditions of enclosing blocks and imports, as functions because Ansible re-evaluates them for every task. */
   readonly when: readonly ((scope: Scope) => string)[]
@@ -27,38 +36,26 @@ export interface InheritedContext {
   readonly runsOnce?: true
   /** The unconverted value of `delegate_to`. */
   readonly delegate?: string
-  /** The hosts of the Ansible play, if there is an inventory. `run_once` tasks run on the first. */
+  /** The hosts of the Ansible play, if there is an inventory. */
   readonly targets?: readonly string[]
+  /** Those of them that get here, as `serial` divides them. `run_once` tasks run on the first of each batch. */
+  readonly batches?: readonly (readonly string[])[]
   /** CEL condition that selects the hosts which the Ansible play targets. */
   readonly onHosts: string
 }
 
-/** Ansible's task keywords. Any other key of a task is a module name. */
-const KEYWORDS = new Set(
-  `action always any_errors_fatal args async become become_exe become_flags become_method become_user block changed_when
-  check_mode collections connection debugger delay delegate_facts delegate_to diff environment failed_when ignore_errors
-  ignore_unreachable listen local_action loop loop_control module_defaults name no_log notify poll port register remote_user
-  rescue retries run_once static tags throttle timeout until vars when`.split(/\s+/),
-)
-
-/** Keywords that cannot be converted, each with the explanation shown to the user. */
-const UNSUPPORTED_KEYWORDS: { readonly [key: string]: string } = {
-  become_flags: "'become_flags'",
-  ignore_unreachable: "'ignore_unreachable': a group has 'mayFail'",
-  module_defaults: "'module_defaults'",
-  port: "'port'",
-  remote_user: "'remote_user'",
-  throttle: "'throttle': a group has 'atOnce'",
-  timeout: "'timeout'",
+export function addTags(
+  inherited: readonly string[],
+  { tags }: VariableMap,
+  scope: Scope,
+): readonly string[] {
+  const own = asList(evaluateKeyword('tags', tags, scope)).flatMap(tag => stringifyValue(tag).split(','))
+  return [...new Set([...inherited, ...own.map(tag => tag.trim()).filter(Boolean)])]
 }
 
-/** Ansible skips tasks tagged `never` unless their tags are requested explicitly. */
-export function hasNeverTag({ tags }: VariableMap): boolean {
-  return asList(tags).some(tag => stringifyValue(tag).split(',').includes('never'))
-}
-
+/** True for Ansible's task keywords. Any other key of a task is a module name. */
 export function isKeyword(key: string): boolean {
-  return KEYWORDS.has(key)
+  return decideTaskKeyword(key) !== undefined
 }
 
 export interface ModuleCall {
@@ -72,7 +69,7 @@ const FREE_FORM = /^(command|shell|raw|script|meta|include|(include|import)_(tas
 
 /** Finds the module of a task, and accepts its arguments as a map or as a `key=value` string. */
 export function parseModuleCall(task: VariableMap): ModuleCall {
-  const [key, another] = Object.keys(task).filter(name => !KEYWORDS.has(name) && !name.startsWith('with_'))
+  const [key, another] = Object.keys(task).filter(name => !isKeyword(name) && !name.startsWith('with_'))
   if (another !== undefined) throw new UnsupportedError(`it names two modules, '${key}' and '${another}'`)
   const action = stringifyValue(task['action'] ?? task['local_action']).replace(
     /^\{\{ *ansible_pkg_mgr *\}\}/,
@@ -81,10 +78,11 @@ export function parseModuleCall(task: VariableMap): ModuleCall {
   const [, name = key, line] = /^([\w.]+)(?:\s+([^]*))?$/.exec(action) ?? []
   if (name === undefined) throw new UnsupportedError(action === '' ? 'it names no module' : "'action'")
   const module = name.replace(
-    /^(ansible\.(builtin|legacy|posix)|community\.(general|mysql|postgresql))\./,
+    /^(ansible\.(builtin|legacy|posix)|community\.(docker|general|mysql|postgresql))\./,
     '',
   )
-  const raw = line ?? task[name] ?? null
+  const given = line ?? task[name] ?? null
+  const raw = typeof given === 'string' ? dropLoneBackslashes(given) : given
   if (typeof task['args'] === 'string') throw new UnsupportedError("'args' that are given by a variable")
   const extra = asMap(task['args'])
   if (typeof raw !== 'string') return { module, args: { ...extra, ...asMap(raw) } }
@@ -97,10 +95,8 @@ export function parseModuleCall(task: VariableMap): ModuleCall {
 
 /** Applies Ansible's inheritable keywords, such as `become` and `environment`. `when` is handled separately. */
 export function inheritKeywords(task: VariableMap, inherited: InheritedContext): InheritedContext {
-  for (const [key, why] of Object.entries(UNSUPPORTED_KEYWORDS))
-    if (task[key] !== undefined && task[key] !== false) throw new UnsupportedError(why)
-  if (task['check_mode'] === true) throw new UnsupportedError("'check_mode: yes', which changes nothing")
   const { scope } = inherited
+  noteKeywords(task, decideTaskKeyword, scope)
   if (task['async'] !== undefined) {
     if (!/^[1-9]\d*$/.test(stringifyValue(task['poll'] ?? 1)))
       throw new UnsupportedError("'async' without waiting for the task")
@@ -113,14 +109,19 @@ export function inheritKeywords(task: VariableMap, inherited: InheritedContext):
       ? inherited.user
       : convertString(stringifyValue(task['become_user']), scope)
   const env = convertEnvironment(task['environment'], scope)
+  const login = evaluateKeyword('remote_user', task['remote_user'], scope)
   const { ignoresErrors, runsOnce, ...rest } = inherited
   const { connection, local_action: localAction, delegate_to: host = inherited.delegate } = task
-  if (connection !== undefined && connection !== 'local') throw new UnsupportedError("'connection'")
-  const delegate = (connection ?? localAction) === undefined ? host : 'localhost'
+  if (!/^(|local|paramiko|smart|ssh)$/.test(stringifyValue(connection)))
+    throw new UnsupportedError("'connection'")
+  const delegate = connection === 'local' || localAction !== undefined ? 'localhost' : host
   return {
     ...rest,
     becomes: evaluateBooleanKeyword(task, 'become', scope) ?? inherited.becomes,
     ...(user !== undefined && { user }),
+    ...(login !== undefined && { login: stringifyValue(login) }),
+    ...(task['no_log'] !== undefined && parseBoolean(task['no_log']) !== false && { hidesOutput: true }),
+    tags: addTags(inherited.tags, task, scope),
     ...(env !== undefined && { env: { ...inherited.env, ...env } }),
     ...((evaluateBooleanKeyword(task, 'ignore_errors', scope) ?? ignoresErrors) && { ignoresErrors: true }),
     ...((evaluateBooleanKeyword(task, 'run_once', scope) ?? runsOnce) && { runsOnce: true }),
@@ -129,33 +130,43 @@ export function inheritKeywords(task: VariableMap, inherited: InheritedContext):
   }
 }
 
-function evaluateBooleanKeyword(task: VariableMap, key: string, scope: Scope): boolean | undefined {
-  const text = stringifyValue(task[key] ?? undefined)
-  if (text === '') return undefined
-  if (/^(true|yes|false|no)$/i.test(text)) return /^(true|yes)$/i.test(text)
-  const value = translateIfSingleExpression(text, scope)
-  const [firstValue, ...otherValues] = value === undefined ? [] : scope.listValues(`isYes(${value.cel})`)
-  if (typeof firstValue !== 'boolean' || otherValues.length > 0)
+/** Names the keywords that the conversion does not use. @throws UnsupportedError for one that rules the conversion out */
+export function noteKeywords(keywords: VariableMap, decide: typeof decideTaskKeyword, scope: Scope): void {
+  for (const [key, value] of Object.entries(keywords)) {
+    const decision = decide(key, value)
+    if (decision?.effect === 'refused') throw new UnsupportedError(`'${key}': ${decision.reason}`)
+    const { text, weight } = (decision && reportDecision(`'${key}'`, decision)) ?? {}
+    if (text !== undefined && weight !== undefined) scope.warn(text, weight)
+  }
+}
+
+/** Returns the value of a keyword that must be known during the import, and the same on all hosts. */
+export function evaluateKeyword(key: string, given: Json | undefined, scope: Scope): Json | undefined {
+  if (Array.isArray(given))
+    return (given as readonly Json[]).flatMap(item => evaluateKeyword(key, item, scope) ?? [])
+  if (typeof given !== 'string' || !/\{[{%]/.test(given)) return given ?? undefined
+  const { cel, constant } =
+    translateIfSingleExpression(given, scope) ?? fromPlaybookValue(convertString(given, scope))
+  const [value, ...others] = scope.listValues(cel)
+  if (value === undefined || isObject(value) || others.length > 0)
     throw new UnsupportedError(`'${key}' that is given by an expression`)
-  if (value?.constant === undefined)
-    scope.warn(`'${key}' is ${firstValue} by today's values, and does not follow a change of them`)
-  return firstValue
+  if (constant === undefined)
+    scope.warn(`'${key}' is ${stringifyValue(value)} by today's values, and does not follow a change of them`)
+  return value ?? undefined
+}
+
+function evaluateBooleanKeyword(task: VariableMap, key: string, scope: Scope): boolean | undefined {
+  const value = evaluateKeyword(key, task[key], scope)
+  const truth = parseBoolean(value)
+  if (value !== undefined && truth === undefined)
+    throw new UnsupportedError(`'${key}' is neither true nor false`)
+  return truth
 }
 
 export function withTaskVariables(task: VariableMap, scope: Scope): Scope {
-  return scope.with({ vars: mergeVariables(scope.fields.vars, asMap(task['vars'])) })
-}
-
-/** Returns the user that runs the task, or undefined for root. */
-export function getNonRootTaskUser({
-  becomes: mayBecomeUser,
-  user,
-  scope,
-}: InheritedContext): string | undefined {
-  if (mayBecomeUser) return user === 'root' ? undefined : user
-  const { situations, store } = scope.fields
-  const logsInAsRoot = store.inventory.size > 0 && situations.every(({ host }) => host.view.user === 'root')
-  return logsInAsRoot ? undefined : LOGIN_USER
+  const { vars, taskVars } = scope.fields
+  const own = asMap(task['vars'])
+  return scope.with({ vars: mergeVariables(vars, own), taskVars: { ...taskVars, ...own } })
 }
 
 function convertEnvironment(value: Json | undefined, scope: Scope): InheritedContext['env'] {
@@ -187,12 +198,26 @@ function convertEnvironmentMapExpression(text: string, scope: Scope): InheritedC
 const UNTIL_SUCCESS =
   /^\s*\w+( is (succeeded|success|successful|not failed)| ?\| ?(success|succeeded)|\.rc == 0|\.status == 200)\s*$/
 const ANSIBLE_DEFAULT_RETRIES = 3
-const MAX_RETRIES = 100
+const LIMITS = { retries: 100, delay: 3600 }
 
-/** Converts Ansible's `until: result is succeeded` to a retry count. Other `until` conditions are not supported. */
-export function convertUntilToRetryCount({ until, retries }: VariableMap): number | undefined {
-  if (until === undefined) return undefined
-  if (!UNTIL_SUCCESS.test(asList(until).map(stringifyValue).join(' and ')))
+/** Converts Ansible's `until: result is succeeded` with `retries` and `delay`. Other `until` conditions are not supported. */
+export function convertUntil(
+  task: VariableMap,
+  scope: Scope,
+): Pick<OwnStep, 'retries' | 'retryDelaySeconds'> {
+  if (task['until'] === undefined) {
+    if (task['retries'] !== undefined)
+      scope.warn("'retries' without 'until' is left out, as by Ansible before 2.16", 'differs')
+    return {}
+  }
+  if (!UNTIL_SUCCESS.test(asList(task['until']).map(stringifyValue).join(' and ')))
     throw new UnsupportedError("'until': 'retries' tries again what failed, and 'waitFor' waits")
-  return typeof retries === 'number' ? Math.min(retries, MAX_RETRIES) : ANSIBLE_DEFAULT_RETRIES
+  const [retries = ANSIBLE_DEFAULT_RETRIES, retryDelaySeconds] = (['retries', 'delay'] as const).map(key => {
+    const value = evaluateKeyword(key, task[key], scope)
+    if (value === undefined) return undefined
+    if (!(Number(value) >= 0)) throw new UnsupportedError(`'${key}' is no number`)
+    if (Number(value) > LIMITS[key]) scope.warn(`'${key}' is cut to ${LIMITS[key]}`, 'differs')
+    return Math.min(Math.ceil(Number(value)), LIMITS[key])
+  })
+  return omitUndefined({ retries, retryDelaySeconds })
 }

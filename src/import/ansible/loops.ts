@@ -53,6 +53,7 @@ export function convertLoop(task: VariableMap, scope: Scope, guard: () => string
   if (unsupported !== undefined) throw new UnsupportedError(`'loop_control: ${unsupported}'`)
   if (pause !== undefined) scope.warn('there is no pause between the items')
   const given = convertLoopList(key, task[key] ?? null, scope)
+  scope.fields.store.facts.rejectEarlyUse(JSON.stringify(given))
   const isNested = scope.fields.loopVars.size > 0
   const isWrapped = isNested || indexVariable !== undefined
   const list = isWrapped ? wrapItems(given, key === 'with_dict', isNested) : given

@@ -18,7 +18,7 @@ import type { Scope } from './scope.ts'
 import { createSecret, isSecretVariable } from './secretValues.ts'
 import { convertValue, translateIfSingleExpression } from './strings.ts'
 import { UnsupportedError } from './unsupported.ts'
-import type { IncludedVariables } from './variables.ts'
+import { type IncludedVariables, listIncludedLayers } from './variables.ts'
 import { createVaultSecret, describeVaultOverride, findVaultOverride, selectHosts } from './vaultOverrides.ts'
 
 /** Values longer than this are stored in a variable instead of being inlined into an expression. */
@@ -125,8 +125,14 @@ function storeAsPlaybookVariable(
 ): CelValue {
   const { store } = scope.fields
   const value = 'json' in converted ? fromPlaybookValue(converted.json) : converted
-  // Playbook variables cannot refer to a loop's `item`, so values that do are inlined instead.
-  if (usesLoopItem(value.cel) || value.isSecret || value.mayBeOmitted || value.member !== undefined)
+  // Playbook variables cannot refer to a loop's `item` or to the result of a step, so values that do are inlined instead.
+  if (
+    usesLoopItem(value.cel) ||
+    store.facts.usesKeptResult(value.cel) ||
+    value.isSecret ||
+    value.mayBeOmitted ||
+    value.member !== undefined
+  )
     return value
   const { definedIf } = value
   const cel =
@@ -179,7 +185,7 @@ function storeIfElseVariable(
 
 /** Resolves a variable that no task has set. Where an encrypted file may override it, the variable is a secret. */
 function resolveFromFiles(name: string, scope: Scope): CelValue | undefined {
-  const readable = resolveIncludedOrDeclared(name, scope.fields.store.included, scope)
+  const readable = resolveIncludedOrDeclared(name, listIncludedLayers(name, scope), scope)
   const override = findVaultOverride(name, scope)
   if (override === undefined) return readable
   const secret = createVaultSecret(name, override, readable, scope)
@@ -234,8 +240,13 @@ function resolveDeclared(name: string, scope: Scope): CelValue | undefined {
   const cel = `vars.${name}`
   if (owners.every(([host, values]) => isAlreadyInPlaybook(name, values[name] ?? null, host, scope))) {
     if (isEverywhere || fallback?.cel === cel) return { cel }
-    if (fallback === undefined) return { cel, definedIf: `has(${cel})` }
-    return storeIfElseVariable(name, [[selectHosts(owners.map(([host]) => host)), { cel }]], fallback, scope)
+    if (fallback === undefined && store.hasUsualOwners(name)) return { cel, definedIf: `has(${cel})` }
+    return storeIfElseVariable(
+      name,
+      [[selectHosts(owners.map(([host]) => host)), { cel }]],
+      fallback ?? UNDEFINED,
+      scope,
+    )
   }
   if (fallback === undefined && owners.every(([, values]) => isSecretVariable(name, values[name] ?? null))) {
     if (new Set(owners.map(([, values]) => values[name])).size > 1)
@@ -268,14 +279,15 @@ function isAlreadyInPlaybook(name: string, ansibleValue: Json, host: string, sco
   const { store } = scope.fields
   const hostVars = store.hosts.find(({ view }) => view.name === host)?.vars ?? {}
   const importedValue = Object.hasOwn(hostVars, name) ? hostVars[name] : store.all[name]
-  if (importedValue === undefined || isSecretVariable(name, ansibleValue)) return false
+  if (importedValue === undefined || !store.isOfInventory(name) || isSecretVariable(name, ansibleValue))
+    return false
   const converted = convertValue(ansibleValue, createDefinitionScope(name, scope), [name])
   return canonicalJson(converted) === canonicalJson(importedValue)
 }
 
 function translateUndefinedVariable(name: string, { fields: { store, isCertain } }: Scope): CelValue {
   // A variable of this name exists, but belongs to another role or play and is not visible here.
-  if (Object.hasOwn(store.all, name))
+  if (Object.hasOwn(store.all, name) || store.isOfInventory(name))
     return { cel: `refuse("${name} is not defined here")`, definedIf: 'false' }
   if (!store.undefined.has(name)) store.undefined.set(name, 'optional')
   return {

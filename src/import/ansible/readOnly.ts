@@ -14,6 +14,8 @@ const READ_ONLY_ARGUMENTS: { readonly [program: string]: RegExp } = {
   command: /^-v\t/,
   crontab: /^(-u\t[\w.-]+\t)?-l\t(-u\t[\w.-]+\t)?$/,
   dnf: RPM_LIST,
+  docker:
+    /^(images|info|inspect|ps|version|system\tinfo|(config|container|image|network|node|plugin|secret|service|stack|volume)\t(inspect|list|ls|ps|services))\t/,
   dpkg: /^(-[lLsS]|--(list|status|print-architecture|get-selections))\t([^-\t][^\t]*\t)*$/,
   find: /^(?!([^]*\t)?-(exec|ok|delete|fprint|fls))/,
   hostname: /^(-[fsdiI]\t|--fqdn\t)?$/,

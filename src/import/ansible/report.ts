@@ -1,3 +1,4 @@
+import { getOrCompute } from '../../plan/cached.ts'
 import type { OwnStep } from '../../playbook/generated/schema.gen.ts'
 import {
   type ImportReportEntry,
@@ -5,7 +6,10 @@ import {
   reportChanged,
   reportDropped,
   reportCopied,
+  type Weight,
+  reportWithWeight,
 } from '../outcome.ts'
+import type { Section } from './sections.ts'
 import { getRedactedSourceText, type SourceLocation } from './source.ts'
 import { refuseWhere } from './task.ts'
 
@@ -23,6 +27,11 @@ export class ImportReport {
   readonly differences = new Map<string, string[]>()
   /** Whether each task was translated, keyed by its source position. A task that is included twice counts once. */
   readonly tasks = new Map<string, boolean>()
+  /** The number of roles and files whose tasks could not be read, and so are not counted. */
+  unread = 0
+  /** For each section of a playbook whose work a task does by hand, a host on which the first such task runs. */
+  readonly sections = new Map<Section, string | undefined>()
+  readonly #said = new Set<string>()
   readonly #taken = new Set<string>()
 
   add({ source, path }: SourceLocation, at: string, outcome: Outcome): void {
@@ -44,11 +53,11 @@ export class ImportReport {
     this.tasks.set(place, isTranslated && (this.tasks.get(place) ?? true))
   }
 
-  addDifference(location: SourceLocation, name: string, text: string): void {
-    const names = this.differences.get(text) ?? []
-    if (names.includes(name)) return
-    this.differences.set(text, [...names, name])
-    this.add(location, name, reportChanged(text))
+  addDifference(location: SourceLocation, name: string, text: string, weight: Weight = 'detail'): void {
+    if (this.#said.has(`${name}\n${text}`)) return
+    this.#said.add(`${name}\n${text}`)
+    if (weight !== 'none') getOrCompute(this.differences, text, () => []).push(name)
+    this.add(location, name, reportWithWeight(weight, text))
   }
 
   /** Returns a unique step name, appending a number if necessary. */

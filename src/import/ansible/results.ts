@@ -10,12 +10,13 @@ import {
   fromPlaybookValue,
   negate,
 } from './celValue.ts'
-import type { Reading } from './facts.ts'
+import { rejectValuesOfEachHost } from './delegation.ts'
+import { type Reading, KEPT_ON_HOST } from './facts.ts'
 import type { Scope } from './scope.ts'
-import { shellScript } from './task.ts'
+import { shellScript, omitUndefined } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
 
-export interface ResultContext extends Pick<Reading, 'after' | 'remark'> {
+export interface ResultContext extends Pick<Reading, 'after' | 'remark' | 'host' | 'addStep'> {
   readonly name: string
   readonly scope: Scope
   /** CEL condition under which the task runs. */
@@ -61,9 +62,15 @@ export function defineFact(
   argv: readonly string[],
   format: Reading['format'],
 ): string {
-  const { name, scope, after, remark } = context
+  const { name, scope, when, ...reading } = context
+  if (reading.host !== undefined) rejectValuesOfEachHost(argv, scope)
   const define = (words: readonly string[]): string =>
-    scope.fields.store.facts.define(`${name}${suffix}`, { argv: words, format, after, remark })
+    scope.fields.store.facts.define(`${name}${suffix}`, {
+      ...reading,
+      argv: words,
+      format,
+      mayBeSkipped: when !== 'true',
+    })
   const { cel } = fromPlaybookValue(argv)
   const samples = scope.onAllHosts().sample(cel)
   if (samples.every(({ situation, value }) => situation.system === undefined && value !== undefined))
@@ -147,10 +154,52 @@ export function defineCommandFacts(
     : defineFact(context, '_stdout', argv, 'text')
   const stderr = defineScriptFact('_stderr', '"$@" 2>&1 >/dev/null || :', 'text')
   const exitCode = defineScriptFact('_rc', '"$@" >/dev/null 2>&1; echo $?', 'json')
+  return createCommandResult(context, stdout, stderr, exitCode)
+}
+
+/**
+ * Defines facts for the result of a command that may change something.
+ * @param wrap makes the step keep its result in a folder. It is called only if a later step uses the result.
+ */
+export function defineKeptResultFacts(
+  context: ResultContext,
+  step: string,
+  wrap: (folder: string) => void,
+): CelValue {
+  const { name, scope, remark } = context
+  const { facts } = scope.fields.store
+  const folder = facts.takeFolder(name)
+  const keep = (): void => {
+    wrap(folder)
+    remark(KEPT_ON_HOST)
+  }
+  const [stdout = '', stderr = '', exitCode = ''] = ['stdout', 'stderr', 'rc'].map(file =>
+    facts.define(`${name}_${file}`, {
+      ...{
+        argv: ['cat', `${folder}/${file}`],
+        format: file === 'rc' ? 'json' : 'text',
+        after: step,
+        remark,
+        keep,
+      },
+      ...omitUndefined({ host: context.host }),
+      mayBeSkipped: context.when !== 'true',
+    }),
+  )
+  return createCommandResult(context, stdout, stderr, exitCode)
+}
+
+function createCommandResult(
+  context: ResultContext,
+  stdout: string,
+  stderr: string,
+  exitCode: string,
+): CelValue {
   return createTaskResult(context, {
     stdout: () => ({ cel: stdout, kind: 'text' }),
     stderr: () => ({ cel: stderr, kind: 'text' }),
     stdout_lines: () => createCall('lines', [stdout], 'list'),
+    stderr_lines: () => createCall('lines', [stderr], 'list'),
     rc: () => ({ cel: exitCode, kind: 'number' }),
     failed: () => createCondition(`${exitCode} != 0`),
   })

@@ -1,50 +1,88 @@
+import { stringifyValue } from './celValue.ts'
 import type { Handlers } from './handlers.ts'
-import { loadVariablesUnlessEncrypted } from './includes.ts'
-import { type InheritedContext, isKeyword } from './keywords.ts'
+import { loadVariablesUnlessEncrypted, MAX_INCLUDE_DEPTH, findTaskFile } from './includes.ts'
+import { type InheritedContext, type ModuleCall, isKeyword, parseModuleCall } from './keywords.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
 import { childLocation, type SourceLocation, valueAt, loadYamlSourceFile } from './source.ts'
-import { UnsupportedError } from './unsupported.ts'
+import { UnsupportedError, fallBackIfUnsupported } from './unsupported.ts'
 import { asList, asMap } from './variables.ts'
 import { mergeVariables } from './vaultFiles.ts'
 
 export interface RoleCall {
   readonly name: string
   readonly location: SourceLocation
-  /** The role entry rewritten as an `include_role` task, so that both forms are converted by the same code. */
+  /** The entry's `vars`, which rank below the role's own. */
+  readonly vars?: VariableMap
+  /** The role entry rewritten as an `import_role` task, so that both forms are converted by the same code. */
   readonly task: VariableMap
 }
 
 /** Reads the entries under `roles` of a play, or under `dependencies` of a role. */
 export function convertRoleListToIncludeTasks(location: SourceLocation | undefined): readonly RoleCall[] {
   if (location === undefined) return []
-  return asList(valueAt(location)).map((entry, i) => {
-    const fields: VariableMap = typeof entry === 'string' ? { role: entry } : asMap(entry)
+  return asList(valueAt(location)).map((value, i) => {
+    const fields: VariableMap = typeof value === 'string' ? { role: value } : asMap(value)
     const { role, name = role, vars, ...otherFields } = fields
     const selectFields = (areKeywords: boolean): VariableMap =>
       Object.fromEntries(Object.entries(otherFields).filter(([key]) => isKeyword(key) === areKeywords))
-    const params = { ...asMap(vars), ...selectFields(false) }
     const roleName = typeof role === 'string' ? role : typeof name === 'string' ? name : ''
-    // Ansible runs a role once in a play, unless its parameters or conditions differ.
-    const call = { name: roleName, once: [params, otherFields['when'] ?? null] }
+    const entry = {
+      params: selectFields(false),
+      vars: asMap(vars),
+      keys: [fields['when'] ?? null, fields['tags'] ?? null],
+    }
     return {
       name: roleName,
+      vars: entry.vars,
       location: childLocation(location, i),
-      task: { include_role: call, ...selectFields(true), vars: params },
+      task: { import_role: { name: roleName, entry }, ...selectFields(true) },
     }
   })
 }
 
-/** Lists the roles that the tasks of a play name with `import_role`. The whole play sees their variables. */
-export function listImportedRoles(play: VariableMap): readonly string[] {
-  return ['pre_tasks', 'tasks', 'post_tasks']
-    .flatMap(key => asList(play[key]).map(asMap))
-    .map(task => asMap(task['import_role'] ?? task['ansible.builtin.import_role'])['name'])
-    .filter(name => typeof name === 'string')
+export type RoleWithVars = Pick<RoleCall, 'name' | 'vars'>
+
+/** Lists the roles that tasks name with `import_role`, also in blocks and imported files. The whole play sees their variables. */
+export function listImportedRoles(
+  location: SourceLocation,
+  scope: Scope,
+  depth = 0,
+): readonly RoleWithVars[] {
+  return asList(valueAt(location)).flatMap((value, i) => {
+    const task = asMap(value)
+    if (task['block'] !== undefined)
+      return ['block', 'rescue', 'always'].flatMap(key =>
+        listImportedRoles(childLocation(location, i, key), scope, depth),
+      )
+    return fallBackIfUnsupported([], () => {
+      const { module, args } = parseModuleCall(task)
+      const { name, _raw_params: raw, file = raw } = args
+      const role = { name: stringifyValue(name), vars: asMap(task['vars']) }
+      if (module === 'import_role') return [...listRolesImportedBy(role, scope, depth), role]
+      if (module !== 'import_tasks' || depth > MAX_INCLUDE_DEPTH) return []
+      const path = findTaskFile(stringifyValue(file), location, scope)
+      return listImportedRoles(loadYamlSourceFile(path, scope.fields.files), scope, depth + 1)
+    })
+  })
+}
+
+export function listRolesImportedBy(role: RoleWithVars, scope: Scope, depth = 0): readonly RoleWithVars[] {
+  const { files } = scope.fields
+  const path = depth > MAX_INCLUDE_DEPTH ? undefined : files.part(role.name, 'tasks')
+  return fallBackIfUnsupported([], () =>
+    path === undefined
+      ? []
+      : listImportedRoles(loadYamlSourceFile(path, files), scope.with({ role: role.name }), depth + 1),
+  )
 }
 
 /** Adds the variables of a role, on top of those of the roles that it depends on. */
-export function withRoleVariables(name: string, outer: Scope, dependents: readonly string[] = []): Scope {
+export function withRoleVariables(
+  { name, vars: entryVars = {} }: RoleWithVars,
+  outer: Scope,
+  dependents: readonly string[] = [],
+): Scope {
   const meta = outer.fields.files.part(name, 'meta')
   const dependencies = convertRoleListToIncludeTasks(
     meta === undefined
@@ -53,8 +91,8 @@ export function withRoleVariables(name: string, outer: Scope, dependents: readon
   )
   const scope = dependencies
     .filter(dependency => !dependents.includes(dependency.name))
-    .reduce((inner, dependency) => withRoleVariables(dependency.name, inner, [...dependents, name]), outer)
-  const { files, defaults, vars } = scope.fields
+    .reduce((inner, dependency) => withRoleVariables(dependency, inner, [...dependents, name]), outer)
+  const { files, defaults, vars, taskVars } = scope.fields
   const loadRoleFile = (part: 'defaults' | 'vars'): VariableMap => {
     const path = files.part(name, part)
     if (path === undefined) return {}
@@ -65,8 +103,23 @@ export function withRoleVariables(name: string, outer: Scope, dependents: readon
   }
   return scope.with({
     defaults: mergeVariables(defaults, loadRoleFile('defaults')),
-    vars: mergeVariables(vars, loadRoleFile('vars')),
+    vars: mergeVariables(vars, entryVars, loadRoleFile('vars'), taskVars),
   })
+}
+
+/**
+ * Adds the parameters of an include or of an entry of `roles`. Those of a dynamic include win over those of a role, except that a
+ * role passes its own on to a role that it includes.
+ */
+export function withParameters({ module, args }: ModuleCall, task: VariableMap, scope: Scope): Scope {
+  const outer = scope.fields.parameters
+  const ofRole = { ...outer.ofRole, ...asMap(asMap(args['entry'])['params']) }
+  const ofInclude = {
+    ...outer.ofInclude,
+    ...(!module.startsWith('import') && asMap(task['vars'])),
+    ...(module.endsWith('role') && args['entry'] === undefined && outer.ofRole),
+  }
+  return scope.with({ parameters: { ofRole, ofInclude }, params: { ...ofRole, ...ofInclude } })
 }
 
 /** Registers the handlers of a role. They do not inherit the conditions under which the role is included. */
@@ -87,11 +140,12 @@ interface EnteredRole {
 
 /** Loads an Ansible role's variables and handlers, and locates its task file `from` (usually 'main'). */
 export function enterRole(
-  name: string,
+  role: RoleWithVars,
   from: string,
   outer: InheritedContext,
   handlers: Handlers,
 ): EnteredRole {
+  const { name } = role
   const { files } = outer.scope.fields
   const tasks = files.part(name, 'tasks', from)
   const meta = files.part(name, 'meta')
@@ -100,7 +154,7 @@ export function enterRole(
     throw new UnsupportedError(
       `the role '${name}'${from === 'main' ? '' : ` with '${from}'`} was not found next to the playbook`,
     )
-  const inherited = { ...outer, scope: withRoleVariables(name, outer.scope).with({ role: name }) }
+  const inherited = { ...outer, scope: withRoleVariables(role, outer.scope).with({ role: name }) }
   registerRoleHandlers(name, inherited, handlers)
   return { inherited, tasks, meta: meta === undefined ? undefined : loadYamlSourceFile(meta, files) }
 }

@@ -1,6 +1,7 @@
 import { isObject } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
 import { isDeferred } from '../../steps/language/data.ts'
+import type { Weight } from '../outcome.ts'
 import { type CelValue, getJsonKind, type ValueKind, fromPlaybookValue, stringifyValue } from './celValue.ts'
 import { translateVariableReference } from './names.ts'
 import type { Sample, Situation, VariableMap } from './samples.ts'
@@ -13,14 +14,22 @@ const MAX_SITUATIONS = 500
 interface ScopeFields {
   readonly store: PlaybookVariables
   readonly files: PlaybookFiles
-  /** The hosts of the play, if there is an inventory, and whether root gathers the facts, unless the play becomes another user. */
-  readonly play?: { readonly hosts?: readonly string[]; readonly becomesRoot?: boolean }
+  /** The hosts of the play, if there is an inventory, its roles, and whether root gathers the facts, unless the play becomes another user. */
+  readonly play?: {
+    readonly hosts?: readonly string[]
+    readonly roles?: readonly string[]
+    readonly becomesRoot?: boolean
+  }
   readonly role?: string
   /** Ansible role defaults, not yet converted. The inventory overrides them, and `vars` overrides the inventory. */
   readonly defaults: VariableMap
   readonly vars: VariableMap
+  /** The part of `vars` that blocks and tasks have set. It also wins over the variables of a role that is entered later. */
+  readonly taskVars: VariableMap
   /** Parameters of a role or an include, which take precedence over `include_vars` and `set_fact`. */
   readonly params: VariableMap
+  /** The two sources of `params`. */
+  readonly parameters: { readonly ofRole: VariableMap; readonly ofInclude: VariableMap }
   readonly loopVars: ReadonlyMap<string, CelValue | string>
   /** Local variables of a template or an expression. They are not visible in the definitions of other variables. */
   readonly locals: ReadonlyMap<string, CelValue>
@@ -46,7 +55,9 @@ export class Scope {
     const empty = {
       defaults: {},
       vars: {},
+      taskVars: {},
       params: {},
+      parameters: { ofRole: {}, ofInclude: {} },
       loopVars: new Map(),
       locals: new Map(),
       resolving: [],
@@ -67,8 +78,8 @@ export class Scope {
   }
 
   /** Warns the user that the converted task behaves differently from Ansible. */
-  warn(text: string): void {
-    this.fields.store.differences.push(text)
+  warn(text: string, weight: Weight = 'detail'): void {
+    this.fields.store.differences.push({ text, weight })
   }
 
   sample(cel: string): readonly Sample[] {

@@ -16,6 +16,8 @@ export interface PlaybookFiles {
   readonly part: (role: string, part: RolePart, file?: string) => string | undefined
   /** Lists the files directly in a folder, sorted by name. Returns undefined for a path that is no folder. */
   readonly list?: (path: string) => readonly string[] | undefined
+  /** Returns the lookup for what a playbook or a file of tasks names, which also searches beside that file. */
+  readonly enter?: (path: string, kind: 'playbook' | 'tasks') => PlaybookFiles
   /** Reads a text file. Returns undefined if the file is binary or unreadable. */
   readonly read: (path: string) => string | undefined
 }
@@ -111,3 +113,10 @@ export function requireRootUser({ user }: TaskContext): void {
 }
 
 export const LOGIN_USER = '${{ host.user }}'
+
+export const STEP_LISTS = ['steps', 'rescue', 'always'] as const
+
+/** Lists the steps and groups in their order, each group before its members. */
+export function listAllSteps(steps: readonly OwnStep[]): readonly OwnStep[] {
+  return steps.flatMap(step => [step, ...STEP_LISTS.flatMap(key => listAllSteps(step[key] ?? []))])
+}

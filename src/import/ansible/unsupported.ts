@@ -7,6 +7,9 @@ export class MissingFileError extends UnsupportedError {
   }
 }
 
+/** Thrown for a `failed_when` that a step's exit codes cannot express. */
+export class FailsByOutputError extends UnsupportedError {}
+
 export function fallBackIfUnsupported<Result>(fallback: Result, translate: () => Result): Result {
   try {
     return translate()

@@ -2,9 +2,12 @@ import { canonicalJson } from '../../plan/canonical.ts'
 import { isObject } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
 import type { Playbook } from '../../playbook/generated/schema.gen.ts'
+import type { Weight } from '../outcome.ts'
 import { type CelValue, rejectOverlongExpressions } from './celValue.ts'
 import { PlaybookFacts } from './facts.ts'
+import type { Groups } from './inventory.ts'
 import { type SampleHost, Sampler, type VariableMap } from './samples.ts'
+import type { Scope } from './scope.ts'
 import type { VaultNames } from './vaultFiles.ts'
 
 /** Variables that an `include_vars` task loads. */
@@ -15,19 +18,30 @@ export interface IncludedVariables {
   readonly files: readonly { readonly when: string; readonly name: string; readonly values: VariableMap }[]
   /** True if it is an error when none of the candidate files applies. */
   readonly isRequired: boolean
+  /** For a file under `vars_files`: the play's variables before it. Whatever is set later wins over the file. */
+  readonly over?: VariableMap
+}
+
+/** Lists the included files that may decide on a variable here. */
+export function listIncludedLayers(
+  name: string,
+  { fields: { store, vars } }: Scope,
+): readonly IncludedVariables[] {
+  return store.included.filter(({ over = vars }) => over[name] === vars[name])
 }
 
 /** Holds the variables of the generated playbook, and the values that tasks have set so far. */
 export class PlaybookVariables {
   readonly all: { [name: string]: Json }
   readonly hosts: readonly SampleHost[]
-  readonly facts = new PlaybookFacts()
+  readonly facts: PlaybookFacts
   readonly sampler: Sampler
-  /** The inventory's variables as Ansible gives them to each host, not yet converted. */
-  readonly inventory: ReadonlyMap<string, VariableMap>
-  readonly included: IncludedVariables[] = []
+  /** The inventory's variables as Ansible gives them to each host, not yet converted. They depend on the play's folder. */
+  inventory: ReadonlyMap<string, VariableMap>
+  groups: Groups = new Map()
+  included: IncludedVariables[] = []
   /** Variables set by Ansible's `set_fact` and `register`. For an unconvertible one, the entry is the error text. */
-  readonly assigned = new Map<string, CelValue | string>()
+  assigned = new Map<string, CelValue | string>()
   /** Details of the values set by a `set_fact` task with a `when`: that condition, and the value to use where it is false. */
   readonly conditional = new WeakMap<
     CelValue,
@@ -43,12 +57,18 @@ export class PlaybookVariables {
   /** Variables that are used, and that an encrypted file may set. */
   readonly overridable = new Set<string>()
   /** Differences from Ansible that were found in the current task. */
-  differences: string[] = []
+  differences: { readonly text: string; readonly weight: Weight }[] = []
+  readonly #importedInventory: ReadonlyMap<string, VariableMap>
   readonly #inventoryNames: ReadonlySet<string>
 
-  constructor({ hosts, roles = {}, vars = {}, ssh }: Playbook, inventory: ReadonlyMap<string, VariableMap>) {
+  constructor(
+    { name: playbookName, hosts, roles = {}, vars = {}, ssh }: Playbook,
+    inventory: ReadonlyMap<string, VariableMap>,
+  ) {
     this.all = { ...(vars as VariableMap) }
     this.inventory = inventory
+    this.#importedInventory = inventory
+    this.facts = new PlaybookFacts(playbookName)
     const entries = Object.entries(hosts)
     this.hosts = (
       entries.length > 0 ? entries : [['host', { address: 'host' }] as (typeof entries)[number]]
@@ -68,6 +88,18 @@ export class PlaybookVariables {
     this.#inventoryNames = new Set([vars, ...this.hosts.map(host => host.vars)].flatMap(Object.keys))
   }
 
+  isOfInventory(name: string): boolean {
+    return this.#inventoryNames.has(name)
+  }
+
+  /** True if the hosts that have this variable in the playbook are those that have it in the current play. */
+  hasUsualOwners(name: string): boolean {
+    return [...this.inventory].every(
+      ([host, values]) =>
+        Object.hasOwn(values, name) === Object.hasOwn(this.#importedInventory.get(host) ?? {}, name),
+    )
+  }
+
   /**
    * Adds a playbook variable and returns its name. If the name is taken, a number is appended.
    * With `yieldsToHosts`, a name from the inventory does not count as taken, so the inventory's value overrides this one.
@@ -77,7 +109,11 @@ export class PlaybookVariables {
     const base = wanted.replaceAll(/\W/g, '_')
     for (let i = 1; ; i++) {
       const name = i === 1 ? base : `${base}_${i}`
-      if (this.undefined.has(name) || (this.#inventoryNames.has(name) && !yieldsToHosts)) continue
+      if (
+        this.undefined.has(name) ||
+        (this.isOfInventory(name) && !(yieldsToHosts && this.hasUsualOwners(name)))
+      )
+        continue
       if (!Object.hasOwn(this.all, name)) this.all[name] = value
       if (canonicalJson(this.all[name] ?? null) === canonicalJson(value)) return name
     }

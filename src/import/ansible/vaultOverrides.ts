@@ -1,9 +1,11 @@
 import { isSecretName } from '../secrets.ts'
 import { allOf, anyOf, type CelValue, createLiteral, negate } from './celValue.ts'
+import { isUserVariable } from './decisions.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
 import { createSecret } from './secretValues.ts'
 import { UnsupportedError } from './unsupported.ts'
+import { listIncludedLayers } from './variables.ts'
 import { findOverridingVault } from './vaultFiles.ts'
 
 /** The encrypted files that may override a variable, and the CEL condition under which one of them applies. */
@@ -15,7 +17,7 @@ export interface VaultOverride {
 /** Goes through Ansible's levels of precedence from the top, until a readable file sets the variable. */
 export function findVaultOverride(name: string, scope: Scope): VaultOverride | undefined {
   const { store, vars, defaults, play } = scope.fields
-  if (!store.mayBeInVault(name)) return undefined
+  if (!store.mayBeInVault(name) || isUserVariable(name)) return undefined
   const files = new Set<string>()
   const conditions: string[] = []
   let isUnsettled = 'true'
@@ -28,7 +30,7 @@ export function findVaultOverride(name: string, scope: Scope): VaultOverride | u
       conditions.push(allOf([isUnsettled, when]))
     }
   }
-  for (const layer of store.included.toReversed()) {
+  for (const layer of listIncludedLayers(name, scope).toReversed()) {
     const isSetByEachFile = layer.files.every(({ values }) => Object.hasOwn(values, name))
     if (layer.isRequired && isSetByEachFile) visit({ [name]: null }, layer.when)
     else
@@ -83,6 +85,7 @@ export function createVaultSecret(
     throw new UnsupportedError(`${doubt}, and a secret can only be a text`)
   scope.warn(
     `${doubt}, so it is a secret to be given${override.files.length > 1 ? ', with one value for all hosts' : ''}`,
+    'differs',
   )
   return { ...createSecret(name), ...(!isSecretName(name) && { doubt }) }
 }

@@ -1,6 +1,7 @@
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { isInFolder, normalizePath } from '../../plan/commandPaths.ts'
 import type { Step } from '../../plan/step.ts'
+import { unwrapCommand } from '../../plan/wrapped.ts'
 import type { ActionSpec, CommandSpec, StepSpec } from '../../playbook/steps.ts'
 import type { StepEntry } from '../entries.ts'
 import { deletesData } from './kindTable.ts'
@@ -46,7 +47,7 @@ const DESTRUCTIVE_COMMANDS = [
 
 /** True if a command line visibly deletes data. The content of scripts and the values of variables are not known. */
 function isDestructiveCommand({ argv, shell }: Pick<CommandSpec, 'argv' | 'shell'>): boolean {
-  const line = shell ?? (typeof argv === 'string' ? argv : (argv ?? []).join(' '))
+  const line = shell ?? (typeof argv === 'string' ? argv : unwrapCommand(argv ?? []).join(' '))
   return line
     .replaceAll(/\$\{\{.*?\}\}/g, '$VALUE')
     .split(/&&|\|\||[;|\n]/)

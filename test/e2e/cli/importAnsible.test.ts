@@ -89,9 +89,15 @@ it('translates a playbook with its roles, templates and inventory, and says what
   rmSync(join(folder, 'site/runbook.yml'), { force: true })
   const said = await run('site', { inventory: 'inventory.ini' })
   expect(said.code).toBe(10)
-  expect(said.out).toMatch(
-    /^site\.yml:\d+: Migrate: not carried over: 'check.stdout' is what an earlier task found/m,
-  )
+  expect(said.out).toMatch(/^site\.yml:\d+: nothing: not carried over: it names no module/m)
+  expect(said.out.match(/^[A-Z][\w ]+:$/gm)).toEqual([
+    'Not converted:',
+    'Differs in some cases:',
+    'Without effect on the hosts:',
+  ])
+  expect(said.out.match(/the command runs in the folder .*\n.*/g)).toEqual([
+    expect.stringMatching(/\n {2}also site\.yml:\d+: Migrate$/),
+  ])
   expect(said.out).toMatch(/^\d+ values and tasks: \d+ carried over/m)
   expect(said.err).toMatch(/mend runbook\.yml first\nnext: runbook validate runbook\.yml\n$/)
   const text = readFileSync(join(folder, 'site/runbook.yml'), 'utf8')

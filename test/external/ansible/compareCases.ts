@@ -140,7 +140,7 @@ export class Comparison {
   #importPlay(
     play: object,
   ): { readonly failure: string } | { readonly topology: Topology; readonly remarks: readonly string[] } {
-    const io = { cwd: this.#folder, out: () => undefined } as unknown as Io
+    const io = { cwd: this.#folder, env: {}, out: () => undefined } as unknown as Io
     const options = { file: 'site.yml', out: 'runbook.yml', inventory: 'hosts.ini', force: true, from: '' }
     const imported = importAnsiblePlaybook(JSON.stringify([play]), options, io)
     if ('message' in imported) throw new Error(imported.message)

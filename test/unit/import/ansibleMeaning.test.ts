@@ -111,7 +111,7 @@ describe('a registered command runs at planning time', () => {
     ]
     const vars = { path: '/etc/x', more: 'x; touch /etc/y', program: '/srv/deploy', java: '/opt/bin/java' }
     const { playbook } = importFiles({ 'site.yml': JSON.stringify([{ hosts: 'all', vars, tasks }]) })
-    return playbook.facts !== undefined
+    return Object.values(playbook.facts ?? {}).some(({ after }) => after === undefined)
   }
 
   it.each([
@@ -148,6 +148,7 @@ describe('a registered command runs at planning time', () => {
 it('copies and unpacks on the host as the user that the task becomes', () => {
   const { steps } = importFiles({
     'site.yml': `- hosts: all
+  become: true
   become_user: ann
   tasks:
   - copy: { src: /a, dest: /b, remote_src: true }
@@ -199,7 +200,7 @@ describe('a delegated task', () => {
     ['command: "touch /{{ size | default(1) }}", delegate_to: w2', 'with values of each host'],
     ['command: touch /x, delegate_to: lb', 'outside of the play'],
     ['local_action: command touch /x', 'runs on this machine'],
-    ['command: cat /x, register: r, delegate_to: w2', 'a result from another host'],
+    ['command: "cat /{{ inventory_hostname }}", register: r, delegate_to: w2', 'with values of each host'],
   ])('is not translated: %s', (keys, why) => {
     expect(importTask(keys).said.join()).toContain(why)
   })

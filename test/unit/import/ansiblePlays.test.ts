@@ -393,8 +393,8 @@ describe('around tasks', () => {
     expect(all.said.map(({ text }) => text)).toContain("its tag 'never' keeps it from running")
   })
 
-  it('refuses a block or another file as a whole where what is said of it has no counterpart', () => {
-    expect(whys(play('- import_tasks: more.yml\n  remote_user: ann'))).toEqual(["'remote_user'"])
+  it('refuses the tasks of a block or another file where what is said of it has no counterpart', () => {
+    expect(whys(play('- import_tasks: more.yml\n  port: 2222'))).toEqual(["'port': a host has one port"])
     expect(whys(play('- import_tasks: more.yml\n  run_once: yes'))).toEqual([
       "'run_once' without an inventory",
     ])
@@ -435,7 +435,7 @@ describe('plays', () => {
 - hosts: web:!old
   tasks: [{ group: name=b }]
 - hosts: localhost
-  tasks: []`)
+  tasks: [{ group: name=c }]`)
     expect(stepsOf(all)).toEqual([
       { name: 'Play on hosts' },
       {
@@ -445,12 +445,12 @@ describe('plays', () => {
         mayFail: '10%',
         steps: [{ name: 'group name=a', group: { name: 'a' } }],
       },
-      { name: 'Play on web:!old' },
-      { name: 'Play on localhost' },
+      { name: 'Play on web:!old', steps: [{ name: 'group name=b' }] },
+      { name: 'Play on localhost', steps: [{ name: 'group name=c' }] },
     ])
     expect(whys(all)).toEqual([
       "'none.yml' cannot be read",
-      "hosts by the pattern '!old': name roles and hosts",
+      "hosts by the pattern '!old': name the inventory with --inventory",
       'it runs on this machine, and steps run on hosts',
     ])
     expect(all.draft.playbook.hosts).toEqual({
@@ -460,13 +460,14 @@ describe('plays', () => {
   })
 
   it('take turns only by a number or a share', () => {
-    expect(whys(made('- hosts: all\n  serial: "{{ batch }}"\n  tasks: [{ shell: id }]'))).toEqual([
+    expect(whys(made('- hosts: all\n  serial: some\n  tasks: [{ shell: id }]'))).toEqual([
       "'serial' that is neither a number nor a share",
     ])
   })
 
   it('take what stands in an encrypted file from the environment', () => {
     const all = made(`- hosts: all
+  become: true
   vars_files: [hidden.yml]
   tasks:
   - copy: { content: "{{ token }}", dest: /x, mode: "0600" }`)

@@ -23,7 +23,7 @@ export function importFiles(files: { readonly [path: string]: string }, flags: o
     mkdirSync(dirname(join(cwd, path)), { recursive: true })
     writeFileSync(join(cwd, path), text)
   }
-  const io = { cwd, out: () => undefined } as unknown as Io
+  const io = { cwd, env: {}, out: () => undefined } as unknown as Io
   const options = {
     file: 'site.yml',
     out: 'runbook.yml',
@@ -32,18 +32,21 @@ export function importFiles(files: { readonly [path: string]: string }, flags: o
     from: '',
     ...flags,
   }
-  const imported = importAnsiblePlaybook(files['site.yml'] ?? '', options, io)
+  const imported = importAnsiblePlaybook(files[options.file] ?? '', options, io)
   if ('message' in imported) throw new Error(imported.message)
   writeTemplates(imported.templates, cwd, io)
   const { playbook } = imported.draft
-  const expand = (vars: { readonly [name: string]: Json } = {}) => {
+  const load = (vars: { readonly [name: string]: Json } = {}) => {
     writeFileSync(
       join(cwd, 'runbook.yml'),
       stringify({ ...playbook, vars: { ...playbook.vars, ...vars } }, { aliasDuplicateObjects: false }),
     )
     const { topology, diagnostics } = loadPlaybook(join(cwd, 'runbook.yml'), () => [])
     if (topology === undefined) throw new Error(diagnostics[0]?.message)
-    const { selectedEntries: made, findings } = expandSteps(topology, new Map())
+    return expandSteps(topology, new Map())
+  }
+  const expand = (vars?: Parameters<typeof load>[0]) => {
+    const { selectedEntries: made, findings } = load(vars)
     const effects = made.flatMap(({ steps }) =>
       steps.flatMap(({ host, run }) =>
         run.map(
@@ -65,5 +68,6 @@ export function importFiles(files: { readonly [path: string]: string }, flags: o
   }
   const said = imported.said.map(({ text }) => text)
   const left = imported.said.filter(({ became }) => became === 'left').map(({ text }) => text)
-  return { playbook, steps: playbook.steps ?? [], said, left, expand }
+  const todos = imported.draft.remarks.map(({ text }) => text)
+  return { playbook, steps: playbook.steps ?? [], said, left, todos, tasks: imported.tasks, load, expand }
 }

@@ -3,7 +3,7 @@ import { allOf, rejectOverlongExpressions } from '../celValue.ts'
 import type { ModuleCall } from '../keywords.ts'
 import { appendLoopLabel, type Loop } from '../loops.ts'
 import type { ImportReport } from '../report.ts'
-import { type ConvertedStep, omitUndefined, type TaskContext } from '../task.ts'
+import { type ConvertedStep, omitUndefined, type TaskContext, shellScript } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 import type { Variant } from '../variants.ts'
 import { isCommandModule } from './outcomes.ts'
@@ -43,7 +43,14 @@ export function checkStep(
       "a secret would be visible here: only a file's content, a password, and a command's env and stdin can hold one",
     )
   if (env !== undefined && !isCommandModule(call)) scope.warn("'environment' applies only to commands here")
-  return step
+  const { facts } = scope.fields.store
+  const { shell = '', ...command } = typeof step.command === 'object' ? step.command : {}
+  // An earlier step's output can stand in `argv`, but not in `shell`.
+  const checked = facts.usesKeptResult(shell)
+    ? { ...step, command: { argv: shellScript(shell), ...command } }
+    : step
+  facts.rejectEarlyUse(checked)
+  return checked
 }
 
 interface CommonParts {
@@ -51,12 +58,12 @@ interface CommonParts {
   readonly when: string
   readonly loop: Loop | undefined
   readonly causes: readonly string[] | undefined
-  readonly retries: number | undefined
+  readonly keys: Pick<OwnStep, 'retries' | 'retryDelaySeconds' | 'tags'>
 }
 
 export function assembleSteps(
   variants: readonly Variant[],
-  { title, when, loop, causes, retries }: CommonParts,
+  { title, when, loop, causes, keys }: CommonParts,
   report: ImportReport,
 ): readonly OwnStep[] {
   return variants.flatMap(variant => {
@@ -71,7 +78,7 @@ export function assembleSteps(
         const onChange = followsChange ? [previous] : triggers
         previous = name
         const stepWhen = condition === 'true' ? undefined : condition
-        const control = omitUndefined({ retries, when: stepWhen, forEach: loop?.forEach, onChange })
+        const control = omitUndefined({ ...keys, when: stepWhen, forEach: loop?.forEach, onChange })
         rejectOverlongExpressions([`\${{ ${condition} }}`, control, action])
         return { name, ...control, ...action } as OwnStep
       },

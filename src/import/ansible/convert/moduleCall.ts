@@ -1,31 +1,33 @@
 import type { Json } from '../../../plan/step.ts'
 import type { OwnStep } from '../../../playbook/generated/schema.gen.ts'
+import { createFilledMap } from '../builtins.ts'
 import { translateCondition } from '../cel.ts'
 import { allOf, anyOf, type CelValue, createLiteral, stringifyValue } from '../celValue.ts'
 import { EACH_HOST_FOR_ITSELF, applyDelegateToAndRunOnce, type Placement, placeTask } from '../delegation.ts'
 import { type Handlers, resolveHandlerNames } from '../handlers.ts'
 import {
-  convertUntilToRetryCount,
-  getNonRootTaskUser,
   type InheritedContext,
   inheritKeywords,
   type ModuleCall,
   withTaskVariables,
+  convertUntil,
 } from '../keywords.ts'
 import { convertLoop, enterLoop, findLoopKey, type Loop } from '../loops.ts'
 import { MODULES } from '../modules/moduleTable.ts'
+import { readOnHost } from '../otherHosts.ts'
 import { readModuleResult } from '../readings.ts'
 import type { ImportReport } from '../report.ts'
 import { createTaskResult, definePathExistsFact, type ResultContext, SKIPPED_RESULT } from '../results.ts'
 import type { VariableMap } from '../samples.ts'
 import type { Scope } from '../scope.ts'
 import type { SourceLocation } from '../source.ts'
-import { omitUndefined, type TaskContext } from '../task.ts'
+import { omitUndefined, type TaskContext, type ConvertedStep } from '../task.ts'
 import { UnsupportedError, fallBackIfUnsupported } from '../unsupported.ts'
+import { findTaskUser } from '../users.ts'
 import { asList } from '../variables.ts'
 import { convertVariants } from '../variants.ts'
 import { assembleSteps, checkStep } from './assembleSteps.ts'
-import { applyFailureRules, isCommandModule, readCommandOutput } from './outcomes.ts'
+import { applyFailureRules, isCommandModule, readCommandOutput, keepCommandOutput } from './outcomes.ts'
 
 /** State shared by the conversion of all tasks of a playbook. */
 export interface Conversion extends Pick<TaskContext, 'folders' | 'write'> {
@@ -46,6 +48,13 @@ export interface LocatedTask {
 
 const CHANGED =
   /^\s*(\w+)(?:\.changed|\['changed'\]|\s+is\s+changed|\s*\|\s*changed)(?:\s*\|\s*bool|\s*==\s*[Tt]rue)?\s*$/
+
+const PRINTS_SWARM_SECRET = /\bswarm\W+(init|join-token|unlock-key)\b/
+
+/** True if a condition depends on what an earlier task has read. */
+export function usesTaskResult(condition: string): boolean {
+  return /\bfacts\.(?!ansible_)/.test(condition)
+}
 
 /** Separates tests such as `result is changed` from the rest of an Ansible task's `when`. They become the step's `onChange`. */
 export function splitChangeTrigger(
@@ -75,8 +84,7 @@ export function translatePlanTimeConditions(terms: readonly Json[], scope: Scope
     const condition = fallBackIfUnsupported('true', () =>
       translateCondition(term, scope.with({ isCertain: false })),
     )
-    const needsTaskResultOrItem = /\bfacts\.(?!ansible_)|\bitem\b/.test(condition)
-    return needsTaskResultOrItem ? 'true' : condition
+    return usesTaskResult(condition) || /\bitem\b/.test(condition) ? 'true' : condition
   }
   return allOf(terms.map(translateOrAssumeTrue))
 }
@@ -104,6 +112,7 @@ export function convertModuleCall(
     return []
   }
   if (call.module === 'debug') return skip('runbook plan shows values')
+  if (outer.refusal !== undefined) throw new UnsupportedError(outer.refusal)
   const { loop, when } = convertLoopAndCondition(locatedTask, trigger.rest, taskScope)
   if (when === 'false' || trigger.causes?.length === 0) return skip()
   if (trigger.causes !== undefined && outer.causes !== undefined)
@@ -116,26 +125,44 @@ export function convertModuleCall(
       'the command runs in the folder /, and in Ansible in a home folder, which matters for relative paths',
     )
   const causes = trigger.causes ?? outer.causes
+  const tags = inherited.tags.length === 0 ? {} : { tags: [...inherited.tags] }
+  const place = (steps: readonly OwnStep[], notifies = false): readonly OwnStep[] =>
+    applyDelegateToAndRunOnce(steps, placement, inherited, notifies)
+  /** The steps that keep what the task reads. They are added when all its uses are known. */
+  const keepers: OwnStep[] = []
+  const addStep = (argv: readonly string[]): string => {
+    const name = report.takeName(title)
+    keepers.push(
+      ...place([{ name, ...tags, ...(when !== 'true' && { when }), command: { argv: [...argv] } }]),
+    )
+    return name
+  }
   const result: ResultContext = {
     name: register ?? 'path',
     scope,
     when,
     after: conversion.lastStep,
     remark: text => report.addDifference(location, title, text),
+    ...omitUndefined({ host: placement.delegate }),
   }
-  const context = createTaskContext(inherited, result, causes !== undefined, conversion)
+  const assignResult = (value: CelValue): void => {
+    if (register !== undefined) store.assigned.set(register, shareResult(value, inherited, placement))
+  }
+  const context = createTaskContext(inherited, placement, result, causes !== undefined, conversion)
+  const mayAddStep =
+    placement.delegate === undefined && !(inherited.runsOnce && !inherited.batches) && !usesTaskResult(when)
   const reading = readInsteadOfRunning(
     task,
     call,
     context,
-    { ...result, scope: taskScope.where(loop ? 'true' : when) },
+    { ...result, scope: taskScope.where(loop ? 'true' : when), ...(mayAddStep && !loop && { addStep }) },
     inherited,
     placement,
   )
   if (reading !== undefined) {
-    if (register !== undefined) store.assigned.set(register, reading)
+    assignResult(reading)
     report.addTranslated(location, title, 'facts')
-    return []
+    return [{ steps: keepers }]
   }
   const convert = Object.hasOwn(MODULES, call.module) ? MODULES[call.module] : undefined
   if (convert === undefined) throw new UnsupportedError(`the module '${call.module}'`)
@@ -143,20 +170,12 @@ export function convertModuleCall(
   if (variants.every(({ steps }) => steps.length === 0)) return skip(variants[0]?.unneeded ?? '')
   const neverChanges = /^(false|no)$/i.test(stringifyValue(task['changed_when']))
   const topics = neverChanges ? [] : resolveHandlerNames(inherited.notify, scope)
-  const checked = variants.map(variant => ({
-    ...variant,
-    steps: variant.steps.map(step =>
-      checkStep(applyFailureRules(step, task, call, inherited, topics.length > 0), context, call),
-    ),
-  }))
-  const common = {
-    title,
-    when: allOf([when, placement.guard]),
-    loop,
-    causes,
-    retries: convertUntilToRetryCount(task),
-  }
-  const steps = applyDelegateToAndRunOnce(assembleSteps(checked, common, report), placement, inherited)
+  const finish = (step: ConvertedStep): ConvertedStep =>
+    checkStep(applyFailureRules(step, task, call, inherited, topics.length > 0), context, call)
+  const checked = variants.map(variant => ({ ...variant, steps: variant.steps.map(finish) }))
+  const keys = { ...tags, ...convertUntil(task, scope) }
+  const common = { title, when: allOf([when, placement.guard]), loop, causes, keys }
+  const steps = place(assembleSteps(checked, common, report), topics.length > 0)
   const names = steps.map(({ name = '' }) => name)
   for (const step of names)
     conversion.handlers.pending.push(...topics.map(topic => ({ topic, step, location })))
@@ -168,29 +187,64 @@ export function convertModuleCall(
     const hasSucceeded =
       inherited.ignoresErrors === undefined && task['failed_when'] === undefined && loop === undefined
     const successFields = { failed: () => createLiteral(false), rc: () => createLiteral(0) }
-    store.assigned.set(register, createTaskResult(result, hasSucceeded ? successFields : {}))
+    const plain = createTaskResult(result, hasSucceeded ? successFields : {})
+    const [step, another] = steps
+    const line = JSON.stringify([step?.command])
+    const isSecret = inherited.hidesOutput === true || line.includes('secret(')
+    const mayKeep =
+      isCommandModule(call) &&
+      !isSecret &&
+      another === undefined &&
+      !(inherited.runsOnce && inherited.batches?.[1])
+    const kept =
+      step && mayKeep ? keepCommandOutput(task, variants[0]?.steps[0], step, result, finish) : undefined
+    const choose = (key: CelValue): CelValue | undefined => {
+      const name = stringifyValue(key.constant)
+      if (name.startsWith('stdout') && PRINTS_SWARM_SECRET.test(line))
+        throw new UnsupportedError(
+          `'${register}' holds a secret of the swarm, which no command line may show: the section 'swarm:' joins nodes`,
+        )
+      return hasSucceeded && /^(failed|rc)$/.test(name) ? undefined : kept?.member?.(key)
+    }
+    assignResult(createFilledMap(key => choose(key) ?? plain.member?.(key) ?? plain))
   }
   report.addTranslated(location, title, `steps.${title}`)
   conversion.lastStep = names.at(-1) ?? title
   return steps
 }
 
+/** Returns a task's result as later tasks see it: only the hosts of the play have it, and with `run_once` all have the first's. */
+function shareResult(value: CelValue, inherited: InheritedContext, { delegate }: Placement): CelValue {
+  const { runsOnce, batches = [], onHosts, scope } = inherited
+  const [[first] = [], laterBatch] = batches
+  const isShared = runsOnce && first !== undefined && laterBatch === undefined
+  if (runsOnce && !isShared && delegate === undefined) scope.warn(EACH_HOST_FOR_ITSELF, 'differs')
+  return {
+    ...(isShared ? readOnHost(value, first, scope) : value),
+    ...(onHosts !== 'true' && { definedIf: onHosts }),
+  }
+}
+
 function createTaskContext(
   inherited: InheritedContext,
+  { delegate }: Placement,
   result: ResultContext,
   isHandler: boolean,
   { folders, write }: Conversion,
 ): TaskContext {
   return {
     ...omitUndefined({
-      user: getNonRootTaskUser(inherited),
+      user: findTaskUser(inherited, delegate),
       env: inherited.env,
       ignoresErrors: inherited.ignoresErrors,
     }),
     scope: inherited.scope,
     isHandler,
     folders,
-    write,
+    write(name, text) {
+      inherited.scope.fields.store.facts.rejectEarlyUse(text)
+      return write(name, text)
+    },
     exists(path) {
       if (/\bitem\b/.test(path)) throw new UnsupportedError('a loop that depends on whether each path exists')
       return definePathExistsFact(result, path, true)
@@ -211,11 +265,8 @@ function readInsteadOfRunning(
     readModuleResult(task, call, result, { isHandler: context.isHandler, isLocal }) ??
     readCommandOutput(task, call, context, result, inherited)
   if (value === undefined) return undefined
-  if (delegate !== undefined)
-    throw new UnsupportedError("a result from another host: ask for it with 'facts' and 'host'")
   if (guard !== 'true')
-    context.scope.warn("the host itself is asked, whichever host 'delegate_to' names later")
-  if (inherited.runsOnce) context.scope.warn(EACH_HOST_FOR_ITSELF)
+    context.scope.warn(`${delegate ?? 'the host itself'} is asked, whichever host 'delegate_to' names later`)
   if (context.user !== undefined && !isLocal && !isCommandModule(call))
     context.scope.warn('the task runs as another user: here root reads, and may see more')
   return value

@@ -1,3 +1,5 @@
+import { keepResult } from '../../../plan/wrapped.ts'
+import type { OwnStep } from '../../../playbook/generated/schema.gen.ts'
 import { createFieldOnlyValue, requireName } from '../builtins.ts'
 import { translateCondition } from '../cel.ts'
 import { type CelValue, createLiteral, stringifyValue } from '../celValue.ts'
@@ -5,10 +7,10 @@ import type { InheritedContext, ModuleCall } from '../keywords.ts'
 import { findLoopKey } from '../loops.ts'
 import { MODULES } from '../modules/moduleTable.ts'
 import { isReadOnlyCommand } from '../readOnly.ts'
-import { defineCommandFacts, type ResultContext } from '../results.ts'
+import { defineCommandFacts, type ResultContext, defineKeptResultFacts } from '../results.ts'
 import type { VariableMap } from '../samples.ts'
 import { type ConvertedStep, shellScript, type TaskContext } from '../task.ts'
-import { UnsupportedError } from '../unsupported.ts'
+import { FailsByOutputError, UnsupportedError } from '../unsupported.ts'
 import { convertVariants } from '../variants.ts'
 
 /** The highest exit code that a step can treat as success. Higher codes mean a timeout, a missing program or a signal. */
@@ -45,12 +47,40 @@ export function readCommandOutput(
     context.scope.warn(
       'the command only reads and became a fact, so its failure does not stop the run by itself',
     )
-  const asUser = user === undefined ? [] : ['runuser', '-u', user, '--']
-  const value = defineCommandFacts(result, [...asUser, ...argv], mayFail)
+  return applyFailedWhen(defineCommandFacts(result, runAs(user, argv), mayFail), task)
+}
+
+function runAs(user: string | undefined, argv: readonly string[]): readonly string[] {
+  return user === undefined ? argv : ['runuser', '-u', user, '--', ...argv]
+}
+
+/**
+ * Returns the `register` value of a command that runs every time, whose step keeps its result if a later step uses it.
+ * @param converted the step before `applyFailureRules`, which `finish` applies
+ */
+export function keepCommandOutput(
+  task: VariableMap,
+  converted: ConvertedStep | undefined,
+  step: OwnStep,
+  result: ResultContext,
+  finish: (step: ConvertedStep) => ConvertedStep,
+): CelValue | undefined {
+  if (typeof converted?.command !== 'object' || (step.forEach ?? step.onChange) !== undefined)
+    return undefined
+  const { shell = '', argv = shellScript(shell), user, ...rest } = converted.command
+  if ((rest.creates ?? rest.unless) !== undefined || result.scope.fields.loopVars.size > 0) return undefined
+  const wrap = (folder: string): void => {
+    const { command } = finish({ command: { argv: keepResult(runAs(user, argv), folder), ...rest } })
+    Object.assign(step, { command })
+  }
+  return applyFailedWhen(defineKeptResultFacts(result, step.name ?? '', wrap), task)
+}
+
+function applyFailedWhen(value: CelValue, task: VariableMap): CelValue {
   if (task['failed_when'] === undefined) return value
   return createFieldOnlyValue(key => {
     if (key.constant !== 'failed') return value.member?.(key) ?? value
-    if (neverFails) return createLiteral(false)
+    if (FALSE.test(stringifyValue(task['failed_when']))) return createLiteral(false)
     throw new UnsupportedError("whether a task with 'failed_when' has failed")
   })
 }
@@ -79,7 +109,7 @@ export function applyFailureRules(
   if (!neverFails && failedWhen === undefined) return step
   if (!isCommandModule(call) || typeof command !== 'object') {
     if (!neverFails) throw new UnsupportedError("'failed_when' on a module that is no command")
-    scope.warn('Ansible ignores a failure of this task, and here it stops the run')
+    scope.warn('Ansible ignores a failure of this task, and here it stops the run', 'differs')
     return step
   }
   if (!neverFails) return { ...step, command: { ...command, exits: listSuccessExitCodes(task, scope) } }
@@ -92,7 +122,7 @@ function listSuccessExitCodes(
   { failed_when: condition, register }: VariableMap,
   scope: InheritedContext['scope'],
 ): number[] {
-  const unsupported = new UnsupportedError(
+  const unsupported = new FailsByOutputError(
     "'failed_when' asks for more than the exit code: a 'goal' says what is so afterwards",
   )
   const result = createFieldOnlyValue(key => {

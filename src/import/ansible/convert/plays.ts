@@ -1,33 +1,39 @@
 import type { Json } from '../../../plan/step.ts'
-import type { Remark } from '../../../playbook/draft.ts'
 import type { OwnStep, Playbook } from '../../../playbook/generated/schema.gen.ts'
 import type { ImportResult } from '../../launchpad.ts'
 import type { ParseError } from '../../leaves.ts'
 import type { ImportReportEntry } from '../../outcome.ts'
+import { translateCondition } from '../cel.ts'
 import { stringifyValue } from '../celValue.ts'
 import { completePlaybook } from '../completion.ts'
 import { replaceCreatesOfLaterFiles } from '../createdLater.ts'
+import { USER_VARIABLES, decidePlayKeyword, decideTaskKeyword } from '../decisions.ts'
 import { Handlers } from '../handlers.ts'
-import { buildHostCondition, convertHostPattern, listHostsByNameOrRole } from '../hostPatterns.ts'
-import { loadOrDeferVarsFile } from '../includes.ts'
-import type { Inventory } from '../inventory.ts'
-import { type InheritedContext, inheritKeywords, hasNeverTag } from '../keywords.ts'
+import { buildHostCondition, RUNS_LOCALLY } from '../hostPatterns.ts'
+import { stripRoleOrPlaybookFolder, MAX_INCLUDE_DEPTH } from '../includes.ts'
+import { type Inventory, listGroups } from '../inventory.ts'
+import { type InheritedContext, inheritKeywords, noteKeywords } from '../keywords.ts'
 import { resolveVariablesByHost, type VarsFiles } from '../precedence.ts'
 import { ImportReport } from '../report.ts'
-import {
-  convertRoleListToIncludeTasks,
-  listImportedRoles,
-  registerRoleHandlers,
-  withRoleVariables,
-} from '../roles.ts'
+import { convertRoleListToIncludeTasks, registerRoleHandlers } from '../roles.ts'
 import type { VariableMap } from '../samples.ts'
 import { Scope } from '../scope.ts'
+import {
+  type Settings,
+  convertDefaultLogin,
+  NO_SETTINGS,
+  getDefaultLogin,
+  getDefaultKeywords,
+  reportSettings,
+} from '../settings.ts'
 import { childLocation, parseSource, type SourceLocation, valueAt, loadYamlSourceFile } from '../source.ts'
-import type { PlaybookFiles } from '../task.ts'
-import { UnsupportedError } from '../unsupported.ts'
+import { type PlaybookFiles, omitUndefined, LOGIN_USER, listAllSteps } from '../task.ts'
+import { UnsupportedError, fallBackIfUnsupported } from '../unsupported.ts'
+import { findTaskUser, findLogin } from '../users.ts'
 import { asList, asMap, PlaybookVariables } from '../variables.ts'
-import { mergeVariables, type VaultNames } from '../vaultFiles.ts'
+import { type VaultNames, findOverridingVault } from '../vaultFiles.ts'
 import type { Conversion } from './moduleCall.ts'
+import { type PlayPart, dividePlay, buildPlayScope } from './playHosts.ts'
 import { TaskConverter } from './tasks.ts'
 
 type Translated = Extract<ImportResult, { draft: unknown }>
@@ -37,7 +43,14 @@ export interface PlayImportOptions {
   readonly head: readonly string[]
   readonly beside: PlaybookFiles
   /** The converted inventory. If absent, the user has to fill in the hosts by hand. */
-  readonly hosts?: { readonly inventory: Inventory; readonly beside: VarsFiles } & Translated
+  readonly hosts?: Translated & {
+    readonly inventory: Inventory
+    /** Reads the variable files that apply to the plays of an imported playbook, or by default of the main one. */
+    readonly readVarsFiles: (playbook?: string) => VarsFiles
+  }
+  readonly settings?: Settings
+  /** Remarks on what Ansible would read, and the import does not. */
+  readonly unread?: readonly string[]
   readonly mayBeInVault?: VaultNames
   /** Without an inventory: a note of a file in `group_vars` or `host_vars` that has encrypted values. */
   readonly unplacedVault?: VariableMap
@@ -49,14 +62,20 @@ export interface ImportedPlays {
   /** Contents of the converted templates, by output path. */
   readonly templates: ReadonlyMap<string, string>
   /** Task counts for the import report. Tasks that need no step, such as `debug`, are not counted. */
-  readonly tasks: { readonly translated: number; readonly left: number }
+  readonly tasks: { readonly translated: number; readonly left: number; readonly unreadFiles: number }
 }
 
-const SUPPORTED_PLAY_KEYS = new Set(
-  `any_errors_fatal become become_method become_user collections diff environment force_handlers gather_facts gather_subset
-  gather_timeout handlers hosts ignore_errors max_fail_percentage name no_log order post_tasks pre_tasks remote_user roles serial strategy tags
-  tasks user vars vars_files vars_prompt`.split(/\s+/),
-)
+/** The playbook that a play stands in. */
+interface PlaybookPlace {
+  readonly files: PlaybookFiles
+  /** The `import_playbook` entries that lead to it, innermost first. */
+  readonly imports: readonly VariableMap[]
+}
+
+const OWN_PACE =
+  'hosts wait for each other only where the next step has other hosts or reads their facts, and in Ansible after every task'
+
+const IMPORT = /^(ansible\.builtin\.)?(import_playbook|include)$/
 
 /** Converts an Ansible playbook, without ever copying or printing secrets. Callers must await `loadStepTools()` first. */
 export function importPlays(text: string, options: PlayImportOptions): ImportedPlays | ParseError {
@@ -70,14 +89,16 @@ export function importPlays(text: string, options: PlayImportOptions): ImportedP
   const items = Array.isArray(source.value) ? (source.value as readonly Json[]).map(asMap) : []
   const isOfTasks =
     items.length > 0 &&
-    !items.some(item => Object.keys(item).some(key => /^hosts$|import_playbook$/.test(key)))
+    !items.some(item =>
+      Object.keys(item).some(key => key === 'hosts' || (IMPORT.test(key) && !key.endsWith('include'))),
+    )
   if (isOfTasks)
     return {
       line: 1,
       message: "this file holds tasks without 'hosts': import the playbook that includes it instead",
     }
   const plays = new PlayConverter(options)
-  return plays.complete(plays.convertPlays({ source, path: [] }))
+  return plays.complete(plays.convertPlays({ source, path: [] }, { files: options.beside, imports: [] }))
 }
 
 class PlayConverter {
@@ -87,22 +108,31 @@ class PlayConverter {
   readonly #conversion: Conversion
   readonly #tasks: TaskConverter
   readonly #templates = new Map<string, string>()
-  #depth = 0
-  #becomes = false
+  /** The hosts for which inventory, settings or a play have said who logs in. */
+  readonly #withLogin = new Set<string>()
 
   constructor(options: PlayImportOptions) {
     this.#options = options
     const { hosts, name } = options
     this.#playbook =
       hosts === undefined
-        ? ({ runbook: 1, name, hosts: {}, steps: [] } as unknown as Playbook)
+        ? ({
+            runbook: 1,
+            name,
+            ...convertDefaultLogin(options.settings ?? NO_SETTINGS),
+            hosts: {},
+            steps: [],
+          } as unknown as Playbook)
         : { ...hosts.draft.playbook, name }
-    this.#store = new PlaybookVariables(
-      this.#playbook,
-      hosts === undefined
-        ? new Map()
-        : resolveVariablesByHost(Object.keys(this.#playbook.hosts), hosts.inventory, hosts.beside),
-    )
+    this.#store = new PlaybookVariables(this.#playbook, this.#readInventoryVariables())
+    if (hosts !== undefined) this.#store.groups = listGroups(hosts.inventory)
+    for (const [host, values] of this.#store.inventory)
+      if (
+        USER_VARIABLES.login.some(
+          key => key in { ...getDefaultLogin(options.settings ?? NO_SETTINGS), ...values },
+        )
+      )
+        this.#withLogin.add(host)
     if (options.mayBeInVault) this.#store.mayBeInVault = options.mayBeInVault
     this.#store.unplacedVault = options.unplacedVault ?? {}
     const report = new ImportReport()
@@ -117,6 +147,16 @@ class PlayConverter {
     this.#tasks = new TaskConverter(this.#conversion)
   }
 
+  #readInventoryVariables(playbook?: string): ReadonlyMap<string, VariableMap> {
+    const { hosts } = this.#options
+    if (hosts === undefined) return new Map()
+    return resolveVariablesByHost(
+      Object.keys(this.#playbook.hosts),
+      hosts.inventory,
+      hosts.readVarsFiles(playbook),
+    )
+  }
+
   #saveTemplate(name: string, text: string): string {
     const base = `templates/${(name.split('/').at(-1) ?? name).replace(/\.j2$/, '')}`
     for (let i = 1; ; i++) {
@@ -127,65 +167,99 @@ class PlayConverter {
     }
   }
 
-  convertPlays(location: SourceLocation): readonly OwnStep[] {
-    const plays = valueAt(location)
-    if (!Array.isArray(plays)) return []
-    return plays.flatMap((_, i): readonly OwnStep[] => {
+  convertPlays(location: SourceLocation, place: PlaybookPlace): readonly OwnStep[] {
+    const plays = asList(valueAt(location))
+    const { report } = this.#conversion
+    return plays.flatMap((value, i): readonly OwnStep[] => {
       const here = childLocation(location, i)
-      const play = asMap(valueAt(here))
+      const play = asMap(value)
+      const key = Object.keys(play).find(name => IMPORT.test(name))
       try {
-        const other = play['import_playbook'] ?? play['ansible.builtin.import_playbook']
-        if (other === undefined) return this.#convertPlay(here, play, plays.length === 1)
-        const unsupported = Object.keys(play).find(
-          key => !/^(name|tags|(ansible\.builtin\.)?import_playbook)$/.test(key),
-        )
-        if (unsupported !== undefined) throw new UnsupportedError(`'import_playbook' with '${unsupported}'`)
-        return this.#importPlaybook(other)
+        if (key === undefined) return this.#convertPlay(here, place, plays.length === 1)
+        const { name, [key]: file, ...keywords } = play
+        return this.#importPlaybook(file, { ...place, imports: [keywords, ...place.imports] })
       } catch (error) {
         if (!(error instanceof UnsupportedError)) throw error
-        return [this.#conversion.report.refuse(getPlayTitle(play), error.message, here)]
+        report.unread += 1
+        return [report.refuse(getPlayTitle(play), error.message, here)]
       }
     })
   }
 
-  #importPlaybook(file: Json): readonly OwnStep[] {
-    const { beside } = this.#options
-    const path = beside.find(stringifyValue(file), 'tasks')?.path
-    if (path === undefined || this.#depth > 10)
-      throw new UnsupportedError(`'${stringifyValue(file)}' cannot be read`)
-    this.#depth += 1
-    const steps = this.convertPlays(loadYamlSourceFile(path, beside))
-    this.#depth -= 1
+  #importPlaybook(file: Json | undefined, { files, imports }: PlaybookPlace): readonly OwnStep[] {
+    const name = stripRoleOrPlaybookFolder(stringifyValue(file))
+    const path = files.find(name, 'tasks')?.path
+    if (path === undefined || imports.length > MAX_INCLUDE_DEPTH)
+      throw new UnsupportedError(`'${name}' cannot be read`)
+    const source = loadYamlSourceFile(path, files)
+    const { inventory } = this.#store
+    this.#store.inventory = this.#readInventoryVariables(path)
+    const steps = this.convertPlays(source, { files: files.enter?.(path, 'playbook') ?? files, imports })
+    this.#store.inventory = inventory
     return steps
   }
 
-  #convertPlay(location: SourceLocation, play: VariableMap, isOnly: boolean): readonly OwnStep[] {
-    const unsupported = Object.keys(play).find(key => !SUPPORTED_PLAY_KEYS.has(key))
-    if (unsupported !== undefined) throw new UnsupportedError(`'${unsupported}' of a play`)
-    if (hasNeverTag(play)) throw new UnsupportedError("its tag 'never' keeps it from running")
-    if (!['linear', 'free', undefined].includes(play['strategy'] as string | undefined))
-      throw new UnsupportedError("'strategy'")
-    const hosts = convertHostPattern(play['hosts'], this.#playbook, this.#options.hosts !== undefined)
-    const atOnce = [play['serial'] ?? []].flat() as readonly Json[]
-    if (atOnce.length > 1) throw new UnsupportedError("'serial' with several sizes: 'atOnce' has one")
-    if (!atOnce.every(size => /^([1-9]\d*|([1-9]\d?|100)%)$/.test(stringifyValue(size))))
-      throw new UnsupportedError("'serial' that is neither a number nor a share")
-    this.#setLogin(play['remote_user'] ?? play['user'])
-    this.#becomes ||= play['become'] === true
+  #convertPlay(location: SourceLocation, place: PlaybookPlace, isOnly: boolean): readonly OwnStep[] {
+    const play = asMap(valueAt(location))
+    const title = getPlayTitle(play)
+    const { report } = this.#conversion
+    const store = this.#store
+    const convertPart = ({ group, ...part }: PlayPart, refusal?: string): readonly OwnStep[] => {
+      const keywords = refusal === undefined ? play : { vars: play['vars'] ?? null }
+      const inherited = this.#buildContext(location, keywords, place, { group, ...part })
+      for (const { text, weight } of store.differences.splice(0))
+        report.addDifference(location, title, text, weight)
+      const steps = this.#convertTasks(location, { ...inherited, ...omitUndefined({ refusal }) })
+      store.included = store.included.filter(({ over }) => over === undefined)
+      const isSideBySide = part.batches?.some(batch => batch.length > 1) ?? group.atOnce !== 1
+      const isLinear = !/^(free|host_pinned)$/.test(stringifyValue(play['strategy']))
+      if (isSideBySide && isLinear && refusal === undefined && listAllSteps(steps).length > 1)
+        report.addDifference(location, title, OWN_PACE, 'differs')
+      if (steps.length === 0 || (isOnly && Object.keys(group).length === 0)) return steps
+      return [{ name: report.takeName(title), ...group, steps: [...steps] }]
+    }
+    try {
+      const unknown = Object.keys(play).find(
+        key => (decidePlayKeyword(key) ?? decideTaskKeyword(key)) === undefined,
+      )
+      if (unknown !== undefined) throw new UnsupportedError(`'${unknown}' of a play`)
+      const scope = Scope.create(store, place.files).with({ vars: getPlayVariables(play, place) })
+      const parts = dividePlay(play, this.#playbook, scope)
+      if (
+        parts.length === 0 &&
+        [...report.placeholders.values()].some(({ original }) => /add_host|group_by/.test(original))
+      )
+        throw new UnsupportedError('its hosts may be put into a group during the run')
+      if (parts.length === 0)
+        report.addDifference(
+          location,
+          title,
+          'no host of the inventory matches the play, so it is left out',
+          'differs',
+        )
+      return parts.flatMap(part => convertPart(part))
+    } catch (error) {
+      if (!(error instanceof UnsupportedError)) throw error
+      store.differences = []
+      const [assigned, included] = [new Map(store.assigned), [...store.included]]
+      const steps = convertPart({ group: {} }, error.message)
+      // The values that a play sets on this machine are not those of the hosts.
+      if (error.message === RUNS_LOCALLY) Object.assign(store, { assigned, included })
+      return steps
+    }
+  }
+
+  #convertTasks(location: SourceLocation, inherited: InheritedContext): readonly OwnStep[] {
     const roles = convertRoleListToIncludeTasks(childLocation(location, 'roles'))
-    const roleNames = [...roles.map(({ name }) => name), ...listImportedRoles(play)]
-    const inherited = this.#buildContext(play, hosts, roleNames)
-    for (const text of this.#store.differences.splice(0))
-      this.#conversion.report.addDifference(location, getPlayTitle(play), text)
     const handlers = new Handlers(this.#conversion.report)
     this.#conversion.handlers = handlers
     this.#tasks.startPlay()
-    handlers.register(childLocation(location, 'handlers'), inherited)
+    handlers.register(childLocation(location, 'handlers'), { ...inherited, when: [] })
     const preTasks = this.#tasks.convertList(childLocation(location, 'pre_tasks'), inherited)
     // A task in `pre_tasks` may have notified a role's handler. The roles are not converted yet, so register their handlers now.
     if (handlers.pending.length > 0)
       for (const { name } of roles) registerRoleHandlers(name, inherited, handlers)
-    const steps = [
+    return [
       ...preTasks,
       ...this.#tasks.flushHandlers(),
       ...roles.flatMap(role => this.#tasks.convertTask(role.location, inherited, role.task)),
@@ -194,91 +268,76 @@ class PlayConverter {
       ...this.#tasks.convertList(childLocation(location, 'post_tasks'), inherited),
       ...this.#tasks.flushHandlers(),
     ]
-    if (steps.length === 0) return []
-    const share = play['max_fail_percentage']
-    const group = {
-      ...(hosts !== undefined && { hosts: [...hosts] }),
-      ...(atOnce[0] !== undefined && {
-        atOnce: /^\d+$/.test(stringifyValue(atOnce[0])) ? Number(atOnce[0]) : stringifyValue(atOnce[0]),
-      }),
-      ...(typeof share === 'number' && share > 0 && { mayFail: `${share}%` }),
-    }
-    if (isOnly && Object.keys(group).length === 0) return steps
-    return [{ name: this.#conversion.report.takeName(getPlayTitle(play)), ...group, steps }]
   }
 
   /** Builds the settings that all tasks of an Ansible play inherit, including the variables of the play's roles. */
   #buildContext(
+    location: SourceLocation,
     play: VariableMap,
-    hosts: readonly string[] | undefined,
-    roles: readonly string[],
+    place: PlaybookPlace,
+    part: PlayPart,
   ): InheritedContext {
-    const { beside, hosts: inventory } = this.#options
-    const targets = listHostsByNameOrRole(hosts, this.#playbook)
-    const everywhere = Scope.create(this.#store, beside)
-    const situations = everywhere.fields.situations.filter(
-      ({ host }) => inventory === undefined || targets.includes(host.view.name),
+    const targets = part.batches?.flat()
+    const scope = buildPlayScope(
+      location,
+      play,
+      Scope.create(this.#store, place.files).with({ vars: getPlayVariables(play, place) }),
+      targets,
     )
-    let scope = everywhere.with({
-      situations,
-      play: {
-        ...(inventory !== undefined && { hosts: targets }),
-        ...(play['become_user'] === undefined && { becomesRoot: play['become'] === true || this.#isRoot() }),
-      },
-      vars: Object.assign({}, ...asList(play['vars'])) as VariableMap,
-    })
-    for (const entry of asList(play['vars_files']))
-      scope = scope.with({ vars: mergeVariables(scope.fields.vars, loadOrDeferVarsFile(entry, scope)) })
-    for (const prompt of asList(play['vars_prompt']))
-      this.#store.undefined.set(stringifyValue(asMap(prompt)['name']), 'needed')
-    const { become, become_user, environment, ignore_errors } = play
-    return inheritKeywords({ become, become_user, environment, ignore_errors } as VariableMap, {
-      scope: roles.reduce((inner, role) => withRoleVariables(role, inner), scope),
-      becomes: this.#isRoot(),
-      when: [],
-      notify: [],
+    noteKeywords(play, decidePlayKeyword, scope)
+    const around = [
+      getDefaultKeywords(this.#options.settings ?? NO_SETTINGS),
+      ...place.imports.toReversed(),
+      { ...omitUndefined({ remote_user: play['user'] }), ...play },
+    ]
+    const inherited = around.reduce<InheritedContext>((outer, keywords) => inheritKeywords(keywords, outer), {
+      ...{ scope, becomes: false, tags: [], notify: [] },
+      when: place.imports.map(entry => taskScope => translateCondition(entry['when'], taskScope)),
       onHosts:
-        targets.length === this.#store.hosts.length && inventory !== undefined
+        targets?.length === this.#store.hosts.length
           ? 'true'
-          : buildHostCondition(hosts, this.#playbook),
-      ...(inventory !== undefined && { targets }),
+          : buildHostCondition(part.group.hosts, this.#playbook),
+      ...omitUndefined({ targets, batches: part.batches }),
     })
+    this.#setLogin(inherited)
+    const user = fallBackIfUnsupported('', () => findTaskUser(inherited))
+    const becomesRoot = user === undefined || user === LOGIN_USER ? user === undefined : undefined
+    return {
+      ...inherited,
+      scope: scope.with({ play: { ...scope.fields.play, ...omitUndefined({ becomesRoot }) } }),
+    }
   }
 
-  /** True if tasks run as root without `become` in the play. */
-  #isRoot(): boolean {
-    const { hosts, ssh } = this.#playbook
-    const becomes = this.#options.hosts?.inventory.groups.get('all')?.vars.get('ansible_become')?.value
-    return (
-      becomes === true || Object.values(hosts).every(({ user }) => (user ?? ssh?.user ?? 'root') === 'root')
-    )
-  }
-
-  #setLogin(user: Json | undefined): void {
-    const { hosts, ssh } = this.#playbook
-    if (typeof user !== 'string' || user === 'root' || ssh !== undefined) return
-    if (Object.values(hosts).some(host => host.user !== undefined)) return
-    Object.assign(this.#playbook, { ssh: { user, sudo: 'nopasswd' } })
+  /** Makes the login of the first play that names one the playbook's, unless the inventory has logins. */
+  #setLogin(inherited: InheritedContext): void {
+    const [situation] = inherited.scope.fields.situations
+    const user = situation && this.#withLogin.size === 0 ? findLogin(situation.host, inherited) : undefined
+    if (user === undefined) return
+    for (const { view } of this.#store.hosts) this.#withLogin.add(Object.assign(view, { user }).name)
+    if (user !== 'root') this.#playbook.ssh = { ...this.#playbook.ssh, user, sudo: 'nopasswd' }
   }
 
   complete(steps: readonly OwnStep[]): ImportedPlays {
-    const { hosts, head } = this.#options
+    const { hosts, head, settings = NO_SETTINGS } = this.#options
     const { report } = this.#conversion
     replaceCreatesOfLaterFiles(steps, Scope.create(this.#store, this.#options.beside))
     const { playbook, remarks } = completePlaybook(this.#playbook, steps, this.#store, report, [
       ...this.#templates.values(),
     ])
-    const hasLogin = playbook.ssh !== undefined || Object.values(playbook.hosts).some(({ user }) => user)
-    const todo = (text: string): Remark => ({ path: ['hosts'], text, todo: true })
+    const todo = (text: string): number => remarks.push({ path: ['hosts'], text, todo: true })
+    for (const text of this.#options.unread ?? []) todo(text)
+    const unnamed = [...this.#store.inventory.keys()].filter(host => !this.#withLogin.has(host))
     if (hosts === undefined) {
       if (Object.keys(playbook.hosts).length === 0)
         Object.assign(playbook.hosts, { server1: { address: null } })
-      remarks.push(todo('write the addresses, or name the inventory: --inventory FILE'))
-    } else if (this.#becomes && !hasLogin)
-      remarks.push(
-        todo(
-          'nobody is named who logs in: with Ansible it is whoever starts it, here root; name another one as in ssh: { user: ann, sudo: nopasswd }',
-        ),
+      todo('write the addresses, or name the inventory: --inventory FILE')
+    } else if (unnamed.length > 0)
+      todo(
+        `nobody is named who logs in to ${unnamed.join(', ')}: with Ansible it is whoever starts it, here root; name another one as in ssh: { user: ann, sudo: nopasswd }`,
+      )
+    if ([...this.#store.inventory.values()].some(values => findOverridingVault(values, '') !== undefined))
+      todo(
+        'an encrypted file may also say who logs in and who runs tasks (ansible_user, ansible_become): that is not followed',
       )
     // The inventory was imported first, with warnings about secrets and Jinja values that it had to skip.
     // Importing the tasks has converted those values, so drop these warnings.
@@ -292,13 +351,19 @@ class PlayConverter {
     return {
       draft: { playbook, remarks: [...ofInventory, ...remarks], head },
       said: [
+        ...reportSettings(settings),
         ...(hosts?.said ?? []).filter(({ text }) => !text.includes('more Jinja than')),
         ...report.entries,
       ],
       templates: new Map([...this.#templates].filter(([path]) => used.includes(JSON.stringify(path)))),
-      tasks: { translated, left: report.tasks.size - translated },
+      tasks: { translated, left: report.tasks.size - translated, unreadFiles: report.unread },
     }
   }
+}
+
+/** Returns a play's `vars`, below those of the entries that import its playbook. */
+function getPlayVariables(play: VariableMap, { imports }: PlaybookPlace): VariableMap {
+  return Object.assign({}, ...[play, ...imports].flatMap(({ vars }) => asList(vars))) as VariableMap
 }
 
 function getPlayTitle(play: VariableMap): string {

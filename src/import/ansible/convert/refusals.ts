@@ -1,10 +1,13 @@
 import type { OwnStep } from '../../../playbook/generated/schema.gen.ts'
 import { parseKeyValuePairs } from '../args.ts'
 import { allOf, stringifyValue } from '../celValue.ts'
+import { reportAnsibleVariable, decideVariable } from '../decisions.ts'
 import { type InheritedContext, isKeyword, withTaskVariables } from '../keywords.ts'
+import type { ImportReport } from '../report.ts'
 import type { VariableMap } from '../samples.ts'
 import type { Scope } from '../scope.ts'
 import { isSecretVariable, redactLiteralSecrets } from '../secretValues.ts'
+import { findSection, describeSection } from '../sections.ts'
 import { translateIfSingleExpression } from '../strings.ts'
 import { fallBackIfUnsupported } from '../unsupported.ts'
 import { asList, asMap } from '../variables.ts'
@@ -13,6 +16,7 @@ import {
   splitChangeTrigger,
   type LocatedTask,
   translatePlanTimeConditions,
+  usesTaskResult,
 } from './moduleCall.ts'
 
 /** Creates a stub step for an Ansible task that cannot be converted, and marks the variables that the task sets as unknown. */
@@ -24,7 +28,7 @@ export function refuseTask(
 ): readonly OwnStep[] {
   const scope = withTaskVariables(task, inherited.scope)
   const trigger = splitChangeTrigger(task['when'], conversion)
-  const early = (condition: string): string => (/\bfacts\.(?!ansible_)/.test(condition) ? 'true' : condition)
+  const early = (condition: string): string => (usesTaskResult(condition) ? 'true' : condition)
   const when = allOf([
     early(outerWhen),
     early(trigger.possible),
@@ -56,6 +60,29 @@ export function refuseTask(
   for (const variable of [...asList(register).map(stringifyValue), ...(step.when === undefined ? facts : [])])
     scope.fields.store.assigned.set(variable, `is set by '${name}', which is not translated`)
   return [step]
+}
+
+/** Names what concerns a task whether or not it can be converted: a section that does its work, and connection variables. */
+export function noteSurroundings(
+  { location, task, title }: LocatedTask,
+  scope: Scope,
+  report: ImportReport,
+): void {
+  const { store, defaults, vars, params, situations } = scope.fields
+  const section = findSection(task, scope)
+  if (section !== undefined) {
+    report.addDifference(location, title, describeSection(section), 'section')
+    if (!report.sections.has(section)) report.sections.set(section, situations[0]?.host.view.name)
+  }
+  const included = store.included.flatMap(({ files }) => files.map(({ values }) => values))
+  const assigned = Object.fromEntries([...store.assigned.keys()].map(name => [name, null]))
+  for (const [name, value] of [defaults, vars, ...included, assigned, params].flatMap(layer =>
+    Object.entries(layer),
+  )) {
+    const { text, weight } = reportAnsibleVariable(name, value, false)
+    if (decideVariable(name) !== undefined && weight !== undefined)
+      report.addDifference(location, name, text, weight)
+  }
 }
 
 function buildNonEmptyLoopCondition(task: VariableMap, scope: Scope): string {

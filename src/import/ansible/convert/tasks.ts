@@ -4,31 +4,38 @@ import { StepError } from '../../../steps/errors.ts'
 import { reportCopied, reportDropped } from '../../outcome.ts'
 import { translateCondition } from '../cel.ts'
 import { allOf, anyOf, negate, stringifyValue } from '../celValue.ts'
-import { EACH_HOST_FOR_ITSELF } from '../delegation.ts'
 import {
-  type Candidates,
   findTaskFile,
-  includeVariables,
   isFirstFound,
   listCandidates,
   inheritVarsAndCondition,
+  enterFile,
+  MAX_INCLUDE_DEPTH,
 } from '../includes.ts'
 import {
-  hasNeverTag,
   type InheritedContext,
   inheritKeywords,
   type ModuleCall,
   parseModuleCall,
   withTaskVariables,
+  addTags,
 } from '../keywords.ts'
 import { convertLoop, enterLoop, findLoopKey, appendLoopLabel } from '../loops.ts'
-import { enterRole, convertRoleListToIncludeTasks } from '../roles.ts'
+import {
+  enterRole,
+  withParameters,
+  listImportedRoles,
+  convertRoleListToIncludeTasks,
+  type RoleWithVars,
+  withRoleVariables,
+} from '../roles.ts'
 import type { VariableMap } from '../samples.ts'
-import { forgetFactsOfLoop, setFactInLoop, setFacts } from '../setFact.ts'
+import { forgetFactsOfLoop } from '../setFact.ts'
 import { childLocation, type SourceLocation, valueAt, loadYamlSourceFile } from '../source.ts'
-import { refuseWhere } from '../task.ts'
-import { UnsupportedError } from '../unsupported.ts'
+import { listAllSteps } from '../task.ts'
+import { FailsByOutputError, UnsupportedError } from '../unsupported.ts'
 import { asList, asMap } from '../variables.ts'
+import { convertBlock } from './blocks.ts'
 import {
   type Conversion,
   convertModuleCall,
@@ -36,10 +43,10 @@ import {
   type LocatedTask,
   translatePlanTimeConditions,
 } from './moduleCall.ts'
-import { getTaskTitle, refuseTask } from './refusals.ts'
+import { getTaskTitle, refuseTask, noteSurroundings } from './refusals.ts'
+import { convertVariables, requireCandidate } from './variableTasks.ts'
 
-/** Stops cycles of files that include each other. */
-const MAX_INCLUDE_DEPTH = 20
+const INCLUDE = /^(include|(include|import)_(tasks|role))$/
 
 /** Converts the tasks of one Ansible playbook to runbook steps. */
 export class TaskConverter {
@@ -47,6 +54,8 @@ export class TaskConverter {
   readonly #doneRoles = new Set<string>()
   /** CEL condition for the hosts on which a `meta` task has ended the current play. */
   #hasEnded = 'false'
+  /** Roles that were imported by a file which the play reached later. From then on, all tasks see their variables. */
+  #laterRoles: readonly RoleWithVars[] = []
   readonly #conversion: Conversion
   #depth = 0
 
@@ -57,6 +66,7 @@ export class TaskConverter {
   startPlay(): void {
     this.#doneRoles.clear()
     this.#hasEnded = 'false'
+    this.#laterRoles = []
   }
 
   convertList(location: SourceLocation, inherited: InheritedContext): readonly OwnStep[] {
@@ -73,16 +83,19 @@ export class TaskConverter {
 
   convertTask(
     location: SourceLocation,
-    inherited: InheritedContext,
+    outer: InheritedContext,
     task = asMap(valueAt(location)),
   ): readonly OwnStep[] {
+    const { role } = outer.scope.fields
+    const roles =
+      this.#laterRoles.length === 0 ? [] : [...this.#laterRoles, ...(role ? [{ name: role }] : [])]
+    const inherited = {
+      ...outer,
+      scope: roles.reduce((scope, one) => withRoleVariables(one, scope), outer.scope),
+    }
     const { report } = this.#conversion
     const { store } = inherited.scope.fields
     const title = getTaskTitle(task)
-    if (hasNeverTag(task)) {
-      report.add(location, title, reportDropped("its tag 'never' keeps it from running"))
-      return []
-    }
     const outerDifferences = store.differences
     const needed = new Map(store.undefined)
     store.differences = []
@@ -93,67 +106,92 @@ export class TaskConverter {
         ...inherited.when.map(translate => translate(inherited.scope)),
       ])
       const steps = this.#convertByKind({ location, task, title, outerWhen }, inherited)
-      for (const text of store.differences) report.addDifference(location, title, text)
+      for (const { text, weight } of store.differences) report.addDifference(location, title, text, weight)
       return steps
     } catch (error) {
       if (!(error instanceof UnsupportedError || error instanceof StepError)) throw error
       // The task is not converted, so the user need not supply the variables that only this task uses.
       for (const [name, use] of store.undefined)
         if (use === 'needed') store.undefined.set(name, needed.get(name) ?? 'optional')
-      return refuseTask({ location, task, title, outerWhen }, error.message, inherited, this.#conversion)
+      return this.#refuse({ location, task, title, outerWhen }, error.message, inherited)
     } finally {
       store.differences = outerDifferences
     }
   }
 
+  /** Refuses a task, or each of the tasks that a block or an include leads to. */
+  #refuse(locatedTask: LocatedTask, why: string, inherited: InheritedContext): readonly OwnStep[] {
+    const { location, task, outerWhen } = locatedTask
+    const key = Object.keys(task).find(name => INCLUDE.test(name.replace(/^ansible\.\w+\./, '')))
+    if (key === undefined && task['block'] === undefined)
+      return refuseTask(locatedTask, why, inherited, this.#conversion)
+    const bare = Object.fromEntries(
+      Object.entries(task).filter(
+        ([name]) => name === key || /^(name|block|rescue|always|vars|with_first_found)$/.test(name),
+      ),
+    )
+    if (inherited.refusal === undefined || Object.keys(bare).length < Object.keys(task).length) {
+      const when = allOf([outerWhen, translatePlanTimeConditions(asList(task['when']), inherited.scope)])
+      return this.convertTask(
+        location,
+        { ...inherited, refusal: inherited.refusal ?? why, when: [() => when] },
+        bare,
+      )
+    }
+    const steps = refuseTask(locatedTask, why, inherited, this.#conversion)
+    this.#conversion.report.unread += steps.length
+    return steps
+  }
+
   #convertByKind(locatedTask: LocatedTask, inherited: InheritedContext): readonly OwnStep[] {
-    const { task } = locatedTask
-    if (task['block'] !== undefined) return this.#convertBlock(locatedTask, inherited)
+    const { location, task, title } = locatedTask
+    if (task['block'] !== undefined)
+      return convertBlock(
+        locatedTask,
+        this.#enter(task, inherited, false),
+        this.#conversion,
+        (list, context) => this.convertList(list, context),
+      )
     const call = parseModuleCall(task)
-    if (/^(include|(include|import)_(tasks|role))$/.test(call.module))
-      return this.#convertInclude(locatedTask, call, inherited)
+    const scope = withTaskVariables(task, inherited.scope)
+    const tags = call.module.startsWith('import') ? [] : addTags(inherited.tags, task, scope)
+    if (tags.includes('never') && !tags.includes('always')) {
+      this.#conversion.report.add(location, title, reportDropped("its tag 'never' keeps it from running"))
+      return []
+    }
+    if (INCLUDE.test(call.module)) return this.#convertInclude(locatedTask, call, inherited)
     if (call.module === 'meta') return this.#convertMeta(locatedTask, call, inherited)
     if (call.module === 'set_fact' || call.module === 'include_vars')
-      return this.#convertVariables(locatedTask, call, inherited)
-    return convertModuleCall(locatedTask, call, inherited, this.#conversion)
-  }
-
-  #convertVariables(
-    { location, task, title, outerWhen }: LocatedTask,
-    call: ModuleCall,
-    inherited: InheritedContext,
-  ): readonly OwnStep[] {
-    const hasLoop = findLoopKey(task) !== undefined && !isFirstFound(task)
-    const isInLoop = inherited.scope.fields.loopVars.size > 0
-    if (call.module === 'set_fact' ? hasLoop && isInLoop : hasLoop || isInLoop)
-      throw new UnsupportedError(`'${call.module}' in a loop`)
-    if (inherited.causes !== undefined) throw new UnsupportedError(`'${call.module}' in a handler`)
-    const { scope, runsOnce } = inheritKeywords(task, {
-      ...inherited,
-      scope: withTaskVariables(task, inherited.scope),
-    })
-    if (runsOnce) scope.warn(EACH_HOST_FOR_ITSELF)
-    const onHosts = allOf([inherited.onHosts, outerWhen])
-    const when =
-      call.module === 'set_fact' ? 'false' : allOf([onHosts, translateCondition(task['when'], scope)])
-    if (call.module === 'set_fact')
-      (hasLoop ? setFactInLoop : setFacts)(task, call.args, onHosts, scope.where(onHosts))
-    const candidates =
-      when === 'false' ? undefined : includeVariables(task, call.args, when, scope.where(when))
-    this.#conversion.report.addTranslated(location, title, 'vars')
-    return candidates === undefined ? [] : this.#requireCandidate(title, when, candidates)
-  }
-
-  /**
-   * An include such as `setup-{{ os }}.yml` may have no file for some hosts. Returns a step that fails there, as Ansible does.
-   */
-  #requireCandidate(title: string, when: string, { files, isRequired }: Candidates): readonly OwnStep[] {
-    const noFile = allOf([when, negate(anyOf(files.map(file => file.when)))])
-    if (!isRequired || noFile === 'false') return []
-    const name = this.#conversion.report.takeName(
-      `${title.replaceAll(/\bitem\b/g, 'entry')} (file must exist)`,
-    )
-    return [{ name, ...refuseWhere(noFile, '"no file was imported for this host"') }]
+      return convertVariables(locatedTask, call, inherited, this.#conversion.report)
+    noteSurroundings(locatedTask, scope, this.#conversion.report)
+    const convert = (one: VariableMap, name: string): readonly OwnStep[] =>
+      convertModuleCall(
+        { ...locatedTask, task: one, title: name },
+        parseModuleCall(one),
+        inherited,
+        this.#conversion,
+      )
+    try {
+      return convert(task, title)
+    } catch (error) {
+      if (
+        !(error instanceof FailsByOutputError) ||
+        !task['register'] ||
+        findLoopKey(task) ||
+        inherited.causes
+      )
+        throw error
+      // The command runs whatever its exit code, and a second step fails by its output.
+      const { when, failed_when: failure, vars = {} } = task
+      const steps = convert({ ...task, failed_when: false }, title)
+      const check = {
+        command: 'false',
+        args: { chdir: '/' },
+        when: [...asList(when), ...asList(failure)],
+        vars,
+      }
+      return [...steps, ...convert(check, `${title} (has failed)`)]
+    }
   }
 
   #convertMeta(
@@ -171,6 +209,7 @@ export class TaskConverter {
       if (action === 'end_play' && when !== 'true')
         scope.warn(
           'each host asks for itself whether the play ends, and in Ansible the first host decides for all',
+          'differs',
         )
       this.#hasEnded = anyOf([this.#hasEnded, when])
       this.#conversion.report.addTranslated(location, title, 'when')
@@ -178,22 +217,8 @@ export class TaskConverter {
     }
     if (action !== 'flush_handlers') throw new UnsupportedError(`'meta: ${action}'`)
     if (outerWhen !== 'true' || task['when'] !== undefined)
-      scope.warn('handlers run at this place also where the condition of the task does not hold')
+      scope.warn('handlers run at this place also where the condition of the task does not hold', 'differs')
     return this.flushHandlers()
-  }
-
-  /** Flattens a block: each task inside inherits the block's keywords. */
-  #convertBlock({ location, task, title }: LocatedTask, outer: InheritedContext): readonly OwnStep[] {
-    const inherited = this.#enter(task, outer, false)
-    const steps = this.convertList(childLocation(location, 'block'), inherited)
-    if (task['rescue'] !== undefined) {
-      inherited.scope.warn("a failure stops the run here, so 'rescue' is left out")
-      this.#conversion.report.add(childLocation(location, 'rescue'), title, reportDropped("'rescue'"))
-      this.#conversion.report.count(childLocation(location, 'rescue'), false)
-    }
-    if (task['always'] !== undefined)
-      inherited.scope.warn("a failure stops the run here before the tasks under 'always'")
-    return [...steps, ...this.convertList(childLocation(location, 'always'), inherited)]
   }
 
   #enter(task: VariableMap, outer: InheritedContext, isDynamic: boolean): InheritedContext {
@@ -216,26 +241,34 @@ export class TaskConverter {
       allOf([outerWhen, translatePlanTimeConditions(asList(task['when']), taskScope)])
     const loop = isFirstFound(task) ? undefined : convertLoop(task, taskScope, buildGuard)
     const { apply, ...includeArgs } = args
-    const entered = this.#enter(
-      { ...task, ...asMap(apply) },
-      loop === undefined ? outer : enterLoop(outer, loop, outerWhen),
-      !module.startsWith('import'),
-    )
-    const params = {
-      ...entered.scope.fields.params,
-      ...(module.startsWith('include') && asMap(task['vars'])),
+    const isDynamic = !module.startsWith('import')
+    // These keywords of a dynamic include concern only the including.
+    const { ignore_errors, no_log, timeout, ...passedOn } = task
+    const keywords = module.startsWith('include_') ? passedOn : task
+    const inLoop = loop === undefined ? outer : enterLoop(outer, loop, outerWhen)
+    const entered = this.#enter(asMap(apply), this.#enter(keywords, inLoop, isDynamic), false)
+    const inherited = { ...entered, scope: withParameters({ module, args }, task, entered.scope) }
+    if (isDynamic && outer.batches !== undefined && !outer.runsOnce && task['run_once'] === undefined) {
+      // The hosts that skip a dynamic include do not count for `run_once` within it.
+      const included = taskScope.where(buildGuard()).fields.situations.map(({ host }) => host.view.name)
+      const batches = outer.batches.map(batch => batch.filter(host => included.includes(host)))
+      inherited.batches = batches.filter(batch => batch.length > 0)
     }
-    const inherited = { ...entered, scope: entered.scope.with({ params }) }
     if (buildGuard() === 'false') {
       report.addUnneeded(location, title)
       return []
     }
-    const { assigned } = taskScope.fields.store
-    const before = new Map(assigned)
+    const { store } = taskScope.fields
+    const before = new Map(store.assigned)
     const steps = module.endsWith('role')
       ? this.#convertRole(location, includeArgs, inherited)
       : this.#convertFiles(locatedTask, includeArgs, inherited)
-    if (loop !== undefined) forgetFactsOfLoop(assigned, before)
+    if (loop !== undefined) forgetFactsOfLoop(store.assigned, before)
+    if (
+      module.startsWith('include_') &&
+      listAllSteps(steps).some(({ tags = [] }) => tags.length > outer.tags.length)
+    )
+      taskScope.warn('a tag of the include or of a task chooses the step, and Ansible asks both', 'differs')
     if (loop === undefined || steps.length === 0) return steps
     return [{ name: appendLoopLabel(report.takeName(title), loop), forEach: loop.forEach, steps } as OwnStep]
   }
@@ -265,12 +298,17 @@ export class TaskConverter {
         ? []
         : this.#convertFile(path, { ...inherited, when: [...inherited.when, () => condition] })
     })
-    return [...this.#requireCandidate(title, outerWhen, { files, isRequired }), ...steps]
+    return [...requireCandidate(title, outerWhen, { files, isRequired }, this.#conversion.report), ...steps]
   }
 
   #convertFile(path: string, inherited: InheritedContext): readonly OwnStep[] {
     const root = loadYamlSourceFile(path, inherited.scope.fields.files)
-    return this.#descend(path, () => this.convertList(root, inherited))
+    const known = [...(inherited.scope.fields.play?.roles ?? []), ...this.#laterRoles.map(({ name }) => name)]
+    const imported = listImportedRoles(root, inherited.scope).filter(({ name }) => !known.includes(name))
+    this.#laterRoles = [...this.#laterRoles, ...imported]
+    return this.#descend(path, () =>
+      this.convertList(root, { ...inherited, scope: enterFile(path, inherited.scope) }),
+    )
   }
 
   #descend(name: string, convert: () => readonly OwnStep[]): readonly OwnStep[] {
@@ -285,15 +323,21 @@ export class TaskConverter {
 
   /** Converts a role to a group of steps, after the roles that it depends on. */
   #convertRole(location: SourceLocation, args: VariableMap, outer: InheritedContext): readonly OwnStep[] {
-    const { name, tasks_from: from = 'main', once, rolespec_validate, ...others } = args
+    const { name, tasks_from: from = 'main', entry, rolespec_validate, ...others } = args
     const defaults: VariableMap = { public: false, allow_duplicates: true }
     const unsupported = Object.keys(others).find(key => others[key] !== defaults[key])
     if (typeof name !== 'string' || unsupported !== undefined)
       throw new UnsupportedError(`a role with '${unsupported ?? 'no name'}'`)
-    const { inherited, tasks, meta } = enterRole(name, stringifyValue(from), outer, this.#conversion.handlers)
-    const key = canonicalJson([name, once ?? null])
+    const { inherited, tasks, meta } = enterRole(
+      { name, vars: asMap(asMap(entry)['vars']) },
+      stringifyValue(from),
+      outer,
+      this.#conversion.handlers,
+    )
+    // Ansible runs an entry of `roles` once in a play, unless its parameters, conditions or tags differ.
+    const key = canonicalJson([name, entry ?? null])
     const allowsDuplicates = asMap(meta && valueAt(meta))['allow_duplicates'] === true
-    if (once !== undefined && this.#doneRoles.has(key) && !allowsDuplicates) return []
+    if (entry !== undefined && this.#doneRoles.has(key) && !allowsDuplicates) return []
     this.#doneRoles.add(key)
     const dependencies = this.#descend(name, () =>
       convertRoleListToIncludeTasks(meta && childLocation(meta, 'dependencies')).flatMap(call =>

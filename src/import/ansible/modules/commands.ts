@@ -13,6 +13,7 @@ import {
   requireRootUser,
 } from '../task.ts'
 import { MissingFileError, UnsupportedError } from '../unsupported.ts'
+import { UNSAFE } from '../yamlValues.ts'
 
 const OPTIONS = /^(chdir|creates|removes|executable|warn|stdin|stdin_add_newline|strip_empty_ends)$/
 
@@ -84,9 +85,19 @@ function readCommandArgv(line: string, args: ModuleArgs, task: TaskContext): rea
   return argv
 }
 
+/** Matches the ways to write text that Jinja leaves alone, as is usual for the `{{` of Docker's `--format`. */
+const LITERAL_TEXT = new RegExp(
+  String.raw`\{\{ *(?:'([^'\\]*)'|"([^"\\]*)") *\}\}|\{% *raw *%\}([^]*?)\{% *endraw *%\}|^${UNSAFE}([^]*)`,
+  'g',
+)
+
 /** Splits an Ansible command line into arguments. A variable whose value has spaces becomes several arguments, as in Ansible. */
-function splitCommandLine(line: string, { scope }: TaskContext): readonly string[] {
-  if (redactLiteralSecrets(line) !== line) throw new UnsupportedError(SECRET_NOT_COPIED)
+function splitCommandLine(written: string, { scope }: TaskContext): readonly string[] {
+  if (redactLiteralSecrets(written) !== written) throw new UnsupportedError(SECRET_NOT_COPIED)
+  // Text that Jinja only passes on is part of the line, with its quotes and blanks. Its braces are masked meanwhile.
+  const line = written.replaceAll(LITERAL_TEXT, (_, ...texts: readonly (string | undefined)[]) =>
+    texts.slice(0, 4).join('').replaceAll('{', '\u0003'),
+  )
   const expressions: { readonly text: string; readonly isQuoted: boolean }[] = []
   const marked = line.replaceAll(/\{\{[^]*?\}\}|\{%[^]*%\}/g, (text, index: number) => {
     const before = line.slice(0, index).replaceAll(/\{\{[^]*?\}\}|#/g, 'x')
@@ -101,6 +112,7 @@ function splitCommandLine(line: string, { scope }: TaskContext): readonly string
     const text = convertString(
       word
         .replaceAll('\u0002', '#')
+        .replaceAll(/\u0003+/g, braces => `{{ '${'{'.repeat(braces.length)}' }}`)
         .replaceAll(/\u0001(\d+)\u0001/g, (_, index: string) => expressions[Number(index)]?.text ?? ''),
       scope,
     )
@@ -118,6 +130,10 @@ function splitCommandLine(line: string, { scope }: TaskContext): readonly string
         !part.isQuoted && (valuesOf(part).length === 0 || valuesOf(part).some(value => /^$|\s/.test(value))),
     )
     if (!mayBeSplit) return text
+    if (scope.fields.store.facts.usesKeptResult(text)) {
+      scope.warn("an earlier step's output is one argument here, and Ansible splits it at blanks")
+      return text
+    }
     if (/\s/.test(word) || parts.some(part => part.isQuoted))
       throw new UnsupportedError('a variable with blanks stands next to a quoted text')
     const { cel } = fromPlaybookValue(text)

@@ -1,6 +1,7 @@
+import { basename } from 'node:path/posix'
 import type { ModuleArgs } from '../args.ts'
 import { editAroundExpressions, fromPlaybookValue, negate, stringifyValue } from '../celValue.ts'
-import { stripRoleOrPlaybookFolder } from '../includes.ts'
+import { stripRoleOrPlaybookFolder, enterFile } from '../includes.ts'
 import { convertTemplateToLiquid } from '../liquid.ts'
 import { convertString, translateIfSingleExpression } from '../strings.ts'
 import {
@@ -29,7 +30,15 @@ import { convertFile, createPermissionSteps, isKnownFolder } from './paths.ts'
 /** Appends the source's file name to the destination if the destination is known to be a folder. */
 function resolveCopyDestination(destination: string, source: string, task: TaskContext): string {
   const endsWithSlash = [destination, ...task.scope.listTextsOf(destination)].some(text => text.endsWith('/'))
-  if (!endsWithSlash && !isKnownFolder(destination, task)) return destination
+  if (!endsWithSlash && !isKnownFolder(destination, task)) {
+    const names = [destination, source].map(path => task.scope.listTextsOf(path).map(text => basename(text)))
+    const [targets = [], sources = []] = names
+    if (targets.some(target => !target.includes('.') && sources.some(name => !name.includes(target))))
+      task.scope.warn(
+        "'dest' is taken for a file: if it is a folder on the host, the step fails, so add the file's name",
+      )
+    return destination
+  }
   const lastSegment = editAroundExpressions(source, text => text.replace(/\/+$/, '').replace(/^[^]*\//, ''))
   const fileName = lastSegment.includes('${{')
     ? `\${{ replaceMatches(${fromPlaybookValue(source).cel}, "^.*/", "") }}`
@@ -154,7 +163,7 @@ const convertTemplate: ModuleConverter = (args, task) => {
     throw new UnsupportedError(`'${source.path}' cannot be read`)
   const keys = { ...readNewFileAttributes(args, task, source.mode), ...readValidateCommand(args) }
   const condition = buildSkipIfExistsCondition(args, path, task)
-  const liquid = convertTemplateToLiquid(text, task.scope, whitespace)
+  const liquid = convertTemplateToLiquid(text, enterFile(source.path, task.scope), whitespace)
   if (liquid === text && !/\{[{%]/.test(text))
     return { ...condition, file: { path, source: source.path, ...keys } }
   return {

@@ -20,10 +20,13 @@ import { createRelativeChmodStep, isRelativeMode } from './modes.ts'
 const SYSTEM_FOLDER =
   /^(|\/(bin|etc|home|mnt|opt|root|run|sbin|srv|tmp|usr|var)|\/usr(\/local)?\/(bin|etc|lib|sbin|share|src)|\/usr\/local|\/var\/(cache|lib|log|run|spool|tmp)|\/etc\/(default|systemd\/system|(cron|init|logrotate|profile|sudoers|sysctl)\.d|cron\.(hourly|daily|weekly|monthly)))$/
 
+/** Names that by convention only folders have, such as `conf.d` and `sites-available`. */
+const FOLDER_NAME = /^\/etc\/.*(\.d|-available|-enabled)$|\/\.ssh$/
+
 export function isKnownFolder(path: string, { folders: createdFolders, scope }: TaskContext): boolean {
   const possiblePaths = scope.listTextsOf(path)
   const isFolder = (candidate: string): boolean =>
-    SYSTEM_FOLDER.test(candidate) || createdFolders.has(candidate)
+    SYSTEM_FOLDER.test(candidate) || FOLDER_NAME.test(candidate) || createdFolders.has(candidate)
   return createdFolders.has(path) || (possiblePaths.length > 0 && possiblePaths.every(isFolder))
 }
 

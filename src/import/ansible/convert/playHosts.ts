@@ -1,0 +1,110 @@
+import { isSecretName } from '../../../plan/secretNames.ts'
+import type { Json } from '../../../plan/step.ts'
+import type { OwnStep, Playbook } from '../../../playbook/generated/schema.gen.ts'
+import { stringifyValue } from '../celValue.ts'
+import { addPlaceholderHosts, matchHosts, nameHosts, splitHostPattern } from '../hostPatterns.ts'
+import { loadOrDeferVarsFile } from '../includes.ts'
+import { evaluateKeyword } from '../keywords.ts'
+import { resolveCurrentVariableValue } from '../names.ts'
+import {
+  convertRoleListToIncludeTasks,
+  listImportedRoles,
+  withRoleVariables,
+  listRolesImportedBy,
+} from '../roles.ts'
+import type { VariableMap } from '../samples.ts'
+import type { Scope } from '../scope.ts'
+import { type SourceLocation, childLocation } from '../source.ts'
+import { omitUndefined } from '../task.ts'
+import { UnsupportedError } from '../unsupported.ts'
+import { asList, asMap } from '../variables.ts'
+import { mergeVariables } from '../vaultFiles.ts'
+import { VAULTED } from '../yamlValues.ts'
+
+/** Hosts that go through a play in batches of one size. A `serial` with several sizes divides a play into several of these. */
+export interface PlayPart {
+  readonly group: Pick<OwnStep, 'hosts' | 'atOnce' | 'mayFail'>
+  /** Absent without an inventory. */
+  readonly batches?: readonly (readonly string[])[]
+}
+
+const ORDERS: { readonly [order: string]: (hosts: readonly string[]) => readonly string[] } = {
+  inventory: hosts => hosts,
+  shuffle: hosts => hosts,
+  reverse_inventory: hosts => hosts.toReversed(),
+  sorted: hosts => hosts.toSorted(),
+  reverse_sorted: hosts => hosts.toSorted().reverse(),
+}
+
+/** Converts `hosts`, `order`, `serial` and `max_fail_percentage`. Returns no part for a play that has no host. */
+export function dividePlay(play: VariableMap, playbook: Playbook, scope: Scope): readonly PlayPart[] {
+  const read = (key: string): readonly Json[] => asList(evaluateKeyword(key, play[key], scope))
+  const { groups } = scope.fields.store
+  const terms = splitHostPattern(read('hosts').map(stringifyValue))
+  const sizes = read('serial').map(stringifyValue)
+  if (!sizes.every(size => /^(\d+|([1-9]\d?|100)%)$/.test(size)))
+    throw new UnsupportedError("'serial' that is neither a number nor a share")
+  const share = Math.floor(Number(read('max_fail_percentage')[0]))
+  const createGroup = (hosts: readonly string[] | undefined, size = '0'): PlayPart['group'] =>
+    omitUndefined({
+      hosts: hosts && [...hosts],
+      atOnce: size.endsWith('%') ? size : Number(size) || undefined,
+      mayFail: share > 0 ? `${Math.min(share, 100)}%` : undefined,
+    })
+  if (groups.size === 0) {
+    if (sizes.length > 1)
+      throw new UnsupportedError("'serial' with several sizes: name the inventory with --inventory")
+    return [{ group: createGroup(addPlaceholderHosts(terms, playbook), sizes[0]) }]
+  }
+  const order = ORDERS[stringifyValue(read('order')[0] ?? 'inventory')]
+  if (order === undefined) throw new UnsupportedError("'order'")
+  const matched = order(matchHosts(terms, groups))
+  const left = matched.filter(host => Object.hasOwn(playbook.hosts, host))
+  if (left.length === 0 && matched.length > 0)
+    throw new UnsupportedError('its hosts are not reached over SSH')
+  return (sizes.length === 0 ? ['0'] : sizes).flatMap((size, i): readonly PlayPart[] => {
+    const count = size.endsWith('%')
+      ? Math.max(1, Math.floor((matched.length * Number.parseInt(size, 10)) / 100))
+      : Number(size) || matched.length
+    const hosts = left.splice(0, i < sizes.length - 1 ? count : left.length)
+    if (hosts.length === 0) return []
+    const batches = hosts.flatMap((_, at) => (at % count === 0 ? [hosts.slice(at, at + count)] : []))
+    const names = sizes.length > 1 ? hosts : nameHosts(terms, hosts, batches.length > 1, playbook)
+    return [{ group: createGroup(names, sizes.length > 1 ? String(count) : size), batches }]
+  })
+}
+
+/** Narrows a scope to the play's hosts, and adds the variables of its prompts, files and roles. */
+export function buildPlayScope(
+  location: SourceLocation,
+  play: VariableMap,
+  outer: Scope,
+  targets: readonly string[] | undefined,
+): Scope {
+  const { store, situations } = outer.fields
+  let scope = outer.with({
+    situations: situations.filter(({ host }) => targets?.includes(host.view.name) ?? true),
+    play: omitUndefined({ hosts: targets }),
+  })
+  const addVariables = (values: VariableMap): Scope =>
+    scope.with({ vars: mergeVariables(scope.fields.vars, values) })
+  for (const prompt of asList(play['vars_prompt'])) {
+    const name = stringifyValue(asMap(prompt)['name'])
+    // The answer wins over other values of this name, so it gets a name of its own if there are any.
+    const asked = resolveCurrentVariableValue(name, scope) === undefined ? name : `${name}_answer`
+    if (isSecretName(name)) scope = addVariables({ [name]: VAULTED })
+    else store.undefined.set(asked, 'needed')
+    if (asked !== name && !isSecretName(name)) scope = addVariables({ [name]: `{{ ${asked} }}` })
+  }
+  for (const entry of asList(play['vars_files'])) scope = addVariables(loadOrDeferVarsFile(entry, scope))
+  const entries = convertRoleListToIncludeTasks(childLocation(location, 'roles'))
+  const roles = [
+    ...entries,
+    ...entries.flatMap(role => listRolesImportedBy(role, scope)),
+    ...['pre_tasks', 'post_tasks', 'tasks'].flatMap(key =>
+      listImportedRoles(childLocation(location, key), scope),
+    ),
+  ]
+  scope = scope.with({ play: { ...scope.fields.play, roles: roles.map(({ name }) => name) } })
+  return roles.reduce((inner, role) => withRoleVariables(role, inner), scope)
+}

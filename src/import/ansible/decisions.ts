@@ -1,0 +1,234 @@
+/**
+ * The decision of the import on every keyword, setting of `ansible.cfg` and connection variable. A test holds the tables to the
+ * lists of the installed Ansible. In a row, `*` is a wildcard, and `NAME=VALUE` says that this value is runbook's own behaviour.
+ */
+import type { Json } from '../../plan/step.ts'
+import { type Outcome, reportCopied, reportWithWeight } from '../outcome.ts'
+import { stringifyValue } from './celValue.ts'
+
+/** 'used': converted elsewhere. 'none': named, and without effect on hosts. 'differs': named. 'refused': the task is not converted. */
+type Effect = 'used' | 'none' | 'differs' | 'refused'
+type Row = readonly [effect: Effect, reason: string, names: string]
+
+export interface Decision {
+  readonly effect: Effect
+  readonly reason: string
+}
+
+/** Returns undefined for a name that Ansible does not know. */
+type Decide = (name: string, value?: Json) => Decision | undefined
+
+const OWN_SSH = 'runbook has its own connections, and needs no Python on hosts'
+const OWN_OUTPUT = 'runbook has its own output and logs'
+const OWN_FACTS = 'runbook asks the hosts for the facts that the steps use'
+const ONLY_ANSIBLE = 'it concerns only how Ansible itself works'
+const NO_PLUGINS = 'no plugin is run: a task that needs one is named as not converted'
+const WINDOWS = 'runbook reaches only Linux hosts, over SSH'
+const FATAL = 'a failure stops the run on all hosts anyway'
+const SUDO = 'runbook becomes root by sudo with its own options, and from there any other user'
+const NO_LOG = 'plans and logs show the values of the step, except those given as secret(…)'
+const FORCED = 'after a failure, a restart that is due comes with the next resume or apply'
+const SSH_OPTIONS =
+  'options for ssh belong into ~/.ssh/config, which is read; a host to go through is its `jump`'
+const HOST_KEYS = "host keys are checked: 'hostKeys: accept-new' under 'ssh' accepts unknown ones"
+const PASSWORD = 'name the password, as in password: env:SSH_PASSWORD'
+const SUDO_PASSWORD = 'name the password, as in sudo: password, sudoPassword: env:SUDO_PASSWORD'
+const SHELL = 'commands are run by /bin/sh'
+
+export const decideTaskKeyword = createTable([
+  [
+    'used',
+    '',
+    `action always args async become become_user block changed_when connection delay delegate_facts delegate_to environment
+    failed_when ignore_errors listen local_action loop loop_control name notify poll register remote_user rescue retries run_once
+    tags until vars when`,
+  ],
+  ['none', ONLY_ANSIBLE, 'collections debugger static'],
+  ['none', 'runbook plan always shows differences', 'diff'],
+  ['none', FATAL, 'any_errors_fatal'],
+  ['differs', NO_LOG, 'no_log=false'],
+  ['differs', SUDO, 'become_method=sudo become_exe=sudo'],
+  ['refused', SUDO, 'become_flags'],
+  ['refused', 'such a task changes nothing', 'check_mode=false'],
+  ['refused', "a group has 'mayFail'", 'ignore_unreachable=false'],
+  ['refused', 'write the arguments in each task', 'module_defaults'],
+  ['refused', 'a host has one port', 'port=22'],
+  ['refused', "a group has 'atOnce'", 'throttle=0'],
+  ['refused', "a command has 'timeoutSeconds'", 'timeout=0'],
+])
+
+/** The keywords that only plays have. */
+export const decidePlayKeyword = createTable([
+  [
+    'used',
+    '',
+    'handlers hosts max_fail_percentage order post_tasks pre_tasks roles serial strategy tasks user vars_files',
+  ],
+  ['none', OWN_FACTS, 'fact_path gather_facts gather_subset gather_timeout'],
+  ['none', OWN_SSH, 'accelerate*'],
+  ['differs', FORCED, 'force_handlers=false'],
+  [
+    'differs',
+    'nothing is asked, and no default or hash is applied: give the values with --set',
+    'vars_prompt',
+  ],
+])
+
+/** Settings by `SECTION.KEY`. Those of the section `defaults` have no prefix. */
+export const decideSetting = createTable([
+  [
+    'used',
+    '',
+    `collections_path collections_paths inventory private_key_file remote_port remote_user roles_path
+    privilege_escalation.become privilege_escalation.become_user paramiko_connection.remote_user sudo_become_plugin.user`,
+  ],
+  [
+    'differs',
+    "the import has followed Ansible's default",
+    `ansible_managed hash_behaviour=replace jinja2_native=false jinja2_extensions jinja2.* null_representation private_role_vars=false
+    playbook_vars_root=top precedence error_on_undefined_vars=true error_on_missing_handler=true inject_facts_as_vars=true
+    force_valid_group_names=never yaml_valid_extensions inventory_plugin_yaml.* inventory_ignore_* inventory.ignore_*
+    vars_plugins vars_plugins_enabled url_lookup.*`,
+  ],
+  ['differs', 'all steps run, unless the command line chooses some', 'tags.*'],
+  ['differs', NO_LOG, 'no_log=false'],
+  ['differs', FORCED, 'force_handlers=false'],
+  ['differs', SHELL, 'executable=/bin/sh'],
+  ['differs', "a command has 'timeoutSeconds', by default 600", 'task_timeout=0'],
+  ['differs', HOST_KEYS, 'host_key_checking=true *.host_key_checking=true *.host_key_auto_add=false'],
+  ['differs', PASSWORD, 'ask_pass=false connection_password_file'],
+  ['differs', SUDO_PASSWORD, '*.become_ask_pass=false become_password_file *_become_plugin.password'],
+  ['differs', WINDOWS, 'transport=ssh|smart|paramiko'],
+  [
+    'differs',
+    SSH_OPTIONS,
+    '*.ssh_args *.ssh_common_args *.ssh_extra_args *.ssh_executable *.pkcs11_provider *.proxy_command',
+  ],
+  [
+    'differs',
+    SUDO,
+    'su=false *.become_method=sudo *.become_exe=sudo *.become_flags su_become_plugin.* sudo_become_plugin.*',
+  ],
+  ['none', 'encrypted files are not opened', 'ask_vault_pass vault_*'],
+  ['none', FATAL, 'any_errors_fatal'],
+  ['none', 'runbook itself decides which steps run side by side', 'forks strategy'],
+  ['none', OWN_FACTS, 'fact_* facts_modules gather*'],
+  [
+    'none',
+    WINDOWS,
+    'netconf_connection.* network_group_modules powershell.* runas_become_plugin.* win_* winrm.*',
+  ],
+  [
+    'none',
+    NO_PLUGINS,
+    '*_plugins library module_utils module_ignore_exts old_plugin_cache_clear plugin_filters_cfg',
+  ],
+  [
+    'none',
+    OWN_SSH,
+    `admin_users allow_world_readable_tmpfiles async_dir common_remote_group interpreter_python keep_remote_files
+    module_compression pipelining poll_interval python_module_rlimit_nofile remote_tmp system_tmpdirs timeout
+    use_persistent_connections connection.* paramiko_connection.* persistent_connection.* selinux.* ssh_connection.*
+    *.agnostic_become_prompt *.become_allow_same_user`,
+  ],
+  [
+    'none',
+    OWN_OUTPUT,
+    `*_warning *_warnings bin_ansible_callbacks callback* check_mode_markers colors.* cow* debug diff.* display_* docsite_root_url
+    force_color log_* max_diff_size no_target_syslog nocolor nocows retry_files_* show_* stdout_callback syslog_facility verbos*`,
+  ],
+  [
+    'none',
+    ONLY_ANSIBLE,
+    `allow_unsafe_lookups collections_* duplicate_dict_key enable_task_debugger galaxy* home internal_poll_interval
+    invalid_task_attribute_failed inventory.* inventory_plugin* local_tmp module_args module_name playbook_dir
+    string_conversion_action task_debugger_ignore_errors validate_action_group_metadata vars_host_group_vars.*`,
+  ],
+])
+
+/** Variables that say who runs a task. They are read wherever they are set. Of two names for one thing, the first wins. */
+export const USER_VARIABLES = {
+  login: ['ansible_ssh_user', 'ansible_user'],
+  becomes: ['ansible_become'],
+  user: ['ansible_sudo_user', 'ansible_become_user'],
+} as const
+
+const decideUnprefixed = createTable([
+  [
+    'used',
+    '',
+    `become become_user become_pass become_password connection group_priority host password port private_key_file ssh_host
+    ssh_pass ssh_password ssh_port ssh_private_key_file ssh_user sudo_pass sudo_user user`,
+  ],
+  ['differs', SUDO, 'become_exe=sudo become_flags become_method=sudo su su_* sudo sudo_*'],
+  ['differs', HOST_KEYS, '*host_key_checking=true'],
+  ['differs', SHELL, 'shell_executable=/bin/sh shell_type=sh'],
+  [
+    'differs',
+    SSH_OPTIONS,
+    'paramiko_* ssh_args ssh_common_args ssh_executable ssh_extra_args ssh_pkcs11_provider',
+  ],
+  ['differs', "the import has followed Ansible's default", 'lookup_url_* managed'],
+  ['none', WINDOWS, 'psrp_* runas_* win_* winrm_*'],
+  ['none', OWN_FACTS, 'facts_modules'],
+  ['none', OWN_OUTPUT, 'no_target_syslog'],
+  [
+    'none',
+    OWN_SSH,
+    `admin_users async_dir common_remote_group control_path* interpreter_python_fallback pipelining python_* remote_tmp scp_* sftp_*
+    shell_allow_world_readable_temp ssh_pipelining ssh_retries ssh_timeout ssh_transfer_method ssh_use_tty sshpass_prompt
+    system_tmpdirs timeout`,
+  ],
+])
+
+/** Variables that Ansible itself reads. Those that are 'used' count in the inventory; elsewhere only `USER_VARIABLES` do. */
+export const decideVariable: Decide = (name, value) =>
+  name.startsWith('ansible_') ? decideUnprefixed(name.slice('ansible_'.length), value) : undefined
+
+/** Words a decision for the report. */
+export function reportDecision(subject: string, { effect, reason }: Decision): Outcome {
+  if (effect === 'used') return reportCopied(subject)
+  return effect === 'none'
+    ? reportWithWeight('none', `${subject} is not needed: ${reason}`)
+    : reportWithWeight('differs', `${subject} is left out: ${reason}`)
+}
+
+export function reportAnsibleVariable(
+  name: string,
+  value: Json | undefined,
+  isOfInventory: boolean,
+): Outcome {
+  const decision = decideVariable(name, value) ?? {
+    effect: 'differs',
+    reason: 'runbook does not know this variable',
+  }
+  const isMisplaced = !isOfInventory && decideVariable(name)?.effect === 'used' && !isUserVariable(name)
+  const reason = 'only the inventory says how a host is reached'
+  return reportDecision(`'${name}'`, isMisplaced ? { effect: 'differs', reason } : decision)
+}
+
+export function isUserVariable(name: string): boolean {
+  return Object.values<readonly string[]>(USER_VARIABLES).some(names => names.includes(name))
+}
+
+export function parseBoolean(value: Json | undefined): boolean | undefined {
+  const text = stringifyValue(value)
+  if (/^(true|yes|on|y|t|1)$/i.test(text)) return true
+  return /^(false|no|off|n|f|0)$/i.test(text) ? false : undefined
+}
+
+/** The first row that names a key decides. */
+function createTable(rows: readonly Row[]): Decide {
+  const entries = rows.flatMap(([effect, reason, names]) =>
+    names.split(/\s+/).map(entry => {
+      const [name = '', usual] = entry.split('=')
+      const pattern = new RegExp(`^${name.replaceAll('.', '[.]').replaceAll('*', '.*')}$`)
+      return { pattern, usual: usual?.split('|') ?? [], decision: { effect, reason } }
+    }),
+  )
+  return (name, value) => {
+    const entry = entries.find(({ pattern }) => pattern.test(name))
+    const isUsual = [value, parseBoolean(value)].some(form => entry?.usual.includes(stringifyValue(form)))
+    return isUsual ? { effect: 'used', reason: '' } : entry?.decision
+  }
+}

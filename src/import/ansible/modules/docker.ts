@@ -1,0 +1,104 @@
+import type { ModuleArgs } from '../args.ts'
+import { convertString } from '../strings.ts'
+import {
+  checkedCommandAsUser,
+  type ModuleConverter,
+  type ModuleTable,
+  omitUndefined,
+  shellScript,
+  type TaskContext,
+} from '../task.ts'
+import { UnsupportedError } from '../unsupported.ts'
+import { asList } from '../variables.ts'
+
+/** Converts arguments to the options of Docker's client that have the same names. */
+function readOptions(args: ModuleArgs, texts: readonly string[], flags: readonly string[] = []): string[] {
+  const toOption = (key: string): string => `--${key.replaceAll('_', '-')}`
+  return [
+    ...texts.flatMap(key => [args.text(key) ?? []].flat().flatMap(value => [toOption(key), value])),
+    ...flags.filter(key => args.flag(key) === true).map(toOption),
+  ]
+}
+
+/** Builds the converter of an object that is created if no object has its name. */
+const convertObject =
+  (
+    kind: string,
+    readCreation: (args: ModuleArgs, name: string) => { argv: string[]; stdin?: string },
+  ): ModuleConverter =>
+  (args, task) => {
+    const name = args.requireText('name', `${kind}_name`)
+    const inspect = ['docker', kind, 'inspect', name]
+    const { argv, ...input } = readCreation(args, name)
+    if (args.isStateAbsent())
+      return checkedCommandAsUser(
+        task,
+        ['docker', kind, 'rm', name],
+        shellScript('docker info && ! "$@"', ...inspect),
+      )
+    task.scope.warn(`an existing ${kind} stays as it is, and Ansible may replace one that differs`)
+    const { command } = checkedCommandAsUser(task, ['docker', kind, 'create', ...argv], inspect)
+    return { command: { ...command, ...input } }
+  }
+
+function readData(args: ModuleArgs, name: string): { argv: string[]; stdin?: string } {
+  return { argv: [name, args.text('data_src') ?? '-'], ...omitUndefined({ stdin: args.text('data') }) }
+}
+
+const convertSwarm: ModuleConverter = (args, task) => {
+  args.requireDefaults({ state: 'present' })
+  task.scope.warn('an existing swarm keeps its settings')
+  return checkedCommandAsUser(
+    task,
+    ['docker', 'swarm', 'init', ...readOptions(args, ['advertise_addr', 'listen_addr', 'data_path_addr'])],
+    ['docker', 'node', 'inspect', 'self'],
+  )
+}
+
+function runEveryTime(
+  argv: string[],
+  { user, scope }: TaskContext,
+  stdin?: string,
+): ReturnType<ModuleConverter> {
+  scope.warn("Docker's client does this in every run, so the step always counts as a change")
+  return { command: { argv, ...omitUndefined({ stdin, user }) } }
+}
+
+const convertStack: ModuleConverter = (args, task) => {
+  args.requireDefaults({ state: 'present' })
+  const files = asList(args.take('compose')).flatMap(file => {
+    if (typeof file !== 'string') throw new UnsupportedError("a stack that is written out under 'compose'")
+    return ['--compose-file', convertString(file, task.scope)]
+  })
+  const options = readOptions(args, ['resolve_image'], ['prune', 'with_registry_auth'])
+  return runEveryTime(['docker', 'stack', 'deploy', ...options, ...files, args.requireText('name')], task)
+}
+
+const convertLogin: ModuleConverter = (args, task) => {
+  args.requireDefaults({ state: 'present' })
+  args.ignore('reauthorize')
+  const registry = [args.text('registry_url', 'registry', 'url') ?? []].flat()
+  const argv = [
+    'docker',
+    'login',
+    '--username',
+    args.requireText('username'),
+    '--password-stdin',
+    ...registry,
+  ]
+  return runEveryTime(argv, task, args.requireText('password'))
+}
+
+export const dockerModules: ModuleTable = {
+  docker_config: convertObject('config', readData),
+  docker_login: convertLogin,
+  docker_network: convertObject('network', (args, name) => ({
+    argv: [...readOptions(args, ['driver', 'scope'], ['attachable', 'internal']), name],
+  })),
+  docker_secret: convertObject('secret', readData),
+  docker_stack: convertStack,
+  docker_swarm: convertSwarm,
+  docker_volume: convertObject('volume', (args, name) => ({
+    argv: [...readOptions(args, ['driver']), name],
+  })),
+}

@@ -1,0 +1,34 @@
+import { stringifyValue } from './celValue.ts'
+import type { VariableMap } from './samples.ts'
+import type { Scope } from './scope.ts'
+
+/** The sections of a playbook, each with the signs of a task that does its work by hand. The first that fits counts. */
+const SECTIONS = {
+  ucp: /\/ucp(?![\w/.-]).*\b(install|join|upgrade)\b/,
+  dtr: /\/dtr(?![\w/.-]).*\b(install|join|reconfigure|upgrade)\b/,
+  swarm: /\bdocker\b.*\b(swarm (init|join)|node (promote|update))\b|\bdocker_(swarm|node)"/,
+  stacks: /\bdocker\b.*\bstack (deploy|up)\b|\bdocker_stack"/,
+  docker:
+    /^(?=.*\b(apt|apt-get|dnf|package|yum|zypper)\b)(?!.*\b(absent|removed?|purge|config-manager)\b).*(?<![\w/-])docker(-ce|-ee|-engine|\.io)(?![\w/]|\.repo|-[a-z])|get\.docker\.com/,
+}
+
+export type Section = keyof typeof SECTIONS
+
+/** Returns the section of a playbook that does what this task does, also if the task cannot be converted. */
+export function findSection({ name, when, ...task }: VariableMap, { fields }: Scope): Section | undefined {
+  const layers = [fields.params, fields.vars, ...fields.store.inventory.values(), fields.defaults]
+  const fill = (text: string): string =>
+    text.replaceAll(/\{\{ *(\w+).*?\}\}/g, (_, variable: string) =>
+      stringifyValue(layers.find(layer => Object.hasOwn(layer, variable))?.[variable] ?? 'x'),
+    )
+  const text = fill(fill(JSON.stringify(task)))
+    .replaceAll(/\\[nt]|\s|","/g, ' ')
+    .replaceAll(/ +/g, ' ')
+  return (Object.keys(SECTIONS) as Section[]).find(section => SECTIONS[section].test(text))
+}
+
+export function describeSection(section: Section): string {
+  return section === 'stacks'
+    ? 'the task deploys a stack: runbook has no section for stacks, so it neither compares the services nor waits for them'
+    : `the section '${section}:' does this, and knows when it is done and how to keep the quorum`
+}

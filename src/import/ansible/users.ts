@@ -1,0 +1,68 @@
+import { groupByKey } from '../../plan/collections.ts'
+import type { Json } from '../../plan/step.ts'
+import { createCelTernary, createLiteral, fromPlaybookValue, stringifyValue } from './celValue.ts'
+import { parseBoolean, USER_VARIABLES } from './decisions.ts'
+import type { InheritedContext } from './keywords.ts'
+import { resolveCurrentVariableValue } from './names.ts'
+import type { SampleHost } from './samples.ts'
+import type { Scope } from './scope.ts'
+import { LOGIN_USER } from './task.ts'
+import { UnsupportedError } from './unsupported.ts'
+import { selectHosts } from './vaultOverrides.ts'
+
+/**
+ * Returns the user that runs a task, or undefined for root. As in Ansible, a variable such as `ansible_become` wins over the
+ * keyword, wherever it is set, so the user may differ between hosts.
+ * @param delegate the host that runs the task in place of those of the play
+ */
+export function findTaskUser(inherited: InheritedContext, delegate?: string): string | undefined {
+  const { scope } = inherited
+  const { store, situations } = scope.fields
+  const hosts = store.hosts.filter(host =>
+    delegate === undefined ? situations.some(one => one.host === host) : host.view.name === delegate,
+  )
+  const users = hosts.map(host => {
+    const becomes = parseBoolean(readVariable(USER_VARIABLES.becomes, host, scope)) ?? inherited.becomes
+    const login = findLogin(host, inherited)
+    const isOwnLogin = login === undefined || login === host.view.user
+    if (!isOwnLogin)
+      scope.warn(`Ansible logs in as ${login} here, and runbook as the host's own user, who needs sudo`)
+    const target = becomes
+      ? (readVariable(USER_VARIABLES.user, host, scope) ?? inherited.user ?? 'root')
+      : login
+    const user = becomes || !isOwnLogin ? stringifyValue(target) : LOGIN_USER
+    const isRoot = (target ?? (store.inventory.size > 0 && host.view.user)) === 'root'
+    return { name: host.view.name, user, isRoot }
+  })
+  if (users.every(({ isRoot }) => isRoot)) return undefined
+  const [[usual] = [''], ...others] = groupByKey(users, ({ user }) => user)
+  if (others.length === 0) return usual
+  const choice = others.reduce(
+    (rest, [user, some]) =>
+      createCelTernary(selectHosts(some.map(({ name }) => name)), fromPlaybookValue(user), rest),
+    fromPlaybookValue(usual),
+  )
+  return `\${{ ${choice.cel} }}`
+}
+
+/** Returns the user that Ansible logs in as, or undefined if that is whoever starts it. */
+export function findLogin(host: SampleHost, { scope, login }: InheritedContext): string | undefined {
+  const variable = readVariable(USER_VARIABLES.login, host, scope)
+  return variable === undefined ? login : stringifyValue(variable)
+}
+
+/** Returns the value that the first of these variables has on a host today. */
+function readVariable(names: readonly string[], host: SampleHost, scope: Scope): Json | undefined {
+  for (const name of names) {
+    const isParameter = Object.hasOwn(scope.fields.params, name)
+    const variable = isParameter ? scope.resolve(name) : resolveCurrentVariableValue(name, scope)
+    if (variable === undefined) continue
+    const { cel } = createCelTernary(variable.definedIf ?? 'true', variable, createLiteral(null))
+    const [value, ...others] = scope.with({ situations: [{ host, locals: {} }] }).listValues(cel)
+    if (value === null && others.length === 0) continue
+    if (value === undefined || typeof value === 'object' || others.length > 0)
+      throw new UnsupportedError(`'${name}' is not known yet, so neither is the user that runs the task`)
+    return value
+  }
+  return undefined
+}

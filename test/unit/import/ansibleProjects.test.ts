@@ -1,0 +1,191 @@
+// The things around the tasks. `npm run test:external ansible-projects` compares them with Ansible itself.
+import { describe, expect, it } from 'vitest'
+import { importFiles } from './importFiles.ts'
+
+const HOSTS = '[nodes]\na\nb\nc\n[manager]\nc\na\n[worker]\nb\n[all:vars]\nansible_user=deploy\n'
+
+function importPlay(keys: string, files: object = {}, flags: object = {}) {
+  return importFiles({ 'hosts.ini': HOSTS, 'site.yml': `- { ${keys} }`, ...files }, flags)
+}
+
+/** Lists the commands that tasks become on the host `a`, where they run as root. */
+function listCommands(tasks: string, files: object = {}): readonly string[] {
+  return importPlay(`hosts: a, become: yes, tasks: [${tasks}]`, files).expand().effects
+}
+
+describe('a task runs as', () => {
+  const SETTINGS = { 'ansible.cfg': '[privilege_escalation]\nbecome = True\nbecome_user = app' }
+
+  it.each([
+    ['app app', '', SETTINGS],
+    ['deploy deploy', 'become: no,', SETTINGS],
+    ['deploy deploy', 'become_user: app,', {}],
+    ['root deploy', 'become: yes,', { 'host_vars/a.yml': 'ansible_become: false' }],
+    [
+      'db app',
+      'become_user: app,',
+      { 'group_vars/manager.yml': 'ansible_become: yes', 'host_vars/c.yml': 'ansible_become_user: db' },
+    ],
+    ['root root', 'become: no, vars: { ansible_become: true },', {}],
+    ['ops ops', 'vars: { ansible_user: ops },', {}],
+    [
+      'root root',
+      'remote_user: root,',
+      { 'hosts.ini': '[manager]\nc\na', 'ansible.cfg': '[defaults]\nremote_user=deploy' },
+    ],
+    ['ann ann', 'remote_user: ann,', { 'hosts.ini': '[manager]\nc\na' }],
+  ])('%s with %s %o', (users, keys, files) => {
+    const { effects } = importPlay(
+      `hosts: manager, serial: 1, ${keys} tasks: [{ command: id }]`,
+      files,
+    ).expand()
+    expect(effects.map(effect => /-u (\w+)/.exec(effect)?.[1] ?? 'root').join(' ')).toBe(users)
+  })
+})
+
+describe('a play', () => {
+  it.each([
+    ['c a', 'hosts: manager, serial: 1', ''],
+    ['c', 'hosts: manager', 'run_once: yes'],
+    ['c b', 'hosts: "manager:worker", serial: 2', 'run_once: yes'],
+    ['b', 'hosts: "all:!manager"', ''],
+    ['c', 'hosts: "manager[0]"', ''],
+    ['b c', 'hosts: "nodes[1:]"', ''],
+    ['c b a', 'hosts: all, serial: [1, 1], order: reverse_sorted', ''],
+    ['b', `hosts: "{{ target | default('worker') }}"`, ''],
+  ])('runs on %s with %s %s', (hosts, keys, taskKeys) => {
+    const { effects } = importPlay(`${keys}, tasks: [{ command: id, ${taskKeys} }]`).expand()
+    expect(effects.map(effect => effect[0]).join(' ')).toBe(hosts)
+  })
+
+  it("sees groups by Ansible's names and in its order, also those named like runbook's own roles", () => {
+    const line = "echo {{ groups.manager | join('+') }} {{ group_names | join('+') }}"
+    expect(listCommands(`{ command: "${line}" }`)).toEqual(['a: echo c+a manager+nodes'])
+  })
+
+  it('finds files beside its own playbook, and those of ansible.cfg from the current folder', () => {
+    const files = {
+      'ansible.cfg': '[defaults]\nroles_path = shared\ninventory = hosts.ini',
+      'top/site.yml': '- { import_playbook: sub/one.yml, vars: { y: imported } }',
+      'top/group_vars/all.yml': 'z: top',
+      'top/sub/one.yml': '- { hosts: a, become: yes, vars_files: [x.yml], roles: [app] }',
+      'top/sub/x.yml': 'x: beside',
+      'shared/app/defaults/main.yml': 'z: default',
+      'shared/app/tasks/main.yml': '- { template: { src: lb/main.j2, dest: /x.conf, mode: "0644" } }',
+      'shared/app/templates/lb/main.j2': "{{ x }} {% include 'part.j2' %}",
+      'shared/app/templates/lb/part.j2': '{{ y }} {{ z }}',
+    }
+    const { expand } = importPlay('', files, { file: 'top/site.yml', inventory: undefined })
+    expect(expand().effects).toContain('a: beside imported default')
+  })
+
+  it('that is refused has each of its tasks counted, and so has a block', () => {
+    const { tasks } = importFiles({
+      'site.yml': `- { hosts: localhost, roles: [app, missing], tasks: [{ command: id }, { debug: }] }
+- { hosts: w1, tasks: [{ command: id }, { throttle: 1, block: [{ command: id }, { import_role: { name: other } }] }] }`,
+      'roles/app/tasks/main.yml': '[{ command: id }, { command: id }]',
+      'roles/other/tasks/main.yml': '[{ command: id }, { command: id }]',
+    })
+    expect(tasks).toEqual({ translated: 1, left: 7, unreadFiles: 1 })
+  })
+})
+
+describe('a task', () => {
+  it.each([
+    [
+      String.raw`command: 'docker volume create \ --name one "a \ b"'`,
+      String.raw`docker volume create --name one a \ b`,
+    ],
+    [String.raw`shell: 'docker volume create \ --name one'`, 'sh -c docker volume create --name one'],
+    [`command: "docker top --format '{{ '{{' }}.Names{{ '}}' }}'"`, 'docker top --format {{.Names}}'],
+    [`command: "{% raw %}docker top --format '{{ .ID }}'{% endraw %}"`, 'docker top --format {{ .ID }}'],
+    [
+      'community.docker.docker_network: { name: back, driver: overlay }',
+      'docker network create --driver overlay back',
+    ],
+    [
+      'docker_stack: { name: shop, compose: [/a.yml], prune: yes }',
+      'docker stack deploy --prune --compose-file /a.yml shop',
+    ],
+  ])('%s', (task, command) => {
+    expect(listCommands(`{ ${task} }`)).toEqual([`a: ${command}`])
+  })
+
+  it('keeps its tags, retries, rescue and always', () => {
+    const task =
+      '{ name: Try, command: id, register: r, until: r.rc == 0, retries: "{{ n }}", delay: 10, tags: "b,c" }'
+    const block = `{ name: All, block: [${task}], rescue: [{ name: Undo, command: id }], always: [{ name: End, command: id }] }`
+    expect(importPlay(`hosts: all, tags: a, vars: { n: 60 }, tasks: [${block}]`).steps).toMatchObject([
+      {
+        steps: [{ name: 'Try', tags: ['a', 'b', 'c'], retries: 60, retryDelaySeconds: 10 }],
+        rescue: [{ name: 'Undo', tags: ['a'] }],
+        always: [{ name: 'End' }],
+      },
+    ])
+  })
+
+  it('copies into a folder that is known by its name, and doubts another', () => {
+    const copy = (dest: string) =>
+      importPlay(`hosts: all, tasks: [{ copy: { src: a.conf, dest: ${dest} } }]`, { 'a.conf': '' })
+    expect(copy('/etc/nginx/conf.d').steps).toMatchObject([{ file: { path: '/etc/nginx/conf.d/a.conf' } }])
+    expect(copy('/srv/app').said.join()).toContain("'dest' is taken for a file")
+  })
+
+  it.each([
+    ['ucp', 'shell: "docker run --rm {{ image }} install --admin-password {{ password }}"'],
+    ['dtr', 'command: docker run --rm mirantis/dtr:2.9.0 join --ucp-node b'],
+    ['swarm', 'docker_swarm: { state: join }'],
+  ])('that does the work of %s leads to that section', (section, task) => {
+    const { todos } = importPlay(`hosts: manager, vars: { image: "docker/ucp:3.2.6" }, tasks: [{ ${task} }]`)
+    expect(todos.join('\n')).toMatch(new RegExp(`'${section}:'.*runbook init --from ssh://`))
+  })
+})
+
+describe('a result', () => {
+  const importTasks = (...tasks: readonly string[]) =>
+    importPlay(`hosts: all, become: yes, tasks: [${tasks.join()}]`)
+
+  it('that decides on several steps is read once', () => {
+    const { playbook, steps } = importTasks(
+      '{ name: Folder, command: mkdir /x }',
+      '{ name: Look, command: ls /x, register: r }',
+      `{ when: "r.stdout == ''", block: [{ command: touch /x/a }, { command: touch /x/b }] }`,
+    )
+    expect(steps[1]).toMatchObject({
+      name: 'Look',
+      command: { argv: expect.arrayContaining(['ls']) as unknown },
+    })
+    expect(playbook.facts).toEqual({
+      r_stdout: { argv: ['cat', expect.stringMatching(/stdout$/)], after: 'Look' },
+    })
+  })
+
+  it('of any command is kept if it is used, and the plan still sees what the command deletes', () => {
+    const remove = '{ name: Remove, command: rm -v /srv/x, register: r }'
+    expect(importTasks(remove).steps).toEqual([{ name: 'Remove', command: { argv: ['rm', '-v', '/srv/x'] } }])
+    const { playbook, load } = importTasks(
+      remove,
+      `{ shell: "echo {{ hostvars[groups.manager[0]].r.stdout }}" }`,
+    )
+    expect(playbook.facts).toMatchObject({ r_stdout_c: { host: 'c', after: 'Remove' } })
+    expect(load().findings).toEqual([])
+    expect(load().selectedEntries[0]?.steps[0]?.risk).toBe('irreversible')
+  })
+
+  it('decides whether its own task has failed', () => {
+    const { steps } = importTasks(
+      `{ name: Make, command: make, register: r, failed_when: "'error' in r.stderr" }`,
+    )
+    expect(steps).toMatchObject([{ name: 'Make' }, { when: 'facts.r_stderr.contains("error")' }])
+  })
+
+  it.each([
+    ['command: make', 'file: { path: "/{{ r.stdout }}", state: directory }', 'known only during the run'],
+    ['command: make, no_log: yes', 'shell: "echo {{ r.stdout }}"', 'what an earlier task found'],
+    ['command: docker swarm join-token -q worker', 'shell: "echo {{ r.stdout }}"', 'a secret of the swarm'],
+  ])('of %s is refused in %s', (first, second, why) => {
+    expect(importTasks(`{ ${first}, register: r }`, `{ ${second} }`).left).toEqual([
+      expect.stringContaining(why),
+    ])
+  })
+})
