@@ -79,6 +79,10 @@ export const suites: readonly Suite[] = [
   { id: 'sim/killed-drill', command: 'tsx test/lab/drills/drills.ts killed', env: longLab, needsBuild: true },
 
   { id: 'external/ansible', command: `${bundled} test/external/ansible/compare.ts` },
+  {
+    id: 'external/ansible-projects',
+    command: `${bundled} test/external/ansible/projects/compareProjects.ts`,
+  },
   { id: 'external/ansible-failures', command: 'tsx test/external/ansible/dryRunFailures.ts' },
   { id: 'external/interop', command: 'tsx test/external/interop/interop.ts' },
   { id: 'external/versions', command: 'tsx test/external/versions/versions.ts' },
