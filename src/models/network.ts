@@ -36,15 +36,20 @@ export const simulateNetwork: CommandSimulator = ({ argv }, host, simulation) =>
 
 const UNIT_FILE = /\/systemd\/system\/([^/]+)\.service$/
 const UNIT_DEFAULTS_FILE = /^\/etc\/default\/([^/]+)$/
-const PORT_NUMBER = /(?<=[\s:=])\d{1,5}(?![^\s"])/g
+const SERVER_SETTINGS_FILE = /^\/etc\/(nginx|haproxy)\//
+const PORT_NUMBER = /(?<=[\s:=])\d{1,5}(?![^\s";])/g
 
-/** Guesses which ports the running systemd units listen on, from the numbers in their command lines, as in `httpd -p 80`. */
+/** Guesses which ports the running systemd units listen on, from the numbers in their command lines or settings, as in `httpd -p 80`. */
 function listPortsOfActiveSystemdUnits(host: string, simulation: Simulation): readonly number[] {
   const { services } = getOsState(simulation, host)
   return Object.entries(simulation.hosts[host]?.files ?? {}).flatMap(([path, { content }]) => {
-    const unit = UNIT_FILE.exec(path)?.[1] ?? UNIT_DEFAULTS_FILE.exec(path)?.[1]
+    const unit = (
+      UNIT_FILE.exec(path) ??
+      UNIT_DEFAULTS_FILE.exec(path) ??
+      SERVER_SETTINGS_FILE.exec(path)
+    )?.[1]
     if (unit === undefined || services[unit]?.active !== true) return []
-    const commandLines = content.match(/^(ExecStart|ARGS)=.*$/gm) ?? []
+    const commandLines = content.match(/^((ExecStart|ARGS)=|\s*(listen|bind) ).*$/gm) ?? []
     return commandLines.flatMap(line => line.match(PORT_NUMBER) ?? []).map(Number)
   })
 }

@@ -15,7 +15,7 @@ export interface CustomCommandSimulation {
 const SUCCESS: Exit = { code: 0, stdout: '', stderr: '' }
 const GOAL_NOT_MET: Exit = { code: 1, stdout: '', stderr: 'not yet, on simulated hosts' }
 
-/** Simulates the playbook's own commands. A command that cannot be simulated is assumed to have had its intended effect. */
+/** Simulates the playbook's own commands. A command that cannot be simulated is assumed to have had its intended effect, or to pass if it is waited for. */
 export function simulateCustomCommands(
   plan: Pick<Plan, 'steps'>,
   models: readonly CommandModel[],
@@ -28,7 +28,7 @@ export function simulateCustomCommands(
   const isKnown = (host: string, argv: readonly string[]): boolean =>
     runFirstMatchingSimulator(models, { argv, env: {} }, host, copy) !== undefined
   for (const step of plan.steps) {
-    if (step.kind !== 'step.command') continue
+    if (step.kind !== 'step.command' && step.kind !== 'step.waitFor') continue
     const isModelled = listCommandLines(step).every(argv => isKnown(step.host, argv))
     const unmodelledGoals = step.goal.flatMap(({ host, args, is }) => {
       const words = getProperty(args, 'argv')
@@ -67,7 +67,7 @@ export function simulateCustomCommands(
       }
       const goalCheck = goalChecks.get(key)
       if (goalCheck === undefined) return undefined
-      return now.shared[`own ${goalCheck.step.id}`] === true
+      return goalCheck.step.kind === 'step.waitFor' || now.shared[`own ${goalCheck.step.id}`] === true
         ? { ...SUCCESS, code: goalCheck.exit, stdout: goalCheck.output }
         : GOAL_NOT_MET
     },
