@@ -90,9 +90,10 @@ async function logIn(
     let pinError: Unreachable | undefined
     let hostKey = ''
     let greeting = ''
+    let notice = ''
 
     const attempt = (): ConnectAttempt => ({
-      ...{ host: host.name, where, phase, connectTimeoutSeconds, distrust, unusable, greeting },
+      ...{ host: host.name, where, phase, connectTimeoutSeconds, distrust, unusable, greeting, notice },
       ...{ tried: auth.tried, offered: auth.offered(), wantsMore: auth.wantsMore() },
     })
     const fail = (error: Unreachable): void => {
@@ -114,6 +115,7 @@ async function logIn(
     client.on('handshake', () => {
       if (phase === 'banner') enterPhase('auth')
     })
+    client.on('banner', text => (notice += text))
     client.on('error', error => {
       if (error.level === 'agent' || phase === 'ready') return
       fail(

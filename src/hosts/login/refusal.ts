@@ -19,6 +19,16 @@ export interface ConnectAttempt {
   readonly unusable: readonly string[]
   /** The first bytes that the server sent. */
   readonly greeting?: string
+  /** The text that the server showed during the login. */
+  readonly notice?: string
+}
+
+const MAX_NOTICE_CHARS = 300
+
+/** Quotes the end of the server's notice: PAM's reason, such as the text of /run/nologin, follows any general banner. */
+function quoteNotice({ notice = '' }: Pick<ConnectAttempt, 'notice'>): string {
+  const text = notice.trim().replaceAll(/\s+/g, ' ').slice(-MAX_NOTICE_CHARS)
+  return text === '' ? '' : `; the server said: "${text}"`
 }
 
 export function connectTimeoutError(attempt: ConnectAttempt): Unreachable {
@@ -48,7 +58,10 @@ export function explainConnectError(
     return connectError(`no connection: ${reason}`, CONNECT_HELP.connect)
   }
   if (phase === 'auth')
-    return connectError(`the connection broke during the login: ${error.message}`, CONNECT_HELP.brokenLogin)
+    return connectError(
+      `the connection broke during the login: ${error.message}${quoteNotice(attempt)}`,
+      CONNECT_HELP.brokenLogin,
+    )
   if (/no matching/i.test(error.message))
     return connectError(`no SSH connection: ${error.message}`, CONNECT_HELP.algorithms)
   const wasDropped = /before handshake/.test(error.message) || error.code === 'ECONNRESET'
@@ -70,7 +83,7 @@ export function loginRefusedError(
     ? `the server accepted the first authentication method and requires a second one (${offered.join(', ')})${serverReason}: ${triedMethods}${unusableKeys}`
     : `the login was refused${serverReason}: ${triedMethods}${acceptedMethods}${unusableKeys}`
   const help = wantsMore ? CONNECT_HELP.secondWay : CONNECT_HELP.auth
-  return new Unreachable(host, 'auth', `${where}: ${problem}`, help)
+  return new Unreachable(host, 'auth', `${where}: ${problem}${quoteNotice(attempt)}`, help)
 }
 
 export function droppedBeforeBannerError(host: string, hostLabel: string, serverText?: string): Unreachable {

@@ -107,6 +107,13 @@ test('a banner is no trouble', async () => {
   expect((await made.probe([{ argv: ['x'], env: {} }], { timeoutMs: 5000 }))[0]?.code).toBe(0)
 })
 
+test('a refused login quotes what the server said', async () => {
+  const served = await serve(toyHost(), { banner: 'Still starting up.\n' })
+  await expect(session(served, { privateKeys: [(await serve(toyHost())).clientKey] })).rejects.toThrow(
+    'the server said: "Still starting up."',
+  )
+})
+
 test('sudo with a password: right, wrong, and never asked for more than once', async () => {
   const asRoot: Host = { ...toy, sudo: { secret: 'env:right' } }
   const served = await serve(toyHost(), { sudoPassword: 'right' }, asRoot)
