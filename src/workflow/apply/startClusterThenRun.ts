@@ -1,16 +1,51 @@
 import { exits } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import type { Product } from '../../compile/product.ts'
 import { findBalancersToStart } from '../../diagnosis/balancer.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { findEnginesToStart } from '../../diagnosis/sleepingCluster.ts'
+import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
+import { sortByDependencies } from '../../plan/order.ts'
+import { products } from '../../procedures/catalog/products.ts'
+import { findReachable } from '../../procedures/ownSteps/place.ts'
 import { loginLoss } from '../../procedures/recover/loginLoss.ts'
 import { powerCut } from '../../procedures/recover/powerCut.ts'
 import type { Recipe } from '../../procedures/recover/recipe.ts'
+import { listStepEntries } from '../../steps/entries.ts'
 import type { Survey } from '../survey/survey.ts'
 import { planAndRun, type PlanRequest, type RunArgs } from './planAndRun.ts'
 
 /** Most plans that only start. Just running managers can tell whether the swarm counts on a stopped one that has left the playbook. */
 const MOST_STARTS = 2
+
+/**
+ * Brings back those of the playbook's own steps that come before the start of an engine on their host, since it may not start
+ * without them. All others, and their findings, wait for the second plan: only a running cluster shows whom they interrupt.
+ */
+function addStepsBeforeEngines(product: Product): Product {
+  const ofApply = products.find(other => other.name === product.name) ?? product
+  const { place } = ofApply
+  if (place === undefined) return product
+  return {
+    ...product,
+    wanted: ({ steps = [] }) => listStepEntries(steps).some(({ spec }) => spec.before !== undefined),
+    listPlanningQueries: topology => ofApply.listPlanningQueries(topology),
+    place(context, stepsByProduct) {
+      const steps = sortByDependencies(place(context, stepsByProduct))
+      const builtIn = new Set(stepsByProduct.flatMap(one => one.steps.map(({ id }) => id)))
+      const starts = steps.filter(({ kind }) => kind === 'docker.start')
+      const needs = new Map(steps.map(step => [step.id, step.needs]))
+      const earlier = findReachable(
+        starts.map(({ id }) => id),
+        id => needs.get(id) ?? [],
+      )
+      return filterStepsKeepingDependencies(
+        steps,
+        ({ id, host }) => builtIn.has(id) || (earlier.has(id) && starts.some(start => start.host === host)),
+      )
+    },
+  }
+}
 
 /** Returns the recipe that must start the cluster before the plan of `apply` can be trusted, if any. */
 export function chooseStarter(look: RecoveryContext): Recipe | undefined {
@@ -19,7 +54,8 @@ export function chooseStarter(look: RecoveryContext): Recipe | undefined {
     powerCut,
     ...(findBalancersToStart(look.topology, look.facts).length > 0 ? [loginLoss] : []),
   ]
-  return starters.find(recipe => recipe.applies(look).length === 0)
+  const starter = starters.find(recipe => recipe.applies(look).length === 0)
+  return starter && { ...starter, products: lost => starter.products(lost).map(addStepsBeforeEngines) }
 }
 
 /** Plans and runs a request, and returns the exit code. If the cluster is stopped, first runs a separate plan to start it. */
