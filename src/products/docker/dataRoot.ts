@@ -1,0 +1,45 @@
+import { scriptCommand } from '../../os/scriptCall.ts'
+import { type Fact, factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+
+/** Shell code that sets `$root` to the engine's data folder, without asking the engine. */
+export const SET_DATA_ROOT = `root=$({ cat /etc/docker/daemon.json; systemctl cat docker; } 2>/dev/null |
+  sed -n 's/.*"data-root" *: *"\\([^"]*\\)".*/\\1/p; s/^ExecStart=.*--data-root[= ]\\([^ ]*\\).*/\\1/p' | head -n 1)
+root=\${root:-/var/lib/docker}`
+
+export const ROOM_SCRIPT_NAME = 'runbook-docker-room'
+
+/** Prints the block size, the free blocks, all and free inodes, and the folder. A file system without a limit has 0 inodes. */
+const ROOM_SCRIPT = `${SET_DATA_ROOT}
+stat -f -c '%S %a %c %d %n' "$root"`
+
+/** Free disk space below which a disk counts as full, because databases and logs can no longer write. */
+export const DISK_FULL_MB = 200
+const MIN_FREE_INODES = 1_000
+
+export const dataRootFact: Fact<{
+  readonly path: string
+  readonly freeMb: number
+  readonly freeInodes?: number
+}> = {
+  name: 'docker.room',
+  about:
+    "The engine's data folder, and the room on its disk: {path, freeMb, freeInodes?}. Used only by `status`.",
+  scope: 'host',
+  volatile: true,
+  probe: () => scriptCommand(ROOM_SCRIPT, ROOM_SCRIPT_NAME, []),
+  parse({ code, stdout }) {
+    const [, size, blocks, inodes, freeInodes, path] = /^(\d+) (\d+) (\d+) (\d+) (.+)\n$/.exec(stdout) ?? []
+    if (code !== 0 || path === undefined) return undefined
+    const freeMb = Math.floor((Number(size) * Number(blocks)) / 2 ** 20)
+    return { path, freeMb, ...(inodes !== '0' && { freeInodes: Number(freeInodes) }) }
+  },
+}
+
+export function describeFullDataRoot(host: HostName, facts: Facts): string | undefined {
+  const room = lookUpAnswer(factQuery(dataRootFact, host), facts)
+  if (!room) return undefined
+  const { path, freeMb, freeInodes = Infinity } = room
+  if (freeMb >= DISK_FULL_MB && freeInodes >= MIN_FREE_INODES) return undefined
+  return `the disk of ${path} is full: ${freeMb < DISK_FULL_MB ? `${freeMb} MB` : `${freeInodes} inodes`} free`
+}
