@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { getOsState, type OsState } from '../os/bareHost.ts'
 import { exit, exitWithLines } from '../os/exit.ts'
+import { START_SCRIPT_NAME } from '../os/unitScripts.ts'
 import type { Exit } from '../plan/fact.ts'
 import type { Simulation, CommandModel } from '../twin/simulation.ts'
 import { simulateEngineStop } from './state/docker.ts'
@@ -9,7 +10,7 @@ import { simulateEngineStop } from './state/docker.ts'
 const SIMULATION_START_MS = 1_704_067_200_000
 
 /** Simulates operating system commands: fact probes, package managers, systemctl and directory creation. */
-export const osModel: CommandModel = (line, host, simulation) => {
+export const osModel: CommandModel = (line, host, simulation, within) => {
   const [program, ...args] = line.argv
   const os = getOsState(simulation, host)
   const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
@@ -18,6 +19,7 @@ export const osModel: CommandModel = (line, host, simulation) => {
   if (scriptName === 'runbook-os-packaging') return exit(0, `${os.packaging ?? ''}end\n`)
   if (scriptName === 'runbook-os-firewall') return exit(0, `${os.firewallRules ?? ''}end\n`)
   const scriptArg = args[3] ?? ''
+  if (scriptName === START_SCRIPT_NAME) return within?.({ ...line, argv: ['systemctl', 'start', scriptArg] })
   if (scriptName === 'runbook-os-file') return simulateStat(simulation, host, scriptArg)
   if (scriptName === 'runbook-os-audit') {
     const simulatedHost = simulation.hosts[host]

@@ -1,6 +1,7 @@
 import { getOsState } from '../../os/bareHost.ts'
 import { exit, exitWithLines } from '../../os/exit.ts'
 import type { Exit } from '../../plan/fact.ts'
+import { ROOM_SCRIPT_NAME } from '../../products/docker/dataRoot.ts'
 import { INSTALL_SCRIPT_NAME } from '../../products/docker/packages.ts'
 import type { Simulation, CommandModel, PendingCommand } from '../../twin/simulation.ts'
 import {
@@ -68,6 +69,8 @@ const simulateDockerScript: CommandModel = ({ argv, env, stdin }, host, simulati
     return result && unlockSwarmAfterCommand(result, stdin ?? '', host, simulation)
   }
   if (scriptName === 'runbook-docker-asleep') return simulateReadDockerDataFolder(simulation, host)
+  if (scriptName === ROOM_SCRIPT_NAME)
+    return exit(0, `${2 ** 20} ${getOsState(simulation, host).freeDiskMb} 0 0 /var/lib/docker\n`)
   if (scriptName === INSTALL_SCRIPT_NAME) return simulatePackageInstall(args, host, simulation, runNested)
   if (scriptName === 'runbook-docker-halt') return simulateStopDockerScript(host, simulation)
   if (getEngineVersion(simulation, host) === undefined) return commandNotFound('docker')
