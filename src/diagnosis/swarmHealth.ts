@@ -4,6 +4,7 @@ import { lookUpAnswer, type Facts } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import { compareVersions } from '../plan/version.ts'
 import type { Topology } from '../playbook/topology.ts'
+import { describeFullDataRoot } from '../products/docker/dataRoot.ts'
 import { engineQuery } from '../products/docker/engineState.ts'
 import { classifyNodeState } from '../products/docker/nodeState.ts'
 import { getHalt, diagnoseHost } from './hosts.ts'
@@ -24,11 +25,19 @@ export function collectEngineVersions(
 /** Reports the health of the Docker Engines. With UCP, the report also covers the swarm. */
 export function assessDockerHealth(topology: Topology, facts: Facts): ProductHealth {
   const verdict = topology.swarm ? assessEngines(topology, facts) : assessSwarm(topology, facts)
-  return { product: 'Docker Engine', ...collectEngineVersions(topology, facts), ...verdict }
+  const full = topology.docker.hosts.filter(host => describeFullDataRoot(host, facts) !== undefined)
+  const recipe = `make room on ${full.join(', ')}: \`docker system df\` there says what fills the disk`
+  return {
+    product: 'Docker Engine',
+    ...collectEngineVersions(topology, facts),
+    ...(verdict.state === 'healthy' && full.length > 0 ? { ...DEGRADED, recipe } : verdict),
+  }
 }
 
 function assessEngines(topology: Topology, facts: Facts): Verdict {
   const engines = topology.docker.hosts.map(host => lookUpAnswer(engineQuery(topology, host), facts))
+  if (engines.some(engine => engine?.running === false))
+    return { ...DEGRADED, recipe: 'run apply to start Docker Engine where it is stopped' }
   return engines.includes(undefined) ? UNKNOWN_HEALTH : engines.includes(null) ? NOT_INSTALLED : HEALTHY
 }
 
@@ -85,6 +94,7 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
 }
 
 const HEALTHY = { state: 'healthy', verdict: ['healthy'] } as const
+const DEGRADED = { state: 'degraded', verdict: ['degraded'] } as const
 const QUORUM_LOST = { state: 'lost', verdict: ['lost majority'] } as const
 const NOT_INSTALLED = { state: 'absent', verdict: ['not installed'] } as const
 const UNKNOWN_HEALTH = { state: 'unknown', verdict: ['could not tell'] } as const

@@ -4,9 +4,10 @@ import { isEngineStopped } from '../../diagnosis/hosts.ts'
 import { getSwarmQuorums } from '../../diagnosis/quorums.ts'
 import { assessDockerHealth } from '../../diagnosis/swarmHealth.ts'
 import { dockerModel } from '../../models/docker/model.ts'
-import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import type { HostName } from '../../plan/step.ts'
+import { lookUpAnswer, type Facts, factQuery } from '../../plan/fact.ts'
+import type { HostName, FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { dataRootFact, describeFullDataRoot } from '../../products/docker/dataRoot.ts'
 import { engineRunningCheck } from '../../products/docker/engine.ts'
 import { engineQuery, listDockerPreflightQueries } from '../../products/docker/engineState.ts'
 import { dockerFacts } from '../../products/docker/facts.ts'
@@ -34,6 +35,7 @@ export const docker: Product = {
     swarmObjectsFact,
     unlockKeyFact,
     stoppedEngineFact,
+    dataRootFact,
   ],
   listPlanningQueries: topology => [
     ...listDockerPreflightQueries(topology),
@@ -45,6 +47,8 @@ export const docker: Product = {
   healthy: topology => topology.docker.hosts.map(host => engineRunningCheck(topology.docker, host)),
   status: (topology, facts) => topology.docker.hosts.map(host => buildEngineStatusRow(topology, facts, host)),
   health: assessDockerHealth,
+  listStatusQueries: listDataRootQueries,
+  listExpectedStatusQueries: listDataRootQueries,
   rules: checkDockerSpec,
   findings: (topology, facts) => [
     ...checkEngines(topology, facts),
@@ -63,8 +67,21 @@ function buildEngineStatusRow(topology: Topology, facts: Facts, host: HostName):
   const engine = lookUpAnswer(engineQuery(topology, host), facts)
   if (engine === undefined) return { ...row, state: 'unknown', detail: 'could not be determined' }
   if (engine === null) return { ...row, state: 'absent', detail: 'not installed' }
-  const isStopped = isEngineStopped(facts, host)
-  if (!isStopped && engine.asWanted) return { ...row, state: 'ok', detail: engine.version }
-  const problem = isStopped ? 'not running' : `wanted ${topology.docker.version}`
-  return { ...row, state: 'degraded', detail: `${engine.version}, ${problem}` }
+  const problems = [
+    ...(isEngineStopped(facts, host)
+      ? ['not running']
+      : engine.asWanted
+        ? []
+        : [`wanted ${topology.docker.version}`]),
+    describeFullDataRoot(host, facts) ?? [],
+  ].flat()
+  return {
+    ...row,
+    state: problems.length === 0 ? 'ok' : 'degraded',
+    detail: [engine.version, ...problems].join(', '),
+  }
+}
+
+function listDataRootQueries(topology: Topology): readonly FactRef[] {
+  return topology.docker.hosts.map(host => factQuery(dataRootFact, host))
 }

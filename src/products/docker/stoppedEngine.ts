@@ -2,11 +2,10 @@ import { usedHosts } from '../../compile/usedHosts.ts'
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { SET_DATA_ROOT } from './dataRoot.ts'
 
 /** Reads swarm membership and the UCP and DTR containers from the data folder of a stopped Docker Engine. */
-export const READ_DATA_FOLDER_SCRIPT = `root=$({ cat /etc/docker/daemon.json; systemctl cat docker; } 2>/dev/null |
-  sed -n 's/.*"data-root" *: *"\\([^"]*\\)".*/\\1/p; s/^ExecStart=.*--data-root[= ]\\([^ ]*\\).*/\\1/p' | head -n 1)
-root=\${root:-/var/lib/docker}
+export const READ_DATA_FOLDER_SCRIPT = `${SET_DATA_ROOT}
 if [ ! -r "$root/containers" ]; then
   [ ! -e "$root" ] || [ -z "$(ls -A "$root" 2>&1)" ] || echo unreadable
   echo end; exit 0

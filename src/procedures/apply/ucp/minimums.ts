@@ -3,6 +3,7 @@ import { machineQuery } from '../../../os/facts.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology, UcpSpec } from '../../../playbook/topology.ts'
+import { DISK_FULL_MB } from '../../../products/docker/dataRoot.ts'
 import { dtrReplicaQuery } from '../../../products/dtr/queries.ts'
 import { getUcpVersion } from '../../../products/ucp/facts.ts'
 import { freeDataMb } from '../os/findings.ts'
@@ -23,8 +24,6 @@ const DTR_MIN_MEMORY_GB = 8
 
 /** Free disk space (MB) below which a manager's kubelet evicts pods and a worker cannot pull images. */
 const MIN_FREE_DISK_MB = { manager: 4_096, worker: 500 } as const
-/** Free disk space below which a disk counts as full, because databases and logs can no longer write. */
-const DISK_FULL_MB = 200
 
 /** Reports new hosts below UCP's minimum requirements and existing nodes that are low on disk space. */
 export function checkHostResources({ dtr }: Topology, ucp: UcpSpec, facts: Facts): readonly Finding[] {
