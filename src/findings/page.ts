@@ -40,6 +40,8 @@ export type Meaning =
   | 'failsOnOneHost'
   /** The keys or values of a step's action are wrong. */
   | 'invalidAction'
+  /** The finding rests on files, units or packages that simulated hosts do not know. */
+  | 'realHostsOnly'
   /** A step is left out of this plan, and may be in another. */
   | 'skippedStep'
 

@@ -1,6 +1,7 @@
 import { backupsPages } from './backups.ts'
 import { balancerPages } from './balancer.ts'
 import { balancerRulesPages } from './balancerRules.ts'
+import { caveatPages } from './caveats.ts'
 import { clusterPages } from './cluster.ts'
 import { clusterRulesPages } from './clusterRules.ts'
 import { drillsPages } from './drills.ts'
@@ -34,6 +35,7 @@ export const hostPages = {
   ...openRegistryPages,
   ...balancerPages,
   ...backupsPages,
+  ...caveatPages,
   ...recoveryPages,
 }
 

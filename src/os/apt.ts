@@ -1,11 +1,12 @@
 /**
  * Defines the shell function `apt`, which runs apt-get and retries for two minutes while another process holds a lock.
  * The option `DPkg::Lock::Timeout` is not enough: it misses the lock on the package lists, and old releases ignore it.
+ * needrestart is suspended, since it would restart services that the plan does not name.
  */
 export const APT = `apt() {
   tries=0
   while :; do
-    said=$(LC_ALL=C apt-get -o DPkg::Lock::Timeout=120 "$@" 2>&1 >&3)
+    said=$(LC_ALL=C NEEDRESTART_SUSPEND=\${NEEDRESTART_SUSPEND-1} apt-get -o DPkg::Lock::Timeout=120 "$@" 2>&1 >&3)
     code=$?
     [ -z "$said" ] || printf '%s\\n' "$said" >&2
     case $code$said in 100*'Could not get lock'*) tries=$((tries + 1)) ;; *) return "$code" ;; esac
@@ -13,6 +14,9 @@ export const APT = `apt() {
     sleep 5
   done
 } 3>&1`
+
+/** The environment in which `apt` lets needrestart do what the host's settings say. */
+export const WITH_NEEDRESTART = { NEEDRESTART_SUSPEND: '' }
 
 export const aptScript = `${APT}
 apt "$@"`

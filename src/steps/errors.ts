@@ -40,8 +40,11 @@ export class UndecidedError extends Error {
   override readonly name = 'UndecidedError'
   /** The host query that would provide the missing value. Defaults to the query for the machine's details. */
   readonly missingQuery: FactRef | undefined
-  constructor(message: string, ask?: FactRef) {
+  /** Advice, if the host has said why it cannot answer. */
+  readonly help: string | undefined
+  constructor(message: string, ask?: FactRef, help?: string) {
     super(message)
+    this.help = help
     this.missingQuery = ask
   }
 }

@@ -100,9 +100,10 @@ function listInterruptedServices(
   return groupBy(interrupting, ({ entry, service }) => service ?? entry.numbers).map(group => {
     const [{ entry, service }] = group
     const steps = group.flatMap(member => member.entry.steps)
+    const members = [...new Set(steps.flatMap(({ interrupts = [] }) => interrupts))].join('; ')
     const text =
       service === undefined
-        ? formatStepGroupWithHosts(report, entry)
+        ? formatStepGroupWithHosts(report, entry) + (members && `: ${members}`)
         : `${service} (${formatStepRefs(report, steps)})`
     return { severity: 'warning', label: 'interrupts', text }
   })

@@ -5,8 +5,9 @@ import type { StepDescriber } from '../../plan/kind.ts'
 import { inferHandlerVerb, PENDING_MARKERS_FACT, stripHandlerBookkeeping } from '../../plan/markers.ts'
 import type { Check, Command, Json, Step } from '../../plan/step.ts'
 import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
+import { upgradesFact } from '../../steps/kinds/availableUpgrades.ts'
 import { commandFact } from '../../steps/kinds/command.ts'
-import { upgradesFact, versionsFact } from '../../steps/kinds/upgrade.ts'
+import { versionsFact } from '../../steps/kinds/upgrade.ts'
 import { VALIDATE_SCRIPT_NAME } from '../../steps/kinds/validatedWrite.ts'
 import { conditionFact } from '../../steps/language/runtimeCondition.ts'
 import { describeKnownCheck, describePackageUpgrades } from './describeChecks.ts'
@@ -81,8 +82,9 @@ export function describeGoal(step: Step, facts: Facts, diffedPaths: ReadonlySet<
   if (['step.command', 'step.pause', 'steps.drain'].includes(step.kind)) return []
   const checks = step.goal.filter(({ fact }) => !UNDESCRIBED_FACTS.includes(fact))
   const unmet = checks.filter(check => !checkHolds(check, facts))
+  const upgrades = describePackageUpgrades(step)
   const subjectsByState = new Map<string, Set<string>>()
-  for (const check of unmet.length > 0 || isTriggeredByChange(step) ? unmet : checks) {
+  for (const check of unmet.length + upgrades.length > 0 || isTriggeredByChange(step) ? unmet : checks) {
     const isShownAsDiff = PATH_FACTS.includes(check.fact) && diffedPaths.has(getSubjectName(check))
     const state = describeWantedState(check, facts.get(factKey(check)), isShownAsDiff)
     if (state === '') continue
@@ -95,7 +97,7 @@ export function describeGoal(step: Step, facts: Facts, diffedPaths: ReadonlySet<
       const [noun = '', state = ''] = key.split('\0')
       return `${`${noun} ${[...names].join(', ')}`.trim()}: ${state}`
     }),
-    ...describePackageUpgrades(step),
+    ...upgrades,
     ...(step.kind === 'step.download' ? listUrls(step).map(url => `from ${hideUrlPasswords(url)}`) : []),
   ]
 }

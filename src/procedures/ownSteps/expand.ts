@@ -83,6 +83,8 @@ export interface ExpandedEntry extends StepEntry {
   readonly steps: readonly Step[]
   /** What each step does to units and packages, if anything. */
   readonly disruptions?: ReadonlyMap<StepId, readonly Disruption[]>
+  /** The action of each step that could be built. It differs between hosts if an expression gives all its keys. */
+  readonly actions?: ReadonlyMap<StepId, ActionSpec>
 }
 
 export interface Expansion {
@@ -97,6 +99,7 @@ interface UndecidedStep extends Pick<StepEntry, 'path'> {
   readonly host: HostName
   readonly asked: HostName
   readonly why: string
+  readonly help: string | undefined
 }
 
 const languageCache = new WeakMap<object, ExpressionLanguage>()
@@ -152,10 +155,10 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
   const reportUndecided = (
     path: KeyPath,
     host: HostName,
-    { message, missingQuery }: UndecidedError,
+    { message, missingQuery, help }: UndecidedError,
   ): void => {
     if (isLocationInSelectedSteps(path, host, topology))
-      undecided.push({ path, host, asked: missingQuery?.host ?? host, why: message })
+      undecided.push({ path, host, asked: missingQuery?.host ?? host, why: message, help })
   }
   const pathOf = (host: HostName, name: string): KeyPath => [
     ...(Object.hasOwn(topology.hostVars?.[host] ?? {}, name) ? ['hosts', host] : []),
@@ -198,7 +201,12 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
     const disruptions = new Map(
       built.flatMap(({ step, draft }) => (draft.disruptions?.length ? [[step.id, draft.disruptions]] : [])),
     )
-    return { ...entry, name, items, slug, steps: built.map(({ step }) => step), disruptions }
+    const actions = new Map(
+      built.flatMap(({ step, action }) =>
+        step.goal[0]?.fact === decidedFact.name ? [] : [[step.id, action]],
+      ),
+    )
+    return { ...entry, name, items, slug, steps: built.map(({ step }) => step), disruptions, actions }
   }
   // Steps that delete extra files from a folder are expanded last, because they must know which files the others create.
   const withoutPrune = new Map(
@@ -300,7 +308,7 @@ function buildHostStep(
   scope: Scope,
   language: ExpressionLanguage,
   onUndecided: (error: UndecidedError) => void,
-): readonly { readonly step: Step; readonly draft: StepDraft }[] {
+): readonly { readonly step: Step; readonly draft: StepDraft; readonly action: ActionSpec }[] {
   const { host, slug } = site
   const { spec, groups } = entry
   const read = createValueReader(language, scope)
@@ -343,10 +351,10 @@ function buildHostStep(
     draftUndecidedStep(context, action, entry, topology, language, decidingQuery)
   const baseStep = assembleStep(entry, name, action, { host, slug }, draft, topology)
   const step = runtimeConditions.length === 0 ? baseStep : addRuntimeConditions(baseStep, runtimeConditions)
-  if (undecidedConditions.length === 0) return [{ step, draft }]
+  if (undecidedConditions.length === 0) return [{ step, draft, action }]
   const given = { condition: undecidedConditions.join(' && '), ask: missingQuery ?? machineQuery(host) }
   const requires = [buildAlwaysFailingCheck(host, slug, null), ...step.requires]
-  return [{ step: { ...step, requires, given }, draft }]
+  return [{ step: { ...step, requires, given }, draft, action }]
 }
 
 /**

@@ -5,6 +5,7 @@
 import type { Member } from '../../compile/member.ts'
 import type { Product } from '../../compile/product.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
+import { buildStartOp } from '../../os/unitScripts.ts'
 import { updateFactsAsIfChecksPass } from '../../plan/assumeChecks.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
@@ -13,12 +14,11 @@ import { groupByKey } from '../../plan/collections.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import { sortByDependencies } from '../../plan/order.ts'
-import { forecastPlan } from '../../plan/preview.ts'
 import type { Check, Op, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { buildReviveOp } from '../../steps/kinds/restart.ts'
 import type { ExpandedEntry } from './expand.ts'
 import { findOutages, type Outage, type Surroundings } from './outages.ts'
+import { listPendingSteps } from './pendingSteps.ts'
 import { findReachable, type Placement } from './place.ts'
 
 const PEERS_SECONDS = 300
@@ -44,7 +44,7 @@ export function takeMembersDownOneAtATime(
     findReachable([id], later => byId.get(later)?.needs ?? [])
   const sorted = sortByDependencies(steps)
   const surroundingsByPlace = new Map<string, Surroundings>()
-  let idleSteps: ReadonlySet<StepId> | undefined
+  let pendingIds: ReadonlySet<StepId> | undefined
   const outages = findOutages(
     sorted.flatMap(step => {
       const entry = entries.get(step.id)
@@ -59,19 +59,25 @@ export function takeMembersDownOneAtATime(
             products,
           )
         })
-      const mayRun = (): boolean => !(idleSteps ??= listIdleSteps(sorted, topology, facts)).has(step.id)
+      const mayRun = (): boolean =>
+        (pendingIds ??= new Set(listPendingSteps(sorted, topology, facts).map(({ id }) => id))).has(step.id)
       return [{ step, disruptions: entry.disruptions?.get(step.id) ?? [], surroundings, mayRun }]
     }),
   )
-  for (const { causes, members } of outages) {
-    const during = dropDuplicates([...members].flatMap(({ down = [] }) => down))
-    for (const { id } of causes)
-      update(id, ({ risk }) => ({ during, risk: risk === 'none' ? 'interrupts' : risk }))
-  }
   const ofGroups = outages.filter(({ members }) => [...members].some(({ group }) => group !== undefined))
   const overlaps = chainOutages(ofGroups, listAncestors, (id, need) => {
     update(id, ({ needs }) => ({ needs: [...needs, need] }))
   })
+  for (const outage of outages) {
+    const members = [...outage.members]
+    const during = dropDuplicates(members.flatMap(({ down = [] }) => down))
+    const pace = overlaps.get(outage)?.length === 0 && outage.last ? ', one at a time' : ''
+    const interrupts = dropDuplicates(
+      members.map(({ group, livesOn }) => (group ? group.name + pace : `what runs on ${livesOn.unit}`)),
+    )
+    for (const { id } of outage.causes)
+      update(id, ({ risk }) => ({ during, interrupts, risk: risk === 'none' ? 'interrupts' : risk }))
+  }
   // A playbook that drains hosts, by `drain` or by commands on the balancers, decides itself when they get clients again.
   const commandHosts = new Set(steps.filter(({ kind }) => kind === 'step.command').map(({ host }) => host))
   const findings = ofGroups.flatMap(outage => {
@@ -106,12 +112,6 @@ function predictSurroundings(
   )
   const members = products.flatMap(product => product.listMembers?.(topology, expected) ?? [])
   return { expected, membersByHost: groupByKey(members, ({ host }) => host) }
-}
-
-function listIdleSteps(steps: readonly Step[], { name, hosts }: Topology, facts: Facts): ReadonlySet<StepId> {
-  const from = { playbook: '', facts: '' }
-  const forecasts = forecastPlan({ format: 'runbook.plan/1', name, from, hosts, quorums: [], steps }, facts)
-  return new Set(forecasts.filter(({ will }) => will === 'hold').map(({ step }) => step))
 }
 
 /**
@@ -209,7 +209,7 @@ function addReturn(
     .filter(check => checkHolds(check, surroundings.expected))
   // The rollback of a restart leaves a stopped unit stopped. A member that the run has made fail must come back, though.
   const units = kind === 'step.service' ? dropDuplicates([...members].map(({ livesOn }) => livesOn.unit)) : []
-  const starts = units.map(buildReviveOp)
+  const starts = units.map(unit => buildStartOp(unit, 300))
   return {
     ...(id !== first.id && up.length > 0 && { afterwards: dropDuplicates(up) }),
     ...(waits.length > 0 && {

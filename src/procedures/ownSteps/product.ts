@@ -3,7 +3,7 @@
  * 1. `stepKind.ts` defines what a kind of step provides. `sysctl.ts` is a short example, and `kindTable.ts` lists all kinds.
  * 2. `expand.ts` turns each playbook entry into one step per host and loop item.
  * 3. `place.ts` orders those steps among the built-in steps, and `oneAtATime.ts` keeps their outages apart.
- * 4. `rules.ts` reports errors in the playbook, and `pages.ts` explains them.
+ * 4. `rules.ts` reports errors in the playbook, and `caveats.ts` what the kinds foresee on the hosts.
  */
 import { buildProductSteps } from '../../compile/compile.ts'
 import type { Product, ProductSteps } from '../../compile/product.ts'
@@ -13,6 +13,7 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { playbookStepFacts, playbookStepKindPages } from '../../steps/kinds/kindTable.ts'
 import { hasStepTools } from '../../steps/language/interpreters.ts'
+import { listCaveatQueries, reportCaveats } from './caveats.ts'
 import { decidedFact, listQueriesNeededToBuildSteps, expandSteps } from './expand.ts'
 import { linkRuntimeFacts } from './knownAfter.ts'
 import { takeMembersDownOneAtATime } from './oneAtATime.ts'
@@ -36,6 +37,7 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
     listPlanningQueries: topology => [
       ...listQueriesNeededToBuildSteps(topology),
       ...listPendingHandlerQueries(topology),
+      ...listCaveatQueries(topology),
     ],
     plays: { converge: () => [] },
     quorums: () => [],
@@ -45,11 +47,15 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
       ...validatePlaybookSteps(topology),
       ...(hasStepTools() ? findStepOrderingErrors(topology, placeSteps) : []),
     ],
-    findings: (topology, facts) => [
-      ...checkStepsAgainstFacts(topology, facts),
-      ...(topology.only === undefined ? reportOrphanedMarkers(topology, facts) : []),
-      ...selectFindingsOfThisPlan(placeSteps(topology, facts)),
-    ],
+    findings(topology, facts) {
+      const placement = placeSteps(topology, facts)
+      return [
+        ...checkStepsAgainstFacts(topology, facts),
+        ...(topology.only === undefined ? reportOrphanedMarkers(topology, facts) : []),
+        ...selectFindingsOfThisPlan(placement),
+        ...reportCaveats(topology, facts, placement.steps),
+      ]
+    },
     kinds: playbookStepKindPages,
     model: simulatePlaybookCommand,
     place: ({ topology, facts }, stepsByProduct) => [

@@ -38,7 +38,7 @@ import {
   type Expansion,
   expandSteps,
 } from './expand.ts'
-import { findInactiveFirewalls } from './inactiveFirewalls.ts'
+import { findInactiveFirewalls } from './firewalls.ts'
 import { findLineConflicts } from './lineConflicts.ts'
 import { findMissingDollarSign, createNameResolver } from './missingDollar.ts'
 import { validateOnChange } from './onChange.ts'
@@ -206,9 +206,9 @@ export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readon
   const chosen = topology.only?.hosts ?? Object.keys(topology.hosts)
   const unanswered = undecided
     .filter(({ host }) => chosen.includes(host))
-    .map(({ path, host, asked, why }) => {
+    .map(({ path, host, asked, why, help: advice }) => {
       const help = chosen.includes(asked)
-        ? `see that ${asked} answers, then plan again`
+        ? (advice ?? `see that ${asked} answers, then plan again`)
         : `--only leaves ${asked} out, which has to answer: name it too`
       return { ...createFinding('RB0909', path, `${why}, and it did not say`, help), host }
     })

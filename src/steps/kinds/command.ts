@@ -14,12 +14,13 @@ import { acceptExitCodes } from '../../plan/wrapped.ts'
 import type { CommandSpec, LookSpec } from '../../playbook/steps.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
 import { buildCommand } from '../language/commandLine.ts'
+import { upgradesFact } from './availableUpgrades.ts'
 import { findDisruptionsInCommand } from './disruptions.ts'
 import { readAccountName, readPath, existsFact } from './paths.ts'
 import { rebootNeededFact } from './reboot.ts'
 import { buildExitAndOutputGlobs } from './shellChecks.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
-import { upgradesFact, versionsFact } from './upgrade.ts'
+import { versionsFact } from './upgrade.ts'
 
 /** Longer output is truncated, because it is shown in plans and reports. */
 const MAX_OUTPUT_CHARS = 2_000

@@ -1,5 +1,11 @@
+import { exit } from '../../os/exit.ts'
+import { scriptCommand, parseScriptCall } from '../../os/scriptCall.ts'
+import { stringOrEmpty, getProperty } from '../../os/text.ts'
+import { type Fact, lookUpAnswer, factQuery } from '../../plan/fact.ts'
+import type { Check } from '../../plan/step.ts'
 import type { CronSpec } from '../../playbook/steps.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
+import type { Outlook, Caveat } from './caveat.ts'
 import { buildFileContentCheck, pathFact, readAccountName } from './paths.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 
@@ -129,11 +135,44 @@ function draftCronStep(spec: CronSpec, { host, read }: HostContext, keyPath: Key
   }
 }
 
+const DAEMON_SCRIPT_NAME = 'runbook-step-cron'
+
+/** `cron.target` belongs to systemd-cron, which has no process. The list of processes finds a cron that systemd did not start. */
+const DAEMON_SCRIPT = `for unit in cron crond cron.target; do
+  if systemctl is-active --quiet $unit 2>/dev/null; then echo running; exit; fi
+done
+if ! command -v cron >/dev/null && ! command -v crond >/dev/null; then echo missing
+elif grep -qsxE 'crond?' /proc/[0-9]*/comm; then echo running
+else echo stopped; fi`
+
+const daemonFact: Fact<string> = {
+  name: 'step.cron',
+  about: "Whether cron runs on the host: 'running', 'stopped' or 'missing'. Used only for findings.",
+  scope: 'host',
+  volatile: true,
+  probe: () => scriptCommand(DAEMON_SCRIPT, DAEMON_SCRIPT_NAME, []),
+  parse: ({ code, stdout }) => (code === 0 ? /^(running|stopped|missing)\n$/.exec(stdout)?.[1] : undefined),
+}
+
+function foreseeIdleJob(spec: CronSpec, { step, facts, listPendingSteps }: Outlook): readonly Caveat[] {
+  const state = lookUpAnswer(factQuery(daemonFact, step.host), facts) ?? 'running'
+  const namesCron = ({ args }: Check): boolean => /cron/.test(stringOrEmpty(getProperty(args, 'name')))
+  if (spec.state === 'absent' || state === 'running') return []
+  if (listPendingSteps().some(({ goal }) => goal.some(namesCron))) return []
+  const message = `cron is ${state === 'missing' ? 'not installed' : 'not running'}, so the job will never run`
+  const help = 'add steps for its package and its service: cron on Debian, cronie and crond on Red Hat'
+  return [{ code: 'RB1273', message, help }]
+}
+
 export const cronKind: StepKind<CronSpec> = {
   title: 'Run a command on a schedule with cron',
   does: 'Writes a cron job to its own file, /etc/cron.d/NAME, which cron picks up within a minute. A percent sign in the command needs no escaping: both `%` and `\\%` reach the shell as `%`.',
   care: 'The host needs cron: package cron on Debian, cronie on Red Hat. Commands get a short PATH, /usr/bin:/bin, so name programs by their whole path.',
+  facts: [daemonFact],
   draft: draftCronStep,
+  foresee: foreseeIdleJob,
+  caveatFact: daemonFact,
+  simulate: line => (parseScriptCall(line)?.name === DAEMON_SCRIPT_NAME ? exit(0, 'running\n') : undefined),
   touches: () => ({ goalPaths: true }),
   deletesData: spec => spec.state === 'absent',
 }

@@ -14,6 +14,7 @@ import {
   type FileTargetSpec,
 } from './paths.ts'
 import { simulateExtraFiles, extraFilesFact, draftPruneStep, listPathsDeletedByCleanup } from './prune.ts'
+import { mountedFact, foreseeWrite, simulateMountedPaths } from './replacedFiles.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 import { isSystemFolder } from './systemFolders.ts'
 import { validateArchiveMember, draftExtraction } from './unpack.ts'
@@ -164,11 +165,15 @@ export function draftWriteStep(
 export const fileKind: StepKind<FileSpec> = {
   title: 'Create or remove a file or folder',
   does: 'Writes a file on the host and sets its mode, owner and group. The content is given inline, or comes from a local file, folder or archive (`extract`). `state: link` creates a symbolic link instead, and `state: absent` deletes the path.',
-  care: 'An existing file is replaced atomically.',
-  facts: [linkFact, extraFilesFact],
+  care: 'An existing file is replaced atomically. Without `mode` it gets the default mode, whatever it had before (RB1271).',
+  facts: [linkFact, extraFilesFact, mountedFact],
   draft: draftFileStep,
+  foresee: foreseeWrite,
+  caveatFact: mountedFact,
   touches: draft => listPathsDeletedByCleanup(draft) ?? { goalPaths: true },
   deletesData: spec => spec.state === 'absent' || spec.keep !== undefined,
   simulate: (line, host, simulation) =>
-    simulateLinks(line, host, simulation) ?? simulateExtraFiles(line, host, simulation),
+    simulateLinks(line, host, simulation) ??
+    simulateExtraFiles(line, host, simulation) ??
+    simulateMountedPaths(line, host, simulation),
 }

@@ -5,6 +5,7 @@ import type { Fact } from '../../plan/fact.ts'
 import type { FirewallSpec } from '../../playbook/steps.ts'
 import { invalidKeys, invalidValue, StepError, type KeyPath } from '../errors.ts'
 import { buildRestoreScript, buildSetScript, CHECK_SCRIPT } from './firewallScript.ts'
+import { remainingRulesFact, simulateRemainingRules } from './remainingRules.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
 import type { HostContext, StepDraft, StepKind } from './stepKind.ts'
 import { buildRollbackFromUndoRecord, nameUndoRecord } from './undoRecord.ts'
@@ -172,7 +173,7 @@ export const firewallKind: StepKind<FirewallSpec> = {
   title: 'Open ports in the firewall',
   does: "Opens or closes ports in the host's active firewall (ufw, firewalld or nftables). The rules apply at once and survive a reboot. The key `enable` also switches ufw or firewalld on. A port that a rate limit opens, such as ufw's `limit`, keeps that rule. ufw's `deny` or `reject` for the very same port is replaced. `runbook rollback` puts back the rules that this step changed, and no others.",
   care: 'On a host without a firewall the step has nothing to do (RB0923). Other rules stay, so `state: absent` does not close a port that another rule allows. The step and its rollback fail rather than remove the last rule that lets SSH through an active firewall. Ports that Docker publishes bypass these rules. With nftables, the rule is appended to the configuration file, and goes first in a chain that rejects everything else.',
-  facts: [firewallFact],
+  facts: [firewallFact, remainingRulesFact],
   draft: draftFirewallStep,
   touches: ({ goal }) => ({
     paths: ['/etc/ufw', '/etc/firewalld', '/etc/nftables.conf', '/etc/sysconfig/nftables.conf'],
@@ -181,5 +182,6 @@ export const firewallKind: StepKind<FirewallSpec> = {
       names: ['ufw', 'firewalld'],
     }),
   }),
-  simulate: simulateFirewall,
+  simulate: (line, host, simulation) =>
+    simulateFirewall(line, host, simulation) ?? simulateRemainingRules(line, host, simulation),
 }

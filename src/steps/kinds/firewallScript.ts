@@ -60,6 +60,22 @@ state=no
 [ "$backend" = none ] || state=$("\${backend}_state" "$3") || exit
 echo "$backend $active $state"`
 
+/**
+ * Prints the name of the firewall, whether it is active, whether the host has Docker, and those of the ports in $3 that no rule
+ * allows from anywhere. The rules for the further arguments are left out. firewalld's service `docker-swarm` has the swarm's ports.
+ */
+export const REMAINING_SCRIPT = `backend=$1 from=$2 needed=$3 note='' docker=no
+shift 3
+${FUNCTIONS}
+! command -v docker >/dev/null || docker=yes
+echo "$backend $active $docker"
+verdicts=
+[ "$backend" = none ] || verdicts=$("\${backend}_verdicts" "$@" | sed 's/service docker-swarm/2377,7946,4789/; s/service https/443/; s/service http$/80/')
+for port in $needed; do
+  case $port in */tcp) swap='' ;; */udp) swap='/udp/!{/tcp/d;}; s/udp/tcp/g' ;; *) swap='s/.*vrrp.*/allow/' ;; esac
+  case $(printf '%s\\n' "$verdicts" | grep . | sed "$swap" | select_rules "\${port%/*}" broad) in allow*) ;; *) echo "$port" ;; esac
+done`
+
 /** Builds the script that adds or removes rules, records them for a rollback, and then enables the firewall if asked to. */
 export const buildSetScript = (
   sshPort: number,

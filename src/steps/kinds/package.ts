@@ -7,10 +7,11 @@ import { getProperty } from '../../os/text.ts'
 import type { Check, Json, Touches } from '../../plan/step.ts'
 import type { PackageSpec } from '../../playbook/steps.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
+import { upgradesFact } from './availableUpgrades.ts'
 import { disruptPackage } from './disruptions.ts'
 import { rebootNeededFact } from './reboot.ts'
 import { type StepKind, type StepDraft, listCheckedValues, type HostContext } from './stepKind.ts'
-import { simulateUpgrades, draftUpgrade, upgradesFact, versionsFact } from './upgrade.ts'
+import { simulateUpgrades, draftUpgrade, versionsFact, foreseeUpgrade } from './upgrade.ts'
 
 /** Shell function that tests for a package without a version. Every package manager upgrades an installed package that it is told to install. */
 const IS_INSTALLED = `is_installed() {
@@ -20,7 +21,8 @@ const IS_INSTALLED = `is_installed() {
 
 /**
  * Shell script that installs packages. If apt fails, the script refreshes the package index and tries once more.
- * `--no-remove` stops apt from resolving a conflict by removing other packages, such as Docker.
+ * `--no-remove` stops apt from resolving a conflict by removing other packages, such as Docker. A named version may be older than
+ * the installed one. A name that another package provides never shows as installed, so the script tells the real one.
  */
 const INSTALL_SCRIPT = `${APT}
 ${RPM_INSTALL}
@@ -29,10 +31,17 @@ for name do shift; is_installed "$name" || set -- "$@" "$name"; done
 [ $# != 0 ] || exit 0
 if ${HAS_APT}; then
   export DEBIAN_FRONTEND=noninteractive
-  install() { apt -q -y -o Dpkg::Options::=--force-confold --no-install-recommends --no-remove install "$@"; }
-  install "$@" && exit
-  apt -q update && install "$@"
-else rpm_install "$@"; fi`
+  install() { apt -q -y -o Dpkg::Options::=--force-confold -o APT::Get::allow-downgrades=true --no-install-recommends --no-remove install "$@"; }
+  install "$@" || { apt -q update && install "$@"; } || exit
+  find_provider() { dpkg-query -W -f='\${db:Status-Status} \${Package} \${Provides}\\n' | awk -F '[ ,]+' -v name="$1" '$1 == "installed" { for (i = 3; i <= NF; i++) if ($i == name) print $2 }'; }
+else
+  rpm_install "$@" || exit
+  find_provider() { rpm -q --quiet --whatprovides "$1" && rpm -q --qf '%{NAME}\\n' --whatprovides "$1"; }
+fi
+for name do
+  is_installed "\${name%%=*}" || ! provider=$(find_provider "\${name%%=*}" | grep .) ||
+    { echo "$name is a virtual name, which the package $provider provides. That is installed now: write its name in the step" >&2; exit 1; }
+done`
 
 /** Shell function that removes RPM packages. Unlike dnf's default, it keeps their dependencies. */
 const RPM_REMOVE = `rpm_remove() {
@@ -66,7 +75,7 @@ if ${HAS_APT}; then
     echo "nothing was changed: $gone would have to go too, and is not named under 'replaces'" >&2
     exit 1
   done
-  apt -q -y -o Dpkg::Options::=--force-confold --no-install-recommends install "$@"
+  apt -q -y -o Dpkg::Options::=--force-confold -o APT::Get::allow-downgrades=true --no-install-recommends install "$@"
 else
   # shellcheck disable=SC2086 # each is a word of its own
   rpm_remove "$@" && rpm_install $new
@@ -123,8 +132,7 @@ function draftPackageStep(
         `'${name}' cannot be replaced`,
         'the name of a package, which goes when the others come',
       )
-  const upgrade =
-    spec.state === 'latest' ? draftUpgrade(host, spec, names, facts) : { goal: [], run: [], disruptions: [] }
+  const upgrade = spec.state === 'latest' ? draftUpgrade(host, spec, names, facts) : { goal: [], run: [] }
   const withOptions = (script: string): string =>
     spec.recommends === true ? script.replaceAll(' --no-install-recommends', '') : script
   const installOp =
@@ -140,6 +148,7 @@ function draftPackageStep(
   })
   const gone = replaced.map(name => ({ name, check: packageCheck(name, null) }))
   return {
+    ...upgrade,
     goal: [...[...named, ...gone].map(({ check }) => check), ...upgrade.goal],
     disruptions: [
       ...[...named, ...gone].map(({ name, check }) =>
@@ -200,9 +209,10 @@ const simulatePackages: CommandSimulator = (line, host, simulation) => {
 export const packageKind: StepKind<PackageSpec> = {
   title: 'Install, upgrade or remove packages',
   does: "Installs, upgrades or removes packages with apt, dnf, yum or zypper. The step fails rather than remove a package that it does not name. The plan lists each upgrade from the host's current package index, and apply installs exactly those versions.",
-  care: 'Packages may restart their own services. Where a product lives on a package, its members go one at a time. `upgrade` leaves the Docker Engine to `docker.version`. yum 3 (RHEL 7) follows its documentation and was not tried.',
+  care: 'Packages may restart their own services. Where a product lives on a package, its members go one at a time. `upgrade` leaves the Docker Engine to `docker.version`, and the plan names every security fix that stays behind (RB1275). A named version is installed even if it is older. yum 3 (RHEL 7) follows its documentation and was not tried.',
   facts: [upgradesFact, versionsFact],
   draft: draftPackageStep,
+  foresee: foreseeUpgrade,
   touches: listSideEffectsOfPackageStep,
   deletesData: spec => spec.state === 'absent' || (spec.replaces ?? []).length > 0,
   simulate: simulatePackages,

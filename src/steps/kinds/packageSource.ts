@@ -5,10 +5,11 @@ import { scriptOp, parseScriptCall, type CommandSimulator } from '../../os/scrip
 import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
 import type { PackageSourceSpec } from '../../playbook/steps.ts'
 import { invalidKeys, invalidValue, UndecidedError, type KeyPath } from '../errors.ts'
+import { upgradesFact } from './availableUpgrades.ts'
 import { buildFileContentCheck, pathFact } from './paths.ts'
 import { draftSigningKey, simulateKeyInstall } from './signingKey.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
-import { upgradesFact, versionsFact } from './upgrade.ts'
+import { versionsFact } from './upgrade.ts'
 
 const REFRESH_SCRIPT_NAME = 'runbook-step-source'
 

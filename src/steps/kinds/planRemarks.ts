@@ -16,8 +16,8 @@ const COMMIT_SCRIPT_NAME = 'runbook-step-commit'
 
 /** Dry-runs `apt-get install` to list the packages that it would add. Empty cache paths keep apt from writing files. */
 const PACKAGES_SCRIPT = `command -v apt-get >/dev/null || { echo unknown; exit; }
-plan=$(LC_ALL=C apt-get -s -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= install "$@" 2>/dev/null) || { echo unknown; exit; }
-printf '%s\\n' "$plan" | grep '^Inst '
+plan=$(LC_ALL=C apt-get -s -q=0 -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= install "$@" 2>/dev/null) || { echo unknown; exit; }
+printf '%s\\n' "$plan" | grep -e '^Inst ' -e '^Note, selecting '
 echo end`
 
 const COMMIT_SCRIPT = `path=$1
@@ -27,10 +27,15 @@ as git -C "$path" rev-parse HEAD`
 
 type Installation = { readonly name: string; readonly version: string; readonly from?: string }
 
-const dependenciesFact: Fact<{ readonly packages?: readonly Installation[] }> = {
+type Providers = { readonly [virtualName: string]: string }
+
+const dependenciesFact: Fact<{
+  readonly packages?: readonly Installation[]
+  readonly providers?: Providers
+}> = {
   name: 'step.dependencies',
   about:
-    'What `apt-get install` with args {words} would install or upgrade: {packages: [{name, version, from?}]}, or {} if apt cannot tell. Used only to show what will change.',
+    'What `apt-get install` with args {words} would install or upgrade: {packages: [{name, version, from?}], providers?: {virtual name: package}}, or {} if apt cannot tell. Used only to show what will change.',
   scope: 'host',
   volatile: true,
   probe: args =>
@@ -41,7 +46,10 @@ const dependenciesFact: Fact<{ readonly packages?: readonly Installation[] }> = 
     const packages = [...stdout.matchAll(/^Inst (\S+) (?:\[(\S+)\] )?\((\S+)/gm)].map(
       ([, name = '', from, version = '']) => ({ name, version, ...(from !== undefined && { from }) }),
     )
-    return { packages }
+    const providers = [...stdout.matchAll(/^Note, selecting '(\S+)' instead of '(\S+)'/gm)].map(
+      ([, provider = '', name = '']) => [name, provider] as const,
+    )
+    return { packages, ...(providers.length > 0 && { providers: Object.fromEntries(providers) }) }
   },
 }
 
@@ -84,6 +92,7 @@ export function findRemarkQuery({ kind, host, goal, run }: Step): NoteQuery | un
   return {
     ref: { fact: dependenciesFact.name, host, args: { words: [...options, ...words] } },
     describe: answer =>
+      describeVirtualNames(getProperty(answer, 'providers') as Providers | undefined) ||
       describeExtraPackages(getProperty(answer, 'packages') as readonly Installation[] | undefined, names),
   }
 }
@@ -94,6 +103,14 @@ function describeGitCheckoutChange(answer: Json, version: string): string {
   return answer === null
     ? `new checkout of ${shorten(version)}`
     : `from commit ${shorten(requireStringArg(answer, 'commit'))} to ${shorten(version)}`
+}
+
+function describeVirtualNames(providers: Providers = {}): string {
+  return Object.entries(providers)
+    .map(
+      ([name, provider]) => `will fail: ${name} is a virtual name, so write ${provider}, which provides it`,
+    )
+    .join('; ')
 }
 
 function describeExtraPackages(

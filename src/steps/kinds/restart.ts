@@ -1,4 +1,5 @@
 import { scriptOp, parseScriptCall } from '../../os/scriptCall.ts'
+import { START_UNIT, STAYS_UP, STEADY_SECONDS } from '../../os/unitScripts.ts'
 import { buildOpToClearPendingHandler, markerAbsentCheck, SET_MARKER_FOLDER } from '../../plan/markers.ts'
 import type { Change, Op } from '../../plan/step.ts'
 import type { CommandModel } from '../../twin/simulation.ts'
@@ -10,9 +11,12 @@ import type { StepDraft, HostContext, ChangeTrigger } from './stepKind.ts'
  * It runs daemon-reload first if the unit file has changed [org.freedesktop.systemd1(5), NeedDaemonReload].
  */
 const RESTART_SCRIPT = `${SET_MARKER_FOLDER}
+${START_UNIT}
+${STAYS_UP}
 [ -d "$runbook_owed/$4" ] || [ "$3" = elsewhere ] || ! systemctl is-active --quiet "$2" || exit 0
 case $(systemctl show --property=NeedDaemonReload "$2") in *=yes) systemctl daemon-reload || exit ;; esac
-systemctl "$1" "$2" && rm -rf -- "$runbook_owed/$4"`
+case $1 in *try*) check=true ;; *) check=stays_up ;; esac
+start_unit "$1" "$2" $check && rm -rf -- "$runbook_owed/$4"`
 const RESTART_SCRIPT_NAME = 'runbook-step-restart'
 
 const RESTART_VERBS = { restarted: 'restart', reloaded: 'reload-or-restart' } as const
@@ -39,24 +43,14 @@ export function draftRestartStep(
     goal: [...running.goal, ...noTriggerPending],
     run: [...running.run, ...restart(RESTART_VERBS[state])],
     withinSeconds: running.withinSeconds,
-    takes: { p50Seconds: 2, p90Seconds: 15 },
+    takes: { p50Seconds: 2 + STEADY_SECONDS, p90Seconds: 15 },
     risk: state === 'restarted' ? 'interrupts' : 'none',
     undo,
   }
 }
 
-/** systemd refuses to start a unit that has failed too often, until its counter is reset. */
-const REVIVE_SCRIPT = 'systemctl reset-failed "$1"; systemctl start "$1"'
-const REVIVE_SCRIPT_NAME = 'runbook-step-revive'
-
-export function buildReviveOp(unit: string): Op {
-  return scriptOp(REVIVE_SCRIPT, REVIVE_SCRIPT_NAME, [unit], 300)
-}
-
 export const simulateRestart: CommandModel = (line, host, simulation, within) => {
   const script = parseScriptCall(line)
-  if (script?.name === REVIVE_SCRIPT_NAME)
-    return within?.({ ...line, argv: ['systemctl', 'start', ...script.args] })
   if (script?.name !== RESTART_SCRIPT_NAME) return undefined
   const [verb = '', name = '', , step = ''] = script.args
   return whenSimulatedCommandSucceeds(

@@ -1,9 +1,14 @@
 import { exit } from '../../os/exit.ts'
 import { scriptCommand, parseScriptCall } from '../../os/scriptCall.ts'
+import { execOp } from '../../os/steps.ts'
+import { requireStringArg } from '../../os/text.ts'
+import { buildWatchedStartOp, STEADY_SECONDS } from '../../os/unitScripts.ts'
+import { lookUpAnswer } from '../../plan/fact.ts'
 import type { Op } from '../../plan/step.ts'
 import type { ServiceSpec } from '../../playbook/steps.ts'
 import type { CommandModel } from '../../twin/simulation.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
+import { type Outlook, type Caveat, findsAsPlanned } from './caveat.ts'
 import { disruptUnit } from './disruptions.ts'
 import { draftRestartStep } from './restart.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
@@ -60,12 +65,24 @@ function draftServiceStep(spec: ServiceSpec, context: HostContext, keyPath: KeyP
   }
   return {
     goal,
-    run: [atBoot, { exec: { argv: ['systemctl', shouldRun ? 'start' : 'stop', name] }, timeoutSeconds: 180 }],
+    run: [atBoot, shouldRun ? buildWatchedStartOp(name, 180) : execOp(['systemctl', 'stop', name], 180)],
     withinSeconds: 60,
-    takes: { p50Seconds: 2, p90Seconds: 15 },
+    takes: { p50Seconds: 2 + (shouldRun ? STEADY_SECONDS : 0), p90Seconds: 15 },
     disruptions: [disruptUnit(name, shouldRun ? 'start' : spec.enabled ? 'stop' : 'disable')],
     ...(!shouldRun && { risk: 'interrupts' }),
   }
+}
+
+function foreseeMissingUnit(_: ServiceSpec, outlook: Outlook): readonly Caveat[] {
+  const [check] = outlook.step.goal
+  if (check?.fact !== 'os.service' || lookUpAnswer(check, outlook.facts) !== null) return []
+  const writesUnits = (): boolean =>
+    outlook
+      .listPendingSteps()
+      .some(({ goal }) => /systemd|init\.d|fstab|"step\.mount"/.test(JSON.stringify(goal)))
+  if (!findsAsPlanned(check, outlook) || writesUnits()) return []
+  const message = `the unit ${requireStringArg(check.args, 'name')} does not exist, so the step will fail`
+  return [{ code: 'RB1270', message, help: 'correct the name, or install the unit in an earlier step' }]
 }
 
 /** Passes the call straight to systemctl, because simulated hosts have no unit aliases. */
@@ -78,9 +95,10 @@ const simulateSetBoot: CommandModel = (line, _host, _simulation, within) => {
 
 export const serviceKind: StepKind<ServiceSpec> = {
   title: 'Start, stop, restart or reload a systemd unit',
-  does: 'Starts, stops, enables or disables a systemd unit, and waits until it is in that state. The states `restarted` and `reloaded` act only when a step named under `onChange` has changed something. Changed unit files are reloaded first.',
+  does: 'Starts, stops, enables or disables a systemd unit, and waits until it is in that state. A started service must stay up for 3 seconds; if it fails, its journal is shown. The states `restarted` and `reloaded` act only when a step named under `onChange` has changed something. Changed unit files are reloaded first.',
   care: 'Stopping or restarting a unit interrupts its users. Where a product lives on the unit, its members go one at a time. An alias, such as `sshd` on Debian, works as a name, except with `enabled: false`.',
   draft: draftServiceStep,
+  foresee: foreseeMissingUnit,
   touches: () => ({
     programs: { spare: CONFIGURATION_FOLDERS },
     paths: ['/etc/systemd/system/multi-user.target.wants'],

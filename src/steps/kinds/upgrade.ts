@@ -1,65 +1,27 @@
-import { APT } from '../../os/apt.ts'
+import { APT, WITH_NEEDRESTART } from '../../os/apt.ts'
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import { HAS_APT, RPM_TOOL } from '../../os/rpm.ts'
-import { scriptOp, parseScriptCall, type CommandSimulator } from '../../os/scriptCall.ts'
+import { parseScriptCall, type CommandSimulator, scriptCommand } from '../../os/scriptCall.ts'
 import { getProperty } from '../../os/text.ts'
-import { lookUpAnswer, type Fact, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Fact, type Facts, factQuery } from '../../plan/fact.ts'
 import type { FactRef, HostName, Json } from '../../plan/step.ts'
 import type { PackageSpec } from '../../playbook/steps.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listStepEntries } from '../entries.ts'
 import { UndecidedError } from '../errors.ts'
+import {
+  upgradesFact,
+  type AvailableUpgrades,
+  type AvailableUpgrade,
+  LIST_UPGRADES_SCRIPT_NAME,
+} from './availableUpgrades.ts'
+import type { Outlook, Caveat } from './caveat.ts'
 import { disruptPackage } from './disruptions.ts'
-import type { StepDraft } from './stepKind.ts'
+import { type StepDraft, listCheckedValues } from './stepKind.ts'
 
-const LIST_UPGRADES_SCRIPT_NAME = 'runbook-step-upgrades'
 const LIST_INSTALLED_SCRIPT_NAME = 'runbook-step-versions'
 const UPGRADE_SCRIPT_NAME = 'runbook-step-upgrade'
-
-/**
- * Shell script that lists the available package upgrades. It uses a temporary package index, so the host is unchanged.
- * - Red Hat: `check-update` exits with 100 if there are upgrades. yum 3 wraps long rows onto indented lines.
- * - SUSE marks patches as security fixes, but not packages. The script dry-runs those patches to see which packages they upgrade.
- */
-const LIST_UPGRADES_SCRIPT = `tmp=$(mktemp -d) || exit
-trap 'rm -rf -- "$tmp"' EXIT
-export LC_ALL=C
-if ${HAS_APT}; then
-  mkdir -p "$tmp/lists/partial" "$tmp/cache/archives/partial"
-  own() { apt-get -q -o Dir::State::lists="$tmp/lists" -o Dir::Cache="$tmp/cache" -o APT::Sandbox::User=root -o APT::Update::Error-Mode=any "$@"; }
-  own update >/dev/null && own -s --with-new-pkgs upgrade >"$tmp/all" || exit
-  grep '^Inst ' "$tmp/all" || :
-elif command -v zypper >/dev/null; then
-  own() { ZYPP_LOCK_TIMEOUT=20 zypper -q -n --cache-dir "$tmp/cache" "$@"; }
-  own refresh >/dev/null && own list-updates >"$tmp/all" || exit
-  own --xmlout patch --dry-run --with-interactive --auto-agree-with-licenses --category security >"$tmp/security"
-  case $? in 0 | 102 | 103) ;; *) cat "$tmp/security" >&2; exit 1 ;; esac
-  awk -F ' *[|] *' '$1 == "v" { print $(NF - 3), $(NF - 2), $(NF - 1), $NF }' "$tmp/all" | while read -r name old version arch; do
-    from=other
-    if grep -qF -e "type=\\"package\\" name=\\"$name\\"" "$tmp/security"; then from=security; fi
-    echo "Inst $name.$arch [$old] ($version $from [rpm])"
-  done
-else
-  dnf=$(command -v dnf || command -v yum) || { echo 'this host has no apt-get, dnf, yum or zypper' >&2; exit 3; }
-  own() { "$dnf" -q --setopt=cachedir="$tmp" "$@" check-update >"$tmp/new"; case $? in 0 | 100) ;; *) return 1 ;; esac; }
-  list() {
-    awk '/^Obsoleting/ { exit }
-      { row = /^[ \\t]/ ? row $0 : $0 }
-      split(row, field) == 3 && field[1] ~ /[.][a-z0-9_]+$/ && field[2] ~ /[0-9].*-/ { print field[1], field[2] }' "$tmp/new"
-  }
-  own || exit
-  list >"$tmp/all"
-  own --security || exit
-  list >"$tmp/security"
-  while read -r name version; do
-    old=$(rpm -q --qf '%{VERSION}-%{RELEASE}\\n' "$name" | tail -n 1)
-    from=other
-    if grep -qxF -e "$name $version" "$tmp/security"; then from=security; fi
-    echo "Inst $name [$old] ($version $from [rpm])"
-  done <"$tmp/all"
-fi
-echo end`
 
 /**
  * Shell script that upgrades packages. Each argument is `name=version`, followed by a comment that is ignored.
@@ -89,33 +51,6 @@ fi`
 const LIST_INSTALLED_SCRIPT = `if command -v dpkg-query >/dev/null; then
   dpkg-query -W -f='\${db:Status-Status} \${Package}=\${Version}\\n\${db:Status-Status} \${binary:Package}=\${Version}\\n' | sed -n 's/^installed //p'
 else rpm -qa --qf '%{NAME}.%{ARCH}=%{VERSION}-%{RELEASE}\\n'; fi && echo end`
-
-type AvailableUpgrade = {
-  readonly name: string
-  /** The installed version, or null for a new dependency. */
-  readonly from: string | null
-  readonly to: string
-  readonly security: boolean
-}
-
-export const upgradesFact: Fact<{ readonly packages: readonly AvailableUpgrade[] }> = {
-  name: 'step.upgrades',
-  about:
-    'Packages that can be upgraded without removing any, by what the package sources say now: {packages: [{name, from, to, security}]}. The own lists of the host stay as they are.',
-  scope: 'host',
-  probe: () => ({ argv: ['sh', '-c', LIST_UPGRADES_SCRIPT, LIST_UPGRADES_SCRIPT_NAME] }),
-  parse({ code, stdout }) {
-    if (code !== 0 || !/(^|\n)end\n$/.test(stdout)) return undefined
-    const matches = stdout.matchAll(/^Inst (\S+) (?:\[([^\]]*)\] )?\((\S+) ([^)]*)\)/gm)
-    const packages = [...matches].map(([, name = '', from, to = '', source = '']) => ({
-      name,
-      from: from ?? null,
-      to,
-      security: /security/i.test(source),
-    }))
-    return { packages: packages.sort((a, b) => (a.name < b.name ? -1 : 1)) }
-  },
-}
 
 export const versionsFact: Fact<{ readonly missing: readonly string[] }> = {
   name: 'step.versions',
@@ -150,32 +85,93 @@ function wantsUpgrade({ state, upgrade }: PackageSpec): boolean {
 /** Docker Engine packages, which `upgrade` skips because `docker.version` controls them. */
 const ENGINE_PACKAGES = /^(docker-(ee|ce)|docker\.|moby-engine|containerd)/
 
+function readUpgrades(host: HostName, facts: Facts): AvailableUpgrades {
+  const query = factQuery(upgradesFact, host)
+  const answer = lookUpAnswer(query, facts)
+  if (answer && 'packages' in answer) return answer
+  const help = answer ? `repair or remove the source that fails on ${host}: ${answer.error}` : undefined
+  throw new UndecidedError(`what can be upgraded is told by the package sources of ${host}`, query, help)
+}
+
+const isInScope = ({ upgrade }: PackageSpec, { security }: AvailableUpgrade): boolean =>
+  upgrade === 'all' || security
+
+/** @param name may end in an architecture, as in `libc6:i386` or `bash.x86_64` */
+function isNamed(name: string, names: readonly string[]): boolean {
+  return names.includes(name.replace(/[:.][a-z0-9_]+$/, '')) || names.includes(name)
+}
+
 /** Upgrades to exactly the versions found during planning, so that apply installs what the reviewers saw. */
 export function draftUpgrade(
   host: HostName,
-  { upgrade }: PackageSpec,
+  spec: PackageSpec,
   names: readonly string[],
   facts: Facts,
-): Pick<StepDraft, 'goal' | 'run' | 'disruptions'> {
-  const query = { fact: upgradesFact.name, host }
-  const answer = lookUpAnswer<{ readonly packages: readonly AvailableUpgrade[] }>(query, facts)
-  if (!answer)
-    throw new UndecidedError(`what can be upgraded is told by the package sources of ${host}`, query)
-  const newer = answer.packages.filter(({ name, security }) =>
-    upgrade === undefined
-      ? names.includes(name.replace(/[:.][a-z0-9_]+$/, '')) || names.includes(name)
-      : !ENGINE_PACKAGES.test(name) && (upgrade === 'all' || security),
+): Pick<StepDraft, 'goal' | 'run' | 'disruptions' | 'risk'> {
+  const { packages: available, restarts } = readUpgrades(host, facts)
+  const newer = available.filter(one =>
+    spec.upgrade === undefined
+      ? isNamed(one.name, names)
+      : !ENGINE_PACKAGES.test(one.name) && isInScope(spec, one),
   )
-  if (newer.length === 0) return { goal: [{ ...query, is: {} }], run: [] }
+  if (newer.length === 0) return { goal: [{ fact: upgradesFact.name, host, is: {} }], run: [] }
   const packages = newer.map(({ name, to }) => `${name}=${to}`)
   const words = newer.map(
     ({ from }, i) => `${packages[i] ?? ''} ${from === null ? '(new)' : `instead of ${from}`}`,
   )
+  const command = scriptCommand(UPGRADE_SCRIPT, UPGRADE_SCRIPT_NAME, words)
   return {
     goal: [{ fact: versionsFact.name, host, args: { packages }, is: { missing: [] } }],
-    run: [scriptOp(UPGRADE_SCRIPT, UPGRADE_SCRIPT_NAME, words, 3_600)],
-    disruptions: newer.map(({ name }) => disruptPackage(name, 'try-restart')),
+    run: [{ exec: { ...command, ...(restarts && { env: WITH_NEEDRESTART }) }, timeoutSeconds: 3_600 }],
+    disruptions: (restarts ? ['*'] : newer.map(({ name }) => name)).map(name =>
+      disruptPackage(name, 'try-restart'),
+    ),
+    ...(restarts && { risk: 'interrupts' }),
   }
+}
+
+/** Names the packages that an upgrade leaves behind, and announces needrestart. */
+export function foreseeUpgrade(
+  spec: PackageSpec,
+  { step, facts, listPendingSteps }: Outlook,
+): readonly Caveat[] {
+  const answer = lookUpAnswer(factQuery(upgradesFact, step.host), facts)
+  if (!wantsUpgrade(spec) || !answer || 'error' in answer) return []
+  const isWhole = spec.upgrade !== undefined
+  const withheld = (answer.withheld ?? []).filter(
+    name => isWhole || isNamed(name, listCheckedValues(step, 'name')),
+  )
+  const isUpgradedAnyway = ({ name }: AvailableUpgrade): boolean =>
+    listPendingSteps().some(other => isNamed(name, other.touches?.names ?? []))
+  const ofEngine = answer.packages.filter(
+    one => isWhole && ENGINE_PACKAGES.test(one.name) && isInScope(spec, one) && !isUpgradedAnyway(one),
+  )
+  const caveats: readonly (Caveat | false | undefined)[] = [
+    ofEngine.length > 0 && {
+      code: 'RB1275',
+      message: `'upgrade' leaves out ${ofEngine.map(({ name, to, security }) => `${name} ${to}${security ? ' (a security fix)' : ''}`).join(', ')}`,
+      help: "upgrade the engine by 'docker.version', or name these packages in a step with 'state: latest'",
+      isMinor: !ofEngine.some(({ security }) => security),
+    },
+    withheld.length > 0 && {
+      code: 'RB1275',
+      message: `the security fixes for ${withheld.join(', ')} stay behind: the package manager does not offer them`,
+      help: 'see whether they are held, pinned or excluded, or would remove another package',
+    },
+    spec.upgrade === 'security' &&
+      answer.partial && {
+        code: 'RB1275',
+        message: 'zypper upgrades itself first, and shows further security fixes only afterwards',
+        help: 'apply the playbook once more after this run',
+      },
+    answer.restarts &&
+      step.goal.some(({ fact }) => fact === versionsFact.name) && {
+        code: 'RB1276',
+        message: 'needrestart will restart every service that uses an upgraded library',
+        help: "put the step into a group with 'atOnce' if the hosts stand in for each other",
+      },
+  ]
+  return caveats.filter(caveat => typeof caveat === 'object')
 }
 
 /** Simulates upgrades. Any package whose version differs from the simulated repository's counts as upgradable. */

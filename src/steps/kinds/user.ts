@@ -9,6 +9,7 @@ import { simulateAuthorizedKeys, draftAuthorizedKeys, keysFact } from './authori
 import { simulatePasswords, passwordFact, draftPasswordHash } from './passwordHash.ts'
 import { validateAccountName, readAccountName, readPath } from './paths.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
+import { loginFact, foreseeRefusedLogin, simulateLoginRules } from './sshLogin.ts'
 import { listCheckedValues, type StepKind, type StepDraft, type HostContext } from './stepKind.ts'
 
 const READ_USER_SCRIPT =
@@ -193,12 +194,15 @@ export const userKind: StepKind<UserSpec> = {
   title: 'Create or remove a user',
   does: "Creates, changes or removes a user account, including its groups, SSH keys and password hash. Groups and SSH keys are only added, never removed. A new user's primary group defaults to the group with the user's name.",
   care: 'Removing an account keeps its home folder. To take a key away, remove its line from authorized_keys with `line`.',
-  facts: [userFact, accountFact, keysFact, passwordFact],
+  facts: [userFact, accountFact, keysFact, passwordFact, loginFact],
   draft: draftUserStep,
+  foresee: foreseeRefusedLogin,
+  caveatFact: loginFact,
   touches: listSideEffectsOfUserStep,
   deletesData: spec => spec.state === 'absent',
   simulate: (line, host, simulation) =>
     simulateAuthorizedKeys(line, host, simulation) ??
+    simulateLoginRules(line, host, simulation) ??
     simulatePasswords(line, host, simulation) ??
     simulateUsers(line, host, simulation),
 }

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { means } from '../../findings/finding.ts'
 import { createBareSimulation } from '../../os/bareHost.ts'
 import { getProperty } from '../../os/text.ts'
 import { decodeIfDigestMatches } from '../../plan/encoding.ts'
@@ -142,7 +143,8 @@ export async function planAgainstSimulatedHosts(
   const world = createSimulatedPlanningEnvironment(playbook, simulation)
   const sessions = openSessions(topology.hosts, world.connect)
   const survey = await surveyHosts(topology, playbook.digest, products, world, sessions, without)
-  return excludeHosts(survey, without)
+  const findings = survey.findings.filter(finding => !means(finding, 'realHostsOnly'))
+  return excludeHosts({ ...survey, findings }, without)
 }
 
 /**

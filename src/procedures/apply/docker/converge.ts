@@ -2,7 +2,14 @@ import type { StepPlanner } from '../../../compile/product.ts'
 import { isEngineStopped, getHalt } from '../../../diagnosis/hosts.ts'
 import { findOutdatedEngineHosts } from '../../../diagnosis/outdatedEngines.ts'
 import { createSwarmUnlockWrapperForOps } from '../../../diagnosis/unlockKey.ts'
-import { stepDefaults, startServiceStep, serviceRunningCheck, enableAndStartOps } from '../../../os/steps.ts'
+import {
+  stepDefaults,
+  startServiceStep,
+  serviceRunningCheck,
+  enableAndStartOps,
+  execOp,
+} from '../../../os/steps.ts'
+import { buildStartOp } from '../../../os/unitScripts.ts'
 import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { DockerSpec, Topology } from '../../../playbook/topology.ts'
@@ -103,8 +110,10 @@ function buildStartEngineStep(
       also: [engineRunningCheck(docker, host)],
     },
   )
-  const [enable, ...start] = enableAndStartOps(UNIT, START_TIMEOUT_SECONDS)
-  const run = [...(enable ? [enable] : []), ...withUnlock(start)]
+  const run = [
+    execOp(['systemctl', 'enable', UNIT], 120),
+    ...withUnlock([buildStartOp(UNIT, START_TIMEOUT_SECONDS)]),
+  ]
   return { ...step, id: `docker.engine@${host}`, kind: 'docker.start', run }
 }
 

@@ -1,11 +1,13 @@
 import { isActiveNode } from '../../../diagnosis/hosts.ts'
-import type { Finding } from '../../../findings/finding.ts'
+import { type Finding, createFinding } from '../../../findings/finding.ts'
+import { serviceRunningCheck } from '../../../os/steps.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import { isVersionAtLeast } from '../../../plan/version.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { engineQuery } from '../../../products/docker/engineState.ts'
 import { classifyVersionChange } from '../../../products/docker/versions.ts'
+import { listStepEntries } from '../../../steps/entries.ts'
 
 const VERSION_PATH = ['docker', 'version']
 
@@ -17,6 +19,7 @@ export function checkEngines(topology: Topology, facts: Facts): readonly Finding
     const engine = lookUpAnswer(engineQuery(topology, host), facts)
     if (engine === null && !topology.docker.install) findings.push(reportMissingEngine(host))
     if (!engine) continue
+    findings.push(...checkEngineUnit(topology, facts, host))
     const { version } = engine
     if (!engine.asWanted) {
       findings.push(...reportImpossibleEngineVersionChange(topology, host, version))
@@ -35,6 +38,16 @@ export function checkEngines(topology: Topology, facts: Facts): readonly Finding
     ...checkPackagesMatchRunningEngine(topology, firstHostByVersion),
     ...checkOverlayAddressSpace(topology, facts),
   ]
+}
+
+/** Reports an installed engine that runbook could not start or enable, unless an own step gets there first. */
+function checkEngineUnit(topology: Topology, facts: Facts, host: HostName): readonly Finding[] {
+  if (lookUpAnswer(serviceRunningCheck(host, 'docker'), facts) !== null) return []
+  const message = `${host} has Docker, but no unit docker.service: it may come from a snap, run rootless, or be only the client`
+  const help = `install Docker Engine from a package; \`snap list docker\` on ${host} shows a snap`
+  const finding = createFinding('RB1278', ['docker'], message, help, host)
+  const mayBeMended = listStepEntries(topology.steps ?? []).some(({ spec }) => spec.before !== undefined)
+  return [mayBeMended ? { ...finding, severity: 'warning' } : finding]
 }
 
 function checkPackagesMatchRunningEngine(

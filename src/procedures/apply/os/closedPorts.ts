@@ -5,6 +5,7 @@ import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { type ClosedPort, firewallFact } from '../../../products/firewall/fact.ts'
 import { listStepEntries } from '../../../steps/entries.ts'
+import { coversPort } from '../../../steps/kinds/remainingRules.ts'
 import { listNeededPorts } from './neededPorts.ts'
 
 export function listFirewallQueries(topology: Topology) {
@@ -58,7 +59,7 @@ export function findClosedPorts(topology: Topology, facts: Facts): readonly Find
   })
 }
 
-const allowVrrp = {
+export const allowVrrp = {
   firewalld: 'run there: firewall-cmd --add-protocol=vrrp && firewall-cmd --permanent --add-protocol=vrrp',
   ufw: 'run there, for each other balancer: ufw allow from ADDRESS',
   nftables: "add 'meta l4proto vrrp accept' to the input chain in the host's nftables.conf, and load it",
@@ -70,23 +71,20 @@ function findFirstProduct({ docker, registry }: Topology): string {
 }
 
 function isPortOpenedByPlaybook({ steps = [] }: Topology, host: HostName, port: string): boolean {
-  const [number, protocol] = port.split('/')
-  const includesPort = (range: string | number): boolean => {
-    const [, first, last = first, rangeProtocol = 'tcp'] =
-      /^(\d+)(?:-(\d+))?(?:\/(\w+))?$/.exec(String(range)) ?? []
-    return rangeProtocol === protocol && Number(first) <= Number(number) && Number(number) <= Number(last)
-  }
   return listStepEntries(steps).some(
     ({ spec }) =>
       spec.hosts.includes(host) &&
       spec.actions.some(
-        action => action.kind === 'firewall' && action.state === 'open' && action.ports.some(includesPort),
+        action =>
+          action.kind === 'firewall' &&
+          action.state === 'open' &&
+          action.ports.some(range => coversPort(String(range), port)),
       ),
   )
 }
 
 /** Merges consecutive ports into ranges, such as `12379-12388/tcp`. */
-function mergePortRanges(ports: readonly string[]): readonly string[] {
+export function mergePortRanges(ports: readonly string[]): readonly string[] {
   if (ports.includes('vrrp')) return ['vrrp']
   return ['tcp', 'udp'].flatMap(protocol => {
     const numbers = new Set(ports.filter(port => port.endsWith(protocol)).map(port => parseInt(port, 10)))

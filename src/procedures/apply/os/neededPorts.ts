@@ -10,6 +10,8 @@ export interface NeededPorts {
   /** A host that connects to the ports, or undefined if outside clients do. */
   readonly from: HostName | undefined
   readonly ports: readonly string[]
+  /** The connections that use the ports, such as 'the swarm'. */
+  readonly use: string
 }
 
 /** Ports that swarm nodes use among each other [docs.docker.com/engine/swarm/swarm-tutorial]. */
@@ -42,7 +44,7 @@ function listPortsNeededBetweenSwarmNodes(topology: Topology): readonly NeededPo
       ...SWARM_NODE_PORTS,
       ...ucpPorts.filter(port => !UCP_LOCAL_PORTS.includes(port)).map(tcp),
     ]
-    return peer === undefined ? [] : [{ host, from: peer, ports }]
+    return peer === undefined ? [] : [{ host, from: peer, ports, use: 'the swarm' }]
   })
 }
 
@@ -57,6 +59,7 @@ function listUcpDtrAndRegistryPorts({ ucp, dtr, registry, loadBalancer }: Topolo
     host,
     from: balancers.find(other => other !== host),
     ports: ports.map(tcp),
+    use: balancers.length > 0 ? 'the load balancers' : 'the clients',
   }))
 }
 
@@ -67,7 +70,9 @@ function listPortsNeededByBalancers(topology: Topology): readonly NeededPorts[] 
   return loadBalancer.hosts.flatMap(host => {
     const peer = loadBalancer.hosts.find(other => other !== host)
     const vrrpFromPeer =
-      loadBalancer.address && peer !== undefined ? [{ host, from: peer, ports: ['vrrp'] }] : []
-    return [{ host, from: undefined, ports }, ...vrrpFromPeer]
+      loadBalancer.address && peer !== undefined
+        ? [{ host, from: peer, ports: ['vrrp'], use: "the balancers' shared address" }]
+        : []
+    return [{ host, from: undefined, ports, use: 'the clients' }, ...vrrpFromPeer]
   })
 }

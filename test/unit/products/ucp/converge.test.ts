@@ -95,7 +95,7 @@ describe('converge', () => {
     const again = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     expect(again.events.flatMap(event => (event.kind === 'op-started' ? [event.shown] : []))).toEqual([
       'systemctl enable docker',
-      'systemctl start docker',
+      expect.stringMatching(/ runbook-os-start docker$/),
     ])
     expect(again.run.outcome).toBe('done')
   })

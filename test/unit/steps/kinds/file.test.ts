@@ -155,7 +155,7 @@ describe('a file', () => {
     const { how } = await stage.apply()
     expect(new Set(Object.values(how))).toEqual(new Set(['already']))
     expect(stage.heard.filter(line => line.startsWith('exec'))).toEqual([])
-    // The machine, what is owed there, whether a step is undecided, and one question a step. One host without an engine is asked neither time nor room.
-    expect(stage.probes.map(batch => batch.length)).toEqual([3 + 30])
+    // The machine, what is owed and mounted there, whether a step is undecided, and one question a step. One host without an engine is asked neither time nor room.
+    expect(stage.probes.map(batch => batch.length)).toEqual([4 + 30])
   })
 })

@@ -5,6 +5,8 @@ import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import type { Op } from '../../../../src/plan/step.ts'
 import type { FirewallSpec } from '../../../../src/playbook/steps.ts'
+import { remainingRulesFact } from '../../../../src/steps/kinds/remainingRules.ts'
+import { runWithStubs } from '../stubs.ts'
 import { made } from '../toy.ts'
 
 /** ufw as far as rules go: a new rule replaces one that differs only in its action or comment. The lab has the real one. */
@@ -78,4 +80,17 @@ it('keeps the only rule for SSH in a rollback, if the firewall was turned on sin
 it('does not turn on a firewall in which an earlier rule denies SSH', () => {
   expect(prepareHost(['deny 22'], { enable: true }, 'inactive').apply()).toContain('was not turned on')
   expect(prepareHost(['deny 23'], { enable: true }, 'inactive').apply()).toBe('done')
+})
+
+it.each([
+  [[], [], ['2377/tcp', '7946/tcp', '7946/udp', 'vrrp']],
+  [['allow 2300:2400/tcp', 'allow 7946/tcp'], [], ['7946/udp', 'vrrp']],
+  [['allow 7946', 'allow 2377/tcp'], ['2377/tcp'], ['2377/tcp', 'vrrp']],
+  [['deny 2377/tcp', 'allow from 10.0.0.0/8'], [], ['2377/tcp']],
+])('tells what the rules %j of an inactive ufw will block, without %j', (rules, without, blocked) => {
+  const args = { backend: '', from: '', without, needed: ['2377/tcp', '7946/tcp', '7946/udp', 'vrrp'] }
+  const ufw = `echo '${rules.map(rule => `ufw ${rule}`).join('\n')}'`
+  const probe = { exec: remainingRulesFact.probe(args), timeoutSeconds: 9 }
+  const exit = runWithStubs([probe], { ufw, systemctl: 'exit 3' })
+  expect(remainingRulesFact.parse(exit, args)).toMatchObject({ backend: 'ufw', active: false, blocked })
 })

@@ -7,6 +7,7 @@ import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { showValue } from '../../../../src/plan/show.ts'
 import type { PackageSpec } from '../../../../src/playbook/steps.ts'
 import { runReal } from '../real.ts'
+import { runWithStubs } from '../stubs.ts'
 import { made, stageOf, step, topologyOf, wrong } from '../toy.ts'
 
 const packages = (names: readonly string[], state: PackageSpec['state'] = 'present'): PackageSpec => ({
@@ -78,6 +79,22 @@ describe('packages', () => {
     const { stdout } = runReal({ argv: ['env', `PATH=${folder}:${process.env['PATH'] ?? ''}`, ...words] })
     rmSync(folder, { recursive: true })
     expect(stdout).toMatch(/ install new pinned=2\n$/)
+  })
+
+  const runWithApt = (name: string, dpkgQuery: string) =>
+    runWithStubs(made(packages([name])).run, {
+      'apt-cache': '',
+      'apt-get': 'echo "suspend=$NEEDRESTART_SUSPEND $*"',
+      'dpkg-query': dpkgQuery,
+    })
+
+  it('may go back to an older version, and let needrestart restart nothing', () => {
+    expect(runWithApt('shop=1.0', '').stdout).toMatch(/^suspend=1 .*allow-downgrades=true/)
+  })
+
+  it('tell the real name of a virtual package', () => {
+    const { code, stderr } = runWithApt('libx1', "[ $# = 2 ] && echo 'installed libx1t64 liby, libx1 (= 1)'")
+    expect([code, stderr]).toEqual([1, expect.stringContaining('which the package libx1t64 provides')])
   })
 
   it('go alone: only those that are there, and not with what needs them', () => {

@@ -24,6 +24,10 @@ it.each([
     'also installs nginx-common; also upgrades libssl3 3.0.1 to 3.0.2',
   ],
   ['echo "Inst nginx (1.22 Debian:12 [amd64])"', ''],
+  [
+    `echo "Note, selecting 'nginx-core' instead of 'nginx'"`,
+    'will fail: nginx is a virtual name, so write nginx-core, which provides it',
+  ],
   ['exit 100', 'additional packages are known only when the step runs'],
 ])('names the packages that come along: %s', (apt, note) => {
   const run = (exec: Command): Exit => runWithStubs([{ exec, timeoutSeconds: 5 }], { 'apt-get': apt })

@@ -3,13 +3,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { getOsState } from '../../../../src/os/bareHost.ts'
-import { checkStepsAgainstFacts } from '../../../../src/procedures/ownSteps/rules.ts'
-import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
-import { listUpgradeQueries, upgradesFact, versionsFact } from '../../../../src/steps/kinds/upgrade.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import { showValue } from '../../../../src/plan/show.ts'
 import type { Command } from '../../../../src/plan/step.ts'
 import type { PackageSpec } from '../../../../src/playbook/steps.ts'
+import { checkStepsAgainstFacts } from '../../../../src/procedures/ownSteps/rules.ts'
+import { upgradesFact } from '../../../../src/steps/kinds/availableUpgrades.ts'
+import { listUpgradeQueries, versionsFact } from '../../../../src/steps/kinds/upgrade.ts'
+import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { runReal } from '../real.ts'
 import { runWithStubs } from '../stubs.ts'
 import { made, seen, stageOf, step, topologyOf, wrong } from '../toy.ts'
@@ -116,13 +117,13 @@ grub2.x86_64                 1:2.02-0.87.el7        updates
 END
 exit 100`
     const probe = { exec: upgradesFact.probe(undefined), timeoutSeconds: 9 }
-    expect(
-      upgradesFact.parse(runWithStubs([probe], { yum, rpm: 'echo 1-1' }), undefined)?.packages,
-    ).toMatchObject([
-      { name: 'NetworkManager-config-server.noarch', to: '1:1.18.8-2.el7_9' },
-      { name: 'bash.x86_64', to: '4.2.46-35.el7_9' },
-      { name: 'java-11-openjdk-headless.x86_64', to: '1:11.0.23.0.9-2.el7_9.centos.1' },
-    ])
+    expect(upgradesFact.parse(runWithStubs([probe], { yum, rpm: 'echo 1-1' }), undefined)).toMatchObject({
+      packages: [
+        { name: 'NetworkManager-config-server.noarch', to: '1:1.18.8-2.el7_9' },
+        { name: 'bash.x86_64', to: '4.2.46-35.el7_9' },
+        { name: 'java-11-openjdk-headless.x86_64', to: '1:11.0.23.0.9-2.el7_9.centos.1' },
+      ],
+    })
   })
 
   it('are told apart from what could not be read', () => {

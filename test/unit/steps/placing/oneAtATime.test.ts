@@ -12,6 +12,7 @@ import { hasErrors } from '../../../../src/playbook/diagnostic.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
 import { planRollback } from '../../../../src/run/undo.ts'
 import { openSessions } from '../../../../src/run/world.ts'
+import { getMutableSimulatedHostState } from '../../../../src/steps/kinds/simulatedState.ts'
 import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
 import { simulateRun, type SimulatedRun, type SimulationSetup } from '../../../../src/twin/play.ts'
@@ -87,6 +88,7 @@ async function planSteps(name: string, steps: readonly object[], options: Option
     codes: findings
       .map(({ code, severity }) => `${severity} ${code}`)
       .filter(code => /RB0868|RB1251|^error/.test(code)),
+    said: findings.map(({ code, host, message }) => `${code} ${host ?? ''} ${message}`).join('\n'),
     impacts: listPlanImpacts(report)
       .map(({ label, text: rest }) => `${label}: ${rest}`)
       .join('\n'),
@@ -142,7 +144,7 @@ describe('own steps that restart what a group lives on', () => {
   ])('go one member at a time in %s on %j: %j', async (name, hosts, action, backFact) => {
     const { plan, stage, codes, impacts } = await planSteps(name, handler(hosts, action))
     expect(codes).toEqual([])
-    expect(impacts).toMatch(/^interrupts: It/m)
+    expect(impacts).toMatch(/^interrupts: It.*: the [\w' ]+, one at a time$/m)
     expect(listAwaitedFacts(plan, hosts[0] ?? '')).toContain(backFact)
     const played = await simulateRun(plan, stage, {})
     expect([played.run.outcome, traceSteps(played)]).toEqual(['done', inTurn(hosts)])
@@ -287,4 +289,40 @@ it.each<[string, readonly object[]]>([
   expect(codes).toEqual([])
   expect(impacts).not.toMatch(/^interrupts:|during the run/m)
   expect(impacts).toContain('can lose 1, before and after')
+})
+
+describe('the firewall after the plan', () => {
+  const enable = { name: 'On', firewall: { ports: [22], enable: true } }
+  const SWARM_PORTS = [2377, 7946, '7946/udp', '4789/udp']
+  const open = (from: string) => ({ name: 'Open', firewall: { ports: SWARM_PORTS, from } })
+
+  it.each([
+    [[enable]],
+    [[enable, open('192.0.2.0/24')]],
+    [[{ name: 'On', command: { shell: 'ufw --force enable' } }]],
+    [[{ name: 'On', service: { name: 'firewalld' } }]],
+  ])('cuts off the swarm: %j', async steps => {
+    const { said } = await planSteps('swarm-ha', steps)
+    expect(said).toContain('RB1230 m2 after this step the firewall blocks 2377/tcp, 7946/tcp, 4789/udp')
+    expect(said).toContain('RB1277 m2 the firewall does not block ports that Docker publishes')
+  })
+
+  it('lets the swarm through if a step opens its ports', async () => {
+    expect((await planSteps('swarm-ha', [enable, open('198.51.100.0/24')])).said).not.toContain('RB1230')
+  })
+
+  it('lacks a rule that a step deletes', async () => {
+    const firewall = { active: true, '2377/tcp ': true }
+    const steps = [{ name: 'Close', firewall: { ports: [2377], state: 'absent' } }]
+    const { said } = await planSteps('swarm-ha', steps, {
+      meanwhile: simulation => Object.assign(getMutableSimulatedHostState(simulation, 'm1'), { firewall }),
+    })
+    expect(said.match(/RB1230 .*?,/g)).toEqual(['RB1230 m1 after this step the firewall blocks 2377/tcp,'])
+  })
+
+  it('cuts off clients and the shared address on balancers', async () => {
+    const { said } = await planSteps('registry-ha', [enable])
+    expect(said).toMatch(/lb1 .* 443\/tcp, and so cuts off the clients/)
+    expect(said).toMatch(/lb1 .* vrrp, and so cuts off the balancers' shared address/)
+  })
 })

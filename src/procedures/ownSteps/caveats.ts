@@ -1,0 +1,45 @@
+/** Asks each step's kind what it foresees on its host, and reports that as findings. */
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { groupByKey } from '../../plan/collections.ts'
+import { factQuery, type Facts } from '../../plan/fact.ts'
+import type { FactRef, HostName, Step } from '../../plan/step.ts'
+import type { ActionSpec } from '../../playbook/steps.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { listActions, listStepEntries } from '../../steps/entries.ts'
+import { STEP_KINDS } from '../../steps/kinds/kindTable.ts'
+import type { StepKind } from '../../steps/kinds/stepKind.ts'
+import { expandSteps } from './expand.ts'
+import { foreseeFirewall, listFirewallQueries } from './firewalls.ts'
+import { listPendingSteps } from './pendingSteps.ts'
+
+export function listCaveatQueries(topology: Topology): readonly FactRef[] {
+  const ofKinds = listStepEntries(topology.steps ?? []).flatMap(({ spec }) =>
+    listActions(spec).flatMap(({ kind }) => {
+      const { caveatFact } = STEP_KINDS[kind]
+      return caveatFact ? spec.hosts.map(host => factQuery(caveatFact, host)) : []
+    }),
+  )
+  return [...ofKinds, ...listFirewallQueries(topology)]
+}
+
+/** @param steps all steps of the plan */
+export function reportCaveats(topology: Topology, facts: Facts, steps: readonly Step[]): readonly Finding[] {
+  let pendingByHost: ReadonlyMap<HostName, readonly Step[]> | undefined
+  const listPendingOn = (host: HostName): readonly Step[] =>
+    (pendingByHost ??= groupByKey(listPendingSteps(steps, topology, facts), step => step.host)).get(host) ??
+    []
+  return expandSteps(topology, facts).selectedEntries.flatMap(({ path, steps: own, actions }) =>
+    own.flatMap(step => {
+      const action = actions?.get(step.id)
+      if (action === undefined) return []
+      const kind: StepKind<ActionSpec> = STEP_KINDS[action.kind]
+      const outlook = { step, facts, listPendingSteps: () => listPendingOn(step.host) }
+      return [...(kind.foresee?.(action, outlook) ?? []), ...foreseeFirewall(topology, outlook)].map(
+        ({ code, message, help, isMinor }): Finding => ({
+          ...createFinding(code, path, message, help, step.host),
+          ...(isMinor && { severity: 'note' }),
+        }),
+      )
+    }),
+  )
+}

@@ -1,0 +1,136 @@
+import { type Finding, createFinding } from '../../findings/finding.ts'
+import { getProperty, stringOrEmpty, requireStringArg } from '../../os/text.ts'
+import { getOrCompute } from '../../plan/cached.ts'
+import { groupByKey } from '../../plan/collections.ts'
+import { listStepCommands, commandText } from '../../plan/effects.ts'
+import { type Facts, lookUpAnswer, factQuery } from '../../plan/fact.ts'
+import type { Step, HostName, FactRef } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { isAddressInNetwork } from '../../products/firewall/rules.ts'
+import { type Outlook, type Caveat, isPending } from '../../steps/kinds/caveat.ts'
+import { type FirewallState, firewallFact } from '../../steps/kinds/firewall.ts'
+import { type RemainingRulesArgs, remainingRulesFact, coversPort } from '../../steps/kinds/remainingRules.ts'
+import { mergePortRanges, allowVrrp } from '../apply/os/closedPorts.ts'
+import { listNeededPorts, type NeededPorts } from '../apply/os/neededPorts.ts'
+import { type ExpandedEntry, expandSteps } from './expand.ts'
+
+/** Reports `firewall` steps on hosts whose firewall is off, unless a step enables it. */
+export function findInactiveFirewalls(expanded: readonly ExpandedEntry[], facts: Facts): readonly Finding[] {
+  const checks = expanded.flatMap(({ path, steps }) =>
+    steps.flatMap(({ goal }) =>
+      goal.filter(({ fact }) => fact === firewallFact.name).map(check => ({ path, check })),
+    ),
+  )
+  const handledHosts = new Set(
+    checks.filter(({ check }) => getProperty(check.is, 'active')).map(({ check }) => check.host),
+  )
+  return checks.flatMap(({ path, check }) => {
+    const { host } = check
+    if (handledHosts.has(host) || lookUpAnswer<FirewallState>(check, facts)?.active !== false) return []
+    handledHosts.add(host)
+    const message = `no firewall is active on ${host}, so all its ports are reachable`
+    const help = "install ufw or firewalld, and write 'enable: true'"
+    return [{ ...createFinding('RB0923', path, message, help), host }]
+  })
+}
+
+/** The way in which a step makes a firewall stricter: it switches one on, or deletes rules. */
+type Tightening = Omit<RemainingRulesArgs, 'needed'> & { readonly isEnabling: boolean }
+
+function findTightening(step: Step): Tightening | undefined {
+  const enable = (backend: string): Tightening => ({ backend, from: '', without: [], isEnabling: true })
+  const [check] = step.goal
+  const read = (name: string): string => stringOrEmpty(getProperty(check?.args, name))
+  if (step.kind === 'step.command') {
+    const text = listStepCommands(step).map(commandText).join('\n')
+    return /\bufw\s+(?:(?:--force|-f)\s+)?enable\b/.test(text) ? enable('ufw') : undefined
+  }
+  if (check === undefined) return undefined
+  const isActivating = getProperty(check.is, 'active') === true
+  if (step.kind === 'step.service')
+    return isActivating && /^firewalld(\.service)?$/.test(read('name')) ? enable('firewalld') : undefined
+  if (check.fact !== firewallFact.name) return undefined
+  if (isActivating) return enable(read('backend'))
+  const isDeleting = getProperty(check.is, 'rule') === false
+  const without = isDeleting ? listRules([step]).map(({ port }) => port) : []
+  // A rule for one source promises that the port is closed to others, which may not hold beside Docker.
+  return isDeleting || read('from') !== ''
+    ? { backend: read('backend'), from: read('from'), without, isEnabling: false }
+    : undefined
+}
+
+function listRules(steps: readonly Step[]) {
+  return steps
+    .flatMap(({ goal }) => goal.filter(({ fact }) => fact === firewallFact.name))
+    .map(({ args, is }) => ({
+      port: requireStringArg(args, 'port'),
+      from: stringOrEmpty(getProperty(args, 'from')),
+      isOpen: getProperty(is, 'open') === true,
+    }))
+}
+
+const neededPortsCache = new WeakMap<Topology, ReadonlyMap<HostName, readonly NeededPorts[]>>()
+
+function listPortsNeededOn(topology: Topology, host: HostName): readonly NeededPorts[] {
+  const groupByHost = () => groupByKey(listNeededPorts(topology), need => need.host)
+  return getOrCompute(neededPortsCache, topology, groupByHost).get(host) ?? []
+}
+
+function buildRemainingRulesQuery(
+  topology: Topology,
+  host: HostName,
+  { backend, from, without }: Tightening,
+) {
+  const needed = listPortsNeededOn(topology, host).flatMap(({ ports }) => ports)
+  return factQuery(remainingRulesFact, host, { backend, from, without, needed: [...new Set(needed)] })
+}
+
+export function listFirewallQueries(topology: Topology): readonly FactRef[] {
+  return expandSteps(topology, new Map()).selectedEntries.flatMap(({ steps }) =>
+    steps.flatMap(step => {
+      const tightening = findTightening(step)
+      return tightening ? [buildRemainingRulesQuery(topology, step.host, tightening)] : []
+    }),
+  )
+}
+
+/** Judges a host's firewall as it will be after the plan: which ports of the products it blocks, and which it cannot block. */
+export function foreseeFirewall(topology: Topology, outlook: Outlook): readonly Caveat[] {
+  const { step, facts, listPendingSteps } = outlook
+  const tightening = findTightening(step)
+  if (!tightening || !isPending(outlook)) return []
+  const { host } = step
+  const { isEnabling, without } = tightening
+  // A step whose ports depend on the host's answers was not known when the queries were sent.
+  const answer = lookUpAnswer(buildRemainingRulesQuery(topology, host, tightening), facts)
+  const rules = listRules(listPendingSteps()).filter(({ isOpen }) => isOpen)
+  const isAffected = (port: string): boolean =>
+    isEnabling
+      ? answer?.active !== true
+      : answer?.active !== false && without.some(range => coversPort(range, port))
+  const isOpenedTo = (peer: HostName | undefined, port: string): boolean =>
+    rules.some(
+      rule =>
+        coversPort(rule.port, port) &&
+        (rule.from === '' || isAddressInNetwork(topology.hosts[peer ?? '']?.address, rule.from) !== false),
+    )
+  const backend =
+    [tightening.backend, answer?.backend].find(name => name === 'firewalld' || name === 'nftables') ?? 'ufw'
+  const blocked = listPortsNeededOn(topology, host).flatMap((need): readonly Caveat[] => {
+    const ports = mergePortRanges(
+      need.ports.filter(
+        port => isAffected(port) && answer?.blocked.includes(port) !== false && !isOpenedTo(need.from, port),
+      ),
+    )
+    if (ports.length === 0) return []
+    const message = `after this step the firewall blocks ${ports.join(', ')}, and so cuts off ${need.use}. Open connections last, so that may show only at the next restart`
+    const help = ports.includes('vrrp')
+      ? allowVrrp[backend]
+      : `add an earlier step, with 'from: NETWORK' to let only that network in: firewall: { ports: [${ports.join(', ')}] }`
+    return [{ code: 'RB1230', message, help }]
+  })
+  if (answer?.docker !== true && !topology.docker.hosts.includes(host)) return blocked
+  const message = 'the firewall does not block ports that Docker publishes for containers'
+  const help = 'publish them on one address only, or filter them in the chain DOCKER-USER'
+  return [...blocked, { code: 'RB1277', message, help }]
+}

@@ -1,0 +1,17 @@
+import type { Facts } from '../../plan/fact.ts'
+import { sortByDependencies } from '../../plan/order.ts'
+import { forecastPlan } from '../../plan/preview.ts'
+import type { Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+
+/** Lists the steps that may have something to do, in order. */
+export function listPendingSteps(
+  all: readonly Step[],
+  { name, hosts }: Topology,
+  facts: Facts,
+): readonly Step[] {
+  const steps = sortByDependencies(all)
+  const from = { playbook: '', facts: '' }
+  const forecasts = forecastPlan({ format: 'runbook.plan/1', name, from, hosts, quorums: [], steps }, facts)
+  return steps.filter((_, i) => forecasts[i]?.will !== 'hold')
+}

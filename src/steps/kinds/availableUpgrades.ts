@@ -1,0 +1,121 @@
+import { HAS_APT } from '../../os/rpm.ts'
+import { noMasking } from '../../os/text.ts'
+import type { Fact } from '../../plan/fact.ts'
+import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
+
+export const LIST_UPGRADES_SCRIPT_NAME = 'runbook-step-upgrades'
+
+/**
+ * An awk program that reads `apt-cache policy`: first the sources, then each package's versions, newest first. For a security
+ * source's version above the installed one it prints `Fix NAME`, or `Pinned NAME` if that is above apt's candidate, too.
+ */
+const FIND_APT_FIXES = String.raw`
+/^[^ ].*:$/ { name = substr($0, 1, length($0) - 1); found = ""; word = "Pinned"; next }
+$1 == "Candidate:" { candidate = $2 }
+/^ +-?[0-9]+ .* Packages$/ { $1 = ""; source = $0; if (source in security) found = found word " " name "\n"; next }
+$1 == "release" && tolower($0) ~ /security/ { security[source] = 1 }
+$1 == "***" { printf "%s", found }
+NF == 2 && $1 "" == candidate "" { word = "Fix" }`
+
+/**
+ * Shell script that lists the available package upgrades (`Inst`), and the packages that have a security fix (`Fix`). A later,
+ * ordinary update includes the fix. The script uses a temporary package index, so the host is unchanged.
+ * - Debian: needrestart restarts services if it is set to, and by default where Ubuntu's hook calls it with `-m u`.
+ * - Red Hat: `check-update` exits with 100 if there are upgrades. yum 3 wraps long rows onto indented lines.
+ * - SUSE marks patches as security fixes, but not packages. The script dry-runs those patches to see which packages they upgrade.
+ *   If one is for zypper itself, zypper takes only that one, and exits with 103.
+ */
+const LIST_UPGRADES_SCRIPT = `tmp=$(mktemp -d) || exit
+trap 'rm -rf -- "$tmp"' EXIT
+export LC_ALL=C
+if ${HAS_APT}; then
+  mkdir -p "$tmp/lists/partial" "$tmp/cache/archives/partial"
+  own() { "$@" -q -o Dir::State::lists="$tmp/lists" -o Dir::Cache="$tmp/cache" -o Dir::Cache::pkgcache=pkgcache.bin -o APT::Sandbox::User=root -o APT::Update::Error-Mode=any; }
+  own apt-get update >/dev/null && own apt-get -s --with-new-pkgs upgrade >"$tmp/all" || exit
+  grep '^Inst ' "$tmp/all"
+  # shellcheck disable=SC2046 # each name is a word of its own
+  own apt-cache policy >"$tmp/policy" && own apt-cache policy $(dpkg-query -W -f='\${binary:Package}\\n') >>"$tmp/policy" || exit
+  awk '${FIND_APT_FIXES}' "$tmp/policy" || exit
+  mode=$(cat /etc/needrestart/needrestart.conf /etc/needrestart/conf.d/*.conf 2>/dev/null | sed -n 's/^ *[$]nrconf{restart} *= *.\\(.\\).*/\\1/p' | tail -n 1)
+  case $mode:$(grep -hs '^[^#/]*Post-Invoke.*needrestart' /etc/apt/apt.conf.d/*) in a:?* | :*'-m u'*) echo restarts ;; esac
+elif command -v zypper >/dev/null; then
+  own() { ZYPP_LOCK_TIMEOUT=20 zypper -q -n --cache-dir "$tmp/cache" "$@"; }
+  own refresh >/dev/null && own list-updates >"$tmp/all" || exit
+  own --xmlout patch --dry-run --with-interactive --auto-agree-with-licenses --category security >"$tmp/security"
+  case $? in 0 | 102) ;; 103) echo partial ;; *) cat "$tmp/security" >&2; exit 1 ;; esac
+  awk -F ' *[|] *' '$1 == "v" { print $(NF - 3), $(NF - 2), $(NF - 1), $NF }' "$tmp/all" | while read -r name old version arch; do
+    echo "Inst $name.$arch [$old] ($version [rpm])"
+    if grep -qF -e "type=\\"package\\" name=\\"$name\\"" "$tmp/security"; then echo "Fix $name.$arch"; fi
+  done
+else
+  dnf=$(command -v dnf || command -v yum) || { echo 'this host has no apt-get, dnf, yum or zypper' >&2; exit 3; }
+  own() { "$dnf" -q --setopt=cachedir="$tmp" check-update "$@" >"$tmp/new"; case $? in 0 | 100) ;; *) return 1 ;; esac; }
+  list() {
+    awk '/^Obsoleting/ { exit }
+      { row = /^[ \\t]/ ? row $0 : $0 }
+      split(row, field) == 3 && field[1] ~ /[.][a-z0-9_]+$/ && field[2] ~ /[0-9].*-/ { print field[1], field[2] }' "$tmp/new"
+  }
+  own || exit
+  list | while read -r name version; do
+    echo "Inst $name [$(rpm -q --qf '%{VERSION}-%{RELEASE}\\n' "$name" | tail -n 1)] ($version [rpm])"
+  done
+  own --security --setopt=disable_excludes=all 2>/dev/null || own --security || exit
+  list | sed 's/^/Fix /'
+fi
+echo end`
+
+export type AvailableUpgrade = {
+  readonly name: string
+  /** The installed version, or null for a new dependency. */
+  readonly from: string | null
+  readonly to: string
+  readonly security: boolean
+}
+
+export type AvailableUpgrades = {
+  readonly packages: readonly AvailableUpgrade[]
+  /** Packages with a security fix that the package manager does not offer: they are held, pinned, or in conflict. */
+  readonly withheld?: readonly string[]
+  /** True if further security fixes show only once the package manager has upgraded itself. */
+  readonly partial?: true
+  /** True if needrestart restarts services after an upgrade. */
+  readonly restarts?: true
+}
+
+const MAX_ERROR_CHARS = 400
+
+export const upgradesFact: Fact<AvailableUpgrades | { readonly error: string }> = {
+  name: 'step.upgrades',
+  about:
+    'Packages that can be upgraded without removing any, by what the package sources say now: {packages: [{name, from, to, security}], withheld?, partial?, restarts?}, or {error} if a source fails. withheld: packages whose security fix is not offered. The own lists of the host stay as they are.',
+  scope: 'host',
+  probe: () => ({ argv: ['sh', '-c', LIST_UPGRADES_SCRIPT, LIST_UPGRADES_SCRIPT_NAME] }),
+  parse({ code, stdout, stderr }, _, masked = noMasking) {
+    const errors = stderr
+      .replaceAll(/^[WN]: .*/gm, '')
+      .trim()
+      .replaceAll(/\s+/g, ' ')
+    if (code !== 0 && errors !== '')
+      return { error: hideUrlPasswords(masked(errors)).slice(0, MAX_ERROR_CHARS) }
+    const lines = stdout.split('\n')
+    if (code !== 0 || lines.at(-2) !== 'end') return undefined
+    const listNames = (word: string): readonly string[] =>
+      lines.flatMap(line => (line.startsWith(`${word} `) ? (line.split(' ')[1] ?? []) : []))
+    const fixed = listNames('Fix')
+    const matches = stdout.matchAll(/^Inst (\S+) (?:\[([^\]]*)\] )?\((\S+) ([^)]*)\)/gm)
+    const packages = [...matches].map(([, name = '', from, to = '', source = '']) => ({
+      name,
+      from: from ?? null,
+      to,
+      security: fixed.includes(name) || /security/i.test(source),
+    }))
+    const offered = new Set(packages.map(({ name }) => name))
+    const withheld = [...new Set([...listNames('Pinned'), ...fixed.filter(name => !offered.has(name))])]
+    return {
+      packages: packages.sort((a, b) => (a.name < b.name ? -1 : 1)),
+      ...(withheld.length > 0 && { withheld: withheld.sort() }),
+      ...(lines.includes('partial') && { partial: true }),
+      ...(lines.includes('restarts') && { restarts: true }),
+    }
+  },
+}

@@ -1,0 +1,57 @@
+import { exit } from '../../os/exit.ts'
+import { type CommandSimulator, parseScriptCall, scriptCommand } from '../../os/scriptCall.ts'
+import type { Fact } from '../../plan/fact.ts'
+import { REMAINING_SCRIPT } from './firewallScript.ts'
+import { readSimulatedHostState } from './simulatedState.ts'
+
+const SCRIPT_NAME = 'runbook-step-firewall-remaining'
+
+export type RemainingRulesArgs = {
+  readonly backend: string
+  /** The ports whose rules for the source `from` count as deleted. */
+  readonly without: readonly string[]
+  readonly from: string
+  readonly needed: readonly string[]
+}
+
+export const remainingRulesFact: Fact<{
+  readonly backend: string
+  readonly active: boolean
+  readonly docker: boolean
+  readonly blocked: readonly string[]
+}> = {
+  name: 'step.remaining',
+  about:
+    'The ports of args {needed} that no rule of the firewall allows, active or not, once those for args {without, from} are gone: {backend, active, docker, blocked}. docker: whether the host has Docker. Used only for findings.',
+  scope: 'host',
+  volatile: true,
+  probe(args) {
+    const { backend, from, without, needed } = args as RemainingRulesArgs
+    return scriptCommand(REMAINING_SCRIPT, SCRIPT_NAME, [backend, from, needed.join(' '), ...without])
+  },
+  parse({ code, stdout }) {
+    const [backend, active, docker, ...blocked] = stdout.trim().split(/\s+/)
+    if (code !== 0 || backend === undefined || docker === undefined) return undefined
+    return { backend, active: active === 'yes', docker: docker === 'yes', blocked }
+  },
+}
+
+export const simulateRemainingRules: CommandSimulator = (line, host, simulation) => {
+  const script = parseScriptCall(line)
+  if (script?.name !== SCRIPT_NAME) return undefined
+  const [backend = '', from = '', needed = '', ...without] = script.args
+  const { firewall = {} } = readSimulatedHostState(simulation, host)
+  const rules = Object.keys(firewall).filter(
+    rule => firewall[rule] && !without.some(port => rule === `${port} ${from}`),
+  )
+  const blocked = needed.split(' ').filter(port => !rules.some(rule => coversPort(rule, port)))
+  const docker = simulation.hosts[host]?.state['docker'] === undefined ? 'no' : 'yes'
+  return exit(0, `${backend || 'ufw'} ${firewall['active'] ? 'yes' : 'no'} ${docker} ${blocked.join(' ')}\n`)
+}
+
+/** True if a range such as `8000-8100/tcp` has a port such as `8080/tcp`. A range without a protocol is for TCP. */
+export function coversPort(range: string, port: string): boolean {
+  const [number, protocol] = port.split('/')
+  const [, first, last = first, rangeProtocol = 'tcp'] = /^(\d+)(?:-(\d+))?(?:\/(\w+))?/.exec(range) ?? []
+  return rangeProtocol === protocol && Number(first) <= Number(number) && Number(number) <= Number(last)
+}

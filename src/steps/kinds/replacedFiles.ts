@@ -1,0 +1,76 @@
+/** Steps replace a file by renaming a new one. This file foresees what gets lost that way: the old mode, and mounts of the old file. */
+import { exit } from '../../os/exit.ts'
+import { type CommandSimulator, parseScriptCall, scriptCommand } from '../../os/scriptCall.ts'
+import { getProperty, stringOrEmpty } from '../../os/text.ts'
+import { type Fact, factQuery, lookUpAnswer } from '../../plan/fact.ts'
+import { type Caveat, foreseeMissingFile, isPending, type Outlook } from './caveat.ts'
+
+const MOUNTED_SCRIPT_NAME = 'runbook-step-mounted'
+
+/**
+ * Prints the host's paths that are bound into any mount namespace. A mount table names them relative to their file system
+ * [proc_pid_mountinfo(5)], so the script looks up where the host has mounted that.
+ */
+const MOUNTED_SCRIPT = String.raw`stat -L -c '%i %n' /proc/[0-9]*/ns/mnt 2>/dev/null | awk '
+BEGIN { while ((getline <"/proc/self/mountinfo") > 0) { device[++n] = $3; root[n] = $4 == "/" ? "" : $4; point[n] = $5 == "/" ? "" : $5 } }
+!seen[$1]++ {
+  table = $2
+  sub(/ns.mnt$/, "mountinfo", table)
+  while ((getline <table) > 0) if ($4 != "/" && !seen[$3 $4]++) {
+    sub(/\/\/deleted$/, "", $4)
+    for (i = 1; i <= n; i++) if (device[i] == $3 && index($4, root[i] "/") == 1) print point[i] substr($4, length(root[i]) + 1)
+  }
+  close(table)
+}'`
+
+export const mountedFact: Fact<{ readonly paths: readonly string[] }> = {
+  name: 'step.mounted',
+  about:
+    'The paths of the host that are mounted elsewhere, as in a container: {paths}. Used only for findings.',
+  scope: 'host',
+  volatile: true,
+  probe: () => scriptCommand(MOUNTED_SCRIPT, MOUNTED_SCRIPT_NAME, []),
+  parse({ code, stdout }) {
+    const paths = stdout.split('\n').flatMap(line => (line === '' ? [] : line.replaceAll('\\040', ' ')))
+    return code === 0 ? { paths: [...new Set(paths)].sort() } : undefined
+  },
+}
+
+export const simulateMountedPaths: CommandSimulator = line =>
+  parseScriptCall(line)?.name === MOUNTED_SCRIPT_NAME ? exit(0) : undefined
+
+function foreseeStaleMount(outlook: Outlook): readonly Caveat[] {
+  const { step, facts } = outlook
+  const mounted = lookUpAnswer(factQuery(mountedFact, step.host), facts)?.paths ?? []
+  const [check] = step.goal
+  const path = stringOrEmpty(getProperty(check?.args, 'path'))
+  const isFile = check?.is === 'same' ? check.fact === 'step.line' : getProperty(check?.is, 'kind') === 'file'
+  if (!isFile || !mounted.includes(path) || !isPending(outlook)) return []
+  const message = `${path} is mounted by itself, as into a container, which keeps reading the old file`
+  const help =
+    'restart the container in a step with onChange, since a reload is not enough; or mount the folder'
+  return [{ code: 'RB1272', message, help }]
+}
+
+/** Reports a default mode that lets more users in than the present one, or that keeps a program from running. */
+function foreseeDefaultMode({ step, facts }: Outlook): readonly Caveat[] {
+  return step.goal.flatMap((check): readonly Caveat[] => {
+    const actual = lookUpAnswer(check, facts)
+    const [from, to] = [getProperty(actual, 'mode'), getProperty(check.is, 'mode')]
+    if (typeof from !== 'string' || typeof to !== 'string') return []
+    const [before, after] = [parseInt(from, 8), parseInt(to, 8)]
+    if ((after & ~before & 0o077) === 0 && (before & ~after & 0o100) === 0) return []
+    const path = stringOrEmpty(getProperty(check.args, 'path'))
+    const message = `the step has no 'mode', so ${path} goes from ${from} to the default, ${to}`
+    return [{ code: 'RB1271', message, help: `write mode: '${from}' to keep it, or mode: '${to}'` }]
+  })
+}
+
+export function foreseeWrite({ mode }: { readonly mode?: string }, outlook: Outlook): readonly Caveat[] {
+  return [...(mode === undefined ? foreseeDefaultMode(outlook) : []), ...foreseeStaleMount(outlook)]
+}
+
+export function foreseeEdit({ kind }: { readonly kind: string }, outlook: Outlook): readonly Caveat[] {
+  const help = `correct the path, or ${kind === 'replace' ? 'make the file in an earlier step' : "add 'create: true'"}`
+  return [...foreseeMissingFile(outlook, help), ...foreseeStaleMount(outlook)]
+}

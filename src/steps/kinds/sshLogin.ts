@@ -1,0 +1,83 @@
+import { exit } from '../../os/exit.ts'
+import { type CommandSimulator, parseScriptCall, scriptCommand } from '../../os/scriptCall.ts'
+import { getProperty, objectOrEmpty, requireStringArg } from '../../os/text.ts'
+import { type Fact, factQuery, lookUpAnswer } from '../../plan/fact.ts'
+import type { UserSpec } from '../../playbook/steps.ts'
+import type { Caveat, Outlook } from './caveat.ts'
+
+const LOGIN_SCRIPT_NAME = 'runbook-step-login'
+
+/** Prints the settings of sshd that keep users out. `sshd -T` fails without host keys, so its files are the fallback. */
+const LOGIN_SCRIPT = `[ -r /etc/ssh/sshd_config ] || exit
+settings=$({ sshd -T || cat /etc/ssh/sshd_config.d/*.conf /etc/ssh/sshd_config; } 2>/dev/null | grep -iE '^(usepam|allowusers|allowgroups) ')
+echo "$settings"
+echo "$settings" | grep -qi '^usepam  *yes' || awk -F: '$2 ~ /^!/ { print "locked", $1 }' /etc/shadow`
+
+type LoginRules = {
+  readonly pam: boolean
+  readonly locked: readonly string[]
+  readonly allowUsers: readonly string[]
+  readonly allowGroups: readonly string[]
+}
+
+export const loginFact: Fact<LoginRules> = {
+  name: 'step.login',
+  about:
+    'Whom sshd lets in: {pam, locked, allowUsers, allowGroups}. locked: the accounts that it refuses without PAM. Used only for findings.',
+  scope: 'host',
+  volatile: true,
+  probe: () => scriptCommand(LOGIN_SCRIPT, LOGIN_SCRIPT_NAME, []),
+  parse({ code, stdout }) {
+    if (code !== 0) return undefined
+    const lines = stdout.split('\n').map(line => line.trim().split(/\s+/))
+    const listValues = (key: string): readonly string[] =>
+      lines.flatMap(([name = '', ...values]) => (name.toLowerCase() === key ? values : []))
+    return {
+      pam: listValues('usepam').includes('yes'),
+      locked: listValues('locked'),
+      allowUsers: listValues('allowusers'),
+      allowGroups: listValues('allowgroups'),
+    }
+  },
+}
+
+export const simulateLoginRules: CommandSimulator = line =>
+  parseScriptCall(line)?.name === LOGIN_SCRIPT_NAME ? exit(0, 'usepam yes\n') : undefined
+
+/** False only if a list of sshd certainly has none of the names. An entry may be a pattern, or `USER@HOST`. */
+function mayAllow(list: readonly string[], names: readonly string[]): boolean {
+  const entries = list.map(entry => entry.replace(/@.*/, ''))
+  return entries.length === 0 || entries.some(entry => /[*?]/.test(entry) || names.includes(entry))
+}
+
+/** Reports a user who gets SSH keys, but whom sshd refuses. A step that changes sshd's settings may put that right. */
+export function foreseeRefusedLogin(spec: UserSpec, outlook: Outlook): readonly Caveat[] {
+  const { step, facts, listPendingSteps } = outlook
+  const rules = lookUpAnswer(factQuery(loginFact, step.host), facts)
+  const [check, account] = step.goal
+  if (!rules || !check || spec.authorizedKeys === undefined || spec.state === 'absent') return []
+  const name = requireStringArg(check.args, 'name')
+  const user = lookUpAnswer(check, facts)
+  const groups = [check.is, user].flatMap(one => Object.keys(objectOrEmpty(getProperty(one, 'groups'))))
+  const primaryGroup = getProperty(account?.is, 'group')
+  const refusals = [
+    !rules.pam &&
+      spec.password === undefined &&
+      (user === null || rules.locked.includes(name)) && {
+        why: "an account without a password is locked, and sshd has 'UsePAM no'",
+        help: `set 'UsePAM yes', or unlock the account without giving it a password: usermod -p '*' ${name}`,
+      },
+    !mayAllow(rules.allowUsers, [name]) && {
+      why: 'the name is not among the AllowUsers of sshd',
+      help: 'add it in /etc/ssh/sshd_config',
+    },
+    !mayAllow(rules.allowGroups, [typeof primaryGroup === 'string' ? primaryGroup : name, ...groups]) && {
+      why: 'none of its groups is among the AllowGroups of sshd',
+      help: `add one of them to 'groups': ${rules.allowGroups.join(', ')}`,
+    },
+  ].filter(refusal => refusal !== false)
+  const changesSshd = (): boolean =>
+    listPendingSteps().some(({ goal }) => JSON.stringify(goal).includes('"/etc/ssh/sshd_config'))
+  if (refusals.length === 0 || changesSshd()) return []
+  return refusals.map(({ why, help }) => ({ code: 'RB1274', message: `${name} cannot log in: ${why}`, help }))
+}

@@ -1,0 +1,129 @@
+import { beforeAll, describe, expect, it } from 'vitest'
+import { collectFindings } from '../../../src/compile/compile.ts'
+import { type Facts, factKey } from '../../../src/plan/fact.ts'
+import type { Json } from '../../../src/plan/step.ts'
+import type { ActionSpec } from '../../../src/playbook/steps.ts'
+import { mountedFact } from '../../../src/steps/kinds/replacedFiles.ts'
+import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
+import { seeReal } from './real.ts'
+import { products, stageOf, step, topologyOf } from './toy.ts'
+
+beforeAll(loadStepTools)
+
+/** Lists the findings for a simulated host that gives these answers, by the name of the fact. */
+async function foresee(actions: readonly ActionSpec[], answers: Record<string, Json>): Promise<string> {
+  const topology = topologyOf(actions.map((action, i) => step(action, { name: `Step ${i}` })))
+  const { facts } = await stageOf(topology).plan()
+  const changed: Facts = new Map(
+    [...facts].map(([key, value]) => {
+      const name = key.slice(0, key.indexOf('@'))
+      return [key, name in answers ? (answers[name] ?? null) : value]
+    }),
+  )
+  for (const fact of Object.keys(answers))
+    expect([...facts.keys()].join()).toContain(factKey({ fact, host: 'm1' }))
+  return collectFindings(topology, products, changed)
+    .map(({ severity, code, message, help }) => `${severity} ${code} ${message}; ${help ?? ''}`)
+    .join('\n')
+}
+
+const install = (name: string): ActionSpec => ({ kind: 'package', names: [name], state: 'present' })
+const file = { kind: 'file', state: 'file', path: '/etc/app.env', content: 'new' } as const
+const line = { kind: 'line', path: '/etc/app.env', line: 'a=1', state: 'present', create: false } as const
+
+describe('a step whose subject is missing', () => {
+  const permissions = {
+    kind: 'permissions',
+    path: '/etc/app.env',
+    mode: '0600',
+    recursive: false,
+    create: false,
+  } as const
+  const service = { kind: 'service', name: 'app', state: 'running', enabled: true } as const
+  it.each<[ActionSpec, string, string]>([
+    [line, 'step.line', '/etc/app.env does not exist'],
+    [permissions, 'step.permissions', '/etc/app.env does not exist'],
+    [service, 'os.service', 'the unit app does not exist'],
+  ])('is named, unless an earlier step may bring it: %j', async (action, fact, text) => {
+    expect(await foresee([{ ...file, path: '/etc/other' }, action], { [fact]: null })).toContain(text)
+    expect(await foresee([action, install('tools')], { [fact]: null })).toContain(text)
+    expect(await foresee([install('tools'), action], { [fact]: null })).toBe('')
+  })
+
+  it('is no trouble if an earlier step writes it', async () => {
+    expect(await foresee([file, permissions], {})).not.toContain('RB1270')
+    expect(await foresee([{ ...file, path: '/etc/systemd/system/app.service' }, service], {})).toBe('')
+  })
+})
+
+describe('a file that is replaced', () => {
+  const old = (mode: string) => ({ 'step.file': { kind: 'file', mode, sha256: 'old' } })
+  it.each(['0600', '0640', '0755'])('loses its mode %s only with a warning', async mode => {
+    expect(await foresee([file], old(mode))).toContain(`goes from ${mode} to the default, 0644`)
+    expect(await foresee([{ ...file, mode: '0644' }], old(mode))).toBe('')
+  })
+
+  it('may become stricter', async () => {
+    expect(await foresee([file], old('0664'))).toBe('')
+  })
+
+  it.each([file, line])('stays the old one in a container: %j', async action => {
+    expect(await foresee([action], { 'step.mounted': { paths: ['/etc/app.env'] } })).toContain('RB1272')
+    expect(await foresee([action], { 'step.mounted': { paths: ['/etc'] } })).toBe('')
+  })
+
+  it("is looked for in this machine's mount tables", () => {
+    expect(seeReal(mountedFact)).toEqual({ paths: expect.any(Array) as unknown })
+  })
+})
+
+it.each([
+  ['missing', 'not installed'],
+  ['stopped', 'not running'],
+])('a job never runs where cron is %s', async (state, text) => {
+  const job = {
+    kind: 'cron',
+    name: 'a',
+    schedule: '@daily',
+    command: 'true',
+    user: 'root',
+    state: 'present',
+  } as const
+  expect(await foresee([job], { 'step.cron': state })).toContain(`warning RB1273 cron is ${text}`)
+  expect(await foresee([job, install('cronie')], { 'step.cron': state })).toBe('')
+})
+
+it.each([
+  [{ pam: false }, 'UsePAM no'],
+  [{ allowUsers: ['root'] }, 'AllowUsers'],
+  [{ allowGroups: ['wheel'] }, 'AllowGroups'],
+  [{ allowUsers: ['a*'], allowGroups: ['ssh'] }, /^$/],
+])('a new user with a key meets the rules of sshd: %j', async (rules, text) => {
+  const keys = { authorizedKeys: ['ssh-ed25519 AAAAC3 ann'], groups: ['ssh'] }
+  const user = { kind: 'user', name: 'ann', state: 'present', system: false, ...keys } as const
+  const login = { pam: true, locked: [], allowUsers: [], allowGroups: [], ...rules }
+  expect(await foresee([user], { 'step.login': login })).toMatch(text)
+})
+
+describe('an upgrade', () => {
+  const upgrade = { kind: 'package', names: [], state: 'present', upgrade: 'security' } as const
+  const fix = (name: string) => ({ name, from: '1', to: '2', security: true })
+  it.each<[Json, string]>([
+    [
+      { packages: [fix('containerd.io')] },
+      "warning RB1275 'upgrade' leaves out containerd.io 2 (a security fix)",
+    ],
+    [{ packages: [], withheld: ['openssl'] }, 'warning RB1275 the security fixes for openssl stay behind'],
+    [{ packages: [fix('libzypp')], partial: true }, 'warning RB1275 zypper upgrades itself first'],
+    [{ packages: [fix('libssl3')], restarts: true }, 'note RB1276 needrestart will restart'],
+    [{ error: 'E: Failed to fetch x' }, 'the source that fails on m1: E: Failed to fetch x'],
+  ])('says what it does not do, or does besides: %j', async (answer, text) => {
+    expect(await foresee([upgrade], { 'step.upgrades': answer })).toContain(text)
+  })
+
+  it('leaves the engine to a step that names it', async () => {
+    const engine = { kind: 'package', names: ['containerd.io'], state: 'latest' } as const
+    const answers = { 'step.upgrades': { packages: [fix('containerd.io')] } }
+    expect(await foresee([upgrade, engine], answers)).toBe('')
+  })
+})
