@@ -21,6 +21,7 @@ const longLabFiles = {
   swarm: ['swarm'],
   everyday: ['everyday'],
   library: ['library'],
+  'own-steps': ['ownSteps'],
   ansible: ['ansible'],
   families: ['families', 'familiesRegistry'],
   advice: ['advice'],
