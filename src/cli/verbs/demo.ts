@@ -51,6 +51,8 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
   } finally {
     await server.stop()
   }
+  // Leave the sandbox up, with a server that outlives this process.
+  if (args.keep !== undefined) await enterSandbox(folder, io).callServer('hello')
   const took = `That was ${formatDuration((performance.now() - startedMs) / 1000)} of your time`
   const [where, first] =
     args.keep === undefined
