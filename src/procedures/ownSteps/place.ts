@@ -157,12 +157,12 @@ function insertGroup(
 
 /** Merges the iterations of a `forEach` step into one entry, so that hosts need not wait for each other after every item. */
 function mergeLoopIterationsIntoOneEntry(expanded: readonly ExpandedEntry[]): readonly ExpandedEntry[] {
-  const mergedEntries: ExpandedEntry[] = []
+  const mergedEntries: (ExpandedEntry & { readonly steps: Step[] })[] = []
   for (const entry of expanded) {
     const last = mergedEntries.at(-1)
     const continuesLoop = last?.path.join() === entry.path.join() && entry.spec.forEach !== undefined
-    if (continuesLoop) mergedEntries.splice(-1, 1, { ...last, steps: [...last.steps, ...entry.steps] })
-    else mergedEntries.push(entry)
+    if (continuesLoop) last.steps.push(...entry.steps)
+    else mergedEntries.push({ ...entry, steps: [...entry.steps] })
   }
   return mergedEntries
 }
