@@ -89,3 +89,10 @@ describe('frame', () => {
     )
   })
 })
+
+it.each([6, 24])('shows a notice in full in its last lines, on a terminal of %i rows', height => {
+  const notice = 'Ctrl-C: stops once the running steps end; repeat it to stop immediately'
+  const lines = renderProgressFrame(middle, { ...options, columns: 50, rows: height, notice })
+  expect(lines.slice(-2).join('').replace(/ +/g, ' ')).toBe(notice)
+  expect(lines.length).toBeLessThan(height)
+})
