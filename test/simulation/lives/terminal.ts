@@ -75,8 +75,9 @@ export class Terminal {
   /** Number of mishaps that have happened. */
   struck = 0
   private readonly hosts: Hosts
-  private secondOperator: Promise<unknown> | undefined
+  private secondOperator: Promise<Screen> | undefined
   private lastActor: object | undefined
+  private wasOvertaken = false
   private wasInterleaved = false
 
   constructor(site: Site) {
@@ -100,7 +101,11 @@ export class Terminal {
       isUntouched: !wasDamaged && site.playbook === site.wellPlaybook,
     }
     const screen = await time.advanceUntil(this.run(command, controller))
-    if (this.secondOperator) await time.advanceUntil(this.secondOperator)
+    // A second operator's `apply` outdates this command's advice, and installs again what a reset has removed.
+    const isAdviceOutdated = this.wasOvertaken
+    this.wasOvertaken =
+      this.secondOperator !== undefined && (await time.advanceUntil(this.secondOperator)).effects > 0
+    const isUndoneByOther = verb === 'reset' && this.wasOvertaken
     this.secondOperator = undefined
     await this.wait(2_000)
     forgetDiscardedWrites(site, unreadableWrites)
@@ -118,10 +123,11 @@ export class Terminal {
     const hasServed = code === exits.ok && (showsWork === true || verb === 'resume')
     witness.judge(afterCommandLine, {
       ...{ verb, code, hasOutage, ending: describeEnding(screen), wasInterleaved: this.wasInterleaved },
-      undoneWork: code === exits.ok && !hasOutage ? listUndoneWork(site, command, before) : [],
+      undoneWork:
+        code === exits.ok && !hasOutage && !isUndoneByOther ? listUndoneWork(site, command, before) : [],
       isRoutine: isRoutine && !wasDamaged && !hadMishap,
       isRefusalPermitted: isPermitted,
-      advisedBy: hadMishap ? undefined : advisedBy,
+      advisedBy: hadMishap || isAdviceOutdated ? undefined : advisedBy,
       hasDoneWork:
         effects > 0 || hasServed || this.listLocks() !== locks || this.countLeftLocks() < leftLocks,
       asksPerson: code === exits.inDoubt || (errors.includes('RB0540') && hasTwoSwarms(site)),
