@@ -259,6 +259,11 @@ export function buildRemoveAddressSteps(
     // A reinstalled host has no keepalived service at all, which also counts as stopped.
     return { ...service, is: lookUpAnswer(service, facts) === null ? null : { active: false } }
   }
+  // A configuration that somebody has deleted does not show that the other files are gone.
+  const listTelltaleFiles = (host: HostName): readonly string[] =>
+    lookUpAnswer(keepalivedQuery(host), facts) === null
+      ? [keepalivedPaths.config, keepalivedPaths.check]
+      : [keepalivedPaths.config]
   return hosts.map((host, i) => ({
     ...stepDefaults,
     id: idOf(host),
@@ -268,7 +273,10 @@ export function buildRemoveAddressSteps(
     host,
     needs: i === 0 ? needs : [idOf(hosts[i - 1] ?? '')],
     run: [scriptOp(removeKeepalivedScript, 'runbook-address-gone', [], 120)],
-    goal: [{ fact: 'os.file', host, args: { path: keepalivedPaths.config }, is: null }, stoppedCheck(host)],
+    goal: [
+      ...listTelltaleFiles(host).map(path => ({ fact: 'os.file', host, args: { path }, is: null })),
+      stoppedCheck(host),
+    ],
     risk: 'irreversible',
     withinSeconds: 10,
     takes: { p50Seconds: 2, p90Seconds: 15 },

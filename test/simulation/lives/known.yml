@@ -474,3 +474,6 @@ a rebuilt manager gets the new authority too:
 status gives up a run that has no quorum to go on with:
   - 'swarm-ha: set swarm.nodes.w1.availability "drain"; set swarm.nodes.w2.availability "drain"; next-run killed 1 0; apply; replace-disk m2; replace-disk m3'
   - abandon 0; recover swarm-quorum-loss 0; never resume
+keepalived's files are removed from a balancer that has lost its configuration:
+  - 'registry-ha: stop lb2 keepalived; delete-file lb2 /etc/keepalived/keepalived.conf; set loadBalancer.address null'
+  - apply --prune 0 loadBalancer.addressGone@lb2
