@@ -61,10 +61,7 @@ export function buildPicture(
     return hosts.length > MAX_SINGLE_HOSTS ? mergeEqualBoxes(boxes) : boxes
   }
   const backends = new Set(balancer?.frontends.flatMap(frontend => frontend.backends))
-  const frontends = (balancer?.frontends ?? []).map(({ name, backends: served }) => ({
-    name,
-    details: served.length === 0 ? [] : [`served by ${pluralize(served.length, 'host')}`],
-  }))
+  const frontends = (balancer?.frontends ?? []).map(({ name }) => ({ name, details: [] }))
   return {
     ...(balancer && {
       front: {

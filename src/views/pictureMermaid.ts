@@ -17,8 +17,8 @@ export function renderMermaid({ front, zones, storage }: Picture): string {
     ...renderGroup('s', storage),
     ...zones.flatMap(({ isServed, usesStorage }, i) => [
       // An invisible link keeps a zone that gets no requests on the level of the others.
-      ...(front ? [`f ${isServed ? '-->' : '~~~'} z${i}`] : []),
-      ...(usesStorage ? [`z${i} --> s`] : []),
+      ...(front ? [`f${isServed ? '-->' : '~~~'}z${i}`] : []),
+      ...(usesStorage ? [`z${i}-->s`] : []),
     ]),
     // The text colour is set too, for a forge's dark theme.
     ...[...tones].map(tone => `classDef ${tone} fill:${FILLS[tone]},color:#000`),

@@ -15,7 +15,7 @@ const modeDescriptions: { readonly [mode in DrillReport['mode']]: string } = {
   readiness: 'readiness check: nothing was broken',
   rehearse: 'rehearsal on simulated hosts, in simulated time',
   isolated: 'functional test on disposable hosts',
-  live: 'full test on the real cluster',
+  live: 'full test on the cluster itself',
 }
 
 const headlinePrefixes: { readonly [mode in DrillReport['mode']]?: string } = {

@@ -38,7 +38,7 @@ describe('the picture of a cluster', () => {
   })
 
   it.each([
-    ['', /\nflowchart TB\n[^]*registry.example.com[^]*lb2[^]*site c[^]*storage \(nfs\)[^]*z2 --> s/],
+    ['', /\nflowchart TB\n[^]*registry.example.com[^]*lb2[^]*site c[^]*storage \(nfs\)[^]*z2-->s/],
     [' --format svg', /^<svg [^]*registry.example.com[^]*site c[^]*export\/registry/],
   ])('is printed by graph%s', async (flags, expected) => {
     const said = captureIo(findPackageRoot())
