@@ -1,64 +1,29 @@
-import {
-  findNodeOfHost,
-  isEngineUp,
-  readEngineState,
-  simulateEngineStop,
-} from '../../../src/models/state/docker.ts'
-import { simulateReplicaCrash, getBlobStoreId, getSimulatedDtr } from '../../../src/models/state/dtr.ts'
-import {
-  recordWhenHostStoppedResponding,
-  simulateContainerRestart,
-} from '../../../src/models/faults/model.ts'
-import { updateSharedIpHeldSinceTimes } from '../../../src/models/state/sharedAddress.ts'
 import { getSimulatedBalancer } from '../../../src/models/state/balancer.ts'
-import { createBareHost, getOsState } from '../../../src/os/bareHost.ts'
-import { FILLER, simulateRegistryLoadingFiles } from '../../../src/models/state/registry.ts'
+import { findNodeOfHost, readEngineState } from '../../../src/models/state/docker.ts'
+import { simulateReplicaCrash, getBlobStoreId, getSimulatedDtr } from '../../../src/models/state/dtr.ts'
+import { FILLER } from '../../../src/models/state/registry.ts'
 import { getSimulatedStore, setSimulatedStore } from '../../../src/models/state/storage.ts'
 import { getSimulatedUcp } from '../../../src/models/state/ucp.ts'
 import { listDataInNewestBackup, REPOSITORY } from './data.ts'
 import type { Site } from './site.ts'
+import * as simulated from '../../../src/models/faults/damage.ts'
 
 /** Something that happens to a host or to the storage. Does nothing where there is nothing to damage. */
 type Damage = (site: Site, host: string, detail: string) => void
 
 export function powerOff({ simulation, poweredOffMs }: Site, name: string): void {
-  const host = simulation.hosts[name]
-  if (!host?.up) return
-  if (isEngineUp(simulation, name)) simulateEngineStop(simulation, name)
-  host.up = false
-  poweredOffMs[name] = simulation.clockMs
-  recordWhenHostStoppedResponding(simulation, name)
-  updateSharedIpHeldSinceTimes(simulation)
+  if (simulation.hosts[name]?.up) poweredOffMs[name] = simulation.clockMs
+  simulated.powerOff(simulation, name)
 }
 
-function powerOn({ simulation }: Site, name: string): void {
-  const host = simulation.hosts[name]
-  if (host?.up !== false) return
-  host.up = true
-  const { services } = getOsState(simulation, name)
-  for (const service of Object.values(services)) service.active = service.enabled
-  if (isEngineUp(simulation, name)) simulateContainerRestart(simulation, name)
-  if (services['docker-registry']?.active) simulateRegistryLoadingFiles(simulation, name)
-  updateSharedIpHeldSinceTimes(simulation)
-}
+const powerOn = ({ simulation }: Site, name: string): void => simulated.powerOn(simulation, name)
 
-function stopService({ simulation }: Site, host: string, unit: string): void {
-  const service = getOsState(simulation, host).services[unit]
-  if (!service?.active) return
-  if (unit === 'docker') simulateEngineStop(simulation, host)
-  service.active = false
-  if (unit === 'docker') recordWhenHostStoppedResponding(simulation, host)
-  updateSharedIpHeldSinceTimes(simulation)
-}
+const stopService = ({ simulation }: Site, host: string, unit: string): void =>
+  simulated.stopService(simulation, host, unit)
 
-/** Puts a freshly installed machine in the place of a host, with the same name and address. */
 function replaceDisk(site: Site, name: string): void {
-  const { simulation } = site
   powerOff(site, name)
-  simulation.hosts[name] = createBareHost(name, getOsState(simulation, name).address)
-  // The simulation keeps the data of UCP apart from the managers that hold it.
-  if (!Object.keys(simulation.hosts).some(host => findNodeOfHost(simulation, host)?.node.role === 'manager'))
-    Reflect.deleteProperty(simulation.shared, 'ucp')
+  simulated.replaceDisk(site.simulation, name)
 }
 
 function changeStore(
