@@ -1,9 +1,11 @@
-import { BUILT_IN_ROLES } from '../plan/builtInRoles.ts'
 import { suggestName } from '../plan/nearest.ts'
 import type { HostName } from '../plan/step.ts'
 import type { Playbook } from './generated/schema.gen.ts'
 import type { Path } from './placed.ts'
 import type { ReportFinding } from './problem.ts'
+
+/** Roles that runbook assigns automatically. Custom roles cannot use these names. */
+export const BUILT_IN_ROLES = ['manager', 'worker', 'dtr', 'loadBalancer'] as const
 
 type HostReference = { readonly path: Path; readonly host: HostName }
 

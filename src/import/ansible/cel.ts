@@ -23,6 +23,9 @@ import type { Scope } from './scope.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { asList } from './variables.ts'
 
+/** Tests that were written as filters before Ansible 2.9, as in `result | failed`. */
+const FORMER_FILTERS = /^(failed|failure|skipped|succeeded|success|match|search|version_compare)$/
+
 export function translateJinja(source: string, scope: Scope): CelValue {
   return translateExpression(parseJinjaExpression(source), scope)
 }
@@ -126,9 +129,12 @@ export function translateExpression(node: Expression, scope: Scope): CelValue {
     case 'choice':
       return translateInlineIf(node, scope)
     case 'test':
-      return createCondition(translateTest(translateExpression(node.of, scope), node.name, node, scope))
-    case 'filter':
-      return translateFilter(translateExpression(node.of, scope), node.name, node, scope)
+    case 'filter': {
+      const subject = translateExpression(node.of, scope)
+      return node.is === 'test' || FORMER_FILTERS.test(node.name)
+        ? createCondition(translateTest(subject, node.name, node, scope))
+        : translateFilter(subject, node.name, node, scope)
+    }
     case 'call':
       return translateCall(node, scope)
   }

@@ -1,4 +1,3 @@
-import { BUILT_IN_ROLES } from '../../plan/builtInRoles.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
 import { isSecretName } from '../../plan/secretNames.ts'
@@ -254,7 +253,7 @@ function toOptionalString(value: Json | undefined): string | undefined {
 /** Returns the role that a group becomes. The roles that runbook assigns itself, such as `manager`, cannot be given to a host. */
 export function toRoleName(group: string): string {
   const name = group.replaceAll(/[^A-Za-z0-9_-]/g, '-')
-  if (BUILT_IN_ROLES.some(role => role === name)) return `${name}-hosts`
+  if (/^(manager|worker|dtr|loadBalancer)$/.test(name)) return `${name}-hosts`
   return /^[A-Za-z]/.test(name) ? name : `g${name}`
 }
 

@@ -303,7 +303,7 @@ describe('around tasks', () => {
   notify: [web changed]
 - meta: flush_handlers
 - name: Three
-  docker_image: name=x
+  docker_plugin: name=x
   notify: web changed`,
       handlers,
     )

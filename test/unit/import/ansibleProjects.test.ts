@@ -1,5 +1,6 @@
 // The things around the tasks. `npm run test:external ansible-projects` compares them with Ansible itself.
 import { describe, expect, it } from 'vitest'
+import { BUILT_IN_ROLES } from '../../../src/playbook/references.ts'
 import { importFiles } from './importFiles.ts'
 
 const HOSTS = '[nodes]\na\nb\nc\n[manager]\nc\na\n[worker]\nb\n[all:vars]\nansible_user=deploy\n'
@@ -63,6 +64,13 @@ describe('a play', () => {
     expect(listCommands(`{ command: "${line}" }`)).toEqual(['a: echo c+a manager+nodes'])
   })
 
+  it.each(BUILT_IN_ROLES)('runs on a group called %s', group => {
+    const files = { 'hosts.ini': `b\n[${group}]\na`, [`group_vars/${group}.yml`]: 'word: ours' }
+    expect(
+      importPlay(`hosts: ${group}, tasks: [{ command: "echo {{ word }}" }]`, files).expand().effects,
+    ).toEqual(['a: echo ours'])
+  })
+
   it('finds files beside its own playbook, and those of ansible.cfg from the current folder', () => {
     const files = {
       'ansible.cfg': '[defaults]\nroles_path = shared\ninventory = hosts.ini',
@@ -107,6 +115,7 @@ describe('a task', () => {
       'docker_stack: { name: shop, compose: [/a.yml], prune: yes }',
       'docker stack deploy --prune --compose-file /a.yml shop',
     ],
+    ['docker_image: { name: web, tag: "1", source: pull }', 'docker pull web:1'],
   ])('%s', (task, command) => {
     expect(listCommands(`{ ${task} }`)).toEqual([`a: ${command}`])
   })
@@ -170,6 +179,14 @@ describe('a result', () => {
     expect(playbook.facts).toMatchObject({ r_stdout_c: { host: 'c', after: 'Remove' } })
     expect(load().findings).toEqual([])
     expect(load().selectedEntries[0]?.steps[0]?.risk).toBe('irreversible')
+  })
+
+  it('can be tested by a filter, as before Ansible 2.9', () => {
+    const { steps } = importTasks(
+      '{ command: docker info, register: r, ignore_errors: yes }',
+      '{ command: id, when: r|failed }',
+    )
+    expect(steps).toMatchObject([{ when: 'facts.r_rc != 0' }])
   })
 
   it('decides whether its own task has failed', () => {

@@ -24,7 +24,8 @@ import { VAULTED } from '../yamlValues.ts'
 /** Hosts that go through a play in batches of one size. A `serial` with several sizes divides a play into several of these. */
 export interface PlayPart {
   readonly group: Pick<OwnStep, 'hosts' | 'atOnce' | 'mayFail'>
-  /** Absent without an inventory. */
+  /** The hosts of the whole play. Absent without an inventory, like `batches`. */
+  readonly playHosts?: readonly string[]
   readonly batches?: readonly (readonly string[])[]
 }
 
@@ -44,7 +45,7 @@ export function dividePlay(play: VariableMap, playbook: Playbook, scope: Scope):
   const sizes = read('serial').map(stringifyValue)
   if (!sizes.every(size => /^(\d+|([1-9]\d?|100)%)$/.test(size)))
     throw new UnsupportedError("'serial' that is neither a number nor a share")
-  const share = Math.floor(Number(read('max_fail_percentage')[0]))
+  const share = Number.parseInt(stringifyValue(read('max_fail_percentage')[0]), 10)
   const createGroup = (hosts: readonly string[] | undefined, size = '0'): PlayPart['group'] =>
     omitUndefined({
       hosts: hosts && [...hosts],
@@ -59,7 +60,8 @@ export function dividePlay(play: VariableMap, playbook: Playbook, scope: Scope):
   const order = ORDERS[stringifyValue(read('order')[0] ?? 'inventory')]
   if (order === undefined) throw new UnsupportedError("'order'")
   const matched = order(matchHosts(terms, groups))
-  const left = matched.filter(host => Object.hasOwn(playbook.hosts, host))
+  const playHosts = matched.filter(host => Object.hasOwn(playbook.hosts, host))
+  const left = [...playHosts]
   if (left.length === 0 && matched.length > 0)
     throw new UnsupportedError('its hosts are not reached over SSH')
   return (sizes.length === 0 ? ['0'] : sizes).flatMap((size, i): readonly PlayPart[] => {
@@ -70,7 +72,7 @@ export function dividePlay(play: VariableMap, playbook: Playbook, scope: Scope):
     if (hosts.length === 0) return []
     const batches = hosts.flatMap((_, at) => (at % count === 0 ? [hosts.slice(at, at + count)] : []))
     const names = sizes.length > 1 ? hosts : nameHosts(terms, hosts, batches.length > 1, playbook)
-    return [{ group: createGroup(names, sizes.length > 1 ? String(count) : size), batches }]
+    return [{ group: createGroup(names, sizes.length > 1 ? String(count) : size), playHosts, batches }]
   })
 }
 
@@ -79,12 +81,13 @@ export function buildPlayScope(
   location: SourceLocation,
   play: VariableMap,
   outer: Scope,
-  targets: readonly string[] | undefined,
+  { playHosts, batches }: PlayPart,
 ): Scope {
+  const targets = batches?.flat()
   const { store, situations } = outer.fields
   let scope = outer.with({
     situations: situations.filter(({ host }) => targets?.includes(host.view.name) ?? true),
-    play: omitUndefined({ hosts: targets }),
+    play: omitUndefined({ hosts: playHosts }),
   })
   const addVariables = (values: VariableMap): Scope =>
     scope.with({ vars: mergeVariables(scope.fields.vars, values) })

@@ -282,7 +282,7 @@ class PlayConverter {
       location,
       play,
       Scope.create(this.#store, place.files).with({ vars: getPlayVariables(play, place) }),
-      targets,
+      part,
     )
     noteKeywords(play, decidePlayKeyword, scope)
     const around = [
@@ -346,15 +346,17 @@ class PlayConverter {
     const ofInventory = (hosts?.draft.remarks ?? []).filter(
       ({ path, text }) => path[0] !== 'steps' && !isSettled(text),
     )
+    const said = [
+      ...reportSettings(settings),
+      ...(hosts?.said ?? []).filter(({ text }) => !text.includes('more Jinja than')),
+    ]
+    for (const text of new Set(said.filter(({ weight }) => weight === 'differs').map(entry => entry.text)))
+      remarks.push({ path: ['hosts'], text, todo: true, isReported: true })
     const translated = [...report.tasks.values()].filter(Boolean).length
     const used = JSON.stringify(steps)
     return {
       draft: { playbook, remarks: [...ofInventory, ...remarks], head },
-      said: [
-        ...reportSettings(settings),
-        ...(hosts?.said ?? []).filter(({ text }) => !text.includes('more Jinja than')),
-        ...report.entries,
-      ],
+      said: [...said, ...report.entries],
       templates: new Map([...this.#templates].filter(([path]) => used.includes(JSON.stringify(path)))),
       tasks: { translated, left: report.tasks.size - translated, unreadFiles: report.unread },
     }

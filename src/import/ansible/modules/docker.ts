@@ -89,8 +89,18 @@ const convertLogin: ModuleConverter = (args, task) => {
   return runEveryTime(argv, task, args.requireText('password'))
 }
 
+const convertImage: ModuleConverter = (args, task) => {
+  args.requireDefaults({ state: 'present', source: 'pull', force_source: false })
+  const [name, tag] = [args.requireText('name'), args.text('tag')]
+  // As in Ansible, a tag in the name wins.
+  const hasTag = task.scope.listTextsOf(name).some(text => /[:@][^/]*$/.test(text))
+  const image = tag === undefined || hasTag ? name : `${name}:${tag}`
+  return checkedCommandAsUser(task, ['docker', 'pull', image], ['docker', 'image', 'inspect', image])
+}
+
 export const dockerModules: ModuleTable = {
   docker_config: convertObject('config', readData),
+  docker_image: convertImage,
   docker_login: convertLogin,
   docker_network: convertObject('network', (args, name) => ({
     argv: [...readOptions(args, ['driver', 'scope'], ['attachable', 'internal']), name],
