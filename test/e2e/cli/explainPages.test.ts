@@ -55,7 +55,8 @@ it('has a page for every kind of step that a play of the catalog writes', () => 
 it('has a page for every action that a playbook may name in its own steps', () => {
   const step = playbookSchema.$defs['step']
   const places = (
-    'name hosts before after when risk on onChange retries ' + 'forEach steps atOnce mayFail drain uses with'
+    'name hosts before after when risk on onChange retries retryDelaySeconds tags ' +
+    'forEach steps rescue always atOnce mayFail drain uses with'
   ).split(' ')
   const actions = Object.keys(step?.properties ?? {}).filter(key => !places.includes(key))
   expect(actions.length).toBeGreaterThan(8)
