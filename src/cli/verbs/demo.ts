@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from 'node:os'
 import { join, relative, resolve } from 'node:path'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { OutputKind } from '../../adapters/terminal/options.ts'
 import { findOrUnpackExamplesFolder, readShippedFile } from '../../adapters/terminal/package.ts'
@@ -63,7 +64,7 @@ ${io.outPaint.bold(`== ${took}; ${where}`)}
 To lose a quorum yourself, and be told the way back:
   ${first}
   runbook sandbox break host d2 d3
-  runbook status ${file}
+  ${formatCommand({ verb: 'status', file })}
 `)
   return exits.ok
 }
@@ -85,17 +86,19 @@ async function playScenes(output: OutputKind, sandbox: Io, io: Io): Promise<void
   printHeading(`A sandbox of 9 bare, simulated hosts, and a part of ${file}`)
   printLines(file, /^ucp:.*(?=^storage:)/ms)
   await waitForReader(io)
-  printHeading(`runbook plan ${file}`)
+  printHeading(formatCommand({ verb: 'plan', file }))
   const planArgs = { file, format: 'text', offline: false, detailedExitcode: false } as const
   requireDemoExitCode(await plan(planArgs, { ...sandbox, page: text => io.out(shorten(text)) }), exits.ok)
   await waitForReader(io)
-  printHeading(`runbook apply ${file}   (time is sped up, and one command is made to fail)`)
+  printHeading(
+    `${formatCommand({ verb: 'apply', file })}   (time is sped up, and one command is made to fail)`,
+  )
   requireDemoExitCode(await apply(applyArgs, sandbox), exits.failed)
   await waitForReader(io)
   printHeading('runbook resume   (goes on where the run stopped)')
   requireDemoExitCode(await resume(runArgs, sandbox), exits.ok)
   await waitForReader(io)
-  printHeading(`runbook drill run ${drill} --mode live`)
+  printHeading(formatCommand({ verb: 'drill run', file: drill, flags: { mode: 'live' } }))
   printLines(drill, /^phases:.*/ms)
   const drillArgs = { file: drill, mode: 'live', yes: true, drillsDir: '.runbook/drills' }
   requireDemoExitCode(await drillRun(drillArgs, sandbox), exits.ok)

@@ -1,10 +1,10 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { findOrUnpackExamplesFolder } from '../../adapters/terminal/package.ts'
 import { findSandbox } from '../../adapters/terminal/sandbox.ts'
-import { quote } from '../../plan/quote.ts'
 import { pluralize } from '../../views/layout.ts'
 import { stopServer } from '../../workflow/sandbox/control.ts'
 import type { Part } from '../../workflow/sandbox/machines.ts'
@@ -25,9 +25,9 @@ function openSandbox(io: Io) {
   if (folder === undefined || settings === undefined)
     throw new Quit('usage', 'there is no sandbox with hosts here', 'runbook sandbox up [PLAYBOOK]')
   const isInside = findSandbox(io.cwd) === folder
-  const playbook = quote(relative(isInside ? io.cwd : folder, join(folder, settings.playbook)))
+  const file = relative(isInside ? io.cwd : folder, join(folder, settings.playbook))
   const advise = (verb: string): string =>
-    `next: ${isInside ? '' : `cd ${FOLDER} && `}runbook ${verb} ${playbook}\n`
+    `next: ${isInside ? '' : `cd ${FOLDER} && `}${formatCommand({ verb, file })}\n`
   return { folder, settings, advise, callServer: enterSandbox(folder, io).callServer }
 }
 
