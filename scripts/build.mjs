@@ -94,7 +94,7 @@ chmodSync(entry, 0o755)
 const { name, version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 const manifest = { name, version, commit: describeCommit(), type: 'commonjs' }
 writeFileSync(join(outdir, 'package.json'), `${JSON.stringify(manifest)}\n`)
-for (const folder of ['schemas', 'playbooks'])
+for (const folder of ['schemas', 'playbooks', 'templates'])
   cpSync(join(root, folder), join(outdir, folder), { recursive: true })
 writeFileSync(join(outdir, 'licenses.txt'), licenses(root, Object.keys(metafile.inputs)))
 

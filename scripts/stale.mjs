@@ -8,7 +8,7 @@ const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 export function isStale() {
   // The last that a build writes.
   const made = statSync(join(root, 'dist/licenses.txt'), { throwIfNoEntry: false })?.mtimeMs ?? 0
-  const inside = ['src', 'schemas', 'playbooks', 'scripts'].flatMap(folder =>
+  const inside = ['src', 'schemas', 'playbooks', 'templates', 'scripts'].flatMap(folder =>
     readdirSync(join(root, folder), { recursive: true }).map(name => join(folder, name)),
   )
   return ['package.json', 'package-lock.json', ...inside].some(

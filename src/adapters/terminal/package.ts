@@ -29,7 +29,7 @@ export function readShippedFile(path: string): Buffer {
   return isSea() ? Buffer.from(getAsset(path)) : readFileSync(join(findPackageRoot(), path))
 }
 
-export function listShippedFiles(folder: 'playbooks' | 'schemas'): readonly string[] {
+export function listShippedFiles(folder: 'playbooks' | 'schemas' | 'templates'): readonly string[] {
   if (isSea()) return (readManifest().assets ?? []).filter(path => path.startsWith(`${folder}/`))
   const root = findPackageRoot()
   return readdirSync(join(root, folder), { recursive: true, withFileTypes: true })

@@ -9,10 +9,11 @@ import { firstSentence } from '../../playbook/shape.ts'
 
 const INDEX = 'playbooks/README.md'
 
-/** Writes the example playbooks and the JSON schemas that they refer to. Never overwrites a file. */
+/** Writes the example playbooks, the JSON schemas that they refer to, and the templates for CI. Never overwrites a file. */
 export function examples({ folder = '.' }: { readonly folder?: string }, io: Io): number {
   const target = resolve(io.cwd, folder)
-  const paths = [...listShippedFiles('playbooks'), ...listShippedFiles('schemas')]
+  const playbooks = listShippedFiles('playbooks')
+  const paths = [...playbooks, ...listShippedFiles('schemas'), ...listShippedFiles('templates')]
   const existing = [...paths, INDEX].find(path => existsSync(join(target, path)))
   if (existing !== undefined)
     throw new Quit(
@@ -21,9 +22,11 @@ export function examples({ folder = '.' }: { readonly folder?: string }, io: Io)
       'name a new folder: runbook examples FOLDER',
     )
   copyShippedFiles(paths, target)
-  io.out(`wrote ${paths.length} files to ${join(folder, 'playbooks')} and ${join(folder, 'schemas')}\n`)
+  io.out(
+    `wrote ${paths.length} files to ${join(folder, 'playbooks')}, ${join(folder, 'templates')} and ${join(folder, 'schemas')}\n`,
+  )
   const index = join(folder, INDEX)
-  writeFileSync(resolve(io.cwd, index), renderIndex(paths))
+  writeFileSync(resolve(io.cwd, index), renderIndex(playbooks))
   io.out(`${index} says what each example shows\n`)
   io.err(`next: ${formatCommand({ verb: 'plan', file: join(folder, 'playbooks/dtr-ha.yml') })} --offline\n`)
   return exits.ok
