@@ -113,16 +113,20 @@ export function bucket(objects: Map<string, Buffer>, { trouble, isLocked = false
   }
 }
 
+/** Uses every kind of reference that XML allows. */
+const escapeXml = (text: string): string =>
+  text.replaceAll('&', '&amp;').replaceAll("'", '&#39;').replaceAll('<', '&#x3c;')
+
 function list(objects: Map<string, Buffer>, query: URLSearchParams): string {
   const prefix = query.get('prefix') ?? ''
   const keys = [...objects.keys()].filter(key => key.startsWith(prefix)).sort()
   if (query.get('delimiter') === null)
-    return `<ListBucketResult>${keys.map(key => `<Contents><Key>${key}</Key></Contents>`).join('')}</ListBucketResult>`
+    return `<ListBucketResult>${keys.map(key => `<Contents><Key>${escapeXml(key)}</Key></Contents>`).join('')}</ListBucketResult>`
   const folders = [...new Set(keys.flatMap(key => /^[^/]*\//.exec(key.slice(prefix.length))?.[0] ?? []))]
   const from = Number(query.get('continuation-token') ?? '0')
   const page = folders
     .slice(from, from + 1)
-    .map(one => `<CommonPrefixes><Prefix>${prefix}${one}</Prefix></CommonPrefixes>`)
+    .map(one => `<CommonPrefixes><Prefix>${escapeXml(prefix + one)}</Prefix></CommonPrefixes>`)
   const next =
     from + 1 < folders.length ? `<NextContinuationToken>${String(from + 1)}</NextContinuationToken>` : ''
   return `<ListBucketResult><Prefix>${prefix}</Prefix>${page.join('')}${next}</ListBucketResult>`
