@@ -296,6 +296,14 @@ export const clusterPages = {
     fix: 'Keep one of the old managers until the new ones have joined, then name it in absent.nodes.',
     sources: ['https://docs.docker.com/engine/swarm/admin_guide/'],
   },
+  RB1290: {
+    title: 'The upgrade of UCP would downgrade etcd',
+    severity: 'error',
+    blocks: ['apply', 'restore'],
+    why: 'MKE 3.4.12 and later have a newer etcd than MKE 3.5.0 to 3.5.5, and etcd cannot go back to an older version.',
+    fix: 'Upgrade to 3.5.6 or later.',
+    sources: ['https://docs.mirantis.com/mke/3.5/release-notes/3-5-5.html'],
+  },
   RB0849: {
     title: 'The upgrade would skip a minor version of UCP',
     severity: 'error',

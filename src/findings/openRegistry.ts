@@ -67,14 +67,14 @@ export const openRegistryPages = {
     means: 'dataElsewhere',
     title: 'The registry would switch to new storage that does not contain its images',
     why: 'The playbook names a different storage than the registry uses now, and `apply` does not copy images. After the switch, clients would find an empty registry. If all members are new machines, runbook looks in the storage for the markers of the members that the balancers remember.',
-    fix: 'Stop pushes and copy all of the old storage, with owners and with the files `.runbook-*`, then apply. Where there are no such files, or the registry shall begin empty, accept this finding.',
+    fix: 'The safe way is a second registry on the new storage, and `runbook migrate NEW.yml --from URL --cutover`, which compares every digest. To move in place, keep all clients from pushing, copy the old storage with its owners, copy the files `.runbook-*` last, then apply: runbook takes them for the sign of a complete copy, and compares nothing else. Where there are no such files, or the registry shall begin empty, accept this finding.',
     acceptable: true,
   },
   RB1058: {
     severity: 'warning',
     title: 'Applying this plan can make requests to the registry fail for a short time',
     why: 'Requests to the registry can fail briefly while the plan is applied. runbook normally avoids that by restarting one host at a time behind the load balancer. This is impossible with a single host, without a load balancer, or when the secret, URL scheme, storage or its mount options change.',
-    fix: 'Choose a quiet time. A push that failed can be repeated; no image that was acknowledged is lost.',
+    fix: 'Choose a quiet time. A push that failed can be repeated. If the storage changes, images that are pushed after it was copied stay in the old storage; otherwise no acknowledged push is lost.',
     acceptable: true,
   },
   RB1146: {

@@ -58,6 +58,10 @@ export function convertHostSetting(
       return reportDropped(
         'nodes know each other by the address under hosts: write the one of this interface there',
       )
+    case 'swarmAddress':
+      return reportDropped(
+        `nodes know each other by the address under hosts: write ${text} there if SSH reaches the host at it too`,
+      )
     case 'winRM':
       host.isWindows = true
       return reportDropped('Windows nodes are not reached: this host is left out')

@@ -13,6 +13,30 @@ export const REFUSED_PASSWORD_ADVICE =
 export const errorHints: readonly ErrorHint[] = [
   ...serviceErrorHints,
   {
+    pattern: /live-restore.* incompatible with swarm mode/,
+    hint: 'Docker cannot be in a swarm with live-restore: remove "live-restore" from /etc/docker/daemon.json and --live-restore from its unit, then restart Docker',
+  },
+  {
+    pattern: /error creating vxlan interface.*file exists/i,
+    hint: 'an overlay network has left its interface behind: `ip -d link show type vxlan` on the host lists it, and `ip link delete NAME` or a reboot removes it',
+  },
+  {
+    pattern: /error creating vxlan interface/i,
+    hint: "the host's kernel cannot create VXLAN interfaces, which overlay networks need: try `modprobe vxlan`, and reboot if the kernel was upgraded",
+  },
+  {
+    pattern: /non-overlapping IPv4 address pool|all predefined address pools have been fully subnetted/,
+    hint: 'Docker has no free subnet for a network: unused networks hold them all (`docker network prune`), or a route of the host, often a VPN\'s, covers them (`ip route`). "default-address-pools" in /etc/docker/daemon.json names others',
+  },
+  {
+    pattern: /failed to mark.*invalid checksum digest format/,
+    hint: "a file named `link` in the registry's storage is empty or damaged, often after a full disk, so nothing was collected. `find STORAGE -name link -size -71c` lists such files: restore them, or remove their folders and push those images again",
+  },
+  {
+    pattern: /option --unix-socket: (is unknown|the installed libcurl)/,
+    hint: "the host's curl cannot talk to Docker's socket: install curl 7.40 or later, or the current package of RHEL 7",
+  },
+  {
     pattern: /client version [\d.]+ is too (old|new)|requires API version [\d.]+, but the Docker daemon/,
     hint: "Docker Engine refuses the API version that its client asks for. If DOCKER_API_VERSION is set for this login, unset it. Otherwise the client, or the installer that ran, does not fit the engine's version: compare them with `docker version` on the host",
   },

@@ -27,6 +27,13 @@ export function findUcpUpgradePath(from: string, to: string, newestRunning?: str
   return findUpgradePath(releases, from, to, newestRunning)
 }
 
+/** True if an upgrade would replace etcd with an older one, as from MKE 3.4.12 and later to 3.5.0 through 3.5.5. */
+export function wouldDowngradeEtcd(from: string, to: string): boolean {
+  const isBetween = (version: string, first: string, end: string): boolean =>
+    isVersionAtLeast(version, first) && !isVersionAtLeast(version, end)
+  return isBetween(from, '3.4.12', '3.5.0') && isBetween(to, '3.5.0', '3.5.6')
+}
+
 export function ucpSpecAtVersion(ucp: UcpSpec, version: string): UcpSpec {
   return withVersionAndMatchingImage(ucp, 'ucp', version, getUcpImageOrganization)
 }

@@ -79,6 +79,11 @@ spec:
     version: 3.7.3
 ${lines}`
 
+it('says where the address belongs that a host advertises to the swarm', () => {
+  const { said } = imported(withMke('').replace('    ssh:', '    swarmAddress: 10.0.0.11\n    ssh:'))
+  expect(said.find(({ at }) => at.endsWith('swarmAddress'))?.text).toContain('write 10.0.0.11 there')
+})
+
 describe('secrets', () => {
   it.each([
     ['apart', `    installFlags: [--admin-username, root, --admin-password, hunter2, --san, a.example.com]`],

@@ -25,6 +25,18 @@ describe('meaningOf', () => {
     ],
     ['Error response from daemon: rpc error: code = 4 desc = context deadline exceeded', /majority/],
     ['level=fatal msg="the following required ports are blocked on your host: 179, 443"', /ss -lntp/],
+    ['--live-restore daemon configuration is incompatible with swarm mode', /remove "live-restore"/],
+    [
+      'subnet sandbox join failed for "10.0.0.0/24": error creating vxlan interface: file exists',
+      /ip link delete/,
+    ],
+    ['error creating vxlan interface: operation not supported', /modprobe vxlan/],
+    ['could not find an available, non-overlapping IPv4 address pool among the defaults', /no free subnet/],
+    [
+      'failed to garbage collect: failed to mark: filesystem: filesystem: invalid checksum digest format',
+      /named `link`/,
+    ],
+    ['curl: option --unix-socket: is unknown', /curl 7.40/],
     ['write /var/lib/docker/tmp/x: no space left on device', /full/],
   ])('%s', (line, means) => expect(findHintForErrorOutput(['before', line, 'after'])).toMatch(means))
 

@@ -25,7 +25,11 @@ import {
 import { parseLicenseExpiryMs } from '../../../products/ucp/license.ts'
 import { ownCertificateQuery } from '../../../products/ucp/ownCertificate.ts'
 import { willEnforceContentTrust } from '../../../products/ucp/trust.ts'
-import { getOldestUcpVersion, planUcpUpgradePath } from '../../../products/ucp/upgradePath.ts'
+import {
+  getOldestUcpVersion,
+  planUcpUpgradePath,
+  wouldDowngradeEtcd,
+} from '../../../products/ucp/upgradePath.ts'
 import { listBackupQueries, adjustFindingToBackupState } from '../../backup/backupRequired.ts'
 import { checkUpgrades } from '../../upgrade/findings.ts'
 import { checkForeignSwarms } from '../swarm/foreign.ts'
@@ -117,6 +121,10 @@ function checkVersionChange(
       },
     ]
   if (route.kind !== 'hops' || route.versions.length === 0) return []
+  if (wouldDowngradeEtcd(from, ucp.version)) {
+    const message = `UCP ${from} cannot be upgraded to ${ucp.version}, which has an older etcd`
+    return [{ code: 'RB1290', severity: 'error', message, path, help: 'set ucp.version to 3.5.6 or later' }]
+  }
   const needsUcpBackup = route.versions.some(version => compareVersions(version, '3.3.0') >= 0)
   const ucpChecksForBackup = needsUcpBackup && ucp.upgrade?.forceRecentBackup !== true
   const backupFinding: Finding = {

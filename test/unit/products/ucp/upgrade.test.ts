@@ -110,6 +110,13 @@ describe('an upgrade of UCP', () => {
     expect(await seen(at('4.1.0', 'mirantis'))).toEqual(['RB0849 error'])
   })
 
+  it('is refused where it would downgrade etcd', async () => {
+    const simulation = await standing(at('3.4.12', 'mirantis'))
+    expect(await codes(at('3.5.5', 'mirantis'), simulation)).toContain('RB1290')
+    for (const version of ['3.4.15', '3.5.6', '3.6.0'])
+      expect(await codes(at(version, 'mirantis'), simulation)).not.toContain('RB1290')
+  })
+
   it('can be acknowledged in a playbook', () => {
     const accepting = (code: string) =>
       checkPlaybookRules({ ...at('3.2.6'), accepts: [{ code, reason: 'vault/2026-11' }] })
