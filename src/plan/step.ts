@@ -66,6 +66,9 @@ export type StoreAddress = {
         readonly prefix: string
         readonly accessKey: { readonly secret: string }
         readonly secretKey: { readonly secret: string }
+        readonly sessionToken?: { readonly secret: string }
+        /** The authority of the store's certificate. */
+        readonly ca?: { readonly file: string; readonly sha256: Digest }
       }
     }
 )

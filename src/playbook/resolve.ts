@@ -90,9 +90,13 @@ export function resolvePlaybook(
     storage: registry === undefined ? storage : withoutNfsNegativeCache(storage),
     ...(loadBalancer !== undefined && { loadBalancer }),
     ...(playbook.bundle !== undefined && {
-      bundle: resolveBundle(playbook.bundle, read, bundleStore && buildS3StoreAddress(bundleStore)),
+      bundle: resolveBundle(
+        playbook.bundle,
+        read,
+        bundleStore && buildS3StoreAddress(bundleStore, ['bundleStore'], pin),
+      ),
     }),
-    ...(playbook.backup !== undefined && { backup: buildBackupSpec(playbook.backup) }),
+    ...(playbook.backup !== undefined && { backup: buildBackupSpec(playbook.backup, pin) }),
     ...(absent !== undefined && { absent: { replicas: absent.replicas ?? [], nodes: absent.nodes ?? [] } }),
     ...(playbook.accept !== undefined && { accepts: playbook.accept }),
     ...(playbook.support !== undefined && { support: resolveSupport(playbook.support, report) }),

@@ -1,13 +1,15 @@
 import type { StoreAddress } from '../plan/step.ts'
 import type { BackupSection, BackupTarget, Bucket } from './generated/schema.gen.ts'
+import type { Path } from './placed.ts'
+import type { HashLocalFile } from './resolveProducts.ts'
 import type { BackupSpec } from './topology.ts'
 
-export function buildBackupSpec(section: BackupSection): BackupSpec {
+export function buildBackupSpec(section: BackupSection, hashLocalFile: HashLocalFile): BackupSpec {
   const { encrypt, images } = section
   const ageEncryption = encrypt && { recipients: encrypt.recipients, identity: { secret: encrypt.identity } }
   return {
     store: {
-      ...getBackupDestination(section.to),
+      ...getBackupDestination(section.to, hashLocalFile),
       ...(ageEncryption !== undefined && { age: ageEncryption }),
     },
     maxAgeSeconds: (section.maxAgeHours ?? 24) * 3600,
@@ -22,14 +24,19 @@ export function buildBackupSpec(section: BackupSection): BackupSpec {
   }
 }
 
-function getBackupDestination({ directory, host, s3 }: BackupTarget): StoreAddress {
+function getBackupDestination(
+  { directory, host, s3 }: BackupTarget,
+  hashLocalFile: HashLocalFile,
+): StoreAddress {
   if (directory !== undefined) return { directory }
   if (host !== undefined) return { host: host.name, path: host.path }
-  return s3 === undefined ? { directory: 'backups' } : buildS3StoreAddress(s3)
+  return s3 === undefined
+    ? { directory: 'backups' }
+    : buildS3StoreAddress(s3, ['backup', 'to', 's3'], hashLocalFile)
 }
 
-export function buildS3StoreAddress(section: Bucket): StoreAddress {
-  const { endpoint, region, bucket, accessKey, secretKey } = section
+export function buildS3StoreAddress(section: Bucket, path: Path, hashLocalFile: HashLocalFile): StoreAddress {
+  const { endpoint, region, bucket, accessKey, secretKey, sessionToken, ca } = section
   const prefix = (section.prefix ?? '').replace(/^\/+|\/+$/g, '')
   return {
     s3: {
@@ -39,6 +46,8 @@ export function buildS3StoreAddress(section: Bucket): StoreAddress {
       prefix: prefix === '' ? '' : `${prefix}/`,
       accessKey: { secret: accessKey },
       secretKey: { secret: secretKey },
+      ...(sessionToken !== undefined && { sessionToken: { secret: sessionToken } }),
+      ...(ca !== undefined && { ca: hashLocalFile(ca, 'certificate', [...path, 'ca']) }),
     },
   }
 }

@@ -3,17 +3,21 @@ import type { Dispatcher } from 'undici'
 
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>
 
-export function createProxyFetch(env: NodeJS.ProcessEnv): Fetch {
-  const agents = new Map<string, Dispatcher>()
+/** @param ca the authority of the servers' certificates, instead of the public ones */
+export function createProxyFetch(env: NodeJS.ProcessEnv, ca?: string): Fetch {
+  const agents = new Map<string | undefined, Dispatcher>()
   return async (url, init) => {
     const proxy = findProxy(new URL(url), env)
-    if (proxy === undefined) return fetch(url, init)
+    if (proxy === undefined && ca === undefined) return fetch(url, init)
     // Use the undici package, because Node's built-in fetch has no proxy support before Node 24.
     const { default: undici } = await import('undici')
     let dispatcher = agents.get(proxy)
     if (dispatcher === undefined) {
       // Tunnel only https, because many proxies allow CONNECT only to port 443.
-      dispatcher = new undici.ProxyAgent({ uri: proxy, proxyTunnel: false })
+      dispatcher =
+        proxy === undefined
+          ? new undici.Agent({ connect: { ca } })
+          : new undici.ProxyAgent({ uri: proxy, proxyTunnel: false, ...(ca && { requestTls: { ca } }) })
       agents.set(proxy, dispatcher)
     }
     const options = { ...init, dispatcher } as unknown as Parameters<typeof undici.fetch>[1]

@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto'
-import { existsSync, realpathSync } from 'node:fs'
+import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path'
+import { decodeIfDigestMatches } from '../../plan/encoding.ts'
 import type { StoreAddress } from '../../plan/step.ts'
-import type { Bytes, Store } from '../../run/store.ts'
+import { type Bytes, type Store, StoreError } from '../../run/store.ts'
 import type { Sessions } from '../../run/world.ts'
 import { requireSameSandbox } from '../terminal/sandbox.ts'
 import { createAgeCipher } from './age.ts'
@@ -72,11 +73,26 @@ function openRawStore(store: StoreAddress, { folder, secret, sessions, env }: Op
   if ('directory' in store)
     return openDirectoryStore(isAbsolute(store.directory) ? store.directory : join(folder, store.directory))
   if ('host' in store) return openHostFolderStore(store.host, store.path, () => sessions.to(store.host))
-  const { accessKey, secretKey, ...rest } = store.s3
+  const { accessKey, secretKey, sessionToken, ca, ...rest } = store.s3
   return openS3Store({
     ...rest,
     accessKeyId: secret(accessKey.secret),
     secretAccessKey: secret(secretKey.secret),
+    ...(sessionToken && { sessionToken: secret(sessionToken.secret) }),
+    ...(ca && { ca: readAuthority(ca, folder) }),
     ...(env && { env }),
   })
+}
+
+function readAuthority(
+  { file, sha256 }: { readonly file: string; readonly sha256: string },
+  folder: string,
+): string {
+  const path = resolve(folder, file)
+  const text = existsSync(path) ? decodeIfDigestMatches(readFileSync(path), sha256) : undefined
+  if (text !== undefined) return text
+  throw new StoreError(
+    `${file} is gone or was changed since the plan was made`,
+    'restore the file, or make a new plan',
+  )
 }

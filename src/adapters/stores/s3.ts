@@ -1,5 +1,6 @@
 import type { Bytes } from '../../run/store.ts'
 import { rechunk } from '../../run/transfer.ts'
+import { mapAhead } from '../imageCopy/concurrency.ts'
 import type { RawStore } from './raw.ts'
 import {
   rootCauseMessage,
@@ -23,6 +24,7 @@ const MIN_PART_BYTES = 8 * MIB
 const COMPLETE_TIMEOUT_MS = 30 * 60_000
 /** Number of consecutive interruptions without progress after which a download fails. */
 const MAX_INTERRUPTIONS = 8
+const PARALLEL_LISTS = 8
 
 type S3Client = ReturnType<typeof createS3Client>
 
@@ -36,6 +38,13 @@ export function openS3Store(options: S3Options): RawStore {
     const response = await client.ask({ method: 'GET', url: `${bucketUrl}?list-type=2&${query}` })
     return requireSuccess(response, `${bucket} cannot be listed`).text
   }
+  /** With versioning, MinIO goes on listing a folder whose objects are all deleted. */
+  const findFolderInUse = async (folder: string): Promise<string | undefined> => {
+    const xml = await list(`max-keys=1&prefix=${encodeURIComponent(folder)}`)
+    const mayHaveObjects =
+      readXmlElement(xml, 'Key') !== undefined || readXmlElement(xml, 'IsTruncated') === 'true'
+    return mayHaveObjects ? folder.slice(prefix.length).replace(/\/$/, '') : undefined
+  }
 
   return {
     put(name, bytes, expected) {
@@ -45,7 +54,8 @@ export function openS3Store(options: S3Options): RawStore {
     get: name => downloadObject(client, urlOfKey(prefix + name), name, bucket),
     async text(name) {
       const response = await client.ask({ method: 'GET', url: urlOfKey(prefix + name) })
-      if (response.status === 404) return undefined
+      if (response.status === 404 && readXmlElement(response.text, 'Code') !== 'NoSuchBucket')
+        return undefined
       return requireSuccess(response, `${name} cannot be read from ${bucket}`).text
     },
     async folders() {
@@ -58,7 +68,10 @@ export function openS3Store(options: S3Options): RawStore {
         const token = readXmlElement(xml, 'NextContinuationToken')
         continuation = token === undefined ? '' : `&continuation-token=${encodeURIComponent(token)}`
       } while (continuation !== '')
-      return folders.map(folder => folder.slice(prefix.length).replace(/\/$/, ''))
+      const names: string[] = []
+      for await (const name of mapAhead(folders, PARALLEL_LISTS, findFolderInUse))
+        if (name !== undefined) names.push(name)
+      return names
     },
     async remove(folder) {
       for (;;) {

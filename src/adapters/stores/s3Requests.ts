@@ -10,6 +10,8 @@ export interface S3Access {
   readonly region: string
   readonly accessKeyId: string
   readonly secretAccessKey: string
+  readonly sessionToken?: string
+  readonly ca?: string
   readonly env?: NodeJS.ProcessEnv
   readonly clock?: Clock
 }
@@ -46,8 +48,8 @@ const TRANSIENT_ERROR =
   /<Code>(BadDigest|RequestTimeout|OperationAborted|InternalError|ServiceUnavailable|SlowDown)<\/Code>/
 
 /** Creates a client that signs S3 requests and retries them. All requests are idempotent. Methods throw StoreError. */
-export function createS3Client({ env = {}, clock = createSteadyClock(), ...access }: S3Access) {
-  const fetch = createProxyFetch(env)
+export function createS3Client({ env = {}, clock = createSteadyClock(), ca, ...access }: S3Access) {
+  const fetch = createProxyFetch(env, ca)
   let hasAnswered = false
 
   /** Signs and sends one attempt. Each attempt is signed again, because signatures expire after a few minutes. */
@@ -126,8 +128,48 @@ function isModifying({ method }: S3Request): boolean {
   return method !== 'GET' && method !== 'HEAD'
 }
 
+/** Advice by the store's error code or Node's message. More specific patterns come first. */
+const HELP_BY_REASON: readonly (readonly [RegExp, string])[] = [
+  [
+    /certificate has expired|not yet valid/i,
+    "the store's certificate is not valid now: renew it, or set this machine's clock",
+  ],
+  [/altnames/, "the store's certificate is for another name: write that name in 'endpoint'"],
+  [
+    /certificate/i,
+    "name the authority of the store's certificate in the playbook, beside 'bucket': `ca: FILE`",
+  ],
+  [
+    /wrong version number|HTTP request to an HTTPS/i,
+    "the store uses the other one of http:// and https://: correct 'endpoint'",
+  ],
+  [/ExpiredToken|token.* expired/i, 'the temporary keys have expired: fetch new ones'],
+  [
+    /InvalidAccessKeyId|InvalidToken/,
+    "the store does not know these keys: check 'accessKey'. Temporary keys also need 'sessionToken', and expire",
+  ],
+  [/SignatureDoesNotMatch/, "'secretKey' does not belong to 'accessKey'"],
+  [/RequestTimeTooSkewed/, "this machine's clock differs from the store's: check NTP"],
+  [
+    /AuthorizationHeaderMalformed|PermanentRedirect|InvalidRegion/,
+    "the bucket is in another region: correct 'region' and 'endpoint'",
+  ],
+  [/NoSuchBucket/, "runbook creates no bucket: check 'bucket' and 'endpoint'"],
+  [
+    /AccessDenied/,
+    'the keys lack a right: s3:ListBucket, s3:GetObject, s3:PutObject and s3:AbortMultipartUpload are needed, and s3:DeleteObject for `keep`',
+  ],
+  [/Quota|StorageFull/i, 'the bucket is full: make room, also by expiring old versions'],
+  [
+    /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UNREACH|timeout/i,
+    "check 'endpoint', DNS, firewalls and the variables https_proxy and no_proxy",
+  ],
+]
+
 export function createS3Error(failure: string, reason: string, mayBeDone = false): StoreError {
-  const help = 'check endpoint, bucket and keys in the playbook, then resume or run the command again'
+  const [, advice = 'check endpoint, bucket and keys in the playbook'] =
+    HELP_BY_REASON.find(([pattern]) => pattern.test(reason)) ?? []
+  const help = `${advice}; then resume or run the command again`
   return new StoreError(`${failure}: ${reason}`, help, mayBeDone)
 }
 

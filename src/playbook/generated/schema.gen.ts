@@ -1640,6 +1640,14 @@ export interface Bucket {
    * Secret key. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell) or `prompt:QUESTION` (asked at the terminal).
    */
   secretKey: string
+  /**
+   * Session token that belongs to temporary keys. A reference like `secretKey`, never the secret itself.
+   */
+  sessionToken?: string
+  /**
+   * File with the certificate of the authority that signed the store's certificate, in PEM format, relative to the playbook. Default: the public authorities.
+   */
+  ca?: string
 }
 /**
  * Where `runbook backup create` stores its sets, what they contain, and how long a set counts as recent.

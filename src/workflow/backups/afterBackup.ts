@@ -80,7 +80,16 @@ async function pruneOlderSets(
   const oldestKept = sound[keep - 1]
   if (oldestKept === undefined) return
   for (const { name } of clusterSets.slice(clusterSets.indexOf(oldestKept) + 1)) {
-    await quitOnStoreError(store.remove(name))
+    try {
+      await store.remove(name)
+    } catch (error) {
+      // The new set is complete, so keys that may not delete must not make the backup look failed.
+      if (!(error instanceof StoreError)) throw error
+      io.err(
+        `warning: the new set is complete, but set ${name} and older ones were not removed: ${sanitizeOutput(error.message)}\n  = help: allow runbook to delete in the store, or leave out backup.keep and let the store expire old sets\n`,
+      )
+      return
+    }
     io.err(
       `removed the old backup set ${name}: only the newest ${formatCount(keep)} complete sets are kept\n`,
     )

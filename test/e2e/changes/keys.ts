@@ -44,6 +44,8 @@ const bucket = {
   accessKey: 'env:A',
   secretKey: 'env:B',
   prefix: 'a',
+  sessionToken: 'env:C',
+  ca: 'files/ca.pem',
 }
 
 /** Clusters that stand, each as an edit of dtr-ha, and by keys of the schema what is changed on them. */

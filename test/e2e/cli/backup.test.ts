@@ -25,6 +25,7 @@ import { status } from '../../../src/cli/verbs/status.ts'
 import { restore, type RestoreArgs } from '../../../src/cli/verbs/restore.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
 import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/twin/outcomes.ts'
+import { concludeBackup } from '../../../src/workflow/backups/afterBackup.ts'
 import { bucket } from '../../unit/adapters/stores/bucket.ts'
 import { type Standing, standing } from './standing.ts'
 
@@ -65,7 +66,8 @@ beforeAll(async () => {
   dtr.repositories = ['team/app']
   dtr.tags = TAGS
 })
-const answer = bucket(new Map())
+const objects = new Map<string, Buffer>()
+const answer = bucket(objects)
 const refusing = createServer((request, response) => {
   if (request.method === 'GET') answer(request, response)
   else response.writeHead(403).end('<Error><Code>AccessDenied</Code></Error>')
@@ -346,6 +348,25 @@ it('keeps as many complete sets as the playbook says, also where the newest was 
   expect(listed.out.match(/^[\w-]+(?= {2}\d)/gm)).toEqual(['second', 'first', 'of-another', 'of-a-copy'])
   expect(listed.out).toMatch(/of-another .*, of other\n/)
   expect(existsSync(at('1-photos'))).toBe(true)
+})
+
+it('warns, and does not fail, where the keys may not delete old sets', async () => {
+  for (const set of ['first', 'second'])
+    for (const file of readdirSync(join(cluster.folder, 'backups', set)))
+      objects.set(`${set}/${file}`, readFileSync(join(cluster.folder, 'backups', set, file)))
+  const s3 = `s3: { endpoint: "http://127.0.0.1:${String(refusingPort())}", region: r, bucket: backups, accessKey: "env:S3_KEY", secretKey: "env:S3_SECRET" }`
+  const playbook = readFileSync(join(cluster.folder, 'minimal.yml'), 'utf8')
+  writeFileSync(
+    join(cluster.folder, 'narrow.yml'),
+    playbook.replace('directory: backups', s3).replace('keep: 2', 'keep: 1'),
+  )
+  const { err } = await cluster.run(async io => {
+    await concludeBackup('narrow.yml', 'second', { ...io, env: { S3_KEY: 'access', S3_SECRET: 'geheim/+=' } })
+    return 0
+  })
+  expect(err).toMatch(
+    /the new set is complete, but set first and older ones were not removed: .*AccessDenied/,
+  )
 })
 
 it('builds the cluster from it when all is gone: same tags, login works, a second apply has nothing to do', async () => {

@@ -1,0 +1,121 @@
+import { execFile, execFileSync, spawn } from 'node:child_process'
+import { createHash, randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
+import { promisify } from 'node:util'
+import { AwsV4Signer } from 'aws4fetch'
+import { beforeAll, describe, expect, it, vi } from 'vitest'
+import { createProxyFetch } from '../../../../src/adapters/http/proxy.ts'
+import { openStore } from '../../../../src/adapters/stores/open.ts'
+import { streamText } from '../../../../src/run/store.ts'
+import { whyMissing } from '../../../support/programs.ts'
+import { freePort } from '../../products/registry/real.ts'
+
+const missing = whyMissing('minio', 'mc', 'openssl')
+if (missing !== undefined) process.stdout.write(`MinIO is not tried: ${missing}\n`)
+
+describe.skipIf(missing !== undefined)('a bucket of MinIO with Object Lock and a private authority', () => {
+  const root = { accessKeyId: 'root', secretAccessKey: 'root-secret' }
+  const ca = { file: 'certs/public.crt', sha256: '' }
+  let [folder, endpoint, pem] = ['', '', '']
+  beforeAll(async () => {
+    folder = mkdtempSync(join(tmpdir(), 'runbook-minio-'))
+    mkdirSync(join(folder, 'certs'))
+    const request =
+      'req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=minio -addext subjectAltName=IP:127.0.0.1'
+    execFileSync('openssl', `${request} -keyout certs/private.key -out ${ca.file}`.split(' '), {
+      cwd: folder,
+      stdio: 'ignore',
+    })
+    pem = readFileSync(join(folder, ca.file), 'utf8')
+    ca.sha256 = createHash('sha256').update(pem).digest('hex')
+    const address = `127.0.0.1:${await freePort()}`
+    endpoint = `https://${address}`
+    const env = {
+      ...{ PATH: process.env['PATH'], HOME: folder, MINIO_UPDATE: 'off', MINIO_BROWSER: 'off' },
+      ...{ MINIO_ROOT_USER: root.accessKeyId, MINIO_ROOT_PASSWORD: root.secretAccessKey },
+      MC_HOST_m: `https://${root.accessKeyId}:${root.secretAccessKey}@${address}`,
+    }
+    const server = spawn('minio', ['server', '--address', address, '--certs-dir', 'certs', 'data'], {
+      cwd: folder,
+      env,
+      stdio: 'ignore',
+    })
+    const makeBucket = () => promisify(execFile)('mc', ['--insecure', 'mb', '--with-lock', 'm/sets'], { env })
+    await vi.waitFor(makeBucket, { timeout: 120_000, interval: 1000 }).catch((error: unknown) => {
+      server.kill('SIGKILL')
+      throw error
+    })
+    return async () => {
+      server.kill('SIGKILL')
+      await once(server, 'exit')
+      rmSync(folder, { recursive: true })
+    }
+  })
+
+  function open(more: object = {}) {
+    const keys = { accessKey: { secret: root.accessKeyId }, secretKey: { secret: root.secretAccessKey } }
+    const s3 = { endpoint, region: 'us-east-1', bucket: 'sets', prefix: '', ca, ...keys, ...more }
+    return openStore({ s3 }, { folder, secret: text => text, sessions: undefined as never })
+  }
+
+  /** Asks for temporary keys that may do everything but delete. */
+  async function fetchNarrowKeys() {
+    const Action = ['s3:ListBucket', 's3:GetObject', 's3:PutObject', 's3:AbortMultipartUpload']
+    const Policy = JSON.stringify({
+      Version: '2012-10-17',
+      Statement: [{ Effect: 'Allow', Action, Resource: ['arn:aws:s3:::*'] }],
+    })
+    const body = new URLSearchParams({ Action: 'AssumeRole', Version: '2011-06-15', Policy }).toString()
+    const headers = { 'content-type': 'application/x-www-form-urlencoded' }
+    const signed = await new AwsV4Signer({ ...root, url: endpoint, service: 'sts', body, headers }).sign()
+    const answer = await createProxyFetch({}, pem)(endpoint, {
+      method: 'POST',
+      body,
+      headers: Object.fromEntries(signed.headers),
+    })
+    const xml = await answer.text()
+    const read = (name: string) => ({ secret: new RegExp(`<${name}>(.*?)<`).exec(xml)?.[1] })
+    return {
+      accessKey: read('AccessKeyId'),
+      secretKey: read('SecretAccessKey'),
+      sessionToken: read('SessionToken'),
+    }
+  }
+
+  it('does not list a set that was removed', async () => {
+    const store = open({ prefix: 'versions/' })
+    for (const name of ['a/set.json', 'b/set.json', 'b/x.json']) await store.put(name, streamText('{}'))
+    await store.remove('b')
+    expect([await store.folders(), await store.text('b/set.json')]).toEqual([['a'], undefined])
+  })
+
+  it('takes a file in parts with narrow, temporary keys, and names the right that they lack', async () => {
+    const { sessionToken, ...keys } = await fetchNarrowKeys()
+    const [store, bytes] = [open({ ...keys, sessionToken }), randomBytes(17 * 1024 * 1024)]
+    await store.put('narrow/images.tar', Readable.from([bytes]))
+    expect((await buffer(store.get('narrow/images.tar'))).equals(bytes)).toBe(true)
+    await expect(store.remove('narrow')).rejects.toHaveProperty(
+      'help',
+      expect.stringContaining('s3:DeleteObject'),
+    )
+    await expect(open(keys).folders()).rejects.toHaveProperty('help', expect.stringContaining('sessionToken'))
+  })
+
+  it.each([
+    [{ ca: undefined }, '`ca: FILE`'],
+    [{ secretKey: { secret: 'wrong' } }, "'secretKey' does not belong"],
+    [{ bucket: 'typo' }, 'creates no bucket'],
+  ])('says what to do about %o', async (more, help) => {
+    await expect(open(more).text('a/set.json')).rejects.toHaveProperty('help', expect.stringContaining(help))
+  })
+
+  it('refuses an authority that has changed since the plan', () => {
+    writeFileSync(join(folder, 'other.pem'), `${pem}\n`)
+    expect(() => open({ ca: { ...ca, file: 'other.pem' } })).toThrow('other.pem is gone or was changed')
+  })
+})
