@@ -90,6 +90,7 @@ async function pushImage(
   const isUnmoved = async (): Promise<boolean> =>
     (await target.getDigest(names.target, reference)) === targetDigest
   const mayBeMoved = isTag(reference) && (targetDigest !== null || request.keepNewer === true)
+  if (isTag(reference)) ledger.announce(names, reference, digest)
   if (!(await transfer.image(names, reference, digest, mayBeMoved ? isUnmoved : undefined))) return false
   const copiedDigest = await target.getDigest(names.target, reference)
   if (copiedDigest !== digest)

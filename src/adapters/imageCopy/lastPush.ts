@@ -34,7 +34,9 @@ type Side = 'source' | 'target'
 export async function findLastPush(differing: DifferingTag, pass: Pass): Promise<Side | SkippedImage> {
   const { names, tag, sourceDigest, targetDigest } = differing
   const { request, source, target } = pass
-  const recorded = pass.ledger.get(names, tag)
+  const recorded = pass.ledger.get(names, tag, sourceDigest, targetDigest)
+  // An announced push that has arrived becomes the record, before the next one is announced.
+  if (recorded !== undefined) pass.ledger.set(names, tag, recorded)
   if (recorded === targetDigest) return 'source'
   if (recorded === sourceDigest) return 'target'
   const proven = recorded === undefined ? await askRegistriesForLastPush(differing, pass) : undefined

@@ -7,13 +7,21 @@
 import { createHash } from 'node:crypto'
 import { appendFileSync, closeSync, fsyncSync, mkdirSync, openSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { getProperty } from '../../os/text.ts'
+import { getProperty, stringOrEmpty } from '../../os/text.ts'
 import type { Json } from '../../plan/step.ts'
 import type { RepositoryPair } from '../../products/repositoryNames.ts'
 import type { CopyOptions, OpenImageCopy } from '../../run/images.ts'
 
 export interface Ledger {
-  readonly get: (names: RepositoryPair, tag: string) => string | undefined
+  /** Returns the digest on which the registries last agreed. Their present digests show whether an announced push arrived. */
+  readonly get: (
+    names: RepositoryPair,
+    tag: string,
+    sourceDigest: string,
+    targetDigest: string,
+  ) => string | undefined
+  /** Records a push to the target beforehand, so that it is not taken for a client's if the copy is killed. */
+  readonly announce: (names: RepositoryPair, tag: string, digest: string) => void
   /** @param isEqual true if both registries were just seen to have the digest; otherwise one of them has moved on from it */
   readonly set: (names: RepositoryPair, tag: string, digest: string, isEqual?: true) => void
   /** Says when both registries were seen to have this digest, if that spares asking the target again. */
@@ -28,8 +36,10 @@ export interface Ledger {
 }
 
 interface Entry {
-  readonly digest: string
-  readonly isEqual?: true
+  readonly digest?: string | undefined
+  readonly isEqual?: true | undefined
+  /** An announced push, as 'HOST@DIGEST'. */
+  readonly sent?: string | undefined
 }
 
 const FORMAT = 'runbook.ledger/1'
@@ -53,19 +63,31 @@ export function openLedger({ copy, into, keepNewer }: OpenImageCopy, place: Copy
     }
   }
   useFile(path => (entries = readLedger(path)))
+  const write = (tags: string, entry: Entry): void => {
+    entries.set(tags, entry)
+    if (place?.isReadOnly !== true)
+      useFile(path =>
+        appendFileSync((file ??= openToAppend(path)), `${JSON.stringify({ tags, ...entry })}\n`),
+      )
+  }
   return {
-    get: (names, tag) => entries.get(formatKey(names, tag))?.digest,
+    get(names, tag, sourceDigest, targetDigest) {
+      const { digest, sent } = entries.get(formatKey(names, tag)) ?? {}
+      if (sent === `${targetHost}@${targetDigest}`) return targetDigest
+      return sent === `${sourceHost}@${sourceDigest}` ? sourceDigest : digest
+    },
+    announce(names, tag, digest) {
+      const tags = formatKey(names, tag)
+      place?.verified?.delete(tags)
+      write(tags, { digest: entries.get(tags)?.digest, sent: `${targetHost}@${digest}` })
+    },
     set(names, tag, digest, isEqual) {
       const tags = formatKey(names, tag)
       if (isEqual) place?.verified?.set(tags, digest)
       else place?.verified?.delete(tags)
       const before = entries.get(tags)
-      if (before?.digest === digest && before.isEqual === isEqual) return
-      entries.set(tags, { digest, ...(isEqual && { isEqual }) })
-      if (place?.isReadOnly !== true)
-        useFile(path =>
-          appendFileSync((file ??= openToAppend(path)), `${JSON.stringify({ tags, digest, isEqual })}\n`),
-        )
+      if (before?.digest !== digest || before.isEqual !== isEqual || before.sent !== undefined)
+        write(tags, { digest, isEqual })
     },
     findAgreement(names, tag, digest) {
       // Clients push to the target, so only the target can say what it has.
@@ -106,9 +128,12 @@ function readLedger(path: string): Map<string, Entry> {
 function parseEntry(line: string): readonly (readonly [string, Entry])[] {
   try {
     const entry = JSON.parse(line) as Json
-    const [tags, digest] = [getProperty(entry, 'tags'), getProperty(entry, 'digest')]
-    if (typeof tags !== 'string' || typeof digest !== 'string') return []
-    return [[tags, { digest, ...(getProperty(entry, 'isEqual') === true && { isEqual: true }) }]]
+    const [tags, digest, sent] = ['tags', 'digest', 'sent'].map(
+      name => stringOrEmpty(getProperty(entry, name)) || undefined,
+    )
+    return tags === undefined
+      ? []
+      : [[tags, { digest, sent, isEqual: getProperty(entry, 'isEqual') === true || undefined }]]
   } catch {
     return []
   }

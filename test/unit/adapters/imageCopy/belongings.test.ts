@@ -192,6 +192,25 @@ describe.skipIf(missing !== undefined)('between real registries', () => {
     expect(await pass({ isTrusted: true })).toMatchObject({ same: 1, kept: ['d/b:1'] })
   })
 
+  it('a copy that ends just after it has moved a tag is not taken for a push to the target', async () => {
+    let isCut = false
+    const from = await open(old)
+    const to = await open(
+      young,
+      async ({ method, kind, pass }) =>
+        isCut && method === 'PUT' && kind === 'manifests' && (await pass()).ok && reply(403),
+    )
+    const pass = async () => {
+      await old.push('cut', 'latest')
+      return copy(from, to, 'cut', {}, { ledger: { runsDir: old.dir } })
+    }
+    await pass()
+    isCut = true
+    expect((await pass()).failed).toHaveLength(1)
+    isCut = false
+    expect(await pass()).toMatchObject({ copied: 1, compared: 1 })
+  })
+
   it('Harbor is asked for pages of artifacts, and for no tag', async () => {
     const [digest, untagged] = [await old.push('h/a/b', '1'), await old.push('h/a/b', '')]
     const from = await open(old, ({ url: { pathname } }) => {
