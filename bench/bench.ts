@@ -11,6 +11,7 @@ import { writeResults } from './cluster/page.ts'
 import { type BenchHosts, startHosts } from './hosts.ts'
 import { benchLook } from './look/look.ts'
 import { describeMachine, installPeerTools } from './machine.ts'
+import { benchMigrate } from './migrate/migrate.ts'
 import { type Profile, profilerFlags, readProfile } from './profile.ts'
 import { type BenchResults, renderResults } from './report.ts'
 import { type Run, runOnce } from './runs.ts'
@@ -26,6 +27,7 @@ import { type Workload, workloads } from './workloads.ts'
  *     npm run bench -- quick --only W1   one workload; nothing is written, unless --out names a file
  *     npm run bench -- cluster           a cluster from bare hosts, beside a script of the vendor's commands
  *     npm run bench -- look              status, plan and apply of a cluster where nothing is to be done
+ *     npm run bench -- migrate           copies between two registries, beside crane and skopeo
  */
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -42,6 +44,8 @@ const { values, positionals } = parseArgs({
     builds: { type: 'string' },
     /** For `look`: uses the lab that is up, and leaves the lab up. */
     'keep-lab': { type: 'boolean' },
+    /** For `migrate`: the share of the repositories to use. */
+    scale: { type: 'string', default: '1' },
   },
 })
 const [size = ''] = positionals
@@ -90,11 +94,14 @@ async function withBenchLock<T>(work: () => Promise<T>): Promise<T> {
 
 async function main(): Promise<number> {
   if (size === 'cluster' || size === 'look') return runLabBench(size)
+  if (size === 'migrate')
+    return withBenchLock(() => benchMigrate(values.only?.split(','), Number(values.scale)))
   if (size !== 'quick' && size !== 'full') {
     say(
       `usage: npm run bench -- quick|full [--only W1,W4,alone] [--tools runbook,ssh-batch] [--rounds N] [--slow-rounds N] [--out FILE]
        npm run bench -- cluster [--only there,pulled] [--tools runbook,script] [--rounds N] [--out FILE]
-       npm run bench -- look [--only lab,fleet] [--rounds N] [--keep-lab] [--out FILE]`,
+       npm run bench -- look [--only lab,fleet] [--rounds N] [--keep-lab] [--out FILE]
+       npm run bench -- migrate [--only small,large,distant,cutover] [--scale 0.1]`,
     )
     return 2
   }
