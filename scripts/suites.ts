@@ -86,6 +86,11 @@ export const suites: readonly Suite[] = [
   },
   { id: 'external/ansible-failures', command: 'tsx test/external/ansible/dryRunFailures.ts' },
   { id: 'external/interop', command: 'tsx test/external/interop/interop.ts' },
+  {
+    id: 'external/registries',
+    command: "unshare -rn sh -c 'ip link set lo up && tsx test/external/registries/compare.ts'",
+    needsBuild: true,
+  },
   { id: 'external/versions', command: 'tsx test/external/versions/versions.ts' },
   { id: 'external/browser', command: 'tsx test/external/browser/screenshots.ts' },
   { id: 'external/gitea', command: 'tsx test/external/gitea/reviews.ts' },

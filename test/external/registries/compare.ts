@@ -1,0 +1,185 @@
+/**
+ * Moves images, signatures, SBOMs and a Helm chart from real Gitea to real Distribution and back, while a client pushes and
+ * runbook is killed. Afterwards cosign, oras, Helm and crane have to see in the target what they saw in the source.
+ * It runs in a network namespace with only loopback, because cosign would ask Sigstore's servers.
+ */
+import { deepStrictEqual, ok } from 'node:assert'
+import { spawn } from 'node:child_process'
+import { createHash, randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { networkInterfaces, userInfo } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { command, must, until } from '../../lab/command.ts'
+import { whyMissing } from '../../support/programs.ts'
+import { RealRegistry } from '../../unit/adapters/imageCopy/real.ts'
+
+const KILLS_EACH_WAY = 5
+const GITEA = '127.0.0.1:3000'
+const PASSWORD = 'gitea-password'
+
+if (whyMissing('docker-registry', 'gitea', 'crane', 'cosign', 'oras', 'helm') !== undefined) process.exit(3)
+ok(Object.keys(networkInterfaces()).join() === 'lo', 'start it as `npm run test:external registries`')
+
+const distribution = new RealRegistry()
+const cwd = distribution.dir
+const env = { PATH: process.env['PATH'], HOME: cwd, COSIGN_PASSWORD: '', PASSWORD }
+const run = async (line: string): Promise<string> => (await must(line.split(' '), { cwd, env })).trim()
+const write = (name: string, content: string | Buffer): void => writeFileSync(join(cwd, name), content)
+
+async function startGitea() {
+  mkdirSync(join(cwd, 'gitea'))
+  const settings = [
+    `RUN_USER = ${userInfo().username}\nI_AM_BEING_UNSAFE_RUNNING_AS_ROOT = true`,
+    `[server]\nHTTP_ADDR = 127.0.0.1\nROOT_URL = http://${GITEA}/\nDISABLE_SSH = true\nOFFLINE_MODE = true`,
+    '[database]\nDB_TYPE = sqlite3\nSQLITE_JOURNAL_MODE = WAL\nSQLITE_TIMEOUT = 20000',
+    '[security]\nINSTALL_LOCK = true\nPASSWORD_HASH_ALGO = pbkdf2_v1',
+  ]
+  write('gitea/app.ini', settings.join('\n'))
+  const place = `-w ${cwd}/gitea -c ${cwd}/gitea/app.ini`
+  await run(`gitea ${place} migrate`)
+  await run(
+    `gitea ${place} admin user create --username acme --password ${PASSWORD} --email a@example.com --must-change-password=false`,
+  )
+  return spawn('gitea', `${place} web`.split(' '), { cwd, env, stdio: 'ignore' })
+}
+
+/** Pushes a new image, and returns its digest. */
+async function push(image: string): Promise<string> {
+  write('layer', randomBytes(200_000))
+  await run('tar cf layer.tar layer')
+  return (await run(`crane append --oci-empty-base -f layer.tar -t ${image}`)).replace(/.*@/, '')
+}
+
+const sign = (image: string, isBundle: boolean) =>
+  run(
+    `cosign sign -y --key cosign.key --use-signing-config=false --tlog-upload=false --new-bundle-format=${String(isBundle)} ${image}`,
+  )
+
+async function attachSbom(image: string): Promise<void> {
+  write('sbom.json', JSON.stringify({ serial: randomBytes(8).toString('hex') }))
+  await run(`oras attach --plain-http --artifact-type application/spdx+json ${image} sbom.json`)
+}
+
+/** Fills a repository. Returns the digests of a signed image for two platforms, and of a signed image whose tag has moved on. */
+async function fill(registry: string, name: string): Promise<readonly string[]> {
+  const repository = `${registry}/${name}`
+  for (const platform of ['amd64', 'arm64']) {
+    await push(`${repository}:${platform}`)
+    await run(`crane mutate --set-platform linux/${platform} ${repository}:${platform}`)
+  }
+  await run(`crane index append -m ${repository}:amd64 -m ${repository}:arm64 -t ${repository}:1.0`)
+  const digests = [await run(`crane digest ${repository}:1.0`), await push(`${repository}:prod`)]
+  for (const digest of digests) {
+    for (const isBundle of [false, true]) await sign(`${repository}@${digest}`, isBundle)
+    await attachSbom(`${repository}@${digest}`)
+  }
+  await run(`crane pull --format oci ${repository}:prod ${name}-replaced`)
+  await push(`${repository}:prod`)
+  // Gitea deletes an image that loses its tag, so it is stored again by its digest.
+  await run(`crane push ${name}-replaced ${repository}@${digests[1] ?? ''}`)
+  await run(`crane tag ${repository}:1.0 RC1`)
+  await run(`helm create ${name}-chart`)
+  await run(`helm package ${name}-chart`)
+  await run(`helm push --plain-http ${name}-chart-0.1.0.tgz oci://${registry}`)
+  return digests
+}
+
+/** Returns what clients see of a repository. */
+async function observe(registry: string, name: string, digests: readonly string[]) {
+  const repository = `${registry}/${name}`
+  const seen: Record<string, unknown> = {}
+  for (const tag of (await run(`crane ls ${repository}`)).split('\n'))
+    if (!/^sha256-\w+$/.test(tag)) seen[tag.toLowerCase()] = await run(`crane digest ${repository}:${tag}`)
+  for (const digest of digests) {
+    const image = `${repository}@${digest}`
+    await run(`crane pull --format oci ${image} pulled`)
+    const found = JSON.parse(await run(`oras discover --plain-http --format json ${image}`)) as Record<
+      string,
+      { digest: string }[] | undefined
+    >
+    const referrers = (found['referrers'] ?? found['manifests'] ?? []).map(referrer => referrer.digest).sort()
+    ok(referrers.length >= 2, `${image} has lost referrers`)
+    for (const referrer of referrers)
+      await run(`oras pull --plain-http -o pulled-referrer ${repository}@${referrer}`)
+    for (const isBundle of ['false', 'true'])
+      await run(
+        `cosign verify --key cosign.pub --insecure-ignore-tlog --trusted-root root.json --new-bundle-format=${isBundle} ${image}`,
+      )
+    seen[digest] = referrers
+  }
+  await run(`helm pull --plain-http oci://${repository}-chart --version 0.1.0`)
+  return {
+    ...seen,
+    chart: createHash('sha256')
+      .update(readFileSync(join(cwd, `${name}-chart-0.1.0.tgz`)))
+      .digest('hex'),
+  }
+}
+
+function countCopiedImages(): number {
+  const folder = join(cwd, '.runbook/runs/ledgers')
+  const [ledger] = existsSync(folder) ? readdirSync(folder) : []
+  return ledger === undefined ? 0 : readFileSync(join(folder, ledger), 'utf8').split('isEqual').length - 1
+}
+
+/** Copies while a client pushes and moves tags, kills the first attempts once they have copied an image, and lets the last one end. */
+async function migrate(way: string, busyRepository?: string): Promise<void> {
+  const main = join(import.meta.dirname, '../../../dist/main.cjs')
+  const argv =
+    `${main} migrate own.yml --from http://${GITEA}/acme --username acme --password env:PASSWORD --yes --quiet-time 1s ${way}`.split(
+      ' ',
+    )
+  const client = new AbortController()
+  const pushes = (async () => {
+    for (let count = 0; busyRepository && !client.signal.aborted; count++) {
+      await push(`${busyRepository}:${count % 2 === 0 ? 'latest' : `build-${count}`}`)
+      await sleep(500)
+    }
+  })()
+  for (let kill = 0; busyRepository && kill < KILLS_EACH_WAY; kill++) {
+    const before = countCopiedImages()
+    const child = spawn(process.execPath, [...argv, '--parallel', '2'], { cwd, env, stdio: 'ignore' })
+    const watch = setInterval(() => countCopiedImages() > before && child.kill('SIGKILL'), 10)
+    const [, signal] = (await once(child, 'exit')) as unknown[]
+    clearInterval(watch)
+    deepStrictEqual(signal, 'SIGKILL')
+  }
+  client.abort()
+  await pushes
+  const { code, out, err } = await command([process.execPath, ...argv], { cwd, env })
+  console.log(out + err)
+  deepStrictEqual(code, 0)
+}
+
+const gitea = await startGitea()
+try {
+  await distribution.start()
+  const [old, own] = [`${GITEA}/acme`, `127.0.0.1:${distribution.port}`]
+  const registry = { hosts: ['r1'], version: '2.8', port: distribution.port, secret: 'env:UNUSED' }
+  write(
+    'own.yml',
+    JSON.stringify({ runbook: 1, name: 'own', hosts: { r1: { address: '127.0.0.1' } }, registry }),
+  )
+  await until('Gitea', 120_000, () => fetch(`http://${GITEA}/api/healthz`).catch(() => undefined))
+  await run(`crane auth login ${GITEA} -u acme -p ${PASSWORD}`)
+  await run('cosign generate-key-pair')
+  await run('cosign trusted-root create --out root.json')
+
+  const app = await fill(old, 'app')
+  await migrate('--cutover', `${old}/app`)
+  deepStrictEqual(await observe(own, 'app', app), await observe(old, 'app', app))
+  console.log('PASS  from Gitea to Distribution')
+
+  const web = await fill(own, 'web')
+  for (const side of [old, own]) await attachSbom(`${side}/app@${app[0] ?? ''}`)
+  await migrate('--back', `${own}/app`)
+  deepStrictEqual(await observe(old, 'web', web), await observe(own, 'web', web))
+  await migrate('--cutover')
+  deepStrictEqual(await observe(old, 'app', app), await observe(own, 'app', app))
+  console.log('PASS  back to Gitea, and with what both sides have attached since')
+} finally {
+  gitea.kill('SIGKILL')
+  await distribution.done()
+}
