@@ -88,7 +88,7 @@ export const suites: readonly Suite[] = [
   { id: 'external/interop', command: 'tsx test/external/interop/interop.ts' },
   {
     id: 'external/registries',
-    command: "unshare -rn sh -c 'ip link set lo up && tsx test/external/registries/compare.ts'",
+    command: `unshare -rn sh -c 'ip link set lo up && exec "$@"' sh tsx test/external/registries/compare.ts`,
     needsBuild: true,
   },
   { id: 'external/versions', command: 'tsx test/external/versions/versions.ts' },
