@@ -23,6 +23,8 @@ interface Cost {
   readonly largestMiB?: number
 }
 
+const print = (line: string): void => void process.stdout.write(`${line}\n`)
+
 const workloads: readonly Workload[] = [
   { name: 'small', repositories: 100, tags: 20, layerBytes: 2048, delayMs: 0 },
   { name: 'large', repositories: 10, tags: 1, layerBytes: 200e6, delayMs: 0 },
@@ -37,7 +39,7 @@ const workloads: readonly Workload[] = [
 export async function benchMigrate(only: readonly string[] | undefined, scale: number): Promise<number> {
   if (whyMissing('docker-registry', 'crane', 'python3') !== undefined) return 3
   const tools = ['crane', 'runbook', ...(whyMissing('skopeo') === undefined ? ['skopeo'] : [])]
-  console.log('| work | tags | tool | s | processor s | MiB | requests |\n|---|---|---|---|---|---|---|')
+  print('| work | tags | tool | s | processor s | MiB | requests |\n|---|---|---|---|---|---|---|')
   for (const workload of workloads.filter(({ name }) => only?.includes(name) ?? true)) {
     const names = Array.from({ length: Math.ceil(workload.repositories * scale) }, (_, i) => `team/r${i}`)
     const source = new RealRegistry()
@@ -59,7 +61,7 @@ export async function benchMigrate(only: readonly string[] | undefined, scale: n
               ? ''
               : `${Number(figure.toFixed(1))}${base ? ` (${(figure / base).toFixed(2)})` : ''}`
           })
-          console.log(`| ${[work, names.length * workload.tags, label, ...cells].join(' | ')} |`)
+          print(`| ${[work, names.length * workload.tags, label, ...cells].join(' | ')} |`)
         })
     } finally {
       await source.done()
