@@ -25,7 +25,8 @@ export function reference(): { readonly [file: string]: string } {
     'facts.md': facts(),
     'exit-codes.md': exitCodes(),
     'commands.md': commands(),
-    'playbook.md': playbook(),
+    'playbook.md': listSchemaKeys('Playbook'),
+    'drill.md': listSchemaKeys('Drill'),
     'support.md': support(),
   }
 }
@@ -186,13 +187,14 @@ interface Schema {
   readonly $defs?: { readonly [name: string]: Schema }
 }
 
-function playbook(): string {
+function listSchemaKeys(title: 'Playbook' | 'Drill'): string {
+  const kind = title.toLowerCase()
   const schema = JSON.parse(
-    readFileSync(new URL('../schemas/playbook.schema.json', import.meta.url), 'utf8'),
+    readFileSync(new URL(`../schemas/${kind}.schema.json`, import.meta.url), 'utf8'),
   ) as Schema
   return page(
-    'Playbook',
-    `${schema.description ?? ''} Editors complete and check it with \`runbook schema playbook\`.`,
+    title,
+    `${schema.description ?? ''} Editors complete and check it with \`runbook schema ${kind}\`.`,
     section('Top level', schema, schema),
     ...Object.entries(schema.$defs ?? {}).map(([name, one]) => section(name, one, schema)),
   )
@@ -206,7 +208,16 @@ function section(name: string, schema: Schema, all: Schema): string {
     ...(variants.length === 0 ? [] : [`One of: ${variants.map(kindOf).join('; ')}.`]),
     ...keys(schema, all),
     ...variants.flatMap(one => keys(one, all, one.title)),
+    ...listNestedKeys(name === 'Top level' ? '' : `${name}.`, schema, all),
   ].join('\n\n')
+}
+
+/** Tables for the maps that are written inside a schema, and so have no section of their own. */
+function listNestedKeys(prefix: string, schema: Schema, all: Schema): readonly string[] {
+  return Object.entries(schema.properties ?? {}).flatMap(([key, one]) => {
+    const inner = one.items ?? one
+    return [...keys(inner, all, `${prefix}${key}`), ...listNestedKeys(`${prefix}${key}.`, inner, all)]
+  })
 }
 
 function keys(schema: Schema, all: Schema, title?: string): readonly string[] {

@@ -37,19 +37,19 @@ export interface DrillFile {
    */
   suppliers?: string[]
   /**
-   * What earlier drills showed to be wanting, who puts it right, and by when.
+   * Gaps found in earlier drills, who closes them, and by when.
    */
   shortcomings?: {
     /**
-     * What is wanting.
+     * The gap.
      */
     what: string
     /**
-     * Who puts it right.
+     * Who closes it.
      */
     owner: string
     /**
-     * The date by which it is put right.
+     * The date by which it is closed.
      */
     due: string
   }[]

@@ -2131,7 +2131,7 @@ export interface HttpLook {
   insecure?: boolean
 }
 /**
- * A command that only reads, so it can run at any time. Exit code 0 means that all is well.
+ * A command that only reads, so it can run at any time. Exit code 0 means success.
  */
 export interface Look1 {
   /**
