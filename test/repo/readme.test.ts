@@ -28,3 +28,8 @@ it("shows the plan that the README's playbook gives", () => {
   expect(shown).toContain('Install DTR')
   expect(runCommand(command.replace('$ ', '')).slice(0, shown.length)).toBe(shown)
 })
+
+it("plans the drill of docs/writing-drills.md for the README's playbook", () => {
+  writeFileSync(join(cwd, 'drill.yml'), readFirstBlock('docs/writing-drills.md', 'yaml'))
+  expect(runCommand('runbook drill plan drill.yml')).toContain('as runbook recover dtr-majority-loss')
+})
