@@ -178,6 +178,7 @@ async function runImported(project: Project, cwd: string): Promise<Outcome & { i
   const { topology, diagnostics } = loadPlaybook(`${cwd}/runbook.yml`, () => [])
   if (topology === undefined) return { failure: diagnostics[0]?.message ?? '' }
   const chosen = choice && (await parseOnlyFlag(choice.join(':'), topology).catch(String))
+  // runbook refuses a choice that names no step, where Ansible runs nothing.
   if (typeof chosen === 'string') return { failure: chosen }
   const failure = await apply({ ...topology, ...(chosen && { only: chosen.only }) }, cwd)
   if (failure !== undefined) return { failure }

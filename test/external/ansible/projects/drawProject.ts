@@ -82,9 +82,10 @@ class ProjectDrawer {
       const group = draw.pick('all', ...GROUPS)
       this.#files[`${home}group_vars/${group}/vault.yml`] = encrypt(`phrase: ${PHRASE}\n`)
     }
-    const choice = draw.chance(25) && {
-      choice: [draw.pick('tag', 'skip-tag'), draw.pick('one', 'two')] as const,
-    }
+    const choice = Object.values(this.#files).join().includes('- one\n') &&
+      draw.chance(40) && {
+        choice: [draw.pick('tag', 'skip-tag'), draw.pick('one', 'two')] as const,
+      }
     return { files: this.#files, playbook: `${folder}site.yml`, ...(!isNamed && { inventory }), ...choice }
   }
 
