@@ -79,10 +79,11 @@ export function listRolesImportedBy(role: RoleWithVars, scope: Scope, depth = 0)
 
 /** Adds the variables of a role, on top of those of the roles that it depends on. */
 export function withRoleVariables(
-  { name, vars: entryVars = {} }: RoleWithVars,
+  role: RoleWithVars,
   outer: Scope,
   dependents: readonly string[] = [],
 ): Scope {
+  const { name } = role
   const meta = outer.fields.files.part(name, 'meta')
   const dependencies = convertRoleListToIncludeTasks(
     meta === undefined
@@ -92,6 +93,19 @@ export function withRoleVariables(
   const scope = dependencies
     .filter(dependency => !dependents.includes(dependency.name))
     .reduce((inner, dependency) => withRoleVariables(dependency, inner, [...dependents, name]), outer)
+  return withOwnVariables(role, scope)
+}
+
+/** Adds the variables of the current role on top of those of the roles that have led to it, but not of their dependencies. */
+export function withRoleChain(outer: Scope): Scope {
+  const { roleChain = [] } = outer.fields
+  return roleChain.reduce(
+    (scope, role, i) => (i < roleChain.length - 1 ? withOwnVariables : withRoleVariables)(role, scope),
+    outer,
+  )
+}
+
+function withOwnVariables({ name, vars: entryVars = {} }: RoleWithVars, scope: Scope): Scope {
   const { files, defaults, vars, taskVars } = scope.fields
   const loadRoleFile = (part: 'defaults' | 'vars'): VariableMap => {
     const path = files.part(name, part)
@@ -154,7 +168,12 @@ export function enterRole(
     throw new UnsupportedError(
       `the role '${name}'${from === 'main' ? '' : ` with '${from}'`} was not found next to the playbook`,
     )
-  const inherited = { ...outer, scope: withRoleVariables(role, outer.scope).with({ role: name }) }
+  const roleChain = [...(outer.scope.fields.roleChain ?? []), role]
+  const { defaults, vars, beforeRoles = { defaults, vars } } = outer.scope.fields
+  const inherited = {
+    ...outer,
+    scope: withRoleChain(outer.scope.with({ ...beforeRoles, beforeRoles, role: name, roleChain })),
+  }
   registerRoleHandlers(name, inherited, handlers)
   return { inherited, tasks, meta: meta === undefined ? undefined : loadYamlSourceFile(meta, files) }
 }

@@ -4,6 +4,7 @@ import { isDeferred } from '../../steps/language/data.ts'
 import type { Weight } from '../outcome.ts'
 import { type CelValue, getJsonKind, type ValueKind, fromPlaybookValue, stringifyValue } from './celValue.ts'
 import { translateVariableReference } from './names.ts'
+import type { RoleWithVars } from './roles.ts'
 import type { Sample, Situation, VariableMap } from './samples.ts'
 import type { PlaybookFiles } from './task.ts'
 import type { PlaybookVariables } from './variables.ts'
@@ -21,6 +22,10 @@ interface ScopeFields {
     readonly becomesRoot?: boolean
   }
   readonly role?: string
+  /** The roles that have led here, outermost first, and ending with `role`. */
+  readonly roleChain?: readonly RoleWithVars[]
+  /** The variables as they were before the first of these roles. */
+  readonly beforeRoles?: Pick<ScopeFields, 'defaults' | 'vars'>
   /** Ansible role defaults, not yet converted. The inventory overrides them, and `vars` overrides the inventory. */
   readonly defaults: VariableMap
   readonly vars: VariableMap

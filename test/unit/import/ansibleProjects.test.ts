@@ -87,6 +87,19 @@ describe('a play', () => {
     expect(expand().effects).toContain('a: beside imported default')
   })
 
+  it('sees the variables of a role that an included role has imported, below those of its own roles', () => {
+    const files = {
+      'roles/one/tasks/main.yml': '- import_role: { name: early }',
+      'roles/early/vars/main.yml': '{ x: early, z: early }',
+      'roles/two/vars/main.yml': 'x: two',
+      'roles/two/tasks/main.yml': '- include_role: { name: inner }',
+      'roles/inner/tasks/main.yml': '- command: echo {{ x }} {{ z }}',
+    }
+    expect(listCommands('{ include_role: { name: one } }, { include_role: { name: two } }', files)).toEqual([
+      'a: echo two early',
+    ])
+  })
+
   it('that is refused has each of its tasks counted, and so has a block', () => {
     const { tasks } = importFiles({
       'site.yml': `- { hosts: localhost, roles: [app, missing], tasks: [{ command: id }, { debug: }] }

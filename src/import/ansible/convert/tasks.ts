@@ -27,6 +27,7 @@ import {
   listImportedRoles,
   convertRoleListToIncludeTasks,
   type RoleWithVars,
+  withRoleChain,
   withRoleVariables,
 } from '../roles.ts'
 import type { VariableMap } from '../samples.ts'
@@ -86,13 +87,8 @@ export class TaskConverter {
     outer: InheritedContext,
     task = asMap(valueAt(location)),
   ): readonly OwnStep[] {
-    const { role } = outer.scope.fields
-    const roles =
-      this.#laterRoles.length === 0 ? [] : [...this.#laterRoles, ...(role ? [{ name: role }] : [])]
-    const inherited = {
-      ...outer,
-      scope: roles.reduce((scope, one) => withRoleVariables(one, scope), outer.scope),
-    }
+    const withLater = this.#laterRoles.reduce((scope, role) => withRoleVariables(role, scope), outer.scope)
+    const inherited = this.#laterRoles.length === 0 ? outer : { ...outer, scope: withRoleChain(withLater) }
     const { report } = this.#conversion
     const { store } = inherited.scope.fields
     const title = getTaskTitle(task)
