@@ -47,14 +47,14 @@ export const ALLOWED_OPERATIONS: { readonly [verdict in Verdict]: readonly Opera
 
 export const ADVICE_BY_VERDICT: { readonly [verdict in Verdict]: string } = {
   none: 'nothing is installed: install first',
-  healthy: 'all is well',
+  healthy: 'everything is healthy',
   degraded:
     'a replica is unhealthy: bring its host back, or let `runbook recover dtr-replica-loss` (its host answers) or dtr-node-loss (it does not) start it, or take it out and join it anew',
   unwell:
     'the database works, but most replicas are unhealthy: check what they share (storage, UCP, clocks, network) and do not remove any replica. `runbook recover` suggests a recipe',
   'no-login':
-    'the database has its majority, but UCP does not answer where the registry checks logins: bring that manager or balancer back, or let `runbook recover dtr-login-loss` give the registry another address; no replica needs a repair',
-  lost: 'the majority is lost: bring nodes back (engine, network, disk); when they are gone for good, `runbook recover dtr-majority-loss`: emergency-repair from the best survivor, then join',
+    'the database has its quorum, but UCP does not answer where the registry checks logins: bring that manager or balancer back, or let `runbook recover dtr-login-loss` give the registry another address; no replica needs a repair',
+  lost: 'the quorum is lost: bring nodes back (engine, network, disk); when they are gone for good, `runbook recover dtr-majority-loss`: emergency-repair from the best survivor, then join',
   ghost:
     'the registry lists a replica that no longer exists: remove its id through a healthy replica, then join it again (apply, or `runbook recover dtr-replica-loss`)',
   unknown:
@@ -106,7 +106,7 @@ export function classifyHealthByCounts(
 /** Describes DTR's health for an error message, in words that can follow "the registry is". */
 export function describeDtrHealthVerdict(verdict: Verdict): string {
   const phrases: { readonly [verdict in Verdict]?: string } = {
-    lost: 'without its majority',
+    lost: 'without its quorum',
     none: 'not installed',
     unknown: 'not reporting its members',
     'no-login': 'unable to log users in',

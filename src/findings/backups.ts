@@ -15,7 +15,7 @@ export const backupsPages = {
     severity: 'error',
     title: 'The remaining DTR replicas are older than the newest backup',
     acceptable: true,
-    why: 'DTR has lost its majority, and every remaining replica stopped writing before the newest backup was made, for example because it was removed while its host was off. An emergency repair would lose more data than a restore.',
+    why: 'DTR has lost its quorum, and every remaining replica stopped writing before the newest backup was made, for example because it was removed while its host was off. An emergency repair would lose more data than a restore.',
     fix: 'Run the `runbook restore` command that the finding names: it deletes these replicas and restores the backup. To keep their older data instead, accept the finding and run `runbook recover dtr-majority-loss FILE`.',
     sources: ['https://docs.mirantis.com/msr/2.9/ops/disaster-recovery/repair-a-cluster/'],
   },

@@ -73,7 +73,7 @@ export const clusterPages = {
     severity: 'error',
     blocks: ['apply', 'restore'],
     why: 'After Docker starts, a swarm node is pending for a few seconds until it reaches a manager. The node is still a member of the swarm, so runbook neither rejoins it nor treats it as lost.',
-    fix: 'Run the command again in half a minute. If the node stays pending, see whether it reaches port 2377 of the managers. If it cannot come back, run `docker swarm leave --force` on it: `runbook apply` then removes the old node and joins the host again. A manager may only be given up while the others have their majority.',
+    fix: 'Run the command again in half a minute. If the node stays pending, see whether it reaches port 2377 of the managers. If it cannot come back, run `docker swarm leave --force` on it: `runbook apply` then removes the old node and joins the host again. A manager may only be given up while the others have their quorum.',
   },
   RB0813: {
     title: 'The swarm was created with network settings that differ from the playbook',

@@ -174,7 +174,7 @@ export const dtrPages = {
     title: 'DTR has lost its quorum, but some stopped replicas can be started',
     severity: 'warning',
     why: 'DTR has lost its quorum because some replicas are stopped, but their hosts are reachable. Starting those replicas is the safest repair, because no replica is added or removed.',
-    fix: 'Run apply: it starts them together and waits for the majority. If that does not return, it stops there.',
+    fix: 'Run apply: it starts them together and waits for the quorum. If that does not return, it stops there.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/disaster-recovery/repair-a-cluster.md',
     ],

@@ -36,7 +36,7 @@ export function summarizeRehearsal(result: RehearsalResult): string {
       ? `${result.injected} failures`
       : `${result.injected} of ${result.faults} failures`
   return [
-    `rehearsed on the twin from ${result.from}: ${failuresText} injected${result.seed === undefined ? '' : ` (seed ${result.seed})`}`,
+    `rehearsed in the simulator from ${result.from}: ${failuresText} injected${result.seed === undefined ? '' : ` (seed ${result.seed})`}`,
     ...(result.pairs === undefined ? [] : [`${result.pairs} double failures`]),
     `${result.stuck.length} stuck`,
     ...(result.diverged.length === 0 ? [] : [`${result.diverged.length} ended in a different state`]),

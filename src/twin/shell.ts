@@ -53,7 +53,7 @@ export function serveShell(
 
   const stop = (reason: string): void => {
     isClosed = true
-    channel.stderr.write(`twin: ${reason}\n`)
+    channel.stderr.write(`simulator: ${reason}\n`)
     channel.exit(2)
     channel.end()
   }

@@ -20,7 +20,7 @@ export function describeFailure(failure: Failure): string {
     case 'goal-not-met':
       if (failure.awaited !== undefined)
         return `waited ${formatDuration(failure.afterSeconds)} for ${failure.awaited}: ${failure.reason ?? describeMismatch(failure.check.is, failure.seen)}`
-      return `every command ended well, yet after ${formatDuration(failure.afterSeconds)} this is not so: ${showCheck(failure.check)}`
+      return `every command succeeded, yet after ${formatDuration(failure.afterSeconds)} this is not so: ${showCheck(failure.check)}`
     case 'exit':
       return `exit code ${failure.code} on ${failure.host}`
     case 'fatal-line':

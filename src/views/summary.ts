@@ -57,7 +57,7 @@ export function renderRunSummary(rawReport: RunReport, paint: Paint = noPaint): 
     ...renderResults(report),
     ...(run.held ?? []).map(
       ({ step, quorum, up, members }) =>
-        `held back: ${step} would take ${quorum} (${up} of ${members} up) below its majority`,
+        `held back: ${step} would take ${quorum} (${up} of ${members} up) below its quorum`,
     ),
     ...[...(report.cleanup ?? []), ...describeUnselected(plan)].flatMap(line =>
       wrapText(line, paint.columns, '  '),
@@ -122,7 +122,7 @@ function renderReasonsForAllowingQuorumLoss({ quorums }: Plan): readonly string[
   const reasons = [...new Set(quorums.flatMap(quorum => quorum.mayBreak ?? []))]
   return reasons.map(
     reason =>
-      `overridden: a step may leave ${quorums.map(({ name }) => name).join(', ')} without a majority (${reason})`,
+      `overridden: a step may leave ${quorums.map(({ name }) => name).join(', ')} without a quorum (${reason})`,
   )
 }
 
@@ -189,10 +189,10 @@ function renderWhetherClusterHasQuorum(report: RunReport, paint: Paint): readonl
   const namesWhere = (predicate: (margin: Margin) => boolean): string =>
     groups.flatMap(([name, margin]) => (predicate(margin) ? [name] : [])).join(', ')
   const [lost, unknown] = [namesWhere(isMajorityLost), namesWhere(isMajorityUnknown)]
-  let verdict = paint.green('yes, every group has its majority')
+  let verdict = paint.green('yes, every group has its quorum')
   if (unknown !== '')
     verdict = paint.yellow(`The state of ${unknown} is unknown; check with \`runbook status\`.`)
-  if (lost !== '') verdict = paint.red(`NO, majority lost: ${lost}`)
+  if (lost !== '') verdict = paint.red(`NO, quorum lost: ${lost}`)
   const degradedGroups = groups.filter(([, margin]) => margin.up < margin.members)
   return [`Is the cluster safe? ${verdict}`, ...alignColumns(degradedGroups.map(formatQuorumRow))]
 }

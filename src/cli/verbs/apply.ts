@@ -39,7 +39,7 @@ export async function apply(typed: ApplyArgs, io: Io): Promise<number> {
   if (!args.dryRun && !args.yes && !io.interactive) {
     throw new Quit(
       'usage',
-      'nobody is there to say yes: stdin or stderr is no terminal, or CI is set',
+      'cannot ask for confirmation without a terminal, or while CI is set',
       `${formatCommand({ verb: 'apply', file: args.file, flags: pickScopeFlags(args) })} --yes, or --dry-run to see the plan`,
     )
   }

@@ -287,7 +287,7 @@ export function describeRemainingFaults(
       : []),
     ...(off.length > 0
       ? [
-          `a recovery went on without ${off.join(', ')}: what was broken there stays off, since old members together may be a majority of the old group\n`,
+          `a recovery went on without ${off.join(', ')}: what was broken there stays off, since old members together could form a second cluster\n`,
         ]
       : []),
     ...next.map(command => `next: ${command}\n`),

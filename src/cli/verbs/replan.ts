@@ -18,7 +18,7 @@ export async function replanRun(args: ReplanArgs, run: StoredRun, io: Io): Promi
   if (args.yes !== true && !io.interactive && origin.by?.verb !== 'backup')
     throw new Quit(
       'usage',
-      'nobody is there to say yes: stdin or stderr is no terminal, or CI is set',
+      'cannot ask for confirmation without a terminal, or while CI is set',
       `runbook resume ${runArgument}${replan === true ? ' --replan' : ''} --yes`,
     )
   return repeatCommand({ ...flags, dryRun: false }, run, io).catch((error: unknown) => {

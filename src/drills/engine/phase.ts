@@ -60,10 +60,10 @@ export async function runPhase(phase: Phase, context: PhaseContext): Promise<voi
       const becameHealthy = await pollUntil(isHealthy, phase.withinSeconds, world, signal)
       const unhealthyError = (problem: string) =>
         new PhaseEnd('failed', `${problem}: ${formatQuorumMemberCounts(monitor.memberCounts())}`)
-      if (!becameHealthy) throw unhealthyError(`not well after ${phase.withinSeconds} s`)
+      if (!becameHealthy) throw unhealthyError(`not healthy after ${phase.withinSeconds} s`)
       const endMs = monotonicMs(world.clock) + phase.soakSeconds * 1000
       while (monotonicMs(world.clock) < endMs) {
-        if (!isHealthy()) throw unhealthyError('it was well, and is not any more')
+        if (!isHealthy()) throw unhealthyError('it was healthy, and is not any more')
         await sleepUnlessStopped(SOAK_POLL_MS, world, signal)
       }
       return

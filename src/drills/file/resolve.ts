@@ -294,7 +294,7 @@ const defaultPhaseTitles: { readonly [kind in keyof PhaseFile]-?: string } = {
   declare: 'Somebody decides',
   recover: 'Repair it',
   failback: 'Put everything back',
-  verify: 'See that it is well',
+  verify: 'Verify that it is healthy',
   manual: 'A person does something',
 }
 

@@ -143,7 +143,7 @@ function describePhase(phase: Phase): readonly string[] {
       ]
     case 'verify':
       return [
-        `every service well, every group ${phase.groups === 'full' ? 'full' : 'with a majority'}, within ${formatDuration(phase.withinSeconds)}, and for ${formatDuration(phase.soakSeconds)}`,
+        `every service healthy, every group ${phase.groups === 'full' ? 'full' : 'with a quorum'}, within ${formatDuration(phase.withinSeconds)}, and for ${formatDuration(phase.soakSeconds)}`,
       ]
     case 'manual':
       return [`${phase.assignee ?? 'somebody'}: ${phase.prompt}`]
@@ -159,7 +159,7 @@ export function renderDrillPlan(unescapedReport: DrillPlanReport, paint: Paint):
   const planned = report.plannedSeconds > 0 ? `, ${formatDuration(report.plannedSeconds)} on paper` : ''
   const lines = [
     `${paint.bold(report.title)} (${report.name})`,
-    `${pluralize(report.actions, 'action')}, ${pluralize(report.checkpoints, 'checkpoint')}${planned}; carried out on pretended hosts to make this plan, no host was asked`,
+    `${pluralize(report.actions, 'action')}, ${pluralize(report.checkpoints, 'checkpoint')}${planned}; carried out on simulated hosts to make this plan, no host was asked`,
     '',
   ]
   for (const [i, phase] of report.phases.entries()) {
@@ -197,7 +197,7 @@ export function renderDrillPlan(unescapedReport: DrillPlanReport, paint: Paint):
     metrics =>
       `${metrics.service} ${metrics.rtoSeconds === 0 ? 'goes on' : `out for ${formatSeconds(metrics.rtoSeconds)}`}`,
   )
-  if (services.length > 0) lines.push('', `On pretended hosts: ${services.join(', ')}`)
+  if (services.length > 0) lines.push('', `On simulated hosts: ${services.join(', ')}`)
   if (report.stopped !== undefined)
     lines.push(paint.red(`It does not get to its end there: ${report.stopped}`))
   return `${lines.join('\n')}\n`

@@ -143,7 +143,7 @@ export function importInventory(
   }
   for (const group of [...roles.keys()].filter(name => toRoleName(name) !== name))
     remarks.push({ path: ['hosts'], text: `the group '${group}' is the role '${toRoleName(group)}' here` })
-  remarks.push({ path: ['steps'], text: 'write what shall be so on these hosts', todo: true })
+  remarks.push({ path: ['steps'], text: 'add steps for these hosts', todo: true })
   return { draft: { playbook: buildPlaybook(name, hosts, roles, vars), remarks, head }, said: report }
 }
 

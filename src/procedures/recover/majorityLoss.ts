@@ -145,17 +145,17 @@ export function checkRepairPreconditions(
   if (verdict === 'none' && candidates.length === 0)
     return refuseRecovery(recipe, 'no host that answers carries a part of a registry', path)
   if (verdict === 'healthy' || verdict === 'degraded' || verdict === 'ghost')
-    return refuseRecovery(recipe, `the registry has its majority and is ${verdict}`, path)
+    return refuseRecovery(recipe, `the registry has its quorum and is ${verdict}`, path)
   const connected = dtrTopology.dtr.replicas.filter(
     replica => lookUpAnswer(dtrPingQuery(replica), facts)?.database === true,
   )
   if (verdict === 'no-login') {
-    const reason = `the database has its majority (seen from ${formatHostList(connected.map(({ host }) => host))}), and only logins fail: that is dtr-login-loss`
+    const reason = `the database has its quorum (seen from ${formatHostList(connected.map(({ host }) => host))}), and only logins fail: that is dtr-login-loss`
     return refuseRecovery(recipe, reason, path)
   }
   if (connected.length > 0 || responses.some(response => response?.writable)) {
     const reason =
-      'the database accepts writes, so it has its majority: look for another cause of the unhealthy replicas'
+      'the database accepts writes, so it has its quorum: look for another cause of the unhealthy replicas'
     return refuseRecovery(recipe, reason, path)
   }
   // Only the playbook's replicas are asked, on the playbook's ports. Others may have the majority, or newer data.
@@ -182,7 +182,7 @@ function listRepairRisks(context: RecoveryContext, candidates: readonly Survivor
   const gone = lost.filter(host => topology.dtr?.replicas.some(replica => replica.host === host))
   const findings: Finding[] = []
   if (startable.length > 0) {
-    const message = `replicas on ${formatHostList(startable)} could be started, and with them the registry would have its majority`
+    const message = `replicas on ${formatHostList(startable)} could be started, and with them the registry would have its quorum`
     const help = 'run `runbook apply FILE` to start them; pass permanently lost hosts with --without'
     findings.push(createFinding('RB0863', path, message, help))
   }
@@ -207,7 +207,7 @@ export const majorityLoss: Recipe = defineRecoveryRecipe({
   title: 'DTR has lost its quorum, but one replica and its data have survived',
   when: 'Every replica that answers does so with an error, or none does; a host that answers still holds the database of one.',
   ladder: [
-    'bring nodes back: engine, network, disk; with a majority at work nothing is lost (`runbook apply`)',
+    'bring nodes back: engine, network, disk; with a quorum nothing is lost (`runbook apply`)',
     'keep the survivor with the newest data: when its database files were last written decides; equal to the minute, one that runs, then the order of the playbook',
     'emergency-repair on it, once it has said again that the registry does not work: all other members are dropped, their volumes stay',
     'the dropped replicas are wiped and joined again one at a time, except on lost hosts (`--without`); on rebuilt hosts the next `apply` joins them',

@@ -199,7 +199,7 @@ export function checkNewClusterPreconditions(
   if (survivor !== undefined && !wasGivenUp(context.facts, survivor))
     findings.push(...checkStateOfGivenUpManagers(topology, context.facts, survivor, withoutLeader))
   if (!isResuming && startable.length > 0 && wouldHaveQuorum) {
-    const message = `the engines of ${formatHostList(startable)} could be started, and with them the managers would have their majority`
+    const message = `the engines of ${formatHostList(startable)} could be started, and with them the managers would have their quorum`
     const help = 'run `runbook apply FILE` to start them; pass permanently lost hosts with --without'
     findings.push(createFinding('RB0863', path, message, help))
   }
@@ -217,12 +217,12 @@ export const quorumLoss: Recipe = defineRecoveryRecipe({
   title: 'The managers have lost their quorum, and one manager survives',
   when: 'A manager answers, and none sees a leader. Services go on; nothing can be changed.',
   ladder: [
-    'bring the missing managers back: engine, network, disk; with a majority at work nothing is lost (`runbook apply`)',
+    'bring the missing managers back: engine, network, disk; with a quorum nothing is lost (`runbook apply`)',
     'keep one manager: one that says that it is one, before others one whose UCP databases run, then the order of the playbook; the others that still run are a minority of the old group and can do nothing alone',
     'swarm: `docker swarm init --force-new-cluster` there, then a snapshot; services, tasks and workers stay',
     "reset UCP's etcd and auth store to a single member, restart Docker, and wait until /_ping returns 200",
     'lost managers are removed; the others leave the old swarm and rejoin one at a time',
-    'UCP does not get well: ucp-total-loss restores it from a backup; take new backups of everything in any case',
+    'UCP does not become healthy: ucp-total-loss restores it from a backup; take new backups of everything in any case',
   ],
   source:
     'docker/docs ee/admin/disaster-recovery.md, engine/swarm/admin_guide.md; the repair in place: dockerpac/dr, 6 and 12 (public drill of UCP 3.2)',
@@ -239,7 +239,7 @@ export const swarmQuorumLoss: Recipe = defineRecoveryRecipe({
   title: 'A swarm without UCP has lost its quorum, and one manager survives',
   when: 'A manager answers, and none sees a leader. Services go on; nothing can be changed.',
   ladder: [
-    'bring the missing managers back: engine, network, disk; with a majority at work nothing is lost (`runbook apply`)',
+    'bring the missing managers back: engine, network, disk; with a quorum nothing is lost (`runbook apply`)',
     'keep one manager: one that says that it is one, in the order of the playbook; the others that still run are a minority of the old group and can do nothing alone',
     '`docker swarm init --force-new-cluster` there, then a snapshot; services, tasks and workers stay',
     'lost managers are removed; the others leave the old swarm and rejoin one at a time',

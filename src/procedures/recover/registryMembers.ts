@@ -58,9 +58,9 @@ export const replicaLoss: Recipe = defineRecoveryRecipe({
   when: 'Some replicas are unhealthy, but more than half are still healthy.',
   ladder: [
     'its containers are there and have stopped, or its engine has: start them; its data is on that host, and nothing changes for the others',
-    'it runs and is not well, or nothing of it is left: remove its id through a healthy member, out of the balancer first, one id a run',
+    'it runs and is unhealthy, or nothing of it is left: remove its id through a healthy member, out of the balancer first, one id a run',
     'only then join it anew on its host: joining before removing can split the registry in two halves that both write',
-    'the majority is gone meanwhile: dtr-majority-loss',
+    'the quorum is gone meanwhile: dtr-majority-loss',
   ],
   source: SOURCE,
   applies: context => {
@@ -97,7 +97,7 @@ export const nodeLoss: Recipe = defineRecoveryRecipe({
     'bring the host back as it was: then it is dtr-replica-loss, or nothing at all',
     'it is gone (`--without HOST`): strike its node off the swarm, remove its id through a healthy member; what remains is seen whole',
     'a new machine stands under its name: the same, then engine, swarm and join on it',
-    'the majority is gone meanwhile: dtr-majority-loss',
+    'the quorum is gone meanwhile: dtr-majority-loss',
   ],
   source: `${SOURCE}; peers.md F6: a machine that comes back bare under its old address is removed before it joins`,
   applies: context => {

@@ -142,7 +142,7 @@ export const siteRejoin: Recipe = defineRecoveryRecipe({
   title: 'A data centre that was declared lost is reachable again',
   when: 'Hosts that were removed from the swarm or the registry are reachable again, and the cluster runs without them.',
   ladder: [
-    'managers first, since their majority protects all that follows: one after another, its engine on, cleared of the old group, joined and healthy before the next is looked at; all others of them are off meanwhile',
+    'managers first, since their quorum protects all that follows: one after another, its engine on, cleared of the old group, joined and healthy before the next is looked at; all others of them are off meanwhile',
     'workers and hosts of the registry: their engines on; they kept their place on the list, or join anew',
     'replicas: delete their old registry data, then join them one at a time',
     'new backups of everything',

@@ -42,11 +42,11 @@ export const storageLoss: Recipe = defineRecoveryRecipe({
   name: 'storage-loss',
   mayLoseImages: true,
   title: "The registry's storage is lost, unreachable or not writable",
-  when: 'Replicas answer that they do not reach their storage, or hosts that look into it are refused. All replicas are unwell at once: no replica is removed for it.',
+  when: 'Replicas answer that they do not reach their storage, or hosts that look into it are refused. All replicas are unhealthy at once: no replica is removed for it.',
   ladder: [
     'repair the storage (server, export, mount, firewall, free space, keys); the registry itself needs no change',
     'each host writes its marker and sees those of all others again, which is also the proof that it can be written: until then the recipe stops here and says what each host was told',
-    'replicas that do not get well by themselves are restarted, one after another, so that they mount anew',
+    'replicas that do not become healthy by themselves are restarted, one after another, so that they mount anew',
     'an image is pushed and pulled by digest through every replica (`runbook apply`, section of the check)',
     'the server has another address, even under the same name: by hand, `reconfigure --nfs-storage-url "" --storage-migrated`, which lets go of the old one, then `reconfigure --nfs-storage-url URL --storage-migrated`; both erase every tag before DTR 2.6.4',
     'its content is gone: the images of a backup set (`runbook restore`); metadata without blobs gives pulls that fail',

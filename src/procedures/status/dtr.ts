@@ -47,7 +47,7 @@ export function dtrStatus(topology: Topology, facts: Facts): readonly StatusRow[
   if (readDtrMembership(dtrTopology, facts).database === 'no-login')
     return [
       ...rows,
-      { ...row, state: 'degraded', detail: 'has its majority; logins fail, so members cannot be listed' },
+      { ...row, state: 'degraded', detail: 'has its quorum; logins fail, so members cannot be listed' },
     ]
   if (cluster === undefined) return [...rows, { ...row, state: 'unknown', detail: 'could not tell' }]
   if (cluster === null) return [...rows, { ...row, state: 'absent', detail: 'no replica answers' }]

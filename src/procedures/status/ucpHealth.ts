@@ -40,21 +40,21 @@ export function assessUcpHealth(topology: Topology, facts: Facts): ProductHealth
       verdict: ['lost majority'],
       recipe,
     })
-    if (recoveryAdvice.length > 0) return lost(`${names} without a majority: ${allAdvice}`)
+    if (recoveryAdvice.length > 0) return lost(`${names} without a quorum: ${allAdvice}`)
     // Advise starting UCP's stopped containers only if the swarm still has its own quorum. UCP cannot recover without it.
     if (startAdvice.length > 0 && findManagersWithQuorum(ucp.managers, facts).length > 0)
       return lost(
-        `${names} without a majority, and the swarm has its own: ${allAdvice}; where they do not get well, restore UCP from its backup`,
+        `${names} without a quorum, and the swarm has its own: ${allAdvice}; where they do not become healthy, restore UCP from its backup`,
       )
     return lost(
-      `${names} without a majority: bring managers back (engine, network, disk); when they are gone for good, \`runbook recover ucp-quorum-loss\`, or restore UCP from its backup`,
+      `${names} without a quorum: bring managers back (engine, network, disk); when they are gone for good, \`runbook recover ucp-quorum-loss\`, or restore UCP from its backup`,
     )
   }
   const degraded = { ...common, state: 'degraded', verdict: ['degraded'] } as const
-  if (recoveryAdvice.length > 0) return { ...degraded, recipe: `a manager is not well: ${allAdvice}` }
+  if (recoveryAdvice.length > 0) return { ...degraded, recipe: `a manager is unhealthy: ${allAdvice}` }
   const pings = withUcp.map(host => lookUpAnswer(ucpPingQuery(ucp, host), facts))
   if (pings.some(ping => ping === null || ping?.healthy === false) || withUcp.length < ucp.managers.length) {
-    const recipe = `a manager is not well: ${allAdvice || 'see its row'}; a controller that was started a while ago and does not get well is replaced by a new manager`
+    const recipe = `a manager is unhealthy: ${allAdvice || 'see its row'}; a controller that was started a while ago and does not become healthy is replaced by a new manager`
     return { ...degraded, recipe }
   }
   return pings.includes(undefined)

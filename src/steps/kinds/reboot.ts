@@ -137,7 +137,7 @@ const simulateReboot: CommandModel = (line, host, simulation, within) => {
 export const rebootKind: StepKind<RebootSpec> = {
   title: 'Reboot a host',
   does: 'Reboots the host and waits until it is up again. The reboot happens only if the operating system needs one, or if a step named under `onChange` has changed something. It is skipped if somebody has already rebooted the host.',
-  care: 'Everything on the host is away for minutes. Members of a group go one after another, and only while the others have a majority.',
+  care: 'Everything on the host is away for minutes. Members of a group go one after another, and only while the others have a quorum.',
   facts: [rebootNeededFact, systemUpFact],
   draft: draftRebootStep,
   touches: () => ({

@@ -85,7 +85,7 @@ function describeCluster(driftCheck: ScheduleStatus): Entry {
     if (code === undefined) return ['not checked yet', 'plain']
     if (code === exits.unreachable) return ['a host does not answer', 'bad']
     if (groups.some(([, margin]) => margin.members > 0 && isMajorityLost(margin)))
-      return ['a group has no majority', 'bad']
+      return ['a group has no quorum', 'bad']
     if (code === exits.changes) return [`drift: ${pluralize(wrong.length, 'step')} would run`, 'warn']
     if (code !== exits.ok) return [`the check failed with exit code ${code}`, 'bad']
     return isDegraded ? ['members are down', 'warn'] : ['matches its playbook', 'good']

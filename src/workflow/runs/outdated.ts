@@ -118,7 +118,7 @@ export function findRepeatedEnding(
 ): RepeatedEnding | undefined {
   // The old plan does not repair the member whose absence holds back a step.
   if (outcome === 'stopped' && wasResumed && held[0])
-    return { why: `${held[0].step} was held back again to keep a majority`, isPlanAtFault: true }
+    return { why: `${held[0].step} was held back again to keep a quorum`, isPlanAtFault: true }
   if (outcome !== 'failed') return undefined
   const isStart = by === undefined || (by.verb === 'recover' && by.recipe === powerCut.name)
   const hasChanged = [...steps.values()].some(({ how }) => how === 'changed')

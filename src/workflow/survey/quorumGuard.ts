@@ -24,7 +24,7 @@ export function addSafetyFindings<S extends Pick<Survey, 'plan' | 'facts' | 'fin
       code: MAJORITY_LOSS_CODE,
       severity: 'error',
       path: [],
-      message: `step ${step} would leave ${quorum.name} without a majority: only ${up} of ${members} members would be up`,
+      message: `step ${step} would leave ${quorum.name} without a quorum: only ${up} of ${members} members would be up`,
       help: `first repair the cluster member that is down, or start the one that an earlier step stops. To proceed anyway, accept ${MAJORITY_LOSS_CODE} in the playbook and give your reason`,
     })),
   )

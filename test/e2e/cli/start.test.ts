@@ -59,7 +59,7 @@ describe('runbook', () => {
   it('does not apply where nobody can say yes', async () => {
     const ended = await runbook('apply', 'playbooks/minimal.yml')
     expect(ended).toMatchObject({ code: 64, stdout: '' })
-    expect(ended.stderr).toMatch(/nobody is there to say yes.*\n.*--yes/)
+    expect(ended.stderr).toMatch(/cannot ask for confirmation.*\n.*--yes/)
   })
 
   it('prints no stack unless asked', async () => {

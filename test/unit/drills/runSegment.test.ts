@@ -160,7 +160,7 @@ it('takes nothing for well that was last seen before it was broken', async () =>
       .map(phase => (phase.kind === 'verify' ? { ...phase, withinSeconds: 60, soakSeconds: 0 } : phase)),
   }))
   expect(outcome).toBe('failed')
-  expect(events.at(-1)).toMatchObject({ detail: expect.stringMatching(/^not well after 60 s/) as string })
+  expect(events.at(-1)).toMatchObject({ detail: expect.stringMatching(/^not healthy after 60 s/) as string })
 })
 
 it('fails a drill whose client is lost while recovery is verified', async () => {

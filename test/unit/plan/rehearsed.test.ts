@@ -14,10 +14,10 @@ const clean: RehearsalResult = {
 
 test('says how many failures of how many, and what became of them', () => {
   expect(summarizeRehearsal(clean)).toBe(
-    'rehearsed on the twin from bare hosts: 190 failures injected, 0 stuck',
+    'rehearsed in the simulator from bare hosts: 190 failures injected, 0 stuck',
   )
   expect(summarizeRehearsal({ ...clean, injected: 40, seed: 7, inDoubt: 2, held: 1 })).toBe(
-    'rehearsed on the twin from bare hosts: 40 of 190 failures injected (seed 7), 0 stuck, 1 of the steps had nothing to do, 2 left for a person to judge',
+    'rehearsed in the simulator from bare hosts: 40 of 190 failures injected (seed 7), 0 stuck, 1 of the steps had nothing to do, 2 left for a person to judge',
   )
 })
 

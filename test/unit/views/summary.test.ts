@@ -75,7 +75,7 @@ describe('summaryText', () => {
       tookSeconds: 1,
       next: '',
     })
-    expect(text).toContain('held back: group.upgrade@node-2 would take group (2 of 3 up) below its majority')
+    expect(text).toContain('held back: group.upgrade@node-2 would take group (2 of 3 up) below its quorum')
   })
 
   it('calls nothing safe that does not exist', () => {
@@ -90,6 +90,6 @@ describe('summaryText', () => {
     const text = renderRunSummary({ plan, run: runOf(events), tookSeconds: 1, quorums: lost, next: '' })
     expect(text).toContain('| line 6\n')
     expect(text).not.toContain('| line 5\n')
-    expect(text).toContain('NO, majority lost: group')
+    expect(text).toContain('NO, quorum lost: group')
   })
 })

@@ -48,13 +48,13 @@ function checkLostMajority({ dtr }: DtrTopology, changes: DtrChanges, facts: Fac
       ? '`runbook recover dtr-majority-loss` rebuilds the registry from these volumes; remove the volumes dtr-* only if the data is not needed or you will restore a backup'
       : ADVICE_BY_VERDICT.lost
   if (stoppedHosts.length > 0) {
-    const message = `the registry has lost its majority; ${stoppedHosts.join(', ')} can be started, which apply tries first`
+    const message = `the registry has lost its quorum; ${stoppedHosts.join(', ')} can be started, which apply tries first`
     return [createFinding('RB0884', path, message, help)]
   }
   const message =
     volumeHosts.length > 0
       ? `the containers of the registry are gone, and its data is still in volumes on ${volumeHosts.join(', ')}`
-      : 'the registry has lost its majority, and no reachable host has a stopped replica to start'
+      : 'the registry has lost its quorum, and no reachable host has a stopped replica to start'
   return [createFinding('RB0891', path, message, help)]
 }
 

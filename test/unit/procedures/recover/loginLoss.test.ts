@@ -52,7 +52,7 @@ describe('the manager that checks the logins of DTR is away', () => {
   it('is no reason for an emergency repair, neither when planning nor when running', async () => {
     const simulation = powerOff('m1')
     const refused = await cluster.look(simulation, majorityLoss.products(['m1']), ['m1'])
-    expect(errors(refused).join()).toMatch(/RB0862.*the database has its majority/)
+    expect(errors(refused).join()).toMatch(/RB0862.*the database has its quorum/)
     const { run, simulation: after } = await simulateRun(refused.plan, { ...cluster.stage, simulation }, {})
     expect(run.steps.get('dtr.repair@d1')?.failure).toMatchObject({ why: 'diverged' })
     expect(memberHosts(after)).toEqual(['d1', 'd2', 'd3'])

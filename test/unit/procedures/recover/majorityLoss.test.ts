@@ -146,7 +146,7 @@ describe('the registry has lost its majority', () => {
       await refusal(e => {
         simulateReplicaCrash(e, idOn(e, 'd1'))
       }),
-    ).toEqual([expect.stringMatching(/^RB0862 .*has its majority and is degraded/)])
+    ).toEqual([expect.stringMatching(/^RB0862 .*has its quorum and is degraded/)])
     expect(
       await refusal(
         e => {

@@ -171,7 +171,7 @@ describe('a failed replica', () => {
     const { seen } = await will(playbook(['d1', 'd2', 'd3']), found)
     const said = seen.findings.filter(({ severity }) => severity === 'error')
     expect(said.map(({ code }) => code)).toEqual(['RB0891', 'RB0885'])
-    expect(said[1]?.message).toMatch(/while the registry is without its majority$/)
+    expect(said[1]?.message).toMatch(/while the registry is without its quorum$/)
   })
 })
 

@@ -47,7 +47,7 @@ async function planned(args: Partial<PlanArgs>): Promise<{ out: string; err: str
 describe('plan --rehearse', () => {
   it('injects every failure of a small plan and finds none stuck', async () => {
     const { out, code } = await planned({ rehearse: true, faults: 0 })
-    expect(out).toMatch(/rehearsed on the twin from bare hosts: \d+ failures injected, 0 stuck/)
+    expect(out).toMatch(/rehearsed in the simulator from bare hosts: \d+ failures injected, 0 stuck/)
     expect(code).toBe(0)
   })
 
@@ -65,7 +65,7 @@ describe('plan --rehearse', () => {
       if (format === 'gitlab') expect(Object.keys(JSON.parse(form) as object)).toHaveLength(3)
       else if (format === 'json')
         expect(JSON.parse(form)).toMatchObject({ level: 'offline', rehearsed: { injected: 25 } })
-      else expect(form, format).toMatch(/rehearsed on the twin from bare hosts: 25 of \d+ failures/)
+      else expect(form, format).toMatch(/rehearsed in the simulator from bare hosts: 25 of \d+ failures/)
     }
   })
 
