@@ -74,19 +74,26 @@ export function renderStatusText(rawReport: StatusReport, paint: Paint = noPaint
     wrapText(`  ${prefixWithHost(host, reason)}`, paint.columns, '    '),
   )
   const recipeLines = (report.recipes ?? []).map(name => `  ${name}`)
+  const headline = `${paint.bold(report.name)}: ${getStateColour(state, paint)(state)}`
+  const isLost = state === 'lost'
+  // After a loss the products' advice competes, and only that of the first one can be followed yet.
+  const advised = report.health.filter(({ recipe }) => recipe !== undefined).slice(0, isLost ? 1 : undefined)
+  const verdicts = report.health.map(({ product, verdict }) => `${product} ${verdict.join(', ')}`)
   return [
-    `${paint.bold(report.name)}: ${getStateColour(state, paint)(state)}`,
+    headline,
     ...renderLockHolderNotice(report, paint),
     ...renderSection('Could not be asked', unreachableLines, paint),
     ...renderProductHealth(report.health, paint),
     ...renderSection('Quorums', alignColumns(Object.entries(report.quorums).map(formatQuorumRow)), paint),
-    ...renderStatusRows(report.rows, paint),
+    ...renderStatusRows(isLost ? report.rows.filter(row => row.state !== 'ok') : report.rows, paint),
     ...renderDriftFromPlaybook(report.drift, paint),
     ...renderFindings('Findings', report.findings, paint),
     ...renderFindings('Errors that refuse the repair', report.refusals ?? [], paint),
     ...renderOverdueDrills(report.overdue ?? [], paint),
-    ...renderRecoveryAdvice(report.health, paint),
+    ...renderRecoveryAdvice(advised, paint),
     ...renderSection('Recipe that fits', recipeLines, paint),
+    // The first line has left the screen by now.
+    ...(isLost ? ['', headline, ...wrapText(`  ${verdicts.join('; ')}`, paint.columns, '  ')] : []),
     '',
   ].join('\n')
 }
@@ -114,7 +121,7 @@ export function renderStatusLine(rawReport: StatusReport): string {
 export function renderNextCommands({ next, unreachable }: StatusReport): string {
   const silent = Object.keys(unreachable).sort()
   return next.length === 0 && silent.length > 0
-    ? `no command helps while ${silent.join(', ')} cannot be asked: bring the host back, or put a new machine under its name\n`
+    ? `no command helps while ${silent.join(', ')} cannot be asked: replace the host in the playbook, put a new machine under its name, or bring it back. Then status names the next command\n`
     : next.map(command => `next: ${command}\n`).join('')
 }
 

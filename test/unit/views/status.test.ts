@@ -103,3 +103,14 @@ describe('status', () => {
     })
   })
 })
+
+it('keeps to the problems after a loss, gives one advice, and ends with the verdict', () => {
+  const health = well.health.flatMap((group): ProductHealth[] => [
+    { ...group, state: 'lost', verdict: ['lost majority'] },
+    { ...group, product: 'shop' },
+  ])
+  const text = renderStatusText({ ...well, health })
+  expect(text).not.toMatch(/^ok /m)
+  expect(text.match(/^What to do about .*/gm)).toEqual(['What to do about group'])
+  expect(text).toMatch(/\nsite: lost\n {2}group lost majority; shop ghost, even\n$/)
+})
