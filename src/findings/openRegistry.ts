@@ -66,8 +66,8 @@ export const openRegistryPages = {
     blocks: ['apply', 'restore', 'recover'],
     means: 'dataElsewhere',
     title: 'The registry would switch to new storage that does not contain its images',
-    why: 'The playbook names a different storage than the registry uses now, and `apply` does not copy images. After the switch, clients would find an empty registry. If all members are new machines, runbook looks in the storage for the markers of the members that the balancers remember.',
-    fix: 'The safe way is a second registry on the new storage, and `runbook migrate NEW.yml --from URL --cutover`, which compares every digest. To move in place, keep all clients from pushing, copy the old storage with its owners, copy the files `.runbook-*` last, then apply: runbook takes them for the sign of a complete copy, and compares nothing else. Where there are no such files, or the registry shall begin empty, accept this finding.',
+    why: 'The playbook names a different storage than the registry uses now, and `apply` does not copy images. A member compares the two, file by file, for the plan and again before the switch: the new one lacks files, has other images under some tags, or could not be compared. If all members are new machines, runbook looks in the storage for the markers of the members that the balancers remember.',
+    fix: 'The safe way is a second registry on the new storage, and `runbook migrate NEW.yml --from URL --cutover`, which compares every digest. To move in place, keep all clients from pushing, copy the old storage with its owners, then apply. Where hosts cannot read a storage (Swift, S3 without access keys), or the registry shall begin empty, accept this finding.',
     acceptable: true,
   },
   RB1058: {

@@ -24,6 +24,7 @@ import {
 } from '../../products/registry/mirror.ts'
 import { checkRegistrySpec } from '../../products/registry/rules.ts'
 import { runningQuery, runningFact } from '../../products/registry/running.ts'
+import { comparisonFact } from '../../products/registry/storageChange.ts'
 import { convergeRegistry } from '../apply/registry/converge.ts'
 import { listRegistryFindings } from '../apply/registry/findings.ts'
 import { listRegistryMembers } from '../apply/registry/members.ts'
@@ -33,7 +34,16 @@ import { registryHealth, buildRegistryStatusRows } from '../status/registry.ts'
 export const registry: Product = {
   name: 'registry',
   wanted: topology => topology.registry !== undefined,
-  facts: [...registryFacts, runningFact, accountFact, belongsFact, clientFact, upstreamFact, garbageFact],
+  facts: [
+    ...registryFacts,
+    runningFact,
+    accountFact,
+    belongsFact,
+    clientFact,
+    upstreamFact,
+    garbageFact,
+    comparisonFact,
+  ],
   listPlanningQueries: topology => {
     const { registry: spec } = topology
     if (!spec) return []

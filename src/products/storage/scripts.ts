@@ -64,6 +64,16 @@ ${LIST_MARKERS}
 umount "$dir"
 ' "$0" "$@"`
 
+/** Defines the shell function `encode`, which percent-encodes its argument. */
+export const URL_ENCODE = `encode() {
+  s=$1 out=
+  while [ -n "$s" ]; do
+    rest=\${s#?} c=\${s%"\${s#?}"} s=$rest
+    case $c in [A-Za-z0-9._~-]) out=$out$c ;; *) out=$out$(printf '%%%02X' "'$c") ;; esac
+  done
+  printf '%s' "$out"
+}`
+
 /**
  * Script that lists or writes the small files with which hosts test that they share an S3 bucket. Needs curl 7.87 or later.
  *
@@ -81,14 +91,7 @@ LC_ALL=C; export LC_ALL
 mode=$1 url=$2 region=$3 insecure=$4 name=$5; shift 5
 IFS= read -r key || exit 1
 IFS= read -r secret || exit 1
-encode() {
-  s=$1 out=
-  while [ -n "$s" ]; do
-    rest=\${s#?} c=\${s%"\${s#?}"} s=$rest
-    case $c in [A-Za-z0-9._~-]) out=$out$c ;; *) out=$out$(printf '%%%02X' "'$c") ;; esac
-  done
-  printf '%s' "$out"
-}
+${URL_ENCODE}
 user=$(encode "$key") pass=$(encode "$secret")
 k=; [ "$insecure" = yes ] && k=-k
 folder=\${url#*://}/

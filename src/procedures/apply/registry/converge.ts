@@ -10,8 +10,10 @@ import { planNfsMount, findOutdatedNfsExport } from '../../../products/registry/
 import { REGISTRY_UNIT } from '../../../products/registry/paths.ts'
 import { listRegistryHostsInRestartOrder } from '../../../products/registry/rollout.ts'
 import { pullScript, registryScriptOp } from '../../../products/registry/scripts.ts'
+import { readStorageChange } from '../../../products/registry/storageChange.ts'
 import { buildInstallOp, buildMemberStep } from './member.ts'
 import { pruneMembers } from './remove.ts'
+import { buildSwitchChecks } from './storageGuard.ts'
 
 const section = 'Registry'
 
@@ -27,9 +29,12 @@ export const convergeRegistry: StepPlanner = context => {
     ),
   ]
   const order = listRegistryHostsInRestartOrder(topology, registry, facts)
-  const restarts = order.map(({ host }, i) =>
-    buildMemberStep(context, registry, { host, previous: order[i - 1]?.host, order }),
-  )
+  const switchChecks = buildSwitchChecks(topology, readStorageChange(registry, facts, order))
+  const first = order.find(({ state }) => state !== 'done')?.host
+  const restarts = order.map(({ host }, i) => {
+    const step = buildMemberStep(context, registry, { host, previous: order[i - 1]?.host, order })
+    return host === first ? { ...step, requires: [...step.requires, ...switchChecks] } : step
+  })
   const preparedIds = prepared.map(step => step.id)
   const lastRestartId = restarts.slice(-1).map(step => step.id)
   return [

@@ -1,24 +1,21 @@
 import type { Finding } from '../../../findings/finding.ts'
 import { listenerQuery, describeListener } from '../../../os/listener.ts'
-import { checkHolds } from '../../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../../playbook/topology.ts'
 import { accountQuery } from '../../../products/registry/account.ts'
 import { registryMemberQuery, getUrlScheme, buildUsersMatchCheck } from '../../../products/registry/facts.ts'
-import { findOutdatedNfsExport, planNfsMount } from '../../../products/registry/mount.ts'
+import { findOutdatedNfsExport } from '../../../products/registry/mount.ts'
 import { findImagesOnEarlierMembers } from '../../../products/registry/newMembers.ts'
 import { registryPaths, REGISTRY_UNIT } from '../../../products/registry/paths.ts'
 import {
   hasIncompatibleSettings,
   type MemberState,
   listRegistryHostsInRestartOrder,
-  getDesiredStorageLocation,
 } from '../../../products/registry/rollout.ts'
 import { runningQuery } from '../../../products/registry/running.ts'
-import { buildHostSeesMarkerFilesCheck } from '../../../products/storage/facts.ts'
-import { toDirectlyAccessibleStorage } from '../../../products/storage/target.ts'
 import { RESTART_SECONDS } from './member.ts'
+import { findImagesLeftBehind } from './storageGuard.ts'
 
 export function listRegistryFindings(topology: Topology, facts: Facts): readonly Finding[] {
   const { registry: spec } = topology
@@ -85,35 +82,6 @@ function reportUidSharedWithUser({ uid }: RegistrySpec, facts: Facts, host: Host
       host,
       message: `the registry's uid ${uid} belongs to the user '${account.name}' on ${host}, who could read the registry's key and change its images`,
       help: "set 'registry.uid' in the playbook to a user id that is unused on all registry hosts",
-    },
-  ]
-}
-
-function findImagesLeftBehind(
-  topology: Topology,
-  spec: RegistrySpec,
-  facts: Facts,
-  order: readonly MemberState[],
-): readonly Finding[] {
-  const runs = ({ host }: MemberState): boolean => Boolean(lookUpAnswer(runningQuery(spec, host), facts))
-  // A new member may have mounted another export and never started. The running members know where the images are.
-  const witnesses = order.some(runs) ? order.filter(runs) : order
-  const moving = witnesses.find(({ oldStorage }) => oldStorage !== undefined)
-  if (moving?.oldStorage === undefined) return []
-  const { host, oldStorage } = moving
-  const target = toDirectlyAccessibleStorage(topology.storage)
-  const isCopied =
-    target !== undefined && checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, [host]), facts)
-  if (isCopied) return []
-  const newStorage = planNfsMount(topology, host)?.source ?? getDesiredStorageLocation(topology, spec)
-  return [
-    {
-      code: 'RB1057',
-      severity: 'error',
-      path: ['storage'],
-      host,
-      message: `${host} serves images from ${oldStorage}, and there is no sign that they were copied to the new storage ${newStorage}`,
-      help: "copy the images to the new storage, then accept RB1057 in the playbook ('runbook explain accept' shows how). Or put the previous 'storage' setting back",
     },
   ]
 }

@@ -1,0 +1,52 @@
+import { type Finding, createFinding } from '../../../findings/finding.ts'
+import { checkHolds } from '../../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
+import type { Check } from '../../../plan/step.ts'
+import type { RegistrySpec, Topology } from '../../../playbook/topology.ts'
+import { planNfsMount } from '../../../products/registry/mount.ts'
+import { getDesiredStorageLocation, type MemberState } from '../../../products/registry/rollout.ts'
+import {
+  buildCopiedCheck,
+  comparisonQuery,
+  describeComparison,
+  getNewStorage,
+  readStorageChange,
+  type StorageChange,
+} from '../../../products/registry/storageChange.ts'
+import { buildHostSeesMarkerFilesCheck } from '../../../products/storage/facts.ts'
+
+/** Builds the checks that must pass before the first member switches to a new storage. Empty if the playbook accepts the loss. */
+export function buildSwitchChecks(
+  topology: Topology,
+  { sources, hasSwitched }: StorageChange,
+): readonly Check[] {
+  const target = getNewStorage(topology)
+  if (!target || topology.accepts?.some(({ code }) => code === 'RB1057')) return []
+  return sources.map(({ host }) => buildCopiedCheck(target, host, hasSwitched))
+}
+
+export function findImagesLeftBehind(
+  topology: Topology,
+  spec: RegistrySpec,
+  facts: Facts,
+  order: readonly MemberState[],
+): readonly Finding[] {
+  const { sources, hasSwitched } = readStorageChange(spec, facts, order)
+  const target = getNewStorage(topology)
+  return sources.flatMap(({ host, oldStorage = '' }) => {
+    const answer = target && lookUpAnswer(comparisonQuery(target, host), facts)
+    const isOldEmpty = answer?.unreadable === undefined && answer?.files === 0
+    // An old storage without any file may be unmounted, and proves nothing. The new one must then show the member's marker.
+    const isCopied =
+      target !== undefined &&
+      checkHolds(buildCopiedCheck(target, host, hasSwitched), facts) &&
+      (!isOldEmpty || checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, [host]), facts))
+    if (isCopied) return []
+    const newStorage = planNfsMount(topology, host)?.source ?? getDesiredStorageLocation(topology, spec)
+    const seen = isOldEmpty ? 'the old storage shows no files to compare' : describeComparison(answer)
+    const message = `${host} serves images from ${oldStorage}, and the playbook names ${newStorage}: ${seen}`
+    const help =
+      "copy all files to the new storage while no client pushes, or put the previous 'storage' setting back. To switch without them, accept RB1057 ('runbook explain accept' shows how)"
+    return [{ ...createFinding('RB1057', ['storage'], message, help), host }]
+  })
+}
