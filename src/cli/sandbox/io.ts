@@ -48,7 +48,7 @@ export function enterSandbox(folder: string, io: Io): SandboxIo {
     clock.setAheadMs(aheadMs)
     await nextTurn()
     // A person's time to answer is not sped up.
-    if (open.questions > 0) return undefined
+    if (open.questions > 0) return 'asking'
     const isUsingDisk = process.getActiveResourcesInfo().some(name => name.startsWith('FSReq'))
     return open.logins > 0 || isUsingDisk ? 'busy' : clock.nextWakeMs()
   }

@@ -14,8 +14,8 @@ export type Call<Remote extends Handlers> = <Name extends keyof Remote & string>
 
 /** The calls that a command answers. */
 export type CommandCalls = {
-  /** Sets the command's clock. Returns the time up to which it only waits, or 'busy' if no time may be skipped. */
-  readonly tick: (aheadMs: number) => Promise<number | 'busy' | undefined>
+  /** Sets the command's clock. Returns the time up to which it only waits, or why no time may be skipped. */
+  readonly tick: (aheadMs: number) => Promise<number | 'busy' | 'asking' | undefined>
 }
 
 interface Message {

@@ -57,6 +57,7 @@ export async function serveSandbox(
   const clock = createSkippingClock(createSteadyClock(), readState(folder, 'clock')?.aheadMs ?? 0)
   const activity = { count: 0, saved: 0, lastMs: performance.now() }
   const commands = new Map<Call<CommandCalls>, { answer?: ReturnType<CommandCalls['tick']> }>()
+  let isAsking = false
   const findSocket = (): number | undefined => {
     try {
       return withControlSocket(folder, path => statSync(path).ino)
@@ -74,6 +75,7 @@ export async function serveSandbox(
     ...options,
     save,
     onCall: () => activity.count++,
+    isAsking: () => isAsking,
   })
   const listener = createServer(socket => {
     const call = exchangeCalls<CommandCalls>(socket.unref(), calls)
@@ -99,6 +101,8 @@ export async function serveSandbox(
         return resultWithinTimeout(asked.answer, TICK_TIMEOUT_MS)
       }),
     )
+    isAsking = answers.includes('asking')
+    if (isAsking) return pause(50)
     await nextTurn()
     if (activity.count !== before) return
     if (answers.includes('busy')) return pause(1)
@@ -124,7 +128,12 @@ function createHandlers(
   folder: string,
   hosts: SandboxHosts,
   clock: SkippingClock,
-  { spoil = connect => connect, save, onCall }: ServerOptions & { save: () => void; onCall: () => void },
+  {
+    spoil = connect => connect,
+    save,
+    onCall,
+    isAsking,
+  }: ServerOptions & { save: () => void; onCall: () => void; isAsking: () => boolean },
 ) {
   const { simulation, machines } = hosts
   const servers = new Map<string, Promise<TwinServers>>()
@@ -165,7 +174,7 @@ function createHandlers(
       outageCounts.set(id, (outageCounts.get(id) ?? 0) + 1)
       void servers.get(id)?.then(server => server.dropConnections())
     }
-    clock.setAheadMs(clock.aheadMs() + thenMs)
+    if (!isAsking()) clock.setAheadMs(clock.aheadMs() + thenMs)
     save()
     return result
   }
