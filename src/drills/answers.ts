@@ -4,6 +4,7 @@ import { Quit } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { localUserName } from '../hosts/login/localUser.ts'
 import { isObject } from '../plan/check.ts'
+import { getOwn } from '../plan/collections.ts'
 import type { AnswerType, Drill, Phase } from '../plan/drill.ts'
 import { decodeText } from '../plan/encoding.ts'
 import type { Json } from '../plan/step.ts'
@@ -115,14 +116,14 @@ export async function getAnswer(phase: Phase, drill: Drill, answers: Answers, io
     `\n${escapeToOneLine(phase.title)}\n${escapeForDisplay(prompt)}\n`,
     io,
   )
-  return { by: await promptForName(drill, io), answer }
+  return { by: await promptForName(phase, drill, io), answer }
 }
 
 /** The heading is part of each question, so that it stays on the screen while the drill logs above it. */
 async function promptForAnswer(phase: Phase, heading: string, io: Io): Promise<Json> {
   if (phase.kind === 'declare') return /^y/i.test(await promptLine(`${heading}go on? [y/N] `, io))
   const expected = phase.kind === 'manual' ? Object.entries(phase.expect) : []
-  if (expected.length === 0) return promptLine(`${heading}what came of it? `, io)
+  if (expected.length === 0) return promptLine(`${heading}answer: `, io)
   const answer: { [name: string]: Json } = {}
   for (const [name, type] of expected) answer[name] = await promptForValue(`${heading}${name}`, type, io)
   return answer
@@ -137,9 +138,18 @@ async function promptLine(question: string, io: Io): Promise<string> {
   }
 }
 
-async function promptForName(drill: Drill, io: Io): Promise<string> {
+/** Returns the person, or the holder of the role, that the phase names. Otherwise the lead decides and the operator acts. */
+function proposeAnswerer(phase: Phase, { roles }: Drill): string {
+  const named =
+    phase.kind === 'declare' ? phase.approve[0] : phase.kind === 'manual' ? phase.assignee : undefined
+  if (named !== undefined) return getOwn(roles, named) ?? named
+  return roles[phase.kind === 'declare' ? 'lead' : 'operator'] ?? localUserName()
+}
+
+async function promptForName(phase: Phase, drill: Drill, io: Io): Promise<string> {
+  const proposed = proposeAnswerer(phase, drill)
   for (;;) {
-    const name = (await promptLine(`who is answering? [${localUserName()}] `, io)) || localUserName()
+    const name = (await promptLine(`who is answering? [${escapeToOneLine(proposed)}] `, io)) || proposed
     const exclusionMessage = checkExcludedPerson(drill, name)
     if (exclusionMessage === undefined) return name
     io.err(`${exclusionMessage}\n`)

@@ -12,6 +12,7 @@ import { requireBackupSpec } from '../workflow/backups/backups.ts'
 import { checkPlaybook, loadValidPlaybook, type ValidPlaybook } from '../workflow/survey/load.ts'
 import { loadDrill } from './file/read.ts'
 import { resolveDrill } from './file/resolve.ts'
+import { SANDBOX_TITLE_PREFIX } from './report/content.ts'
 
 export interface ValidDrill {
   /** The path as given on the command line. */
@@ -88,7 +89,7 @@ export async function loadValidDrill(file: string, io: Io, mode?: string): Promi
       ...drill,
       ...(mode !== undefined && { mode: mode as DrillMode }),
       // A report from a sandbox must not pass for evidence about real hosts.
-      ...(getSandbox() !== undefined && { title: `[sandbox] ${drill.title}` }),
+      ...(getSandbox() !== undefined && { title: SANDBOX_TITLE_PREFIX + drill.title }),
     },
     identity: { file: parsed.digest ?? '', playbook: validPlaybook.digest },
     playbook: validPlaybook,

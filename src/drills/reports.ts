@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import type { Io } from '../adapters/terminal/io.ts'
 import { escapeStringsDeep, escapeInvisibleInJson } from '../plan/visible.ts'
 import type { Event } from '../run/event.ts'
@@ -59,14 +59,14 @@ export function renderSavedDrill(saved: SavedDrill, format: ReportFormat): strin
 
 export function writeDrillReports(
   { folder, id }: DrillFolder,
-  io: Pick<Io, 'outPaint'>,
-): { readonly files: readonly string[]; readonly summary: string } {
+  io: Pick<Io, 'outPaint' | 'cwd'>,
+): { readonly location: string; readonly summary: string } {
   const saved = readSavedDrill(dirname(folder), id)
   const report = buildSavedDrillReport(saved)
-  const files = Object.values(reportFormats).map(([name, render]) => {
-    const path = join(folder, name)
-    writeFileSync(path, render(report, saved.journal.events), { mode: 0o600 })
-    return path
-  })
-  return { files, summary: renderDrillSummary(report, io.outPaint) }
+  for (const [name, render] of Object.values(reportFormats))
+    writeFileSync(join(folder, name), render(report, saved.journal.events), { mode: 0o600 })
+  const [page] = reportFormats.html
+  const others = Object.values(reportFormats).flatMap(([name]) => (name === page ? [] : name))
+  const location = `${relative(io.cwd, join(folder, page))}\n  beside it: ${others.join(', ')}`
+  return { location, summary: renderDrillSummary(report, io.outPaint) }
 }

@@ -1,11 +1,9 @@
 import { Quit } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
-import { compilePlan } from '../compile/compile.ts'
 import { localUserName } from '../hosts/login/localUser.ts'
 import type { Phase } from '../plan/drill.ts'
 import { listPlanQueries } from '../plan/refs.ts'
-import type { HostName, Plan, Quorum } from '../plan/step.ts'
-import { products } from '../procedures/catalog/products.ts'
+import type { HostName, Plan } from '../plan/step.ts'
 import { buildCanaries } from '../procedures/faults/canaries.ts'
 import type { DrillOutcome } from '../run/drillEvent.ts'
 import type { Event } from '../run/event.ts'
@@ -21,6 +19,7 @@ import type { ValidPlaybook } from '../workflow/survey/load.ts'
 import { type Answers, getAnswer } from './answers.ts'
 import type { PhasePlan } from './engine/context.ts'
 import { runDrill } from './engine/runDrill.ts'
+import { listQuorumsToMonitor } from './file/quorums.ts'
 import type { ValidDrill } from './load.ts'
 import { buildPhasePlan, buildUndoFaultsPlan } from './phasePlan.ts'
 
@@ -64,7 +63,7 @@ export async function runDrillSegment(
     world,
     sessions,
     canaries,
-    quorums: listQuorumsToMonitor(playbook),
+    quorums: listQuorumsToMonitor(playbook.topology),
     past: job.past,
     emit: job.emit,
     signal: job.signal,
@@ -92,13 +91,6 @@ export async function runDrillSegment(
     answer: phase => getAnswer(phase, drill, job.answers, io),
     isBusinessHours: () => (drill.mode === 'rehearse' ? null : isBusinessHours(new Date(io.clock.now()))),
   })
-}
-
-function listQuorumsToMonitor({ topology, digest }: ValidPlaybook): readonly Quorum[] {
-  const { quorums } = compilePlan(topology, digest, products, new Map())
-  const declaredProducts = products.filter(product => product.wanted(topology))
-  const replicaGroups = declaredProducts.flatMap(product => product.listRedundantGroups?.(topology) ?? [])
-  return [...quorums, ...replicaGroups]
 }
 
 function isBusinessHours(now: Date): boolean {

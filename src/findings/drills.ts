@@ -2,6 +2,12 @@ import type { Pages } from './page.ts'
 
 /** The pages about drills. */
 export const drillsPages = {
+  RB0949: {
+    severity: 'warning',
+    title: "A drill's `abortWhen` rule or objective names something that the drill does not watch",
+    why: 'The rule never aborts the drill, and the objective is never measured. Either the name fits no quorum of the cluster, or several; or it is `metadata`, which is tested only on request.',
+    fix: "Write one of the quorums that the warning lists, or set 'canaries.metadata'.",
+  },
   RB0950: {
     severity: 'error',
     title: 'The drill names a host that is not in its playbook',

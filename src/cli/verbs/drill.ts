@@ -256,7 +256,7 @@ async function executeDrill(
       ? renderSavedDrill(readSavedDrill(dirname(drillFolder.folder), drillFolder.id), 'json')
       : reports.summary,
   )
-  if (outcome !== 'stopped') io.err(`report: ${reports.files.join(' ')}\n`)
+  if (outcome !== 'stopped') io.err(`report: ${reports.location}\n`)
   if (drill.mode !== 'rehearse' && drill.mode !== 'tabletop')
     io.err(describeRemainingFaults(drillFolder.id, loaded, outcome, events))
   return getDrillExitCode(outcome, missed.length, events, interrupt.stoppedBy())

@@ -24,6 +24,7 @@ export interface DrillMonitor {
   readonly groupsHaveMajority: () => boolean
   /** Returns an abort rule whose condition has held for its full duration, if any. */
   readonly findTriggeredAbortRule: (nowMs: number) => AbortRule | undefined
+  /** Returns the first failure since the latest fault phase injected a fault. */
   readonly firstProblem: () => string | undefined
 }
 
@@ -73,7 +74,7 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
   const services = createServiceTracker(drill.canaries)
   const violatedSinceMs = new Map<AbortRule, number>()
   let isFaultInjected = false
-  let firstProblem: string | undefined
+  const problems = createProblemTracker(drill)
   const isViolated = (rule: AbortRule): boolean => {
     if (rule.canary !== undefined) return services.isFailing(rule.canary)
     const group = currentCounts[rule.quorum ?? '']
@@ -101,17 +102,8 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
         isFaultInjected = true
         services.forgetSuccesses()
       }
-      if (event.kind === 'canary') {
-        services.trackResult(event.service, event.ok)
-        if (event.ok === false && isFaultInjected)
-          firstProblem ??= `${event.service} fails: ${event.detail ?? 'no reason given'}`
-      }
-      if (event.kind === 'quorums' && isFaultInjected)
-        for (const [name, { up, members }] of Object.entries(event.groups)) {
-          // Expect at least as many members as before the drill. The current count is 0 if the whole cluster is down.
-          const wanted = Math.max(members, baseline?.[name]?.members ?? 0)
-          if (up < wanted) firstProblem ??= `${name}: ${up} of ${wanted} are up`
-        }
+      if (event.kind === 'canary') services.trackResult(event.service, event.ok)
+      problems.trackEvent(event, nowMs, baseline)
       for (const rule of drill.abortWhen) {
         if (!isViolated(rule)) violatedSinceMs.delete(rule)
         else if (!violatedSinceMs.has(rule)) violatedSinceMs.set(rule, nowMs)
@@ -135,7 +127,40 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
         const from = violatedSinceMs.get(rule)
         return isFaultInjected && from !== undefined && nowMs - from >= rule.forSeconds * 1000
       }),
-    firstProblem: () => firstProblem,
+    firstProblem: problems.first,
+  }
+}
+
+/** Tracks the first failure after a fault. Each fault phase starts afresh. */
+function createProblemTracker({ phases }: Drill) {
+  let phase: string | undefined
+  let sinceMs = -Infinity
+  let isInjected = false
+  let first: string | undefined
+  return {
+    trackEvent(event: DrillEvent, nowMs: number, baseline: GroupCounts | undefined): void {
+      // A resumed drill starts the same phase again, which is no new fault.
+      if (event.kind === 'phase-started' && event.phase !== phase) {
+        phase = event.phase
+        if (isInjected && phases.some(({ id, kind }) => id === phase && kind === 'fault')) {
+          // A request that still hangs because of an earlier fault does not count either.
+          sinceMs = nowMs
+          isInjected = false
+          first = undefined
+        }
+      }
+      if (event.kind === 'fault' && event.state === 'on') isInjected = true
+      if (!isInjected) return
+      if (event.kind === 'canary' && event.ok === false && Date.parse(event.startedAt) >= sinceMs)
+        first ??= `${event.service} fails: ${event.detail ?? 'no reason given'}`
+      if (event.kind === 'quorums')
+        for (const [name, { up, members }] of Object.entries(event.groups)) {
+          // Expect at least as many members as before the drill. The current count is 0 if the whole cluster is down.
+          const wanted = Math.max(members, baseline?.[name]?.members ?? 0)
+          if (up < wanted) first ??= `${name}: ${up} of ${wanted} are up`
+        }
+    },
+    first: () => first,
   }
 }
 

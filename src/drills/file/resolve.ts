@@ -1,4 +1,4 @@
-import type { Finding } from '../../findings/finding.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
 import type { Code } from '../../findings/registry.ts'
 import { getOwn } from '../../plan/collections.ts'
 import {
@@ -12,10 +12,11 @@ import { suggestName } from '../../plan/nearest.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { DrillFile, Fault, Hosts } from '../../playbook/generated/drill.gen.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { listQuorumsToMonitor, matchQuorumNames } from './quorums.ts'
 
 type Path = readonly (string | number)[]
 type PhaseFile = DrillFile['phases'][number]
-type ReportError = (code: Code, path: Path, message: string, help: string) => void
+type ReportFinding = (code: Code, path: Path, message: string, help: string) => void
 type SelectHosts = (selector: Hosts | undefined, path: Path) => readonly HostName[]
 
 const secondsPerUnit: { readonly [unit: string]: number } = { s: 1, m: 60, h: 3600, d: 86_400 }
@@ -38,8 +39,8 @@ export function resolveDrill(
   recipes: readonly string[],
 ): { readonly drill: Drill; readonly findings: readonly Finding[] } {
   const findings: Finding[] = []
-  const report: ReportError = (code, path, message, help) =>
-    void findings.push({ code, severity: 'error', path, message, help })
+  const report: ReportFinding = (code, path, message, help) =>
+    void findings.push(createFinding(code, path, message, help))
   const hostsOf: SelectHosts = (selector, path) => {
     if (selector === undefined) return []
     checkSelectorNames(selector, path, topology, report)
@@ -64,13 +65,12 @@ export function resolveDrill(
       suggestName(from, Object.keys(topology.hosts), 'hosts'),
     )
   if (phases.some(phase => phase.kind === 'fault' && phase.faults.some(fault => fault.hosts.includes(from))))
-    findings.push({
-      code: 'RB0956',
-      severity: 'warning',
-      path: ['canaries'],
-      message: `the drill's test clients run on host ${from}, but the drill breaks that host, so they may report an outage while the registry still works`,
-      help: "set 'canaries.from' to a host that the drill does not break",
-    })
+    report(
+      'RB0956',
+      ['canaries'],
+      `the drill's test clients run on host ${from}, but the drill breaks that host, so they may report an outage while the registry still works`,
+      "set 'canaries.from' to a host that the drill does not break",
+    )
   if (topology.dtr === undefined && topology.registry === undefined)
     report(
       'RB0957',
@@ -78,6 +78,7 @@ export function resolveDrill(
       `${topology.name} has no registry, so the drill has nothing to measure`,
       "name a playbook with 'dtr' or 'registry'",
     )
+  checkMetadataIsTested(file, report)
   const { excluded = [], ...people } = roles
   const { redundancy, ...rto } = objectives.rto ?? {}
   const drill: Drill = {
@@ -97,7 +98,7 @@ export function resolveDrill(
     roles: people,
     excluded,
     require: guards.require ?? ['quorums-full', 'canaries-good'],
-    abortWhen: resolveAbortRules(guards, report),
+    abortWhen: resolveAbortRules(guards, topology, report),
     maxDurationSeconds: parseDurationSeconds(guards.maxDuration ?? '8h'),
     canaries: {
       from,
@@ -115,8 +116,18 @@ export function resolveDrill(
 
 function resolveAbortRules(
   { abortWhen = [] }: NonNullable<DrillFile['guards']>,
-  report: ReportError,
+  topology: Topology,
+  report: ReportFinding,
 ): readonly AbortRule[] {
+  const resolveQuorum = (written: string, path: Path): string => {
+    const names = listQuorumsToMonitor(topology).map(({ name }) => name)
+    const [match, ...others] = matchQuorumNames(written, names)
+    if (match !== undefined && others.length === 0) return match
+    const problem = match === undefined ? 'is not a quorum' : 'fits several quorums'
+    const message = `'${written}' ${problem} of ${topology.name}, so this rule never aborts the drill`
+    report('RB0949', path, message, `write one of: ${names.join(', ')}`)
+    return written
+  }
   return abortWhen.map((rule, i) => {
     if ((rule.quorum === undefined) === (rule.canary === undefined))
       report(
@@ -126,14 +137,34 @@ function resolveAbortRules(
         'as in { canary: pull, for: 10m } or { quorum: swarm raft, below: 2 }',
       )
     return {
-      ...(rule.quorum !== undefined && { quorum: rule.quorum, below: rule.below ?? 1 }),
+      ...(rule.quorum !== undefined && {
+        quorum: resolveQuorum(rule.quorum, ['guards', 'abortWhen', i, 'quorum']),
+        below: rule.below ?? 1,
+      }),
       ...(rule.canary !== undefined && { canary: rule.canary }),
       forSeconds: parseDurationSeconds(rule.for ?? '60s'),
     }
   })
 }
 
-function checkSelectorNames(selector: Hosts, path: Path, topology: Topology, report: ReportError): void {
+/** Warns of rules and objectives on metadata, the one service that is tested only on request. */
+function checkMetadataIsTested({ canaries, guards, objectives }: DrillFile, report: ReportFinding): void {
+  if (canaries?.metadata !== undefined) return
+  const warn = (path: Path, effect: string): void =>
+    report(
+      'RB0949',
+      path,
+      `the drill does not test metadata, so ${effect}`,
+      "set 'canaries.metadata' to an interval, such as 60s",
+    )
+  for (const [i, { canary }] of (guards?.abortWhen ?? []).entries())
+    if (canary === 'metadata') warn(['guards', 'abortWhen', i, 'canary'], 'this rule never aborts it')
+  for (const kind of ['rto', 'rpo'] as const)
+    if (objectives?.[kind]?.metadata !== undefined)
+      warn(['objectives', kind, 'metadata'], 'this objective is never measured')
+}
+
+function checkSelectorNames(selector: Hosts, path: Path, topology: Topology, report: ReportFinding): void {
   const reportIfUnknown = (
     code: Code,
     key: string,
@@ -196,7 +227,7 @@ function resolvePhases(
   file: DrillFile,
   hostsOf: SelectHosts,
   recipes: readonly string[],
-  report: ReportError,
+  report: ReportFinding,
 ): readonly Phase[] {
   const countsByName = new Map<string, number>()
   return file.phases.map((entry, i): Phase => {
@@ -228,7 +259,7 @@ function resolvePhase(
   path: Path,
   hostsOf: SelectHosts,
   recipes: readonly string[],
-  report: ReportError,
+  report: ReportFinding,
 ): Phase {
   if (entry.fault) {
     const faults = entry.fault.faults.map((fault, i) =>
@@ -298,7 +329,7 @@ const defaultPhaseTitles: { readonly [kind in keyof PhaseFile]-?: string } = {
   manual: 'A person does something',
 }
 
-function resolveFault(fault: Fault, path: Path, hostsOf: SelectHosts, report: ReportError): FaultSpec {
+function resolveFault(fault: Fault, path: Path, hostsOf: SelectHosts, report: ReportFinding): FaultSpec {
   if (fault.do === 'partition' && fault.from === undefined)
     report(
       'RB0959',

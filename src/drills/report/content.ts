@@ -18,6 +18,9 @@ const modeDescriptions: { readonly [mode in DrillReport['mode']]: string } = {
   live: 'full test on the cluster itself',
 }
 
+/** Starts the title of a drill that runs in a sandbox. */
+export const SANDBOX_TITLE_PREFIX = '[sandbox] '
+
 const headlinePrefixes: { readonly [mode in DrillReport['mode']]?: string } = {
   tabletop: 'Tabletop exercise: ',
   readiness: 'Readiness check: ',
@@ -35,7 +38,10 @@ export function describeDrillCircumstances(report: DrillReport): string {
   const duration = formatDuration((Date.parse(endedAt) - Date.parse(startedAt)) / 1000)
   const when = startedAt === '' ? '' : ` on ${formatUtcTime(startedAt)} for ${duration}`
   const cluster = overview ? ` Cluster ${overview.name}, declared as ${overview.software.join(', ')}.` : ''
-  return `Run by ${by}${when} with runbook ${tool}; ${modeDescriptions[mode]}.${cluster}`
+  const isSandboxTest =
+    report.title.startsWith(SANDBOX_TITLE_PREFIX) && (mode === 'live' || mode === 'isolated')
+  const setting = isSandboxTest ? 'practice in a sandbox, on simulated hosts' : modeDescriptions[mode]
+  return `Run by ${by}${when} with runbook ${tool}; ${setting}.${cluster}`
 }
 
 export function describeDrillResult(report: DrillReport): string {
@@ -49,6 +55,28 @@ export function describeDrillResult(report: DrillReport): string {
     : 'carried out; an objective could not be measured'
 }
 
+/** Says how to read the figures of a drill with several fault phases. Returns nothing for any other drill. */
+export function explainSeveralFaults(phases: readonly { readonly kind: string }[]): readonly string[] {
+  const count = phases.filter(({ kind }) => kind === 'fault').length
+  if (count < 2) return []
+  return [
+    `the figures and objectives span ${count} fault phases: all count from the first fault, so RTO and redundancy include any healthy time between the faults, and detection, decision and RPO are those of the first; to measure each fault, give it a drill of its own`,
+  ]
+}
+
+const milestoneMeanings = [
+  'fault',
+  'first failed try',
+  'noticed',
+  'declared',
+  'recovery began',
+  'every service back',
+  'full redundancy',
+  'failback done',
+]
+
+export const milestoneLegend = milestoneMeanings.map((what, i) => `T${i} ${what}`).join(', ')
+
 /** Lists the milestones that a drill reached, such as T0 (fault injected) and T2 (fault noticed). */
 export function listMilestones({ figures }: DrillReport) {
   const firstFailed = figures.services.flatMap(service => service.firstFailedAt ?? []).sort()[0]
@@ -56,18 +84,12 @@ export function listMilestones({ figures }: DrillReport) {
     .flatMap(service => service.backAt ?? [])
     .sort()
     .at(-1)
-  return (
-    [
-      ['T0', 'fault', figures.faultAt],
-      ['T1', 'first failed try', firstFailed],
-      ['T2', 'noticed', figures.detectedAt],
-      ['T3', 'declared', figures.declaredAt],
-      ['T4', 'recovery began', figures.recoveryAt],
-      ['T5', 'every service back', lastBack],
-      ['T6', 'full redundancy', figures.fullAt],
-      ['T7', 'failback done', figures.failbackAt],
-    ] as const
-  ).flatMap(([name, what, at]) => (at === undefined ? [] : [{ name, what, at }]))
+  const { faultAt, detectedAt, declaredAt, recoveryAt, fullAt, failbackAt } = figures
+  const times = [faultAt, firstFailed, detectedAt, declaredAt, recoveryAt, lastBack, fullAt, failbackAt]
+  return milestoneMeanings.flatMap((what, i) => {
+    const at = times[i]
+    return at === undefined ? [] : [{ name: `T${i}`, what, at }]
+  })
 }
 
 function countWrites({ of }: DataLossMetrics, count: number): string {

@@ -7,6 +7,7 @@ import {
   describeDrillResult,
   formatDrillHeadline,
   formatSeconds,
+  milestoneLegend,
 } from './content.ts'
 import { type Paint, wrapText } from '../../views/layout.ts'
 import { countLostWrites, getRpoSeconds, getRtoSeconds } from '../engine/metrics.ts'
@@ -33,6 +34,7 @@ export function renderDrillSummary(unescapedReport: DrillReport, paint: Paint): 
     ...(objectives.length > 0 ? ['Objectives', ...objectives] : []),
     'Measured',
     ...figures,
+    ...wrapText(`  ${milestoneLegend}`, paint.columns, '  ').map(line => paint.dim(line)),
     ...(findings.length > 0 ? ['Findings', ...findings] : []),
     '',
   ].join('\n')

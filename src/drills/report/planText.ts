@@ -4,7 +4,7 @@ import { escapeStringsDeep } from '../../plan/visible.ts'
 import type { Event } from '../../run/event.ts'
 import { computeDrillMetrics, type DrillMetrics } from '../engine/metrics.ts'
 import { filterEventsOfPhase, filterByKind } from './report.ts'
-import { formatSeconds } from './content.ts'
+import { explainSeveralFaults, formatSeconds } from './content.ts'
 import { pluralize, formatDuration, type Paint, alignColumns } from '../../views/layout.ts'
 
 /** Preview of a drill, based on a run on simulated hosts. */
@@ -198,6 +198,7 @@ export function renderDrillPlan(unescapedReport: DrillPlanReport, paint: Paint):
       `${metrics.service} ${metrics.rtoSeconds === 0 ? 'goes on' : `out for ${formatSeconds(metrics.rtoSeconds)}`}`,
   )
   if (services.length > 0) lines.push('', `On simulated hosts: ${services.join(', ')}`)
+  lines.push(...explainSeveralFaults(report.phases).map(note => paint.yellow(`Note: ${note}`)))
   if (report.stopped !== undefined)
     lines.push(paint.red(`It does not get to its end there: ${report.stopped}`))
   return `${lines.join('\n')}\n`

@@ -8,6 +8,7 @@ import {
   evaluateObjectives,
 } from '../engine/metrics.ts'
 import type { Event } from '../../run/event.ts'
+import { explainSeveralFaults, formatSeconds } from './content.ts'
 
 export interface DrillSource {
   readonly id: string
@@ -114,10 +115,7 @@ export function buildDrillReport(
   const started = filterByKind(events, 'drill-started')[0]
   const snapshots = filterByKind(events, 'quorums')
   const phases = drill.phases.map(phase => buildPhaseReport(phase, events))
-  const faults = summarizeInjectedFaults(
-    events,
-    phases.find(({ kind, outcome }) => kind === 'recover' && outcome === 'done'),
-  )
+  const faults = summarizeInjectedFaults(events, phases)
   const outcome = ended?.outcome ?? 'not ended'
   const hasFailed = outcome !== 'done' || objectives.some(({ met }) => met === false)
   const hasPassed =
@@ -234,15 +232,19 @@ export function filterEventsOfPhase(events: readonly Event[], phase: string): re
 
 function summarizeInjectedFaults(
   events: readonly Event[],
-  recovery: ReportPhase | undefined,
+  phases: readonly ReportPhase[],
 ): DrillReport['faults'] {
-  const recoveredAt = filterByKind(events, 'phase-ended').findLast(event => event.phase === recovery?.id)?.at
+  const recoveries = filterByKind(events, 'phase-ended').filter(
+    ({ phase, outcome }) =>
+      outcome === 'done' && phases.some(({ id, kind }) => id === phase && kind === 'recover'),
+  )
   return filterByKind(events, 'fault')
     .filter(event => event.state === 'on')
     .map(({ fault, host, at }) => {
       const undoEvent = filterByKind(events, 'fault').find(
         event => event.fault === fault && event.state === 'undone',
       )
+      const recoveredAt = recoveries.find(recovery => recovery.at > at)?.at
       const wasUndoneBeforeRecovery =
         undoEvent?.by !== 'drill' && undoEvent !== undefined && undoEvent.at < (recoveredAt ?? '')
       return {
@@ -260,10 +262,11 @@ function listFindings(
   faults: DrillReport['faults'],
   { losses }: DrillMetrics,
 ): readonly string[] {
-  const findings: string[] = []
+  const findings = [...explainSeveralFaults(phases.filter(({ startedAt }) => startedAt !== undefined))]
   for (const { objective, targetSeconds, seconds, met } of objectives) {
-    const measured = seconds === null ? 'never reached' : `${seconds} s`
-    if (met === false) findings.push(`${objective} was ${measured}, and ${targetSeconds} s were allowed`)
+    const measured = seconds === null ? 'never reached' : formatSeconds(seconds)
+    if (met === false)
+      findings.push(`${objective} was ${measured}, and ${formatSeconds(targetSeconds)} were allowed`)
     if (met === null) findings.push(`${objective} could not be measured`)
   }
   for (const { of, lost } of losses)
@@ -276,7 +279,9 @@ function listFindings(
       findings.push(`phase ${id} has no end on record: what it breaks may be broken still`)
   for (const { id, seconds, plannedSeconds } of phases)
     if (seconds !== undefined && plannedSeconds !== undefined && seconds > plannedSeconds)
-      findings.push(`phase ${id} took ${Math.round(seconds)} s, and ${plannedSeconds} s were planned`)
+      findings.push(
+        `phase ${id} took ${formatSeconds(seconds)}, and ${formatSeconds(plannedSeconds)} were planned`,
+      )
   for (const { fault, host, undone: undoEvent, by, early } of faults) {
     const subject = `the fault ${fault} on ${host}`
     const undoneBy = by === 'timer' ? 'its timer' : 'a person'
@@ -298,5 +303,5 @@ function describeDrillInterruption(
     lastEventBeforeResume.kind === 'drill-ended'
       ? `it ${lastEventBeforeResume.outcome === 'failed' ? 'failed' : 'was stopped'} at ${lastEventBeforeResume.at}`
       : `its controller was killed or lost after ${lastEventBeforeResume.at}`
-  return `${cause}; ${operator} resumed it at ${resumedAt}, and nothing was measured for ${Math.round(secondsBetween(lastEventBeforeResume.at, resumedAt))} s`
+  return `${cause}; ${operator} resumed it at ${resumedAt}, and nothing was measured for ${formatSeconds(secondsBetween(lastEventBeforeResume.at, resumedAt))}`
 }

@@ -13,6 +13,7 @@ import {
 import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { shipped } from '../../support/shipped.ts'
 
@@ -99,6 +100,35 @@ describe('a sandbox', () => {
     await expectExit('sandbox pull team/app:1', 15, 'the registry does not have it')
     await expectExit('restore site.yml --yes-name shop', 0)
     await expectExit('sandbox pull team/app:1', 0)
+  })
+
+  it('runs in real time while a drill waits for an answer, and says in the report where it ran', async () => {
+    // Without storage, requests hang on the host. The sandbox would skip that time.
+    const fault = '{ fault: { faults: [{ do: cut-storage, on: { host: r1 } }] } }'
+    const phases = `[${fault}, { detect: { by: human, prompt: Who got paged? } }, { recover: { recipe: undo } }]`
+    writeFileSync(join(sandbox, 'ask.yml'), `drill: 1\nname: ask\ncluster: site.yml\nphases: ${phases}\n`)
+    const preload = join(top, 'terminal.cjs')
+    writeFileSync(preload, 'process.stdin.isTTY = process.stdout.isTTY = process.stderr.isTTY = true')
+    const line = ['-r', preload, shipped, ...'drill run ask.yml --mode live --yes'.split(' ')]
+    const child = spawn(process.execPath, line, { cwd: sandbox, env: { HOME: top, TERM: 'dumb' } })
+    const closed = once(child, 'close')
+    let text = ''
+    for (const stream of [child.stdout, child.stderr])
+      stream.on('data', (chunk: Buffer) => (text += chunk.toString()))
+    const waitForText = (part: string) => expect.poll(() => text, { timeout: 20_000 }).toContain(part)
+    await waitForText('Who got paged?')
+    const askedMs = Date.now()
+    await sleep(2500)
+    await expectExit('sandbox repair', 0)
+    child.stdin.write('kim\n')
+    await waitForText('who is answering?')
+    child.stdin.end('kim\n')
+    await closed
+    const realSeconds = (Date.now() - askedMs) / 1000
+    const { text: json } = await runbook('drill report --format json')
+    const report = JSON.parse(json.slice(json.indexOf('{'))) as { phases: { seconds: number }[] }
+    expect(report.phases[1]?.seconds).toBeLessThan(realSeconds + 3)
+    expect(text.replaceAll(/\s+/g, ' ')).toContain('in a sandbox, on simulated hosts')
   })
 
   it('keeps its state when its server is killed', async () => {

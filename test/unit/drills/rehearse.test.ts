@@ -291,10 +291,10 @@ describe('the report of a drill', () => {
       buildDrillReport(source, [...events.slice(0, cut), ...between, ...events.slice(cut)]).findings
     expect(findings()).toEqual([])
     expect(findings(again)).toEqual([
-      `its controller was killed or lost after ${last.at}; bob resumed it at ${later}, and nothing was measured for 90 s`,
+      `its controller was killed or lost after ${last.at}; bob resumed it at ${later}, and nothing was measured for 1m 30s`,
     ])
     expect(findings(stopped, again)).toEqual([
-      `it was stopped at ${last.at}; bob resumed it at ${later}, and nothing was measured for 90 s`,
+      `it was stopped at ${last.at}; bob resumed it at ${later}, and nothing was measured for 1m 30s`,
     ])
   })
 })
