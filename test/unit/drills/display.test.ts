@@ -52,7 +52,9 @@ describe('a rehearsal at a terminal', () => {
   })
 
   it('shows its progress', () => {
-    expect(drawn).toMatch(/\d\/6 phases of dtr-majority-loss \(rehearse\)[^]*DTR database \d\/3/)
+    expect(stripVTControlCharacters(drawn)).toMatch(
+      /\d\/6 phases of dtr-majority-loss \(rehearse\)[^]*DTR\s+database \d\/3/,
+    )
   })
 
   it.each(['md', 'html'] as const)(

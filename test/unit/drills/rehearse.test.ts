@@ -206,7 +206,7 @@ describe('the report of a drill', () => {
     expect(report).toMatchObject({ passed: true, outcome: 'done', findings: [] })
     const html = renderDrillHtml(report, events)
     expect(html).not.toMatch(/<script|https?:\/\/(?!www\.w3\.org\/2000\/svg)|<link|<img|url\(/)
-    expect(html.match(/<svg /g)).toHaveLength(4)
+    expect(html.match(/<svg /g)).toHaveLength(8) // Four charts, each wide and narrow.
     expect(html).toContain('supports evidence for')
     expect(html.toLowerCase()).not.toContain('compliant')
     expect(renderDrillMarkdown(report)).toContain('# Loss \\<script\\>alert(1)\\</script\\> & "more"')
