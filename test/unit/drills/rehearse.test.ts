@@ -209,7 +209,9 @@ describe('the report of a drill', () => {
     expect(html.match(/<svg /g)).toHaveLength(8) // Four charts, each wide and narrow.
     expect(html).toContain('supports evidence for')
     expect(html.toLowerCase()).not.toContain('compliant')
-    expect(renderDrillMarkdown(report)).toContain('# Loss \\<script\\>alert(1)\\</script\\> & "more"')
+    expect(renderDrillMarkdown(report)).toContain(
+      '# Rehearsal: Loss \\<script\\>alert(1)\\</script\\> & "more"',
+    )
     expect(renderDrillJunit(report)).toMatch(/tests="11" failures="0" skipped="0"/)
     expect(renderDrillCsv(report).trim().split('\n')).toHaveLength(2)
     expect(renderDrillCsv({ ...report, by: '=cmd()' })).toContain("'=cmd()")
