@@ -1,8 +1,16 @@
 import { existsSync } from 'node:fs'
 import { Quit } from '../adapters/terminal/exit.ts'
 import { findClosestMatch } from '../plan/nearest.ts'
+import { helpForAnsibleFlag } from './ansibleFlags.ts'
 import { flags, findRepeatedListFlag } from './flags.ts'
-import { type Command, getDefaultFile, listCommandsBelow, listFlags } from './typedCommand.ts'
+import {
+  type Command,
+  getDefaultFile,
+  listCommandsBelow,
+  listFlags,
+  listSpellings,
+  takesFileFlag,
+} from './typedCommand.ts'
 import { getCommandName, verbTable } from './verbTable.ts'
 
 const GLOBAL_FLAGS = ['help', 'version', 'debug', 'color', 'input']
@@ -70,10 +78,9 @@ export function createUnknownCommandError(word: string): Quit {
   return new Quit('usage', `unknown command '${word}'`, help)
 }
 
-/** Lists the long names of a command's flags. */
-function listFlagNames(command: Command | undefined): readonly string[] {
-  const own = command === undefined ? [] : listFlags(command)
-  return [...own.map(([name]) => name), ...own.flatMap(([, { preferred }]) => preferred ?? [])]
+/** Lists the spellings of a command's flags, with their dashes. */
+function listFlagSpellings(command: Command | undefined): readonly string[] {
+  return command === undefined ? [] : listFlags(command).flatMap(([name, flag]) => listSpellings(name, flag))
 }
 
 const BOOLEAN_FLAGS = Object.entries(flags).flatMap(([name, flag]) =>
@@ -107,21 +114,25 @@ export function rejectAmbiguousFlags(argv: readonly string[]): void {
 }
 
 function findUnknownFlagError(argv: readonly string[], command: Command | undefined): Quit | undefined {
-  const validFlags = [...listFlagNames(command), ...GLOBAL_FLAGS]
-  const typed = argv.flatMap(word => /^--(?:no-)?([^=]+)/.exec(word)?.[1] ?? [])
-  const unknown = typed.find(name => !validFlags.includes(name))
+  const validFlags = [...listFlagSpellings(command), ...GLOBAL_FLAGS.map(name => `--${name}`), '-h', '-V']
+  if (command !== undefined && takesFileFlag(command.entry)) validFlags.push('-f')
+  const typed = argv.flatMap(word => /^--[^=]+|^-[a-z]/i.exec(word.replace(/^--no-/, '--'))?.[0] ?? [])
+  const unknown = typed.find(flag => !validFlags.includes(flag))
   if (unknown === undefined) return undefined
-  const closestMatch = findClosestMatch(unknown, validFlags)
-  const commandsWithFlag = allCommands.filter(other => listFlagNames(other).includes(unknown))
-  if (commandsWithFlag.length > 0)
+  const ansibleHelp = helpForAnsibleFlag(unknown)
+  const commandsWithFlag = allCommands.filter(other => listFlagSpellings(other).includes(unknown))
+  if (ansibleHelp === undefined && commandsWithFlag.length > 0)
     return new Quit(
       'usage',
-      `${command?.name ?? 'runbook'} has no flag --${unknown}`,
+      `${command?.name ?? 'runbook'} has no flag ${unknown}`,
       `it belongs to ${commandsWithFlag.map(({ name }) => name).join(', ')}`,
     )
+  const longFlags = validFlags.filter(flag => flag.startsWith('--'))
+  const closestMatch = findClosestMatch(
+    unknown.replace(/^-+/, ''),
+    longFlags.map(flag => flag.slice(2)),
+  )
   const help =
-    closestMatch === undefined
-      ? `flags: ${validFlags.map(flag => `--${flag}`).join(' ')}`
-      : `did you mean --${closestMatch}?`
-  return new Quit('usage', `unknown flag --${unknown}`, help)
+    closestMatch === undefined ? `flags: ${longFlags.join(' ')}` : `did you mean --${closestMatch}?`
+  return new Quit('usage', `unknown flag ${unknown}`, ansibleHelp ?? help)
 }
