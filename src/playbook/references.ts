@@ -1,4 +1,4 @@
-import { suggestName } from '../plan/nearest.ts'
+import { findClosestMatch, suggestName } from '../plan/nearest.ts'
 import type { HostName } from '../plan/step.ts'
 import type { Playbook } from './generated/schema.gen.ts'
 import type { Path } from './placed.ts'
@@ -35,9 +35,11 @@ function listHostReferences(playbook: Playbook): readonly HostReference[] {
 export function validateHostReferences(playbook: Playbook, report: ReportFinding): void {
   const references = listHostReferences(playbook)
   const hostNames = Object.keys(playbook.hosts)
-  for (const { host, path } of references)
-    if (!Object.hasOwn(playbook.hosts, host))
-      report('RB0201', path, `no host '${host}' under 'hosts'`, suggestName(host, hostNames, 'hosts'))
+  for (const { host, path } of references) {
+    if (Object.hasOwn(playbook.hosts, host)) continue
+    const listed = references.filter(other => isSameList(other.path, path)).map(other => other.host)
+    report('RB0201', path, `no host '${host}' under 'hosts'`, suggestHost(host, hostNames, listed))
+  }
   reportDuplicateHosts(playbook, report)
   reportWorkerRoleConflicts(playbook, report)
   validateSwarmSection(playbook, report)
@@ -45,6 +47,21 @@ export function validateHostReferences(playbook: Playbook, report: ReportFinding
   reportInvalidJumpHosts(playbook, report)
   reportReservedRoles(playbook, report)
   reportUnusedHosts(playbook, references, report)
+}
+
+/** True if both paths lead into one list of hosts. The managers, workers and replicas of a cluster count as one list. */
+function isSameList(...paths: readonly Path[]): boolean {
+  const [one, other] = paths.map(([section]) => (section === 'dtr' ? 'ucp' : section))
+  return one === other && paths.every(path => typeof path[2] === 'number')
+}
+
+/** Says what to do about an unknown host. Names that are `listed` beside it already cannot be what was meant. */
+export function suggestHost(host: string, names: readonly string[], listed: readonly string[]): string {
+  const free = names.filter(name => !listed.includes(name))
+  const add = `add '${host}' under 'hosts'`
+  if (free.length === 0) return add
+  const suggestion = suggestName(host, free, 'or name one of these')
+  return findClosestMatch(host, free) === undefined ? `${add}, ${suggestion}` : `${suggestion} If not, ${add}`
 }
 
 function reportDuplicateHosts(playbook: Playbook, report: ReportFinding): void {
@@ -117,10 +134,13 @@ function reportMembersListedAsAbsent(
 function reportInvalidJumpHosts({ hosts }: Playbook, report: ReportFinding): void {
   for (const [name, { jump }] of Object.entries(hosts)) {
     const path = ['hosts', name, 'jump']
-    if (jump !== undefined && !Object.hasOwn(hosts, jump)) {
-      const otherHosts = Object.keys(hosts).filter(other => other !== name)
-      report('RB0202', path, `the jump host '${jump}' is not defined`, suggestName(jump, otherHosts, 'hosts'))
-    }
+    if (jump !== undefined && !Object.hasOwn(hosts, jump))
+      report(
+        'RB0202',
+        path,
+        `the jump host '${jump}' is not defined`,
+        suggestHost(jump, Object.keys(hosts), [name]),
+      )
     const cycle = findJumpCycle(name, hosts)
     if (cycle === undefined) continue
     const message = `the jump hosts of '${name}' form a cycle: ${cycle.join(' → ')}`

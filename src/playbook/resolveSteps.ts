@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { toUtf8 } from '../plan/encoding.ts'
 import { MAX_STEPS, STEPS_PER_INCLUDE } from '../plan/limits.ts'
-import { findClosestMatch, suggestName } from '../plan/nearest.ts'
+import { findClosestMatch } from '../plan/nearest.ts'
 import type { HostName } from '../plan/step.ts'
 import type { NamedValues } from '../plan/valuesByFile.ts'
 import { helpForAnsibleKey } from './ansibleWords.ts'
@@ -12,6 +12,7 @@ import { inspectLocalFile } from './localFile.ts'
 import { findExistingFilesByFillingPathTemplate } from './matchingFiles.ts'
 import type { Path } from './placed.ts'
 import type { ReportFinding } from './problem.ts'
+import { suggestHost } from './references.ts'
 import type { ResolveContext } from './resolve.ts'
 import { type Actions, resolveStepActions, type LocalFileAccess } from './resolveActions.ts'
 import { findSchemaAt, playbookSchema } from './schemaAt.ts'
@@ -265,7 +266,7 @@ function expandHostsAndRoles(
     const roleHosts = Object.hasOwn(roles, name) ? roles[name] : undefined
     if (roleHosts !== undefined) return roleHosts
     const validNames = [...hostNames, ...Object.keys(roles)]
-    const help = suggestName(name, validNames, 'hosts and roles')
+    const help = suggestHost(name, validNames, hostsAndRoles)
     report('RB0201', [...path, i], `there is no host or role named '${name}'`, help)
     return []
   })

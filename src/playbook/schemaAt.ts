@@ -12,6 +12,9 @@ export interface SchemaNode {
   readonly const?: unknown
   readonly enum?: readonly unknown[]
   readonly pattern?: string
+  readonly minLength?: number
+  readonly minimum?: number
+  readonly maximum?: number
   readonly properties?: { readonly [key: string]: SchemaNode }
   readonly required?: readonly string[]
   readonly additionalProperties?: boolean | SchemaNode

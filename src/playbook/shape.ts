@@ -1,5 +1,5 @@
 import { getOrCompute } from '../plan/cached.ts'
-import { helpForAnsibleList, helpForAnsibleKey, suggestStateForAnsibleWord } from './ansibleWords.ts'
+import { helpForAnsibleList, helpForAnsibleKey } from './ansibleWords.ts'
 import { PLAINTEXT_SECRET_CODE } from './diagnostic.ts'
 import { formatInlineYaml } from './inlineYaml.ts'
 import { findKeyNamingRule } from './keyNames.ts'
@@ -18,7 +18,13 @@ import type { Problem } from './problem.ts'
 import { listAllowedKindValues, playbookSchema, type Schema, findSchemaAt } from './schemaAt.ts'
 import type { Playbook } from './generated/schema.gen.ts'
 import { expandShortForms } from './shortForms.ts'
-import { describeValueType, suggestFixForWrongType, describeSchemaType } from './typeWords.ts'
+import {
+  allowsText,
+  describeValueType,
+  suggestChoice,
+  suggestFixForWrongType,
+  describeSchemaType,
+} from './typeWords.ts'
 import { findInvalidUrls } from './urls.ts'
 import validate, { type SchemaProblem } from './generated/validate.gen.js'
 
@@ -161,18 +167,21 @@ function describeSchemaError(
       }
     }
     case 'type': {
-      if (typeof value === 'number' && schema?.pattern?.startsWith(secretPattern) === true)
+      const isScalar = typeof value === 'number' || typeof value === 'boolean'
+      if (isScalar && schema?.pattern?.startsWith(secretPattern) === true)
         return createPlaintextSecretProblem(subject, exampleHint, range)
       const wanted = String(error.params['type'])
       // Quotes do not help a number such as the version 3.7, whose text would have an invalid format.
-      const isBadText = typeof value === 'number' && !new RegExp(schema?.pattern ?? '', 'u').test(sourceText)
+      const isBadText = isScalar && !allowsText(schema, sourceText)
       return {
         code: 'RB0121',
         message: `${subject} should be ${describeSchemaType(wanted)}, but is ${describeValueType(value)}`,
-        help: isBadText
-          ? describeFormat(invalidValue)
-          : (helpForAnsibleList(path, value) ??
-            suggestFixForWrongType(wanted, value, sourceText, exampleHint)),
+        help: schema?.enum
+          ? suggestChoice(isScalar ? sourceText : '', schema.enum.map(String))
+          : isBadText
+            ? describeFormat(invalidValue)
+            : (helpForAnsibleList(path, value) ??
+              suggestFixForWrongType(wanted, invalidValue, fileKind.schema)),
         range: shortenHighlightOfLongCollection(range, value),
       }
     }
@@ -187,7 +196,7 @@ function describeSchemaError(
       return {
         code: 'RB0124',
         message: `'${formatKeyPath(tagPath)}' cannot be '${actual}'`,
-        help: suggestStateForAnsibleWord(actual, choices) ?? suggestName(actual, choices, 'it may be'),
+        help: suggestChoice(actual, choices),
         range: findHighlightRangeForKeyPath(root, tagPath),
       }
     }

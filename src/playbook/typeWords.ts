@@ -1,20 +1,69 @@
+import { suggestName } from '../plan/nearest.ts'
+import { suggestStateForAnsibleWord } from './ansibleWords.ts'
+import { resolveSchemaRef, type Schema, type SchemaNode } from './schemaAt.ts'
+import { SHORT_MAPS } from './shortForms.ts'
+
+const YES = /^(true|yes|on|y)$/i
+const NO = /^(false|no|off|n)$/i
+
+/** The choices that someone who writes true or false for one of several words is likely to mean. */
+const CHOICES_FOR_YES = ['nopasswd', 'strict', 'present', 'running', 'mounted', 'open', 'all']
+const CHOICES_FOR_NO = ['none', 'accept-new', 'absent', 'stopped']
+
+export function suggestChoice(written: string, choices: readonly string[]): string {
+  const meant = YES.test(written) ? CHOICES_FOR_YES : NO.test(written) ? CHOICES_FOR_NO : []
+  const likely = meant.find(choice => choices.includes(choice))
+  if (likely !== undefined) return `did you mean '${likely}'? It may be: ${choices.join(', ')}`
+  return suggestStateForAnsibleWord(written, choices) ?? suggestName(written, choices, 'it may be')
+}
+
+/** True if a text has the choices, length and format that a schema asks for. */
+export function allowsText(
+  { enum: choices, minLength = 0, pattern = '' }: SchemaNode = {},
+  text: string,
+): boolean {
+  return (choices?.includes(text) ?? true) && text.length >= minLength && new RegExp(pattern, 'u').test(text)
+}
+
+/** Says how to correct a value's type. The same value is offered in another form only if the schema allows that form. */
 export function suggestFixForWrongType(
   expectedType: string,
-  value: unknown,
-  sourceText: string,
-  exampleHint: string,
+  { value, schema = {}, sourceText, exampleHint }: WrongValue,
+  rootSchema: Schema,
 ): string {
   if (value === null) return `give it a value${exampleHint}, or delete the key`
   if (expectedType === 'string' && (typeof value === 'number' || typeof value === 'boolean'))
     return `quote it: '${sourceText}'`
-  if (expectedType === 'boolean' && typeof value === 'string' && /^(yes|on|y)$/i.test(value))
-    return 'write true'
-  if (expectedType === 'boolean' && typeof value === 'string' && /^(no|off|n)$/i.test(value))
-    return 'write false'
-  if (expectedType === 'integer' && typeof value === 'string' && /^\d+$/.test(value))
-    return `write it without quotes: ${value}`
-  if (expectedType === 'array' && typeof value === 'string') return `make it a list: [${value}]`
-  return `write ${describeSchemaType(expectedType)}${exampleHint}`
+  const { minimum = -Infinity, maximum = Infinity, items } = schema
+  if (typeof value === 'string') {
+    if (expectedType === 'boolean' && (YES.test(value) || NO.test(value))) return `write ${YES.test(value)}`
+    if (
+      expectedType === 'integer' &&
+      /^\d+$/.test(value) &&
+      Number(value) >= minimum &&
+      Number(value) <= maximum
+    )
+      return `write it without quotes: ${value}`
+    if (expectedType === 'array' && value.split(/, */).every(item => allowsItem(items, item, rootSchema)))
+      return `make it a list: [${value}]`
+  }
+  const range = `${minimum > -Infinity ? ` from ${minimum}` : ''}${maximum < Infinity ? ` to ${maximum}` : ''}`
+  return `write ${describeSchemaType(expectedType)}${range}${exampleHint}`
+}
+
+interface WrongValue {
+  readonly value: unknown
+  readonly schema: SchemaNode | undefined
+  readonly sourceText: string
+  readonly exampleHint: string
+}
+
+function allowsItem(items: SchemaNode | undefined, text: string, rootSchema: Schema): boolean {
+  // Words with spaces between them would become one item, where several are likely to be meant.
+  if (/\s/.test(text)) return false
+  const item = resolveSchemaRef(items, rootSchema)
+  const isShortForm = Object.hasOwn(SHORT_MAPS, items?.$ref?.replace('#/$defs/', '') ?? '')
+  return isShortForm || ((item?.type?.includes('string') ?? true) && allowsText(item, text))
 }
 
 /** Translates a JSON Schema type for messages, for example 'array' to 'a list'. */

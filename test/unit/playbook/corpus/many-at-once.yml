@@ -14,7 +14,7 @@ docker:
   version: '19.03'
 ucp:
   version: 3.2.6
-  managers: [m1, m2, m5]  # ! RB0201 'm1'
+  managers: [m1, m2, m5]  # ! RB0201 'm3'
   workers: [w1]
   adminPassword: env:UCP_ADMIN_PASSWORD
 dtr:

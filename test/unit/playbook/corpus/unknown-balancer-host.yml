@@ -25,6 +25,6 @@ storage:
   url: nfs://198.51.100.40/export/dtr
 loadBalancer:
   kind: haproxy
-  hosts: [balancer]  # ! RB0201 hosts: m1
+  hosts: [balancer]  # ! RB0201 one of these: m1
   ucp: { name: ucp.example.com, port: 8443 }
   dtr: { name: dtr.example.com }

@@ -10,7 +10,7 @@ hosts:
   lb1: { address: 198.51.100.10 }
 ucp:
   version: 3.2.6
-  managers: [m1, m2, m4]  # ! RB0201 did you mean 'm1'?
+  managers: [m1, m2, m4]  # ! RB0201 did you mean 'm3'?
   workers: [w1]
   adminPassword: env:UCP_ADMIN_PASSWORD
 dtr:
