@@ -148,8 +148,8 @@ export const hostsPages = {
   RB0860: {
     severity: 'warning',
     title: 'Hosts are left out',
-    why: 'runbook leaves out hosts that you excluded with `--without` or `--only`. A backup also leaves out unreachable hosts that it does not need. These hosts are not contacted or changed, and quorum checks count them as down.',
-    fix: 'When they are back, run the same command without `--without` or `--only`: it does the rest.',
+    why: 'runbook leaves out hosts that you excluded with `--without`, `--limit` or `--only`. A backup also leaves out unreachable hosts that it does not need. These hosts are not contacted or changed, and quorum checks count them as down.',
+    fix: 'When they are back, run the same command without that flag: it does the rest.',
   },
   RB0861: {
     severity: 'error',

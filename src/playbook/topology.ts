@@ -25,6 +25,8 @@ export interface Topology {
   readonly playbook?: LocalFile
   /** Set by `--prune`: cluster members that the playbook no longer lists are removed, not just reported. */
   readonly prune?: true
+  /** Set if the command runs in a sandbox. It changes advice, never a step. */
+  readonly isInSandbox?: true
   /** True if the health check of `runbook status` must only pull from the registry, and not push a test layer. */
   readonly withoutPush?: true
   /** Set by `--may-fail`: number of hosts on which user-defined steps may fail before the run stops. */

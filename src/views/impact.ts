@@ -177,6 +177,7 @@ function listQuorumChanges(report: PlanReport): readonly ImpactLine[] {
 function describeQuorumState(quorum: Margin): string {
   if (quorum.members === 0) return 'gone'
   const members = pluralize(quorum.members, 'member')
+  if (quorum.untold === quorum.members) return `${members}, state unknown`
   return `${quorum.up === quorum.members ? members : `${quorum.up} of ${members} up`}, ${describeQuorumFailureTolerance(quorum)}`
 }
 

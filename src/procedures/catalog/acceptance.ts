@@ -1,6 +1,6 @@
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product, StatusRow } from '../../compile/product.ts'
-import type { Finding } from '../../findings/finding.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
 import { acceptanceModel } from '../../models/acceptance.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
@@ -21,15 +21,6 @@ import { acceptanceStepKinds } from '../../products/acceptance/kinds.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { buildLicenseStoredCheck } from '../../products/ucp/cluster.ts'
 
-const NO_LICENSE_FINDING: Finding = {
-  code: 'RB0877',
-  severity: 'warning',
-  path: ['ucp'],
-  message:
-    'push and pull are not tested: DTR needs a licence to accept pushes, and neither the playbook nor the cluster has one',
-  help: "set 'ucp.license' in the playbook, then run apply again",
-}
-
 /** The end-to-end test of DTR that runs last: log in, push through the load balancer, pull from every replica. */
 export const acceptance: Product = {
   ...emptyProduct,
@@ -49,9 +40,23 @@ export const acceptance: Product = {
       : [],
   listStatusQueries: (topology, facts) => [buildClientPullQuery(topology, facts) ?? []].flat(),
   listExpectedStatusQueries: topology => [buildClientPullQuery(topology, new Map(), () => true) ?? []].flat(),
-  findings: (topology, facts) => (hasOrWillGetLicense({ topology, facts }) ? [] : [NO_LICENSE_FINDING]),
+  findings: checkLicense,
   kinds: acceptanceStepKinds,
   model: acceptanceModel,
+}
+
+/** Warns if the playbook has no licence, and all managers tell that the cluster has none either. */
+function checkLicense(topology: Topology, facts: Facts): readonly Finding[] {
+  const isTold = topology.ucp?.managers.every(
+    host => lookUpAnswer(buildLicenseStoredCheck(host), facts) !== undefined,
+  )
+  if (!isTold || hasOrWillGetLicense({ topology, facts })) return []
+  const message =
+    'push and pull are not tested: DTR needs a licence to accept pushes, and neither the playbook nor the cluster has one'
+  const help = topology.isInSandbox
+    ? "`runbook sandbox push` works without a licence; for real hosts, set 'ucp.license' in the playbook"
+    : "set 'ucp.license' in the playbook, then run apply again"
+  return [createFinding('RB0877', ['ucp'], message, help)]
 }
 
 function buildTestImageStatusRow(check: Check, facts: Facts): StatusRow {

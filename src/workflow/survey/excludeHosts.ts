@@ -1,8 +1,9 @@
 import { Quit } from '../../adapters/terminal/exit.ts'
 import { type Finding, means } from '../../findings/finding.ts'
+import { listInvolvedHosts } from '../../plan/namedHosts.ts'
 import { findClosestMatch } from '../../plan/nearest.ts'
 import { listMissingHosts } from '../../plan/only.ts'
-import type { HostName } from '../../plan/step.ts'
+import type { HostName, Plan } from '../../plan/step.ts'
 import { planWithoutHosts } from '../../plan/without.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { Survey } from './survey.ts'
@@ -40,22 +41,40 @@ export function excludeHosts<
   if (excluded.length === 0 && only === undefined) return surveyed
   const { plan, endangered } = planWithoutHosts(surveyed.plan, excluded, surveyed.facts)
   const dropped = plan.without?.left ?? []
-  const droppedText = dropped.map(({ step, why }) => `${step} (${why})`).join(', ')
   const missingHosts = listMissingHosts(plan)
+  const flags = nameSelectingFlags(only?.chosen)
+  const isBySelection = only !== undefined && missingHosts.length === 0
+  const needed = isBySelection
+    ? listNeededUnselectedHosts(surveyed.plan, dropped).join(', ') || 'other hosts'
+    : ''
+  const leavesOut = `${flags} ${flags.includes(' ') ? 'leave' : 'leaves'} out`
+  const help =
+    surveyed.excludedHostsHelp ??
+    (isBySelection ? `run it without ${flags}` : 'run it again without --without when they are back')
+  const droppedText = dropped.map(({ step, why }) => (isBySelection ? step : `${step} (${why})`)).join(', ')
   const summary: Finding = {
     code: 'RB0860',
     severity: 'warning',
     path: [],
-    message:
-      missingHosts.length === 0
-        ? `left undone, as other hosts were not chosen: ${droppedText}`
-        : `goes on without ${missingHosts.join(', ')}; ${dropped.length === 0 ? 'nothing is left undone for it' : `left undone: ${droppedText}`}`,
-    help:
-      surveyed.excludedHostsHelp ??
-      (missingHosts.length === 0
-        ? 'run it again without --only, or choose these hosts too'
-        : 'run it again without --without when they are back'),
+    message: isBySelection
+      ? `left undone, as ${leavesOut} ${needed}: ${droppedText}`
+      : `goes on without ${missingHosts.join(', ')}; ${dropped.length === 0 ? 'nothing is left undone for it' : `left undone: ${droppedText}`}`,
+    help,
   }
+  // A step that needs unselected hosts was judged without their answers, so the selection is the reason to give.
+  const findRefusedStep = (finding: Finding) =>
+    isBySelection && means(finding, 'forbiddenStep')
+      ? dropped.find(({ step }) => finding.message.startsWith(`${step} `))?.step
+      : undefined
+  const findings = surveyed.findings.flatMap(finding => {
+    // Excluded hosts are never queried, so remove the errors which say that they did not answer.
+    if (means(finding, 'unanswered') && excluded.includes(finding.host ?? '')) return []
+    const step = findRefusedStep(finding)
+    return step === undefined
+      ? finding
+      : { ...finding, message: `${step} needs ${needed}, which ${leavesOut}`, help }
+  })
+  const needsSummary = missingHosts.length + dropped.length > 0 && !surveyed.findings.some(findRefusedStep)
   const quorumErrors = endangered.map(({ quorum, up, voters, step }): Finding => ({
     code: 'RB0861',
     severity: 'error',
@@ -64,21 +83,36 @@ export function excludeHosts<
     help:
       only === undefined
         ? 'bring back enough of them, or declare those gone for good under `absent:`'
-        : 'choose enough of them with --only too, or steps of your own alone',
+        : `run it without ${flags}, or choose steps of your own alone`,
   }))
   return {
     ...surveyed,
     plan,
     refs: surveyed.refs.filter(ref => !excluded.includes(ref.host)),
-    // Excluded hosts are never queried, so remove the errors which say that they did not answer.
-    findings: [
-      ...surveyed.findings.filter(
-        finding => !means(finding, 'unanswered') || !excluded.includes(finding.host ?? ''),
-      ),
-      ...(missingHosts.length + dropped.length === 0 ? [] : [summary]),
-      ...quorumErrors,
-    ],
+    findings: [...findings, ...(needsSummary ? [summary] : []), ...quorumErrors],
   }
+}
+
+/** Names the flags that select a plan's hosts, as they were typed. */
+export function nameSelectingFlags(chosen: readonly string[] = []): string {
+  const flags = [...new Set(chosen.map(term => /^(limit|tag|skip-tag):/.exec(term)?.[1] ?? 'only'))].sort()
+  const forHosts = flags.filter(flag => !flag.endsWith('tag'))
+  return (forHosts.length > 0 ? forHosts : flags.map(flag => `${flag}s`))
+    .map(flag => `--${flag}`)
+    .join(' and ')
+}
+
+/** Lists the unselected hosts that the dropped steps run on, ask, or wait for. */
+function listNeededUnselectedHosts(
+  plan: Plan,
+  dropped: NonNullable<Plan['without']>['left'],
+): readonly HostName[] {
+  const steps = plan.steps.filter(({ id }) =>
+    dropped.some(({ step, why }) => step === id || why === `needs ${id}`),
+  )
+  return listInvolvedHosts({ hosts: plan.hosts, steps, quorums: [] })
+    .filter(host => !plan.only?.hosts.includes(host))
+    .sort()
 }
 
 /** Excludes the unreachable hosts from the plan, provided that none of the plan's steps needs them. */

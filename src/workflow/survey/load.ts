@@ -4,6 +4,7 @@ import { basename, dirname, join, relative, resolve } from 'node:path'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import { insertPlaybookPath } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { getSandbox } from '../../adapters/terminal/sandbox.ts'
 import { rememberSetValues, getSetValues } from '../../adapters/terminal/setValues.ts'
 import { workingFolder } from '../../adapters/terminal/thisProcess.ts'
 import type { Finding } from '../../findings/finding.ts'
@@ -16,7 +17,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { checkPlaybookRules } from '../../procedures/catalog/rules.ts'
 import type { PlacedFinding } from '../../views/text.ts'
 import { checkCustomCertificates } from './certificates.ts'
-import { parseWithoutFlag } from './excludeHosts.ts'
+import { nameSelectingFlags, parseWithoutFlag } from './excludeHosts.ts'
 import { parseOnlyFlag } from './onlyFlag.ts'
 
 export interface ValidPlaybook {
@@ -60,6 +61,7 @@ export async function loadValidPlaybook(
   const baseTopology = loaded.topology && {
     ...loaded.topology,
     ...(loaded.topology.backup && { playbook: { file: basename(path), sha256: hashPlaybookFile(path) } }),
+    ...(getSandbox() !== undefined && { isInSandbox: true as const }),
   }
   const topology = baseTopology && prune ? { ...baseTopology, prune: true as const } : baseTopology
   if (hasErrors(diagnostics) || topology === undefined || digest === undefined) {
@@ -85,11 +87,12 @@ export async function loadValidPlaybook(
   if (only === undefined) return { ...common, topology, without: excluded }
   const chosen = await parseOnlyFlag(only, topology)
   const allExcluded = [...new Set([...excluded, ...chosen.out])].sort()
+  const flags = nameSelectingFlags(chosen.only.chosen)
   if (chosen.only.hosts.every(host => allExcluded.includes(host)))
     throw new Quit(
       'usage',
-      '--without leaves none of the hosts of --only',
-      'remove either --without or --only',
+      `--without leaves none of the hosts of ${flags}`,
+      `remove either --without or ${flags}`,
     )
   return { ...common, topology: { ...topology, only: chosen.only }, without: allExcluded }
 }

@@ -235,7 +235,7 @@ it('what follows a change on another host is told from both sides', async () => 
   up('w1', true)
   up('db1', false)
   expect(await applying('w1', 'far.yml')).toBe(0)
-  expect(out.replaceAll(/\s+/g, ' ')).toMatch(/left undone, as other hosts were not chosen: \S+reload \(\S+ /)
+  expect(out.replaceAll(/\s+/g, ' ')).toMatch(/left undone, as --only leaves out db1: \S+reload /)
   up('db1', true)
   expect(await applying('Reload', 'far.yml')).toBe(0)
   expect(fullLog()).toMatch(/Reload \[pending since run/)

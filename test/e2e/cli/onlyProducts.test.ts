@@ -10,6 +10,7 @@ import {
   serveSimulatedClusterOverSsh,
   type SimulatedCluster,
 } from '../../../src/workflow/demo/simulatedCluster.ts'
+import type { Quit } from '../../../src/adapters/terminal/exit.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { captureIo } from './captureIo.ts'
 
@@ -19,6 +20,12 @@ const file = 'own.yml'
 let folder = ''
 let out = ''
 let cluster: SimulatedCluster
+
+const readWithSpareHosts = (): string =>
+  readFileSync(join(folder, 'dtr-ha.yml'), 'utf8').replace(
+    '  lb1:',
+    '  n1: { address: 198.51.100.61, roles: [spare] }\n  n2: { address: 198.51.100.62, roles: [spare] }\n$&',
+  )
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-only-products-'))
@@ -33,7 +40,7 @@ steps:
   - name: Updates in use
     reboot: {}
 `
-  writeFileSync(join(folder, file), readFileSync(join(folder, 'dtr-ha.yml'), 'utf8') + own)
+  writeFileSync(join(folder, file), readWithSpareHosts() + own)
   const { io } = captureIo(folder, { out: text => void (out += text), err: text => void (out += text) })
   cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook(file, io)).topology, io, {
     speedFactor: 2000,
@@ -78,7 +85,7 @@ it('a first manager alone is refused while others could not vote', async () => {
 
 it('of a worker what needs no other host is done, its own steps too, and the rest is named', async () => {
   expect(await applying('w1')).toBe(0)
-  expect(out).toMatch(/left undone, as other\s+hosts were not chosen: ucp\.join@w1/)
+  expect(out).toMatch(/left undone, as --only leaves out d1, d2, d3, m1:\s+ucp\.join@w1/)
   expect(has('/srv/first')).toEqual(['w1'])
 })
 
@@ -102,4 +109,40 @@ it('a manager is rebooted by itself, while the others are seen to be up', async 
   expect(await applying('m2,Updates in use')).toBe(0)
   expect(readSimulatedHostState(cluster.simulation, 'm2').boots).toBe(2)
   expect(readSimulatedHostState(cluster.simulation, 'm3').boots).toBeUndefined()
+})
+
+/** Plans with the spare hosts in a list of members. Returns the exit and the output on one line. */
+async function planNewMembers(from: string, to: string, flags: object): Promise<readonly [unknown, string]> {
+  const text = readWithSpareHosts().replace(/ {2}license: .*\n/, '')
+  writeFileSync(join(folder, 'grown.yml'), text.replace(from, to))
+  out = ''
+  const args = { file: 'grown.yml', format: 'text' as const, offline: false, detailedExitcode: false }
+  const exit = await plan({ ...args, ...flags }, cluster.io).catch((error: unknown) => (error as Quit).exit)
+  return [exit, out.replaceAll(/\s+/g, ' ')]
+}
+
+it.each(['limit', 'only'])(
+  'new replicas alone are refused for the hosts that --%s leaves out',
+  async flag => {
+    const [exit, text] = await planNewMembers('- host: d3', '$&\n    - n1\n    - n2', { [flag]: 'n1,n2' })
+    expect(exit).toBe('refused')
+    expect(text).toContain(`error[RB0885] dtr.join@n1 needs d1, d2, d3, m1, which --${flag} leaves out`)
+    expect(text).toContain(`help: run it without --${flag}`)
+    expect(text).not.toMatch(/not installed|0 of 3|warning\[/)
+  },
+)
+
+it('a registry whose hosts are not asked is not called uninstalled', async () => {
+  const [exit, text] = await planNewMembers('- host: d3', '$&\n    - n1\n    - n2', { without: 'd1,d2,d3' })
+  expect(exit).toBe('refused')
+  expect(text).toContain('while the registry is not reporting its members')
+})
+
+it.each(['m3', 'w2'])('new nodes beside %s name the manager that --limit leaves out', async last => {
+  const [exit, text] = await planNewMembers(`${last}]`, `${last}, n1, n2]`, { limit: 'n1,n2' })
+  expect(exit).toBe(0)
+  expect(text).not.toContain('RB0877')
+  expect(text).toMatch(
+    /as --limit leaves out m1[^:]*: ucp.join@n1, ucp.join@n2 = help: run it without --limit /,
+  )
 })

@@ -201,4 +201,15 @@ steps:
     await expectExit('plan web/site.yml --detailed-exitcode', 0, '', join(other, 'sandbox'))
     await expectExit('sandbox down', 0, '', other)
   })
+
+  it('says that only real hosts need a licence for a push', async () => {
+    const other = join(top, 'unlicensed')
+    mkdirSync(other)
+    await expectExit('new dtr --managers 1 --replicas 1 --workers 0 --yes', 0, '', other)
+    await expectExit('sandbox up', 0, '', other)
+    const { text } = await runbook('status runbook.yml', join(other, 'sandbox'))
+    await expectExit('sandbox push', 0, '', other)
+    await expectExit('sandbox down', 0, '', other)
+    expect(text.replaceAll(/\s+/g, ' ')).toContain('`runbook sandbox push` works without')
+  })
 })

@@ -164,7 +164,9 @@ export function checkForbiddenSteps(
     .map(({ step, operation, verdict: predicted }) => {
       // If DTR is out of service right now, report that state, not the state predicted for later in the plan.
       const { verdict: current } = changes.diagnosis
-      const verdict = ['lost', 'unknown', 'unwell', 'no-login'].includes(current) ? current : predicted
+      const seen = ['lost', 'unknown', 'unwell', 'no-login'].includes(current) ? current : predicted
+      // The registry may be installed on the hosts that were not read.
+      const verdict = seen === 'none' && changes.membership.unreadableHosts.length > 0 ? 'unknown' : seen
       return createFinding(
         'RB0885',
         ['dtr'],
