@@ -2,6 +2,7 @@ import type { StepPlanner } from '../../compile/product.ts'
 import { assessDtr, needsNewManagerCluster } from '../../diagnosis/lostMembers.ts'
 import { type RecoveryContext, isSiteLost } from '../../diagnosis/recoveryContext.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
+import { isDtrStorageFailing } from '../../diagnosis/storage.ts'
 import { filterStepsByKind } from '../../plan/dependencies.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -52,9 +53,9 @@ function planDtrRecovery(lostHosts: readonly HostName[]): StepPlanner {
     const recovery = { topology: context.topology, facts: context.facts, lost: lostHosts }
     if (context.facts.size === 0 || mayDtrHaveLostQuorum(recovery)) return planDtrRepair(lostHosts)(context)
     const topology = withoutLostHosts(context.topology, lostHosts)
-    return asDtrTopology(topology)
-      ? filterStepsByKind(convergeDtr({ ...context, topology }), dtrMembershipKinds)
-      : []
+    // No replica becomes healthy without its storage, which another recipe repairs.
+    const kinds = dtrMembershipKinds.filter(kind => kind !== 'dtr.whole' || !isDtrStorageFailing(recovery))
+    return asDtrTopology(topology) ? filterStepsByKind(convergeDtr({ ...context, topology }), kinds) : []
   }
 }
 

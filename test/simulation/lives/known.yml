@@ -477,3 +477,6 @@ status gives up a run that has no quorum to go on with:
 keepalived's files are removed from a balancer that has lost its configuration:
   - 'registry-ha: stop lb2 keepalived; delete-file lb2 /etc/keepalived/keepalived.conf; set loadBalancer.address null'
   - apply --prune 0 loadBalancer.addressGone@lb2
+the loss of a site waits for no healthy replica while the storage is down:
+  - 'dtr-ha: power-off m1; power-off m2; power-off d1; power-off lb1; storage-down; follow-advice'
+  - recover dc-loss docker.refound
