@@ -1,5 +1,6 @@
 import { getOsState } from '../../os/bareHost.ts'
 import { managedFiles, registryPaths, REGISTRY_UNIT } from '../../products/registry/paths.ts'
+import { buildAwsS3Endpoint } from '../../products/storage/awsRegions.ts'
 import { readSimulatedHostState } from '../../steps/kinds/simulatedState.ts'
 import type { Simulation } from '../../twin/simulation.ts'
 import { isEngineUp } from './docker.ts'
@@ -47,11 +48,15 @@ export function resolveStorageName(simulation: Simulation, host: string, config:
   return `path:${rootDirectory}${isLocalDisk ? `@${host}` : hostSuffix}`
 }
 
-/** Returns the URL under which hosts reach the bucket of these driver settings, if they name an endpoint. */
+/** Returns the URL under which hosts reach the bucket of these driver settings, if they are those of S3. */
 function findBucketUrl(settings: string): string | undefined {
   const read = (key: string) => new RegExp(`^ {4}${key}: "/*(.*?)/*"$`, 'm').exec(settings)?.[1]
-  const parts = ['regionendpoint', 'bucket', 'rootdirectory'].map(read)
-  return parts[0] === undefined ? undefined : parts.filter(Boolean).join('/')
+  if (read('bucket') === undefined) return undefined
+  const atAmazon = buildAwsS3Endpoint({
+    region: read('region') ?? '',
+    secure: !settings.includes('secure: false'),
+  })
+  return [read('regionendpoint') ?? atAmazon, read('bucket'), read('rootdirectory')].filter(Boolean).join('/')
 }
 
 export function resolveFolderStore(simulation: Simulation, host: string, folder: string): string {
