@@ -38,6 +38,13 @@ export function simulateHostScript(
       return isStoreFull(simulation, resolveFolderStore(simulation, host, arg))
         ? exit(1, '', "dd: error writing '.runbook-write-test': No space left on device\n")
         : exit(0)
+    case 'set-mode': {
+      const config = files[registryPaths.config]
+      if (!config) return exit(2, '', `sed: can't read ${registryPaths.config}: No such file or directory\n`)
+      const content = config.content.replace(/readonly: \{ enabled: \w+ \}/, `readonly: { enabled: ${arg} }`)
+      files[registryPaths.config] = { ...config, content }
+      return exit(0)
+    }
     case 'begin':
       files[registryPaths.unfinished] = { content: '', mode: '0644' }
       return exit(0)

@@ -21,7 +21,7 @@ import {
 import { setSimulatedStore, getSimulatedStore } from '../state/storage.ts'
 import { simulateClient } from './client.ts'
 import { hasAccount, simulateHostScript } from './host.ts'
-import { simulateStorageComparison } from './storageChange.ts'
+import { simulateStorageComparison, simulateStorageCopy } from './storageChange.ts'
 
 /** Exit code with which the registry's query scripts report that the thing queried does not exist. */
 const NOT_FOUND = 3
@@ -40,6 +40,7 @@ export const registryModel: CommandModel = (line, host, simulation) => {
   if (verb === 'garbage') return simulateGarbageCollection(simulation, host, 'would delete')
   if (verb === 'remove')
     return { tookMs: 2_000, finish: later => simulateRegistryRemoval(later, host, firstArg) }
+  if (verb === 'copy') return { tookMs: 30_000, finish: later => simulateStorageCopy(later, host, args) }
   if (verb === 'compare') return simulateStorageComparison(simulation, host, args)
   if (verb === 'pulled') return simulateImageVersionQuery(simulation, host, firstArg)
   if (verb === 'member') return simulateRegistryStatusScript(simulation, host, Number(firstArg))

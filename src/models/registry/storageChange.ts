@@ -5,10 +5,16 @@ import type { Simulation } from '../../twin/simulation.ts'
 import {
   FILLER,
   getFilesLoadedByRegistry,
+  isStoreFull,
   resolveFolderStore,
   resolveStorageName,
 } from '../state/registry.ts'
-import { getSimulatedHostStorage, getSimulatedStore, listSimulatedImages } from '../state/storage.ts'
+import {
+  getSimulatedHostStorage,
+  getSimulatedStore,
+  listSimulatedImages,
+  setSimulatedStore,
+} from '../state/storage.ts'
 
 /** Returns the names of the old and the new store, or the script's failure if the host cannot read one. */
 function findStores(simulation: Simulation, host: string, [kind, place = '']: readonly string[]) {
@@ -43,4 +49,20 @@ export function simulateStorageComparison(
   const moved = due.filter(([name]) => name in target.files).length
   const extra = listSimulatedImages(target).filter(([tag]) => !files.has(tag)).length
   return exit(0, `files=${files.size} missing=${due.length - moved} moved=${moved} extra=${extra}\n`)
+}
+
+/** Simulates the copy. A simulated image is its tag alone, so there are no layers to copy ahead. */
+export function simulateStorageCopy(simulation: Simulation, host: string, args: readonly string[]): Exit {
+  const stores = findStores(simulation, host, args)
+  if ('code' in stores) return stores
+  const files = listImageFiles(simulation, stores.from)
+  if (files.length === 0) return exit(1, '', `runbook: ${stores.from} shows no files: is it mounted?\n`)
+  if (isStoreFull(simulation, stores.to)) return exit(1, '', 'cp: No space left on device\n')
+  const target = getSimulatedStore(simulation, stores.to)
+  const due = args.at(-1) === 'all' ? files.filter(([name, content]) => target.files[name] !== content) : []
+  setSimulatedStore(simulation, stores.to, {
+    ...target,
+    files: { ...target.files, ...Object.fromEntries(due) },
+  })
+  return exit(0, `copied ${due.length} of ${files.length} files\n`)
 }
