@@ -91,6 +91,7 @@ export const suites: readonly Suite[] = [
     command: `unshare -rn sh -c 'ip link set lo up && exec "$@"' sh tsx test/external/registries/compare.ts`,
     needsBuild: true,
   },
+  { id: 'external/storage', command: 'tsx test/external/storage/move.ts' },
   { id: 'external/versions', command: 'tsx test/external/versions/versions.ts' },
   { id: 'external/browser', command: 'tsx test/external/browser/screenshots.ts' },
   { id: 'external/gitea', command: 'tsx test/external/gitea/reviews.ts' },

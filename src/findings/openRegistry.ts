@@ -66,15 +66,15 @@ export const openRegistryPages = {
     blocks: ['apply', 'restore', 'recover'],
     means: 'dataElsewhere',
     title: 'The registry would switch to new storage that does not contain its images',
-    why: 'The playbook names a different storage than the registry uses now, and `apply` does not copy images. A member compares the two, file by file, for the plan and again before the switch: the new one lacks files, has other images under some tags, or could not be compared. If all members are new machines, runbook looks in the storage for the markers of the members that the balancers remember.',
-    fix: 'The safe way is a second registry on the new storage, and `runbook migrate NEW.yml --from URL --cutover`, which compares every digest. To move in place, keep all clients from pushing, copy the old storage with its owners, then apply. Where hosts cannot read a storage (Swift, S3 without access keys), or the registry shall begin empty, accept this finding.',
+    why: 'The playbook names a different storage than the registry uses now, and `apply` copies images only if `registry.moveImages` says so. A member compares the two, file by file, for the plan and again before the switch: the new one lacks files, has other images under some tags, or could not be compared. If all members are new machines, runbook looks in the storage for the markers of the members that the balancers remember.',
+    fix: 'Write `moveImages: true` under `registry`: `apply` then copies the images, holds pushes for the last copy, compares and switches. Between two buckets, or with Swift or S3 without access keys, set up a second registry and use `runbook migrate NEW.yml --from URL --cutover`. Or keep all clients from pushing, and copy the old storage yourself, with its owners. Accept this finding if hosts cannot read your copy, or if the registry shall begin empty.',
     acceptable: true,
   },
   RB1058: {
     severity: 'warning',
     title: 'Applying this plan can make requests to the registry fail for a short time',
     why: 'Requests to the registry can fail briefly while the plan is applied. runbook normally avoids that by restarting one host at a time behind the load balancer. This is impossible with a single host, without a load balancer, or when the secret, URL scheme, storage or its mount options change.',
-    fix: 'Choose a quiet time. A push that failed can be repeated. If the storage changes, images that are pushed after it was copied stay in the old storage; otherwise no acknowledged push is lost.',
+    fix: 'Choose a quiet time. A push that failed can be repeated. If the storage changes without `registry.moveImages`, images that are pushed after it was copied stay in the old storage; otherwise no acknowledged push is lost.',
     acceptable: true,
   },
   RB1146: {

@@ -36,6 +36,7 @@ export function resolveRegistry(
     ...(mirrorOf !== undefined && { mirrorOf: buildRegistryMirrorSpec(mirrorOf) }),
     ...(image !== undefined && { image }),
     ...(redirect !== undefined && { redirect }),
+    ...(registry.moveImages === true && { moveImages: true }),
     ...(foreignLayers !== undefined && { foreignLayers }),
   }
 }

@@ -307,6 +307,7 @@ export interface RegistrySpec {
   readonly image?: string
   /** Whether clients download image layers directly from the object store. Defaults to true only for Amazon S3. */
   readonly redirect?: boolean
+  readonly moveImages?: true
   /** URL prefixes allowed for image layers stored outside the registry, such as Windows base layers. Defaults to Microsoft's. */
   readonly foreignLayers?: readonly string[]
   /** Upstream registry to mirror as a pull-through cache. A mirror rejects pushes. */

@@ -1272,6 +1272,10 @@ export interface RegistrySection {
    */
   redirect?: boolean
   /**
+   * Whether `apply` brings the images along when `storage` names another folder, export or bucket. Pushes are refused during the last copy. Default: false, and such a change is refused until the images are there.
+   */
+  moveImages?: boolean
+  /**
    * URL prefixes at which images may keep layers outside the registry, as Windows base images do. A push that names another URL is refused. Default: `https://mcr.microsoft.com/` and `https://go.microsoft.com/`.
    *
    * Items: Start of a URL, at least up to the slash after the host.

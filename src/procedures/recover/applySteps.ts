@@ -8,6 +8,7 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { swarmNodesQuery } from '../../products/docker/swarmFacts.ts'
 import { MANAGER_JOIN_KINDS } from '../apply/swarm/join.ts'
+import { withoutMove } from '../apply/registry/move.ts'
 import { products } from '../catalog/products.ts'
 import type { RecipePart } from './defineRecipe.ts'
 
@@ -30,7 +31,7 @@ export function reuseApplySteps(
   lostHosts: readonly HostName[],
   adjustTopology: (topology: Topology, facts: Facts) => Topology = topology => topology,
 ): readonly RecipePart[] {
-  const withoutLost = (topology: Topology): Topology => withoutLostHosts(topology, lostHosts)
+  const withoutLost = (topology: Topology): Topology => withoutLostHosts(withoutMove(topology), lostHosts)
   const effectiveTopology = (topology: Topology, facts: Facts): Topology =>
     adjustTopology(withRunningUcpVersion(withoutLost(topology), facts), facts)
   return products.flatMap((product): readonly RecipePart[] => {

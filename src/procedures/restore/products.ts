@@ -17,6 +17,7 @@ import { listSampleQueriesOfAllHosts } from '../../products/inventory/facts.ts'
 import { buildHostSeesMarkerFilesCheck } from '../../products/storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../../products/storage/target.ts'
 import { ucpNodeQuery } from '../../products/ucp/facts.ts'
+import { withoutMove } from '../apply/registry/move.ts'
 import { products } from '../catalog/products.ts'
 import { buildRestoreImageSteps } from './dtrImages.ts'
 import { checkSwarmRestore, listRestoreQueries } from './findings.ts'
@@ -50,8 +51,10 @@ function replaceInstallSteps(source: RestoreSource): readonly Product[] {
     const { converge } = product.plays
     if (product.name === 'ucp' || product.name === 'swarm') return adaptClusterToRestore(product, source)
     if (product.name === 'dtr') return adaptDtrToRestore(product, source)
-    if (product.name === 'registry' && source.set.registry)
-      return { ...product, plays: { converge: withImageRestoreStep(source, converge) } }
+    if (product.name === 'registry') {
+      const plan = source.set.registry ? withImageRestoreStep(source, converge) : converge
+      return withPlanner(product, context => plan({ ...context, topology: withoutMove(context.topology) }))
+    }
     if (product.name === 'dtrLogins')
       return withPlanner(product, context =>
         mustPostponeDtr(context.topology, context.facts, source.set) ? [] : converge(context),
@@ -89,7 +92,8 @@ function keepFindingsForRestore(product: Product): Product {
   if (product.place) return product
   return {
     ...product,
-    findings: (topology, facts) => selectFindingsFor(['restore'], product.findings(topology, facts)),
+    findings: (topology, facts) =>
+      selectFindingsFor(['restore'], product.findings(withoutMove(topology), facts)),
   }
 }
 

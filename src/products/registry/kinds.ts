@@ -26,10 +26,25 @@ export const registryStepKinds: readonly KindPage[] = [
   {
     kind: 'registry.close',
     title: 'Make the registry read-only on one host',
-    when: 'Before garbage is collected (`runbook collect`).',
+    when: 'Before garbage is collected (`runbook collect`), and before the last copy to a new storage.',
     does: 'Takes the host out of the load balancer, restarts its registry in read-only mode, and puts it back.',
-    care: 'Pulls go on. Pushes get 405 until the collection is over; if it is interrupted, `status` says so (RB1051).',
+    care: 'Pulls go on. Pushes get 405 until that work is over; if it is interrupted, `status` says so (RB1051).',
     interrupts: 'all pushes, until the registry takes them again',
+  },
+  {
+    kind: 'registry.move',
+    title: "Copy the registry's files to a new storage",
+    when: '`storage` has changed, and `registry.moveImages` is true: once while clients push, and once more when all members refuse pushes.',
+    does: 'One member copies the files that the new storage lacks: first the layers, then the rest. After the last copy it compares the name and size of every file, and the image of every tag.',
+    care: 'Deletes nothing, and may be repeated. The old storage is only read. A tag that both storages have gets the image that it has in the old one.',
+    printsResult: true,
+  },
+  {
+    kind: 'registry.reopen',
+    title: 'Have a member take pushes into the old storage again',
+    when: 'A move to a new storage has failed or was stopped while pushes were refused, before any member switched.',
+    does: 'Takes the host out of the load balancer, restarts its registry as it was before the move, and puts it back.',
+    care: '`runbook resume` holds pushes again, and copies what has come in since.',
   },
   {
     kind: 'registry.collect',

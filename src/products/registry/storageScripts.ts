@@ -1,5 +1,6 @@
 import { URL_ENCODE } from '../storage/scripts.ts'
 import { loadedCopyPath, registryPaths } from './paths.ts'
+import { folderScript } from './scripts.ts'
 
 /**
  * Shell functions that read a storage, which is a folder or the URL of a bucket. `use` chooses one.
@@ -101,3 +102,28 @@ awk '{ isTag = $1 ~ "/_manifests/tags/[^/]+/current/link$" }
   FILENAME ~ "/new$" && isTag { tags[$1]; if (!($1 in old)) extra++ }
   FILENAME ~ "/due$" { if ($1 in tags) moved++; else missing++ }
   END { printf "files=%d missing=%d moved=%d extra=%d\n", files, missing, moved, extra }' "$work/old" "$work/new" "$work/due"`
+
+/**
+ * Script that copies what the new storage lacks or has otherwise. It deletes nothing, and a file that was cut short is copied again.
+ * Arguments: those of NEW_STORAGE filled up to four, UID, and `layers` or `all`.
+ * `layers` leaves out manifests' links and tags, so that an image that a client deletes meanwhile does not come back.
+ */
+export const copyStorageScript = String.raw`access=rw uid=$5 wanted=.
+[ "$6" = all ] || wanted='^blobs/|/_layers/sha'
+${LIST_DIFFERENCES}
+[ -s "$work/old" ] || fail "$old shows no files: is it mounted?"
+umask 022
+if isBucket "$new"; then
+  cd "$old/$v2" && transfer "$work/due" upload-file
+else
+  (set -- "$new" "$uid"; ${folderScript}) || exit
+  writer="setpriv --reuid=$uid --regid=$uid --clear-groups"
+  $writer mkdir -p "$new/$v2" || exit
+  if isBucket "$old"; then useOld; cd "$new/$v2" && download "$work/due"
+  else cd "$old/$v2" && $writer xargs -r cp --parents -t "$new/$v2" <"$work/due"
+  fi && sync -f "$new"
+fi || exit
+echo "copied $(wc -l <"$work/due") of $(wc -l <"$work/old") files"`
+
+/** Script that sets the read-only mode to $1 in the configuration that a member has, whatever the playbook says by now. */
+export const setModeScript = `sed -i "s/^    readonly: { enabled: [a-z]* }/    readonly: { enabled: $1 }/" ${registryPaths.config}`

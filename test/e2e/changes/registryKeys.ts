@@ -78,6 +78,14 @@ export const registryKeys: {
       true,
       { silent: 'a file system has no redirects; test/unit/products/registry/config.test.ts tries S3' },
     ],
+    'registry.moveImages': [
+      'registry.moveImages',
+      true,
+      {
+        silent:
+          'it counts when the storage changes; test/unit/products/registry/storageChange.test.ts tries that',
+      },
+    ],
     'registry.mirrorOf.username': mirror,
     'registry.mirrorOf.password': mirror,
     'loadBalancer(haproxy|nginx).registry.name': [

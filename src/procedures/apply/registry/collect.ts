@@ -3,6 +3,7 @@ import { stepDefaults } from '../../../os/steps.ts'
 import { chainSteps } from '../../../plan/dependencies.ts'
 import type { Change, Check, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { RegistrySpec } from '../../../playbook/topology.ts'
+import type { BalancerOps } from '../../../products/balancer/rolling.ts'
 import { buildRegistryConfigFile } from '../../../products/registry/config.ts'
 import { buildRestartFinishedCheck } from '../../../products/registry/desiredState.ts'
 import { registryMemberQuery } from '../../../products/registry/facts.ts'
@@ -27,7 +28,7 @@ const section = 'Garbage collection'
 /** Timeout for garbage collection, which takes hours in a large object store. */
 const LIMIT_SECONDS = 12 * 3600
 /** An undo action that does nothing. It is for the steps that a rollback skips: deleting garbage and re-enabling pushes. */
-const NO_UNDO: Change = { run: [], goal: [], withinSeconds: 0 }
+export const NO_UNDO: Change = { run: [], goal: [], withinSeconds: 0 }
 
 /**
  * Plans the registry's garbage collection. All registry hosts are read-only while it runs, because the collector would delete the
@@ -59,34 +60,43 @@ export function buildReenablePushesSteps(
   return chainSteps(after, steps)
 }
 
-function buildModeCheck(spec: RegistrySpec, host: HostName, readOnly: boolean): Check {
+export function buildModeCheck(spec: RegistrySpec, host: HostName, readOnly: boolean): Check {
   return { ...registryMemberQuery(spec, host), is: { loaded: true, readOnly, serves: true } }
 }
 
+/** Builds the restart of a member in or out of read-only mode. `configure` puts the mode into its configuration. */
+export function buildModeRestart(
+  spec: RegistrySpec,
+  host: HostName,
+  isReadOnly: boolean,
+  balancers: BalancerOps,
+  configure: Pick<Change, 'run' | 'goal'>,
+): Change {
+  const readyCheck = buildModeCheck(spec, host, isReadOnly)
+  return {
+    run: withHostDrained(balancers, [...configure.run, ...buildRestartAndWaitOps(readyCheck)]),
+    goal: [...configure.goal, readyCheck, buildRestartFinishedCheck(host)],
+    withinSeconds: 30,
+  }
+}
+
+/** @param ownRestart takes the place of a restart with the playbook's configuration */
 export function refusePushesStep(
   context: Context,
   spec: RegistrySpec,
   host: HostName,
   needs: readonly StepId[],
+  ownRestart?: (isReadOnly: boolean) => Change,
 ): Step {
   const { topology, facts } = context
   const order = listRegistryHostsInRestartOrder(topology, spec, facts)
   const restart = (isReadOnly: boolean): Change => {
+    if (ownRestart) return ownRestart(isReadOnly)
     const { path, mode, content } = buildRegistryConfigFile(topology, spec, isReadOnly)
-    const balancers = balancerOpsFor(topology, spec, facts, order, host)
-    const readyCheck = buildModeCheck(spec, host, isReadOnly)
-    return {
-      run: withHostDrained(balancers, [
-        { write: path, content, mode },
-        ...buildRestartAndWaitOps(readyCheck),
-      ]),
-      goal: [
-        buildFileContentCheck({ path, mode }, content, host),
-        readyCheck,
-        buildRestartFinishedCheck(host),
-      ],
-      withinSeconds: 30,
-    }
+    return buildModeRestart(spec, host, isReadOnly, balancerOpsFor(topology, spec, facts, order, host), {
+      run: [{ write: path, content, mode }],
+      goal: [buildFileContentCheck({ path, mode }, content, host)],
+    })
   }
   const isOut = order.some(member => member.host === host && member.state === 'out')
   const otherMemberChecks = isOut ? [] : buildOtherMemberServingChecks(topology, spec, facts, order, host)

@@ -12,6 +12,7 @@ import { listRegistryHostsInRestartOrder } from '../../../products/registry/roll
 import { pullScript, registryScriptOp } from '../../../products/registry/scripts.ts'
 import { readStorageChange } from '../../../products/registry/storageChange.ts'
 import { buildInstallOp, buildMemberStep } from './member.ts'
+import { buildMovedChecks, findMove, planMove } from './move.ts'
 import { pruneMembers } from './remove.ts'
 import { buildSwitchChecks } from './storageGuard.ts'
 
@@ -29,17 +30,23 @@ export const convergeRegistry: StepPlanner = context => {
     ),
   ]
   const order = listRegistryHostsInRestartOrder(topology, registry, facts)
-  const switchChecks = buildSwitchChecks(topology, readStorageChange(registry, facts, order))
+  const preparedIds = prepared.map(step => step.id)
+  const move = findMove(topology, registry, facts, order)
+  const moving = move ? planMove(context, registry, order, move, preparedIds) : []
   const first = order.find(({ state }) => state !== 'done')?.host
   const restarts = order.map(({ host }, i) => {
     const step = buildMemberStep(context, registry, { host, previous: order[i - 1]?.host, order })
-    return host === first ? { ...step, requires: [...step.requires, ...switchChecks] } : step
+    if (host !== first) return step
+    // The step drains the other members, so a second attempt must not ask that they are in service. The holds have checked that.
+    if (move) return { ...step, requires: buildMovedChecks(registry, move, host) }
+    const switchChecks = buildSwitchChecks(topology, readStorageChange(registry, facts, order))
+    return { ...step, requires: [...step.requires, ...switchChecks] }
   })
-  const preparedIds = prepared.map(step => step.id)
   const lastRestartId = restarts.slice(-1).map(step => step.id)
   return [
     ...prepared,
-    ...chainSteps(preparedIds, restarts),
+    ...moving,
+    ...chainSteps([...preparedIds, ...moving.map(step => step.id)], restarts),
     ...pruneMembers({ ...context, after: lastRestartId }),
   ]
 }

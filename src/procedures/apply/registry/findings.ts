@@ -15,6 +15,7 @@ import {
 } from '../../../products/registry/rollout.ts'
 import { runningQuery } from '../../../products/registry/running.ts'
 import { RESTART_SECONDS } from './member.ts'
+import { findMove } from './move.ts'
 import { findImagesLeftBehind } from './storageGuard.ts'
 
 export function listRegistryFindings(topology: Topology, facts: Facts): readonly Finding[] {
@@ -47,7 +48,7 @@ function reportReadOnlyRegistry(spec: RegistrySpec, facts: Facts, host: HostName
       path: ['registry'],
       host,
       message: `the registry on ${host} is read-only and refuses every push`,
-      help: "run 'runbook apply' to make the registry accept pushes again. If a garbage collection is still running, wait for it to finish instead",
+      help: "run 'runbook apply' to make the registry accept pushes again. If a garbage collection or a move of the images is still running, wait for it to finish instead",
     },
   ]
 }
@@ -119,7 +120,7 @@ function describeInterruptions(
     messages.push(
       `the secret changes: all clients are switched ${when}; pushes under way are refused once, for up to ${duration}, and pulls go on`,
     )
-  if (incompatible.some(member => member.oldStorage !== undefined))
+  if (incompatible.some(member => member.oldStorage !== undefined) && !findMove(topology, spec, facts, order))
     messages.push(
       `the storage changes: all clients are switched ${when}; images pushed until then stay in the old storage`,
     )

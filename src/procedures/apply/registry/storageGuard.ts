@@ -14,6 +14,7 @@ import {
   type StorageChange,
 } from '../../../products/registry/storageChange.ts'
 import { buildHostSeesMarkerFilesCheck } from '../../../products/storage/facts.ts'
+import { findMove, findMoveObstacle, type Move } from './move.ts'
 
 /** Builds the checks that must pass before the first member switches to a new storage. Empty if the playbook accepts the loss. */
 export function buildSwitchChecks(
@@ -31,6 +32,8 @@ export function findImagesLeftBehind(
   facts: Facts,
   order: readonly MemberState[],
 ): readonly Finding[] {
+  const move = findMove(topology, spec, facts, order)
+  if (move) return checkMove(move, facts)
   const { sources, hasSwitched } = readStorageChange(spec, facts, order)
   const target = getNewStorage(topology)
   return sources.flatMap(({ host, oldStorage = '' }) => {
@@ -45,8 +48,30 @@ export function findImagesLeftBehind(
     const newStorage = planNfsMount(topology, host)?.source ?? getDesiredStorageLocation(topology, spec)
     const seen = isOldEmpty ? 'the old storage shows no files to compare' : describeComparison(answer)
     const message = `${host} serves images from ${oldStorage}, and the playbook names ${newStorage}: ${seen}`
-    const help =
-      "copy all files to the new storage while no client pushes, or put the previous 'storage' setting back. To switch without them, accept RB1057 ('runbook explain accept' shows how)"
-    return [{ ...createFinding('RB1057', ['storage'], message, help), host }]
+    const obstacle = findMoveObstacle(topology, spec, facts, order)
+    const advice =
+      obstacle === undefined
+        ? "write 'moveImages: true' under 'registry', and apply brings the images along"
+        : `'registry.moveImages' cannot bring the images along: ${obstacle}. You can also copy all files yourself while no client pushes`
+    const help = `${advice}. Or put the previous 'storage' setting back. To switch without the images, accept RB1057 ('runbook explain accept' shows how)`
+    return [createFinding('RB1057', ['storage'], message, help, host)]
   })
+}
+
+function checkMove({ host, target }: Move, facts: Facts): readonly Finding[] {
+  const answer = lookUpAnswer(comparisonQuery(target, host), facts)
+  // An export may be unreadable only because the plan has yet to install the NFS client.
+  if (answer?.unreadable !== undefined && target.kind !== 'nfs') {
+    const message = `${host} cannot move the images: ${answer.unreadable}`
+    const help = `check the address, the keys and the network path from ${host}. A bucket needs curl 7.87 or later, and the right to list it`
+    return [createFinding('RB1057', ['storage'], message, help, host)]
+  }
+  const extra = answer?.unreadable === undefined ? (answer?.extra ?? 0) : 0
+  const messages = [
+    'the images move: every push is refused from the last copy until the switch, and none that was acknowledged stays behind',
+    ...(extra > 0
+      ? [`the new storage has tags that the old one lacks (${extra}): clients will see them after the switch`]
+      : []),
+  ]
+  return messages.map(message => createFinding('RB1058', ['storage'], message))
 }

@@ -36,6 +36,8 @@ interface WriteOptions {
   /** What it signs uploads with. */
   readonly secret?: string
   readonly isReadOnly?: boolean
+  /** Default: the folder `images`. */
+  readonly storage?: Topology['storage']
   /** What differs from the playbook. */
   readonly change?: (spec: RegistrySpec) => RegistrySpec
 }
@@ -68,7 +70,8 @@ export class Members {
   /** Writes its files. */
   async write(host: string, options: WriteOptions = {}): Promise<void> {
     const { secret = 'shared by all', isReadOnly = false, change = same } = options
-    const { topology, spec: usual } = playbookOn(this.images)
+    const { topology: onFolder, spec: usual } = playbookOn(this.images)
+    const topology = { ...onFolder, storage: options.storage ?? onFolder.storage }
     const spec = change(usual)
     if (spec.certificates === undefined) this.plain.add(host)
     if (!this.ports.has(host)) this.ports.set(host, await freePort())
@@ -238,7 +241,7 @@ export function digestOf(blob: Buffer | string): string {
 }
 
 /** A value with this text for every secret. */
-function resolveValue(value: Value, secret: string): string {
+export function resolveValue(value: Value, secret: string): string {
   if (typeof value === 'string') return value
   if ('join' in value) return value.join.map(one => resolveValue(one, secret)).join('')
   return 'json' in value ? JSON.stringify(resolveValue(value.json, secret)) : secret

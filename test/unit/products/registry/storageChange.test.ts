@@ -1,13 +1,20 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../../src/compile/compile.ts'
-import { resolveFolderStore } from '../../../../src/models/state/registry.ts'
+import {
+  getFilesLoadedByRegistry,
+  resolveFolderStore,
+  resolveStorageName,
+} from '../../../../src/models/state/registry.ts'
 import { getSimulatedStore, setSimulatedStore } from '../../../../src/models/state/storage.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
-import type { Topology } from '../../../../src/playbook/topology.ts'
+import { exit } from '../../../../src/os/exit.ts'
+import type { RegistrySpec, Topology } from '../../../../src/playbook/topology.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { registryPaths } from '../../../../src/products/registry/paths.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
-import type { Simulation } from '../../../../src/twin/simulation.ts'
+import { rehearse } from '../../../../src/twin/rehearse.ts'
+import type { CommandModel, Simulation } from '../../../../src/twin/simulation.ts'
+import { createFaultSampler } from '../../../../src/workflow/plans/rehearsal.ts'
 import { example, look, planOf, stageOf } from '../dtr/onTwin.ts'
 import { apply } from './applied.ts'
 
@@ -74,5 +81,106 @@ describe('a storage that was copied by hand', () => {
     addFiles(stage.simulation, old, { 'team/app:3': 'sha256:3' })
     const { simulation } = await simulateRun(plan, stage, {})
     expect(resolveFolderStore(simulation, 'r1', registryPaths.shared)).toBe(old)
+  })
+})
+
+describe('a move of the images', () => {
+  const registry: RegistrySpec = { ...(topology.registry as RegistrySpec), moveImages: true }
+  const keys = { accessKey: { secret: 'env:KEY' }, secretKey: { secret: 'env:SECRET' } }
+  const bucket = { bucket: 'images', region: 'us-east-1', rootDirectory: '', ...keys }
+  const onBucket: Topology = {
+    ...topology,
+    registry,
+    storage: { kind: 's3', ...bucket, secure: true, skipVerify: false, v4auth: true },
+  }
+  const BUCKET = 'https://s3.us-east-1.amazonaws.com/images'
+
+  const listWritableStores = (simulation: Simulation): readonly string[] =>
+    registry.hosts.flatMap(host => {
+      const config = getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config]
+      return config?.includes('readonly: { enabled: false }')
+        ? [resolveStorageName(simulation, host, config)]
+        : []
+    })
+
+  /** Plans the move. Before every command, a client pushes to each member that takes pushes. */
+  async function planWhilePushing(breakCommand: CommandModel = () => undefined) {
+    const stage = stageOf(onBucket, structuredClone(filled))
+    const plan = planOf(onBucket, await look(onBucket, stage))
+    const pushed: Record<string, string> = { ...images }
+    const push: CommandModel = (_line, _host, simulation) => {
+      for (const store of listWritableStores(simulation)) {
+        const image = { [`team/new:${Object.keys(pushed).length}`]: 'sha256:9' }
+        addFiles(simulation, store, image)
+        Object.assign(pushed, image)
+      }
+      return undefined
+    }
+    return { plan, pushed, quiet: stage, stage: { ...stage, models: [push, breakCommand, ...stage.models] } }
+  }
+
+  it('is named by the refusal', async () => {
+    const unasked = { ...onBucket, registry: topology.registry as RegistrySpec }
+    const findings = collectFindings(unasked, products, await look(unasked, stageOf(unasked, filled)))
+    expect(findings.find(({ code }) => code === 'RB1057')?.help).toContain("write 'moveImages: true'")
+    expect(await listRefusals(onBucket, filled)).toEqual([])
+  })
+
+  it('takes every push to a bucket and back', async () => {
+    const { plan, stage, pushed } = await planWhilePushing()
+    const { simulation, run, leaks } = await simulateRun(plan, stage, {})
+    expect([run.outcome, leaks, listWritableStores(simulation)]).toEqual([
+      'done',
+      [],
+      [BUCKET, BUCKET, BUCKET],
+    ])
+    expect(getSimulatedStore(simulation, BUCKET).files).toMatchObject(pushed)
+    expect((await apply(onBucket, simulation)).did).toEqual([])
+    const back = await apply({ ...topology, registry }, simulation)
+    expect([back.failures, listWritableStores(back.simulation)]).toEqual([[], [old, old, old]])
+    expect(getSimulatedStore(back.simulation, old).files).toMatchObject(pushed)
+  })
+
+  it.each([
+    ['fails', exit(1, '', 'curl: (7) Failed to connect\n')],
+    ['leaves files out', exit(0)],
+  ])(
+    'takes pushes into the old storage again if the last copy %s, and loses none on resume',
+    async (_, result) => {
+      let failuresLeft = 0
+      const { plan, stage, pushed } = await planWhilePushing(({ argv }) =>
+        argv[3] === 'runbook-registry-copy' && argv.at(-1) === 'all' && failuresLeft-- > 0
+          ? result
+          : undefined,
+      )
+      failuresLeft = Infinity
+      const failed = await simulateRun(plan, stage, {})
+      expect([failed.run.outcome, listWritableStores(failed.simulation)]).toEqual(['failed', [old, old, old]])
+      for (const tag of Object.keys(pushed).filter(name => !(name in images)))
+        Reflect.deleteProperty(pushed, tag)
+      failuresLeft = 2
+      const resumed = await simulateRun(plan, stage, {}, { kind: 'exit-1', at: Infinity })
+      expect([resumed.run.outcome, resumed.events.some(({ kind }) => kind === 'steps-reopened')]).toEqual([
+        'done',
+        true,
+      ])
+      expect(getSimulatedStore(resumed.simulation, BUCKET).files).toMatchObject(pushed)
+    },
+  )
+
+  it('is refused while a member cannot be made to hold pushes', async () => {
+    const fewer = { ...onBucket, registry: { ...registry, hosts: ['r1', 'r2'] } }
+    expect(await listRefusals(fewer, filled)).toEqual([expect.stringMatching(/^RB1057/)])
+  })
+
+  it('survives kills and lost answers', async () => {
+    const { plan, quiet } = await planWhilePushing()
+    const { cases, stuck, diverged } = await rehearse(
+      plan,
+      quiet,
+      createFaultSampler(Number(process.env['RUNS'] ?? 25), 1),
+    )
+    expect(cases).toBeGreaterThan(20)
+    expect([stuck, diverged]).toEqual([[], []])
   })
 })
