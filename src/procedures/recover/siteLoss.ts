@@ -1,4 +1,5 @@
 import type { StepPlanner } from '../../compile/product.ts'
+import { reportsNoSwarm } from '../../diagnosis/hosts.ts'
 import { assessDtr, needsNewManagerCluster } from '../../diagnosis/lostMembers.ts'
 import { type RecoveryContext, isSiteLost } from '../../diagnosis/recoveryContext.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
@@ -52,7 +53,10 @@ function planDtrRecovery(lostHosts: readonly HostName[]): StepPlanner {
   return context => {
     const recovery = { topology: context.topology, facts: context.facts, lost: lostHosts }
     if (context.facts.size === 0 || mayDtrHaveLostQuorum(recovery)) return planDtrRepair(lostHosts)(context)
-    const topology = withoutLostHosts(context.topology, lostHosts)
+    // A rebuilt host can take a replica only once `apply` has made it a node again.
+    const replicaHosts = context.topology.dtr?.replicas.map(({ host }) => host) ?? []
+    const rebuilt = replicaHosts.filter(host => reportsNoSwarm(context.facts, host))
+    const topology = withoutLostHosts(context.topology, [...lostHosts, ...rebuilt])
     // No replica becomes healthy without its storage, which another recipe repairs.
     const kinds = dtrMembershipKinds.filter(kind => kind !== 'dtr.whole' || !isDtrStorageFailing(recovery))
     return asDtrTopology(topology) ? filterStepsByKind(convergeDtr({ ...context, topology }), kinds) : []

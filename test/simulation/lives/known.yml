@@ -480,3 +480,6 @@ keepalived's files are removed from a balancer that has lost its configuration:
 the loss of a site waits for no healthy replica while the storage is down:
   - 'dtr-ha: power-off m1; power-off m2; power-off d1; power-off lb1; storage-down; follow-advice'
   - recover dc-loss docker.refound
+the loss of a site joins no replica on a host that is no node yet:
+  - 'dtr-ha: power-off m1; power-off d1; replace-disk d2; follow-advice'
+  - recover dc-loss 0 dtr.join@d2; never status next:apply next:recover:dc-loss
