@@ -17,6 +17,7 @@ import {
   type SimulatedNode,
   type SimulatedSwarm,
   getSwarms,
+  seesLeader,
 } from '../state/docker.ts'
 import { daemonError } from './errors.ts'
 
@@ -67,7 +68,7 @@ export function simulateSwarmInfo(simulation: Simulation, host: string): object 
     RemoteManagers: managers,
   }
   if (ownNode.node.role === 'worker') return info
-  if (!hasQuorum(simulation, swarm))
+  if (!seesLeader(simulation, swarm, host))
     return { ...info, Error: NO_LEADER, ...(startedAlone && { LocalNodeState: 'pending' }) }
   return {
     ...info,
@@ -135,7 +136,7 @@ function rejectUnlessActiveManager(host: string, simulation: Simulation): Exit |
     return daemonError(
       "This node is not a swarm manager. Worker nodes can't be used to view or modify cluster state. Please run this command on a manager node or promote the current node to a manager.",
     )
-  return hasQuorum(simulation, membership.swarm) ? undefined : daemonError(NO_LEADER)
+  return seesLeader(simulation, membership.swarm, host) ? undefined : daemonError(NO_LEADER)
 }
 
 export function simulateSwarmNodeAddressListing(manager: string, simulation: Simulation): Exit {

@@ -183,6 +183,11 @@ export function hasQuorum(simulation: Simulation, swarm: SimulatedSwarm): boolea
   return managers.filter(node => isNodeUp(simulation, node)).length > managers.length / 2
 }
 
+/** True if the swarm has a quorum, and the host is not cut off from it. */
+export function seesLeader(simulation: Simulation, swarm: SimulatedSwarm, host: string): boolean {
+  return hasQuorum(simulation, swarm) && simulation.hosts[host]?.state['cutOff'] !== true
+}
+
 /** Creates a swarm with the host as its only manager and returns the swarm id. */
 export function startSwarm(simulation: Simulation, host: string, addr: string): string {
   const { hostname } = getOsState(simulation, host)

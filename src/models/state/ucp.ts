@@ -3,11 +3,11 @@ import {
   listContainersOnHost,
   isEngineUp,
   getEngineVersion,
-  hasQuorum,
   readEngineState,
   findSwarmOfHost,
   findNodeOfHost,
   type SimulatedSwarm,
+  seesLeader,
 } from './docker.ts'
 import { isEngineTooNewForUcp } from './ucpReleases.ts'
 
@@ -74,7 +74,8 @@ export function findControllerOnHost(
   const responds = hasStarted && !isEngineTooNewForUcp(ucp.version, getEngineVersion(simulation, host))
   return {
     ucp,
-    healthy: responds && hasQuorum(simulation, swarm.swarm) && (isInFormerSwarm || ucp.stale === undefined),
+    healthy:
+      responds && seesLeader(simulation, swarm.swarm, host) && (isInFormerSwarm || ucp.stale === undefined),
   }
 }
 

@@ -120,3 +120,15 @@ it('ends with durations as in the table, the meaning of T0, and one path', async
   expect(printed).toMatch(/T0 fault, T1 first failed try/)
   expect(printed).toMatch(/\nreport: drills\/[^/]+\/report\.html\n[^/]*$/)
 })
+
+it('counts a manager that is cut off from the others as down', async () => {
+  const cutOff = stopManager.replace(
+    'stop-engine, on: { host: m3 }',
+    'partition, on: { host: m3 }, from: { hosts: [m1, m2] }',
+  )
+  const { events } = await rehearse(writeDrill(guardQuorum('swarm'), cutOff))
+  expect(events.at(-1)).toMatchObject({
+    outcome: 'aborted',
+    detail: 'fewer than 3 of swarm raft are up for 5 s',
+  })
+})
