@@ -306,7 +306,9 @@ function describeConstraintError(error: SchemaProblem, invalidValue: InvalidValu
   }
 }
 
-function describeFormat({ schema, exampleHint }: InvalidValue): string {
+function describeFormat({ schema, value, exampleHint }: InvalidValue): string {
+  if (value === 0 && schema?.pattern?.includes('[smhd]') === true)
+    return "a duration needs a unit: write '0s'"
   return `${firstSentence(schema?.description ?? '')}${exampleHint}`.trim()
 }
 

@@ -26,9 +26,10 @@ export function renderRecipeList(
   return [
     `${paint.bold(name)}: ${fits.length === 0 ? 'the hosts point to no recipe' : `the hosts point to ${fits.join(', ')}`}`,
     '',
-    ...recipes.map(recipe => {
-      const line = `${fits.includes(recipe.name) ? '->' : '  '} ${recipe.name.padEnd(longest)}  ${recipe.title}`
-      return fits.includes(recipe.name) ? paint.yellow(line) : line
+    ...recipes.flatMap(recipe => {
+      const text = `${fits.includes(recipe.name) ? '->' : '  '} ${recipe.name.padEnd(longest)}  ${recipe.title}`
+      const lines = wrapText(text, paint.columns, ' '.repeat(longest + 5))
+      return fits.includes(recipe.name) ? lines.map(line => paint.yellow(line)) : lines
     }),
     ...recipes
       .filter(recipe => fits.includes(recipe.name))

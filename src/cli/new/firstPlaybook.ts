@@ -160,12 +160,14 @@ function askDomain(ask: Ask): Promise<string> {
 async function askStorage(replicas: Hosts, ask: Ask, options?: string): Promise<string> {
   const example = `nfs://${EXAMPLE_NETWORK}40/export/images`
   const isShared = Object.keys(replicas).length > 1
-  const url = await ask('nfs', {
+  const toUrl = (answer: string): string => answer.replace(/^([^\s/:]+|\[[\da-f:]+\]):\/(?!\/)/i, 'nfs://$1/')
+  const typed = await ask('nfs', {
     text: 'NFS export for the images',
     fallback: isShared ? example : 'none',
-    expected: 'nfs://HOST/PATH',
-    accepts: answer => /^nfs:\/\/[^\s/]+\/\S*$/.test(answer) || (!isShared && answer === 'none'),
+    expected: 'HOST:/PATH or nfs://HOST/PATH',
+    accepts: answer => /^nfs:\/\/[^\s/]+\/\S*$/.test(toUrl(answer)) || (!isShared && answer === 'none'),
   })
+  const url = toUrl(typed)
   if (url === 'none') return formatSection('storage', { kind: 'local' })
   return formatSection(
     'storage',

@@ -23,7 +23,7 @@ import {
 } from '../../drills/folder.ts'
 import { runDrillWithLocks } from '../../drills/live.ts'
 import { loadValidDrill, type ValidDrill } from '../../drills/load.ts'
-import { openDrillDisplay } from '../../drills/report/display.ts'
+import { openDrillDisplay, wrapForTerminal } from '../../drills/report/display.ts'
 import { renderSavedDrill, writeDrillReports } from '../../drills/reports.ts'
 import { rehearseDrill } from '../../drills/runSegment.ts'
 import { runTabletopDrill } from '../../drills/tabletop.ts'
@@ -254,7 +254,7 @@ async function executeDrill(
   io.out(
     args.json === true
       ? renderSavedDrill(readSavedDrill(dirname(drillFolder.folder), drillFolder.id), 'json')
-      : reports.summary,
+      : wrapForTerminal(reports.summary, io),
   )
   if (outcome !== 'stopped') io.err(`report: ${reports.location}\n`)
   if (drill.mode !== 'rehearse' && drill.mode !== 'tabletop')
@@ -318,9 +318,8 @@ async function confirmDrill({ drill, path, playbook }: ValidDrill, io: Io): Prom
       'the drill needs confirmation, but there is no terminal to ask on',
       `${formatCommand({ verb: 'drill run', file: path })} --yes, or --mode rehearse`,
     )
-  io.err(
-    `${drill.title}, on ${playbook.topology.name}, will inject these faults on ${io.simulation ? 'simulated' : 'real'} hosts:\n${faultList}\n${questionCount} questions will be asked\n`,
-  )
+  const warning = `${drill.title}, on ${playbook.topology.name}, will inject these faults on ${io.simulation ? 'simulated' : 'real'} hosts:\n${faultList}\n${questionCount} questions will be asked\n`
+  io.err(wrapForTerminal(warning, io))
   const answer = (await io.question(`Type ${playbook.topology.name} to begin: `)).trim()
   if (answer !== playbook.topology.name)
     throw new Quit('unanswered', 'the drill was not confirmed; nothing was done')

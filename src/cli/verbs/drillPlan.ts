@@ -3,6 +3,7 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { needsHumanAnswer, buildSimulatedOperatorAnswers } from '../../drills/answers.ts'
 import { loadValidDrill } from '../../drills/load.ts'
+import { wrapForTerminal } from '../../drills/report/display.ts'
 import { buildDrillPlanReport, renderDrillPlan } from '../../drills/report/planText.ts'
 import { rehearseDrill } from '../../drills/runSegment.ts'
 import type { Drill } from '../../plan/drill.ts'
@@ -30,7 +31,11 @@ export async function drillPlan(
     savePhasePlan: (phase, { plan }) => void plans.set(phase, plan),
   })
   const report = buildDrillPlanReport(loaded.drill, events, plans)
-  io.out(args.json ? `${JSON.stringify(report, null, 1)}\n` : renderDrillPlan(report, io.outPaint))
+  io.out(
+    args.json
+      ? `${JSON.stringify(report, null, 1)}\n`
+      : wrapForTerminal(renderDrillPlan(report, io.outPaint), io),
+  )
   if (report.stopped !== undefined) return exits.refused
   const manualPhases = loaded.drill.phases.filter(phase => needsHumanAnswer(phase, loaded.drill.mode))
   const answers = manualPhases.length === 0 || io.interactive ? '' : ' --answers FILE'

@@ -161,7 +161,7 @@ export function drillHistory(
       formatWithTrend(figures => getRtoSeconds(figures, 'pull')),
       formatWithTrend(figures => getRtoSeconds(figures, 'push')),
       formatWithTrend(figures => figures.workSeconds),
-      String(countLostWrites(report.figures)),
+      describeLostWrites(report.figures),
     ]
   })
   const head = ['drill', 'mode', 'outcome', 'objectives', 'pull', 'push', 'work', 'lost']
@@ -169,9 +169,17 @@ export function drillHistory(
   return exits.ok
 }
 
-function describeObjectives({ outcome, passed }: DrillReport): string {
+function describeObjectives({ outcome, passed, objectives }: DrillReport): string {
   if (outcome === 'not ended') return 'open'
-  return passed === null ? 'unknown' : passed ? 'passed' : 'MISSED'
+  if (objectives.some(({ met }) => met === false)) return 'MISSED'
+  return passed === true ? 'passed' : 'unknown'
+}
+
+function describeLostWrites(figures: DrillMetrics): string {
+  const { losses } = figures
+  const count = countLostWrites(figures)
+  if (losses.length > 0 && losses.every(({ unknown }) => unknown === 0)) return String(count)
+  return count === 0 ? 'unknown' : `at least ${count}`
 }
 
 function formatTrend(now: number | null, before: number | null | undefined): string {

@@ -43,6 +43,9 @@ export async function sandboxUp(
       io.err(`${found} exists, and keeps its hosts and its ${settings.playbook}; delete it to start anew\n`)
     writeState(found, 'settings', { ...settings, isUp: true })
   }
+  const sandbox = openSandbox(io)
+  const copy = relative(io.cwd, join(sandbox.folder, sandbox.settings.playbook))
+  io.err(`the sandbox reads only its own copy of the playbook: edit ${copy}, not the original\n`)
   return sandboxStatus({ isBare: args.bare && settings === undefined }, io)
 }
 

@@ -1,8 +1,10 @@
+import { stripVTControlCharacters } from 'node:util'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { Drill } from '../../plan/drill.ts'
 import { escapeToOneLine } from '../../plan/visible.ts'
 import type { Event } from '../../run/event.ts'
 import { asciiGlyphs, type ProgressRow, renderProgressFrame, unicodeGlyphs } from '../../views/frame.ts'
+import { wrapText } from '../../views/layout.ts'
 import { createScreen } from '../../views/screen.ts'
 import { formatQuorumMemberCounts } from '../engine/context.ts'
 import { createDrillLogger } from './lines.ts'
@@ -17,6 +19,17 @@ export interface DrillDisplay {
 const REDRAW_MS = 100
 /** Leaves the rest of the screen to the log. */
 const MAX_FRAME_ROWS = 14
+
+/** Wraps the lines that a terminal would break inside a word. In a file or a pipe, each event stays on one line. */
+export function wrapForTerminal(text: string, { terminal }: Pick<Io, 'terminal'>): string {
+  const width = terminal?.stream.columns ?? 0
+  if (width === 0) return text
+  return text.replaceAll(/.+/g, line => {
+    if (stripVTControlCharacters(line).length <= width) return line
+    const margin = /^[\d:]* */.exec(line)?.[0] ?? ''
+    return wrapText(line, width, ' '.repeat(margin.length + 2)).join('\n')
+  })
+}
 
 /** Logs a drill's events. On a terminal, a frame below the log shows the phases, the running steps and what clients see. */
 export function openDrillDisplay(drill: Drill, past: readonly Event[], io: Io): DrillDisplay {
@@ -56,7 +69,7 @@ export function openDrillDisplay(drill: Drill, past: readonly Event[], io: Io): 
     isAsking = true
     return io.question(text, signal).finally(() => (isAsking = false))
   }
-  const log = createDrillLogger(err)
+  const log = createDrillLogger(text => err(wrapForTerminal(text, io)))
   return {
     io: { ...io, err, question },
     show(event) {

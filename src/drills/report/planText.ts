@@ -39,6 +39,8 @@ export interface DrillPlanReport {
   readonly expected: DrillMetrics
   /** The reason why the simulated run did not finish, if it did not. */
   readonly stopped?: string
+  /** The advice that goes with `stopped`. */
+  readonly help?: string
 }
 
 export function buildDrillPlanReport(
@@ -91,8 +93,23 @@ export function buildDrillPlanReport(
     phases,
     ...(noReturn && { noReturn }),
     expected: computeDrillMetrics(events, drill),
-    ...(ended?.outcome !== 'done' && { stopped: ended?.detail ?? 'it did not end' }),
+    ...(ended?.outcome !== 'done' && {
+      stopped: ended?.detail ?? 'it did not end',
+      help: adviseOnStop(drill, events),
+    }),
   }
+}
+
+function adviseOnStop({ phases }: Drill, events: readonly Event[]): string {
+  const failed = filterByKind(events, 'phase-ended').findLast(({ outcome }) => outcome !== 'done')
+  const phase = phases.find(({ id }) => id === failed?.phase)
+  const reason = failed?.detail ?? ''
+  if (phase?.kind === 'detect' && reason.startsWith('nothing was noticed'))
+    return `the fault affected no client and no quorum in that time; write \`by: human\` in the phase '${phase.id}', or drop that phase`
+  const hasPlan = filterByKind(events, 'planned').some(event => event.phase === phase?.id)
+  if (phase && 'undoFaults' in phase && phase.undoFaults && phase.recipe !== 'undo' && !hasPlan)
+    return `the phase '${phase.id}' undoes the faults first; if that leaves nothing to repair, write \`recipe: undo\` there`
+  return `change ${phase ? `the phase '${phase.id}'` : 'the drill'} or the playbook, and plan again; --mode rehearse of \`runbook drill run\` shows each event`
 }
 
 function findPointOfNoReturn(
@@ -200,6 +217,9 @@ export function renderDrillPlan(unescapedReport: DrillPlanReport, paint: Paint):
   if (services.length > 0) lines.push('', `On simulated hosts: ${services.join(', ')}`)
   lines.push(...explainSeveralFaults(report.phases).map(note => paint.yellow(`Note: ${note}`)))
   if (report.stopped !== undefined)
-    lines.push(paint.red(`It does not get to its end there: ${report.stopped}`))
+    lines.push(
+      `${paint.red('error')}: the drill does not reach its end on simulated hosts: ${report.stopped}`,
+      `  = help: ${report.help}`,
+    )
   return `${lines.join('\n')}\n`
 }

@@ -92,7 +92,11 @@ export function listOutages(hosts: SandboxHosts): readonly { id: string; name: s
 
 /** Switches on the storage and boots the machines that have an outage: the named ones, or all. Returns their names. */
 export function repairParts(hosts: SandboxHosts, names: readonly string[]): readonly string[] {
-  const wanted = names.flatMap(name =>
+  // Accept the words of `break` too, as in `repair site ams`.
+  const [first = '', ...rest] = names
+  const isMachine = Object.values(hosts.machines).some(({ name, site }) => first === name || first === site)
+  const hasPart = Object.hasOwn(hostDamage, first) && rest.length > 0 && !isMachine
+  const wanted = (hasPart ? rest : names).flatMap(name =>
     name === 'storage' ? '' : findMachines(hosts, [name]).map(({ id }) => id),
   )
   const outages = listOutages(hosts).filter(({ id }) => names.length === 0 || wanted.includes(id))

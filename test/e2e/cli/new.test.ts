@@ -53,6 +53,11 @@ it.each([
   expect(existsSync(join(folder, 'runbook.yml'))).toBe(false)
 })
 
+it('takes an NFS export in the form that mount has', async () => {
+  expect(await run('new dtr --nfs 192.0.2.9:/export/images')).toBe(0)
+  expect(read('runbook.yml')).toContain('nfs://192.0.2.9/export/images')
+})
+
 it('overwrites no file unless forced', async () => {
   writeFileSync(join(folder, 'runbook.yml'), 'mine')
   await expect(run('new')).rejects.toThrow('is there already')

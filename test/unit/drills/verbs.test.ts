@@ -89,6 +89,20 @@ describe('the verbs of drills', () => {
     expect((JSON.parse(takeOutput()) as { drills: unknown[] }).drills).toHaveLength(1)
   })
 
+  it('list as unknown what a failed drill could not measure', () => {
+    const failed = join(folder, 'failed')
+    const [id = ''] = readdirSync(drillsDir)
+    cpSync(join(drillsDir, id), join(failed, id), { recursive: true })
+    const { at, journal } = readSavedDrill(failed, id)
+    rmSync(at.journal)
+    const rewritten = openJournal(at.journal, undefined)
+    for (const event of journal.events)
+      rewritten.append(event.kind === 'drill-ended' ? { ...event, outcome: 'failed' } : event)
+    rewritten.close()
+    drillHistory({ drillsDir: failed, json: false }, io)
+    expect(takeOutput()).toMatch(/ failed +unknown .* unknown\n$/)
+  })
+
   it('are not resumed where one of another cluster may be meant', async () => {
     const two = join(folder, 'two')
     const [id = ''] = readdirSync(drillsDir)
