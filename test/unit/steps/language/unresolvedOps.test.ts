@@ -29,7 +29,7 @@ describe('a step of a host that was not seen', () => {
       shown({ kind: 'service', name: 'a-${{ machine.release }}', state: 'running', enabled: true }),
     ).toEqual([
       expect.stringContaining(' enable a-${{ machine.release }}'),
-      'systemctl start a-${{ machine.release }}',
+      expect.stringMatching(/runbook-os-start a-\$\{\{ machine\.release \}\}$/),
     ])
   })
 
