@@ -21,11 +21,11 @@ const ANSIBLE_FLAGS: readonly (readonly [spellings: string, help: string])[] = [
     'the playbook says where each secret is, such as env:NAME or age:FILE',
   ],
   ['--syntax-check', '`runbook validate` checks a playbook'],
-  ['--list-tasks --list-hosts', '`runbook plan --offline` lists the steps and their hosts'],
+  ['--list-tasks --list-hosts', '`plan --offline` lists the steps and their hosts'],
   ['--list-tags', "tags stand under 'tags' on the playbook's steps, and --tags selects by them"],
   ['--start-at-task', "`runbook resume` continues a run that stopped, and --only 'STEP' runs one step"],
   ['--forks', 'write --parallel'],
-  ['-v', '`runbook apply --verbose` logs every command and its output'],
+  ['-v', '`apply --verbose` logs every command and its output'],
 ]
 
 export function helpForAnsibleFlag(flag: string): string | undefined {

@@ -4,6 +4,7 @@ export const COMMANDS_WITH_SET = [
   'plan',
   'rehearse',
   'inspect',
+  'graph',
   'apply',
   'recover',
   'reset',

@@ -109,7 +109,7 @@ function adviseOnStop({ phases }: Drill, events: readonly Event[]): string {
   const hasPlan = filterByKind(events, 'planned').some(event => event.phase === phase?.id)
   if (phase && 'undoFaults' in phase && phase.undoFaults && phase.recipe !== 'undo' && !hasPlan)
     return `the phase '${phase.id}' undoes the faults first; if that leaves nothing to repair, write \`recipe: undo\` there`
-  return `change ${phase ? `the phase '${phase.id}'` : 'the drill'} or the playbook, and plan again; --mode rehearse of \`runbook drill run\` shows each event`
+  return `change ${phase ? `the phase '${phase.id}'` : 'the drill'} or the playbook, and plan again; \`drill run --mode rehearse\` shows each event`
 }
 
 function findPointOfNoReturn(

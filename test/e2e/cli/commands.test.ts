@@ -41,7 +41,7 @@ const wrong: readonly (readonly [string, string, RegExp | undefined])[] = [
   ['apply x.yml --become', 'unknown flag --become', /sudo: nopasswd/],
   ['apply x.yml -K', 'unknown flag -K', /sudoPassword/],
   ['apply x.yml --syntax-check', 'unknown flag --syntax-check', /`runbook validate`/],
-  ['apply x.yml --list-tasks', 'unknown flag --list-tasks', /`runbook plan --offline`/],
+  ['apply x.yml --list-tasks', 'unknown flag --list-tasks', /`plan --offline`/],
   ['apply x.yml --start-at-task a', 'unknown flag --start-at-task', /`runbook resume`/],
   ['apply x.yml -l web -t a -vvv', 'unknown flag -v', /--verbose/],
   ['status x.yml -l web', 'status has no flag -l', /it belongs to plan, apply$/],
