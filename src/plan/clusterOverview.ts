@@ -2,7 +2,7 @@ import type { HostName } from './step.ts'
 
 /** The parts of a cluster that a plan's hosts do not show. Stored with plans and drills, and used only for display. */
 export interface ClusterOverview {
-  readonly name: string
+  readonly cluster: string
   /** The declared products, each with its version. */
   readonly software: readonly string[]
   readonly balancer?: {

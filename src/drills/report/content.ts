@@ -37,7 +37,7 @@ export function describeDrillCircumstances(report: DrillReport): string {
   const { startedAt, endedAt, by, overview, mode, tool } = report
   const duration = formatDuration((Date.parse(endedAt) - Date.parse(startedAt)) / 1000)
   const when = startedAt === '' ? '' : ` on ${formatUtcTime(startedAt)} for ${duration}`
-  const cluster = overview ? ` Cluster ${overview.name}, declared as ${overview.software.join(', ')}.` : ''
+  const cluster = overview ? ` Cluster ${overview.cluster}, declared as ${overview.software.join(', ')}.` : ''
   const isSandboxTest =
     report.title.startsWith(SANDBOX_TITLE_PREFIX) && (mode === 'live' || mode === 'isolated')
   const setting = isSandboxTest ? 'practice in a sandbox, on simulated hosts' : modeDescriptions[mode]

@@ -17,7 +17,7 @@ export function buildClusterOverview(topology: Topology): ClusterOverview {
     }))
   const balancerHosts = topology.roles['loadBalancer'] ?? []
   return {
-    name,
+    cluster: name,
     software,
     ...(loadBalancer && { balancer: { kind: loadBalancer.kind, hosts: balancerHosts, frontends } }),
     ...(storage.kind !== 'local' && {
