@@ -29,7 +29,12 @@ export async function requireQuorumsOutlastRollback(
   const playbook = await loadValidPlaybook(origin.playbook, quiet, false, without).catch((error: unknown) => {
     if (!(error instanceof Quit)) throw error
   })
-  if (!playbook) return
+  if (!playbook) {
+    io.err(
+      `warning: ${origin.named} does not load, so runbook cannot tell whether this rollback keeps every quorum\n  = help: it takes a member down; if another may be down, repair the playbook first\n`,
+    )
+    return
+  }
   const { seen, sessions } = await readHosts(playbook, products, 'look', quiet)
   await sessions.closeAll()
   const rollback = {
