@@ -1,5 +1,5 @@
 import type { Io } from '../adapters/terminal/io.ts'
-import { type FlagName, flags } from './flags.ts'
+import { type FlagName, flags, runFlags } from './flags.ts'
 import type { VerbEntry } from './verbEntry.ts'
 import type { MigrateArgs } from './verbs/migrate.ts'
 
@@ -38,12 +38,7 @@ const withAllFlags: VerbEntry = {
     'commands',
     'yes',
     'json',
-    'output',
-    'verbose',
-    'parallel',
-    'runs-dir',
-    'lock-timeout',
-    'despite-freeze',
+    ...runFlags,
     'set',
   ],
   flagOverrides: {
