@@ -130,7 +130,7 @@ export const flags = {
   balancers: stringFlag('The load balancers: addresses, or how many'),
   hosts: stringFlag('The servers for your own steps: addresses, or how many'),
   'virtual-ip': stringFlag('The address that several load balancers share'),
-  nfs: stringFlag('The NFS export that several replicas share: nfs://HOST/PATH'),
+  nfs: stringFlag('The NFS export that several replicas share: HOST:/PATH or nfs://HOST/PATH'),
   domain: stringFlag('The DNS domain of the names that clients use'),
   user: stringFlag('The SSH user; any other than root needs sudo without a password'),
   scenario: stringFlag('The failure that the drill practises, such as dtr-replica-loss'),
