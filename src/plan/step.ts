@@ -246,7 +246,7 @@ export interface Step extends Change {
   /** Checks that the quorum calculation assumes to pass after this step, besides its goal: for example, that a member is down. */
   readonly afterwards?: readonly Check[]
   readonly risk: Risk
-  /** Those whom a user-defined step takes down, such as 'the web servers, one at a time'. */
+  /** The groups that a user-defined step takes down, such as 'the web servers, one at a time'. */
   readonly interrupts?: readonly string[]
   /** True if runbook rated the step irreversible because it deletes data, although the playbook does not say so. */
   readonly inferredRisk?: true

@@ -38,7 +38,7 @@ export interface InheritedContext {
   readonly delegate?: string
   /** The hosts of the Ansible play, if there is an inventory. */
   readonly targets?: readonly string[]
-  /** Those of them that get here, as `serial` divides them. `run_once` tasks run on the first of each batch. */
+  /** The batches into which `serial` divides the hosts that reach this task. `run_once` tasks run on the first of each batch. */
   readonly batches?: readonly (readonly string[])[]
   /** CEL condition that selects the hosts which the Ansible play targets. */
   readonly onHosts: string

@@ -45,7 +45,7 @@ export interface DrillFile {
      */
     what: string
     /**
-     * Who closes it.
+     * The person or team that closes the gap.
      */
     owner: string
     /**

@@ -1534,7 +1534,7 @@ export interface ManagedBalancer {
   registry?: FrontendSpec
 }
 /**
- * Where clients reach one product through the balancer. Short form: its `name` alone.
+ * The balancer's frontend for one product. Short form: its `name` alone.
  */
 export interface FrontendSpec {
   /**
@@ -1551,7 +1551,7 @@ export interface FrontendSpec {
   bind?: string
 }
 /**
- * Where clients reach DTR through the balancer, and who serves them. Short form: its `name` alone.
+ * The balancer's frontend for DTR, and the servers behind it. Short form: its `name` alone.
  */
 export interface DtrFrontendSpec {
   /**

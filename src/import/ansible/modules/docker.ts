@@ -92,7 +92,7 @@ const convertLogin: ModuleConverter = (args, task) => {
 const convertImage: ModuleConverter = (args, task) => {
   args.requireDefaults({ state: 'present', source: 'pull', force_source: false })
   const [name, tag] = [args.requireText('name'), args.text('tag')]
-  // As in Ansible, a tag in the name wins.
+  // A tag in `name` wins over `tag`, as in Ansible.
   const hasTag = task.scope.listTextsOf(name).some(text => /[:@][^/]*$/.test(text))
   const image = tag === undefined || hasTag ? name : `${name}:${tag}`
   return checkedCommandAsUser(task, ['docker', 'pull', image], ['docker', 'image', 'inspect', image])
