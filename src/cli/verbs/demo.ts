@@ -59,9 +59,12 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
     args.keep === undefined
       ? ['nothing is left behind', 'runbook sandbox up && cd sandbox']
       : ['the cluster is kept as a sandbox', `cd ${quote(relative(io.cwd, folder) || '.')}`]
+  // `npm run demo` runs in a checkout, whose command may not be installed yet.
+  const install =
+    io.env.npm_lifecycle_event === 'demo' ? '\n  npm link    # installs the runbook command' : ''
   io.out(`
 ${io.outPaint.bold(`== ${took}; ${where}`)}
-To lose a quorum yourself, and be told the way back:
+To lose a quorum yourself, and be told the way back:${install}
   ${first}
   runbook sandbox break host d2 d3
   ${formatCommand({ verb: 'status', file })}
