@@ -22,14 +22,19 @@ const openName = 'open.lab'
 
 /**
  * Docker's own client on w1, under DTR's name all the time: pushes an image made on the spot and pulls it again by its digest, until the file `end`
- * is there. A push that is refused is tried again, as people do; each pull has one try, and while pushes are refused the last image is pulled.
+ * is there. A push that is refused is tried again, as people do, and meanwhile the last image is pulled. Every pull that fails is
+ * reported, with the result of a second try.
  */
 const CLIENT = `export DOCKER_CONFIG=/tmp/client
 echo '${adminPassword}' | docker login -u admin --password-stdin ${registryName} >/dev/null || exit 1
 rm -f /tmp/end; i=$1 last=
 pull() {
   if said=$(timeout 60 docker pull -q "${registryName}/admin/app@$1" 2>&1); then return 0; fi
-  echo "pull failed: $(date +%T) $said" | tr '\\n' ' '; echo; return 1
+  at=$(date +%T.%3N) again=worked
+  sleep 2
+  timeout 60 docker pull -q "${registryName}/admin/app@$1" >/dev/null 2>&1 || again=failed
+  echo "pull failed at $at, second try $again: $said" | tr '\\n' ' '; echo
+  [ $again = worked ]
 }
 while [ ! -e /tmp/end ]; do
   i=$((i + 1)) image=${registryName}/admin/app:$i
@@ -48,6 +53,12 @@ while [ ! -e /tmp/end ]; do
   docker rmi -f "${registryName}/admin/app@$digest" >/dev/null 2>&1
   last=$digest
 done`
+
+/**
+ * A pull is several connections, so it can straddle a switch: DTR's stand-in restarts its registry to become read-only (502), and
+ * the registry after the balancer's switch does not take the login for the one before (unauthorized).
+ */
+const STRADDLING_PULL = /^pull failed at \S+, second try worked: .*(502 Bad Gateway|unauthorized)/
 
 interface Pushed {
   readonly tag: string
@@ -128,8 +139,8 @@ describe.skipIf(reason !== undefined)('from DTR to the open registry on real hos
     advised = /^next: runbook (.*)$/m.exec(end.err)?.[1] ?? advised
     return end.out
   }
-  /** What a client saw that pushed and pulled all the time while `work` was done. */
-  const meanwhile = async (work: () => Promise<unknown>): Promise<void> => {
+  /** Lets a client push and pull during `work`. No request may fail, except one straddling pull for each switch. */
+  const meanwhile = async (switches: number, work: () => Promise<unknown>): Promise<void> => {
     const from = pushed.length === 0 ? 0 : Math.max(...pushed.map(({ tag }) => Number(tag)))
     const script = `set -- ${String(from)}\n${CLIENT}`
     const lines = await whileClientRuns(lab.host('w1'), script, '/tmp/end', work)
@@ -148,7 +159,8 @@ describe.skipIf(reason !== undefined)('from DTR to the open registry on real hos
       .map(({ tag, tries }) => `${tag} (${String(tries)} times)`)
     console.info(`  pushes refused for a while: ${refused.join(', ') || 'none'}`)
     expect(fine.length).toBeGreaterThan(3)
-    expect(failed).toEqual([])
+    expect(failed.filter(line => !STRADDLING_PULL.test(line))).toEqual([])
+    expect(failed.length).toBeLessThanOrEqual(switches)
   }
   /** Every image that was ever pushed comes through the balancer, by tag and by digest. */
   const nothingIsLost = async (where: string): Promise<void> => {
@@ -208,7 +220,7 @@ done`)
   })
 
   test('images are copied while a client pushes, and once more for the rest', async () => {
-    await meanwhile(async () => {
+    await meanwhile(0, async () => {
       const first = await done('migrate', 'lab.yml', '--to', 'open/open.yml', '--yes')
       console.info(first)
       expect(first).toContain('what does not come along')
@@ -228,7 +240,7 @@ done`)
 
   test('clients go over while they push, and no image is lost', async () => {
     expect(advised).toMatch(/ --cutover$/)
-    await meanwhile(async () => {
+    await meanwhile(2, async () => {
       console.info(await done(...advised.split(' '), '--yes'))
     })
     const config = await lab.host('lb1').exec('cat /etc/haproxy/haproxy.cfg')
@@ -256,7 +268,7 @@ done`)
   })
 
   test('clients go back, with what was pushed since', async () => {
-    await meanwhile(async () => {
+    await meanwhile(1, async () => {
       console.info(await done('migrate', 'lab.yml', '--to', 'open/open.yml', '--back', '--yes'))
     })
     await nothingIsLost('back in DTR')
