@@ -126,7 +126,7 @@ export const dtrStepKinds: readonly KindPage[] = [
     when: '`runbook migrate FILE --to NEW --cutover`, before the last images are copied.',
     does: 'Makes DTR refuse pushes by turning on its setting `readOnlyRegistry`. Pulls keep working.',
     care: 'Pushes are refused until clients are routed to the new registry. If a later step fails, DTR takes pushes again at once.',
-    interrupts: 'all pushes, until clients are switched to the new registry',
+    interrupts: 'all pushes, until clients are switched to the new registry; a pull under way may fail once',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/external-storage/storage-backend-migration.md',
     ],
