@@ -1,0 +1,105 @@
+// Reads YAML as Docker's client does: with go-yaml 2 up to Docker 27, and with go-yaml 3 since.
+import { type Alias, isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument, visit } from 'yaml'
+import { isMapping, type Path, refuse } from './refusal.ts'
+
+export interface ParsedYaml {
+  readonly value: { readonly [key: string]: unknown }
+  /** Finds a key, or the nearest key above it that the file has. */
+  findKey(path: Path): KeyPlace
+}
+
+/** The line of a key, and the offsets of its value. Behind an alias, they are those of the anchor's value. */
+interface KeyPlace {
+  readonly line: number
+  readonly start: number
+  readonly end: number
+}
+
+/** Limits against aliases that multiply or contain themselves. */
+const MAX_VALUES = 200_000
+const MAX_DEPTH = 100
+
+export function parseComposeYaml(text: string, client: number): ParsedYaml {
+  const lineCounter = new LineCounter()
+  const options = { schema: 'failsafe', uniqueKeys: false, prettyErrors: false, lineCounter } as const
+  const document = parseDocument(text, { ...options, logLevel: 'error' })
+  const lineOf = (node: unknown): number => lineCounter.linePos(getRange(node)[0] ?? 0).line
+  const error = document.errors.find(({ code }) => code !== 'MULTIPLE_DOCS')
+  if (error !== undefined) refuse(`yaml: ${error.message}`, lineCounter.linePos(error.pos[0]).line)
+
+  const [anchors, targets] = [new Map<string, unknown>(), new Map<Alias, unknown>()]
+  visit(document, {
+    Node(_, node) {
+      if (isAlias(node)) targets.set(node, anchors.get(node.source))
+      else if (node.anchor !== undefined) anchors.set(node.anchor, node)
+    },
+  })
+
+  const places = new Map<string, KeyPlace>()
+  let count = 0
+  function convert(node: unknown, path: Path, depth: number): unknown {
+    if (++count > MAX_VALUES || depth > MAX_DEPTH)
+      refuse('yaml: document contains excessive aliasing', lineOf(node))
+    if (isAlias(node)) {
+      const target =
+        targets.get(node) ?? refuse(`yaml: unknown anchor '${node.source}' referenced`, lineOf(node))
+      return convert(target, path, depth + 1)
+    }
+    const convertChild = (child: unknown, key: string | number, place = child): unknown => {
+      const [start = 0, end = 0] = getRange(isAlias(child) ? targets.get(child) : child)
+      places.set([...path, key].join('\n'), { line: lineOf(place), start, end })
+      return convert(child, [...path, key], depth + 1)
+    }
+    if (isSeq(node)) return node.items.map((item, index) => convertChild(item, index))
+    if (isScalar(node)) {
+      const isPlain = node.type === 'PLAIN' && node.tag !== 'tag:yaml.org,2002:str'
+      return isPlain ? resolvePlain(String(node.value), client) : node.value
+    }
+    if (!isMap(node)) return null
+
+    const isMerge = (key: unknown): boolean => isScalar(key) && key.value === '<<'
+    // In go-yaml 2, `<<` also overwrites the keys above it.
+    const pairs = node.items.toSorted((a, b) => (client < 28 ? 0 : +isMerge(b.key) - +isMerge(a.key)))
+    const [members, seen] = [new Map<string, unknown>(), new Map<unknown, number>()]
+    for (const { key, value } of pairs) {
+      const name = convert(key, path, depth + 1)
+      if (typeof name !== 'string')
+        refuse(`non-string key in ${path.join('.') || 'the top level'}: ${JSON.stringify(name)}`, lineOf(key))
+      if (client >= 28 && seen.has(name))
+        refuse(`yaml: mapping key "${name}" already defined at line ${seen.get(name) ?? 0}`, lineOf(key))
+      seen.set(name, lineOf(key))
+      if (!isMerge(key)) members.set(name, convertChild(value, name, key))
+      else
+        for (const source of isSeq(value) ? value.items.toReversed() : [value]) {
+          const merged = convert(source, path, depth + 1)
+          if (!isMapping(merged))
+            refuse('yaml: map merge requires map or sequence of maps as the value', lineOf(key))
+          for (const entry of Object.entries(merged)) members.set(...entry)
+        }
+    }
+    return Object.fromEntries(members)
+  }
+
+  const value = convert(document.contents, [], 0)
+  if (!isMapping(value)) refuse('top-level object must be a mapping', 1)
+  const findKey = (path: Path): KeyPlace =>
+    places.get(path.join('\n')) ??
+    (path.length > 1 ? findKey(path.slice(0, -1)) : { line: 1, start: 0, end: 0 })
+  return { value, findKey }
+}
+
+const getRange = (node: unknown): readonly number[] => (isNode(node) ? node.range : undefined) ?? []
+
+/** Gives an unquoted value its type. `0440` is octal, and `22:22` is a text. */
+function resolvePlain(text: string, client: number): unknown {
+  if (/^(|~|null|Null|NULL)$/.test(text)) return null
+  if (/^(true|True|TRUE)$/.test(text) || (client < 28 && /^(y|Y|yes|Yes|YES|on|On|ON)$/.test(text)))
+    return true
+  if (/^(false|False|FALSE)$/.test(text) || (client < 28 && /^(n|N|no|No|NO|off|Off|OFF)$/.test(text)))
+    return false
+  const [, sign, digits = ''] = /^([-+]?)([\d.][\w.+-]*)$/.exec(text) ?? []
+  const number = Number(digits.replaceAll('_', '').replace(/^0([0-7]+)$/, '0o$1') || NaN)
+  // Go keeps all digits of a long whole number, and so does a text.
+  if (!Number.isFinite(number) || (/^\d+$/.test(digits) && !Number.isSafeInteger(number))) return text
+  return sign === '-' ? -number : number
+}

@@ -1,0 +1,245 @@
+// Reads a stack's Compose files as `docker stack deploy` does, to tell beforehand what it will do or why it will refuse.
+import { getOwn } from '../../../plan/collections.ts'
+import { convertService, type Declared, findDeclared, type Scope, type Section, SECTIONS } from './convert.ts'
+import { interpolate } from './interpolate.ts'
+import { parseComposeYaml, type ParsedYaml } from './parseYaml.ts'
+import { isMapping, type Path, Refusal, refuse, within } from './refusal.ts'
+import { checkSchema } from './schema.ts'
+import {
+  expandService,
+  mergeServices,
+  type Service,
+  type Surroundings,
+  toTexts,
+  type WrittenService,
+} from './service.ts'
+import type { ServiceSpec, Texts } from './spec.ts'
+
+export interface StackSource extends Surroundings {
+  readonly name: string
+  readonly files: readonly { readonly path: string; readonly text: string }[]
+  /** The version of Docker's client, such as '26.1.5'. Without it, a file passes if Docker 27 or 28 takes it. */
+  readonly client?: string
+}
+
+interface Place {
+  readonly file: string
+  readonly line: number
+}
+
+export interface ComposeProblem extends Place {
+  readonly message: string
+}
+
+/** A secret, config or network: `key` is its name in the file, and `name` that in the swarm. */
+export interface StackObject extends Place {
+  readonly key: string
+  readonly name: string
+  readonly external: boolean
+  /** The file with the content, as written. */
+  readonly source?: string
+  readonly labels: Texts
+  readonly driver?: string
+  readonly templateDriver?: string
+}
+
+export interface StackService extends Place {
+  /** The name in the file, without the stack's. */
+  readonly name: string
+  readonly spec: ServiceSpec
+  /** The file and the offsets of the value that names the image. */
+  readonly imageAt: { readonly file: string; readonly start: number; readonly end: number }
+}
+
+export interface Stack {
+  /** The files' `version`, which every further file must repeat. */
+  readonly version?: string
+  readonly services: readonly StackService[]
+  readonly secrets: readonly StackObject[]
+  readonly configs: readonly StackObject[]
+  /** The networks that a service uses. */
+  readonly networks: readonly StackObject[]
+  /** The keys that have no effect in a swarm. */
+  readonly ignored: readonly ComposeProblem[]
+  /** Variables without a value or a default, which Docker silently replaces with nothing. */
+  readonly unsetVariables: readonly string[]
+}
+
+type Reading = { readonly stack: Stack } | { readonly problems: readonly ComposeProblem[] }
+type ComposeFile = Partial<Omit<Scope, 'stack'>> & {
+  readonly services?: { readonly [name: string]: WrittenService }
+}
+
+const IGNORED = new Set(
+  `build cgroupns_mode cgroup_parent container_name depends_on devices domainname expose external_links ipc links
+   mac_address network_mode pid privileged security_opt shm_size tmpfs userns_mode`.split(/\s+/),
+)
+const FORBIDDEN: { readonly [key: string]: string } = {
+  extends: 'Support for `extends` is not implemented yet',
+  volume_driver: 'Set the driver in the top-level `volumes`',
+  volumes_from: 'Define the volume in the top-level `volumes`, and name it in each service',
+  ...Object.fromEntries(
+    ['cpu_quota', 'cpu_shares', 'cpuset', 'mem_limit', 'memswap_limit'].map(key => [
+      key,
+      'Set resource limits using deploy.resources',
+    ]),
+  ),
+}
+
+export function readStack(source: StackSource): Reading {
+  if (source.client !== undefined) return readAsClient(source, Number.parseInt(source.client))
+  const newer = readAsClient(source, 28)
+  const older = 'stack' in newer ? newer : readAsClient(source, 27)
+  return 'stack' in older ? older : newer
+}
+
+/** @param client the major version of Docker's client */
+function readAsClient(source: StackSource, client: number): Reading {
+  const parsed: (ParsedYaml & { readonly path: string })[] = []
+  const [services, unset] = [new Map<string, Service>(), new Set<string>()]
+  const scope: Scope = { stack: source.name, networks: {}, volumes: {}, secrets: {}, configs: {} }
+  const ignored: ComposeProblem[] = []
+  const lookup = (name: string, hasDefault: boolean): string | undefined => {
+    if (!hasDefault && !Object.hasOwn(source.variables, name)) unset.add(name)
+    return getOwn(source.variables, name)
+  }
+  /** Finds the first file that has the key, or else the nearest key above it. */
+  const locate = (path: Path, files = parsed): Place => {
+    const file = files.find(({ value }) => getAt(value, path) !== undefined)
+    if (file === undefined) return locate(path.slice(0, -1), files)
+    return { file: file.path, line: file.findKey(path).line }
+  }
+  let reading: string | undefined
+  const toProblem = ({ message, at }: Refusal): ComposeProblem => ({
+    ...(typeof at === 'number'
+      ? { file: reading ?? '', line: at }
+      : locate(at, reading === undefined ? parsed : parsed.slice(-1))),
+    message,
+  })
+
+  try {
+    for (const { path, text } of source.files) {
+      reading = path
+      const yaml = parseComposeYaml(text, client)
+      parsed.push({ ...yaml, path })
+      const keys = listServiceKeys(yaml.value)
+      const minor = checkVersion(yaml.value['version'], parsed[0]?.value['version'], client, keys)
+      const file = interpolate(yaml.value, lookup) as ComposeFile
+      const refusals = checkSchema(file, minor)
+      if (refusals.length > 0) return { problems: refusals.map(toProblem) }
+      for (const [name, written] of Object.entries(file.services ?? {})) {
+        const service = within(['services', name], () => expandService(written, source))
+        const earlier = services.get(name)
+        services.set(name, earlier === undefined ? service : mergeServices(earlier, service))
+      }
+      for (const section of SECTIONS) {
+        for (const [key, declared] of Object.entries(file[section] ?? {}))
+          within([section, key], () => checkDeclared(section, key, declared ?? {}))
+        scope[section] = { ...scope[section], ...file[section] }
+      }
+      for (const [name, key] of keys.filter(([, key]) => IGNORED.has(key)))
+        ignored.push(
+          toProblem(new Refusal(`a swarm ignores ${key} of service ${name}`, ['services', name, key])),
+        )
+    }
+    reading = undefined
+
+    const listObjects = (section: Section, keys = Object.keys(scope[section])): StackObject[] =>
+      [...new Set(keys)].sort().map(key => {
+        const {
+          name,
+          external = false,
+          file,
+          labels,
+          driver,
+          template_driver,
+        } = findDeclared(scope, section, key)
+        return {
+          key,
+          name,
+          external: external !== false,
+          labels: toTexts(labels),
+          ...(file !== undefined && external === false && { source: file }),
+          ...(driver !== undefined && { driver }),
+          ...(template_driver !== undefined && { templateDriver: template_driver }),
+          ...locate([section, key]),
+        }
+      })
+    const converted = [...services.keys()].sort().map(name => {
+      const spec = within(['services', name], () =>
+        convertService(name, services.get(name) as Service, scope),
+      )
+      const image = ['services', name, 'image']
+      const last = parsed.findLast(({ value }) => getAt(value, image))
+      const { start = 0, end = 0 } = last?.findKey(image) ?? {}
+      return { name, spec, imageAt: { file: last?.path ?? '', start, end }, ...locate(['services', name]) }
+    })
+    const usedNetworks = [...services.values()]
+      .map(({ networks }) => Object.keys(networks))
+      .flatMap(keys => (keys.length > 0 ? keys : 'default'))
+    const version = parsed[0]?.value['version']
+    return {
+      stack: {
+        ...(typeof version === 'string' && { version }),
+        services: converted,
+        secrets: listObjects('secrets'),
+        configs: listObjects('configs'),
+        networks: listObjects('networks', usedNetworks),
+        ignored,
+        unsetVariables: [...unset].sort(),
+      },
+    }
+  } catch (error) {
+    if (error instanceof Refusal) return { problems: [toProblem(error)] }
+    throw error
+  }
+}
+
+function getAt(value: unknown, path: Path): unknown {
+  return path.reduce((inner, key) => (inner as { [key: string]: unknown } | null | undefined)?.[key], value)
+}
+
+function listServiceKeys({ services }: ParsedYaml['value']): (readonly [service: string, key: string])[] {
+  return Object.entries(isMapping(services) ? services : {}).flatMap(([name, service]) =>
+    Object.keys(isMapping(service) ? service : {}).map(key => [name, key] as const),
+  )
+}
+
+/** Checks a file's version and the keys that version 3 has dropped, in Docker's order. Returns the minor version. */
+function checkVersion(
+  written: unknown,
+  first: unknown,
+  client: number,
+  keys: ReturnType<typeof listServiceKeys>,
+): number {
+  const newest = client >= 27 ? 13 : client >= 25 ? 12 : client >= 23 ? client - 13 : client === 20 ? 9 : 8
+  const [version = '', expected = ''] = [written, first].map(one => {
+    if (one === undefined) return client >= 23 ? `3.${newest}` : '1.0'
+    const text = typeof one === 'string' ? one : JSON.stringify(one)
+    return text === '3' ? `3.${client >= 23 ? newest : 0}` : text
+  })
+  if (version !== expected)
+    refuse(`version mismatched between two composefiles : ${expected} and ${version}`, ['version'])
+  for (const [name, key] of keys)
+    if (Object.hasOwn(FORBIDDEN, key))
+      refuse(`Compose file contains unsupported options: ${key}: ${FORBIDDEN[key] ?? ''}`, [
+        'services',
+        name,
+        key,
+      ])
+  const minor = Number(/^3\.([1-9]?\d)$/.exec(version)?.[1])
+  return minor <= newest ? minor : refuse(`unsupported Compose file version: ${version}`, ['version'])
+}
+
+function checkDeclared(section: Section, key: string, declared: Declared): void {
+  const [kind, { external = false, name, driver, file }] = [section.slice(0, -1), declared]
+  if (typeof external === 'object' && external.name && name)
+    refuse(`${kind} ${key}: ${kind}.external.name and ${kind}.name conflict; only use ${kind}.name`)
+  if (section === 'secrets' && external === false && driver && file)
+    refuse(`secret ${key}: secret.driver and secret.file conflict; only use secret.driver`)
+  const own = (['driver', 'driver_opts', 'labels'] as const).find(
+    one => Object.keys(declared[one] ?? {}).length > 0,
+  )
+  if (section === 'volumes' && external !== false && own !== undefined)
+    refuse(`conflicting parameters "external" and "${own}" specified for volume "${key}"`, [own])
+}

@@ -1,0 +1,29 @@
+export type Path = readonly (string | number)[]
+
+/** Docker's reason for refusing a Compose file, with the path of the key that it concerns, or the line. */
+export class Refusal extends Error {
+  readonly at: Path | number
+  constructor(message: string, at: Path | number = []) {
+    super(message)
+    this.at = at
+  }
+}
+
+export function refuse(message: string, at?: Path | number): never {
+  throw new Refusal(message, at)
+}
+
+/** Runs `read`, and puts `path` before the path of what it refuses. */
+export function within<Result>(path: Path, read: () => Result): Result {
+  try {
+    return read()
+  } catch (error) {
+    if (error instanceof Refusal && typeof error.at !== 'number')
+      refuse(error.message, [...path, ...error.at])
+    throw error
+  }
+}
+
+export function isMapping(value: unknown): value is { readonly [key: string]: unknown } {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}

@@ -1,0 +1,203 @@
+// A service of a Compose file in its long forms, and how Docker's client merges it with that of a later file.
+import { posix } from 'node:path'
+import { getOwn, mapValues } from '../../../plan/collections.ts'
+import { isMapping, refuse, within } from './refusal.ts'
+import {
+  type ComposePort,
+  type ComposeVolume,
+  parseEnvFile,
+  parsePorts,
+  parseVolume,
+  splitCommand,
+} from './shortSyntax.ts'
+import type { Texts } from './spec.ts'
+
+type By<Value> = { readonly [name: string]: Value }
+export type Pairs = readonly string[] | By<string | number | null>
+type Words = string | readonly string[]
+export type FileReference = Partial<Record<'source' | 'target' | 'uid' | 'gid', string> & { mode: number }>
+export type ComposeUpdate = Partial<
+  Record<'delay' | 'monitor' | 'failure_action' | 'order', string> &
+    Record<'parallelism' | 'max_failure_ratio', number>
+>
+export interface ComposeResources {
+  readonly cpus?: string
+  readonly memory?: string
+  readonly pids?: number
+  readonly generic_resources?: readonly { discrete_resource_spec?: { kind?: string; value?: number } }[]
+}
+type Attachment = { readonly aliases?: readonly string[]; readonly driver_opts?: Pairs } | null
+
+/** A service as it is written, once it has passed the schema. */
+export type WrittenService = Partial<
+  Record<'image' | 'hostname' | 'user' | 'working_dir' | 'restart' | 'isolation', string> &
+    Record<'stop_signal' | 'stop_grace_period', string> &
+    Record<'init' | 'read_only' | 'stdin_open' | 'tty', boolean> &
+    Record<'command' | 'entrypoint' | 'dns' | 'dns_search' | 'env_file', Words> &
+    Record<'environment' | 'extra_hosts' | 'labels' | 'sysctls', Pairs> &
+    Record<'cap_add' | 'cap_drop', readonly string[]> &
+    Record<'secrets' | 'configs', readonly (string | FileReference)[]> & {
+      credential_spec: Partial<Record<'config' | 'file' | 'registry', string>>
+      healthcheck: Partial<
+        Record<'interval' | 'timeout' | 'start_period' | 'start_interval', string> & {
+          disable: boolean
+          test: Words
+          retries: number
+        }
+      >
+      logging: { driver?: string; options?: Pairs } | undefined
+      networks: readonly string[] | By<Attachment>
+      oom_score_adj: number
+      ports: readonly (string | number | ComposePort)[]
+      ulimits: By<number | { soft: number; hard: number }>
+      volumes: readonly (string | ComposeVolume)[]
+      deploy: Partial<{
+        mode: string
+        endpoint_mode: string
+        replicas: number
+        labels: Pairs
+        update_config: ComposeUpdate
+        rollback_config: ComposeUpdate
+        resources: { limits?: ComposeResources; reservations?: ComposeResources }
+        restart_policy: { condition?: string; delay?: string; window?: string; max_attempts?: number }
+        placement: {
+          constraints?: string[]
+          preferences?: { spread?: string }[]
+          max_replicas_per_node?: number
+        }
+      }> | null
+    }
+>
+
+export interface Surroundings {
+  /** The whole environment of Docker's client. */
+  readonly variables: Texts
+  /** The folder of the first Compose file on the host that deploys it. */
+  readonly directory: string
+  /** Reads an `env_file` by its path as written; undefined if there is none. */
+  readFile(path: string): string | undefined
+}
+
+export type Service = ReturnType<typeof expandService>
+
+export function expandService(written: WrittenService, around: Surroundings) {
+  const { healthcheck, networks = [], deploy } = written
+  const expandEach = <Item, Long>(key: string, items: readonly Item[] = [], expand: (item: Item) => Long) =>
+    items.map((item, index) => within([key, index], () => expand(item)))
+  const toCommand = (key: 'command' | 'entrypoint', words = written[key] ?? []) =>
+    typeof words === 'string' ? within([key], () => splitCommand(words)) : words
+  const toReference = (one: string | FileReference): FileReference =>
+    typeof one === 'string' ? { source: one } : one
+  return {
+    ...written,
+    command: toCommand('command'),
+    entrypoint: toCommand('entrypoint'),
+    dns: [written.dns ?? []].flat(),
+    dns_search: [written.dns_search ?? []].flat(),
+    environment: readEnvironment(written, around),
+    extra_hosts: listHosts(written.extra_hosts ?? []),
+    labels: toTexts(written.labels),
+    sysctls: toTexts(written.sysctls),
+    secrets: written.secrets?.map(toReference) ?? [],
+    configs: written.configs?.map(toReference) ?? [],
+    healthcheck: healthcheck && {
+      ...healthcheck,
+      test: typeof healthcheck.test === 'string' ? ['CMD-SHELL', healthcheck.test] : (healthcheck.test ?? []),
+    },
+    networks: isList(networks)
+      ? Object.fromEntries(networks.map(name => [name, null as Attachment]))
+      : networks,
+    ports: expandEach('ports', written.ports, port =>
+      typeof port === 'object' ? [port] : parsePorts(String(port)),
+    ).flat(),
+    volumes: expandEach('volumes', written.volumes, one =>
+      resolveSource(typeof one === 'string' ? parseVolume(one) : one, around),
+    ),
+    deploy: { ...deploy, labels: toTexts(deploy?.labels) },
+  }
+}
+
+const isList = (value: unknown): value is readonly string[] => Array.isArray(value)
+
+function listPairs(pairs: Pairs = []): (readonly [string, string | null])[] {
+  if (!isList(pairs))
+    return Object.entries(pairs).map(([name, value]) => [name, value === null ? null : `${value}`])
+  return pairs.map(pair => {
+    const equals = pair.indexOf('=')
+    return equals < 0 ? [pair, null] : [pair.slice(0, equals), pair.slice(equals + 1)]
+  })
+}
+
+export function toTexts(pairs: Pairs | undefined): Texts {
+  return Object.fromEntries(listPairs(pairs).map(([name, value]) => [name, value ?? '']))
+}
+
+/** Joins env files and `environment`. The client's variable of the same name fills in a missing value, and an empty one too. */
+function readEnvironment(written: WrittenService, around: Surroundings): By<string | null> {
+  const lines = [written.env_file ?? []]
+    .flat()
+    .flatMap((path, index) =>
+      within(['env_file', index], () =>
+        parseEnvFile(around.readFile(path) ?? refuse(`open ${path}: no such file or directory`), path),
+      ),
+    )
+  const fromFiles = listPairs(lines).filter(([name, value]) => value !== null || name in around.variables)
+  const environment = Object.fromEntries([...fromFiles, ...listPairs(written.environment)])
+  return mapValues(environment, (value, name) => value || (getOwn(around.variables, name) ?? value))
+}
+
+/** Lists `extra_hosts` as lines of /etc/hosts. */
+function listHosts(hosts: Pairs): string[] {
+  const entries = isList(hosts)
+    ? hosts.map(entry => entry.replace('=', ':'))
+    : listPairs(hosts)
+        .flatMap(([name, address]) => (address === null ? [] : `${name}:${address}`))
+        .sort()
+  return entries.filter(one => one.includes(':')).map(one => one.replace(/^(.*?):\[?(.*?)\]?$/, '$2 $1'))
+}
+
+function resolveSource(volume: ComposeVolume, { variables, directory }: Surroundings): ComposeVolume {
+  if (volume.type !== 'bind') return volume
+  if (!volume.source) refuse('invalid mount config for type "bind": field Source must not be empty')
+  const path = volume.source.replace(/^~/, () => variables['HOME'] ?? '~')
+  return { ...volume, source: /^(\/|\\\\|[a-z]:[\\/])/i.test(path) ? path : posix.resolve(directory, path) }
+}
+
+export const compareValues = <Value>(a: Value, b: Value): number => (a < b ? -1 : a > b ? 1 : 0)
+
+/** Merges a later file's service into an earlier one's. Ports, volumes, secrets and configs are sorted even if only one has any. */
+export function mergeServices(base: Service, later: Service): Service {
+  const mergeBy = <Item>(items: readonly Item[], keyOf: (item: Item) => unknown): Item[] =>
+    [...new Map(items.map(item => [keyOf(item), item])).values()].sort((a, b) =>
+      compareValues(keyOf(a), keyOf(b)),
+    )
+  const merged = mergeValues(base, later, '') as Service
+  const [driver, laterDriver] = [base.logging?.driver, later.logging?.driver]
+  const mergeList = <Key extends 'ports' | 'volumes' | 'secrets' | 'configs'>(
+    key: Key,
+    keyOf: (item: Service[Key][number]) => unknown,
+  ) => (base[key].length === 0 ? later[key] : mergeBy<Service[Key][number]>(merged[key], keyOf))
+  return {
+    ...merged,
+    command: later.command.length > 0 ? later.command : base.command,
+    entrypoint: later.entrypoint.length > 0 ? later.entrypoint : base.entrypoint,
+    environment: { ...base.environment, ...later.environment },
+    labels: { ...base.labels, ...later.labels },
+    logging: driver && laterDriver && driver !== laterDriver ? later.logging : merged.logging,
+    networks: mapValues(merged.networks, (one, name) => one && { ...one, ...later.networks[name] }),
+    ports: mergeList('ports', port => port.published ?? 0),
+    volumes: mergeList('volumes', volume => volume.target),
+    secrets: mergeList('secrets', secret => secret.source),
+    configs: mergeList('configs', config => config.source),
+  }
+}
+
+/** Keys at which a later file's 0 counts. Elsewhere 0, false and an empty text leave the earlier value. */
+const ZERO_OVERRIDES = new Set(['replicas', 'parallelism', 'max_attempts', 'retries'])
+
+function mergeValues(base: unknown, later: unknown, key: string): unknown {
+  if (isList(base) && isList(later)) return [...base, ...later]
+  if (isMapping(base) && isMapping(later))
+    return { ...base, ...mapValues(later, (value, name) => mergeValues(getOwn(base, name), value, name)) }
+  return later || base === undefined || ZERO_OVERRIDES.has(key) ? later : base
+}

@@ -1,0 +1,136 @@
+// A service as the Engine API has it (`ServiceSpec`), as far as a Compose file can set it. Durations are in nanoseconds.
+import { getOwn } from '../../../plan/collections.ts'
+
+export type Texts = { readonly [name: string]: string }
+
+export interface ServiceSpec {
+  readonly Name: string
+  readonly Labels?: Texts
+  readonly TaskTemplate: TaskSpec
+  readonly Mode: {
+    readonly Replicated?: { readonly Replicas?: number }
+    readonly ReplicatedJob?: { readonly MaxConcurrent?: number; readonly TotalCompletions?: number }
+    readonly Global?: object
+    readonly GlobalJob?: object
+  }
+  readonly UpdateConfig?: UpdateConfig
+  readonly RollbackConfig?: UpdateConfig
+  readonly EndpointSpec?: { readonly Mode?: string; readonly Ports?: readonly Port[] }
+}
+
+interface TaskSpec {
+  readonly ContainerSpec: {
+    readonly Image: string
+    readonly Env?: readonly string[]
+    readonly Labels?: Texts
+    readonly Mounts?: readonly Mount[]
+    readonly Secrets?: readonly { readonly SecretName: string; readonly File?: FileTarget }[]
+    readonly Configs?: readonly { readonly ConfigName: string; readonly File?: FileTarget }[]
+    readonly Healthcheck?: { readonly Test?: readonly string[] }
+    readonly [other: string]: unknown
+  }
+  readonly Resources?: { readonly Limits?: Resources; readonly Reservations?: Resources }
+  readonly RestartPolicy?: object
+  readonly Placement?: Placement
+  readonly Networks?: readonly { readonly Target: string; readonly Aliases?: readonly string[] }[]
+  readonly LogDriver?: object
+}
+
+export interface Placement {
+  readonly Constraints?: readonly string[]
+  readonly Preferences?: readonly { readonly Spread: { readonly SpreadDescriptor?: string } }[]
+  readonly MaxReplicas?: number
+}
+
+export interface Resources {
+  readonly NanoCPUs?: number
+  readonly MemoryBytes?: number
+  readonly Pids?: number
+}
+
+export interface UpdateConfig {
+  /** 0 means all tasks at once. */
+  readonly Parallelism?: number
+  readonly Delay?: number
+  readonly FailureAction?: string
+  readonly Monitor?: number
+  readonly MaxFailureRatio?: number
+  readonly Order?: string
+}
+
+export interface Port {
+  readonly Protocol: string
+  readonly TargetPort?: number
+  readonly PublishedPort?: number
+  readonly PublishMode: string
+}
+
+export interface Mount {
+  readonly Type: string
+  readonly Source?: string
+  readonly Target?: string
+  readonly ReadOnly?: boolean
+}
+
+interface FileTarget {
+  readonly Name: string
+  readonly UID: string
+  readonly GID: string
+  readonly Mode?: number
+}
+
+export const STACK_LABEL = 'com.docker.stack.namespace'
+/** The label in which Docker's client keeps the image as the Compose file names it. */
+export const IMAGE_LABEL = 'com.docker.stack.image'
+
+/** Members that map names to texts. An empty one is the same as none, but an empty text in it counts. */
+const MAPS = new Set(['Labels', 'Options', 'DriverOpts', 'Sysctls'])
+/** Members for which a swarm tells 0 or false from none. */
+const ZERO_COUNTS = /\.(Init|StopGracePeriod|Replicas|RestartPolicy\.(Delay|Window))$/
+
+/** A value in which any member may be undefined. */
+type Loose<Value> = Value extends readonly (infer Item)[]
+  ? readonly Loose<Item>[]
+  : Value extends object
+    ? { readonly [Key in keyof Value]?: Loose<Value[Key]> | undefined }
+    : Value
+
+/** Drops what a swarm does not store: empty texts, lists and maps, 0 and false. An empty object stays, since it differs from none. */
+export function dropUnset(spec: Loose<ServiceSpec>): ServiceSpec {
+  return dropUnsetAt('', spec) as ServiceSpec
+}
+
+function dropUnsetAt(path: string, value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(item => dropUnsetAt('', item))
+  if (typeof value !== 'object' || value === null) return value
+  const members = Object.entries(value).flatMap(([key, member]: [string, unknown]) => {
+    if (member === undefined || member === null) return []
+    if (MAPS.has(key)) return Object.keys(member).length === 0 ? [] : [[key, member]]
+    const isZero = Array.isArray(member) ? member.length === 0 : !member
+    return isZero && !ZERO_COUNTS.test(`${path}.${key}`) ? [] : [[key, dropUnsetAt(`${path}.${key}`, member)]]
+  })
+  return Object.fromEntries(members)
+}
+
+/**
+ * Reduces a wanted or a running service's spec to what a Compose file decides, so that equal results mean no change.
+ * @param spec as the swarm stores it (`GET /services`). `docker service inspect` adds defaults, which hide restarts.
+ * @param networkNames names by ID, since a running service names its networks by ID
+ */
+export function normalizeSpec(spec: ServiceSpec, networkNames: Texts = {}): ServiceSpec {
+  const { ContainerSpec: container, Placement, Networks } = spec.TaskTemplate
+  const TaskTemplate = {
+    ...spec.TaskTemplate,
+    ContainerSpec: {
+      ...container,
+      Secrets: container.Secrets?.map(one => ({ ...one, SecretID: undefined })),
+      Configs: container.Configs?.map(one => ({ ...one, ConfigID: undefined })),
+    },
+    Placement: { ...Placement, Platforms: undefined },
+    Networks: Networks?.map(one => ({ ...one, Target: getOwn(networkNames, one.Target) ?? one.Target })),
+    ForceUpdate: undefined,
+    Runtime: undefined,
+  }
+  const { [IMAGE_LABEL]: _, ...Labels } = spec.Labels ?? {}
+  return dropUnset({ ...spec, Labels, TaskTemplate })
+}
