@@ -20,7 +20,7 @@ export function describeFailure(failure: Failure): string {
     case 'goal-not-met':
       if (failure.awaited !== undefined)
         return `waited ${formatDuration(failure.afterSeconds)} for ${failure.awaited}: ${failure.reason ?? describeMismatch(failure.check.is, failure.seen)}`
-      return `every command succeeded, yet after ${formatDuration(failure.afterSeconds)} this is not so: ${showCheck(failure.check)}`
+      return `every command succeeded, yet after ${formatDuration(failure.afterSeconds)} ${failure.check.fact}@${failure.check.host} differs: ${describeMismatch(failure.check.is, failure.seen)}`
     case 'exit':
       return `exit code ${failure.code} on ${failure.host}`
     case 'fatal-line':
@@ -33,16 +33,15 @@ export function describeFailure(failure: Failure): string {
 }
 
 /** Describes an answer that differs from the expected one, as in 'not listening' or 'status 503, expected 200'. */
-function describeMismatch(expected: Json, seen: Json): string {
-  if (!isObject(expected) || !isObject(seen)) return 'nothing there'
-  return Object.entries(expected)
-    .filter(([name, value]) => !matchesSubset(value, seen[name]))
-    .map(([name, value]) =>
-      value === true
-        ? `not ${name}`
-        : `${name} ${JSON.stringify(seen[name] ?? null)}, expected ${JSON.stringify(value)}`,
-    )
-    .join('; ')
+function describeMismatch(expected: Json, seen: Json, path: readonly string[] = []): string {
+  if (isObject(expected) && isObject(seen))
+    return Object.entries(expected)
+      .filter(([name, value]) => !matchesSubset(value, seen[name]))
+      .map(([name, value]) => describeMismatch(value, seen[name] ?? null, [...path, name]))
+      .join('; ')
+  const values = `${JSON.stringify(seen)}, expected ${JSON.stringify(expected)}`
+  if (path.length === 0) return seen === null ? 'nothing there' : values
+  return expected === true ? `not ${path.join('.')}` : `${path.join('.')} ${values}`
 }
 
 export function listFailureDetails(failure: Failure): readonly string[] {

@@ -30,4 +30,15 @@ describe('failures', () => {
     expect(getFailureOutputTail(all.exit)).toEqual(['l'])
     expect(getFailureOutputTail(all.diverged)).toEqual([])
   })
+  it('names the one member of a large answer that differs', () => {
+    const servers = (d2: string) => ({ servers: { dtr: { d1: 'up', d2 } } })
+    const failure = {
+      ...all['goal-not-met'],
+      check: { ...check, is: servers('up') },
+      seen: { description: 'x'.repeat(500), ...servers('down') },
+    }
+    expect(describeFailure(failure)).toBe(
+      'every command succeeded, yet after 1m 30s a@h differs: servers.dtr.d2 "down", expected "up"',
+    )
+  })
 })
