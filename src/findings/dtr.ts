@@ -183,7 +183,6 @@ export const dtrPages = {
     title: 'DTR replicas cannot be added or removed while a replica is unhealthy',
     severity: 'error',
     blocks: ['apply', 'restore', 'recover'],
-    means: 'forbiddenStep',
     why: 'Adding a DTR replica while another is unhealthy can split the cluster. Removing a healthy replica while another is unhealthy can lose the quorum. runbook cannot tell the health of replicas that `--limit` or `--only` leaves out.',
     fix: 'Follow the advice printed with the finding, then run the command again.',
     sources: [

@@ -42,8 +42,6 @@ export type Meaning =
   | 'invalidAction'
   /** The finding rests on files, units or packages that simulated hosts do not know. */
   | 'realHostsOnly'
-  /** The state of a cluster forbids a step. The message begins with the step's id. */
-  | 'forbiddenStep'
   /** A step is left out of this plan, and may be in another. */
   | 'skippedStep'
 

@@ -8,6 +8,8 @@ export interface StoredFinding<Code extends string = string> {
   readonly path: readonly (string | number)[]
   readonly help?: string
   readonly host?: string
+  /** The id of the step that this finding forbids. */
+  readonly step?: string
   /** The backup set thanks to which this finding is no error. */
   readonly reliesOnBackup?: string
 }

@@ -18,6 +18,8 @@ export interface ReducedPlan {
   readonly plan: Plan
   /** Quorums that the plan would put at risk. A plan with any must be refused. */
   readonly endangered: readonly EndangeredQuorum[]
+  /** For each step that was removed only because it waits for a removed one, that other step. */
+  readonly blockers: ReadonlyMap<StepId, StepId>
 }
 
 /**
@@ -29,7 +31,8 @@ export interface ReducedPlan {
  */
 export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], facts: Facts): ReducedPlan {
   const { only } = plan
-  if (excluded.length === 0 && only === undefined) return { plan, endangered: [] }
+  const blockers = new Map<StepId, StepId>()
+  if (excluded.length === 0 && only === undefined) return { plan, endangered: [], blockers }
   // For built-in steps, also exclude the hosts that `--only` did not select. User-defined steps may still contact unselected hosts.
   const excludedForProducts =
     only === undefined
@@ -80,6 +83,7 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
       continue
     }
     skipped.set(step.id, reason)
+    if (blocker !== undefined && reasons.get(step.id) === undefined) blockers.set(step.id, blocker)
     if (only !== undefined && !comesFromPlaybook(step)) ignored.set(step.id, transitive)
     const runnableSiblings =
       (runnableByPrefix.get(stepIdPrefix(step))?.length ?? 0) - (reasons.get(step.id) === undefined ? 1 : 0)
@@ -97,6 +101,7 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
   return {
     plan: { ...plan, without, steps: subtractExcludedHostsFromFailureLimits(plan, steps, excluded) },
     endangered,
+    blockers,
   }
 }
 

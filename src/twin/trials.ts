@@ -34,6 +34,9 @@ interface KnownOutcome {
 /** Above this number of checkpoints, every second checkpoint is dropped to limit memory use. */
 const MAX_CHECKPOINTS = 256
 
+/** The plan fails in the simulator even without a fault. */
+export class UndisturbedRunError extends Error {}
+
 /** Runs the plan without faults and records checkpoints for the fault cases. Throws if that run fails. */
 export async function createTrials(plan: Plan, setup: SimulationSetup, twin: TwinOptions): Promise<Trials> {
   const refs = listPlanQueries(plan)
@@ -50,7 +53,7 @@ export async function createTrials(plan: Plan, setup: SimulationSetup, twin: Twi
   })
   if (whole.run.outcome !== 'done') {
     const { step, why } = findWhereAndWhyRunStopped(whole)
-    throw new Error(`the undisturbed run ended ${String(whole.run.outcome)} at ${step}: ${why}`)
+    throw new UndisturbedRunError(`the undisturbed run ended ${String(whole.run.outcome)} at ${step}: ${why}`)
   }
   const expectedState = serializeSimulationWithoutJobsAndTimestamps(whole.simulation)
   const outcomes = new Map<string, KnownOutcome>(

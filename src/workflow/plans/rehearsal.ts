@@ -21,6 +21,7 @@ import { type Fault, faultKinds } from '../../twin/faults.ts'
 import { simulateRun, type SimulationSetup } from '../../twin/play.ts'
 import { rehearse } from '../../twin/rehearse.ts'
 import type { Simulation } from '../../twin/simulation.ts'
+import { UndisturbedRunError } from '../../twin/trials.ts'
 import { describeFailure, getFailureOutputTail } from '../../views/failure.ts'
 import { indexFactDefinitions } from '../survey/connect.ts'
 import { excludeHosts } from '../survey/excludeHosts.ts'
@@ -214,7 +215,7 @@ export async function rehearsePlan(
       ],
     }
   } catch (error) {
-    if (!(error instanceof Error) || !error.message.startsWith('the undisturbed run')) throw error
+    if (!(error instanceof UndisturbedRunError)) throw error
     throw new Quit('refused', `the rehearsal failed: ${error.message}`, 'nothing was changed')
   }
 }

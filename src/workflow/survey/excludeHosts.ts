@@ -3,7 +3,7 @@ import { type Finding, means } from '../../findings/finding.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
 import { findClosestMatch } from '../../plan/nearest.ts'
 import { listMissingHosts } from '../../plan/only.ts'
-import type { HostName, Plan } from '../../plan/step.ts'
+import type { HostName, Plan, StepId } from '../../plan/step.ts'
 import { planWithoutHosts } from '../../plan/without.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { Survey } from './survey.ts'
@@ -39,13 +39,16 @@ export function excludeHosts<
 >(surveyed: S, excluded: readonly HostName[]): S {
   const { only } = surveyed.plan
   if (excluded.length === 0 && only === undefined) return surveyed
-  const { plan, endangered } = planWithoutHosts(surveyed.plan, excluded, surveyed.facts)
+  const { plan, endangered, blockers } = planWithoutHosts(surveyed.plan, excluded, surveyed.facts)
   const dropped = plan.without?.left ?? []
   const missingHosts = listMissingHosts(plan)
   const flags = nameSelectingFlags(only?.chosen)
   const isBySelection = only !== undefined && missingHosts.length === 0
   const needed = isBySelection
-    ? listNeededUnselectedHosts(surveyed.plan, dropped).join(', ') || 'other hosts'
+    ? listNeededUnselectedHosts(
+        surveyed.plan,
+        dropped.flatMap(({ step }) => [step, blockers.get(step)]),
+      ).join(', ') || 'other hosts'
     : ''
   const leavesOut = `${flags} ${flags.includes(' ') ? 'leave' : 'leaves'} out`
   const help =
@@ -63,9 +66,7 @@ export function excludeHosts<
   }
   // A step that needs unselected hosts was judged without their answers, so the selection is the reason to give.
   const findRefusedStep = (finding: Finding) =>
-    isBySelection && means(finding, 'forbiddenStep')
-      ? dropped.find(({ step }) => finding.message.startsWith(`${step} `))?.step
-      : undefined
+    isBySelection ? dropped.find(({ step }) => step === finding.step)?.step : undefined
   const findings = surveyed.findings.flatMap(finding => {
     // Excluded hosts are never queried, so remove the errors which say that they did not answer.
     if (means(finding, 'unanswered') && excluded.includes(finding.host ?? '')) return []
@@ -102,14 +103,9 @@ export function nameSelectingFlags(chosen: readonly string[] = []): string {
     .join(' and ')
 }
 
-/** Lists the unselected hosts that the dropped steps run on, ask, or wait for. */
-function listNeededUnselectedHosts(
-  plan: Plan,
-  dropped: NonNullable<Plan['without']>['left'],
-): readonly HostName[] {
-  const steps = plan.steps.filter(({ id }) =>
-    dropped.some(({ step, why }) => step === id || why === `needs ${id}`),
-  )
+/** Lists the unselected hosts that these steps run on or ask. */
+function listNeededUnselectedHosts(plan: Plan, ids: readonly (StepId | undefined)[]): readonly HostName[] {
+  const steps = plan.steps.filter(({ id }) => ids.includes(id))
   return listInvolvedHosts({ hosts: plan.hosts, steps, quorums: [] })
     .filter(host => !plan.only?.hosts.includes(host))
     .sort()

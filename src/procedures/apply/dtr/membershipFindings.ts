@@ -167,12 +167,13 @@ export function checkForbiddenSteps(
       const seen = ['lost', 'unknown', 'unwell', 'no-login'].includes(current) ? current : predicted
       // The registry may be installed on the hosts that were not read.
       const verdict = seen === 'none' && changes.membership.unreadableHosts.length > 0 ? 'unknown' : seen
-      return createFinding(
+      const finding = createFinding(
         'RB0885',
         ['dtr'],
         `${step.id} (${operation}) is not allowed while the registry is ${describeDtrHealthVerdict(verdict)}`,
         suggestFixForRegistryState(verdict, changes),
       )
+      return { ...finding, step: step.id }
     })
 }
 
