@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { getEngineVersion, getSwarms } from '../../../src/models/state/docker.ts'
+import { getEngineVersion, getSwarms, readEngineState } from '../../../src/models/state/docker.ts'
 import { getSimulatedDtr } from '../../../src/models/state/dtr.ts'
 import { getOsState } from '../../../src/os/bareHost.ts'
 import { getSimulatedStore } from '../../../src/models/state/storage.ts'
@@ -237,6 +237,14 @@ const permittedRefusals: { readonly [reason: string]: PermittedRefusal } = {
   'no layer is deleted while a member that has left the playbook takes pushes': {
     codes: 'RB1052',
     findEdits: site => listLeftovers(site).includes('a removed member still runs the registry') && {},
+  },
+  'a node that was removed while it was away still has its swarm state': {
+    codes: 'RB0840',
+    findEdits: ({ simulation, playbook }) =>
+      listNodes(playbook).some(host => {
+        const { swarm, node = '' } = readEngineState(simulation, host)
+        return getSwarms(simulation)[swarm ?? '']?.struck?.includes(node)
+      }) && {},
   },
   'a former balancer has to be pruned first': {
     codes: 'RB0639',
