@@ -136,6 +136,20 @@ export function findObstacleToRun(diagnosis: Diagnosis, kinds: readonly string[]
     return 'the managers have no quorum, and the run would not bring it back'
   if (diagnosis.dtr === 'noBalancer' && lacks('dtr.login'))
     return "DTR's logins lack their balancer, and the run would not start it first"
+  if (
+    diagnosis.isReplicaStopped &&
+    kinds.includes('loadBalancer.configure') &&
+    lacks(
+      'docker.start',
+      'docker.upgrade',
+      'dtr.start',
+      'dtr.join',
+      'dtr.remove',
+      'dtr.upgrade',
+      'dtr.reconfigure',
+    )
+  )
+    return 'a replica is stopped, and the run would wait for it at the balancer'
   return diagnosis.isDtrStorageFailing && lacks('storage.mark', 'storage.client')
     ? "DTR's storage fails, and the run would only wait for it"
     : undefined

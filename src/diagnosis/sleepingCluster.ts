@@ -59,6 +59,12 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
     spec.managers.some(host => ![undefined, topology.ucp?.version].includes(getUcpVersion(host, facts)))
   if (hasFormerManager && isUpgrade) return stoppedHosts
   const swarmHostnames = listSwarmNodes(spec, facts).map(node => node.hostname)
+  // Only a running engine shows whose worker an unlisted host is: that of a swarm that removed it, or of another one.
+  const strayWorkers = stoppedHosts.filter(
+    ({ host, manager, readable }) =>
+      readable && !manager && spec.workers.includes(host) && !swarmHostnames.includes(host),
+  )
+  if (swarmHostnames.length > 0 && strayWorkers.length > 0) return strayWorkers
   const stoppedSwarmHosts = stoppedHosts.filter(({ host }) => swarmHostnames.includes(host))
   // Only a running engine shows whether a replica without containers has left its data in volumes.
   const mayHoldVolumes = (host: HostName): boolean =>

@@ -1,5 +1,4 @@
 # The open lives: each fault as "RULE: WORDS" (rules.ts), its shortest life, then the other lives of CI that show it.
 # CI fails if a listed life no longer shows its fault, or if any life shows a fault that is not listed for it.
 # `npm run lives -- --ci --update` rewrites this file.
-'exit code: apply fails at swarm.join on an undamaged cluster':
-  - 'swarm-ha: stop w2 docker; set swarm.workers ["w1"]; apply --prune; follow-advice; set swarm.workers ["w1","w2"]; apply'
+{}
