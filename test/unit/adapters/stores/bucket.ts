@@ -117,11 +117,18 @@ export function bucket(objects: Map<string, Buffer>, { trouble, isLocked = false
 const escapeXml = (text: string): string =>
   text.replaceAll('&', '&amp;').replaceAll("'", '&#39;').replaceAll('<', '&#x3c;')
 
+const PAGE_KEYS = 1000
+
 function list(objects: Map<string, Buffer>, query: URLSearchParams): string {
   const prefix = query.get('prefix') ?? ''
   const keys = [...objects.keys()].filter(key => key.startsWith(prefix)).sort()
-  if (query.get('delimiter') === null)
-    return `<ListBucketResult>${keys.map(key => `<Contents><Key>${escapeXml(key)}</Key></Contents>`).join('')}</ListBucketResult>`
+  if (query.get('delimiter') === null) {
+    const after = query.get('continuation-token') ?? query.get('start-after') ?? ''
+    const rest = keys.filter(key => key > after)
+    const contents = rest.slice(0, PAGE_KEYS).map(key => `<Contents><Key>${escapeXml(key)}</Key></Contents>`)
+    const token = `<NextContinuationToken>${escapeXml(rest[PAGE_KEYS - 1] ?? '')}</NextContinuationToken>`
+    return `<ListBucketResult>${contents.join('')}${rest.length > PAGE_KEYS ? token : ''}</ListBucketResult>`
+  }
   const folders = [...new Set(keys.flatMap(key => /^[^/]*\//.exec(key.slice(prefix.length))?.[0] ?? []))]
   const from = Number(query.get('continuation-token') ?? '0')
   const page = folders
