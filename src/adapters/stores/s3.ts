@@ -1,6 +1,5 @@
 import type { Bytes } from '../../run/store.ts'
 import { rechunk } from '../../run/transfer.ts'
-import { mapAhead } from '../imageCopy/concurrency.ts'
 import type { RawStore } from './raw.ts'
 import {
   rootCauseMessage,
@@ -24,7 +23,6 @@ const MIN_PART_BYTES = 8 * MIB
 const COMPLETE_TIMEOUT_MS = 30 * 60_000
 /** Number of consecutive interruptions without progress after which a download fails. */
 const MAX_INTERRUPTIONS = 8
-const PARALLEL_LISTS = 8
 
 type S3Client = ReturnType<typeof createS3Client>
 
@@ -37,13 +35,6 @@ export function openS3Store(options: S3Options): RawStore {
   const list = async (query: string): Promise<string> => {
     const response = await client.ask({ method: 'GET', url: `${bucketUrl}?list-type=2&${query}` })
     return requireSuccess(response, `${bucket} cannot be listed`).text
-  }
-  /** With versioning, MinIO goes on listing a folder whose objects are all deleted. */
-  const findFolderInUse = async (folder: string): Promise<string | undefined> => {
-    const xml = await list(`max-keys=1&prefix=${encodeURIComponent(folder)}`)
-    const mayHaveObjects =
-      readXmlElement(xml, 'Key') !== undefined || readXmlElement(xml, 'IsTruncated') === 'true'
-    return mayHaveObjects ? folder.slice(prefix.length).replace(/\/$/, '') : undefined
   }
 
   return {
@@ -58,20 +49,24 @@ export function openS3Store(options: S3Options): RawStore {
         return undefined
       return requireSuccess(response, `${name} cannot be read from ${bucket}`).text
     },
+    // Folders are read from the keys, because with versioning MinIO goes on listing a folder whose objects are all deleted.
     async folders() {
-      const folders: string[] = []
-      let continuation = ''
-      do {
-        const xml = await list(`delimiter=%2F&prefix=${encodeURIComponent(prefix)}${continuation}`)
-        const prefixElements = findXmlElements(xml, 'CommonPrefixes')
-        folders.push(...prefixElements.flatMap(element => readXmlElement(element, 'Prefix') ?? []))
+      const names = new Set<string>()
+      for (let page = ''; ;) {
+        const xml = await list(`prefix=${encodeURIComponent(prefix)}${page}`)
+        const folders = readXmlElements(xml, 'Key').map(
+          key => /^([^/]*)\//.exec(key.slice(prefix.length))?.[1],
+        )
+        const last = folders.at(-1)
+        const isLastNew = last !== undefined && !names.has(last)
+        for (const name of folders) if (name !== undefined) names.add(name)
         const token = readXmlElement(xml, 'NextContinuationToken')
-        continuation = token === undefined ? '' : `&continuation-token=${encodeURIComponent(token)}`
-      } while (continuation !== '')
-      const names: string[] = []
-      for await (const name of mapAhead(folders, PARALLEL_LISTS, findFolderInUse))
-        if (name !== undefined) names.push(name)
-      return names
+        if (token === undefined) return [...names]
+        // The rest of the last folder is skipped, however large it is: '0' is the character after the slash.
+        page = isLastNew
+          ? `&start-after=${encodeURIComponent(`${prefix}${last}0`)}`
+          : `&continuation-token=${encodeURIComponent(token)}`
+      }
     },
     async remove(folder) {
       for (;;) {
@@ -194,14 +189,9 @@ function requireSuccess(response: S3Answer, failure: string): S3Answer {
   throw createS3Error(failure, reason.trim(), mayHaveTakenEffect)
 }
 
-/** Returns the XML inside each element with this name, still escaped. */
-function findXmlElements(xml: string, name: string): readonly string[] {
-  const elementPattern = new RegExp(`<${name}>(.*?)</${name}>`, 'gs')
-  return [...xml.matchAll(elementPattern)].map(([, content = '']) => content)
-}
-
 function readXmlElements(xml: string, name: string): readonly string[] {
-  return findXmlElements(xml, name).map(unescapeXml)
+  const elementPattern = new RegExp(`<${name}>(.*?)</${name}>`, 'gs')
+  return [...xml.matchAll(elementPattern)].map(([, content = '']) => unescapeXml(content))
 }
 
 function readXmlElement(xml: string, name: string): string | undefined {

@@ -107,3 +107,13 @@ it('unescapes the names of folders once, also numeric references', async () => {
   for (const name of names) objects.set(`${name}/x`, Buffer.from(''))
   expect(await store.folders()).toEqual(names)
 })
+
+it('lists folders by pages of keys, and skips the rest of a large one', async () => {
+  const store = await open([])
+  const names = [...Array.from({ length: 30 }, (_, i) => `a${10 + i}`), 'big', 'big0', 'z']
+  for (const name of names) objects.set(`${name}/x`, Buffer.from(''))
+  for (let i = 0; i < 5000; i++) objects.set(`big/${i}`, Buffer.from(''))
+  for (let i = 0; i < 1500; i++) objects.set(`file${i}`, Buffer.from(''))
+  expect(await store.folders()).toEqual(names)
+  expect(asked).toHaveLength(3)
+})
