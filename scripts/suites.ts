@@ -36,6 +36,7 @@ const longLabFiles = {
   hangs: ['hangs'],
   offline: ['offline'],
   store: ['objectStore'],
+  'storage-move': ['storageMove'],
   releases: ['releases'],
   paper: ['paper'],
   package: ['executable'],

@@ -101,7 +101,7 @@ export const dtrPages = {
     severity: 'error',
     blocks: ['apply', 'restore', 'repairStorage'],
     why: 'From DTR 2.6 on, switching to another storage erases all image tags, unless DTR is told that the images were copied (--storage-migrated or keep_metadata).',
-    fix: 'To stay, set the storage that the registry currently uses in the playbook. To move: make the registry read-only, copy everything it has mounted at /storage, run `runbook backup create FILE`, then accept this finding, giving where and when you copied as the reason. apply switches and keeps the tags. If both storages are folders, it first checks that every file is there, and afterwards that images that were complete still are. In an object store, missing files only show after the switch.',
+    fix: 'To stay, set the storage that the registry currently uses in the playbook. To move: write `moveImages: true` under `dtr`, and `apply` copies the images, holds pushes for the last copy, compares and switches. That works between folders and exports, and between one of them and an S3 bucket with access keys. Otherwise: make the registry read-only, copy everything it has mounted at /storage, run `runbook backup create FILE`, then accept this finding, giving where and when you copied as the reason. apply switches and keeps the tags. If both storages are folders, it first checks that every file is there, and afterwards that images that were complete still are. In an object store, missing files only show after the switch.',
     acceptable: true,
     sources: [
       'https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/reconfigure.md',
@@ -112,7 +112,7 @@ export const dtrPages = {
     title: 'The images were not completely copied to the new storage',
     severity: 'error',
     blocks: ['apply', 'restore'],
-    why: 'Some image files are missing from the new storage or have a different size, although the playbook confirms the copy by accepting RB0858. Pulls of those images would fail after the switch.',
+    why: 'Some image files are missing from the new storage or have a different size, although the playbook confirms the copy by accepting RB0858. Pulls of those images would fail after the switch. With `dtr.moveImages`: the replica that is to copy cannot read one of the two storages.',
     fix: 'Copy again, including the folders below /storage (rsync -a), then repeat the command. Every file is checked again right before the switch.',
   },
   RB0874: {

@@ -148,6 +148,7 @@ export function resolveDtr(
       certificates: buildCertificateSpec(dtr.certificates, ['dtr', 'certificates'], hashLocalFile),
     }),
     extraFlags: dtr.extraFlags ?? [],
+    ...(dtr.moveImages === true && { moveImages: true }),
   }
 }
 

@@ -282,6 +282,8 @@ export interface DtrSpec {
   readonly externalUrl: string
   readonly certificates?: CertificateSpec
   readonly extraFlags: readonly string[]
+  /** True if `apply` brings the images along when the storage changes. */
+  readonly moveImages?: true
 }
 
 /** The open-source Docker registry, run as identical, independent instances. */

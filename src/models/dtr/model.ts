@@ -26,7 +26,12 @@ import { connectionRefusedExit, simulateApiRequest, httpErrorExit } from './api.
 import { simulateBootstrapper, simulateRunScript } from './bootstrapper.ts'
 import { simulateReadLastDatabaseWriteTime, simulateReplicaWipe } from './repair.ts'
 import { removeExitedInstallerContainer } from './replica.ts'
-import { simulateStorageComparison, simulateImageCheck, simulateStorageSwitch } from './storage.ts'
+import {
+  simulateStorageComparison,
+  simulateStorageMove,
+  simulateImageCheck,
+  simulateStorageSwitch,
+} from './storage.ts'
 import { simulateRouteTest } from './trust.ts'
 
 export const dtrModel: CommandModel = (line, host, simulation) => {
@@ -89,6 +94,19 @@ function simulateScript(
     }
     case 'runbook-dtr-copied':
       return simulateStorageComparison(args, host, simulation)
+    case 'runbook-dtr-compare':
+    case 'runbook-dtr-copy':
+      return simulateStorageMove(args, host, simulation)
+    case 'runbook-dtr-refusing': {
+      const isRunning = findRunningReplicaIdOnPort(simulation, host, Number(args[1])) !== undefined
+      return isRunning && getSimulatedDtr(simulation)?.readOnly
+        ? exit(0)
+        : exit(
+            1,
+            '',
+            'runbook: two minutes after DTR was made read-only, a push does not get status 405 here\n',
+          )
+    }
     case 'runbook-dtr-ports':
       return simulatePortListing(host, simulation)
     case 'runbook-dtr-image':

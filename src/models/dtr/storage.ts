@@ -1,8 +1,14 @@
 import { exit } from '../../os/exit.ts'
 import type { Exit } from '../../plan/fact.ts'
 import type { Simulation } from '../../twin/simulation.ts'
-import { canReachStorage, findRunningReplicaIdOnPort, getBlobStoreId, getSimulatedDtr } from '../state/dtr.ts'
-import { getSimulatedHostStorage } from '../state/storage.ts'
+import {
+  canReachStorage,
+  findRunningReplicaIdOnPort,
+  getBlobStoreId,
+  getSimulatedDtr,
+  isReplicaRunning,
+} from '../state/dtr.ts'
+import { getSimulatedHostStorage, getSimulatedStore } from '../state/storage.ts'
 import { connectionRefusedExit, simulateApiRequest, httpErrorExit } from './api.ts'
 
 /** Simulates the script that counts the files missing from DTR's new storage. Each image counts as one file. */
@@ -23,6 +29,32 @@ export function simulateStorageComparison(
   const sourceTags = Object.entries(dtr.tags).filter(([, { stores }]) => stores.includes(sourceStore))
   const missing = sourceTags.filter(([, { stores }]) => !stores.includes(targetStore)).map(([tag]) => tag)
   return exit(0, `looked=${sourceTags.length}\nmissing=${missing.length}\nfirst=${missing[0] ?? ''}\nend=1\n`)
+}
+
+/** Simulates the scripts of a move, which copy the images to a new storage or compare the two. */
+export function simulateStorageMove(
+  [kind = '', place = '', , , extent]: readonly string[],
+  host: string,
+  simulation: Simulation,
+): Exit {
+  const dtr = getSimulatedDtr(simulation)
+  const [id] = Object.entries(dtr?.members ?? {}).find(([, member]) => member.host === host) ?? []
+  if (!dtr || id === undefined || !isReplicaRunning(simulation, id, host))
+    return exit(1, '', 'runbook: DTR does not tell its storage settings\n')
+  if (kind === 'nfs' && !getSimulatedHostStorage(simulation, host).nfs)
+    return exit(1, '', `runbook: ${place} cannot be mounted\n`)
+  const url = kind === 'nfs' ? `nfs://${place.replace(':/', '/')}` : place
+  if (!canReachStorage(simulation, dtr, host) || getSimulatedStore(simulation, url).down === true)
+    return exit(1, '', 'runbook: a storage cannot be read\n')
+  const bucket = place.split('/').slice(3).join('/')
+  const target = { kind: kind === 'folder' ? 'path' : kind, url, path: place, bucket }
+  const [from, to] = [getBlobStoreId(simulation, dtr, id), getBlobStoreId(simulation, dtr, id, target)]
+  const images = Object.values(dtr.tags).filter(({ stores }) => stores.includes(from))
+  const due = images.filter(({ stores }) => !stores.includes(to))
+  if (extent === undefined) return exit(0, `files=${images.length} missing=${due.length} moved=0 extra=0\n`)
+  if (images.length === 0) return exit(1, '', `runbook: ${from} shows no files: is it mounted?\n`)
+  for (const { stores } of due) stores.push(to)
+  return exit(0, `copied ${due.length} of ${images.length} files\n`)
 }
 
 /** Simulates the script that checks whether one image of each DTR repository has all its layers in storage. */

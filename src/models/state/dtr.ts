@@ -127,7 +127,7 @@ export function getBlobStoreId(
   if (kind === 'local') return `local:${replicaId}`
   if (kind === 'nfs') return `${stringOrEmpty(storage['url'])}${unsharedDiskSuffix}`
   if (kind === 'path') return `path:${stringOrEmpty(storage['path'])}${unsharedDiskSuffix}`
-  const root = stringOrEmpty(storage['rootdirectory'])
+  const root = stringOrEmpty(storage['rootdirectory']).replace(/^\/+|\/+$/g, '')
   const bucket = stringOrEmpty(storage['bucket'] ?? storage['container'])
   return `${kind}:${bucket}${root === '' ? '' : `/${root}`}`
 }

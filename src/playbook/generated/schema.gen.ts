@@ -1200,6 +1200,10 @@ export interface DtrSection {
   externalUrl?: string
   certificates?: Certificates
   /**
+   * Whether `apply` brings the images along when `storage` names another folder, export or bucket. Pushes are refused during the last copy. Default: false, and such a change is refused until the images are there.
+   */
+  moveImages?: boolean
+  /**
    * Additional flags for the installer, one per item, as in its manual. Flags that runbook sets itself are refused. They have no effect on a product that is installed already, except `--max-wait`, which counts for upgrades to MSR 2.8 and later. Every replica gets `--replica-rethinkdb-cache-mb`.
    *
    * Items: One flag, with its value after '='.

@@ -21,6 +21,7 @@ import {
   loginWorksFact,
 } from '../../products/dtr/lossFacts.ts'
 import { mountFact } from '../../products/dtr/mount.ts'
+import { movedImagesFact } from '../../products/dtr/move.ts'
 import { buildClusterHealthyCheck, buildReplicaUpChecks, asDtrTopology } from '../../products/dtr/queries.ts'
 import { checkDtrSpec } from '../../products/dtr/rules.ts'
 import { serviceImagesFact } from '../../products/dtr/serviceImages.ts'
@@ -48,6 +49,7 @@ export const dtr: Product = {
     majorityFact,
     lastWriteFact,
     copyComparisonFact,
+    movedImagesFact,
     imageIntegrityFact,
     blobLinksFact,
     mountFact,

@@ -8,7 +8,7 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { swarmNodesQuery } from '../../products/docker/swarmFacts.ts'
 import { MANAGER_JOIN_KINDS } from '../apply/swarm/join.ts'
-import { withoutMove } from '../apply/registry/move.ts'
+import { withoutMove } from '../apply/storage/move.ts'
 import { products } from '../catalog/products.ts'
 import type { RecipePart } from './defineRecipe.ts'
 

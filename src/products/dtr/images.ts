@@ -7,6 +7,10 @@ import { buildCurlLoginFromArgs } from './facts.ts'
 import { adminQueryArgs, type DtrTopology } from './queries.ts'
 import { LOG_IN_TO_LOCAL_REPLICA } from './scripts.ts'
 
+/** Shell code that sets `$names` to DTR's first `$most` repositories. It needs `$port`, and the login in `$config`. */
+export const LIST_REPOSITORIES = `list=$(printf '%s\\n' "$config" | curl -sS -k -f --max-time 10 --config - "https://127.0.0.1:$port/api/v0/repositories?pageSize=$most") || exit
+names=$(printf '%s' "$list" | tr -d '\\n' | tr '{' '\\n' | sed -n 's/.*"namespace" *: *"\\([^"]*\\)".*/\\1 &/p' | sed -n 's/^\\([^ ]*\\) .*"name" *: *"\\([^"]*\\)".*/\\1\\/\\2/p' | head -n "$most")`
+
 /**
  * Checks that the manifest and blobs of one tag per repository exist, without downloading the blobs.
  * Arguments: REGISTRY PORT LIMIT; stdin: curl config with the login. Prints `"name:tag":BOOLEAN` lines, then `end`.
@@ -38,8 +42,7 @@ for blob in $(printf '%s' "$said" | grep -o 'sha256:[0-9a-f]\\{64\\}' | sort -u)
 done
 printf '"%s:%s":%s\\n' "$repository" "$tag" "$whole"
 )
-list=$(printf '%s\\n' "$config" | curl -sS -k -f --max-time 10 --config - "https://127.0.0.1:$port/api/v0/repositories?pageSize=$most") || exit
-names=$(printf '%s' "$list" | tr -d '\\n' | tr '{' '\\n' | sed -n 's/.*"namespace" *: *"\\([^"]*\\)".*/\\1 &/p' | sed -n 's/^\\([^ ]*\\) .*"name" *: *"\\([^"]*\\)".*/\\1\\/\\2/p' | head -n "$most")
+${LIST_REPOSITORIES}
 for name in $names; do
   printf '%s\\n' "$config" | look "$registry" "$port" "$name" '' || exit
 done
@@ -48,10 +51,13 @@ echo end`
 /** Number of DTR repositories whose images are checked. Each check takes a second or two. */
 const SAMPLED_REPOSITORIES = 3
 
-export const imageIntegrityFact: Fact<{ readonly images: { readonly [tag: string]: Json } }> = {
+export const imageIntegrityFact: Fact<{
+  readonly images: { readonly [tag: string]: Json }
+  readonly whole?: boolean
+}> = {
   name: 'dtr.images',
   about:
-    "Whether images of a few repositories are complete in the registry's storage, args {registry, port, username, password}: null if nothing listens, else {images: {'repository:tag': true | false}}.",
+    "Whether images of a few repositories are complete in the registry's storage, args {registry, port, username, password}: null if nothing listens, else {images: {'repository:tag': true | false}, whole}. whole: there is such an image, and all are complete.",
   scope: 'cluster',
   probe: args => ({
     argv: [
@@ -65,7 +71,8 @@ export const imageIntegrityFact: Fact<{ readonly images: { readonly [tag: string
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     if (exit.code !== 0 || lines.pop() !== 'end') return undefined
     const parsed = parseJson(`{${lines.join(',')}}`)
-    return isObject(parsed) ? { images: parsed } : undefined
+    if (!isObject(parsed)) return undefined
+    return { images: parsed, whole: lines.length > 0 && !Object.values(parsed).includes(false) }
   },
 }
 

@@ -111,7 +111,7 @@ export const dtrStepKinds: readonly KindPage[] = [
   {
     kind: 'dtr.migrate',
     title: 'Move a registry to new storage and keep its image tags',
-    when: 'The registry keeps its images elsewhere than the playbook says, and the playbook accepts RB0858, which says that they are copied.',
+    when: 'The registry keeps its images elsewhere than the playbook says, and either `dtr.moveImages` is true or the playbook accepts RB0858, which says that they are copied.',
     does: 'Switches DTR to the new storage without losing the image tags. If both storages are folders, first compares the names and sizes of their files. After the switch, checks that the images are still complete and allows pushes again. NFS and paths need DTR 2.6.4 or later (--storage-migrated). Object stores need 2.6.6 or later (keep_metadata).',
     care: 'Irreversible, and needs a fresh backup. The old storage is left as it is. From one NFS server to another, the registry first releases the old one: for minutes it has no images, and pulls fail. If an image is incomplete afterwards, the step fails and the registry stays read-only: copy what is missing, then resume.',
     interrupts: 'pushes during the move, and pulls too if it is from one NFS server to another',
@@ -123,20 +123,27 @@ export const dtrStepKinds: readonly KindPage[] = [
   {
     kind: 'dtr.close',
     title: 'Make DTR read-only',
-    when: '`runbook migrate FILE --to NEW --cutover`, before the last images are copied.',
+    when: '`runbook migrate FILE --to NEW --cutover`, or a move with `dtr.moveImages`, before the last images are copied.',
     does: 'Makes DTR refuse pushes by turning on its setting `readOnlyRegistry`. Pulls keep working.',
-    care: 'Pushes are refused until clients are routed to the new registry. If a later step fails, DTR takes pushes again at once.',
-    interrupts: 'all pushes, until clients are switched to the new registry; a pull under way may fail once',
+    care: 'Pushes are refused until the switch to the new registry or storage. If the last copy fails, DTR takes pushes again at once.',
+    interrupts: 'all pushes, until the switch to the new registry or storage; a pull under way may fail once',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/external-storage/storage-backend-migration.md',
     ],
   },
   {
+    kind: 'dtr.refusing',
+    title: 'Wait until a replica refuses a push',
+    when: 'A move with `dtr.moveImages` has made DTR read-only.',
+    does: 'Begins an upload at the replica once a second, until it gets status 405. A replica learns of the mode later than the API reports it.',
+    care: 'Stores no image. Fails after two minutes, and DTR then takes pushes again.',
+  },
+  {
     kind: 'dtr.open',
     title: 'Make DTR accept pushes again',
-    when: 'At the end of `runbook migrate FILE --to NEW --cutover`, when no client is routed to DTR any more.',
+    when: 'At the end of `runbook migrate FILE --to NEW --cutover`, when no client is routed to DTR any more. Also when a move to a new storage has failed or was stopped before the switch.',
     does: 'Makes DTR accept pushes again by turning off its setting `readOnlyRegistry`.',
-    care: 'Causes no downtime. An image that somebody still pushes to a replica by its own address is not in the open registry.',
+    care: 'Causes no downtime. After a cutover, an image that somebody still pushes to a replica by its own address is not in the open registry.',
   },
   {
     kind: 'dtr.whole',

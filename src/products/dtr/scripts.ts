@@ -337,11 +337,11 @@ accept='Accept: application/vnd.docker.distribution.manifest.v2+json, applicatio
 first_of() { tr -d '\\n' | sed -n 's/.*"manifests" *: *\\[//p' | grep -o 'sha256:[0-9a-f]\\{64\\}' | head -n 1; }`
 
 /**
- * Shell code that logs in to the DTR replica on this host. It defines the shell function `as`, which runs curl with that login.
+ * Returns shell code that logs in to the DTR replica on this host. It defines the shell function `as`, which runs curl with that login.
  * It also sets `$url` (the replica's address) and `$accept` (the Accept header for image manifests).
  * Arguments: REGISTRY PORT REPOSITORY. Stdin: a curl configuration with the credentials.
  */
-export const LOG_IN_TO_LOCAL_REPLICA = `${READ_ARGUMENTS}
+export const logInToLocalReplica = (actions: string): string => `${READ_ARGUMENTS}
 get() { curl -sS -k --max-time 10 --resolve "$name:$port:127.0.0.1" -H "Host: $registry" "$@"; }
 head=$(get -o /dev/null -D - "$url/v2/") || {
   code=$?
@@ -349,4 +349,6 @@ head=$(get -o /dev/null -D - "$url/v2/") || {
   [ "$code" != 7 ] || { command -v docker >/dev/null && [ -n "$(docker ps -aq --filter name=dtr-nginx- 2>&1)" ]; } || code=70
   exit "$code"
 }
-${logIn('pull')}`
+${logIn(actions)}`
+
+export const LOG_IN_TO_LOCAL_REPLICA = logInToLocalReplica('pull')

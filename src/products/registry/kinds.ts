@@ -34,7 +34,7 @@ export const registryStepKinds: readonly KindPage[] = [
   {
     kind: 'registry.move',
     title: "Copy the registry's files to a new storage",
-    when: '`storage` has changed, and `registry.moveImages` is true: once while clients push, and once more when all members refuse pushes.',
+    when: '`storage` has changed, and `registry.moveImages` or `dtr.moveImages` is true: once while clients push, and once more when all members refuse pushes.',
     does: 'One member copies the files that the new storage lacks: first the layers, then the rest. After the last copy it compares the name and size of every file, and the image of every tag.',
     care: 'Deletes nothing, and may be repeated. The old storage is only read. A tag that both storages have gets the image that it has in the old one.',
     printsResult: true,

@@ -126,6 +126,11 @@ export const clusters: {
       'dtr.replicas[].httpsPort': ['dtr.replicas.1.httpsPort', 4443, 'dtr.reconfigure'],
       'dtr.externalUrl': ['dtr.externalUrl', 'https://registry.example.com', 'dtr.reconfigure'],
       'dtr.extraFlags': ['dtr.extraFlags', ['--log-level=debug'], installed],
+      'dtr.moveImages': [
+        'dtr.moveImages',
+        true,
+        { silent: 'it counts when the storage changes; test/unit/products/dtr/move.test.ts tries that' },
+      ],
       'storage(nfs).kind': ['storage', { kind: 'path', path: '/mnt/dtr' }, 'RB0858'],
       'storage(nfs).url': ['storage.url', 'nfs://198.51.100.41/export/dtr', 'RB0858'],
       'storage(nfs).options': ['storage.options', 'rw,nfsvers=4.1', 'dtr.reconfigure'],

@@ -13,11 +13,18 @@ import { isVersionAtLeast } from '../../../plan/version.ts'
 import type { StorageSpec, ReplicaSpec, Topology } from '../../../playbook/topology.ts'
 import { buildMountOptionsCheck } from '../../../products/dtr/mount.ts'
 import { dtrSettingsQuery, chooseContactReplica, type DtrTopology } from '../../../products/dtr/queries.ts'
-import { normalizeHostName, type DtrSettings, type StorageSettings } from '../../../products/dtr/settings.ts'
+import {
+  normalizeHostName,
+  type DtrSettings,
+  type SettingsAnswer,
+  type StorageSettings,
+} from '../../../products/dtr/settings.ts'
 import { buildStorageLocationSettings } from '../../../products/dtr/storageLocation.ts'
 import { findDtrUpgradePath } from '../../../products/dtr/upgradePath.ts'
 import { findReplicasWithStorageErrors } from '../../../products/dtr/withoutStorage.ts'
 import type { UpgradePath } from '../../../products/hops.ts'
+import { findCopyObstacle } from '../../../products/storage/copy.ts'
+import { type DirectStorage, toDirectlyAccessibleStorage } from '../../../products/storage/target.ts'
 import {
   willRemoveUcpManagerUsedForDtrLogins,
   type CaRotationRefusal,
@@ -54,6 +61,8 @@ export interface DtrChanges {
    * It is 'first' if the images are on a local disk, because new replicas could not read them there.
    */
   readonly migrationOrder: 'first' | 'last' | undefined
+  /** The new storage, if the plan copies the images there before the switch. */
+  readonly movesImagesTo: DirectStorage | undefined
   /**
    * Ids of the DTR replicas that cannot reach the object store. runbook fixes them by setting DTR's storage again.
    * That could erase image tags, so this list is filled only while DTR holds no images.
@@ -99,9 +108,13 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
     settings === undefined && membership.installed.some(({ containers }) => containers > 0)
   const viaReplica = membership.reportingReplica ?? chooseContactReplica(dtrTopology, facts)
   const switchesStorage = needsStorageMigration(topology.storage, settings)
+  const movesImages =
+    switchesStorage &&
+    dtr.moveImages === true &&
+    findMoveObstacle(dtrTopology, membership, settings) === undefined
   const migratesStorage =
     switchesStorage &&
-    isImageCopyConfirmed(topology) &&
+    (movesImages || isImageCopyConfirmed(topology)) &&
     canMigrateStorage(membership.version ?? dtr.version, topology.storage)
   const migrationOrder = settings?.storage?.kind === 'local' ? 'first' : 'last'
   return {
@@ -139,6 +152,7 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
         : [{ id: replica.id, httpPort: current.httpPort, httpsPort: current.httpsPort }]
     }),
     migrationOrder: migratesStorage ? migrationOrder : undefined,
+    movesImagesTo: movesImages ? toDirectlyAccessibleStorage(topology.storage) : undefined,
     idsWithoutStorage:
       isObjectStore(topology.storage) && settings?.empty
         ? findReplicasWithStorageErrors(topology, facts).map(({ id }) => id)
@@ -156,6 +170,22 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
     caRotation: planCaRotation(dtrTopology, viaReplica, facts),
     isLoginManagerLeaving: willRemoveUcpManagerUsedForDtrLogins(dtrTopology, viaReplica, facts),
   }
+}
+
+/** Returns why a plan cannot bring DTR's images to the playbook's storage, or undefined if it can. */
+export function findMoveObstacle(
+  { topology: { storage }, dtr }: DtrTopology,
+  { version = dtr.version, members }: DtrMembership,
+  settings: SettingsAnswer,
+): string | undefined {
+  const old = settings?.storage?.kind ?? ''
+  if (storage.kind === 'local') return 'DTR cannot switch back to local disk storage'
+  if (!canMigrateStorage(version, storage))
+    return `DTR ${version} erases every tag when its storage is switched; upgrade to ${minVersionKeepingTags(storage)} or later first`
+  if (settings?.empty) return 'the registry has no repository'
+  if (old === 'local' && members.length > 1) return 'each replica has images on its own disk'
+  const oldKind = ['local', 'path', 'nfs'].includes(old) ? 'folder' : old === 's3' ? 'bucket' : 'other'
+  return findCopyObstacle(oldKind, toDirectlyAccessibleStorage(storage))
 }
 
 function isKnownAndDifferent(current: string | undefined, wanted: string): boolean {

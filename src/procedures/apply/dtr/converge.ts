@@ -23,7 +23,7 @@ import { buildRemoveHelperStep } from './clear.ts'
 import { buildInstallFirstReplicaStep } from './install.ts'
 import { buildJoinReplicaStep } from './join.ts'
 import { planLoginRepair, listAbsentReplicaIdsNotRunning } from './login.ts'
-import { buildMigrateStorageStep } from './migrate.ts'
+import { planStorageSwitch } from './migrate.ts'
 import { planObjectStorage } from './objectStorage.ts'
 import { planPortChanges, planDtrReconfiguration } from './reconfigure.ts'
 import { buildDestroyLeftoverReplicaStep, buildRemoveReplicaStep } from './remove.ts'
@@ -107,7 +107,7 @@ export function planDtrSteps(
   if (upgradesFirst) steps.push(...planDtrUpgrade(context, needs(), memberIds))
   const joinContext = upgradesFirst ? withTargetVersion(context) : context
   if (changes.migrationOrder === 'first')
-    steps.push(buildMigrateStorageStep(withCurrentMembersOnly(joinContext))(needs()))
+    steps.push(...planStorageSwitch(withCurrentMembersOnly(joinContext), needs()))
   for (const leftover of changes.leftoversToDestroy)
     steps.push(buildDestroyLeftoverReplicaStep(joinContext, leftover, needs()))
   // New DTR replicas join through a running one, the "contact replica". Add a step that starts or installs that replica.
@@ -142,7 +142,7 @@ export function planDtrSteps(
   for (const member of changes.healthyToRemove) removeMember(joinContext, member)
   if (!upgradesFirst) steps.push(...planDtrUpgrade(context, needs(), memberIds))
   for (const buildStep of [...planDtrReconfiguration(context), ...planUcpTrustChange(context)])
-    steps.push(buildStep(needs()))
+    steps.push(...[buildStep(needs())].flat())
   return [
     ...steps.map(step => markStepOptionalIfReplicaMayRecover(step, dtrTopology, facts)),
     buildVerifyClusterStep(context, needs()),

@@ -1,7 +1,8 @@
+import { stepDefaults } from '../../../os/steps.ts'
 import { formatJsonValue } from '../../../os/text.ts'
 import { lookUpAnswer } from '../../../plan/fact.ts'
-import type { Check, Command, StepId } from '../../../plan/step.ts'
-import type { StorageSpec } from '../../../playbook/topology.ts'
+import type { Check, Command, Step, StepId } from '../../../plan/step.ts'
+import type { ReplicaSpec, StorageSpec } from '../../../playbook/topology.ts'
 import { curlLoginConfig } from '../../../products/curlLogin.ts'
 import { buildNfsMigrationFlags, buildReconfigureCommand } from '../../../products/dtr/commands.ts'
 import {
@@ -11,14 +12,17 @@ import {
 } from '../../../products/dtr/copyComparison.ts'
 import { imageIntegrityQuery } from '../../../products/dtr/images.ts'
 import { buildMountOptionsCheck } from '../../../products/dtr/mount.ts'
+import { buildAwaitRefusalCommand, getDtrCopySource, queryMovedImages } from '../../../products/dtr/move.ts'
 import { dtrSettingsQuery } from '../../../products/dtr/queries.ts'
 import { switchStorageScript } from '../../../products/dtr/scripts.ts'
 import type { StorageSettings } from '../../../products/dtr/settings.ts'
 import { buildStorageLocationSettings } from '../../../products/dtr/storageLocation.ts'
 import { parseNfsUrl } from '../../../products/storage/target.ts'
+import { planStorageMove } from '../storage/move.ts'
 import type { DtrContext } from './converge.ts'
 import { storageSectionJson } from './objectStorage.ts'
-import { buildSetReadOnlyCommand } from './readOnly.ts'
+import { DTR_SECTION } from './preconditions.ts'
+import { buildReadOnlyModeStep, buildSetReadOnlyCommand } from './readOnly.ts'
 import {
   buildWaitForHealthyReplicasOp,
   buildOpsBeforeReconfigure,
@@ -30,17 +34,74 @@ import {
 /** Timeout for comparing every file of DTR's old and new storage. A large registry has a million files. */
 const COMPARE_TIMEOUT_SECONDS = 4 * 3600
 
-/** Switches DTR to the new storage without losing tags, verifies sample images, and allows pushes again. */
-export function buildMigrateStorageStep(context: DtrContext): StepFactory {
+/** Plans the switch to the new storage, and before it the move of the images if the playbook asks for one. */
+export function planStorageSwitch(context: DtrContext, needs: readonly StepId[]): readonly Step[] {
+  const { contactReplica, changes, facts, dtr } = context
+  const target = changes.movesImagesTo
+  if (!target) return [buildMigrateStorageStep(context)(needs)]
+  const query = queryMovedImages(context, contactReplica, target)
+  const copied = { ...query, is: { missing: 0, moved: 0 } }
+  const close: Step = {
+    ...buildReadOnlyModeStep(context, contactReplica, true, []),
+    title: 'Have DTR refuse pushes',
+    section: DTR_SECTION,
+    risk: 'interrupts',
+    takes: { p50Seconds: 2, p90Seconds: 30 },
+  }
+  const reopen = {
+    ...buildReadOnlyModeStep(context, contactReplica, false, []),
+    title: 'Have DTR take pushes into the old storage again',
+    takes: close.takes,
+  }
+  const wasReadOnly = lookUpAnswer(dtrSettingsQuery(context, contactReplica), facts)?.readOnly === true
+  const steps = planStorageMove(
+    {
+      host: contactReplica.host,
+      source: getDtrCopySource(query.args),
+      target,
+      copied,
+      holds: [close, ...dtr.replicas.map(replica => buildAwaitRefusalStep(context, replica, close.id))],
+      held: close.goal,
+      rescues: wasReadOnly ? [] : [reopen],
+    },
+    needs,
+  )
+  const work = steps.filter(({ cleanup }) => !cleanup).map(({ id }) => id)
+  return [...steps, buildMigrateStorageStep(context, [...close.goal, copied])(work.slice(-1))]
+}
+
+function buildAwaitRefusalStep(context: DtrContext, replica: ReplicaSpec, closeId: StepId): Step {
+  return {
+    ...stepDefaults,
+    id: `dtr.refusing@${replica.host}`,
+    kind: 'dtr.refusing',
+    title: 'Wait until the replica refuses a push',
+    section: DTR_SECTION,
+    host: replica.host,
+    needs: [closeId],
+    run: [{ exec: buildAwaitRefusalCommand(context, replica), timeoutSeconds: 240 }],
+    goal: [],
+    opaque: true,
+    withinSeconds: 0,
+    takes: { p50Seconds: 3, p90Seconds: 60 },
+    undo: { run: [], goal: [], withinSeconds: 0 },
+  }
+}
+
+/**
+ * Switches DTR to the new storage without losing tags, verifies sample images, and allows pushes again.
+ * @param moved the checks that must still pass if this plan has copied the images, however long ago
+ */
+function buildMigrateStorageStep(context: DtrContext, moved?: readonly Check[]): StepFactory {
   const { contactReplica, topology, facts, ucp } = context
   const { storage: target } = topology
   const settings = lookUpAnswer(dtrSettingsQuery(context, contactReplica), facts)
-  const query = queryStorageCopyComparison(target, contactReplica)
+  const query = moved ? undefined : queryStorageCopyComparison(target, contactReplica)
   const copyQuery =
     query && canCompareOldAndNewStorage(settings?.storage, lookUpAnswer(query, facts)) ? query : undefined
   const compareAll = copyQuery && compareAllFilesCommand(target, contactReplica)
-  const isReadOnly = settings?.readOnly === true
-  const imagesIntact = buildImagesStillIntactCheck(context)
+  const isReadOnly = moved !== undefined || settings?.readOnly === true
+  const imagesIntact = buildImagesStillIntactCheck(context, moved !== undefined)
   const adminLogin = curlLoginConfig(ucp.adminUsername, ucp.adminPassword)
   const objectStoreJson = storageSectionJson(target)
   const switchOps = objectStoreJson
@@ -66,8 +127,8 @@ export function buildMigrateStorageStep(context: DtrContext): StepFactory {
     needs,
     id: `dtr.migrate@${contactReplica.host}`,
     kind: 'dtr.migrate',
-    title: `Move the registry to ${target.kind} storage and keep its tags (${copyQuery ? 'first checks that every file is there' : 'the playbook says that the files were copied'})`,
-    requires: [...defaults.requires, ...(copyQuery ? [{ ...copyQuery, is: { missing: 0 } }] : [])],
+    title: `Move the registry to ${target.kind} storage and keep its tags (${(moved ?? copyQuery) ? 'first checks that every file is there' : 'the playbook says that the files were copied'})`,
+    requires: [...defaults.requires, ...(moved ?? (copyQuery ? [{ ...copyQuery, is: { missing: 0 } }] : []))],
     run: [
       ...(compareAll
         ? [{ exec: compareAll, timeoutSeconds: COMPARE_TIMEOUT_SECONDS, failsOn: '^missing=[1-9]' }]
@@ -89,10 +150,14 @@ export function buildMigrateStorageStep(context: DtrContext): StepFactory {
   })
 }
 
-/** Returns a check that the sample images which had all their layers at planning time still have them. */
-function buildImagesStillIntactCheck(context: DtrContext): Check {
+/**
+ * Returns a check that the sample images which had all their layers at planning time still have them.
+ * @param mayChange true if clients push for hours before the check, so that other images may form the sample by then
+ */
+function buildImagesStillIntactCheck(context: DtrContext, mayChange = false): Check {
   const query = imageIntegrityQuery(context, context.contactReplica)
-  const sampledImages = lookUpAnswer(query, context.facts)?.images ?? {}
+  const { images: sampledImages = {}, whole } = lookUpAnswer(query, context.facts) ?? {}
+  if (mayChange && whole) return { ...query, is: { whole } }
   const completeImages = Object.entries(sampledImages).filter(([, isComplete]) => isComplete === true)
   return { ...query, is: { images: Object.fromEntries(completeImages) } }
 }

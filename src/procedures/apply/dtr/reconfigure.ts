@@ -24,7 +24,7 @@ import {
 import { buildBackInLoadBalancerChecks, waitForPeers } from '../../upgrade/inService.ts'
 import { externalHostName, canMigrateStorage } from './changes.ts'
 import { type DtrContext, buildReplicaUpChecksAllowingUpgrade, withTargetVersion } from './converge.ts'
-import { buildMigrateStorageStep, planRemounts } from './migrate.ts'
+import { planStorageSwitch, planRemounts } from './migrate.ts'
 import {
   buildPullInstallerImageOp,
   BOOTSTRAPPER_LANE,
@@ -35,7 +35,9 @@ import {
 export type StepFactory = (needs: readonly StepId[]) => Step
 
 /** Plans the changes of DTR's host name, certificate, storage and mount options. They run after any upgrade. */
-export function planDtrReconfiguration(currentContext: DtrContext): readonly StepFactory[] {
+export function planDtrReconfiguration(
+  currentContext: DtrContext,
+): readonly ((needs: readonly StepId[]) => Step | readonly Step[])[] {
   const context = withTargetVersion(currentContext)
   const { changes, dtr, topology } = context
   const needsRemount = changes.changesMountOptions && canMigrateStorage(dtr.version, topology.storage)
@@ -43,7 +45,7 @@ export function planDtrReconfiguration(currentContext: DtrContext): readonly Ste
     ...(changes.changesHostName || changes.changesCertificate
       ? [buildSetNameAndCertificateStep(context)]
       : []),
-    ...(changes.migrationOrder === 'last' ? [buildMigrateStorageStep(context)] : []),
+    ...(changes.migrationOrder === 'last' ? [planStorageSwitch.bind(undefined, context)] : []),
     ...(needsRemount ? planRemounts(context) : []),
   ]
 }

@@ -10,13 +10,16 @@ import {
   type CopyComparison,
 } from '../../../products/dtr/copyComparison.ts'
 import { mountQuery } from '../../../products/dtr/mount.ts'
+import { queryMovedImages } from '../../../products/dtr/move.ts'
 import { dtrSettingsQuery, chooseContactReplica, type DtrTopology } from '../../../products/dtr/queries.ts'
 import type { SettingsAnswer, StorageSettings } from '../../../products/dtr/settings.ts'
 import { buildStorageLocationSettings } from '../../../products/dtr/storageLocation.ts'
 import { s3AccessKeyQuery } from '../../../products/dtr/storeKey.ts'
-import { parseNfsUrl } from '../../../products/storage/target.ts'
+import { type DirectStorage, parseNfsUrl } from '../../../products/storage/target.ts'
+import { checkStorageMove } from '../storage/move.ts'
 import {
   type DtrChanges,
+  findMoveObstacle,
   needsStorageMigration,
   minVersionKeepingTags,
   canMigrateStorage,
@@ -45,7 +48,13 @@ export function checkStorageSettings(
       ...checkMountOptions(dtrTopology, changes, contactReplica.host),
       ...checkReadOnlyMode(settings, contactReplica.host),
     ]
-  const mismatch = reportOtherStorage(settings.storage, target, contactReplica.host)
+  if (changes.movesImagesTo) return checkMove(dtrTopology, changes.movesImagesTo, facts)
+  const obstacle = findMoveObstacle(dtrTopology, changes.membership, settings)
+  const advice =
+    obstacle === undefined
+      ? "write 'moveImages: true' under 'dtr', and apply brings the images along"
+      : `'dtr.moveImages' cannot bring the images along: ${obstacle}`
+  const mismatch = reportOtherStorage(settings.storage, target, contactReplica.host, `${advice}. Or `)
   if (!isImageCopyConfirmed(dtrTopology.topology)) return [mismatch]
   if (changes.migrationOrder !== undefined)
     return [mismatch, ...checkMigrationReadiness(dtrTopology, settings, facts)]
@@ -60,14 +69,27 @@ export function checkStorageSettings(
   return [mismatch, createFinding('RB0887', path, message, help, contactReplica.host)]
 }
 
-function reportOtherStorage(current: StorageSettings, target: StorageSpec, host: string): Finding {
+function reportOtherStorage(
+  current: StorageSettings,
+  target: StorageSpec,
+  host: string,
+  firstAdvice = '',
+): Finding {
   return createFinding(
     STORAGE_DIFFERS,
     path,
     `the registry keeps its images in ${describeStorage(current)}, the playbook says ${describeStorage(buildStorageLocationSettings(target))}`,
-    'set the current storage in the playbook; or make the registry read-only, copy the image files, and accept this finding with the place and time of the copy: the switch then keeps the tags',
+    `${firstAdvice}set the current storage in the playbook; or make the registry read-only, copy the image files, and accept this finding with the place and time of the copy: the switch then keeps the tags`,
     host,
   )
+}
+
+function checkMove(dtrTopology: DtrTopology, target: DirectStorage, facts: Facts): readonly Finding[] {
+  // Any replica may be the one that copies, and only that one was asked.
+  return dtrTopology.dtr.replicas.flatMap(replica => {
+    const answer = lookUpAnswer(queryMovedImages(dtrTopology, replica, target), facts)
+    return checkStorageMove('RB0859', replica.host, target, answer)
+  })
 }
 
 /** Compares the playbook with the replicas' NFS volumes, for a DTR that cannot report its settings. */

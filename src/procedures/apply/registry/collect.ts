@@ -28,7 +28,7 @@ const section = 'Garbage collection'
 /** Timeout for garbage collection, which takes hours in a large object store. */
 const LIMIT_SECONDS = 12 * 3600
 /** An undo action that does nothing. It is for the steps that a rollback skips: deleting garbage and re-enabling pushes. */
-export const NO_UNDO: Change = { run: [], goal: [], withinSeconds: 0 }
+const NO_UNDO: Change = { run: [], goal: [], withinSeconds: 0 }
 
 /**
  * Plans the registry's garbage collection. All registry hosts are read-only while it runs, because the collector would delete the

@@ -9,18 +9,16 @@ import { balancerOpsFor, type MemberState } from '../../../products/registry/rol
 import { registryScriptOp } from '../../../products/registry/scripts.ts'
 import {
   buildCopiedCheck,
-  buildStorageCommand,
+  getCopySource,
   getNewStorage,
   readStorageChange,
 } from '../../../products/registry/storageChange.ts'
-import { copyStorageScript, setModeScript } from '../../../products/registry/storageScripts.ts'
+import { setModeScript } from '../../../products/registry/storageScripts.ts'
+import { findCopyObstacle } from '../../../products/storage/copy.ts'
 import type { DirectStorage } from '../../../products/storage/target.ts'
-import { buildModeCheck, buildModeRestart, NO_UNDO, refusePushesStep } from './collect.ts'
+import { MOVE_GROUP, planStorageMove } from '../storage/move.ts'
+import { buildModeCheck, buildModeRestart, refusePushesStep } from './collect.ts'
 import { RESTART_SECONDS } from './member.ts'
-
-const section = 'Moving the images'
-const GROUP = 'moving the images'
-const LIMIT_SECONDS = 48 * 3600
 
 /** A move of the images to `target`, which the member `host` carries out. */
 export interface Move {
@@ -37,9 +35,9 @@ export function findMoveObstacle(
 ): string | undefined {
   const { sources, hasSwitched } = readStorageChange(spec, facts, order)
   const [target, old] = [getNewStorage(topology), sources[0]?.oldStorage ?? '']
-  if (!target || old.startsWith('container '))
-    return 'members can only read folders, exports, and S3 buckets with access keys'
-  if (target.kind === 's3' && old.startsWith('bucket ')) return 'both storages are buckets'
+  const oldKind = old.startsWith('container ') ? 'other' : old.startsWith('bucket ') ? 'bucket' : 'folder'
+  const obstacle = findCopyObstacle(oldKind, target)
+  if (obstacle !== undefined) return obstacle
   if (hasSwitched) return 'a member runs on the new storage already, and a copy could undo pushes to it'
   const unready = order.filter(({ host, oldStorage }) => {
     const member = lookUpAnswer(registryMemberQuery(spec, host), facts)
@@ -66,17 +64,7 @@ export function findMove(
   return { host: source.host, target }
 }
 
-/** Drops `registry.moveImages`, for a restore or recovery: only `apply` moves images. */
-export function withoutMove(topology: Topology): Topology {
-  if (!topology.registry?.moveImages) return topology
-  const { moveImages: _, ...registry } = topology.registry
-  return { ...topology, registry }
-}
-
-/**
- * Plans all that comes before the switch: copy the layers while clients push, hold pushes, copy the rest, compare.
- * If that is cut short, the members take pushes into the old storage again, and a resume holds them anew.
- */
+/** Plans all that comes before the switch. Members hold pushes by a restart in read-only mode. */
 export function planMove(
   context: Context,
   spec: RegistrySpec,
@@ -91,30 +79,30 @@ export function planMove(
     const change = buildModeRestart(spec, host, isReadOnly, balancersOf(host), { run, goal: [] })
     return { ...change, goal: [...change.goal, ...balancersOf(host).inService] }
   }
-  const holds = order.map(({ host }) =>
-    refusePushesStep(context, spec, host, [], mode => restart(host, mode)),
+  return planStorageMove(
+    {
+      ...move,
+      source: getCopySource(spec),
+      copied: buildCopiedCheck(move.target, move.host, false),
+      // The holds take turns by a lane, not by an order: a resume must begin with the one whose outcome is unknown.
+      holds: order.map(({ host }) => ({
+        ...refusePushesStep(context, spec, host, [], mode => restart(host, mode)),
+        lane: MOVE_GROUP,
+      })),
+      held: spec.hosts.map(member => buildModeCheck(spec, member, true)),
+      rescues: order.map(({ host }, i) => ({
+        ...stepDefaults,
+        ...restart(host, false),
+        // A cleanup runs steps of one name at the same time, which would restart all members at once.
+        id: `registry.reopen-${i + 1}@${host}`,
+        kind: 'registry.reopen',
+        title: `Have ${host} take pushes into the old storage again`,
+        host,
+        takes: { p50Seconds: RESTART_SECONDS, p90Seconds: 70 },
+      })),
+    },
+    needs,
   )
-  const lastCopy = buildLastCopyStep(spec, move)
-  const rescues = order.map(({ host }, i): Step => ({
-    ...stepDefaults,
-    ...restart(host, false),
-    // A cleanup runs steps of one name at the same time, which would restart all members at once.
-    id: `registry.reopen-${i + 1}@${host}`,
-    kind: 'registry.reopen',
-    title: `Have ${host} take pushes into the old storage again`,
-    section,
-    host,
-    needs: [lastCopy.id],
-    cleanup: { group: GROUP, part: 'rescue' },
-    takes: { p50Seconds: RESTART_SECONDS, p90Seconds: 70 },
-  }))
-  const firstCopy = { ...buildCopyStep(spec, move, 'layers'), needs }
-  // The holds take turns by a lane, not by an order: a resume must begin with the one whose outcome is unknown.
-  const held = [
-    ...holds.map(step => ({ ...step, needs: [firstCopy.id], lane: GROUP })),
-    { ...lastCopy, needs: holds.map(({ id }) => id) },
-  ]
-  return [firstCopy, ...held.map(step => ({ ...step, section, within: [GROUP] })), ...rescues]
 }
 
 /** Builds the checks that must still pass when `first` switches, however long ago the last copy was. */
@@ -125,36 +113,4 @@ export function buildMovedChecks(
 ): readonly Check[] {
   const others = spec.hosts.filter(member => member !== first)
   return [...others.map(member => buildModeCheck(spec, member, true)), buildCopiedCheck(target, host, false)]
-}
-
-function buildCopyStep({ uid }: RegistrySpec, { host, target }: Move, extent: 'layers' | 'all'): Step {
-  const exec = buildStorageCommand(copyStorageScript, 'copy', target, [String(uid), extent])
-  return {
-    ...stepDefaults,
-    id: `registry.move-${extent}@${host}`,
-    kind: 'registry.move',
-    title: 'Copy the layers to the new storage while clients push',
-    section,
-    host,
-    needs: [],
-    run: [{ exec, timeoutSeconds: LIMIT_SECONDS }],
-    goal: [],
-    opaque: true,
-    withinSeconds: 0,
-    takes: { p50Seconds: 60, p90Seconds: 3600 },
-    undo: NO_UNDO,
-  }
-}
-
-function buildLastCopyStep(spec: RegistrySpec, move: Move): Step {
-  const step = buildCopyStep(spec, move, 'all')
-  return {
-    ...step,
-    title: 'Copy the rest, and compare the two storages',
-    requires: spec.hosts.map(member => buildModeCheck(spec, member, true)),
-    run: [...step.run, { await: [buildCopiedCheck(move.target, move.host, false)], withinSeconds: 10 }],
-    // A copy that a resume finds finished may be older than the last push.
-    retries: 1,
-    takes: { p50Seconds: 20, p90Seconds: 600 },
-  }
 }

@@ -8,12 +8,13 @@ import { getDesiredStorageLocation, type MemberState } from '../../../products/r
 import {
   buildCopiedCheck,
   comparisonQuery,
-  describeComparison,
   getNewStorage,
   readStorageChange,
   type StorageChange,
 } from '../../../products/registry/storageChange.ts'
+import { describeComparison } from '../../../products/storage/copy.ts'
 import { buildHostSeesMarkerFilesCheck } from '../../../products/storage/facts.ts'
+import { checkStorageMove } from '../storage/move.ts'
 import { findMove, findMoveObstacle, type Move } from './move.ts'
 
 /** Builds the checks that must pass before the first member switches to a new storage. Empty if the playbook accepts the loss. */
@@ -60,12 +61,8 @@ export function findImagesLeftBehind(
 
 function checkMove({ host, target }: Move, facts: Facts): readonly Finding[] {
   const answer = lookUpAnswer(comparisonQuery(target, host), facts)
-  // An export may be unreadable only because the plan has yet to install the NFS client.
-  if (answer?.unreadable !== undefined && target.kind !== 'nfs') {
-    const message = `${host} cannot move the images: ${answer.unreadable}`
-    const help = `check the address, the keys and the network path from ${host}. A bucket needs curl 7.87 or later, and the right to list it`
-    return [createFinding('RB1057', ['storage'], message, help, host)]
-  }
+  const refusals = checkStorageMove('RB1057', host, target, answer)
+  if (refusals.length > 0) return refusals
   const extra = answer?.unreadable === undefined ? (answer?.extra ?? 0) : 0
   const messages = [
     'the images move: every push is refused from the last copy until the switch, and none that was acknowledged stays behind',

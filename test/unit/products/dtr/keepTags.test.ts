@@ -4,6 +4,7 @@ import { createServer, type Server } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { imageIntegrityFact, checkImagesScript } from '../../../../src/products/dtr/images.ts'
+import { awaitRefusalScript } from '../../../../src/products/dtr/move.ts'
 import { apiScript, switchStorageScript } from '../../../../src/products/dtr/scripts.ts'
 import { bench } from '../../procedures/sh.ts'
 
@@ -20,6 +21,7 @@ let port = ''
 let settings = ''
 let put: string[] = []
 let failingMethod = ''
+let uploadStatuses: number[] = []
 let blobs = new Set<string>()
 
 beforeAll(async () => {
@@ -48,6 +50,7 @@ beforeAll(async () => {
         return say(401, '{}', {
           'WWW-Authenticate': 'Bearer realm="https://dtr.example.com/auth/token",service="dtr.example.com"',
         })
+      if (pathname === '/v2/admin/app/blobs/uploads/') return say(uploadStatuses.shift() ?? 202)
       if (pathname === '/v2/admin/app/tags/list') return say(200, '{"name":"admin/app","tags":["1.0","2.0"]}')
       if (pathname === '/v2/ops/none/tags/list') return say(200, '{"name":"ops/none","tags":null}')
       // Pushed by `docker buildx`, whose lists a registry gives only to who accepts them.
@@ -126,8 +129,16 @@ it('tells of an image in each repository whether all of it is in the storage', a
     const said = await one.run(checkImagesScript, ['dtr.example.com', port, '3'], LOGIN)
     return imageIntegrityFact.parse({ ...said, code: said.code ?? undefined }, undefined)
   }
-  expect(await look()).toEqual({ images: { 'admin/app:1.0': true } })
+  expect(await look()).toEqual({ images: { 'admin/app:1.0': true }, whole: true })
   blobs.delete(sha('layer'))
-  expect(await look()).toEqual({ images: { 'admin/app:1.0': false } })
+  expect(await look()).toEqual({ images: { 'admin/app:1.0': false }, whole: false })
+  one.done()
+})
+
+it('waits until a replica refuses a push, and takes no other failure for that', async () => {
+  uploadStatuses = [202, 502, 405]
+  const one = bench()
+  expect(await one.run(awaitRefusalScript, ['dtr.example.com', port], LOGIN)).toMatchObject({ code: 0 })
+  expect(uploadStatuses).toEqual([])
   one.done()
 })

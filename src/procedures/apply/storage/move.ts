@@ -1,0 +1,95 @@
+import { createFinding, type Finding } from '../../../findings/finding.ts'
+import type { Code } from '../../../findings/registry.ts'
+import { stepDefaults } from '../../../os/steps.ts'
+import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import { buildStorageCommand, type Comparison, type CopySource } from '../../../products/storage/copy.ts'
+import type { DirectStorage } from '../../../products/storage/target.ts'
+
+const section = 'Moving the images'
+export const MOVE_GROUP = 'moving the images'
+const LIMIT_SECONDS = 48 * 3600
+
+/** A move of a registry's images to `target`, which `host` carries out. */
+interface StorageMove {
+  readonly host: HostName
+  readonly source: CopySource
+  readonly target: DirectStorage
+  /** The check that the new storage has all that the old one has. */
+  readonly copied: Check
+  /** The steps that make the registry refuse pushes, and the checks that it does. */
+  readonly holds: readonly Step[]
+  readonly held: readonly Check[]
+  /** The steps that make it take pushes into the old storage again. */
+  readonly rescues: readonly Omit<Step, 'needs' | 'section'>[]
+}
+
+/**
+ * Plans all that comes before the switch: copy the layers while clients push, hold pushes, copy the rest, compare.
+ * If that is cut short, the registry takes pushes into the old storage again, and a resume holds them anew.
+ */
+export function planStorageMove(move: StorageMove, needs: readonly StepId[]): readonly Step[] {
+  const firstCopy = { ...buildCopyStep(move, 'layers'), needs }
+  const lastCopy = { ...buildLastCopyStep(move), needs: move.holds.map(({ id }) => id) }
+  const holds = move.holds.map(step => ({ ...step, needs: [firstCopy.id, ...step.needs] }))
+  const cleanup = { group: MOVE_GROUP, part: 'rescue' } as const
+  return [
+    firstCopy,
+    ...[...holds, lastCopy].map(step => ({ ...step, section, within: [MOVE_GROUP] })),
+    ...move.rescues.map(step => ({ ...step, section, needs: [lastCopy.id], cleanup })),
+  ]
+}
+
+/** Refuses a move, under the product's code, if its host cannot read one of the storages. */
+export function checkStorageMove(
+  code: Code,
+  host: HostName,
+  target: DirectStorage,
+  answer: Comparison | null | undefined,
+): readonly Finding[] {
+  // An export may be unreadable only because the plan has yet to install the NFS client.
+  if (answer?.unreadable === undefined || target.kind === 'nfs') return []
+  const help = `check the address, the keys and the network path from ${host}. A bucket needs curl 7.87 or later, and the right to list it`
+  return [
+    createFinding(code, ['storage'], `${host} cannot move the images: ${answer.unreadable}`, help, host),
+  ]
+}
+
+/** Drops `moveImages`, for a restore or recovery: only `apply` moves images. */
+export function withoutMove(topology: Topology): Topology {
+  const drop = <Spec extends { readonly moveImages?: true }>({ moveImages: _, ...spec }: Spec) => spec
+  const { dtr, registry } = topology
+  if (dtr?.moveImages) return { ...topology, dtr: drop(dtr) }
+  return registry?.moveImages ? { ...topology, registry: drop(registry) } : topology
+}
+
+function buildCopyStep({ host, source, target }: StorageMove, extent: 'layers' | 'all'): Step {
+  return {
+    ...stepDefaults,
+    id: `registry.move-${extent}@${host}`,
+    kind: 'registry.move',
+    title: 'Copy the layers to the new storage while clients push',
+    section,
+    host,
+    needs: [],
+    run: [{ exec: buildStorageCommand(source, target, extent), timeoutSeconds: LIMIT_SECONDS }],
+    goal: [],
+    opaque: true,
+    withinSeconds: 0,
+    takes: { p50Seconds: 60, p90Seconds: 3600 },
+    undo: { run: [], goal: [], withinSeconds: 0 },
+  }
+}
+
+function buildLastCopyStep(move: StorageMove): Step {
+  const step = buildCopyStep(move, 'all')
+  return {
+    ...step,
+    title: 'Copy the rest, and compare the two storages',
+    requires: move.held,
+    run: [...step.run, { await: [move.copied], withinSeconds: 10 }],
+    // A copy that a resume finds finished may be older than the last push.
+    retries: 1,
+    takes: { p50Seconds: 20, p90Seconds: 600 },
+  }
+}

@@ -1,0 +1,91 @@
+import { noMasking } from '../../os/text.ts'
+import type { Fact } from '../../plan/fact.ts'
+import { quote } from '../../plan/quote.ts'
+import type { Command, Json, Value } from '../../plan/step.ts'
+import { buildCompareScript, buildCopyScript } from './copyScripts.ts'
+import type { DirectStorage } from './target.ts'
+
+/** The storage that a running registry uses, as a script on one of its hosts finds it. */
+export interface CopySource {
+  readonly product: 'registry' | 'dtr'
+  /** Shell code; see OLD_STORAGE in copyScripts.ts. */
+  readonly findOld: string
+  /** A line that `findOld` reads from stdin. */
+  readonly login?: Value
+}
+
+export type Comparison =
+  | {
+      readonly files: number
+      readonly missing: number
+      readonly moved: number
+      readonly extra: number
+      readonly unreadable?: never
+    }
+  | { readonly unreadable: string }
+
+/** Creates a product's fact that compares its storage with the one in the argument `target`. */
+export function createComparisonFact(
+  name: string,
+  argumentNames: string,
+  getSource: (args: Json | undefined) => CopySource,
+): Fact<Comparison> {
+  return {
+    name,
+    subject: (_, host) => `the old and the new storage, seen from ${host}`,
+    about: `The registry's storage, compared with the one in args {${argumentNames}}: {files, missing, moved, extra}, or {unreadable: why}. missing: files that the new one lacks or has in another size. moved: tags that name another image there. extra: tags that only the new one has.`,
+    scope: 'cluster',
+    volatile: true,
+    timeoutSeconds: 3600,
+    probe: args =>
+      buildStorageCommand(getSource(args), (args as unknown as { target: DirectStorage }).target),
+    parse({ code, stdout, stderr }, _, masked = noMasking) {
+      const counts = /^files=(\d+) missing=(\d+) moved=(\d+) extra=(\d+)$/m.exec(stdout)?.slice(1).map(Number)
+      const [files = 0, missing = 0, moved = 0, extra = 0] = counts ?? []
+      if (code === 0) return counts && { files, missing, moved, extra }
+      const why = masked(stderr).trim().split('\n').slice(-2).reverse().join('; ').replace('runbook: ', '')
+      return why === '' ? undefined : { unreadable: why.slice(0, 300) }
+    },
+    reason: answer => describeComparison(answer),
+  }
+}
+
+export function describeComparison(answer: Comparison | null | undefined): string {
+  if (!answer || answer.unreadable !== undefined)
+    return `runbook could not tell whether the new storage has the images${answer ? `: ${answer.unreadable}` : ''}`
+  const { files, missing, moved } = answer
+  const movedTags =
+    moved > 0 ? `, and ${moved === 1 ? 'a tag names' : `${moved} tags name`} another image there` : ''
+  return `the new storage has ${files - missing} of the ${files} files of the old one${movedTags}`
+}
+
+/** Builds the command that copies this much from `source` to `target`. Without an extent, it compares the two. */
+export function buildStorageCommand(
+  { product, findOld, login }: CopySource,
+  target: DirectStorage,
+  extent?: 'layers' | 'all',
+): Command {
+  const script = (extent ? buildCopyScript : buildCompareScript)(findOld)
+  const name = `runbook-${product}-${extent ? 'copy' : 'compare'}`
+  const call = (text: string, args: readonly string[], keys: readonly Value[] = []): Command => ({
+    argv: ['sh', '-c', text, name, ...args, ...(extent ? [extent] : [])],
+    stdin: { join: [login ?? '', ...keys] },
+  })
+  if (target.kind === 'path') return call(script, ['folder', target.path, '', ''])
+  if (target.kind === 's3') {
+    const { url, region, insecure, accessKey, secretKey } = target
+    return call(script, ['s3', url, region, insecure ? 'yes' : 'no'], [accessKey, ':', secretKey])
+  }
+  const unshared = `exec unshare --mount sh -c ${quote(script)} "$0" "$@"`
+  return call(unshared, ['nfs', `${target.server}:${target.export}`, target.options || 'defaults', ''])
+}
+
+/** Returns why the scripts cannot copy between two kinds of storage, or undefined if they can. */
+export function findCopyObstacle(
+  old: 'folder' | 'bucket' | 'other',
+  target: DirectStorage | undefined,
+): string | undefined {
+  if (!target || old === 'other')
+    return 'hosts can only read folders, exports, and S3 buckets with access keys'
+  return target.kind === 's3' && old === 'bucket' ? 'both storages are buckets' : undefined
+}

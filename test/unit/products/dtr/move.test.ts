@@ -1,0 +1,141 @@
+import { beforeAll, describe, expect, it } from 'vitest'
+import { ensureEngineState } from '../../../../src/models/state/docker.ts'
+import { getBlobStoreId, getSimulatedDtr, type SimulatedDtr } from '../../../../src/models/state/dtr.ts'
+import { exit } from '../../../../src/os/exit.ts'
+import type { StorageSpec, Topology } from '../../../../src/playbook/topology.ts'
+import { withoutMove } from '../../../../src/procedures/apply/storage/move.ts'
+import { simulateRun } from '../../../../src/twin/play.ts'
+import { rehearse } from '../../../../src/twin/rehearse.ts'
+import type { CommandModel, Simulation } from '../../../../src/twin/simulation.ts'
+import { createFaultSampler } from '../../../../src/workflow/plans/rehearsal.ts'
+import { built, look, playbook, stageOf } from '../../../simulation/matrix/pairs.ts'
+
+const keys = { accessKey: { secret: 'env:KEY' }, secretKey: { secret: 'env:SECRET' } }
+const bucket: StorageSpec = {
+  ...{ kind: 's3', bucket: 'images', region: 'us-east-1', rootDirectory: '/dtr/', ...keys },
+  ...{ secure: true, skipVerify: false, v4auth: true },
+}
+const otherExport: StorageSpec = { kind: 'nfs', url: 'nfs://198.51.100.41/export/new' }
+const usual = playbook(['d1', 'd2', 'd3'])
+const moveTo = (storage: StorageSpec): Topology =>
+  ({ ...usual, storage, dtr: { ...usual.dtr, moveImages: true } }) as Topology
+
+let three: Simulation
+beforeAll(async () => {
+  three = await built('three')
+})
+
+const getDtr = (simulation: Simulation) => getSimulatedDtr(simulation) as SimulatedDtr
+const getStore = (simulation: Simulation): string =>
+  getBlobStoreId(simulation, getDtr(simulation), Object.keys(getDtr(simulation).members)[0] ?? '')
+const listWholeTags = (simulation: Simulation): readonly string[] =>
+  Object.entries(getDtr(simulation).tags).flatMap(([tag, { stores }]) =>
+    stores.includes(getStore(simulation)) ? [tag] : [],
+  )
+
+function copySimulation(simulation: Simulation): Simulation {
+  const copy = structuredClone(simulation)
+  for (const host of Object.values(copy.hosts)) host.jobs = {}
+  return copy
+}
+
+async function listRefusals(topology: Topology, simulation: Simulation) {
+  const { findings } = await look(topology, copySimulation(simulation))
+  return findings.filter(({ severity }) => severity === 'error').map(one => `${one.code} ${one.help}`)
+}
+
+/** Plans the move. Before every command, a client pushes if DTR takes pushes. Its newest tag comes first in DTR's list. */
+async function planWhilePushing(
+  topology: Topology,
+  from: Simulation,
+  breakCommand: CommandModel = () => undefined,
+) {
+  expect(await listRefusals(topology, from)).toEqual([])
+  const { plan } = await look(topology, copySimulation(from))
+  const quiet = stageOf(copySimulation(from))
+  const pushed = Object.keys(getDtr(from).tags)
+  const push: CommandModel = (_line, _host, simulation) => {
+    const dtr = getDtr(simulation)
+    if (dtr.readOnly) return undefined
+    const tag = `${dtr.repositories[0]}:n${pushed.length}`
+    dtr.tags = { [tag]: { digest: 'sha256:9', stores: [getStore(simulation)] }, ...dtr.tags }
+    pushed.push(tag)
+    return undefined
+  }
+  return { plan, pushed, quiet, stage: { ...quiet, models: [push, breakCommand, ...quiet.models] } }
+}
+
+async function move(topology: Topology, from: Simulation): Promise<Simulation> {
+  const { plan, stage, pushed } = await planWhilePushing(topology, from)
+  const { simulation, run, leaks } = await simulateRun(plan, stage, {})
+  expect([run.outcome, leaks, getDtr(simulation).readOnly]).toEqual(['done', [], false])
+  expect(getDtr(simulation).storage.kind).toBe(topology.storage.kind)
+  expect(listWholeTags(simulation).toSorted()).toEqual(pushed.toSorted())
+  return simulation
+}
+
+describe("a move of DTR's images", () => {
+  it('is named by the refusal, which stays for a playbook that does not ask for it', async () => {
+    expect(await listRefusals(withoutMove(moveTo(bucket)), three)).toEqual([
+      expect.stringMatching(/^RB0858 write 'moveImages: true' under 'dtr'/),
+    ])
+  })
+
+  it('takes every push to a bucket, and from there to an export', async () => {
+    const onBucket = await move(moveTo(bucket), three)
+    expect(await listRefusals(moveTo({ ...bucket, bucket: 'other' }), onBucket)).toEqual([
+      expect.stringMatching(/^RB0858 .*both storages are buckets/),
+    ])
+    await move(moveTo(otherExport), onBucket)
+  })
+
+  it('leaves the disk of the one replica before others join', async () => {
+    const one = copySimulation(await built('one'))
+    getDtr(one).storage = { kind: 'local' }
+    for (const tag of Object.values(getDtr(one).tags)) tag.stores = [getStore(one)]
+    expect(Object.keys(getDtr(await move(moveTo(otherExport), one)).members)).toHaveLength(3)
+  })
+
+  it.each([
+    ['2.6.3', otherExport, '2.6.4'],
+    ['2.6.5', bucket, '2.6.6'],
+  ])('is refused in DTR %s, whose switch would erase the tags', async (version, storage, first) => {
+    const old = copySimulation(three)
+    for (const host of ['d1', 'd2', 'd3'])
+      for (const { labels } of Object.values(ensureEngineState(old, host).containers))
+        if (labels['com.docker.dtr.version']) labels['com.docker.dtr.version'] = version
+    expect(await listRefusals(moveTo(storage), old)).toContainEqual(
+      expect.stringMatching(`^RB0858 .*erases every tag.*upgrade to ${first}`),
+    )
+  })
+
+  it.each([
+    ['the last copy fails', 'runbook-dtr-copy', exit(1, '', 'curl: (7) Failed to connect\n')],
+    ['the last copy leaves files out', 'runbook-dtr-copy', exit(0)],
+    ['a replica goes on taking pushes', 'runbook-dtr-refusing', exit(1)],
+  ])('takes pushes into the old storage again if %s, and loses none on resume', async (_, script, result) => {
+    let failuresLeft = Infinity
+    const { plan, stage, pushed } = await planWhilePushing(moveTo(bucket), three, ({ argv }, host) =>
+      argv[3] === script && (argv.at(-1) === 'all' || host === 'd3') && failuresLeft-- > 0
+        ? result
+        : undefined,
+    )
+    const before = pushed.length
+    const failed = await simulateRun(plan, stage, {})
+    const { readOnly, storage } = getDtr(failed.simulation)
+    expect([failed.run.outcome, readOnly, storage.kind]).toEqual(['failed', false, 'nfs'])
+    pushed.length = before
+    failuresLeft = script === 'runbook-dtr-copy' ? 2 : 1
+    const { run, events, simulation } = await simulateRun(plan, stage, {}, { kind: 'exit-1', at: Infinity })
+    expect([run.outcome, events.some(({ kind }) => kind === 'steps-reopened')]).toEqual(['done', true])
+    expect(listWholeTags(simulation).toSorted()).toEqual(pushed.toSorted())
+  })
+
+  it.each([bucket, otherExport])('to $kind survives kills and lost answers', async storage => {
+    const { plan, quiet } = await planWhilePushing(moveTo(storage), three)
+    const sampler = createFaultSampler(Number(process.env['RUNS'] ?? 8), 1)
+    const { cases, stuck, diverged } = await rehearse(plan, quiet, sampler)
+    expect(cases).toBeGreaterThan(5)
+    expect([stuck, diverged]).toEqual([[], []])
+  })
+})
