@@ -76,8 +76,16 @@ export function renderStatusText(rawReport: StatusReport, paint: Paint = noPaint
   const recipeLines = (report.recipes ?? []).map(name => `  ${name}`)
   const headline = `${paint.bold(report.name)}: ${getStateColour(state, paint)(state)}`
   const isLost = state === 'lost'
-  // After a loss the products' advice competes, and only that of the first one can be followed yet.
-  const advised = report.health.filter(({ recipe }) => recipe !== undefined).slice(0, isLost ? 1 : undefined)
+  // After a loss the products' advice competes, and only that of the first lost one can be followed yet.
+  const advised = isLost
+    ? report.health.filter(product => product.state === 'lost').slice(0, 1)
+    : report.health
+  const rows = report.rows.filter(
+    row =>
+      !(row.state === 'ok'
+        ? isLost
+        : row.state === 'unknown' && Object.hasOwn(report.unreachable, row.host ?? '')),
+  )
   const verdicts = report.health.map(({ product, verdict }) => `${product} ${verdict.join(', ')}`)
   return [
     headline,
@@ -85,8 +93,8 @@ export function renderStatusText(rawReport: StatusReport, paint: Paint = noPaint
     ...renderSection('Could not be asked', unreachableLines, paint),
     ...renderProductHealth(report.health, paint),
     ...renderSection('Quorums', alignColumns(Object.entries(report.quorums).map(formatQuorumRow)), paint),
-    ...renderStatusRows(isLost ? report.rows.filter(row => row.state !== 'ok') : report.rows, paint),
-    ...renderDriftFromPlaybook(report.drift, paint),
+    ...renderStatusRows(rows, paint),
+    ...renderDriftFromPlaybook(report.drift, !isLost, paint),
     ...renderFindings('Findings', report.findings, paint),
     ...renderFindings('Errors that refuse the repair', report.refusals ?? [], paint),
     ...renderOverdueDrills(report.overdue ?? [], paint),
@@ -198,7 +206,11 @@ function renderStatusRows(unsortedRows: readonly StatusRow[], paint: Paint): rea
   ]
 }
 
-function renderDriftFromPlaybook(drift: StatusReport['drift'], paint: Paint): readonly string[] {
+function renderDriftFromPlaybook(
+  drift: StatusReport['drift'],
+  listsSteps: boolean,
+  paint: Paint,
+): readonly string[] {
   if (drift.length === 0) return ['', `${paint.bold('Drift')}: none, the hosts match the playbook`]
   const certainCount = drift.filter(step => step.will === 'run').length
   const uncertainNote =
@@ -209,7 +221,7 @@ function renderDriftFromPlaybook(drift: StatusReport['drift'], paint: Paint): re
   return [
     '',
     `${paint.bold('Drift')}: ${pluralize(certainCount, 'change')}${uncertainNote}`,
-    ...limitLines(lines),
+    ...(listsSteps ? limitLines(lines) : []),
   ]
 }
 

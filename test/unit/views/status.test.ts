@@ -114,3 +114,17 @@ it('keeps to the problems after a loss, gives one advice, and ends with the verd
   expect(text.match(/^What to do about .*/gm)).toEqual(['What to do about group'])
   expect(text).toMatch(/\nsite: lost\n {2}group lost majority; shop ghost, even\n$/)
 })
+
+it('advises on the product that is lost, and lists no drift before its recovery', () => {
+  const lost = { ...ghost, product: 'shop', state: 'lost' as const }
+  const text = renderStatusText({ ...well, health: [ghost, lost] })
+  expect(text.match(/^What to do about .*/gm)).toEqual(['What to do about shop'])
+  expect(text).toContain('Drift: 1 change, 1 that could not be checked\n')
+  expect(text).not.toContain('group.join')
+})
+
+it('says once that a host could not be asked', () => {
+  const rows = [...well.rows, { item: 'node', host: 'node-3', state: 'unknown' as const, detail: '' }]
+  const text = renderStatusText({ ...well, rows, unreachable: { 'node-3': 'no answer' } })
+  expect(text.match(/node-3/g)).toHaveLength(1)
+})
