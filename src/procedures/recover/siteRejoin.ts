@@ -88,6 +88,8 @@ function withLeaveOldSwarmFirst(joinStep: Step, topology: Topology, facts: Facts
     title: `Remove the old swarm from ${joinStep.host}, and join it again`,
     requires: wasInThisSwarm ? otherChecks : [...otherChecks, isNoWorker],
     run: [buildLeaveStaleSwarmOp(topology), ...joinStep.run],
+    // Leaving stops the containers of the old swarm, which may still serve clients.
+    risk: 'interrupts',
   }
 }
 
