@@ -9,12 +9,11 @@ import { Quit } from '../adapters/terminal/exit.ts'
 export type Dbos = typeof Sdk
 
 const DBOS_PACKAGE = '@dbos-inc/dbos-sdk'
-const CRON_MODULE = `${DBOS_PACKAGE}/internal/scheduler/crontab` as const
 
 let embeddedPackages: Record<string, unknown> | undefined
 
 /** Loads an optional dependency of team mode, from node_modules or from inside the single-file executable. */
-function loadOptionalPackage(name: typeof DBOS_PACKAGE | typeof CRON_MODULE | 'pg'): unknown {
+function loadOptionalPackage(name: typeof DBOS_PACKAGE | 'pg'): unknown {
   const nodeRequire = createRequire(import.meta.url)
   const isSingleExecutable = isSea()
   if (!isSingleExecutable) return createRequire(nodeRequire.resolve(DBOS_PACKAGE))(name)
@@ -34,24 +33,13 @@ function loadOptionalPackage(name: typeof DBOS_PACKAGE | typeof CRON_MODULE | 'p
 export function loadDbos(): Dbos {
   // Silence deprecation warnings that DBOS triggers in its PostgreSQL driver.
   process.noDeprecation = true
-  return loadPackageOrQuit(DBOS_PACKAGE) as Dbos
-}
-
-type CronMatcher = new (expression: string, timezone: string) => { nextWakeupTime(afterMs: number): Date }
-
-/** Loads the cron parser of the DBOS workflow engine. Existing schedules rely on syntax that other parsers reject. */
-export function loadCronMatcher(): CronMatcher {
-  return (loadPackageOrQuit(CRON_MODULE) as { readonly TimeMatcher: CronMatcher }).TimeMatcher
-}
-
-function loadPackageOrQuit(name: typeof DBOS_PACKAGE | typeof CRON_MODULE): unknown {
   try {
-    return loadOptionalPackage(name)
+    return loadOptionalPackage(DBOS_PACKAGE) as Dbos
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'MODULE_NOT_FOUND') throw error
     throw new Quit(
       'usage',
-      `team mode needs ${name}, which is not installed`,
+      `team mode needs ${DBOS_PACKAGE}, which is not installed`,
       `run npm install --no-save ${DBOS_PACKAGE}@5.3 in ${findPackageRoot()}, or in the npm project where you installed runbook`,
     )
   }

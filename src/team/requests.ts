@@ -60,7 +60,8 @@ export class TeamClient {
   static async open(url: string): Promise<TeamClient> {
     const { DBOSClient } = loadDbos()
     const database = createDatabasePool(url)
-    await requireWorkflowTables(database)
+    // Ask the database directly first, because the workflow engine (DBOS) would wait forever for one that is down.
+    await requireSetUp(database.query('SELECT 1'), () => database.end())
     const ignoreLog = (): void => undefined
     const silent = { info: ignoreLog, debug: ignoreLog, warn: ignoreLog, error: ignoreLog }
     const client = await DBOSClient.create({
@@ -68,7 +69,9 @@ export class TeamClient {
       applicationName: DBOS_APPLICATION,
       logger: silent,
     })
-    return new TeamClient(client, database)
+    const team = new TeamClient(client, database)
+    await requireSetUp(client.listWorkflows({ limit: 1 }), () => team.close())
+    return team
   }
 
   static async use<Result>(url: string, task: (client: TeamClient) => Promise<Result>): Promise<Result> {
@@ -204,7 +207,7 @@ export class TeamClient {
 }
 
 function deriveChangeStage({ status }: StoredWorkflow, steps: readonly StoredStep[]): ChangeStage {
-  const lastStep = steps.findLast(({ name }) => !name.startsWith('DBOS.'))
+  const lastStep = steps.findLast(({ name }) => Object.values<string>(workflowNames).includes(name))
   if (lastStep === undefined) return status === 'ENQUEUED' ? 'waiting' : 'planning'
   const isReplanning = lastStep.name === workflowNames.apply
   if (isReplanning) return 'planning'
@@ -215,12 +218,12 @@ function deriveChangeStage({ status }: StoredWorkflow, steps: readonly StoredSte
 type StoredWorkflow = Awaited<ReturnType<DBOSClient['listWorkflows']>>[number]
 type StoredStep = NonNullable<Awaited<ReturnType<DBOSClient['listWorkflowSteps']>>>[number]
 
-/** Throws if the team database or its tables are missing, because the workflow engine (DBOS) would wait forever. */
-async function requireWorkflowTables(database: Database): Promise<void> {
+/** Awaits a first query. If it fails, closes the connections and says whether the database is down or not set up. */
+async function requireSetUp(query: Promise<unknown>, close: () => Promise<void>): Promise<void> {
   try {
-    await database.query('SELECT FROM dbos.workflow_status LIMIT 0')
+    await query
   } catch (error) {
-    await database.end()
+    await close()
     if (!isMissingTable(error)) throw databaseUnreachableError((error as Error).message)
     throw new Quit(
       'usage',

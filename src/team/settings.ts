@@ -167,7 +167,6 @@ function requireValidCron(expression: string, settingName: string): void {
   try {
     parseCron(expression)
   } catch (error) {
-    if (error instanceof Quit) throw error
     throw new Quit(
       'invalid',
       `${settingName}, '${expression}', is not a valid cron expression: ${(error as Error).message}`,

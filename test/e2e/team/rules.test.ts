@@ -30,13 +30,21 @@ describe('times of a schedule', () => {
     ['30 4 */2 * 5', [9, 23]],
     ['30 4 15 * *', [15]],
     ['@weekly', [4, 11, 18, 25]],
-    // DBOS accepts these, and other parsers such as croner do not. Existing schedules may use them.
+    // Stored schedules may use these extensions.
     ['30 4 30-2 * *', [1, 2, 30, 31]],
     ['30 4 * january monday', [5, 12, 19, 26]],
     ['30 4 L-3 * *', [28]],
+    ['30 4 3W,LW * ?', [2, 30]],
+    ['30 4 ? * 5#2,7L', [9, 25]],
+    ['30 4 * * 6-1/2', [3, 5, 10, 12, 17, 19, 24, 26, 31]],
   ])("'%s' is due as in a crontab", (expression, days) => {
     expect(daysOfJanuary(expression)).toEqual(days)
   })
+
+  it.each(['* * * *', '60 * * * *', '*/0 * * * *', '0 0 30 2 *', '0 0 1-15W * *', '0 0 * * 8', '0 0 * x *'])(
+    "'%s' is refused",
+    expression => expect(() => parseCron(expression)).toThrow(),
+  )
 
   it('that were missed yield only the newest, and none from before the schedule', () => {
     const [since, now] = [Date.UTC(2020, 0, 1), Date.UTC(2026, 0, 5, 9, 0, 0, 500)]

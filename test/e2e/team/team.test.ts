@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { createProcessIo } from '../../../src/cli/processIo.ts'
 import { haveProblemsChanged } from '../../../src/team/scheduledTask.ts'
 import { formatMetrics } from '../../../src/team/metrics.ts'
+import { TeamClient } from '../../../src/team/requests.ts'
 import { readTeamSettings } from '../../../src/team/settings.ts'
 import { playbook } from '../../simulation/faults/processes.ts'
 import { shipped } from '../../support/shipped.ts'
@@ -28,6 +29,14 @@ describe.skipIf(noServer !== undefined)('a team', () => {
   }, 60_000)
   afterAll(() => {
     server.end()
+  })
+
+  it('tells a database that no worker has set up from one that is down', async () => {
+    for (const name of ['postgres', 'missing'])
+      await expect(TeamClient.open(server.url.replace(/runbook$/, name))).rejects.toThrow(
+        'no team worker has set up',
+      )
+    await expect(TeamClient.open('postgresql://nobody@127.0.0.1:1/none')).rejects.toThrow('does not answer')
   })
 
   it('needs two people, and both anew when the plan moved', async () => {
