@@ -1,10 +1,19 @@
 // Bundles src into dist: a small entry point, plus chunks that are loaded when a command needs them.
 import { spawnSync } from 'node:child_process'
-import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build, transform } from 'esbuild'
-import { licenses } from './licenses.mjs'
+import { licenseSeparator, listBundledPackages, renderSbom } from './contents.mjs'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const outdir = join(root, 'dist')
@@ -38,7 +47,8 @@ const common = {
   platform: 'node',
   target: 'node20',
   // The default CommonJS build of liquidjs has no named exports that other chunks could import.
-  alias: { liquidjs: 'liquidjs/dist/liquid.node.mjs' },
+  // The default build of tar has five other packages inside, which the SBOM would miss.
+  alias: { liquidjs: 'liquidjs/dist/liquid.node.mjs', tar: 'tar/raw' },
   legalComments: 'eof',
   minifySyntax: true,
   minifyWhitespace: true,
@@ -60,12 +70,19 @@ const { metafile, outputFiles } = await build({
   define: { 'import.meta.url': '__url', 'import.meta.dirname': '__dirname' },
   metafile: true,
   write: false,
+  sourcemap: 'inline',
+  sourcesContent: false,
   plugins: [shellScripts],
 })
 // esbuild can split only ES modules, but V8's code cache works only for scripts. So each chunk becomes a CommonJS function.
 const head = '(function (exports, require, module, __filename, __dirname, __url) {"use strict";'
 for (const { path, text } of outputFiles) {
-  const { code } = await transform(text, {
+  const { code, map } = await transform(text, {
+    banner: head,
+    footer: '})',
+    // Only `--debug` reads the map: src/cli/sourceLines.ts.
+    sourcemap: 'external',
+    sourcesContent: false,
     format: 'cjs',
     platform: 'node',
     target: 'node20',
@@ -74,7 +91,8 @@ for (const { path, text } of outputFiles) {
     minifySyntax: true,
     minifyWhitespace: true,
   })
-  writeFileSync(path, `${head}${code}\n})`)
+  writeFileSync(path, code)
+  writeFileSync(`${path}.map`, map)
 }
 const start = Object.entries(metafile.outputs).find(([, output]) => output.entryPoint === 'src/cli/start.ts')
 if (start === undefined) throw new Error('no chunk contains src/cli/start.ts')
@@ -94,9 +112,17 @@ chmodSync(entry, 0o755)
 const { name, version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 const manifest = { name, version, commit: describeCommit(), type: 'commonjs' }
 writeFileSync(join(outdir, 'package.json'), `${JSON.stringify(manifest)}\n`)
+const isShipped = path => !/(-key\.pem|\.key|\.gitignore)$/.test(path)
 for (const folder of ['schemas', 'playbooks', 'templates'])
-  cpSync(join(root, folder), join(outdir, folder), { recursive: true })
-writeFileSync(join(outdir, 'licenses.txt'), licenses(root, Object.keys(metafile.inputs)))
+  cpSync(join(root, folder), join(outdir, folder), { recursive: true, filter: isShipped })
+// Tests run the examples of this checkout, with keys that match their certificates. These keys are never shipped.
+cpSync(join(root, 'test/support/fixtures/exampleKeys'), join(root, 'playbooks'), {
+  recursive: true,
+  force: false,
+})
+const packages = listBundledPackages(metafile)
+writeFileSync(join(outdir, 'sbom.cdx.json'), renderSbom(packages.map(({ component }) => component)))
+writeFileSync(join(outdir, 'licenses.txt'), packages.map(({ notice }) => notice).join(licenseSeparator))
 
 // Fail the build if startup, validate or tab completion would load ssh2 or listr2.
 const lazy = /node_modules\/(ssh2|listr2)\//
@@ -116,5 +142,5 @@ for (const name of reached) {
   const found = Object.keys(metafile.outputs[name]?.inputs ?? {}).find(input => lazy.test(input))
   if (found !== undefined) throw new Error(`${name}, which every start loads, holds ${found}`)
 }
-const bytes = outputs.reduce((sum, [, output]) => sum + output.bytes, 0)
+const bytes = outputFiles.reduce((sum, { path }) => sum + statSync(path).size, 0)
 process.stdout.write(`dist: ${outputs.length} files, ${Math.round(bytes / 1024)} KB\n`)

@@ -4,16 +4,14 @@ import { chmodSync, copyFileSync, readdirSync, readFileSync, statSync, writeFile
 import { join } from 'node:path'
 import { build } from 'esbuild'
 import { inject } from 'postject'
-import { licenses } from './licenses.mjs'
+import { listBundledPackages } from './contents.mjs'
 import { fetchNode, targets } from './nodeRuntime.mjs'
 
 const root = join(import.meta.dirname, '..')
 
-/** Bundles the packages of team mode into `dist`, for src/team/dbos.ts. Returns their licences. */
+/** Bundles the packages of team mode into `dist`, for src/team/dbos.ts. Returns the bundled packages. */
 export async function bundleTeamPackages(dist) {
-  const entries = ['@dbos-inc/dbos-sdk', '@dbos-inc/dbos-sdk/internal/scheduler/crontab', 'pg'].map(
-    name => `'${name}': require('${name}')`,
-  )
+  const entries = ['@dbos-inc/dbos-sdk', 'pg'].map(name => `'${name}': require('${name}')`)
   const { metafile } = await build({
     absWorkingDir: root,
     stdin: { contents: `module.exports = { ${entries.join(', ')} }`, resolveDir: root },
@@ -26,7 +24,7 @@ export async function bundleTeamPackages(dist) {
     metafile: true,
     logLevel: 'warning',
   })
-  return licenses(root, Object.keys(metafile.inputs))
+  return listBundledPackages(metafile)
 }
 
 /** Returns the blob with main.cjs and all other files of `dist`. It holds no compiled code, so it fits every target. */

@@ -14,8 +14,8 @@ import {
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
+import { licenseSeparator, renderSbom } from './contents.mjs'
 import { bundleTeamPackages, createBlob, writeExecutable } from './executable.mjs'
-import { licenseSeparator } from './licenses.mjs'
 import { fetchNode, nodeVersion, targets } from './nodeRuntime.mjs'
 
 const root = join(import.meta.dirname, '..')
@@ -54,12 +54,13 @@ function packForNpm(staging) {
 }
 
 /** Writes the list of everything inside an executable, followed by each licence. */
-function writeLicenses(dist, teamLicenses) {
+function writeLicenses(dist, teamPackages) {
   const read = (...path) => readFileSync(join(...path), 'utf8')
   const parts = new Set([
     `${manifest.name} ${manifest.version} (${manifest.license})\n\n${read(root, 'LICENSE')}`,
     `Node.js ${nodeVersion} (MIT, and the licences of its parts)\n\n${read(fetchNode(options.target[0]), 'LICENSE')}`,
-    ...[read(dist, 'licenses.txt'), teamLicenses].flatMap(text => text.split(licenseSeparator)),
+    ...read(dist, 'licenses.txt').split(licenseSeparator),
+    ...teamPackages.map(({ notice }) => notice),
   ])
   const list = [...parts].map(part => `  ${part.split('\n', 1)[0]}\n`).join('')
   writeFileSync(
@@ -67,6 +68,19 @@ function writeLicenses(dist, teamLicenses) {
     [`The executables contain:\n\n${list}`, ...parts].join(licenseSeparator),
   )
   return 'LICENSES.txt'
+}
+
+/** Writes the SBOM of the npm package, and that of the executables, which also hold Node.js and the packages of team mode. */
+function writeSboms(dist, teamPackages) {
+  const [ofPackage, ofExecutables] = ['sbom.cdx.json', 'sbom-executables.cdx.json']
+  cpSync(join(dist, ofPackage), join(out, ofPackage))
+  const { components } = JSON.parse(readFileSync(join(dist, ofPackage), 'utf8'))
+  const purl = `pkg:generic/node@${nodeVersion}`
+  const cpe = `cpe:2.3:a:nodejs:node.js:${nodeVersion}:*:*:*:*:*:*:*`
+  const node = { type: 'platform', 'bom-ref': purl, name: 'node', version: nodeVersion, purl, cpe }
+  const all = [node, ...components, ...teamPackages.map(({ component }) => component)]
+  writeFileSync(join(out, ofExecutables), renderSbom(all))
+  return [ofPackage, ofExecutables]
 }
 
 async function writeReleaseFiles(staging) {
@@ -77,7 +91,8 @@ async function writeReleaseFiles(staging) {
   cpSync(join(root, 'schemas'), out, { recursive: true })
   const names = [...readdirSync(join(root, 'schemas')), packForNpm(staging)]
   const dist = join(staging, 'dist')
-  names.push(writeLicenses(dist, await bundleTeamPackages(dist)))
+  const teamPackages = await bundleTeamPackages(dist)
+  names.push(writeLicenses(dist, teamPackages), ...writeSboms(dist, teamPackages))
   const blob = createBlob(dist)
   for (const target of options.target) {
     names.push(`runbook-${target}`)

@@ -28,3 +28,15 @@ jobs:
       - run: .ci/install
       - run: npm ci --no-audit --no-fund
       - run: npm run test:all
+
+  # The executables hold all packages of the npm package, and those of team mode.
+  audit:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v4
+        with: { persist-credentials: false }
+      - uses: actions/setup-node@v4
+        with: { node-version: 24 }
+      - run: npm ci --no-audit --no-fund
+      - run: npm run package -- --target linux-x64
+      - run: node scripts/audit.mjs release/sbom-executables.cdx.json

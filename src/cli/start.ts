@@ -63,7 +63,7 @@ async function reportFatalError(thrown: unknown, argv: readonly string[]): Promi
   }
   const { message, stack } = error instanceof Error ? error : { message: String(error), stack: undefined }
   printMasked(`runbook: ${message}\n`)
-  if (debug) printMasked(`${stack ?? '(no stack)'}\n`)
+  if (debug) printMasked(`${(await import('./sourceLines.ts')).mapToSourceLines(stack ?? '(no stack)')}\n`)
   if (isLocalFileError(error)) {
     printMasked(
       (error as NodeJS.ErrnoException).syscall === 'uv_cwd'

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { packageVersion } from '../../src/adapters/terminal/package.ts'
 import { noServer, testServer } from '../e2e/team/server.ts'
+import { readValidSbom } from '../support/sbom.ts'
 import { admPassword } from './access.ts'
 import { command, must } from './command.ts'
 import { type Lab, labDown, labUp } from './harness.ts'
@@ -59,6 +60,10 @@ describe.skipIf(reason !== undefined)('the single executable', () => {
     const licenses = readFileSync(join(release, 'LICENSES.txt'), 'utf8')
     for (const name of ['Node.js', 'ssh2', '@dbos-inc/dbos-sdk', 'pg'])
       expect(licenses).toContain(`\n  ${name} `)
+    const sbom = readValidSbom(join(release, 'sbom-executables.cdx.json'))
+    expect(sbom.map(({ name }) => name)).toEqual(
+      expect.arrayContaining(['node', 'ssh2', '@dbos-inc/dbos-sdk', 'pg']),
+    )
     const tarball = join(release, `runbook-${packageVersion()}.tgz`)
     await must(['npm', 'install', '--offline', '--no-audit', '--prefix', folder, tarball])
     expect(await must([join(folder, 'node_modules/.bin/runbook'), '--version'])).toBe(
@@ -81,6 +86,9 @@ describe.skipIf(reason !== undefined)('the single executable', () => {
       readFileSync(join(release, 'playbook.schema.json'), 'utf8'),
     )
     expect(await runInRoot('runbook explain dtr.join')).toContain('As planned for playbooks/dtr-ha.yml')
+    expect(await runInRoot('runbook examples /usr/bin/runbook/none --debug 2>&1 || true')).toContain(
+      '(src/adapters/',
+    )
     await runInRoot('runbook examples; runbook validate playbooks/*.yml')
     expect(await runInRoot('head -n 1 playbooks/dtr-ha.yml')).toBe(schemaLine)
     expect(await runInRoot('runbook plan playbooks/dtr-ha.yml --offline --format json')).toContain('dtr.join')

@@ -40,9 +40,7 @@ export function listShippedFiles(folder: 'playbooks' | 'schemas' | 'templates'):
 export function copyShippedFiles(paths: readonly string[], to: string): void {
   for (const path of paths) {
     mkdirSync(dirname(join(to, path)), { recursive: true })
-    // Make example keys readable only by their owner, because runbook refuses any private key that others can read.
-    const mode = /[.-]key(\.pem)?$/.test(path) ? 0o600 : 0o644
-    writeFileSync(join(to, path), readShippedFile(path), { mode })
+    writeFileSync(join(to, path), readShippedFile(path), { mode: 0o644 })
   }
 }
 

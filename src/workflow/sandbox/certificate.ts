@@ -21,12 +21,13 @@ function encodeName(name: string): Buffer {
 }
 
 /** Makes a self-signed certificate (RFC 5280) for host names and addresses. Node can only read certificates. */
-export function makeUpCertificate(names: readonly string[]): { readonly cert: string; readonly key: string } {
+export function makeUpCertificate(
+  names: readonly string[],
+  commonName = 'runbook sandbox',
+): { readonly cert: string; readonly key: string } {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const ecdsaWithSha256 = sequence(objectId('2a8648ce3d040302'))
-  const subject = sequence(
-    encode(0x31, sequence(objectId('550403'), encode(0x0c, Buffer.from('runbook sandbox')))),
-  )
+  const subject = sequence(encode(0x31, sequence(objectId('550403'), encode(0x0c, Buffer.from(commonName)))))
   const alternativeNames = sequence(objectId('551d11'), encode(0x04, sequence(...names.map(encodeName))))
   const signed = sequence(
     encode(0xa0, encode(0x02, Buffer.from([2]))),

@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process'
+import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -20,6 +21,27 @@ it('writes the examples with the schema that they name, and their private key cl
     '[minimal.yml](minimal.yml): The smallest',
   )
   expect(statSync(join(playbooks, 'everyday/keys/w1.key')).mode & 0o777).toBe(0o600)
+})
+
+it('makes new private keys each time, which match the certificates of the examples', () => {
+  const read = (folder: string, name: string) => readFileSync(join(cwd, folder, 'playbooks', name), 'utf8')
+  for (const folder of ['one', 'two']) runbook('examples', folder)
+  for (const name of [
+    'files/ucp-key.pem',
+    'files/dtr-key.pem',
+    'files/registry-key.pem',
+    'everyday/keys/w1.key',
+  ])
+    expect(read('one', name)).not.toBe(read('two', name))
+  const { status, stderr } = runbook(
+    'validate',
+    'one/playbooks/dtr-5-s3.yml',
+    'one/playbooks/registry-ha.yml',
+  )
+  expect(status, stderr).toBe(0)
+  const certificate = new X509Certificate(read('one', 'everyday/keys/w1.crt'))
+  expect(certificate.checkHost('w1.example.com')).toBeDefined()
+  expect(certificate.checkPrivateKey(createPrivateKey(read('one', 'everyday/keys/w1.key')))).toBe(true)
 })
 
 it('writes nothing where one of the files exists', () => {

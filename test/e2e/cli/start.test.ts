@@ -68,6 +68,13 @@ describe('runbook', () => {
     expect(ended.stderr).not.toMatch(/^ +at /m)
   })
 
+  it('names source lines in the stack of --debug', async () => {
+    const { stderr } = await runbook('examples', '/dev/null/examples', '--debug')
+    const [, file = '', line] = /^ +at copyShippedFiles \((src\/.*):(\d+):\d+\)$/m.exec(stderr) ?? []
+    expect(file, stderr).toBe('src/adapters/terminal/package.ts')
+    expect(readFileSync(join(root, file), 'utf8').split('\n')[Number(line) - 1]).toContain('mkdirSync(')
+  })
+
   it('does not take a folder that may not be written for a fault of its own', async () => {
     const ended = await runbook('demo', '--keep', '/sys/runbook')
     expect(ended.code).toBe(64)

@@ -1,0 +1,27 @@
+import { SourceMap, type SourceMapPayload } from 'node:module'
+import { readShippedFile } from '../adapters/terminal/package.ts'
+
+/** A place in a bundled JavaScript file, as a stack trace names it. The folder may contain spaces and brackets. */
+const BUNDLED_PLACE = /(?<=^ +at (?:async )?| \()\/.*\/([\w-]+\.cjs):(\d+):(\d+)/gm
+
+/**
+ * Replaces the bundle's places in a stack trace with those in the sources. Node's own `--enable-source-maps` would read
+ * the maps at every start, and cannot find them in the single executable.
+ */
+export function mapToSourceLines(stack: string): string {
+  return stack.replace(BUNDLED_PLACE, (place, chunk: string, line: string, column: string) => {
+    const entry = readSourceMap(chunk)?.findEntry(Number(line) - 1, Number(column) - 1)
+    if (entry === undefined || !('originalSource' in entry)) return place
+    const source = entry.originalSource.replace(/^.*?(?=node_modules\/)|^\.\.\//, '')
+    return `${source}:${entry.originalLine + 1}:${entry.originalColumn + 1}`
+  })
+}
+
+function readSourceMap(chunk: string): SourceMap | undefined {
+  try {
+    return new SourceMap(JSON.parse(readShippedFile(`${chunk}.map`).toString()) as SourceMapPayload)
+  } catch {
+    // Without its map, a place stays as it is.
+    return undefined
+  }
+}
