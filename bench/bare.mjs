@@ -1,12 +1,12 @@
 // The ssh2 library alone, as quick as it can be had: what no program built on it can beat on the same machine. It logs in, hands its input to
 // one command on each host, and ends when all have ended. No host keys, no plan, no journal.
 //
-//     node bare.mjs KEY INPUT COMMAND together|awaited ADDRESS…
+//     node bare.mjs KEY INPUT COMMAND ADDRESS…
 import { createReadStream, readFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import ssh2 from 'ssh2'
 
-const [keyPath, input, command, how, ...addresses] = process.argv.slice(2)
+const [keyPath, input, command, ...addresses] = process.argv.slice(2)
 const AT_ONCE = 50
 const privateKey = ssh2.utils.parseKey(readFileSync(keyPath))
 let left = addresses.length
@@ -14,17 +14,6 @@ let left = addresses.length
 const fail = error => {
   process.stderr.write(`${error.message ?? error}\n`)
   process.exit(1)
-}
-
-/** Each line of the script once the shell has said how the one before it ended. */
-const talk = (channel, lines) => {
-  const next = () => {
-    const line = lines.shift()
-    if (line === undefined) channel.end()
-    else channel.write(`${line}\necho $?\n`)
-  }
-  channel.on('data', next)
-  next()
 }
 
 const start = () => {
@@ -43,11 +32,8 @@ const start = () => {
         if (left === 0) process.exit()
         start()
       })
-      if (how === 'awaited') talk(channel, readFileSync(input, 'utf8').trimEnd().split('\n'))
-      else {
-        channel.resume()
-        createReadStream(input, { highWaterMark: 1 << 18 }).pipe(channel)
-      }
+      channel.resume()
+      createReadStream(input, { highWaterMark: 1 << 18 }).pipe(channel)
     })
   })
   client.connect({

@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process'
-import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { command, must, sleep, until } from '../test/lab/command.ts'
@@ -114,7 +114,6 @@ export async function startHosts(count: number, directory: string): Promise<Benc
   }
   const knownHostsPath = join(directory, 'known_hosts')
   writeFileSync(knownHostsPath, hosts.map(({ address, key }) => `${address} ${key}\n`).join(''))
-  copyFileSync(knownHostsPath, join(directory, 'known_hosts.made'))
   const wire = layWire(switchName)
   return {
     hosts,

@@ -1,72 +1,27 @@
-import { existsSync, readFileSync } from 'node:fs'
-import { cpus, loadavg, release, totalmem } from 'node:os'
+import { cpus, loadavg } from 'node:os'
 import { join } from 'node:path'
-import { command } from '../test/lab/command.ts'
+import { command, must } from '../test/lab/command.ts'
 
-const root = join(import.meta.dirname, '..')
+export const root = join(import.meta.dirname, '..')
+export const bundle = join(root, 'dist', 'main.cjs')
 
-export async function describeMachine(): Promise<readonly string[]> {
-  const outputOf = async (argv: readonly string[]): Promise<string> => {
-    try {
-      const { out, err } = await command(argv)
-      return `${out}${err}`.trim().split('\n')[0] ?? ''
-    } catch {
-      return ''
-    }
-  }
-  const [cpu] = cpus()
-  const commit = await outputOf(['git', '-C', root, 'rev-parse', '--short=12', 'HEAD'])
-  const changed = await outputOf(['git', '-C', root, 'status', '--porcelain', '--', 'src', 'bench'])
-  const system = existsSync('/etc/os-release')
-    ? (/^PRETTY_NAME="(.*)"$/m.exec(readFileSync('/etc/os-release', 'utf8'))?.[1] ?? '')
-    : ''
-  return [
-    `${cpus().length} processors (${cpu?.model ?? 'unknown'}), ${Math.round(totalmem() / 2 ** 30)} GiB`,
-    `${system}, kernel ${release()}, load ${loadavg()[0]?.toFixed(1) ?? '?'} at the start`,
-    `Node ${process.version}, ${await outputOf(['ssh', '-V'])}`,
-    `runbook at ${commit}${changed === '' ? '' : ' with changes not committed'}`,
-    ...(process.env['NODE_EXTRA_CA_CERTS'] === undefined
-      ? []
-      : ["without this machine's NODE_EXTRA_CA_CERTS, which each start of Node would read first"]),
-  ]
+/** Prints progress and profiles. Standard output is for the results. */
+export const say = (text: string): void => void process.stderr.write(`${text}\n`)
+
+export async function describeMachine(): Promise<string> {
+  const version = (await must([process.execPath, bundle, '--version'])).trim()
+  const [ssh] = (await command(['ssh', '-V'])).err.split(' ')
+  const processors = `${cpus().length} processors (${cpus()[0]?.model}), load ${loadavg()[0]?.toFixed(1)} at the start`
+  return `runbook ${version}, Node ${process.version}, ${ssh}, ${processors}`
 }
 
-/** The version of a competing tool, or the reason why the tool cannot be measured. */
-export interface Peer {
-  readonly version: string
-  readonly missing?: string
-}
+const PROGRAMS = 'ip iptables unshare setpriv nsenter flock ssh ssh-keygen /usr/sbin/sshd /usr/bin/python3'
 
-const packages = ['ansible-core', 'ansible-mitogen'] as const
-
-/** Installs Ansible and Mitogen from Debian's packages if they are missing. */
-export async function installPeerTools(say: (text: string) => void): Promise<ReadonlyMap<string, Peer>> {
-  const installedVersion = async (name: string): Promise<string | undefined> => {
-    const { code, out } = await command(['dpkg-query', '-W', '-f', '${Status} ${Version}', name]).catch(
-      () => ({
-        code: 1,
-        out: '',
-      }),
-    )
-    const [, version] = /^install ok installed (\S+)/.exec(out) ?? []
-    return code === 0 ? version : undefined
-  }
-  const wanted: string[] = []
-  for (const name of packages) if ((await installedVersion(name)) === undefined) wanted.push(name)
-  if (wanted.length > 0) {
-    say(`installing ${wanted.join(' ')} with apt-get`)
-    const install = `apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends ${wanted.join(' ')}`
-    await command(['sh', '-c', install]).catch(() => undefined)
-  }
-  const found = new Map<string, Peer>()
-  for (const name of packages) {
-    const version = await installedVersion(name)
-    found.set(
-      name,
-      version === undefined
-        ? { version: '', missing: `${name} is not installed, and apt-get could not install it` }
-        : { version },
-    )
-  }
-  return found
+export async function findMissingRequirement(): Promise<string | undefined> {
+  if (process.platform !== 'linux' || process.getuid?.() !== 0)
+    return 'the bench needs Linux and root: its hosts are network namespaces'
+  for (const name of PROGRAMS.split(' '))
+    if ((await command(['sh', '-c', `command -v ${name}`])).code !== 0)
+      return `the bench needs ${name}, which is not here`
+  return undefined
 }

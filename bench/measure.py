@@ -1,10 +1,9 @@
 """Runs a program and says what it cost, all the processes it started among it, also those that outlive it.
 
-    python3 measure.py cpu|memory SECONDS OUTPUT PROGRAM [ARGUMENT...]
+    python3 measure.py SECONDS OUTPUT PROGRAM [ARGUMENT...]
 
-Prints one line of JSON: exit code, wall seconds (until the program's own end), CPU seconds of the whole tree, the largest
-process, and with `memory` the highest sum of PSS over the tree, sampled (which costs time: such a run's times mean nothing).
-What is left of the tree at the end is ended, before anything is counted.
+Prints one line of JSON: exit code, wall seconds (until the program's own end), CPU seconds of the whole tree, and the largest
+process. What is left of the tree at the end is ended, before anything is counted.
 """
 
 import ctypes
@@ -17,7 +16,7 @@ import sys
 import threading
 import time
 
-mode, limit, output, argv = sys.argv[1], float(sys.argv[2]), sys.argv[3], sys.argv[4:]
+limit, output, argv = float(sys.argv[1]), sys.argv[2], sys.argv[3:]
 PR_SET_CHILD_SUBREAPER, PR_SET_PDEATHSIG = 36, 1
 libc = ctypes.CDLL(None)
 libc.prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
@@ -34,25 +33,6 @@ def below(pid):
     except OSError:
         pass
     return found + [one for child in found for one in below(child)]
-
-
-peak = processes = 0
-ended = threading.Event()
-
-
-def sample():
-    global peak, processes
-    while not ended.wait(0.02):
-        total = count = 0
-        for pid in below(os.getpid()):
-            try:
-                with open(f"/proc/{pid}/smaps_rollup") as file:
-                    total += next(int(line.split()[1]) for line in file if line.startswith("Pss:"))
-                count += 1
-            except (OSError, StopIteration):
-                pass
-        if total > peak:
-            peak, processes = total, count
 
 
 def end_all():
@@ -75,8 +55,6 @@ def end_all():
 
 try:
     with open(output, "wb") as file:
-        if mode == "memory":
-            threading.Thread(target=sample, daemon=True).start()
         begin = time.monotonic()
         program = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=file, stderr=subprocess.STDOUT)
         timer = threading.Timer(limit, program.kill)
@@ -87,7 +65,6 @@ try:
         seconds = time.monotonic() - begin
         timer.cancel()
 finally:
-    ended.set()
     end_all()
 used = resource.getrusage(resource.RUSAGE_CHILDREN)
 print(
@@ -97,8 +74,6 @@ print(
             "seconds": seconds,
             "cpuSeconds": used.ru_utime + used.ru_stime,
             "largestMiB": used.ru_maxrss / 1024,
-            "peakMiB": peak / 1024,
-            "processes": processes,
         }
     )
 )

@@ -1,47 +1,42 @@
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
+import type { Profiler } from 'node:inspector'
+import { SourceMap, type SourceMapPayload } from 'node:module'
 import { join } from 'node:path'
+import { getOrCompute } from '../src/plan/cached.ts'
 
-/** A summary of a V8 CPU profile. */
-export interface Profile {
-  /** Seconds during which the process was not idle. */
-  readonly busy: number
-  /** The functions with the most self time, largest first. */
-  readonly most: readonly { readonly name: string; readonly share: number }[]
-}
+const FILE = 'bench.cpuprofile'
+const MAX_LINES = 15
 
-interface Samples {
-  readonly nodes: readonly {
-    readonly id: number
-    readonly callFrame: { readonly functionName: string; readonly url: string; readonly lineNumber: number }
-  }[]
-  readonly samples: readonly number[]
-  readonly timeDeltas: readonly number[]
-}
+export const profilerFlags = (folder: string): readonly string[] => [
+  ...['--cpu-prof', `--cpu-prof-dir=${folder}`, `--cpu-prof-name=${FILE}`],
+]
 
-const MOST = 8
-
-export const profilerFlags = (folder: string): readonly string[] => ['--cpu-prof', `--cpu-prof-dir=${folder}`]
-
-export function readProfile(folder: string): Profile | undefined {
-  const [file] = readdirSync(folder).filter(name => name.endsWith('.cpuprofile'))
-  if (file === undefined) return undefined
-  const { nodes, samples, timeDeltas } = JSON.parse(readFileSync(join(folder, file), 'utf8')) as Samples
-  const names = new Map(
-    nodes.map(({ id, callFrame: { functionName, url } }) => {
-      const from = url.startsWith('node:') ? ` of ${url}` : ''
-      return [id, `${functionName === '' ? 'top level or unnamed' : functionName}${from}`]
-    }),
-  )
-  const by = new Map<string, number>()
-  for (const [i, sample] of samples.entries()) {
-    const name = names.get(sample) ?? ''
-    by.set(name, (by.get(name) ?? 0) + (timeDeltas[i] ?? 0) / 1e6)
-  }
-  by.delete('(idle)')
-  const busy = [...by.values()].reduce((sum, seconds) => sum + seconds, 0)
-  const most = [...by]
+/** Lists the folders of src/ and the packages in which the folder's latest CPU profile has most samples. */
+export function describeProfile(folder: string): string {
+  const { nodes, samples = [] } = JSON.parse(readFileSync(join(folder, FILE), 'utf8')) as Profiler.Profile
+  const owners = new Map(nodes.map(({ id, callFrame }) => [id, findOwner(callFrame)]))
+  const busy = samples.map(id => owners.get(id) ?? '').filter(owner => owner !== '(idle)')
+  const counts = new Map<string, number>()
+  for (const owner of busy) counts.set(owner, (counts.get(owner) ?? 0) + 1)
+  return [...counts]
     .sort(([, a], [, b]) => b - a)
-    .slice(0, MOST)
-    .map(([name, seconds]) => ({ name, share: seconds / busy }))
-  return { busy, most }
+    .slice(0, MAX_LINES)
+    .map(([owner, count]) => `${((100 * count) / busy.length).toFixed(0).padStart(5)} % ${owner}`)
+    .join('\n')
+}
+
+const sourceMaps = new Map<string, SourceMap>()
+
+function findOwner({
+  url,
+  functionName,
+  lineNumber,
+  columnNumber,
+}: Profiler.ProfileNode['callFrame']): string {
+  const path = `${url.replace('file://', '')}.map`
+  if (!existsSync(path)) return url.startsWith('node:') ? 'Node' : functionName
+  const read = () => new SourceMap(JSON.parse(readFileSync(path, 'utf8')) as SourceMapPayload)
+  const entry = getOrCompute(sourceMaps, path, read).findEntry(lineNumber, columnNumber)
+  const source = 'originalSource' in entry ? entry.originalSource : ''
+  return /(?<=node_modules\/)[^/]+|(?<=^\.\.\/)src\/[^/]+/.exec(source)?.[0] ?? 'loading the bundle'
 }

@@ -2,8 +2,8 @@ import { mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { command, sleep } from '../test/lab/command.ts'
 import type { BenchHosts } from './hosts.ts'
+import type { Timed } from './results.ts'
 import type { Tool } from './tools.ts'
-import { type Phases, readPhases } from './phases.ts'
 import { resetHost, snapshotHostFiles, type Workload, verifyHost } from './workloads.ts'
 
 /** The resource use of one program, as reported by measure.py. */
@@ -14,23 +14,15 @@ export interface Cost {
   readonly cpuSeconds: number
   /** Peak memory of the largest single process. */
   readonly largestMiB: number
-  /** Peak sum of PSS over all processes, or 0 if memory was not measured. */
-  readonly peakMiB: number
-  readonly processes: number
 }
 
-export interface Run {
+export interface Run extends Cost, Timed {
   readonly workload: string
   readonly roundTripMs: number
   readonly tool: string
-  readonly round: number
-  readonly cost: Cost
+  readonly beganMs: number
   /** CPU time of all hosts together. */
   readonly hostCpuSeconds: number
-  /** Set only for runs of runbook. */
-  readonly phases?: Phases
-  /** The reason why this run is invalid, if any. */
-  readonly wrong?: string
 }
 
 const LIMIT_SECONDS = 300
@@ -40,20 +32,9 @@ export const benchEnv: NodeJS.ProcessEnv = { ...process.env }
 delete benchEnv['NODE_EXTRA_CA_CERTS']
 
 /** Runs a program and returns its resource use. @param output the file that receives the program's output */
-export async function measureCommand(
-  mode: 'cpu' | 'memory',
-  argv: readonly string[],
-  output: string,
-): Promise<Cost> {
+export async function measureCommand(argv: readonly string[], output: string): Promise<Cost> {
   const { code, out, err } = await command(
-    [
-      '/usr/bin/python3',
-      join(import.meta.dirname, 'measure.py'),
-      mode,
-      String(LIMIT_SECONDS),
-      output,
-      ...argv,
-    ],
+    ['/usr/bin/python3', join(import.meta.dirname, 'measure.py'), String(LIMIT_SECONDS), output, ...argv],
     { timeoutMs: (LIMIT_SECONDS + 30) * 1000, env: { ...benchEnv, NO_COLOR: '1', CI: 'true' } },
   )
   if (code !== 0) throw new Error(`measure.py ended with ${code}: ${err}`)
@@ -66,8 +47,7 @@ export async function runOnce(
   tool: Tool,
   at: BenchHosts,
   directory: string,
-  mode: 'cpu' | 'memory' = 'cpu',
-): Promise<Pick<Run, 'cost' | 'hostCpuSeconds' | 'phases' | 'wrong'>> {
+): Promise<Omit<Run, 'workload' | 'roundTripMs' | 'tool' | 'round'>> {
   const own = join(directory, tool.id)
   rmSync(own, { recursive: true, force: true })
   mkdirSync(own, { recursive: true })
@@ -77,21 +57,16 @@ export async function runOnce(
   const output = join(own, 'output')
   const hostCpu = (): number => hosts.reduce((sum, host) => sum + host.cpuSeconds(), 0)
   const hostCpuBefore = hostCpu()
+  const argv = tool.command(workload, at, own)
   const beganMs = Date.now()
-  const cost = await measureCommand(mode, tool.command(workload, at, own), output)
-  const phases = readPhases(join(own, 'runs'), beganMs, Date.now())
+  const cost = await measureCommand(argv, output)
   // Wait for the sshd session processes to exit, so that their CPU time is counted.
   await sleep(200)
-  const hostCpuSeconds = hostCpu() - hostCpuBefore
+  const run = { ...cost, beganMs, hostCpuSeconds: hostCpu() - hostCpuBefore }
   if (cost.code !== 0) {
     const said = readFileSync(output, 'utf8').trimEnd().split('\n').slice(-5).join(' | ')
-    return { cost, hostCpuSeconds, wrong: `ended with ${cost.code}: ${said}` }
+    return { ...run, wrong: `ended with ${cost.code}: ${said}` }
   }
   const wrong = hosts.map((host, i) => verifyHost(workload, host, before[i])).find(one => one !== undefined)
-  return {
-    cost,
-    hostCpuSeconds,
-    ...(phases !== undefined && { phases }),
-    ...(wrong !== undefined && { wrong }),
-  }
+  return { ...run, ...(wrong !== undefined && { wrong }) }
 }

@@ -18,21 +18,10 @@ export function computeSpread(values: readonly number[]): Spread | undefined {
 }
 
 /** Formats as '1.23 (1.10-1.50)', or as '1.23 (1)' for a single value. */
-export function formatSpread(of: Spread | undefined, digits = 2): string {
+export function formatSpread(of: Spread | undefined): string {
   if (of === undefined) return ''
-  const text = (value: number): string => value.toFixed(digits)
+  const text = (value: number): string => value.toFixed(2)
   return of.count === 1 ? `${text(of.median)} (1)` : `${text(of.median)} (${text(of.min)}-${text(of.max)})`
-}
-
-/** Fits a power law by least squares. An exponent of 1 is linear growth, and 2 is quadratic. */
-export function growthExponent(points: readonly { readonly size: number; readonly cost: number }[]): number {
-  const logs = points.map(({ size, cost }) => [Math.log(size), Math.log(cost)] as const)
-  const mean = (pick: (of: readonly [number, number]) => number): number =>
-    logs.reduce((sum, one) => sum + pick(one), 0) / logs.length
-  const x = mean(one => one[0])
-  const y = mean(one => one[1])
-  const top = logs.reduce((sum, [a, b]) => sum + (a - x) * (b - y), 0)
-  return top / logs.reduce((sum, [a]) => sum + (a - x) ** 2, 0)
 }
 
 export function markdownRow(cells: readonly string[]): string {

@@ -3,18 +3,22 @@ import { createHash } from 'node:crypto'
 import { dirname, join } from 'node:path'
 import { stringify } from 'yaml'
 import type { BenchHost, BenchHosts } from './hosts.ts'
+import { bundle } from './machine.ts'
 import { largeFile, type Task, type Workload } from './workloads.ts'
 
 export interface Tool {
   readonly id: string
-  readonly title: string
-  /** True for tools that take minutes per run and are therefore measured less often. */
-  readonly slow: boolean
+  /** Slow tools take minutes, so they run each short workload once. */
+  readonly isSlow?: true
+  /** A file without which the tool is left out. */
+  readonly needs?: string
   /** Writes the tool's input files into the folder and returns the command line for one run. */
   readonly command: (workload: Workload, at: BenchHosts, directory: string) => readonly string[]
 }
 
-const bundle = join(import.meta.dirname, '..', 'dist', 'main.cjs')
+/** The id of the tool that all others are compared with. */
+export const reference = 'ssh-batch'
+
 const quote = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`
 
 /** Converts a task into an idempotent shell command. */
@@ -49,15 +53,15 @@ function remoteCommand(
 const hostsOf = (workload: Workload, at: BenchHosts): readonly BenchHost[] =>
   at.hosts.slice(0, workload.hosts)
 
-function sshConfig(at: BenchHosts, directory: string, more: readonly string[] = []): string {
-  const path = join(directory, `ssh_config${more.length === 0 ? '' : '_mux'}`)
+function sshConfig(at: BenchHosts, directory: string): string {
+  const path = join(directory, 'ssh_config')
   const lines = [
     'User root',
     `IdentityFile ${at.keyPath}`,
     'IdentitiesOnly yes',
     `UserKnownHostsFile ${at.knownHostsPath}`,
   ]
-  writeFileSync(path, `Host *\n${[...lines, 'BatchMode yes', ...more].map(line => `  ${line}\n`).join('')}`)
+  writeFileSync(path, `Host *\n${[...lines, 'BatchMode yes'].map(line => `  ${line}\n`).join('')}`)
   return path
 }
 
@@ -67,11 +71,9 @@ function runOnAllHosts(hosts: readonly BenchHost[], script: string): readonly st
   return ['sh', '-c', `printf '%s\\n' ${quote(addresses)} | xargs -P 50 -I{} sh ${script} {}`]
 }
 
-function runbookTool(id: string, title: string, program = bundle, ...flags: readonly string[]): Tool {
+export function createRunbookTool(id: string, program = bundle, nodeFlags: readonly string[] = []): Tool {
   return {
     id,
-    title,
-    slow: false,
     command(workload, at, directory) {
       const file = join(directory, 'site.yml')
       const steps = workload.tasks.map((task, i) => {
@@ -103,6 +105,7 @@ function runbookTool(id: string, title: string, program = bundle, ...flags: read
         // Give each build its own cache folder, or the builds would overwrite each other's compiled code.
         ...['env', `XDG_CACHE_HOME=${join(dirname(directory), `cache of ${id}`)}`],
         process.execPath,
+        ...nodeFlags,
         program,
         'apply',
         file,
@@ -111,16 +114,13 @@ function runbookTool(id: string, title: string, program = bundle, ...flags: read
         '50',
         '--runs-dir',
         join(directory, 'runs'),
-        ...flags,
       ]
     },
   }
 }
 
 const sshBatch: Tool = {
-  id: 'ssh-batch',
-  title: 'OpenSSH, one script per host',
-  slow: false,
+  id: reference,
   command(workload, at, directory) {
     const { remote, input } = remoteCommand(workload, directory)
     const script = join(directory, 'batch.sh')
@@ -129,64 +129,37 @@ const sshBatch: Tool = {
   },
 }
 
-const sshMux: Tool = {
-  id: 'ssh-mux',
-  title: 'OpenSSH ControlMaster, a command each',
-  slow: false,
+const bareSsh2: Tool = {
+  id: 'ssh2',
   command(workload, at, directory) {
-    const sockets = join(directory, 'mux')
-    mkdirSync(sockets, { recursive: true })
-    const mux = ['ControlMaster auto', `ControlPath ${sockets}/%h`, 'ControlPersist 60']
-    const config = sshConfig(at, directory, mux)
-    const script = join(directory, 'mux.sh')
-    const lines = workload.tasks.map(task => {
-      if (task.kind !== 'copy') return `ssh -F ${config} "$1" ${quote(taskToShell(task))} </dev/null\n`
-      const { remote, input } = remoteCommand(workload, directory)
-      return `ssh -F ${config} "$1" ${quote(remote)} < ${input}\n`
-    })
-    writeFileSync(script, `set -e\n${lines.join('')}`)
-    return runOnAllHosts(hostsOf(workload, at), script)
+    const { remote, input } = remoteCommand(workload, directory)
+    const addresses = hostsOf(workload, at).map(({ address }) => address)
+    return [process.execPath, join(import.meta.dirname, 'bare.mjs'), at.keyPath, input, remote, ...addresses]
   },
 }
 
-function bareSsh2Tool(id: string, title: string, how: 'together' | 'awaited'): Tool {
+/** Ansible as Debian packages it, tuned with pipelining and forks. */
+function createAnsibleTool(id: 'ansible' | 'mitogen'): Tool {
+  const plugins = '/usr/lib/python3/dist-packages/ansible_mitogen/plugins/strategy'
   return {
     id,
-    title,
-    slow: false,
-    command(workload, at, directory) {
-      const { remote, input } = remoteCommand(workload, directory)
-      const program = join(import.meta.dirname, 'bare.mjs')
-      const addresses = hostsOf(workload, at).map(({ address }) => address)
-      return [process.execPath, program, at.keyPath, input, remote, how, ...addresses]
-    },
-  }
-}
-
-type Flavour = 'default' | 'tuned' | 'mitogen'
-
-function ansibleTool(flavour: Flavour, title: string): Tool {
-  return {
-    id: flavour === 'mitogen' ? 'mitogen' : `ansible-${flavour}`,
-    title,
-    slow: true,
+    isSlow: true,
+    needs: id === 'mitogen' ? plugins : '/usr/bin/ansible-playbook',
     command(workload, at, directory) {
       const sockets = join(directory, 'cp')
       mkdirSync(sockets, { recursive: true })
-      const tuned = flavour !== 'default'
-      const plugins = '/usr/lib/python3/dist-packages/ansible_mitogen/plugins/strategy'
       const config = [
         '[defaults]',
         `inventory = ${join(directory, 'inventory')}`,
         `local_tmp = ${join(directory, 'ansible-tmp')}`,
         'retry_files_enabled = False',
         'nocows = True',
-        ...(tuned ? ['forks = 50'] : []),
-        ...(flavour === 'mitogen' ? [`strategy_plugins = ${plugins}`, 'strategy = mitogen_linear'] : []),
+        'forks = 50',
+        ...(id === 'mitogen' ? [`strategy_plugins = ${plugins}`, 'strategy = mitogen_linear'] : []),
         '[ssh_connection]',
         `ssh_args = -F ${sshConfig(at, directory)} -o ControlMaster=auto -o ControlPersist=60s`,
         `control_path_dir = ${sockets}`,
-        ...(tuned ? ['pipelining = True'] : []),
+        'pipelining = True',
       ]
       writeFileSync(join(directory, 'ansible.cfg'), `${config.join('\n')}\n`)
       const hosts = hostsOf(workload, at).map(({ name, address }) =>
@@ -225,21 +198,9 @@ function ansibleTool(flavour: Flavour, title: string): Tool {
 }
 
 export const tools: readonly Tool[] = [
-  runbookTool('runbook', 'runbook apply'),
-  runbookTool('runbook-awaited', 'runbook apply --one-by-one', bundle, '--one-by-one'),
+  createRunbookTool('runbook'),
   sshBatch,
-  bareSsh2Tool('ssh2', 'the ssh2 library alone, one script per host', 'together'),
-  bareSsh2Tool('ssh2-awaited', 'the ssh2 library alone, each command awaited', 'awaited'),
-  sshMux,
-  ansibleTool('tuned', 'Ansible, pipelining and forks'),
-  ansibleTool('mitogen', 'Ansible with Mitogen'),
-  ansibleTool('default', 'Ansible as it comes'),
+  bareSsh2,
+  createAnsibleTool('ansible'),
+  createAnsibleTool('mitogen'),
 ]
-
-/** Returns tools for other builds of runbook. @param programs the path of each build's main.cjs */
-export function otherBuilds(programs: readonly string[]): readonly Tool[] {
-  return programs.flatMap((program, i) => [
-    runbookTool(`build-${i + 1}`, program, program),
-    runbookTool(`build-${i + 1}-awaited`, `${program} --one-by-one`, program, '--one-by-one'),
-  ])
-}

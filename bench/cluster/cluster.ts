@@ -1,5 +1,4 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { command } from '../../test/lab/command.ts'
 import { type Lab, labDown, labUp } from '../../test/lab/harness.ts'
@@ -14,13 +13,12 @@ import {
 } from '../../test/lab/playbook.ts'
 import { rootFileSystem } from '../../test/lab/root.ts'
 import { clusterStatus, get, healthy } from '../../test/lab/vendor.ts'
-import { describeMachine } from '../machine.ts'
+import { bundle, say } from '../machine.ts'
+import { listRatios, type Section, type Timed } from '../results.ts'
 import { benchEnv } from '../runs.ts'
-import { clusterPage, type ClusterRun, type Found, type Side, type Situation } from './page.ts'
 import { type Part, criticalPathParts } from './parts.ts'
 import { pushProductImages, type Registry, startRegistry, useRegistry } from './registry.ts'
 
-const bundle = join(import.meta.dirname, '..', '..', 'dist', 'main.cjs')
 const script = join(import.meta.dirname, 'script.sh')
 
 const managers = ['m1', 'm2', 'm3']
@@ -35,9 +33,9 @@ const hosts = [...managers, ...replicas, balancer]
 const BYTES_PER_SECOND = 3_000_000
 const DTR_BYTES = 40_000_000
 
-const situations: readonly Situation[] = [
-  { id: 'there', title: 'there', most: 1.15 },
-  { id: 'pulled', title: 'pulled', most: 0.6 },
+const situations = [
+  { id: 'there', title: 'the hosts have the images', most: 1.15 },
+  { id: 'pulled', title: 'the hosts pull the images', most: 0.6 },
 ]
 
 export interface ClusterOptions {
@@ -45,10 +43,6 @@ export interface ClusterOptions {
   /** The ids of the situations and tools to measure. Undefined means all. */
   readonly only: readonly string[] | undefined
   readonly sides: readonly string[] | undefined
-  readonly command: string
-  /** Called with the updated report after each run. */
-  readonly keep: (page: string) => void
-  readonly say: (text: string) => void
 }
 
 export async function whyNoCluster(): Promise<string | undefined> {
@@ -59,53 +53,47 @@ export async function whyNoCluster(): Promise<string | undefined> {
   return reason === undefined ? undefined : `the bench makes its clusters on hosts of the lab: ${reason}`
 }
 
-/**
- * Builds clusters from bare hosts, alternating between runbook and a script. Returns true if all of runbook's runs
- * succeeded.
- */
-export async function benchCluster(options: ClusterOptions): Promise<boolean> {
-  const { keep, say } = options
-  const directory = mkdtempSync(join(tmpdir(), 'runbook-bench-'))
-  const beganMs = performance.now()
-  const date = new Date()
-    .toISOString()
-    .replace(/:\d\d\..*$/, ' UTC')
-    .replace('T', ' ')
-  const machine = await describeMachine()
-  const runs: ClusterRun[] = []
-  const wanted = situations.filter(({ id }) => options.only?.includes(id) !== false)
-  const found = (): Found => ({
-    ...{ command: options.command, date, machine, situations: wanted, runs },
-    minutes: (performance.now() - beganMs) / 60_000,
-  })
+/** Builds clusters from bare hosts, alternating between runbook and a script. Prints what the time of each was for. */
+export async function benchCluster(
+  directory: string,
+  { rounds, only, sides }: ClusterOptions,
+): Promise<Section> {
+  const runs: (Timed & { readonly id: string; readonly side: Side })[] = []
+  const wanted = situations.filter(({ id }) => only?.includes(id) !== false)
   let registry: Registry | undefined
   try {
     await labDown()
-    if (wanted.some(({ id }) => id === 'pulled')) registry = await startFilledRegistry(directory, say)
-    for (let round = 0; round < options.rounds; round++)
-      for (const { id } of wanted)
+    if (wanted.some(({ id }) => id === 'pulled')) registry = await startFilledRegistry(directory)
+    for (let round = 0; round < rounds; round++)
+      for (const { id, title } of wanted)
         for (const side of ['script', 'runbook'] as const) {
-          if (options.sides?.includes(side) === false) continue
-          const run = await buildCluster(
-            side,
-            join(directory, `${id}-${side}-${round}`),
-            id === 'pulled' ? registry : undefined,
-          )
-          runs.push({ situation: id, round, side, ...run })
-          say(
-            `images ${id}, ${side}: ${run.seconds.toFixed(1)} s${run.wrong === undefined ? '' : `  DOES NOT COUNT: ${run.wrong}`}`,
-          )
-          keep(clusterPage(found()))
+          if (sides?.includes(side) === false) continue
+          const folder = join(directory, `${id}-${side}-${round}`)
+          const run = await buildCluster(side, folder, id === 'pulled' ? registry : undefined)
+          runs.push({ id, round, side, ...run })
+          say(`${title}, ${side}: ${run.wrong ?? `${run.seconds.toFixed(1)} s`}`)
+          for (const { what, commands, waits } of run.parts)
+            say(`  ${what}: commands ${commands.toFixed(1)} s, waits ${waits.toFixed(1)} s`)
         }
-    return runs.every(({ side, wrong }) => side !== 'runbook' || wrong === undefined)
   } finally {
     registry?.stop()
     await labDown()
-    rmSync(directory, { recursive: true, force: true })
+  }
+  const select = (id: string, side: Side) => runs.filter(run => run.id === id && run.side === side)
+  return {
+    heading: 'A whole cluster',
+    about:
+      "From bare hosts to three managers, three replicas and a balancer, as a ratio to a script of the vendor's commands.",
+    rows: wanted.map(({ id, title, most }) => ({
+      title,
+      most,
+      values: listRatios(select(id, 'runbook'), select(id, 'script')),
+    })),
+    invalid: runs.flatMap(({ id, side, wrong }) => (wrong === undefined ? [] : [`${id}, ${side}: ${wrong}`])),
   }
 }
 
-async function startFilledRegistry(directory: string, say: (text: string) => void): Promise<Registry> {
+async function startFilledRegistry(directory: string): Promise<Registry> {
   const lab = await labUp({ hosts: ['m1'], say })
   const root = await rootFileSystem(lab.layout, 'bookworm', say)
   const registry = await startRegistry(join(root, 'usr/bin/docker-registry'), join(directory, 'registry'))
@@ -124,7 +112,8 @@ async function startFilledRegistry(directory: string, say: (text: string) => voi
   }
 }
 
-type Result = Pick<ClusterRun, 'seconds' | 'parts' | 'wrong'>
+type Side = 'script' | 'runbook'
+type Result = Omit<Timed, 'round'> & { readonly parts: readonly Part[] }
 
 /** @param registry the registry to pull images from, or undefined if the hosts already have the images */
 async function buildCluster(side: Side, directory: string, registry: Registry | undefined): Promise<Result> {

@@ -1,206 +1,144 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { must, sleep } from '../../test/lab/command.ts'
+import { must } from '../../test/lab/command.ts'
 import { type Lab, labDown, labUp } from '../../test/lab/harness.ts'
 import { switchName } from '../../test/lab/layout.ts'
 import { adminPassword, passwordVariable, writePlaybook } from '../../test/lab/playbook.ts'
-import { type BenchHosts, startHosts } from '../hosts.ts'
-import { describeMachine } from '../machine.ts'
+import { startHosts } from '../hosts.ts'
+import { bundle, say } from '../machine.ts'
+import { listRatios, type Row, type Section, type Timed } from '../results.ts'
 import { measureCommand } from '../runs.ts'
 import { layWire } from '../wire.ts'
 import { serveFleet } from './fleet.ts'
-import { DELAY_MS, type HostTimes, type LookRun, renderLookPage, type Verb, VERBS } from './page.ts'
 
-const bundle = join(import.meta.dirname, '..', '..', 'dist', 'main.cjs')
 const managers = ['m1', 'm2', 'm3']
 const replicas = ['d1', 'd2', 'd3']
 const balancer = 'lb1'
 const FLEET_SIZE = 200
-/** How long the hosts are watched to learn how much processor time they use by themselves. */
-const IDLE_MS = 10_000
+const DELAY_MS = 50
+/** The commands with their flags and their goals in seconds. */
+const COMMANDS = [
+  { verb: 'status', flags: [], most: 1.5 },
+  { verb: 'plan', flags: ['--detailed-exitcode'], most: 1.2 },
+  { verb: 'apply', flags: ['--yes'], most: 2.5 },
+]
+/** The seconds that the delay may add to a command. */
+const MAX_DELAY_SECONDS = 0.5
 
-export interface LookOptions {
+interface LookOptions {
   readonly rounds: number
   /** The parts to measure, `lab` and `fleet`. Undefined means both. */
   readonly only: readonly string[] | undefined
   /** Uses the lab that is up, if any, and leaves the lab up. */
   readonly keepLab: boolean
-  readonly command: string
-  /** Called with the updated report after each run. */
-  readonly keep: (page: string) => void
-  readonly say: (text: string) => void
 }
 
-/** Times `status`, `plan` and `apply` where nothing is to be done. Returns true if all runs were valid. */
-export async function benchLook(options: LookOptions): Promise<boolean> {
-  const { command, only, keep, say } = options
-  const directory = mkdtempSync(join(tmpdir(), 'runbook-bench-'))
-  const beganMs = performance.now()
-  const date = `${new Date().toISOString().slice(0, 16).replace('T', ' ')} UTC`
-  const machine = await describeMachine()
-  const runs: LookRun[] = []
-  const record = (run: LookRun): void => {
-    runs.push(run)
-    const note = run.wrong === undefined ? '' : `  DOES NOT COUNT: ${run.wrong}`
-    say(`${run.on}, RTT ${run.roundTripMs}, ${run.verb}: ${run.seconds.toFixed(2)} s${note}`)
-    const minutes = (performance.now() - beganMs) / 60_000
-    keep(renderLookPage({ command, date, minutes, machine, managers, fleetSize: FLEET_SIZE, runs }))
+type TimeCommand = (title: string, round: number, argv: readonly string[]) => Promise<Timed>
+
+/** Times `status`, `plan` and `apply` where nothing is to be done. */
+export async function benchLook(directory: string, options: LookOptions): Promise<Section> {
+  const invalid: string[] = []
+  const time: TimeCommand = async (title, round, argv) => {
+    const output = join(directory, 'output')
+    const { code, seconds, cpuSeconds } = await measureCommand(argv, output)
+    say(`${title}: ${seconds.toFixed(2)} s, CPU ${cpuSeconds.toFixed(2)} s`)
+    if (code === 0) return { round, seconds }
+    const wrong = `${title} ended with ${code}: ${readFileSync(output, 'utf8').trimEnd().split('\n').slice(-5).join(' | ')}`
+    invalid.push(wrong)
+    return { round, seconds, wrong }
   }
-  try {
-    if (only?.includes('lab') !== false) await measureLab(directory, options, record)
-    if (only?.includes('fleet') !== false) await measureFleet(directory, options, record)
-    return runs.every(({ wrong }) => wrong === undefined)
-  } finally {
-    rmSync(directory, { recursive: true, force: true })
-  }
+  const rows = [
+    ...(options.only?.includes('lab') === false ? [] : await measureLab(directory, options, time)),
+    ...(options.only?.includes('fleet') === false ? [] : [await measureFleet(directory, options, time)]),
+  ]
+  const about = 'Three managers, three replicas and a balancer, healthy and as the playbook says.'
+  return { heading: 'A cluster with nothing to do', about, rows, invalid }
+}
+
+function buildCommand(directory: string, ...words: readonly string[]): readonly string[] {
+  return ['env', '-C', directory, `${passwordVariable}=${adminPassword}`, process.execPath, bundle, ...words]
 }
 
 async function measureLab(
   directory: string,
-  { rounds, keepLab, say }: LookOptions,
-  record: (run: LookRun) => void,
-): Promise<void> {
+  { rounds, keepLab }: LookOptions,
+  time: TimeCommand,
+): Promise<readonly Row[]> {
   if (!keepLab) await labDown()
   const lab = await labUp({ hosts: [...managers, ...replicas, balancer], say })
   const wire = layWire(switchName(lab.layout), 'up0')
+  const measured = [0, DELAY_MS].flatMap(ms =>
+    COMMANDS.map(command => ({ ...command, ms, values: [] as number[] })),
+  )
   try {
     const playbook = writePlaybook(lab, directory, { managers, replicas, workers: [], balancer })
     say('installing the cluster')
-    await must(buildCommand('apply', playbook, directory), { timeoutMs: 900_000 })
-    // The first run of each command fills the cache of compiled code.
-    for (const verb of VERBS) await timeCommand(verb, playbook, directory)
-    const idleRates = await measureIdleRates(lab)
-    // Runs with and without delay take turns, so that a busy moment does not count as the cost of the delay.
-    for (let round = 0; round < rounds; round++) {
-      for (const roundTripMs of [0, DELAY_MS]) {
-        await wire.set(roundTripMs)
-        for (const verb of VERBS)
-          record({
-            verb,
-            on: 'lab',
-            roundTripMs,
-            ...(await timeOnLab(lab, idleRates, verb, playbook, directory)),
-          })
+    await must(buildCommand(directory, 'apply', playbook, '--yes'), { timeoutMs: 900_000 })
+    // Round 0 fills the cache of compiled code.
+    for (let round = 0; round <= rounds; round++)
+      for (const { verb, flags, ms, values } of measured) {
+        await wire.set(ms)
+        const before = readHostCpuSeconds(lab)
+        const { seconds, wrong } = await time(
+          `${verb}, ${ms} ms`,
+          round,
+          buildCommand(directory, verb, playbook, ...flags),
+        )
+        const used = readHostCpuSeconds(lab).map(
+          (cpu, i) => `${lab.hosts[i]?.name} ${(cpu - (before[i] ?? 0)).toFixed(2)}`,
+        )
+        say(`  CPU on hosts: ${used.join(', ')}`)
+        if (round > 0 && wrong === undefined) values.push(seconds)
       }
-    }
   } finally {
     await wire.set(0)
     if (!keepLab) await labDown()
   }
+  return measured.map(({ verb, ms, values, most }) =>
+    ms === 0
+      ? { title: `\`${verb}\`, in seconds`, values, most }
+      : {
+          title: `\`${verb}\` with ${ms} ms to each host, in seconds`,
+          values,
+          most: most + MAX_DELAY_SECONDS,
+        },
+  )
 }
 
-async function measureFleet(
-  directory: string,
-  { rounds, say }: LookOptions,
-  record: (run: LookRun) => void,
-): Promise<void> {
+/** Returns the processor seconds of each host's control group, which includes the engine and the containers. */
+function readHostCpuSeconds({ hosts, layout }: Lab): readonly number[] {
+  return hosts.map(
+    ({ name }) =>
+      Number(readFileSync(`/sys/fs/cgroup/cpuacct/${layout.prefix}/${name}/cpuacct.usage`, 'utf8')) / 1e9,
+  )
+}
+
+async function measureFleet(directory: string, { rounds }: LookOptions, time: TimeCommand): Promise<Row> {
   say(`starting ${FLEET_SIZE} hosts`)
-  const hosts = await startHosts(FLEET_SIZE, join(directory, 'hosts'))
+  const fleet = await startHosts(FLEET_SIZE, join(directory, 'hosts'))
+  const logIn = [
+    process.execPath,
+    join(import.meta.dirname, '../bare.mjs'),
+    fleet.keyPath,
+    '/dev/null',
+    'true',
+  ]
+  const [statuses, logins]: [Timed[], Timed[]] = [[], []]
   try {
-    const { playbook, close } = await serveFleet(hosts, directory)
+    const { playbook, close } = await serveFleet(fleet, directory)
     try {
       for (let round = 0; round < rounds; round++) {
-        const timing = await timeCommand('status', playbook, directory)
-        const loginSeconds = await timeBareLogins(hosts, directory)
-        record({ verb: 'status', on: 'fleet', roundTripMs: 0, hosts: {}, loginSeconds, ...timing })
+        statuses.push(await time('status of the fleet', round, buildCommand(directory, 'status', playbook)))
+        logins.push(
+          await time('bare logins', round, [...logIn, ...fleet.hosts.map(({ address }) => address)]),
+        )
       }
     } finally {
       close()
     }
   } finally {
-    await hosts.down()
+    await fleet.down()
   }
-}
-
-async function timeBareLogins({ hosts, keyPath }: BenchHosts, directory: string): Promise<number> {
-  const bare = [
-    process.execPath,
-    join(import.meta.dirname, '..', 'bare.mjs'),
-    keyPath,
-    '/dev/null',
-    'true',
-    'together',
-  ]
-  const argv = [...bare, ...hosts.map(({ address }) => address)]
-  const { code, seconds } = await measureCommand('cpu', argv, join(directory, 'output'))
-  return code === 0 ? seconds : Number.NaN
-}
-
-function buildCommand(verb: Verb, playbook: string, directory: string): readonly string[] {
-  return [
-    ...[
-      'env',
-      '-C',
-      directory,
-      '-u',
-      'NODE_EXTRA_CA_CERTS',
-      `RUNBOOK_BENCH_TRACE=${join(directory, 'trace')}`,
-    ],
-    `${passwordVariable}=${adminPassword}`,
-    ...[process.execPath, '--require', join(import.meta.dirname, 'trace.cjs'), bundle, verb, playbook],
-    ...{ status: [], plan: ['--detailed-exitcode'], apply: ['--yes'] }[verb],
-  ]
-}
-
-type Timing = Pick<LookRun, 'seconds' | 'controllerCpu' | 'wrong'>
-
-async function timeCommand(verb: Verb, playbook: string, directory: string): Promise<Timing> {
-  const file = join(directory, 'output')
-  const { code, seconds, cpuSeconds } = await measureCommand(
-    'cpu',
-    buildCommand(verb, playbook, directory),
-    file,
-  )
-  const wrong = `ended with ${code}: ${readFileSync(file, 'utf8').trimEnd().split('\n').slice(-5).join(' | ')}`
-  return { seconds, controllerCpu: cpuSeconds, ...(code !== 0 && { wrong }) }
-}
-
-/** The file that trace.cjs writes. */
-interface Trace {
-  readonly hosts: { readonly [address: string]: { dialed: number; asked: number; answered: number } }
-  readonly ended: number
-}
-
-async function timeOnLab(
-  lab: Lab,
-  idleRates: readonly number[],
-  ...command: Parameters<typeof timeCommand>
-): Promise<Timing & Pick<LookRun, 'hosts'>> {
-  const stopMeter = startCpuMeter(lab)
-  const timing = await timeCommand(...command)
-  const { used, seconds } = stopMeter()
-  const { hosts, ended } = JSON.parse(readFileSync(join(command[2], 'trace'), 'utf8')) as Trace
-  const times = lab.hosts.flatMap(({ name, address }, i): [string, HostTimes][] => {
-    if (hosts[address] === undefined) return []
-    const { dialed, asked, answered } = hosts[address]
-    const [start, login, answers, rest] = [dialed, asked - dialed, answered - asked, ended - answered]
-    const cpu = (used[i] ?? 0) - (idleRates[i] ?? 0) * seconds
-    return [
-      [name, { start: start / 1000, login: login / 1000, answers: answers / 1000, rest: rest / 1000, cpu }],
-    ]
-  })
-  return { ...timing, hosts: Object.fromEntries(times) }
-}
-
-/** Returns each host's processor seconds per second while nobody asks. */
-async function measureIdleRates(lab: Lab): Promise<readonly number[]> {
-  const stopMeter = startCpuMeter(lab)
-  await sleep(IDLE_MS)
-  const { used, seconds } = stopMeter()
-  return used.map(cpu => cpu / seconds)
-}
-
-/** Meters the processor seconds of each host's control group, which includes the engine and the containers. */
-function startCpuMeter({ hosts, layout }: Lab): () => { used: readonly number[]; seconds: number } {
-  const read = (): number[] =>
-    hosts.map(
-      ({ name }) =>
-        Number(readFileSync(`/sys/fs/cgroup/cpuacct/${layout.prefix}/${name}/cpuacct.usage`, 'utf8')) / 1e9,
-    )
-  const [before, beganMs] = [read(), performance.now()]
-  return () => ({
-    used: read().map((cpu, i) => cpu - (before[i] ?? 0)),
-    seconds: (performance.now() - beganMs) / 1000,
-  })
+  const title = `\`status\` of ${FLEET_SIZE} hosts with simulated engines, as a ratio to their bare logins`
+  return { title, values: listRatios(statuses, logins), most: 1.5 }
 }

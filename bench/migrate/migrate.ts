@@ -104,7 +104,6 @@ async function measureTool(
     const argv = [
       'python3',
       join(import.meta.dirname, '../measure.py'),
-      'cpu',
       '3600',
       'output',
       'sh',

@@ -1,75 +1,41 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, it } from 'vitest'
-import { clusterPage, type ClusterRun, writeResults } from '../../bench/cluster/page.ts'
-import { renderLookPage } from '../../bench/look/page.ts'
+import { expect, it, onTestFinished } from 'vitest'
+import { listRatios, renderSection, type Section, writeSection } from '../../bench/results.ts'
 
-const situations = [{ id: 'there', title: 'there', most: 1.15 }]
-const run = (side: ClusterRun['side'], seconds: number): ClusterRun => ({
-  ...{ situation: 'there', round: 0, side, seconds },
-  parts: [{ what: 'dtr.join', commands: seconds, waits: 0 }],
-})
-const made = (own: number): string =>
-  clusterPage({
-    ...{
-      command: 'npm run bench -- cluster',
-      date: 'today',
-      minutes: 5,
-      machine: ['2 processors'],
-      situations,
-    },
-    runs: [run('script', 50), run('runbook', own)],
-  })
+const render = (heading: Section['heading'], ...values: number[]): string =>
+  renderSection(
+    { heading, about: 'About.', rows: [{ title: 'W1', values, most: 1.15 }], invalid: [] },
+    'Today.',
+  )
 
-const looked = (seconds: number): string => {
-  const hosts = { m1: { start: 0.3, login: 0.2, answers: 0.4, rest: 0.1, cpu: 0.2 } }
-  const plan = { verb: 'plan', on: 'lab', roundTripMs: 0, seconds, controllerCpu: 0.5, hosts } as const
-  return renderLookPage({
-    ...{
-      command: 'npm run bench -- look',
-      date: 'today',
-      minutes: 5,
-      machine: [],
-      managers: ['m1'],
-      fleetSize: 200,
-    },
-    runs: [
-      plan,
-      { ...plan, roundTripMs: 50, seconds: seconds + 0.6 },
-      { ...plan, seconds: 0, wrong: 'ended with 2' },
-    ],
-  })
-}
-
-it('holds a look against its goals, without the runs that do not count', () => {
-  expect(looked(1)).toContain('| `plan` | 1.00 (1) | 2 | PASS |')
-  expect(looked(3)).toContain('| `plan` | 3.00 (1) | 2 | short |')
-  expect(looked(1)).toContain('| `plan` with 50 ms to each host: more | 0.60 (1) | 0.5 | short |')
-  expect(looked(1)).toContain('| `status` |  | 2 | not measured |')
-  expect(looked(1)).toContain('| m1 | 0.30 | 0.20 | 0.40 | 0.10 | 0.20 |')
+it('compares runs of the same round, without those that do not count', () => {
+  const runs = [55, 60, 1, 70].map((seconds, round) => ({
+    round,
+    seconds,
+    ...(round === 2 && { wrong: 'ended with 2' }),
+  }))
+  const references = [50, 40, 50, 1].map((seconds, round) => ({
+    round,
+    seconds,
+    ...(round === 3 && { wrong: 'no file' }),
+  }))
+  expect(listRatios(runs, references)).toEqual([1.1, 1.5])
 })
 
-it('says how long a cluster takes in times of the script, and whether that is short enough', () => {
-  expect(made(55)).toContain('| there | 50.0 (1) | 55.0 (1) | 1.10 (1) | 1.15 x | PASS |')
-  expect(made(60)).toContain('| there | 50.0 (1) | 60.0 (1) | 1.20 (1) | 1.15 x | short |')
+it('holds the median against the goal, and has no row for what was not measured', () => {
+  expect(render('Steps', 1, 1.1, 9)).toContain('| W1 | 1.10 (1.00-9.00) | 1.15 | met |')
+  expect(render('Steps', 1.2)).toContain('| W1 | 1.20 (1) | 1.15 | short |')
+  expect(render('Steps')).not.toContain('W1')
 })
 
-it('keeps the other part of the results, whichever is measured again', () => {
+it('keeps the other sections of the results, whichever is measured again', () => {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-results-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
   const file = join(folder, 'RESULTS.md')
-  const read = (): string => readFileSync(file, 'utf8')
-  try {
-    writeResults(file, { bench: 'first\n' })
-    writeResults(file, { cluster: made(55) })
-    writeResults(file, { bench: 'second\n' })
-    expect(read()).toBe(`second\n${made(55)}`)
-    writeResults(file, { look: looked(1) })
-    writeResults(file, { cluster: made(60) })
-    expect(read()).toBe(`second\n${made(60)}${looked(1)}`)
-    writeResults(file, { look: looked(3) })
-    expect(read()).toBe(`second\n${made(60)}${looked(3)}`)
-  } finally {
-    rmSync(folder, { recursive: true })
-  }
+  const [steps, cluster] = [render('Steps', 2), render('A whole cluster', 3)]
+  for (const text of [render('A whole cluster', 1), render('Steps', 1), cluster, steps])
+    writeSection(file, text)
+  expect(readFileSync(file, 'utf8').replace(/^[^]*?\n(?=## )/, '')).toBe(`${steps}\n${cluster}`)
 })

@@ -1,0 +1,125 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { measureWithoutHosts } from './alone.ts'
+import { type BenchHosts, startHosts } from './hosts.ts'
+import { say } from './machine.ts'
+import { describePhases } from './phases.ts'
+import { describeProfile, profilerFlags } from './profile.ts'
+import { listRatios, type Row, type Section } from './results.ts'
+import { type Run, runOnce } from './runs.ts'
+import { computeSpread, formatSpread } from './statistics.ts'
+import { createRunbookTool, reference, type Tool, tools } from './tools.ts'
+import { type Workload, workloads } from './workloads.ts'
+
+export interface StepsOptions {
+  readonly isFull: boolean
+  readonly rounds: number
+  /** No round begins that would end later than this after the start of the process. */
+  readonly limitSeconds: number
+  /** The ids of the workloads (`alone` for the figures without hosts) and of the tools. Undefined means the defaults. */
+  readonly only: readonly string[] | undefined
+  readonly tools: readonly string[] | undefined
+  /** The main.cjs of other builds, which take turns with this one. */
+  readonly builds: readonly string[]
+  readonly profile: boolean
+}
+
+/** Times the workloads with runbook and other tools, in turns. */
+export async function benchSteps(directory: string, options: StepsOptions): Promise<Section> {
+  const { isFull, only, builds } = options
+  const wanted = workloads.filter(({ id, isLong }) => only?.includes(id) ?? (isFull || !isLong))
+  const others = builds.map((program, i) => createRunbookTool(`build-${i + 1}`, program))
+  const chosen = [...tools.filter(tool => isChosen(tool, options)), ...others]
+  const alone = only?.includes('alone') === false ? [] : await measureWithoutHosts(directory, options)
+  const at = await startHosts(Math.max(1, ...wanted.map(({ hosts }) => hosts)), join(directory, 'hosts'))
+  try {
+    if (options.profile) for (const workload of wanted) await printProfile(workload, at, directory)
+    const runs = await runRounds(wanted, chosen, at, directory, options)
+    return {
+      heading: 'Steps',
+      about: 'W1 to W6 are the time of `runbook apply` as a ratio to one OpenSSH script per host.',
+      rows: [...wanted.flatMap(workload => buildRows(workload, runs, chosen, others)), ...alone],
+      invalid: runs.flatMap(run =>
+        run.wrong === undefined ? [] : [`${run.workload}, ${run.tool}: ${run.wrong}`],
+      ),
+    }
+  } finally {
+    await at.down()
+  }
+}
+
+function isChosen({ id, needs }: Tool, { isFull, tools: named }: StepsOptions): boolean {
+  if (!(named?.includes(id) ?? (isFull || ['runbook', reference].includes(id)))) return false
+  if (needs === undefined || existsSync(needs)) return true
+  say(`${id} is left out: there is no ${needs}`)
+  return false
+}
+
+const ROUND_TRIPS_MS = [0, 50]
+
+async function runRounds(
+  wanted: readonly Workload[],
+  chosen: readonly Tool[],
+  at: BenchHosts,
+  directory: string,
+  { rounds, limitSeconds }: StepsOptions,
+): Promise<readonly Run[]> {
+  const runs: Run[] = []
+  let lastRoundSeconds = 0
+  for (let round = 0; round < rounds && process.uptime() + lastRoundSeconds < limitSeconds; round++) {
+    const began = process.uptime()
+    for (const roundTripMs of ROUND_TRIPS_MS) {
+      say(`round ${round + 1}: a round trip takes ${(await at.setRoundTrip(roundTripMs)).toFixed(1)} ms`)
+      for (const workload of wanted)
+        for (const tool of chosen) {
+          if (tool.isSlow && (round > 0 || roundTripMs > 0 || workload.isLong)) continue
+          const run = await runOnce(workload, tool, at, directory)
+          runs.push({ workload: workload.id, tool: tool.id, roundTripMs, round, ...run })
+          const costs = `${run.seconds.toFixed(2)} s, CPU ${run.cpuSeconds.toFixed(2)} s and ${run.hostCpuSeconds.toFixed(2)} s on hosts, ${run.largestMiB.toFixed(0)} MiB`
+          say(`${workload.id} ${tool.id}: ${run.wrong ?? costs}`)
+        }
+    }
+    lastRoundSeconds = process.uptime() - began
+  }
+  return runs
+}
+
+/** Returns a row for each round-trip time. Also prints how the other builds compare in processor time. */
+function buildRows(
+  { id, title, most }: Workload,
+  runs: readonly Run[],
+  chosen: readonly Tool[],
+  builds: readonly Tool[],
+): readonly Row[] {
+  return ROUND_TRIPS_MS.map(ms => {
+    const select = (tool: string) =>
+      runs.filter(run => run.workload === id && run.tool === tool && run.roundTripMs === ms)
+    const selectCpu = (tool: string) =>
+      select(tool).map(run => ({ ...run, seconds: run.cpuSeconds + run.hostCpuSeconds }))
+    for (const build of builds) {
+      const ratios = listRatios(selectCpu(build.id), selectCpu('runbook'))
+      say(
+        `${id}, ${ms} ms: ${build.id} takes ${formatSpread(computeSpread(ratios))} times the processor time`,
+      )
+    }
+    const ratiosOf = (tool: string) => listRatios(select(tool), select(reference))
+    return {
+      title: ms === 0 ? `${id} ${title}` : `${id} with ${ms} ms to each host`,
+      values: ratiosOf('runbook'),
+      most,
+      beside: chosen
+        .filter(tool => !['runbook', reference].includes(tool.id))
+        .map(tool => [tool.id, ratiosOf(tool.id)]),
+    }
+  })
+}
+
+async function printProfile(workload: Workload, at: BenchHosts, directory: string): Promise<void> {
+  const tool = createRunbookTool('runbook', undefined, profilerFlags(directory))
+  // The first run fills the cache of compiled code.
+  await runOnce(workload, tool, at, directory)
+  const { beganMs, seconds } = await runOnce(workload, tool, at, directory)
+  say(
+    `${workload.id}: ${describePhases(join(directory, tool.id, 'runs'), beganMs, seconds)}\n${describeProfile(directory)}`,
+  )
+}
