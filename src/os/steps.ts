@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { Check, Command, HostName, Step, StepId, Op } from '../plan/step.ts'
+import type { Change, Check, Command, HostName, Step, StepId, Op } from '../plan/step.ts'
 import type { PackageManager } from '../playbook/topology.ts'
 import { aptScript } from './apt.ts'
 import { RPM_INSTALL } from './rpm.ts'
@@ -16,6 +16,9 @@ export const stepDefaults = {
   risk: 'none',
   inDoubt: 'repeat',
 } as const satisfies Partial<Step>
+
+/** An undo that does nothing, for a step that a rollback may skip. */
+export const NO_UNDO: Change = { run: [], goal: [], withinSeconds: 0 }
 
 export function execOp(argv: Command['argv'], timeoutSeconds: number, on?: HostName): Op {
   return { exec: { argv }, ...(on !== undefined && { on }), timeoutSeconds }

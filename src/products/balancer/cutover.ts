@@ -1,6 +1,6 @@
 import type { Context } from '../../compile/product.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
-import { stepDefaults } from '../../os/steps.ts'
+import { stepDefaults, NO_UNDO } from '../../os/steps.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
 import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -14,7 +14,6 @@ import { closeOldConnectionsScript, reachRegistriesScript } from './scripts.ts'
 const section = 'Load balancer'
 /** Time that running pushes and pulls get to finish after clients are switched to the new servers. */
 const TRANSFERS_SECONDS = 120
-const NO_UNDO = { run: [], goal: [], withinSeconds: 0 }
 
 /** A switch of the load balancer to other servers. `from` and `to` are the configurations before and after the switch. */
 export interface Cutover {

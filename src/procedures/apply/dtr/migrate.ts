@@ -1,4 +1,4 @@
-import { stepDefaults } from '../../../os/steps.ts'
+import { stepDefaults, NO_UNDO } from '../../../os/steps.ts'
 import { formatJsonValue } from '../../../os/text.ts'
 import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { Check, Command, Step, StepId } from '../../../plan/step.ts'
@@ -84,7 +84,7 @@ function buildAwaitRefusalStep(context: DtrContext, replica: ReplicaSpec, closeI
     opaque: true,
     withinSeconds: 0,
     takes: { p50Seconds: 3, p90Seconds: 60 },
-    undo: { run: [], goal: [], withinSeconds: 0 },
+    undo: NO_UNDO,
   }
 }
 

@@ -1,4 +1,4 @@
-import { stepDefaults } from '../../../os/steps.ts'
+import { stepDefaults, NO_UNDO } from '../../../os/steps.ts'
 import type { Change, Step, StepId, Command } from '../../../plan/step.ts'
 import type { ReplicaSpec, UcpSpec } from '../../../playbook/topology.ts'
 import { curlLoginConfig } from '../../../products/curlLogin.ts'
@@ -21,9 +21,7 @@ export function buildReadOnlyModeStep(
     needs,
     ...buildReadOnlyModeChange(dtrTopology, replica, isReadOnly),
     // A rollback allows pushes again, but never switches DTR back to read-only.
-    undo: isReadOnly
-      ? buildReadOnlyModeChange(dtrTopology, replica, false)
-      : { run: [], goal: [], withinSeconds: 0 },
+    undo: isReadOnly ? buildReadOnlyModeChange(dtrTopology, replica, false) : NO_UNDO,
   }
 }
 

@@ -1,7 +1,7 @@
 import type { StepPlanner } from '../../../compile/product.ts'
 import { diagnoseHost } from '../../../diagnosis/hosts.ts'
 import { findOutdatedEngineHosts } from '../../../diagnosis/outdatedEngines.ts'
-import { stepDefaults, execOp } from '../../../os/steps.ts'
+import { stepDefaults, execOp, NO_UNDO } from '../../../os/steps.ts'
 import type { Facts } from '../../../plan/fact.ts'
 import { formatBytes } from '../../../plan/size.ts'
 import type { HostName, Step, StepId } from '../../../plan/step.ts'
@@ -99,7 +99,7 @@ function buildImageStepDefaults(
     goal: [{ ...queryReleaseImages(host, image), is: { complete: true } }],
     withinSeconds: 5,
     // A rollback keeps the images: they are harmless, and the next attempt needs them.
-    undo: { run: [], goal: [], withinSeconds: 0 },
+    undo: NO_UNDO,
   }
 }
 

@@ -1,5 +1,5 @@
 import type { Context, StepPlanner } from '../../../compile/product.ts'
-import { stepDefaults } from '../../../os/steps.ts'
+import { stepDefaults, NO_UNDO } from '../../../os/steps.ts'
 import { chainSteps } from '../../../plan/dependencies.ts'
 import type { Change, Check, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { RegistrySpec } from '../../../playbook/topology.ts'
@@ -27,8 +27,6 @@ import {
 const section = 'Garbage collection'
 /** Timeout for garbage collection, which takes hours in a large object store. */
 const LIMIT_SECONDS = 12 * 3600
-/** An undo action that does nothing. It is for the steps that a rollback skips: deleting garbage and re-enabling pushes. */
-const NO_UNDO: Change = { run: [], goal: [], withinSeconds: 0 }
 
 /**
  * Plans the registry's garbage collection. All registry hosts are read-only while it runs, because the collector would delete the

@@ -1,6 +1,6 @@
 import { createFinding, type Finding } from '../../../findings/finding.ts'
 import type { Code } from '../../../findings/registry.ts'
-import { stepDefaults } from '../../../os/steps.ts'
+import { stepDefaults, NO_UNDO } from '../../../os/steps.ts'
 import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { buildStorageCommand, type Comparison, type CopySource } from '../../../products/storage/copy.ts'
@@ -77,7 +77,7 @@ function buildCopyStep({ host, source, target }: StorageMove, extent: 'layers' |
     opaque: true,
     withinSeconds: 0,
     takes: { p50Seconds: 60, p90Seconds: 3600 },
-    undo: { run: [], goal: [], withinSeconds: 0 },
+    undo: NO_UNDO,
   }
 }
 
