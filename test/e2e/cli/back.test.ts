@@ -12,10 +12,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
-import {
-  serveSimulatedClusterOverSsh,
-  type SimulatedCluster,
-} from '../../../src/workflow/demo/simulatedCluster.ts'
+import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
 import { apply, type ApplyArgs } from '../../../src/cli/verbs/apply.ts'
 import { lock } from '../../../src/cli/verbs/lock.ts'
 import { resume, type ResumeArgs } from '../../../src/cli/verbs/resume.ts'

@@ -5,10 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/models/state/dtr.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
-import {
-  serveSimulatedClusterOverSsh,
-  type SimulatedCluster,
-} from '../../../src/workflow/demo/simulatedCluster.ts'
+import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { rollback } from '../../../src/cli/verbs/rollback.ts'
 import type { Connect } from '../../../src/hosts/session.ts'

@@ -8,10 +8,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { bundle } from '../../../src/cli/verbs/bundle.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
-import {
-  serveSimulatedClusterOverSsh,
-  type SimulatedCluster,
-} from '../../../src/workflow/demo/simulatedCluster.ts'
+import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { bucket } from '../../unit/adapters/stores/bucket.ts'
 import { captureIo } from './captureIo.ts'

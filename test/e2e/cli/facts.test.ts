@@ -6,10 +6,7 @@ import { checkStepsAgainstFacts } from '../../../src/procedures/ownSteps/rules.t
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { plan } from '../../../src/cli/verbs/plan.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
-import {
-  serveSimulatedClusterOverSsh,
-  type SimulatedCluster,
-} from '../../../src/workflow/demo/simulatedCluster.ts'
+import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
 import { captureIo } from './captureIo.ts'
 
 /** One story on two pretend hosts. Each test goes on where the one before ended. */

@@ -7,7 +7,7 @@ import { resume } from '../../../src/cli/verbs/resume.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
 import { formatWorkflowCommand } from '../../../src/views/workflowCommand.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
-import { serveSimulatedClusterOverSsh } from '../../../src/workflow/demo/simulatedCluster.ts'
+import { serveSimulatedClusterOverSsh } from '../../support/simulatedCluster.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { captureIo } from './captureIo.ts'
 

@@ -5,10 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { resume } from '../../../src/cli/verbs/resume.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
-import {
-  serveSimulatedClusterOverSsh,
-  type SimulatedCluster,
-} from '../../../src/workflow/demo/simulatedCluster.ts'
+import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
 import { captureIo } from './captureIo.ts'
 
 /** One story on three pretend hosts. Each test goes on where the one before ended. */

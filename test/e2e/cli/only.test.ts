@@ -10,10 +10,7 @@ import { getOsState } from '../../../src/os/bareHost.ts'
 import { readSimulatedHostState } from '../../../src/steps/kinds/simulatedState.ts'
 import { parseOnlyFlag } from '../../../src/workflow/survey/onlyFlag.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
-import {
-  serveSimulatedClusterOverSsh,
-  type SimulatedCluster,
-} from '../../../src/workflow/demo/simulatedCluster.ts'
+import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
 import { captureIo } from './captureIo.ts'
 
 /** One story on four pretend hosts. Each test goes on where the one before ended. */

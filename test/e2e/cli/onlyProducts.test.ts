@@ -6,10 +6,7 @@ import { apply } from '../../../src/cli/verbs/apply.ts'
 import { plan } from '../../../src/cli/verbs/plan.ts'
 import { readSimulatedHostState } from '../../../src/steps/kinds/simulatedState.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
-import {
-  serveSimulatedClusterOverSsh,
-  type SimulatedCluster,
-} from '../../../src/workflow/demo/simulatedCluster.ts'
+import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
 import type { Quit } from '../../../src/adapters/terminal/exit.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { captureIo } from './captureIo.ts'

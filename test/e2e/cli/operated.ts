@@ -5,10 +5,7 @@ import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
-import {
-  serveSimulatedClusterOverSsh,
-  type SimulationOptions,
-} from '../../../src/workflow/demo/simulatedCluster.ts'
+import { serveSimulatedClusterOverSsh, type SimulationOptions } from '../../support/simulatedCluster.ts'
 import { exits, Quit } from '../../../src/adapters/terminal/exit.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { captureIo } from './captureIo.ts'

@@ -9,10 +9,7 @@ import { apply, type ApplyArgs } from '../../../src/cli/verbs/apply.ts'
 import { plan } from '../../../src/cli/verbs/plan.ts'
 import { resume } from '../../../src/cli/verbs/resume.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
-import {
-  serveSimulatedClusterOverSsh,
-  type SimulatedCluster,
-} from '../../../src/workflow/demo/simulatedCluster.ts'
+import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import { captureIo } from './captureIo.ts'
 

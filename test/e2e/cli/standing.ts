@@ -4,10 +4,7 @@ import { join } from 'node:path'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
-import {
-  serveSimulatedClusterOverSsh,
-  type SimulationOptions,
-} from '../../../src/workflow/demo/simulatedCluster.ts'
+import { serveSimulatedClusterOverSsh, type SimulationOptions } from '../../support/simulatedCluster.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { example } from '../../simulation/sweep/examples.ts'

@@ -6,10 +6,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
-import {
-  serveSimulatedClusterOverSsh,
-  type SimulatedCluster,
-} from '../../../src/workflow/demo/simulatedCluster.ts'
+import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
 import { abandon } from '../../../src/cli/verbs/abandon.ts'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { history } from '../../../src/cli/verbs/history.ts'

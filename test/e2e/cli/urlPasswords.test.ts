@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
-import { serveSimulatedClusterOverSsh } from '../../../src/workflow/demo/simulatedCluster.ts'
+import { serveSimulatedClusterOverSsh } from '../../support/simulatedCluster.ts'
 import { captureIo } from './captureIo.ts'
 import { typed } from './readLine.ts'
 

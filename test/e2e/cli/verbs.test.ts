@@ -15,10 +15,7 @@ import { show } from '../../../src/cli/verbs/show.ts'
 import { status } from '../../../src/cli/verbs/status.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
 import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/twin/outcomes.ts'
-import {
-  serveSimulatedClusterOverSsh,
-  type SimulatedCluster,
-} from '../../../src/workflow/demo/simulatedCluster.ts'
+import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import { hideEarlierSigintListeners } from '../../support/ownSignals.ts'
 import { captureIo, SUPPORT_ENDS } from './captureIo.ts'

@@ -6,10 +6,7 @@ import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { history } from '../../../src/cli/verbs/history.ts'
 import { plan } from '../../../src/cli/verbs/plan.ts'
-import {
-  serveSimulatedClusterOverSsh,
-  type SimulatedCluster,
-} from '../../../src/workflow/demo/simulatedCluster.ts'
+import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import { captureIo, SUPPORT_ENDS } from './captureIo.ts'
 

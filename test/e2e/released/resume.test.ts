@@ -12,7 +12,7 @@ import {
 import { tmpdir, uptime, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { createDemoClock } from '../../../src/workflow/demo/clock.ts'
+import { createDemoClock } from '../../support/demoClock.ts'
 import type { RunOrigin } from '../../../src/workflow/runs/runFolder.ts'
 import { captureIo } from '../cli/captureIo.ts'
 import { typed } from '../cli/readLine.ts'

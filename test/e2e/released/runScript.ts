@@ -4,10 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Connect } from '../../../src/hosts/session.ts'
 import type { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
-import type {
-  serveSimulatedClusterOverSsh,
-  SimulatedCluster,
-} from '../../../src/workflow/demo/simulatedCluster.ts'
+import type { serveSimulatedClusterOverSsh, SimulatedCluster } from '../../support/simulatedCluster.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import type { Script, ScriptLine } from './scriptFile.ts'
 

@@ -5,10 +5,7 @@ import { afterEach, expect, it } from 'vitest'
 import { stringify } from 'yaml'
 import { Quit } from '../../../../src/adapters/terminal/exit.ts'
 import { loadValidPlaybook } from '../../../../src/workflow/survey/load.ts'
-import {
-  serveSimulatedClusterOverSsh,
-  type SimulationOptions,
-} from '../../../../src/workflow/demo/simulatedCluster.ts'
+import { serveSimulatedClusterOverSsh, type SimulationOptions } from '../../../support/simulatedCluster.ts'
 import { apply } from '../../../../src/cli/verbs/apply.ts'
 import { resume } from '../../../../src/cli/verbs/resume.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'

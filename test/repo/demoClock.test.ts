@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { createDemoClock } from '../../../../src/workflow/demo/clock.ts'
+import { createDemoClock } from '../support/demoClock.ts'
 
 const real = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms))
 

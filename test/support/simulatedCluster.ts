@@ -1,13 +1,13 @@
-import type { Io } from '../../adapters/terminal/io.ts'
-import type { Connect } from '../../hosts/session.ts'
-import { createBareSimulation } from '../../os/bareHost.ts'
-import type { Host } from '../../plan/step.ts'
-import type { Topology } from '../../playbook/topology.ts'
-import { products } from '../../procedures/catalog/products.ts'
-import { connectTwin } from '../../twin/connect.ts'
-import { serveTwin } from '../../twin/server.ts'
-import type { Simulation } from '../../twin/simulation.ts'
-import { createDemoClock } from './clock.ts'
+import type { Io } from '../../src/adapters/terminal/io.ts'
+import type { Connect } from '../../src/hosts/session.ts'
+import { createBareSimulation } from '../../src/os/bareHost.ts'
+import type { Host } from '../../src/plan/step.ts'
+import type { Topology } from '../../src/playbook/topology.ts'
+import { products } from '../../src/procedures/catalog/products.ts'
+import { connectTwin } from '../../src/twin/connect.ts'
+import { serveTwin } from '../../src/twin/server.ts'
+import type { Simulation } from '../../src/twin/simulation.ts'
+import { createDemoClock } from './demoClock.ts'
 
 /** A simulated cluster that is served over real SSH on this machine. */
 export interface SimulatedCluster {
