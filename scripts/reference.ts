@@ -56,6 +56,7 @@ const subjects: { readonly [two: string]: string } = {
   '08': 'What the hosts say',
   '09': 'Own steps',
   '10': 'Open registry',
+  '13': 'Stacks',
 }
 
 /** The vendor has removed its old manuals; their versions stay in the history of the repository. */

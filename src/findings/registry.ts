@@ -15,6 +15,7 @@ import { recoveryPages } from './recovery.ts'
 import { referencesPages } from './references.ts'
 import { registryRulesPages } from './registryRules.ts'
 import { restorePages } from './restore.ts'
+import { stackPages, stackRulesPages } from './stacks.ts'
 import { storageRulesPages } from './storageRules.ts'
 import { textPages } from './text.ts'
 
@@ -26,6 +27,7 @@ export const rulePages = {
   ...registryRulesPages,
   ...storageRulesPages,
   ...balancerRulesPages,
+  ...stackRulesPages,
 }
 /** The pages of the findings that depend on the state of the hosts, which offline validation cannot predict. */
 export const hostPages = {
@@ -37,6 +39,7 @@ export const hostPages = {
   ...backupsPages,
   ...caveatPages,
   ...recoveryPages,
+  ...stackPages,
 }
 
 const pages = {

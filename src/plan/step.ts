@@ -237,6 +237,8 @@ export interface Step extends Change {
   /** The type of step, such as 'web.join'. Used to look up its help page and its durations in earlier runs. */
   readonly kind: string
   readonly title: string
+  /** Lines that the plan shows below the title: what the step changes, where neither its title nor its files say so. */
+  readonly notes?: readonly string[]
   /** The heading under which the step is shown. Headings appear in order of first use. */
   readonly section: string
   readonly host: HostName

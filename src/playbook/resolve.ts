@@ -18,6 +18,7 @@ import {
   unique,
 } from './resolveProducts.ts'
 import { resolveRegistry } from './resolveRegistry.ts'
+import { resolveStacks } from './resolveStacks.ts'
 import { resolveSteps } from './resolveSteps.ts'
 import { resolveSupport } from './resolveSupport.ts'
 import { Sources } from './sources.ts'
@@ -68,7 +69,7 @@ export function resolvePlaybook(
   const dtr = resolveDtr(playbook, loadBalancer, pin, report)
   const registry = resolveRegistry(playbook, loadBalancer, pin)
   const storage = resolveStorage(playbook.storage ?? { kind: 'local' }, report)
-  const { steps, absent, facts, bundleStore } = playbook
+  const { steps, absent, facts, bundleStore, stacks } = playbook
   const { vars, hostVars, placeOf } = resolveValues(playbook, { roles, sources, given, report })
   const pinText = (file: string, path: Path): LocalFile => pin(file, 'text', path)
   const topology: Topology = {
@@ -89,6 +90,7 @@ export function resolvePlaybook(
     // DTR's mount options are left alone, because changing them means reconfiguring every replica.
     storage: registry === undefined ? storage : withoutNfsNegativeCache(storage),
     ...(loadBalancer !== undefined && { loadBalancer }),
+    ...(stacks !== undefined && { stacks: resolveStacks(stacks, vars ?? {}, read, report) }),
     ...(playbook.bundle !== undefined && {
       bundle: resolveBundle(
         playbook.bundle,

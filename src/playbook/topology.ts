@@ -1,4 +1,5 @@
 import type { Host, HostName, Json, PlanSelection, StoreAddress } from '../plan/step.ts'
+import type { StackSpec } from './stacks.ts'
 import type { FactSpec, StepSpec } from './steps.ts'
 
 type SecretReference = { readonly secret: string }
@@ -17,6 +18,7 @@ export interface Topology {
   readonly registry?: RegistrySpec
   readonly storage: StorageSpec
   readonly loadBalancer?: LoadBalancerSpec
+  readonly stacks?: readonly StackSpec[]
   readonly backup?: BackupSpec
   readonly bundle?: BundleSpec
   /** DTR replicas and swarm nodes that the playbook marks for removal. */

@@ -30,7 +30,7 @@ export function listChangeDetails(report: PlanReport, step: Step, withContext: b
   const goal = report.describer?.goalLines(step, report.facts, diffed) ?? []
   return [
     ...goal.map(line => createNote(escapeToOneLine(line))),
-    ...listHostNotes(report, step),
+    ...listNotes(report, step),
     ...commands,
     ...(generated.length === 0
       ? []
@@ -71,16 +71,17 @@ export function listCommandsAndDiffs(
       const shown = host + showOp(programs.replaceByName(op))
       return 'exec' in op ? { type: 'command', text: shown } : createNote(shown)
     }),
-    ...listHostNotes(report, step),
+    ...listNotes(report, step),
     ...listFileChanges(step, report.present ?? new Map()).flatMap(file =>
       describeFileChange(report, step, file, true),
     ),
   ]
 }
 
-function listHostNotes({ present: currentFiles }: PlanReport, step: Step): readonly Detail[] {
+function listNotes({ present: currentFiles }: PlanReport, step: Step): readonly Detail[] {
   const text = currentFiles?.get(getRemarkKey(step))
-  return typeof text === 'string' ? [createNote(escapeToOneLine(text))] : []
+  const notes = [...(step.notes ?? []), ...(typeof text === 'string' ? [text] : [])]
+  return notes.map(note => createNote(escapeToOneLine(note)))
 }
 
 function createNote(text: string): Detail {

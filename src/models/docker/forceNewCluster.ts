@@ -13,6 +13,7 @@ import {
   findSwarmOfHost,
   type SimulatedSwarm,
   getSwarms,
+  listServiceNames,
 } from '../state/docker.ts'
 import { daemonError } from './errors.ts'
 import { simulateSwarmCommand } from './swarm.ts'
@@ -105,7 +106,7 @@ function simulateListObjects(host: string, simulation: Simulation): Exit {
   const swarm = findSwarmIfManagerWithQuorum(simulation, host)?.swarm
   if (!swarm) return daemonError(NOT_A_MANAGER)
   return exitWithLines([
-    ...(swarm.services ?? []).map(name => `service ${name}`),
+    ...listServiceNames(swarm).map(name => `service ${name}`),
     ...Object.keys(swarm.configs).map(name => `config ${name}`),
     ...(swarm.networks ?? []).map(name => `network ${name}`),
   ])

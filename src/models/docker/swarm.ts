@@ -5,6 +5,7 @@ import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
 import {
   addNode,
   listContainersOnHost,
+  listServiceNames,
   ensureEngineState,
   hasQuorum,
   MISSED_AFTER_MS,
@@ -116,14 +117,14 @@ export function simulateSwarmCommand(
   if (noun === 'swarm' && verb === 'join-token')
     return exit(0, `${args.at(-1) === 'manager' ? swarm.tokens.manager : swarm.tokens.worker}\n`)
   if (noun === 'config' && verb === 'ls') return exitWithLines(Object.keys(swarm.configs))
-  if (noun === 'service') return verb === 'ls' ? exitWithLines(swarm.services ?? []) : undefined
+  if (noun === 'service') return verb === 'ls' ? exitWithLines(listServiceNames(swarm)) : undefined
   if (noun === 'node' && verb === 'ls') return exit(0, formatNodeList(simulation, swarm, host))
   if (noun === 'node')
     return simulateNodeCommand(args, swarm, simulation, findNodeOfHost(simulation, host)?.id)
   return undefined
 }
 
-function rejectUnlessActiveManager(host: string, simulation: Simulation): Exit | undefined {
+export function rejectUnlessActiveManager(host: string, simulation: Simulation): Exit | undefined {
   const ownNode = findNodeOfHost(simulation, host)
   const membership = findSwarmOfHost(simulation, host)
   const { halted } = readEngineState(simulation, host)

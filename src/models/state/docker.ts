@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { getOsState } from '../../os/bareHost.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import type { Simulation } from '../../twin/simulation.ts'
+import type { SimulatedStack } from './stacks.ts'
 
 export interface SimulatedContainer {
   image: string
@@ -78,6 +79,7 @@ export interface SimulatedSwarm {
   networks?: string[]
   /** Names of the swarm's services, apart from those of UCP. */
   services?: string[]
+  stacks?: { [name: string]: SimulatedStack }
   /** Ids of the nodes that were removed from the swarm, kept so that no id is reused. */
   struck?: string[]
 }
@@ -104,6 +106,10 @@ export function readEngineState(simulation: Simulation, host: string): EngineSta
 
 export function getSwarms(simulation: Simulation): { [id: string]: SimulatedSwarm } {
   return (simulation.shared['swarms'] ?? {}) as unknown as { [id: string]: SimulatedSwarm }
+}
+
+export function listServiceNames({ services = [], stacks = {} }: SimulatedSwarm): readonly string[] {
+  return [...services, ...Object.values(stacks).flatMap(stack => Object.keys(stack.services))]
 }
 
 const ENGINE_PACKAGES = ['docker-ee', 'docker-ce', 'docker.io', 'docker-engine']

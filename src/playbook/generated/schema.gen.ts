@@ -748,6 +748,7 @@ export interface Playbook {
   registry?: RegistrySection
   storage?: StorageSection
   loadBalancer?: LoadBalancerSection
+  stacks?: Stacks
   /**
    * Offline bundle: a folder, relative to the playbook, with the images of UCP and DTR and the packages of the engine. `runbook bundle` makes it where there is internet. Hosts then get everything from this machine and pull nothing. With `bundleStore` the folder needs only `bundle.json`: `runbook bundle` puts the files into that bucket, and `apply` brings what the folder lacks.
    */
@@ -1619,6 +1620,75 @@ export interface ExternalBalancer {
   ucp?: FrontendSpec
   dtr?: DtrFrontendSpec
   registry?: FrontendSpec
+}
+/**
+ * The applications on the swarm, by the names of their stacks. They are deployed in this order.
+ */
+export interface Stacks {
+  [k: string]: StackSection
+}
+/**
+ * One stack: its Compose files, and the values that they need.
+ */
+export interface StackSection {
+  /**
+   * The Compose files, relative to the playbook. Later ones override earlier ones, as with `docker stack deploy -c`.
+   *
+   * @minItems 1
+   *
+   * Items: A Compose file.
+   */
+  files: string[]
+  /**
+   * Values for `${NAME}` in the Compose files. Neither the environment nor a `.env` file is read.
+   */
+  variables?: {
+    /**
+     * The value. It may contain `${{ vars.NAME }}`, which `--set` can change.
+     */
+    [k: string]: string
+  }
+  /**
+   * Variables whose values are secret. They may be used under `environment` only, where `docker service inspect` shows them; prefer `secrets`.
+   */
+  secretVariables?: {
+    /**
+     * The value. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell) or `prompt:QUESTION` (asked at the terminal).
+     */
+    [k: string]: string
+  }
+  /**
+   * Contents of the secrets that the Compose files declare, by their keys there. Default: a secret's `file`. An `external` secret that is not listed is left alone.
+   */
+  secrets?: {
+    /**
+     * The content. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell) or `prompt:QUESTION` (asked at the terminal).
+     */
+    [k: string]: string
+  }
+  /**
+   * Logins for private images, by the registry's name in the image (`docker.io` for Docker Hub). The swarm keeps them for its nodes, so use an account that may only pull.
+   */
+  logins?: {
+    [k: string]: StackLogin
+  }
+  /**
+   * How long all services may take until their new tasks run and are healthy.
+   */
+  timeoutSeconds?: number
+}
+/**
+ * A login at one registry.
+ */
+export interface StackLogin {
+  /**
+   * User there.
+   */
+  username: string
+  /**
+   * Password or access token there. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell) or `prompt:QUESTION` (asked at the terminal).
+   */
+  password: string
 }
 /**
  * A bucket in Amazon S3 or a compatible store.

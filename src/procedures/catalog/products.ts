@@ -13,6 +13,7 @@ import { inventory } from './inventory.ts'
 import { migration } from './migrate.ts'
 import { os } from './os.ts'
 import { registry } from './registry.ts'
+import { stacks } from './stacks.ts'
 import { storage } from './storage.ts'
 import { swarm } from './swarm.ts'
 import { ucp } from './ucp.ts'
@@ -33,6 +34,7 @@ const builtInProducts: readonly Product[] = [
   departure,
   acceptance,
   inventory,
+  stacks,
   backup,
   migration,
 ]

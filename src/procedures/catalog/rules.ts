@@ -8,6 +8,7 @@ import { checkDockerSpec } from '../../products/docker/rules.ts'
 import { checkDtrSpec } from '../../products/dtr/rules.ts'
 import { checkBundleHasReleases } from '../../products/images/rules.ts'
 import { checkRegistrySpec } from '../../products/registry/rules.ts'
+import { checkStacks } from '../../products/stacks/rules.ts'
 import { listStorageRuleFindings } from '../../products/storage/rules.ts'
 import { checkSwarmSpec } from '../../products/swarm/rules.ts'
 import { checkUcpSpec } from '../../products/ucp/rules.ts'
@@ -22,6 +23,7 @@ const productRules = [
   checkRegistrySpec,
   listStorageRuleFindings,
   checkBalancerSpec,
+  checkStacks,
   checkBackupSpec,
 ]
 

@@ -17,6 +17,7 @@ import { listSampleQueriesOfAllHosts } from '../../products/inventory/facts.ts'
 import { buildHostSeesMarkerFilesCheck } from '../../products/storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../../products/storage/target.ts'
 import { ucpNodeQuery } from '../../products/ucp/facts.ts'
+import { surveyStacks } from '../apply/stacks/survey.ts'
 import { withoutMove } from '../apply/storage/move.ts'
 import { products } from '../catalog/products.ts'
 import { buildRestoreImageSteps } from './dtrImages.ts'
@@ -64,6 +65,7 @@ function replaceInstallSteps(source: RestoreSource): readonly Product[] {
     if (product.name === 'inventory') return disableProduct(product)
     if (product.name === 'acceptance')
       return withPlanner(product, markStepsAsPossiblyDoneByRestore(source, converge))
+    if (product.name === 'stacks') return withPlanner(product, adaptStacksToRestore(source, converge))
     if (product.name !== 'backup') return product
     return {
       ...product,
@@ -284,6 +286,17 @@ function markStepsAsPossiblyDoneByRestore({ set }: RestoreSource, planSteps: Ste
           ...step,
           mayFollow: { checks: step.goal, hosts: [set.swarm.host] },
         }))
+}
+
+/** Stacks come last, when the registry serves their images again. Their services come back with the swarm. */
+function adaptStacksToRestore({ set }: RestoreSource, planSteps: StepPlanner): StepPlanner {
+  const notes = ['its services come back with the swarm; those that differ from the playbook are updated']
+  return context => {
+    const { topology, facts } = context
+    if (mustPostponeDtr(topology, facts, set) || mustPostponeBalancers(context)) return []
+    const isSwarmLost = set.parts.includes('swarm') && surveyStacks(topology, facts).some(({ live }) => !live)
+    return planSteps(context).map(step => (isSwarmLost ? { ...step, notes } : step))
+  }
 }
 
 type StepReplacer = (context: Context, source: RestoreSource, step: Step) => readonly Step[] | undefined

@@ -33,6 +33,8 @@ export interface SimulatedStepState {
       readonly owners?: { readonly [path: string]: string }
       readonly firewall?: { readonly [rule: string]: boolean }
       readonly createdGroup?: string
+      /** The state that a product's step has saved. */
+      readonly text?: string
     }
   }
 }

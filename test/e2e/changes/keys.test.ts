@@ -81,6 +81,7 @@ describe.each(Object.entries(clusters))('on a cluster that stands, %s', (_, { as
         'vars: { text: }\nsteps: [{ name: a, file: { path: /srv/used, content: "${{ vars.text }}" } }]\n',
       'b.steps.yml': 'vars: { text: }\nsteps: [{ name: b, file: { path: /srv/b, content: b } }]\n',
       'b.yml': 'more: b\n',
+      'password.yml': "version: '3.8'\nservices: { web: { environment: [PASSWORD] } }\n",
       'old.lic': licence('2026-01-31T00:00:00Z'),
       'new.lic': licence('2027-01-31T00:00:00Z'),
     }

@@ -1,7 +1,7 @@
 import { all, certificates, type Edit, set } from './changes.ts'
 import { everyday } from './everydayKeys.ts'
 import { registryKeys } from './registryKeys.ts'
-import { plainSwarm } from './swarmKeys.ts'
+import { plainSwarm, swarmWithStack } from './swarmKeys.ts'
 
 /** A change of one key on a cluster that stands: the place in the playbook, the new value, and what becomes of it. */
 export type Change = readonly [at: string, to: unknown, fate: Fate]
@@ -512,5 +512,6 @@ export const clusters: {
   },
   everyday,
   'a swarm without UCP': plainSwarm,
+  'a swarm with a stack': swarmWithStack,
   registry: registryKeys,
 }

@@ -31,3 +31,25 @@ export const plainSwarm: {
     'swarm.nodes.*.availability': ['swarm.nodes.w1.availability', 'drain', 'swarm.node'],
   },
 }
+
+export const swarmWithStack: typeof plainSwarm = {
+  as: all(
+    plainSwarm.as,
+    set('stacks.shop', {
+      files: ['files/shop/compose.yml', 'files/password.yml'],
+      variables: { TAG: '1' },
+      secretVariables: { PASSWORD: 'env:A' },
+      secrets: { api_token: 'env:B' },
+      logins: { hub: { username: 'deploy', password: 'env:C' } },
+    }),
+  ),
+  keys: {
+    'stacks.*.files': ['stacks.shop.files', ['files/shop/compose.yml'], 'stack.deploy'],
+    'stacks.*.variables.*': ['stacks.shop.variables.TAG', '2', 'stack.deploy'],
+    'stacks.*.secretVariables.*': ['stacks.shop.secretVariables.PASSWORD', 'env:D', 'stack.deploy'],
+    'stacks.*.secrets.*': ['stacks.shop.secrets.api_token', 'env:D', 'stack.deploy'],
+    'stacks.*.logins.*.username': ['stacks.shop.logins.hub.username', 'other', 'stack.deploy'],
+    'stacks.*.logins.*.password': ['stacks.shop.logins.hub.password', 'env:D', 'stack.deploy'],
+    'stacks.*.timeoutSeconds': ['stacks.shop.timeoutSeconds', 60, { silent: 'how long something may take' }],
+  },
+}

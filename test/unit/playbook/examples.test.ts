@@ -9,7 +9,7 @@ const names = readdirSync(folder).filter(name => name.endsWith('.yml'))
 const load = (name: string) => loadPlaybook(folder + name, checkPlaybookRules)
 
 describe('the worked examples', () => {
-  it('are the five that are promised, one of own steps, the open registry, and a swarm without UCP', () => {
+  it('are the five that are promised, one of own steps, the open registry, a swarm without UCP, and a stack', () => {
     expect(names.sort()).toEqual([
       'dtr-5-s3.yml',
       'dtr-ha.yml',
@@ -17,6 +17,7 @@ describe('the worked examples', () => {
       'msr-2.9-mke-3.yml',
       'multi-site.yml',
       'registry-ha.yml',
+      'stack.yml',
       'steps.yml',
       'swarm-ha.yml',
     ])

@@ -1,0 +1,65 @@
+import type { HostPages, Pages } from './page.ts'
+
+const STACK_DEPLOY = 'https://docs.docker.com/engine/swarm/stack-deploy/'
+
+/** The pages of the rules for stacks. */
+export const stackRulesPages = {
+  RB1301: {
+    severity: 'error',
+    title: 'The playbook has stacks, but no swarm',
+    why: 'A stack runs on a swarm, and is deployed from one of its managers.',
+    fix: 'Add a `swarm` or a `ucp` section.',
+  },
+  RB1302: {
+    severity: 'error',
+    title: 'Docker would refuse a Compose file',
+    why: "`docker stack deploy` reads version 3 of the Compose format, and takes less than `docker compose`. The file is read as the client of the playbook's `docker.version` reads it.",
+    fix: 'Change the line that the message names.',
+    sources: [STACK_DEPLOY],
+  },
+  RB1303: {
+    severity: 'error',
+    title: 'A secret or a file of a stack cannot be used',
+    why: "Each entry of `secrets` gives the content of a secret that the Compose files declare. A secret variable may stand only in a service's environment, because the plan shows other settings. Configs and `env_file`s are sent to a manager as text.",
+    fix: 'Do what the message says. A binary config can be created by hand and declared as `external`.',
+  },
+  RB1304: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'A key of a Compose file does not work in a swarm',
+    why: 'A swarm ignores keys such as `build`, `depends_on` and `privileged`. A relative path in `volumes` means a folder on the manager that deploys, which other nodes lack.',
+    fix: 'Remove the key, or accept this finding if `docker compose` uses the file too. Give a file to a service as a config.',
+    sources: [STACK_DEPLOY],
+  },
+  RB1305: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'A variable of a stack has no value, or looks like a secret',
+    why: 'Docker silently puts nothing in the place of a variable without a value. Values under `variables` are plain texts, also if they look like a reference.',
+    fix: 'Give the value under `variables` or `secretVariables`, or a default in the file: `${NAME:-value}`.',
+  },
+} as const satisfies Pages
+
+/** The pages about the state of stacks. */
+export const stackPages = {
+  RB1311: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'A service or a stack has left the playbook, and still runs',
+    why: 'runbook removes a service only when asked to.',
+    fix: '`runbook apply FILE --prune` removes it. Its volumes stay.',
+  },
+  RB1312: {
+    severity: 'warning',
+    title: "An image's digest could not be looked up",
+    why: 'Without an answer from the registry, nobody can tell whether the tag has moved, or whether the nodes can pull it. The step asks again, and fails before it changes the stack if there is still no digest.',
+    fix: "Correct the image's name, push it, or add the registry to the stack's `logins`. An image with a digest in the Compose file is not looked up. An image that is in no registry must be loaded on the managers too.",
+  },
+  RB1313: {
+    severity: 'error',
+    blocks: ['apply'],
+    title: 'The swarm would refuse to update a service',
+    why: 'A service cannot change between replicated and global.',
+    fix: 'Give the service a new name and apply with `--prune`, or remove it first with `docker service rm`.',
+  },
+} as const satisfies HostPages

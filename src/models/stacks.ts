@@ -1,0 +1,223 @@
+// Stacks on simulated hosts. Tasks start after a few seconds if any node takes tasks; constraints and resources do not count.
+import { dirname, join } from 'node:path'
+import type { CommandLine } from '../hosts/session.ts'
+import { exit, exitWithLines } from '../os/exit.ts'
+import { parseScriptCall } from '../os/scriptCall.ts'
+import { canonicalJson, digest } from '../plan/canonical.ts'
+import { mapValues } from '../plan/collections.ts'
+import type { Exit } from '../plan/fact.ts'
+import { changeContainer } from '../products/stacks/comparable.ts'
+import { readStack } from '../products/stacks/compose/readStack.ts'
+import { type ServiceSpec, STACK_LABEL } from '../products/stacks/compose/spec.ts'
+import { OWNER_LABEL } from '../products/stacks/scripts.ts'
+import { getMutableSimulatedHostState } from '../steps/kinds/simulatedState.ts'
+import type { CommandModel, SimulatedHost, Simulation } from '../twin/simulation.ts'
+import { daemonUnreachable } from './docker/errors.ts'
+import { commandNotFound } from './docker/model.ts'
+import { rejectUnlessActiveManager } from './docker/swarm.ts'
+import {
+  findSwarmOfHost,
+  getEngineVersion,
+  isEngineUp,
+  isNodeUp,
+  type SimulatedSwarm,
+} from './state/docker.ts'
+import type { SimulatedImages, SimulatedStack } from './state/stacks.ts'
+
+const TASKS_START_AFTER_MS = 8_000
+
+interface Call extends Pick<CommandLine, 'stdin' | 'env'> {
+  readonly args: readonly string[]
+  readonly host: string
+  readonly files: SimulatedHost['files']
+  readonly swarm: SimulatedSwarm
+  readonly simulation: Simulation
+}
+
+export const stacksModel: CommandModel = (line, host, simulation) => {
+  const { name = '', args = [] } = parseScriptCall(line) ?? {}
+  if (!name.startsWith('runbook-stack-')) return undefined
+  if (getEngineVersion(simulation, host) === undefined) return commandNotFound('docker')
+  if (!isEngineUp(simulation, host)) return daemonUnreachable()
+  if (name === 'runbook-stack-images')
+    return exitWithLines(
+      args.flatMap((image, i) => (i % 2 === 0 ? `${image} ${lookUpImage(simulation, image)}` : [])),
+    )
+  const swarm = findSwarmOfHost(simulation, host)?.swarm
+  const rejection = rejectUnlessActiveManager(host, simulation)
+  if (rejection || !swarm) return rejection
+  const files = simulation.hosts[host]?.files ?? {}
+  const call = { ...line, args, host, files, swarm, simulation }
+  return scripts[name.replace('runbook-stack-', '')]?.(call)
+}
+
+const getImages = ({ shared }: Simulation): SimulatedImages => (shared['images'] ?? {}) as SimulatedImages
+const readStackState = ({ stacks }: SimulatedSwarm, name = ''): SimulatedStack =>
+  stacks?.[name] ?? { services: {}, objects: {} }
+const ensureStackState = (swarm: SimulatedSwarm, name = ''): SimulatedStack =>
+  ((swarm.stacks ??= {})[name] ??= readStackState(swarm, name))
+const readLabel = (args: readonly string[], label: string): string =>
+  args.find(arg => arg.startsWith(`--label=${label}=`))?.split('=')[2] ?? ''
+
+function lookUpImage(simulation: Simulation, image: string): string {
+  const known = getImages(simulation)[image] ?? ''
+  if (known === 'missing') return '{"message":"manifest unknown"}'
+  return known.includes(':') ? JSON.stringify({ Descriptor: { digest: known } }) : 'local'
+}
+
+const scripts: { readonly [name: string]: (call: Call) => Exit } = {
+  owned: ({ swarm, args: [playbook] }) => {
+    const owned = Object.entries(swarm.stacks ?? {}).filter(([, { objects }]) =>
+      Object.values(objects).some(object => object.playbook === playbook),
+    )
+    return exitWithLines([
+      JSON.stringify(owned.map(([name]) => ({ Spec: { Labels: { [STACK_LABEL]: name } } }))),
+    ])
+  },
+  services: ({ swarm, env, args: [stack, ...variables] }) => {
+    const { services, objects } = readStackState(swarm, stack)
+    return exitWithLines([
+      JSON.stringify(Object.values(services).map(({ spec }) => ({ Spec: spec }))),
+      ...['[]', '{}', '{}'],
+      ...Object.entries(objects).map(([name, { id, content }]) =>
+        id === undefined
+          ? name
+          : `${name} ${id} ${content === digest([env[`SECRET_${id}`] ?? '']) ? 'same' : 'other'}`,
+      ),
+      ...variables.map(
+        name => `variable ${name} ${Buffer.from(`${env[`RUNBOOK_VAR_${name}`] ?? ''}\n`).toString('base64')}`,
+      ),
+    ])
+  },
+  tasks: call => {
+    const services = Object.entries(readStackState(call.swarm, call.args[0]).services)
+    return exitWithLines([
+      JSON.stringify(services.map(([ID, { spec }]) => ({ ID, Spec: spec }))),
+      JSON.stringify(services.flatMap(([, service]) => listTasks(service, call))),
+      `${Math.floor(call.simulation.clockMs / 1000)} `,
+    ])
+  },
+  config: ({ swarm, args }) => {
+    const { objects } = ensureStackState(swarm, readLabel(args, STACK_LABEL))
+    objects[`config ${args[0] ?? ''}`] = { playbook: readLabel(args, OWNER_LABEL) }
+    return exit(0)
+  },
+  secret: createSecret,
+  deploy: deployStack,
+  report: ({ stdin = '' }) => (stdin.trim() === '' ? exit(0) : exit(1, '', stdin.replace(/^\S+ /, ''))),
+  remove: ({ swarm, args }) => {
+    for (const { objects } of Object.values(swarm.stacks ?? {}))
+      for (const name of args) Reflect.deleteProperty(objects, name)
+    return exit(0)
+  },
+  'remove-stacks': ({ swarm, args }) => {
+    for (const name of args) Reflect.deleteProperty(swarm.stacks ?? {}, name)
+    return exit(0)
+  },
+  note: ({ swarm, simulation, host, args: [note = '', stack] }) => {
+    const state = getMutableSimulatedHostState(simulation, host)
+    const specs = mapValues(readStackState(swarm, stack).services, ({ spec }) => spec)
+    const others = Object.entries(state.undo ?? {}).filter(([name]) => dirname(name) !== dirname(note))
+    state.undo = {
+      ...Object.fromEntries(others),
+      [note]: state.undo?.[note] ?? { text: canonicalJson(specs) },
+    }
+    return exit(0)
+  },
+  undo: ({ swarm, simulation, host, args: [note = '', stack = ''] }) => {
+    const saved = getMutableSimulatedHostState(simulation, host).undo?.[note]?.text
+    if (saved === '{}') Reflect.deleteProperty(swarm.stacks ?? {}, stack)
+    else if (saved !== undefined)
+      updateServices(
+        ensureStackState(swarm, stack),
+        Object.values(JSON.parse(saved) as ServiceSpec[]),
+        true,
+        simulation,
+      )
+    return exit(0)
+  },
+  'drop-note': ({ simulation, host, args: [note = ''] }) => {
+    Reflect.deleteProperty(getMutableSimulatedHostState(simulation, host).undo ?? {}, note)
+    return exit(0)
+  },
+}
+
+function createSecret({ swarm, env, files, args }: Call): Exit {
+  const [stack, id = '', base = '', path = '', key = ''] = args
+  const { objects } = ensureStackState(swarm, stack)
+  const content = digest([env[`SECRET_${id}`] ?? ''])
+  const generations = Object.keys(objects).filter(name => objects[name]?.id === id)
+  const last = Math.max(
+    0,
+    ...Object.keys(objects).map(name => Number(name.replace(`secret ${base}_v`, '')) || 0),
+  )
+  const current =
+    generations.find(name => objects[name]?.content === content) ?? `secret ${base}_v${last + 1}`
+  objects[current] = { playbook: readLabel(args, OWNER_LABEL), id, content }
+  const file = files[path]
+  if (file) file.content += `  "${key}": { external: { name: "${current.replace('secret ', '')}" } }\n`
+  else for (const name of generations) if (name !== current) Reflect.deleteProperty(objects, name)
+  return exit(0)
+}
+
+function deployStack({ swarm, env, files, args, host, simulation }: Call): Exit {
+  const paths = args.flatMap(arg => /^--compose-file=(.*)/.exec(arg)?.[1] ?? [])
+  const [name = '', directory] = [args.at(-1), dirname(paths[0] ?? '')]
+  const variables = Object.entries(env).flatMap(([key, value]) =>
+    key.startsWith('RUNBOOK_VAR_') ? [[key.replace('RUNBOOK_VAR_', ''), value] as const] : [],
+  )
+  const reading = readStack({
+    name,
+    files: paths.map(path => ({ path, text: files[path]?.content ?? '' })),
+    variables: Object.fromEntries(variables),
+    readFile: path => files[join(directory, path)]?.content,
+    directory,
+    client: getEngineVersion(simulation, host) ?? '',
+  })
+  if ('problems' in reading)
+    return exit(1, '', reading.problems.map(({ message }) => `${message}\n`).join(''))
+  const specs = reading.stack.services.map(({ spec }) => {
+    const { Image } = spec.TaskTemplate.ContainerSpec
+    const known = getImages(simulation)[Image]
+    return known?.includes(':') ? changeContainer(spec, { Image: `${Image}@${known}` }) : spec
+  })
+  updateServices(ensureStackState(swarm, name), specs, args.includes('--prune'), simulation)
+  return exit(0)
+}
+
+function updateServices(
+  stack: SimulatedStack,
+  specs: readonly ServiceSpec[],
+  isPruning: boolean,
+  { clockMs }: Simulation,
+): void {
+  const updated = specs.map(spec => {
+    const old = stack.services[spec.Name]
+    const isSame = old !== undefined && canonicalJson(old.spec) === canonicalJson(spec)
+    return [spec.Name, isSame ? old : { spec, changedMs: clockMs }] as const
+  })
+  stack.services = { ...(!isPruning && stack.services), ...Object.fromEntries(updated) }
+}
+
+function listTasks({ spec, changedMs = 0 }: SimulatedStack['services'][string], { swarm, simulation }: Call) {
+  const nodes = Object.values(swarm.nodes).filter(
+    node => node.availability === 'active' && isNodeUp(simulation, node),
+  )
+  const { Replicated, ReplicatedJob, GlobalJob } = spec.Mode
+  const describe = (): readonly [desired: string, state: string, error?: string] => {
+    if (nodes.length === 0) return ['running', 'pending', 'no suitable node']
+    if (simulation.clockMs < changedMs + TASKS_START_AFTER_MS) return ['running', 'starting']
+    if (getImages(simulation)[spec.TaskTemplate.ContainerSpec.Image] === 'crashing')
+      return ['shutdown', 'failed', 'task: non-zero exit (1)']
+    return ReplicatedJob || GlobalJob ? ['complete', 'complete'] : ['running', 'running']
+  }
+  const [DesiredState, State, Err] = describe()
+  const at = new Date(changedMs).toISOString()
+  return Array.from(
+    { length: Replicated?.Replicas ?? ReplicatedJob?.TotalCompletions ?? nodes.length },
+    (_, i) => ({
+      ...{ ID: `${spec.Name}.${i + 1}`, ServiceID: spec.Name, Slot: i + 1, Spec: spec.TaskTemplate },
+      ...{ CreatedAt: at, UpdatedAt: at, DesiredState, Status: { State, Err } },
+    }),
+  )
+}

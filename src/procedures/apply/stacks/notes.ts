@@ -1,0 +1,54 @@
+import { withDigest } from '../../../products/stacks/comparable.ts'
+import { describeRestart } from '../../../products/stacks/compose/compareServices.ts'
+import type { ServiceSurvey, StackSurvey } from './survey.ts'
+
+/** Returns the lines in which a plan says what a deployment changes. */
+export function describeDeployment(stack: StackSurvey, isPruning: boolean): readonly string[] {
+  const { live, services, declared, spec } = stack
+  if (live === undefined) return ['its services could not be read, so any of them may change']
+  const receipt = `secret ${declared.receipt.name}`
+  const hasLogins = Object.keys(spec.logins).length > 0
+  const objects = live?.missing.filter(object => object !== receipt) ?? [
+    ...declared.secrets.map(({ name }) => `secret ${name}`),
+    ...declared.configs.map(({ name }) => `config ${name}`),
+  ]
+  const lines = [
+    ...services.flatMap(describeService),
+    ...(isPruning ? (live?.extra ?? []).map(name => `${name}: is removed; its volumes stay`) : []),
+    ...(objects.length > 0 ? [`creates ${objects.join(', ')}`] : []),
+  ]
+  if (live?.missing.includes(receipt) && (hasLogins || lines.length === 0))
+    lines.push(
+      hasLogins ? "gives the swarm the playbook's logins" : 'notes that this playbook deploys the stack',
+    )
+  const jobs = services.filter(
+    ({ wanted, difference }) => difference && Object.keys(wanted.spec.Mode).join().endsWith('Job'),
+  )
+  return lines.length === 0 ? [] : [...lines, ...jobs.map(({ name }) => `${name}: the job runs again`)]
+}
+
+export function describeService({
+  name,
+  wanted,
+  difference,
+  progress,
+  isUntold,
+}: ServiceSurvey): readonly string[] {
+  const { Mode: mode, TaskTemplate: task, EndpointSpec: endpoint } = withDigest(wanted)
+  if (difference === undefined) {
+    const count = mode.Replicated?.Replicas ?? mode.ReplicatedJob?.TotalCompletions
+    const tasks = count === undefined ? 'a task on each node' : `${count} ${count === 1 ? 'task' : 'tasks'}`
+    const ports = (endpoint?.Ports ?? []).flatMap(({ PublishedPort }) => PublishedPort ?? [])
+    const published = ports.length > 0 ? `, publishes ${[...new Set(ports)].join(', ')}` : ''
+    return [`${name}: new, ${tasks} of ${task.ContainerSpec.Image}${published}`]
+  }
+  if (difference.changes.length > 0)
+    return [
+      `${name}: ${describeRestart(difference)}`,
+      ...difference.changes.map(change => `  ${change.name}: ${shortenOldDigest(change.text)}`),
+    ]
+  if (isUntold) return [`${name}: could not tell whether its tag has moved`]
+  return progress?.ready === false ? [`${name}: unchanged, but not all its tasks run`] : []
+}
+
+const shortenOldDigest = (text: string): string => text.replace(/(@\w+:[\da-f]{12})[\da-f]+ /, '$1 ')

@@ -1,0 +1,30 @@
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import { emptyProduct } from '../../compile/idle.ts'
+import type { Product } from '../../compile/product.ts'
+import { stacksModel } from '../../models/stacks.ts'
+import { imagesFact } from '../../products/stacks/images.ts'
+import { stackStepKinds } from '../../products/stacks/kinds.ts'
+import { checkStacks } from '../../products/stacks/rules.ts'
+import { formerStacksFact, formerStacksQuery, servicesFact } from '../../products/stacks/liveStack.ts'
+import { tasksFact, readyFact, buildReadyCheck } from '../../products/stacks/tasks.ts'
+import { convergeStacks } from '../apply/stacks/converge.ts'
+import { listStackFindings } from '../apply/stacks/findings.ts'
+import { surveyStacks } from '../apply/stacks/survey.ts'
+import { buildStackStatusRows } from '../status/stacks.ts'
+
+/** The applications on a swarm, which Docker's own client deploys from the user's Compose files. */
+export const stacks: Product = {
+  ...emptyProduct,
+  name: 'stacks',
+  wanted: topology => topology.stacks !== undefined,
+  facts: [servicesFact, tasksFact, readyFact, imagesFact, formerStacksFact],
+  listPlanningQueries: topology =>
+    (getClusterSpec(topology)?.managers ?? []).map(host => formerStacksQuery(topology, host)),
+  plays: { converge: convergeStacks },
+  healthy: topology => surveyStacks(topology, new Map()).map(({ queries }) => buildReadyCheck(queries.tasks)),
+  status: buildStackStatusRows,
+  rules: checkStacks,
+  findings: listStackFindings,
+  kinds: stackStepKinds,
+  model: stacksModel,
+}

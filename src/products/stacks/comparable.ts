@@ -1,0 +1,64 @@
+// The form in which a plan keeps and compares services. Whatever may hold a password is replaced by a mark, because a
+// running service may have one that runbook does not know, and so cannot mask.
+import { digest } from '../../plan/canonical.ts'
+import { mapValues } from '../../plan/collections.ts'
+import { dropUnset, normalizeSpec, type ServiceSpec, type Texts } from './compose/spec.ts'
+
+export interface ComparableService {
+  /** Its image has no digest. */
+  readonly spec: ServiceSpec
+  /** The digest of `spec`. */
+  readonly fingerprint: string
+  /** The image's digest, or ''. */
+  readonly digest: string
+}
+
+export function markValue(value: unknown): string {
+  return digest([value]).slice(0, 8)
+}
+
+/** @param mark gives the mark of a value, or of an entry of the environment */
+export function toComparableService(
+  service: ServiceSpec,
+  mark: (value: unknown) => string,
+  networkNames?: Texts,
+): ComparableService {
+  const { Labels: labels = {}, TaskTemplate: task, ...rest } = normalizeSpec(service, networkNames)
+  const { Image, Env, Labels = {}, Mounts, Secrets, Configs, ...others } = task.ContainerSpec
+  const [name = '', imageDigest = ''] = Image.split('@')
+  const markMembers = (members: object) => mapValues({ ...members }, value => mark(value))
+  const ContainerSpec = {
+    ...markMembers(others),
+    Image: name,
+    Env: Env?.map(entry => `${entry.split('=')[0] ?? ''}=${mark(entry)}`),
+    Labels: markMembers(Labels),
+    Mounts: Mounts?.map(({ Type, Source, Target, ReadOnly, ...options }) => {
+      return { ...markMembers(options), Type, Source, Target, ReadOnly }
+    }),
+    Secrets: sortByName(Secrets, one => one.SecretName),
+    Configs: sortByName(Configs, one => one.ConfigName),
+  }
+  const LogDriver = task.LogDriver && markMembers(task.LogDriver)
+  const spec = dropUnset({
+    ...rest,
+    Labels: markMembers(labels),
+    TaskTemplate: { ...task, ContainerSpec, LogDriver },
+  })
+  return { spec, fingerprint: digest(spec).slice(0, 12), digest: imageDigest }
+}
+
+/** Docker sorts by the names in the swarm, which have generations. */
+function sortByName<Item>(items: readonly Item[] | undefined, getName: (item: Item) => string) {
+  return items?.toSorted((a, b) => Number(getName(a) > getName(b)) - Number(getName(a) < getName(b)))
+}
+
+/** Returns the spec with the image's digest, as it is compared for people. */
+export function withDigest({ spec, digest: imageDigest }: ComparableService): ServiceSpec {
+  const { Image } = spec.TaskTemplate.ContainerSpec
+  return imageDigest === '' ? spec : changeContainer(spec, { Image: `${Image}@${imageDigest}` })
+}
+
+export function changeContainer(spec: ServiceSpec, members: object): ServiceSpec {
+  const ContainerSpec = { ...spec.TaskTemplate.ContainerSpec, ...members }
+  return { ...spec, TaskTemplate: { ...spec.TaskTemplate, ContainerSpec } }
+}

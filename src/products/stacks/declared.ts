@@ -1,0 +1,155 @@
+// What a stack's Compose files ask for, and the secrets and configs that runbook creates for it.
+import { dirname, isAbsolute, join } from 'node:path'
+import { getOrCompute } from '../../plan/cached.ts'
+import { digest } from '../../plan/canonical.ts'
+import { getOwn, mapValues } from '../../plan/collections.ts'
+import type { Value } from '../../plan/step.ts'
+import type { StackSpec } from '../../playbook/stacks.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { changeContainer, type ComparableService, markValue, toComparableService } from './comparable.ts'
+import { readStack, type Stack, type StackObject, type StackService } from './compose/readStack.ts'
+import type { ServiceSpec } from './compose/spec.ts'
+
+/** A secret or config that runbook creates, since one that Docker's client has created can never change. */
+export interface ManagedObject extends Pick<StackObject, 'key' | 'name' | 'labels' | 'templateDriver'> {
+  readonly content: Value
+}
+
+export interface DeclaredStack {
+  readonly version: string | undefined
+  /** The services as they shall be, except that a secret's name lacks its generation and a tag its digest. */
+  readonly services: readonly (StackService & { readonly comparable: ComparableService })[]
+  /** The marks of all values in `comparable`. */
+  readonly marks: readonly string[]
+  readonly secrets: readonly ManagedObject[]
+  /** Each name ends with a digest of the content. */
+  readonly configs: readonly ManagedObject[]
+  /** A secret that no service uses. It shows that the playbook has deployed the stack, and with which logins. */
+  readonly receipt: ManagedObject
+}
+
+/** A swarm allows 64 characters, and a generation or a digest follows. */
+const MAX_NAME_LENGTH = 54
+
+export function getStackFolder(stack: string): string {
+  return `/var/lib/runbook/stacks/${stack}`
+}
+
+/** Returns the folder on the manager from which Docker's client reads the Compose files. */
+export function getComposeFolder(stack: string): string {
+  return `${getStackFolder(stack)}/files`
+}
+
+/** Returns the text that stands for a secret variable's value in a wanted service. */
+export function formatPlaceholder(variable: string): string {
+  return `‹secret:${variable}›`
+}
+
+const readings = new WeakMap<StackSpec, ReturnType<typeof readStack>>()
+
+export function readComposeFiles({ docker }: Topology, spec: StackSpec): ReturnType<typeof readStack> {
+  return getOrCompute(readings, spec, () =>
+    readStack({
+      name: spec.name,
+      files: spec.files,
+      variables: {
+        ...spec.variables,
+        ...mapValues(spec.secretVariables, (_, key) => formatPlaceholder(key)),
+      },
+      readFile: path => findNamedFile(spec, path)?.text,
+      directory: getComposeFolder(spec.name),
+      client: docker.version,
+    }),
+  )
+}
+
+export function findNamedFile({ namedFiles }: StackSpec, path: string | undefined) {
+  const named = getOwn(namedFiles, path ?? '')
+  return named && 'text' in named ? named : undefined
+}
+
+const declared = new WeakMap<StackSpec, DeclaredStack>()
+
+/** @throws if Docker would refuse the Compose files, which the rules report first */
+export function readDeclaredStack(topology: Topology, spec: StackSpec): DeclaredStack {
+  return getOrCompute(declared, spec, () => {
+    const reading = readComposeFiles(topology, spec)
+    if (!('stack' in reading)) throw new Error(`the Compose files of stack ${spec.name} are not valid`)
+    const { version, services, secrets } = reading.stack
+    const configs = listManagedConfigs(spec, reading.stack)
+    const marks = new Set<string>()
+    const mark = (value: unknown): string => {
+      marks.add(markValue(value))
+      return markValue(value)
+    }
+    return {
+      version,
+      services: services.map(service => {
+        const renamed = renameConfigs(service.spec, configs)
+        return { ...service, spec: renamed, comparable: toComparableService(renamed, mark) }
+      }),
+      marks: [...marks].sort(),
+      secrets: secrets.flatMap(secret => {
+        const content = getOwn(spec.secrets, secret.key) ?? referToFile(spec, secret.source)
+        return content ? toManagedObject(secret, content) : []
+      }),
+      configs: [...configs.values()],
+      receipt: {
+        key: '',
+        name: `${spec.name}_runbook`,
+        labels: {},
+        content: { join: ['logins\n', listLogins(spec)] },
+      },
+    }
+  })
+}
+
+function toManagedObject({ key, name, labels, templateDriver }: StackObject, content: Value): ManagedObject {
+  return { key, name, labels, ...(templateDriver !== undefined && { templateDriver }), content }
+}
+
+function referToFile({ files }: StackSpec, path: string | undefined): Value | undefined {
+  if (path === undefined) return undefined
+  return { secret: `file:${isAbsolute(path) ? path : join(dirname(files[0]?.path ?? ''), path)}` }
+}
+
+/** Returns the configs by the names that Docker would give them. */
+function listManagedConfigs(spec: StackSpec, { configs }: Stack): ReadonlyMap<string, ManagedObject> {
+  return new Map(
+    configs.flatMap(config => {
+      const named = findNamedFile(spec, config.source)
+      if (named === undefined) return []
+      const managed = toManagedObject(config, { file: named.file, sha256: named.sha256 })
+      const suffix = digest([identifyObject(managed), named.sha256]).slice(0, 8)
+      return [[config.name, { ...managed, name: `${shortenName(config.name)}_${suffix}` }]]
+    }),
+  )
+}
+
+function renameConfigs(spec: ServiceSpec, configs: ReadonlyMap<string, ManagedObject>): ServiceSpec {
+  const Configs = spec.TaskTemplate.ContainerSpec.Configs?.map(one => ({
+    ...one,
+    ConfigName: configs.get(one.ConfigName)?.name ?? one.ConfigName,
+  }))
+  return changeContainer(spec, { Configs })
+}
+
+export function shortenName(name: string): string {
+  return name.slice(0, MAX_NAME_LENGTH)
+}
+
+/** Returns an id of all but the object's content. The generations of a secret share it. */
+export function identifyObject({ name, labels, templateDriver = '' }: ManagedObject): string {
+  return digest([name, labels, templateDriver]).slice(0, 12)
+}
+
+/** Returns one line for each login, as `REGISTRY USER:PASSWORD`. */
+export function listLogins({ logins }: StackSpec): Value {
+  return {
+    join: Object.entries(logins).flatMap(([registry, { username, password }]) => [
+      `${registry === 'docker.io' ? 'https://index.docker.io/v1/' : registry} ${username}:`,
+      password,
+      '\n',
+    ]),
+  }
+}

@@ -1,0 +1,126 @@
+import { join } from 'node:path'
+import { scriptCommand } from '../../os/scriptCall.ts'
+import type { Command, Op, Value } from '../../plan/step.ts'
+import type { StackSpec } from '../../playbook/stacks.ts'
+import type { StackService } from './compose/readStack.ts'
+import { STACK_LABEL } from './compose/spec.ts'
+import {
+  type DeclaredStack,
+  findNamedFile,
+  getComposeFolder,
+  getStackFolder,
+  identifyObject,
+  listLogins,
+  type ManagedObject,
+  shortenName,
+} from './declared.ts'
+import { configScript, deployScript, OWNER_LABEL, removeScript, secretScript } from './scripts.ts'
+import { toVariablesEnv } from './liveStack.ts'
+
+/** An image with its digest, and the place in a Compose file that gets it. */
+type Pin = StackService['imageAt'] & { readonly image: string }
+
+interface Deployment {
+  readonly pins: readonly Pin[]
+  readonly isPruning: boolean
+  /** Old secrets and configs to remove first. Those that are still in use outlast the deployment, for its rollback. */
+  readonly unused: readonly string[]
+}
+
+export function stackScriptOp(
+  script: string,
+  name: string,
+  args: readonly Value[],
+  input: Omit<Command, 'argv'> = {},
+): Op {
+  return { exec: { ...scriptCommand(script, `runbook-stack-${name}`, args), ...input }, timeoutSeconds: 600 }
+}
+
+/** Builds the ops that bring a stack's files, secrets and configs to the manager, and deploy them. */
+export function buildDeployOps(
+  playbook: string,
+  spec: StackSpec,
+  declared: DeclaredStack,
+  { pins, isPruning, unused }: Deployment,
+): readonly Op[] {
+  const folder = getComposeFolder(spec.name)
+  const namesFile = `${folder}/.names.yml`
+  const write = (path: string, content: Value) => ({ write: path, content, mode: '0600' })
+  const composeFiles = [
+    ...spec.files.map(({ path, text }, i) =>
+      write(
+        `${folder}/.compose-${i + 1}.yml`,
+        pinImages(
+          text,
+          pins.filter(({ file }) => file === path),
+        ),
+      ),
+    ),
+    ...(declared.secrets.length + declared.configs.length > 0
+      ? [write(namesFile, renderNames(declared))]
+      : []),
+  ]
+  const listFlags = ({ labels, templateDriver }: ManagedObject): readonly string[] => [
+    ...Object.entries({ ...labels, [STACK_LABEL]: spec.name, [OWNER_LABEL]: playbook }).map(
+      ([name, value]) => `--label=${name}=${value}`,
+    ),
+    ...(templateDriver ? [`--template-driver=${templateDriver}`] : []),
+  ]
+  const buildSecretOp = (secret: ManagedObject, file: string): Op => {
+    const id = identifyObject(secret)
+    const args = [spec.name, id, shortenName(secret.name), file, secret.key, ...listFlags(secret)]
+    return stackScriptOp(secretScript, 'secret', args, { env: { [`SECRET_${id}`]: secret.content } })
+  }
+  const variables = { ...spec.variables, ...spec.secretVariables }
+  const exports = Object.keys(variables).map(name => `export ${name}="$RUNBOOK_VAR_${name}"`)
+  const flags = [
+    ...composeFiles.map(file => `--compose-file=${file.write}`),
+    ...(Object.keys(spec.logins).length > 0 ? ['--with-registry-auth'] : []),
+    ...(isPruning ? ['--prune'] : []),
+  ]
+  return [
+    ...composeFiles,
+    ...spec.envFiles.flatMap(path => {
+      const named = findNamedFile(spec, path)
+      return named ? write(join(folder, path), { file: named.file, sha256: named.sha256 }) : []
+    }),
+    ...declared.configs.map(config =>
+      stackScriptOp(configScript, 'config', [config.name, ...listFlags(config)], { stdin: config.content }),
+    ),
+    ...declared.secrets.map(secret => buildSecretOp(secret, namesFile)),
+    ...(unused.length > 0 ? [stackScriptOp(removeScript, 'remove', unused)] : []),
+    stackScriptOp(
+      deployScript,
+      'deploy',
+      [getStackFolder(spec.name), exports.join('; '), ...flags, spec.name],
+      {
+        env: { LOGINS: listLogins(spec), ...toVariablesEnv(variables) },
+      },
+    ),
+    buildSecretOp(declared.receipt, ''),
+  ]
+}
+
+/**
+ * Puts the digests into a Compose file's text. A further file cannot do this: Docker's client would merge each service with
+ * it, and then keep only one of the ports that have the same number, such as 53/tcp and 53/udp.
+ */
+function pinImages(text: string, pins: readonly Pin[]): string {
+  return [...new Map(pins.map(pin => [pin.start, pin])).values()]
+    .sort((a, b) => b.start - a.start)
+    .reduce((edited, { start, end, image }) => {
+      const afterBlockScalar = edited[end - 1] === '\n' ? '\n' : ''
+      return `${edited.slice(0, start)}"${image}"${afterBlockScalar}${edited.slice(end)}`
+    }, text)
+}
+
+/** Renders the Compose file that leads to runbook's configs and secrets. The manager appends the secrets, whose names it chooses. */
+function renderNames({ version, configs, secrets }: DeclaredStack): string {
+  const lines = [
+    ...(version === undefined ? [] : [`version: "${version}"`]),
+    ...(configs.length > 0 ? ['configs:'] : []),
+    ...configs.map(({ key, name }) => `  "${key}": { external: { name: "${name}" } }`),
+    ...(secrets.length > 0 ? ['secrets:'] : []),
+  ]
+  return `${lines.join('\n')}\n`
+}

@@ -1,0 +1,69 @@
+import { scriptCommand } from '../../os/scriptCall.ts'
+import { getProperty, isProgramMissing, parseJson, stringOrEmpty } from '../../os/text.ts'
+import { type Fact, factQuery, type TypedQuery } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { StackSpec } from '../../playbook/stacks.ts'
+import { buildJsonBody } from '../docker/api.ts'
+import type { Texts } from './compose/spec.ts'
+import type { DeclaredStack } from './declared.ts'
+import { imagesScript } from './scripts.ts'
+
+type Lookups = {
+  /** True if there are no `problems`. */
+  readonly found: boolean
+  readonly digests: Texts
+  /** Why a registry gave no digest, by image. */
+  readonly problems: Texts
+}
+
+type ImagesArgs = { readonly images: readonly string[]; readonly logins: StackSpec['logins'] }
+
+function getRegistryName(image: string): string {
+  return /^([^/]*[.:][^/]*|localhost)\//.exec(image)?.[1] ?? 'docker.io'
+}
+
+export const imagesFact: Fact<Lookups> = {
+  name: 'stack.images',
+  subject: () => 'the registries of the images',
+  about:
+    "The digests that tags have now, as a manager's engine gets them from the registries, args {images, logins}: null without Docker, or {found, digests, problems}. An image that was built or loaded on the manager, and that no registry gives, has neither a digest nor a problem.",
+  scope: 'cluster',
+  volatile: true,
+  timeoutSeconds: 120,
+  probe(args) {
+    const { images, logins } = args as ImagesArgs
+    const pairs = images.flatMap(image => [
+      image,
+      String(Object.keys(logins).indexOf(getRegistryName(image))),
+    ])
+    const env = Object.values(logins).map((login, i) => [`LOGIN_${i}`, buildJsonBody(login)] as const)
+    return { ...scriptCommand(imagesScript, 'runbook-stack-images', pairs), env: Object.fromEntries(env) }
+  },
+  parse(exit, args, masked = text => text) {
+    if (isProgramMissing(exit, 'docker')) return null
+    const [digests, problems]: [Record<string, string>, Record<string, string>] = [{}, {}]
+    const lines = exit.stdout.split('\n')
+    for (const image of (args as ImagesArgs).images) {
+      const answer = lines.find(line => line.startsWith(`${image} `))?.slice(image.length + 1)
+      if (exit.code !== 0 || answer === undefined) return undefined
+      const digest = /^\{"Descriptor":\{.*?"digest":"(\w+:[0-9a-f]+)"/.exec(answer)?.[1]
+      const message = stringOrEmpty(getProperty(parseJson(answer), 'message')) || answer
+      if (digest !== undefined) digests[image] = digest
+      else if (answer !== 'local') problems[image] = masked(message).replace(/\s+/g, ' ').trim()
+    }
+    return { found: Object.keys(problems).length === 0, digests, problems }
+  },
+  reason: answer =>
+    Object.entries(answer?.problems ?? {}).map(([image, why]) => `${image} cannot be looked up: ${why}`)[0],
+}
+
+/** Returns the query for the images that have no digest in the Compose files, if there are any. */
+export function imagesQuery(
+  { logins }: StackSpec,
+  { services }: DeclaredStack,
+  manager: HostName,
+): TypedQuery<Lookups> | undefined {
+  const all = services.map(({ spec }) => spec.TaskTemplate.ContainerSpec.Image)
+  const images = [...new Set(all)].filter(image => !image.includes('@')).sort()
+  return images.length === 0 ? undefined : factQuery(imagesFact, manager, { images, logins })
+}

@@ -1,0 +1,29 @@
+import type { KindPage } from '../../plan/kind.ts'
+
+export const stackStepKinds: readonly KindPage[] = [
+  {
+    kind: 'stack.deploy',
+    title: 'Deploy a stack',
+    when: "A service differs from the Compose files, a tag has moved, a secret, config or login has changed, or a service's tasks do not all run.",
+    does: "Copies the Compose files to a manager, with the plan's digests in place of the tags. Creates new secrets and configs under new names, removes old ones that no service uses, and runs `docker stack deploy`. Then waits until the new tasks run and are healthy.",
+    care: 'The plan says which tasks restart, and which services are away meanwhile. A rollback gives each service its earlier spec and removes the new ones. Volumes stay.',
+    sources: ['https://docs.docker.com/reference/cli/docker/stack/deploy/'],
+  },
+  {
+    kind: 'stack.prune',
+    title: 'Remove the old secrets and configs of a stack',
+    when: '`--prune` is given, and the stack has secrets or configs that its last deployment has replaced.',
+    does: 'Removes them. Without `--prune` they stay until the next deployment, for a rollback.',
+    care: 'Causes no downtime. The last deployment can no longer be rolled back.',
+    permanent: true,
+  },
+  {
+    kind: 'stack.remove',
+    title: 'Remove the stacks that have left the playbook',
+    when: '`--prune` is given, and the playbook has deployed a stack that it no longer lists.',
+    does: 'Runs `docker stack rm`, which removes the services, networks, secrets and configs.',
+    care: 'Volumes stay. To get a stack back, list it again and apply.',
+    interrupts: 'the services of the removed stacks, for good',
+    permanent: true,
+  },
+]

@@ -1,0 +1,191 @@
+import { scriptCommand } from '../../os/scriptCall.ts'
+import { getProperty, isNotSwarmManager, parseJson, requireStringArg, stringOrEmpty } from '../../os/text.ts'
+import { getOrCompute } from '../../plan/cached.ts'
+import { type Exit, type Fact, factQuery, type TypedQuery } from '../../plan/fact.ts'
+import type { HostName, Json, Value } from '../../plan/step.ts'
+import type { StackSpec } from '../../playbook/stacks.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { changeContainer, type ComparableService, markValue, toComparableService } from './comparable.ts'
+import { type ServiceSpec, STACK_LABEL, type Texts } from './compose/spec.ts'
+import { formatPlaceholder, identifyObject, readDeclaredStack } from './declared.ts'
+import { ownedScript, servicesScript } from './scripts.ts'
+
+export type LiveStack = Json & {
+  /** A secret with the wanted content is named without its generation. */
+  readonly services: { readonly [name: string]: ComparableService }
+  /** Services that the Compose files do not have. */
+  readonly extra: readonly string[]
+  /** Secrets and configs that do not exist with the wanted content, as `secret NAME` or `config NAME`. */
+  readonly missing: readonly string[]
+  /** Secrets and configs that runbook has created and that are no longer wanted, in the same form. */
+  readonly old: readonly string[]
+  /** Those of `old` that no service of the stack uses. */
+  readonly unused: readonly string[]
+}
+
+type ServicesArgs = {
+  readonly stack: string
+  readonly services: readonly string[]
+  /** The wanted secrets by id. The first is the receipt. */
+  readonly secrets: readonly { readonly id: string; readonly name: string; readonly content: Value }[]
+  readonly configs: readonly string[]
+  /** The marks of all wanted values. */
+  readonly marks: string
+  readonly variables: StackSpec['secretVariables']
+  /** The wanted entries of environments that have a secret variable. */
+  readonly templates: readonly string[]
+}
+
+export function toVariablesEnv(variables: { readonly [name: string]: Value }): { [name: string]: Value } {
+  return Object.fromEntries(Object.entries(variables).map(([name, value]) => [`RUNBOOK_VAR_${name}`, value]))
+}
+
+/** Parses the Engine API's answers, one in each line. Returns null on a host that is no manager. */
+export function parseApiLines(exit: Exit, count: number): readonly (readonly Json[])[] | null | undefined {
+  const lines = exit.stdout.split('\n', count).map(parseJson)
+  const stderr = `${exit.stderr}${stringOrEmpty(getProperty(lines[0], 'message'))}`
+  if (isNotSwarmManager({ ...exit, stderr })) return null
+  const isWhole = exit.code === 0 && lines.length === count && lines.every(Array.isArray)
+  return isWhole ? (lines as (readonly Json[])[]) : undefined
+}
+
+export const servicesFact: Fact<LiveStack> = {
+  name: 'stack.services',
+  subject: args => `the services of stack ${requireStringArg(args, 'stack')}`,
+  about:
+    "A stack's services, secrets and configs, read on a manager, args {stack} and what is wanted: null on a host that is no manager, or {services: {name: {spec, fingerprint, digest}}, extra, missing, old, unused}. In a spec, values that may be passwords are replaced by marks. extra: services that are not wanted. missing, old: secrets and configs that are wanted and not there, or the other way round. unused: the old ones that no service has.",
+  scope: 'cluster',
+  probe(args) {
+    const { stack, secrets, variables } = args as ServicesArgs
+    return {
+      ...scriptCommand(servicesScript, 'runbook-stack-services', [stack, ...Object.keys(variables)]),
+      env: {
+        ...Object.fromEntries(secrets.map(({ id, content }) => [`SECRET_${id}`, content])),
+        ...toVariablesEnv(variables),
+      },
+    }
+  },
+  parse(exit, args) {
+    const answers = parseApiLines(exit, 2)
+    return (
+      answers &&
+      (describeLiveStack(answers, exit.stdout.split('\n'), args as ServicesArgs) as unknown as LiveStack)
+    )
+  },
+}
+
+function describeLiveStack(
+  [services = [], networks = []]: readonly (readonly Json[])[],
+  lines: readonly string[],
+  args: ServicesArgs,
+) {
+  const listRows = (kind: string): string[][] =>
+    lines.filter(line => line.startsWith(`${kind} `)).map(line => line.split(' ').slice(1))
+  // The swarm's own `host` and `bridge` are in no list.
+  const networkNames = Object.fromEntries(
+    [...networks, ...lines.slice(2, 4).map(parseJson)].map(one => [
+      getProperty(one, 'Id'),
+      getProperty(one, 'Name'),
+    ]),
+  ) as Texts
+  const secrets = listRows('secret').map(([name = '', id, verdict]) => {
+    const wanted = verdict === 'same' ? args.secrets.find(secret => secret.id === id) : undefined
+    return { name, id, wanted: wanted?.name }
+  })
+  const nameSecret = (name: string): string => {
+    const own = secrets.find(secret => secret.name === name)
+    if (own) return own.wanted ?? `${name} (old content)`
+    return args.secrets.some(secret => secret.name === name) ? `${name} (unknown content)` : name
+  }
+  const mark = createMarker(args, listRows('variable'))
+  const specs = services.map(one => getProperty(one, 'Spec') as unknown as ServiceSpec)
+  const described = specs.map(spec => {
+    const Secrets = spec.TaskTemplate.ContainerSpec.Secrets?.map(one => ({
+      ...one,
+      SecretName: nameSecret(one.SecretName),
+    }))
+    const name = spec.Name.replace(`${args.stack}_`, '')
+    return [name, toComparableService(changeContainer(spec, { Secrets }), mark, networkNames)] as const
+  })
+  const configs = listRows('config').map(([name = '']) => name)
+  const old = [
+    ...secrets.flatMap(({ name, id, wanted }) =>
+      wanted || id === args.secrets[0]?.id ? [] : `secret ${name}`,
+    ),
+    ...configs.flatMap(name => (args.configs.includes(name) ? [] : `config ${name}`)),
+  ].sort()
+  const used = specs.flatMap(({ TaskTemplate: { ContainerSpec: container } }) => [
+    ...(container.Secrets ?? []).map(one => `secret ${one.SecretName}`),
+    ...(container.Configs ?? []).map(one => `config ${one.ConfigName}`),
+  ])
+  return {
+    services: Object.fromEntries(described),
+    extra: described.flatMap(([name]) => (args.services.includes(name) ? [] : name)).sort(),
+    missing: [
+      ...args.secrets.flatMap(({ name }) =>
+        secrets.some(one => one.wanted === name) ? [] : `secret ${name}`,
+      ),
+      ...args.configs.flatMap(name => (configs.includes(name) ? [] : `config ${name}`)),
+    ],
+    old,
+    unused: old.filter(object => !used.includes(object)),
+  }
+}
+
+/** Returns a function that marks a wanted value as the plan does, and all other values alike. */
+function createMarker({ marks, templates }: ServicesArgs, variables: readonly string[][]) {
+  const insertSecret = (text: string, [name = '', encoded = '']: readonly string[]): string =>
+    text.replaceAll(formatPlaceholder(name), () => Buffer.from(encoded, 'base64').toString().slice(0, -1))
+  const known = new Set(marks.split(' '))
+  const filled = new Map<unknown, string>(templates.map(text => [variables.reduce(insertSecret, text), text]))
+  return (value: unknown): string => {
+    const mark = markValue(filled.get(value) ?? value)
+    return known.has(mark) ? mark : 'other'
+  }
+}
+
+const argsCache = new WeakMap<StackSpec, ServicesArgs>()
+
+export function servicesQuery(topology: Topology, spec: StackSpec, manager: HostName): TypedQuery<LiveStack> {
+  const args = getOrCompute(argsCache, spec, () => {
+    const { services, secrets, configs, receipt, marks } = readDeclaredStack(topology, spec)
+    const placeholders = Object.keys(spec.secretVariables).map(formatPlaceholder)
+    return {
+      stack: spec.name,
+      services: services.map(({ name }) => name),
+      secrets: [receipt, ...secrets].map(one => ({
+        id: identifyObject(one),
+        name: one.name,
+        content: one.content,
+      })),
+      configs: configs.map(({ name }) => name),
+      marks: marks.join(' '),
+      variables: spec.secretVariables,
+      templates: services
+        .flatMap(service => service.spec.TaskTemplate.ContainerSpec.Env ?? [])
+        .filter(entry => placeholders.some(placeholder => entry.includes(placeholder))),
+    }
+  })
+  return factQuery(servicesFact, manager, args as Json)
+}
+
+export const formerStacksFact: Fact<readonly string[]> = {
+  name: 'stack.former',
+  about:
+    'The names of the stacks that a playbook has deployed and no longer lists, args {playbook, listed}, read on a manager; null on a host that is no manager.',
+  scope: 'cluster',
+  probe: args => scriptCommand(ownedScript, 'runbook-stack-owned', [requireStringArg(args, 'playbook')]),
+  parse(exit, args) {
+    const answers = parseApiLines(exit, 1)
+    if (!answers) return answers
+    const names = answers
+      .flat()
+      .map(secret => stringOrEmpty(['Spec', 'Labels', STACK_LABEL].reduce(getProperty, secret)))
+    const listed = getProperty(args, 'listed') as readonly string[]
+    return [...new Set(names)].filter(name => !listed.includes(name)).sort()
+  },
+}
+
+export function formerStacksQuery({ name, stacks = [] }: Topology, manager: HostName) {
+  return factQuery(formerStacksFact, manager, { playbook: name, listed: stacks.map(stack => stack.name) })
+}

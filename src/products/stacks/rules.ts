@@ -1,0 +1,139 @@
+import { isAbsolute, join } from 'node:path'
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import type { Code } from '../../findings/registry.ts'
+import { getOwn } from '../../plan/collections.ts'
+import { suggestName } from '../../plan/nearest.ts'
+import type { StackSpec } from '../../playbook/stacks.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { changeContainer } from './comparable.ts'
+import type { ComposeProblem, Stack } from './compose/readStack.ts'
+import {
+  findNamedFile,
+  formatPlaceholder,
+  getComposeFolder,
+  getStackFolder,
+  readComposeFiles,
+} from './declared.ts'
+
+export function checkStacks(topology: Topology): readonly Finding[] {
+  const { stacks, ucp, swarm } = topology
+  if (stacks === undefined) return []
+  if (!ucp && !swarm)
+    return [createFinding('RB1301', ['stacks'], 'stacks need a swarm', "add 'swarm' or 'ucp'")]
+  return stacks.flatMap(spec => {
+    // The playbook's reader has reported a file that it could not read.
+    if (spec.files.length === 0) return []
+    const reading = readComposeFiles(topology, spec)
+    return 'stack' in reading
+      ? [
+          ...checkSecrets(spec, reading.stack),
+          ...checkFiles(spec, reading.stack),
+          ...warnOfSurprises(spec, reading.stack),
+        ]
+      : reading.problems.map(problem => reportInFile('RB1302', spec, problem))
+  })
+}
+
+function reportInFile(
+  code: Code,
+  spec: StackSpec,
+  { file, line, message }: ComposeProblem,
+  help?: string,
+): Finding {
+  const index = spec.files.findIndex(({ path }) => path === file)
+  return createFinding(code, ['stacks', spec.name, 'files', index], `${file}:${line}: ${message}`, help)
+}
+
+function checkSecrets(spec: StackSpec, { secrets, services }: Stack): readonly Finding[] {
+  const keys = secrets.map(({ key }) => key)
+  const unknown = Object.keys(spec.secrets).filter(key => !keys.includes(key))
+  return [
+    ...unknown.map(key => {
+      const help =
+        keys.length === 0
+          ? `declare it there: secrets: { ${key}: { external: true } }`
+          : suggestName(key, keys, 'secrets')
+      return createFinding(
+        'RB1303',
+        ['stacks', spec.name, 'secrets', key],
+        `the Compose files have no secret '${key}'`,
+        help,
+      )
+    }),
+    ...Object.keys(spec.secretVariables).flatMap(name =>
+      services
+        .filter(service =>
+          JSON.stringify(changeContainer(service.spec, { Env: [] })).includes(formatPlaceholder(name)),
+        )
+        .map(service => {
+          const message = `service ${service.name} uses the secret variable ${name} outside of 'environment'`
+          return reportInFile(
+            'RB1303',
+            spec,
+            { ...service, message },
+            'pass it in the environment, or as a secret',
+          )
+        }),
+    ),
+  ]
+}
+
+function checkFiles(spec: StackSpec, { configs }: Stack): readonly Finding[] {
+  const isOutside = (path: string): boolean =>
+    isAbsolute(path) || !join(getComposeFolder(spec.name), path).startsWith(`${getStackFolder(spec.name)}/`)
+  return [
+    ...configs.flatMap(config => {
+      if (config.source === undefined || findNamedFile(spec, config.source)) return []
+      const named = getOwn(spec.namedFiles, config.source)
+      const why = named && 'unusable' in named ? named.unusable : `file '${config.source}' cannot be read`
+      return reportInFile('RB1303', spec, { ...config, message: `config ${config.key}: ${why}` })
+    }),
+    ...spec.envFiles.filter(isOutside).map(path => {
+      const help = "move it to the first Compose file's folder, or at most one folder above"
+      return createFinding(
+        'RB1303',
+        ['stacks', spec.name, 'files'],
+        `env_file '${path}' is too far away`,
+        help,
+      )
+    }),
+  ]
+}
+
+function warnOfSurprises(spec: StackSpec, { ignored, services, unsetVariables }: Stack): readonly Finding[] {
+  const path = ['stacks', spec.name, 'variables']
+  return [
+    ...ignored.map(problem => reportInFile('RB1304', spec, problem)),
+    ...services.flatMap(service =>
+      (service.spec.TaskTemplate.ContainerSpec.Mounts ?? [])
+        .filter(({ Source }) => Source?.startsWith(getStackFolder(spec.name)))
+        .map(({ Source = '' }) => {
+          const message = `service ${service.name} mounts a relative path, so each of its nodes needs ${Source}`
+          return reportInFile(
+            'RB1304',
+            spec,
+            { ...service, message },
+            'use a config, a volume or an absolute path',
+          )
+        }),
+    ),
+    ...unsetVariables.map(name =>
+      createFinding(
+        'RB1305',
+        path,
+        `the variable ${name} has no value, so it is empty`,
+        `add ${name} to 'variables'`,
+      ),
+    ),
+    ...Object.entries(spec.variables)
+      .filter(([, value]) => /^env:[A-Z_][A-Z\d_]*$/.test(value))
+      .map(([name, value]) =>
+        createFinding(
+          'RB1305',
+          [...path, name],
+          `${name} gets the text '${value}'`,
+          "move a reference to 'secretVariables'",
+        ),
+      ),
+  ]
+}

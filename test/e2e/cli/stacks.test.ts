@@ -1,0 +1,132 @@
+import { createHash } from 'node:crypto'
+import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { findSwarmOfHost } from '../../../src/models/state/docker.ts'
+import { type Operated, operate } from './operated.ts'
+
+const COMPOSE = 'files/shop/compose.yml'
+const [OLD_DIGEST, NEW_DIGEST] = [`sha256:${'a'.repeat(64)}`, `sha256:${'b'.repeat(64)}`]
+const TOKENS = ['first-Token-value', 'second-Token-value', 'third-Token-value'] as const
+
+let site: Operated
+const write = (name: string, text: string): void =>
+  writeFileSync(join(site.folder, name), text, { mode: 0o600 })
+const edit = (name: string, from: string | RegExp, to: string): void =>
+  write(name, readFileSync(join(site.folder, name), 'utf8').replace(from, to))
+const getShop = () => findSwarmOfHost(site.simulation, 'm1')?.swarm.stacks?.['shop']
+const getImage = () => getShop()?.services['shop_web']?.spec.TaskTemplate.ContainerSpec.Image
+const listSecrets = () => Object.keys(getShop()?.objects ?? {}).filter(name => name.includes('api_token'))
+const plan = async (flags = ''): Promise<string> => (await site.type(`runbook plan stack.yml${flags}`)).text
+
+async function apply(flags = ''): Promise<void> {
+  const { code, text } = await site.type(`runbook apply stack.yml --yes${flags}`)
+  expect(code, text).toBe(0)
+  expect(await plan(flags)).toContain('no changes')
+}
+
+describe('the life of a stack', () => {
+  beforeAll(async () => {
+    site = await operate('stack', 'backup: { to: { directory: backups } }\n')
+    edit('stack.yml', 'env:SHOP_API_TOKEN', 'file:token')
+    write('token', TOKENS[0])
+    site.simulation.shared['images'] = { 'nginx:1.27-alpine': OLD_DIGEST }
+    await apply()
+  })
+  afterAll(() => site.close())
+
+  it('a moved tag is a change, and its digest is deployed', async () => {
+    site.simulation.shared['images'] = { 'nginx:1.27-alpine': NEW_DIGEST }
+    expect(await plan()).toContain(
+      `web: tasks restart 1 at a time image: nginx:1.27-alpine@${OLD_DIGEST.slice(0, 19)} → nginx:1.27-alpine@${NEW_DIGEST}`,
+    )
+    await apply()
+    expect(getImage()).toBe(`nginx:1.27-alpine@${NEW_DIGEST}`)
+  })
+
+  it('a registry that gives no digest is not "no changes", and nothing is deployed', async () => {
+    site.simulation.shared['images'] = { 'nginx:1.27-alpine': 'missing' }
+    expect(await plan()).toMatch(/RB1312.*web: could not tell whether its tag has moved/)
+    const { code, text } = await site.type('runbook apply stack.yml --yes')
+    site.simulation.shared['images'] = {}
+    expect(code).toBe(15)
+    expect(text).toContain('nginx:1.27-alpine cannot be looked up: manifest unknown')
+  })
+
+  it('a secret rotates, the one before stays for a rollback, and --prune removes it', async () => {
+    write('token', TOKENS[1])
+    expect(await plan()).toContain('secrets: adds api_token; removes api_token_v1 (old content)')
+    await apply()
+    write('token', TOKENS[2])
+    await apply()
+    expect(listSecrets()).toEqual(['secret api_token_v2', 'secret api_token_v3'])
+    await apply(' --prune')
+    expect(listSecrets()).toEqual(['secret api_token_v3'])
+  })
+
+  it('a change by hand is drift, and the plan keeps none of its values', async () => {
+    const container = getShop()?.services['shop_web']?.spec.TaskTemplate.ContainerSpec
+    Object.assign(container ?? {}, { Env: ['PASSWORD=typed-by-hand'], Args: ['--key', 'typed-by-hand'] })
+    expect((await site.type('runbook status stack.yml')).text).toContain('differs in environment, command')
+    expect(await plan(' -o plan.json')).toContain('environment: removes PASSWORD')
+    expect(readFileSync(join(site.folder, 'plan.json'), 'utf8')).not.toContain('typed-by-hand')
+    await apply()
+  })
+
+  it('a broken image fails with the error of its task, and is rolled back', async () => {
+    site.simulation.shared['images'] = { 'nginx:broken': 'crashing' }
+    edit('stack.yml', 'tag: 1.27-alpine', 'tag: broken')
+    const { code, text } = await site.type('runbook apply stack.yml --yes')
+    edit('stack.yml', 'tag: broken', 'tag: 1.27-alpine')
+    expect(code).toBe(15)
+    expect(text).toContain('service web keeps failing: task: non-zero exit (1)')
+    expect((await site.type('runbook rollback --yes')).code).toBe(0)
+    expect(await plan()).toContain('no changes')
+  })
+
+  it('an offline plan compares with the base branch', async () => {
+    cpSync(join(site.folder, 'files'), join(site.folder, 'base/files'), { recursive: true })
+    cpSync(join(site.folder, 'stack.yml'), join(site.folder, 'base/stack.yml'))
+    edit(COMPOSE, 'replicas: 2', 'replicas: 3')
+    edit(COMPOSE, 'redis:7', 'redis:8')
+    const text = await plan(' --offline --after base/stack.yml')
+    expect(text).toContain('web: no task restarts replicas: 2 → 3')
+    expect(text).toContain('cache: tasks restart 1 at a time; the service is away meanwhile')
+    expect(text).toMatch(/interrupts: Deploy stack shop: cache, web \(step \d+\): cache/)
+  })
+
+  it('a service that has left the file stays until --prune', async () => {
+    edit(COMPOSE, / {2}cache:\n {4}image.*\n.*\n/, '')
+    await apply()
+    expect(await plan()).toContain('service cache of stack shop is in no Compose file, and stays')
+    await apply(' --prune')
+    expect(Object.keys(getShop()?.services ?? {})).toEqual(['shop_web'])
+  })
+
+  it('restore brings it back, with the secret that the playbook has by then', async () => {
+    expect((await site.type('runbook backup create stack.yml --yes')).code).toBe(0)
+    site.reinstall(['m1', 'w1'])
+    write('token', TOKENS[0])
+    const { code, text } = await site.type('runbook restore stack.yml')
+    expect(code, text).toBe(0)
+    expect(text).toContain('its services come back with the swarm')
+    expect(await plan()).toContain('no changes')
+  })
+
+  it('a stack that has left the playbook stays until --prune', async () => {
+    edit('stack.yml', /^stacks:[^]*(?=^backup)/m, 'stacks: {}\n')
+    expect(await plan()).toContain('stack shop has left the playbook, and stays')
+    await apply(' --prune')
+    expect(getShop()).toBeUndefined()
+  })
+
+  it('no run has kept a secret or its digest', () => {
+    const runs = join(site.folder, '.runbook')
+    const paths = readdirSync(runs, { recursive: true, encoding: 'utf8' }).map(name => join(runs, name))
+    const kept = paths.map(path => (statSync(path).isFile() ? readFileSync(path, 'utf8') : '')).join()
+    expect(kept).toContain('file:token')
+    for (const token of TOKENS)
+      for (const form of [token, createHash('sha256').update(token).digest('hex').slice(0, 8)])
+        expect(kept).not.toContain(form)
+  })
+})

@@ -1,0 +1,49 @@
+import { expect, it } from 'vitest'
+import { readPlaybook } from '../../../../src/playbook/read.ts'
+import { checkStacks } from '../../../../src/products/stacks/rules.ts'
+
+const SWARM = "docker: { version: '20.10' }\nswarm: { managers: [m1] }"
+
+function check(compose: string, keys = '', cluster = SWARM): string {
+  const files: { readonly [name: string]: Buffer } = {
+    'app/compose.yml': Buffer.from(`version: '3.8'\nservices:\n  web:\n    image: nginx\n${compose}`),
+    'app/prod.env': Buffer.from('A=1\n'),
+    'app/logo.png': Buffer.from([0xff, 0xd8, 0x00]),
+    '../far.env': Buffer.from(''),
+  }
+  const playbook = `runbook: 1\nname: a\nhosts: { m1: 192.0.2.1 }\n${cluster}\nvars: { stage: prod }\nstacks:\n  shop:\n    files: [app/compose.yml]\n    ${keys}\n`
+  const { diagnostics } = readPlaybook(playbook, 'a.yml', name => files[name] ?? 'missing', checkStacks)
+  return diagnostics.map(({ code, message }) => `${code} ${message}`).join('\n')
+}
+
+it.each([
+  ['    mem_limit: 1g', '', 'RB1302 app/compose.yml:5: Compose file contains unsupported options: mem_limit'],
+  ['    privileged: true', '', 'RB1304 app/compose.yml:5: a swarm ignores privileged of service web'],
+  ['    volumes: [./html:/srv]', '', 'RB1304 app/compose.yml:3: service web mounts a relative path'],
+  ['    user: $WHO', '', 'RB1305 the variable WHO has no value'],
+  ['', 'variables: { A: env:PASSWORD }', "RB1305 A gets the text 'env:PASSWORD'"],
+  ['', 'variables: { A: "${{ vars.other }}" }', "RB0222 'vars.other' has no value here"],
+  ['', 'secrets: { db: env:A }', "RB1303 the Compose files have no secret 'db'"],
+  [
+    '    command: run $A',
+    'secretVariables: { A: env:A }',
+    "uses the secret variable A outside of 'environment'",
+  ],
+  [
+    'configs: { a: { file: a.conf } }',
+    '',
+    "RB1303 app/compose.yml:5: config a: file 'app/a.conf' is not there",
+  ],
+  ['configs: { a: { file: logo.png } }', '', "file 'app/logo.png' is not UTF-8 text"],
+  ['    env_file: ../../far.env', '', "RB1303 env_file '../../far.env' is too far away"],
+])('reports %s %s', (compose, keys, said) => {
+  expect(check(compose, keys)).toContain(said)
+})
+
+it('finds a file whose path has a variable', () => {
+  expect(check('    env_file: ${STAGE:-test}.env', 'variables: { STAGE: "${{ vars.stage }}" }')).toBe('')
+})
+
+it('wants a swarm', () => {
+  expect(check('', '', "docker: { version: '20.10' }")).toContain('RB1301')
+})
