@@ -199,6 +199,7 @@ export const ownStepsPages = {
   },
   RB0962: {
     severity: 'error',
+    means: 'ownCheck',
     title: "A check in the playbook rejects a variable's value or a host",
     why: 'An expression in the playbook stopped the plan by calling the function `refuse` or `oneOf`. `runbook import` adds these calls where it could not fully convert an Ansible task, so that an unsupported value is not silently ignored.',
     fix: 'Change the value, or write the step that this case needs and remove the call.',
@@ -215,5 +216,12 @@ export const ownStepsPages = {
     title: "A command in the playbook's `facts:` section returned no result",
     why: 'A command under `facts:` in the playbook returned no result, so the plan does not list it. The command timed out, the connection was lost, or the snapshot of the hosts was made without it.',
     fix: 'Make the command end within 30 seconds, or delete the fact.',
+  },
+  RB0965: {
+    severity: 'warning',
+    means: 'placeholder',
+    title: 'A step is a placeholder for a task that was not imported',
+    why: '`runbook import` could not convert an Ansible task, and wrote a command that fails in its place. The playbook can be planned, but `apply` refuses a plan with such a step before it changes anything.',
+    fix: 'Write the step anew and remove its tags `unconverted` and `always`: the comment above it has the task and the reason. To apply all other steps meanwhile, add `--skip-tags unconverted`. Later steps may then lack what the task would have done or set.',
   },
 } satisfies Pages

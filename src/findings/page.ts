@@ -44,6 +44,12 @@ export type Meaning =
   | 'realHostsOnly'
   /** A step is left out of this plan, and may be in another. */
   | 'skippedStep'
+  /** A check that the playbook itself makes has failed. */
+  | 'ownCheck'
+  /** A variable has to be given, with `--set` or in the playbook. */
+  | 'valueMissing'
+  /** A step stands for a task that an import could not convert. */
+  | 'placeholder'
 
 /** The help page that `runbook explain` prints for an error or warning code. */
 export interface Page {

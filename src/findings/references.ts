@@ -95,6 +95,7 @@ export const referencesPages = {
   },
   RB0222: {
     severity: 'error',
+    means: 'valueMissing',
     title: 'A value is missing',
     why: 'A variable that is declared under `vars` without a value must get one from a host, a role or `--set`.',
     fix: 'Write the value, set it on hosts or roles, or give it with `--set NAME=VALUE`.',

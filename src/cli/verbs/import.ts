@@ -1,3 +1,4 @@
+import { rmSync } from 'node:fs'
 import { basename, dirname, relative, resolve } from 'node:path'
 import { stringify } from 'yaml'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
@@ -5,8 +6,11 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { DEFAULT_PLAYBOOK } from '../../adapters/terminal/options.ts'
 import { loadDrill } from '../../drills/file/read.ts'
+import { means } from '../../findings/finding.ts'
+import { listInvalidTasks } from '../../import/ansible/invalidTasks.ts'
 import { importExperiment } from '../../import/chaosToolkit.ts'
 import { importLaunchpad } from '../../import/launchpad.ts'
+import type { ParseError } from '../../import/leaves.ts'
 import { quote } from '../../plan/quote.ts'
 import { hasErrors, type Diagnostic } from '../../playbook/diagnostic.ts'
 import { getVendorImageRepository } from '../../playbook/images.ts'
@@ -16,9 +20,15 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import { writeOutputFile } from '../../workflow/plans/planFile.ts'
 import { checkPlaybook } from '../../workflow/survey/load.ts'
 import { importAnsibleInventoryFile, isInventory, readTextOrQuit } from './importInventory.ts'
-import { requireNewFile, writeGeneratedPlaybook } from './init.ts'
-import { isAnsiblePlaybook, importAnsiblePlaybook, writeTemplates, findSettings } from './importPlaybook.ts'
+import {
+  isAnsiblePlaybook,
+  importAnsiblePlaybook,
+  writeTemplates,
+  findSettings,
+  type PlaybookImportOptions,
+} from './importPlaybook.ts'
 import { printWeightedReport, printImportReport } from './importReport.ts'
+import { requireNewFile, writeGeneratedPlaybook } from './init.ts'
 
 export interface ImportArgs {
   readonly file: string
@@ -52,10 +62,10 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
     throw new Quit('usage', `--inventory only applies to an Ansible playbook, and ${args.file} is not one`)
   const from = `Translated from ${basename(args.file)} by runbook import. Lines with TODO say what has to be seen to.`
   await loadStepTools()
-  const plays = isAnsiblePlaybook(text) ? importAnsiblePlaybook(text, { ...args, out, from }, io) : undefined
-  const imported =
-    plays ??
-    (isInventory(text)
+  if (isAnsiblePlaybook(text)) return importPlaysFile(text, { ...args, out, from }, io)
+  const imported = requireParsed(
+    args.file,
+    isInventory(text)
       ? importAnsibleInventoryFile(
           text,
           resolve(io.cwd, args.file),
@@ -70,26 +80,58 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
             from,
             'For a cluster that stands already, `runbook init --from ssh://MANAGER` knows more: ids of replicas, for example.',
           ],
-        }))
-  if ('message' in imported)
-    throw new Quit('invalid', `${args.file}:${imported.line}: ${sanitizeOutput(imported.message)}`)
+        }),
+  )
   writeGeneratedPlaybook(imported.draft, out, io)
-  if (plays !== undefined && 'tasks' in plays) {
+  printImportReport(args.file, imported.said, io)
+  return concludeImport((await checkPlaybook(resolve(io.cwd, out))).diagnostics, false, out, io)
+}
+
+function requireParsed<Result extends object>(file: string, result: Result | ParseError): Result {
+  if ('message' in result)
+    throw new Quit('invalid', `${file}:${result.line}: ${sanitizeOutput(result.message)}`)
+  return result
+}
+
+/** Converts an Ansible playbook. A task whose steps `validate` refuses is not converted, so the conversion is repeated without it. */
+async function importPlaysFile(text: string, options: PlaybookImportOptions, io: Io): Promise<number> {
+  const path = resolve(io.cwd, options.out)
+  const invalid = new Map<string, string>()
+  for (;;) {
+    const plays = requireParsed(options.file, importAnsiblePlaybook(text, { ...options, invalid }, io))
+    const printed: string[] = []
+    writeGeneratedPlaybook(plays.draft, options.out, { ...io, out: line => printed.push(line) })
+    const created = writeTemplates(plays.templates, dirname(path))
+    const checked = await checkPlaybook(path)
+    const refused = listInvalidTasks(checked, plays.origins).filter(([task]) => !invalid.has(task))
+    for (const [task, why] of refused.toReversed()) invalid.set(task, why)
+    if (refused.length > 0) {
+      for (const file of created) rmSync(file)
+      continue
+    }
+    io.out([...printed, ...[...plays.templates.keys()].map(name => `wrote template ${name}\n`)].join(''))
+    printWeightedReport(options.file, plays.said, io)
     const { translated, left, unreadFiles } = plays.tasks
-    writeTemplates(plays.templates, dirname(resolve(io.cwd, out)), io)
-    printWeightedReport(args.file, imported.said, io)
     const unread = `; a role or file that could not be read counts as one task (${unreadFiles} here)`
     io.out(`${translated} of ${translated + left} tasks are translated${unreadFiles > 0 ? unread : ''}\n`)
-  } else printImportReport(args.file, imported.said, io)
-  const checked = await checkPlaybook(resolve(io.cwd, out))
-  // Hide error RB0901 (a step has no action), because the import report has already listed the untranslated tasks.
-  const diagnostics = checked.diagnostics.filter(({ code }) => plays === undefined || code !== 'RB0901')
+    // The report has named the placeholders already.
+    const diagnostics = checked.diagnostics.filter(diagnostic => !means(diagnostic, 'placeholder'))
+    return concludeImport(diagnostics, plays.isUnfinished, options.out, io)
+  }
+}
+
+function concludeImport(
+  diagnostics: readonly Diagnostic[],
+  isUnfinished: boolean,
+  out: string,
+  io: Io,
+): number {
   printDiagnostics(diagnostics, out, io)
-  const needsFixing = hasErrors(checked.diagnostics)
-  io.err(
-    `${needsFixing ? `mend ${quote(out)} first\n` : ''}next: ${formatCommand({ verb: 'validate', file: out })}\n`,
-  )
-  return needsFixing ? exits.invalid : exits.ok
+  if (hasErrors(diagnostics)) io.err(`mend ${quote(out)} first\n`)
+  else if (isUnfinished)
+    io.err(`${quote(out)} can be planned offline; see to its TODOs before you apply it\n`)
+  io.err(`next: ${formatCommand({ verb: 'validate', file: out })}\n`)
+  return hasErrors(diagnostics) || isUnfinished ? exits.invalid : exits.ok
 }
 
 /** Converts a Chaos Toolkit experiment into a drill in which the experiment's actions become manual steps. */
@@ -98,9 +140,7 @@ function importChaosExperiment(text: string, args: ImportArgs, io: Io): number {
   requireNewFile(outputFile, args.force, io)
   const path = resolve(io.cwd, outputFile)
   const cluster = relative(dirname(path), resolve(io.cwd, args.playbook ?? DEFAULT_PLAYBOOK))
-  const imported = importExperiment(text, { cluster, file: basename(args.file) })
-  if ('message' in imported)
-    throw new Quit('invalid', `${args.file}:${imported.line}: ${sanitizeOutput(imported.message)}`)
+  const imported = requireParsed(args.file, importExperiment(text, { cluster, file: basename(args.file) }))
   const headerComment = `# Translated from ${JSON.stringify(basename(args.file))} by runbook import. TODO: replace manual steps with built-in faults where possible; hosts undo those by themselves.\n`
   writeOutputFile(outputFile, `${headerComment}${stringify(imported.drill, { lineWidth: 0 })}`, io)
   printImportReport(args.file, imported.said, io)

@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { basename, dirname, extname, join, relative, resolve } from 'node:path'
 import { Quit } from '../../adapters/terminal/exit.ts'
+import { type NamedGroups, createExampleInventory } from '../../import/ansible/exampleInventory.ts'
 import { importInventory } from '../../import/ansible/importInventory.ts'
 import { parseIniInventory } from '../../import/ansible/ini.ts'
 import {
@@ -10,7 +11,6 @@ import {
   mergeInventory,
 } from '../../import/ansible/inventory.ts'
 import type { VarsFiles, VarsFolder } from '../../import/ansible/precedence.ts'
-import type { VariableMap } from '../../import/ansible/samples.ts'
 import { NO_SETTINGS, reportSettings } from '../../import/ansible/settings.ts'
 import { createVaultNote, isEncrypted, parseVaultNames, VAULT_KEY } from '../../import/ansible/vaultFiles.ts'
 import { readYamlInventory } from '../../import/ansible/yamlInventory.ts'
@@ -81,14 +81,17 @@ export function listInventoryFiles(path: string): readonly string[] {
 
 const isFolder = (path: string): boolean => existsSync(path) && statSync(path).isDirectory()
 
+export interface InventoryWithVars {
+  readonly inventory: Inventory
+  /** Reads the variable files beside the inventory and beside a playbook. */
+  readonly readVars: (playbookFolder: string) => VarsFiles
+}
+
 /**
- * Reads the sources of an inventory. `readVars` reads the variable files beside them and beside a playbook.
+ * Reads the sources of an inventory.
  * @param sources paths as the user has typed them, relative to `cwd`
  */
-export function readInventoryWithVars(
-  sources: readonly string[],
-  cwd: string,
-): { readonly inventory: Inventory; readonly readVars: (playbookFolder: string) => VarsFiles } {
+export function readInventoryWithVars(sources: readonly string[], cwd: string): InventoryWithVars {
   const inventory = emptyInventory()
   const encrypted: InventoryValues[] = []
   const paths = sources.map(source => resolve(cwd, source))
@@ -112,26 +115,59 @@ export function readInventoryWithVars(
       `the inventory ${sources.join(', ')} names no host in a file that runbook reads`,
       'encrypted files are not opened, and in a folder Ansible passes over *.ini; name a readable file with --inventory',
     )
-  // An encrypted file of the inventory may set variables for any host.
-  const ofInventory = {
-    groups: new Map(),
-    hosts: new Map([...inventory.hosts.keys()].map(host => [host, encrypted])),
-  }
-  const homes = paths.map(path => (isFolder(path) ? path : dirname(path)))
-  return { inventory, readVars: folder => [ofInventory, ...readVarsFolders(inventory, [...homes, folder])] }
+  return attachVars(
+    inventory,
+    paths.map(path => (isFolder(path) ? path : dirname(path))),
+    encrypted,
+  )
 }
 
-/** Returns a note of the first file with encrypted values in the folders' `group_vars` and `host_vars`, or else nothing. */
-export function findUnplacedVault(folders: readonly string[], base: string): VariableMap {
-  const file = folders
-    .flatMap(folder => [join(folder, 'group_vars'), join(folder, 'host_vars')])
-    .filter(isFolder)
-    .flatMap(listVarsFiles)
-    .find(path => {
-      const text = readText(path)
-      return typeof text === 'string' && text.includes('$ANSIBLE_VAULT')
-    })
-  return file === undefined ? {} : { [VAULT_KEY]: createVaultNote(relative(base, file)) }
+/** @param encrypted notes of encrypted files that may set variables for any host */
+function attachVars(
+  inventory: Inventory,
+  homes: readonly string[],
+  encrypted: readonly InventoryValues[],
+): InventoryWithVars {
+  const readVars = (folder: string): VarsFiles => [
+    { groups: new Map(), hosts: new Map([...inventory.hosts.keys()].map(host => [host, encrypted])) },
+    ...readVarsFolders(inventory, [...homes, folder]),
+  ]
+  return { inventory, readVars }
+}
+
+/** Makes up an inventory for these groups. `unread` has the entries of `group_vars` and `host_vars` that concern none of its hosts. */
+export function makeUpInventory(
+  groups: NamedGroups,
+  homes: readonly string[],
+  cwd: string,
+): InventoryWithVars & { readonly unread: readonly string[] } {
+  const listEntries = (kind: string): readonly string[] =>
+    [...new Set(homes)]
+      .map(home => join(home, kind))
+      .filter(isFolder)
+      .flatMap(folder =>
+        readdirSync(folder)
+          .filter(name => !name.startsWith('.'))
+          .map(name => join(folder, name)),
+      )
+  const getOwner = (path: string): string => basename(path).replace(/\.(ya?ml|json)$/, '')
+  const [ofGroups, ofHosts] = [listEntries('group_vars'), listEntries('host_vars')]
+  const inventory = createExampleInventory(
+    groups,
+    name => name.includes('.') || ofHosts.map(getOwner).includes(name),
+  )
+  const unread = [
+    ...ofGroups.filter(path => getOwner(path) !== 'all' && !inventory.groups.has(getOwner(path))),
+    ...ofHosts.filter(path => !inventory.hosts.has(getOwner(path))),
+  ]
+  // The real hosts may belong to those other groups too, so their encrypted values may override any.
+  const encrypted = unread
+    .flatMap(path => (isFolder(path) ? listVarsFiles(path) : [path]))
+    .filter(path => JSON.stringify(readText(path)).includes('$ANSIBLE_VAULT'))
+    .slice(0, 1)
+    .map(path => relative(cwd, path))
+    .map(file => new Map([[VAULT_KEY, { value: createVaultNote(file), file, line: 1 }]]))
+  return { ...attachVars(inventory, homes, encrypted), unread: unread.map(path => relative(cwd, path)) }
 }
 
 function readVarsFolders({ groups, hosts }: Inventory, folders: readonly string[]): readonly VarsFolder[] {

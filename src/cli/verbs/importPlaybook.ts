@@ -7,6 +7,7 @@ import {
   type ImportedPlays,
   type PlayImportOptions,
 } from '../../import/ansible/convert/plays.ts'
+import { type NamedGroups, takeLocalHost } from '../../import/ansible/exampleInventory.ts'
 import { importInventory } from '../../import/ansible/importInventory.ts'
 import { type Settings, NO_SETTINGS, parseSettings, getSetting } from '../../import/ansible/settings.ts'
 import type { PlaybookFiles, FoundFile } from '../../import/ansible/task.ts'
@@ -16,11 +17,12 @@ import { decodeText } from '../../plan/encoding.ts'
 import { readText } from '../../playbook/read.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import {
-  findUnplacedVault,
   listInventoryFiles,
   readInventoryWithVars,
   playbookNameFromPath,
   readTextOrQuit,
+  makeUpInventory,
+  type InventoryWithVars,
 } from './importInventory.ts'
 
 /** True if the text looks like an Ansible playbook, whose top level is a YAML list. */
@@ -28,13 +30,14 @@ export function isAnsiblePlaybook(text: string): boolean {
   return /^\uFEFF?(?:[ \t]*(?:#.*|---.*|%.*)?\r?\n)*(?:---[ \t]+)?[ \t]*-[ \t\r\n]/.test(text)
 }
 
-interface PlaybookImportOptions {
+export interface PlaybookImportOptions {
   readonly file: string
   readonly out: string
   readonly inventory?: string
   readonly vaultVars?: string
   readonly force: boolean
   readonly from: string
+  readonly invalid?: PlayImportOptions['invalid']
 }
 
 export function importAnsiblePlaybook(
@@ -50,25 +53,45 @@ export function importAnsiblePlaybook(
   const isUsable = named.length > 0 && named.every(isStaticInventory)
   const sources = options.inventory ?? (isUsable ? named.map(one => relative(io.cwd, one) || '.') : undefined)
   const mayBeInVault = parseVaultNames(options.vaultVars)
-  const hosts =
-    sources && loadInventoryHosts([sources].flat(), [folder, outputFolder], { mayBeInVault, settings }, io)
-  const foldersWithVars = [folder, ...named.flatMap(one => [one, dirname(one)])]
+  const homes = [
+    ...named.filter(one => existsSync(one) && statSync(one).isDirectory()),
+    ...named.map(dirname),
+    folder,
+  ]
+  const galaxy = io.env['HOME'] ? [join(io.env['HOME'], '.ansible'), '/usr/share/ansible'] : []
   const shared = {
     roles: [
       ...listPaths(settings, ['roles_path'], ':', io),
-      ...[folder, io.cwd].map(base => join(base, 'roles')),
+      ...[folder, io.cwd, ...galaxy].map(base => join(base, 'roles')),
     ],
-    collections: listPaths(settings, ['collections_path', 'collections_paths'], ':', io),
+    collections: [
+      ...listPaths(settings, ['collections_path', 'collections_paths'], ':', io),
+      ...galaxy.map(base => join(base, 'collections')),
+    ],
   }
-  const imported = importPlays(text, {
-    name: playbookNameFromPath(path),
-    head: [options.from],
-    beside: createAnsibleFileLookup([folder], outputFolder, shared),
-    mayBeInVault,
-    settings,
-    unread: [...listUnreadEnvironment(io), ...(hosts ? [] : listUnreadInventory(named, foldersWithVars, io))],
-    ...(hosts ? { hosts } : { unplacedVault: findUnplacedVault(foldersWithVars, folder) }),
-  })
+  const convert = (groups: NamedGroups, isLocal: boolean): ImportedPlays | ParseError => {
+    const read = sources
+      ? { ...readInventoryWithVars([sources].flat(), io.cwd), unread: [] }
+      : makeUpInventory(groups, homes, io.cwd)
+    const localHost = isLocal ? takeLocalHost(read.inventory, !sources) : undefined
+    const file = [sources ?? []].flat()[0]
+    const result = importPlays(text, {
+      name: playbookNameFromPath(path),
+      head: [options.from],
+      beside: createAnsibleFileLookup([folder], outputFolder, shared),
+      hosts: convertHosts(read, file, [folder, outputFolder], { mayBeInVault, settings, localHost }),
+      mayBeInVault,
+      settings,
+      unread: [...listUnreadEnvironment(io), ...(sources ? [] : listUnreadInventory(named, read.unread, io))],
+      ...(options.invalid && { invalid: options.invalid }),
+    })
+    if ('message' in result || isLocal) return result
+    // Only the conversion shows which groups the plays and their tasks name, so it is repeated with hosts for them.
+    const more = [...result.namedGroups].filter(([name, size]) => size > (groups.get(name) ?? 0))
+    if (!sources && more.length > 0) return convert(new Map([...groups, ...more]), false)
+    return result.isLocal ? convert(groups, true) : result
+  }
+  const imported = convert(new Map(), false)
   if ('message' in imported) return imported
   const conflict = [...imported.templates].find(([name, content]) =>
     existsWithOtherContent(join(outputFolder, name), content),
@@ -123,58 +146,61 @@ function listUnreadEnvironment({ env }: Io): readonly string[] {
 /** Says what is passed over if no inventory is read. */
 function listUnreadInventory(
   named: readonly string[],
-  folders: readonly string[],
+  unreadVars: readonly string[],
   { cwd }: Io,
 ): readonly string[] {
-  const show = (paths: readonly string[]): string =>
-    [...new Set(paths)].map(path => relative(cwd, path)).join(', ')
-  const varsFolders = folders
-    .flatMap(folder => ['group_vars', 'host_vars'].map(name => join(folder, name)))
-    .filter(path => existsSync(path))
   return [
     ...(named.length > 0
       ? [
-          `the inventory of ansible.cfg is missing or dynamic, and is not read: ${show(named)}; save \`ansible-inventory --list --export\` to a file, and name it with --inventory`,
+          `the inventory of ansible.cfg is missing or dynamic, and is not read: ${named.map(path => relative(cwd, path)).join(', ')}; save \`ansible-inventory --list --export\` to a file, and name it with --inventory`,
         ]
       : []),
-    ...(varsFolders.length > 0
+    ...(unreadVars.length > 0
       ? [
-          `without an inventory, the values in ${show(varsFolders)} are not read, and defaults stand in their place`,
+          `without an inventory, the values in ${unreadVars.join(', ')} are not read, and defaults stand in their place`,
         ]
       : []),
   ]
 }
 
-function loadInventoryHosts(
-  sources: readonly string[],
+/** @param file the inventory's first source, or undefined for an inventory that is made up */
+function convertHosts(
+  { inventory, readVars }: InventoryWithVars,
+  file: string | undefined,
   [playbookFolder, outputFolder]: readonly [string, string],
-  options: { readonly mayBeInVault: VaultNames; readonly settings: Settings },
-  io: Io,
+  options: {
+    readonly mayBeInVault: VaultNames
+    readonly settings: Settings
+    readonly localHost: string | undefined
+  },
 ): PlayImportOptions['hosts'] {
-  const [file = ''] = sources
-  const { inventory, readVars } = readInventoryWithVars(sources, io.cwd)
   const imported = importInventory(inventory, readVars(playbookFolder), {
     name: 'hosts',
     head: [],
     ...options,
   })
   if ('message' in imported)
-    throw new Quit('invalid', `${file}:${imported.line}: ${sanitizeOutput(imported.message)}`)
+    throw new Quit('invalid', `${file ?? ''}:${imported.line}: ${sanitizeOutput(imported.message)}`)
   return {
     ...imported,
-    said: imported.said.map(reportEntry => ({ file, ...reportEntry })),
+    said: imported.said.map(reportEntry => ({ ...(file && { file }), ...reportEntry })),
     inventory,
+    isExample: file === undefined,
+    localHost: options.localHost,
     readVarsFiles: playbook =>
       readVars(playbook === undefined ? playbookFolder : dirname(resolve(outputFolder, playbook))),
   }
 }
 
-export function writeTemplates(templates: ReadonlyMap<string, string>, folder: string, io: Io): void {
-  for (const [name, text] of templates) {
-    mkdirSync(dirname(join(folder, name)), { recursive: true })
-    writeFileSync(join(folder, name), text)
-    io.out(`wrote template ${name}\n`)
-  }
+/** Returns the paths of the files that are new. */
+export function writeTemplates(templates: ReadonlyMap<string, string>, folder: string): readonly string[] {
+  return [...templates].flatMap(([name, text]) => {
+    const path = join(folder, name)
+    const isNew = !existsSync(path)
+    mkdirSync(dirname(path), { recursive: true })
+    writeFileSync(path, text)
+    return isNew ? [path] : []
+  })
 }
 
 /**

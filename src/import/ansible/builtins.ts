@@ -75,7 +75,7 @@ export function resolveBuiltin(name: string, scope: Scope): CelValue | undefined
     scope.warn(
       `'${name}' has the hosts that the play has today, also those that are in another batch or have failed`,
     )
-    return createLiteral(play.hosts)
+    return createLiteral(name === 'play_hosts' ? (play.targets ?? play.hosts) : play.hosts)
   }
   if (/^(playbook_dir|role_path|inventory_dir|play_hosts)$/.test(name)) throw noEquivalent(name)
   const isSetting = name === 'ansible_python_interpreter'
@@ -105,6 +105,11 @@ function askFact(name: string, define: (fact: string, shell: string) => string):
   return { ...map, definedIf: `${found ?? ''} != ""` }
 }
 
+/** Returns the expression for the home folder of the user who logs in. */
+export function defineLoginHome({ fields: { store } }: Scope): string {
+  return store.facts.defineFixed('ansible_user_dir', 'getent passwd ${{ quote(host.user) }} | cut -d : -f 6')
+}
+
 function resolveFact(name: string, scope: Scope): CelValue {
   const { store } = scope.fields
   const define = (cel: string): CelValue => ({
@@ -127,9 +132,7 @@ function resolveFact(name: string, scope: Scope): CelValue {
       const { becomesRoot } = scope.fields.play ?? {}
       if (becomesRoot === undefined) throw noEquivalent(name)
       if (name.endsWith('id')) return becomesRoot ? createLiteral('root') : { cel: 'host.user', kind: 'text' }
-      if (becomesRoot) return createLiteral('/root')
-      const home = store.facts.defineFixed(name, 'getent passwd ${{ quote(host.user) }} | cut -d : -f 6')
-      return { cel: home, kind: 'text' }
+      return becomesRoot ? createLiteral('/root') : { cel: defineLoginHome(scope), kind: 'text' }
     }
     case 'ansible_facts':
       return createFieldOnlyValue(key => {
@@ -230,19 +233,18 @@ function readCurrentName(key: CelValue, scope: Scope): string {
 
 /** Returns the expression for all groups. Unlike `roles`, it has Ansible's names and order, and empty groups. */
 function defineGroups({ fields: { store } }: Scope): string {
-  return store.groups.size === 0
-    ? 'roles'
-    : `vars.${store.define('groups', Object.fromEntries(store.groups))}`
+  return `vars.${store.define('groups', Object.fromEntries(store.groups))}`
 }
 
 function translateHostsOfGroup(groupName: CelValue, scope: Scope): CelValue {
   const { groups, hosts } = scope.fields.store
   const name = groupName.constant === undefined ? undefined : requireName(groupName)
+  if (name !== undefined && !/^(all|ungrouped)$/.test(name)) scope.fields.store.nameGroup(name)
   const sorted = hosts
     .filter(({ view }) => name === 'all' || view.roles.includes(toRoleName(name ?? '')))
     .map(({ view }) => view.name)
     .sort()
-  const isRole = groups.size === 0 || (sorted.length > 0 && groups.get(name ?? '')?.join() === sorted.join())
+  const isRole = sorted.length > 0 && groups.get(name ?? '')?.join() === sorted.join()
   if (isRole && name === 'all') return { cel: 'hosts.map(h, h.name)', kind: 'list' }
   const key = isRole && name !== undefined ? createLiteral(toRoleName(name)) : requireOperand(groupName)
   const map = isRole ? 'roles' : defineGroups(scope)

@@ -25,6 +25,8 @@ export interface CelValue {
   /** True for a list of Python tuples. CEL has no tuples, so such a list can be looped over but not printed. */
   readonly hasTuples?: true
   readonly isSecret?: true
+  /** For a text with a secret in it, which can only be printed: its parts. */
+  readonly pieces?: readonly CelValue[]
   /** For a secret that stands for an unknown setting: why nobody can tell whether the setting is empty or false. */
   readonly doubt?: string
   /** Translates `value.field` for objects that have no CEL equivalent, such as an Ansible task's registered result. */

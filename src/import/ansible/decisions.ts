@@ -41,7 +41,7 @@ export const decideTaskKeyword = createTable([
     '',
     `action always args async become become_user block changed_when connection delay delegate_facts delegate_to environment
     failed_when ignore_errors listen local_action loop loop_control name notify poll register remote_user rescue retries run_once
-    tags until vars when`,
+    sudo sudo_user tags until vars when`,
   ],
   ['none', ONLY_ANSIBLE, 'collections debugger static'],
   ['none', 'runbook plan always shows differences', 'diff'],

@@ -1,5 +1,6 @@
 import type { OwnStep } from '../../playbook/generated/schema.gen.ts'
 import { anyOf, fromPlaybookValue, stringifyValue, allOf } from './celValue.ts'
+import { isLocalName } from './exampleInventory.ts'
 import { RUNS_LOCALLY } from './hostPatterns.ts'
 import type { InheritedContext } from './keywords.ts'
 import type { Scope } from './scope.ts'
@@ -26,10 +27,12 @@ export interface Placement {
   readonly delegate?: string
 }
 
-export function placeTask(module: string, { delegate, scope }: InheritedContext): Placement {
+export function placeTask(module: string, { delegate, scope, targets }: InheritedContext): Placement {
   if (delegate === undefined) return { isLocal: false, guard: 'true' }
   const { cel, constant } = fromPlaybookValue(convertString(delegate, scope))
-  if (/^(localhost|127\.0\.0\.1)$/.test(stringifyValue(constant))) {
+  if (isLocalName(stringifyValue(constant))) {
+    if (targets?.every(host => host === scope.fields.store.localHost))
+      return { isLocal: false, guard: 'true' }
     if (!RUNS_ANYWHERE.test(module)) throw new UnsupportedError(RUNS_LOCALLY)
     if (module === 'uri') scope.warn('the host asks the address, and not the machine that runs the playbook')
     return { isLocal: true, guard: 'true' }
@@ -48,12 +51,6 @@ export function placeTask(module: string, { delegate, scope }: InheritedContext)
   return { isLocal: false, guard: requireHost(JSON.stringify(host)), delegate: host }
 }
 
-/** Lists the hosts on which a task with `run_once` runs. */
-function listFirstHosts({ batches }: InheritedContext): readonly string[] {
-  if (batches === undefined) throw new UnsupportedError("'run_once' without an inventory")
-  return batches.flatMap(batch => batch.slice(0, 1))
-}
-
 /**
  * Limits the steps of a task to the hosts that `delegate_to` or `run_once` selects.
  * @param notifies true if a handler follows. After a step that names its `hosts`, it would follow on all hosts.
@@ -66,7 +63,7 @@ export function applyDelegateToAndRunOnce(
 ): readonly OwnStep[] {
   const { runsOnce, batches = [], targets = [], scope } = inherited
   if (delegate === undefined && !runsOnce) return steps
-  const hosts = delegate === undefined ? listFirstHosts(inherited) : [delegate]
+  const hosts = delegate === undefined ? batches.flatMap(batch => batch.slice(0, 1)) : [delegate]
   if (delegate !== undefined) {
     if (!targets.includes(delegate)) throw new UnsupportedError(OUTSIDE_OF_PLAY)
     rejectValuesOfEachHost(steps, scope)

@@ -12,6 +12,7 @@ const COMMANDS: { readonly [name: string]: string } = {
   ansible_python_executable: 'command -v python3',
   ansible_userspace_bits: 'getconf LONG_BIT',
   ansible_selinux_status: 'if selinuxenabled 2>/dev/null; then echo enabled; else echo disabled; fi',
+  ansible_selinux_mode: '{ getenforce 2>/dev/null || echo disabled; } | tr A-Z a-z',
   ansible_machine_id: 'cat /etc/machine-id',
   ansible_default_ipv4_address: `${ROUTE} 's/.* src \\([^ ]*\\).*/\\1/p'`,
   ansible_default_ipv4_interface: `${ROUTE} 's/.* dev \\([^ ]*\\).*/\\1/p'`,

@@ -5,7 +5,13 @@ import { findTaskFile, inheritVarsAndCondition } from './includes.ts'
 import { type InheritedContext, inheritKeywords, parseModuleCall } from './keywords.ts'
 import type { ImportReport } from './report.ts'
 import type { Scope } from './scope.ts'
-import { childLocation, type SourceLocation, valueAt, loadYamlSourceFile } from './source.ts'
+import {
+  childLocation,
+  type SourceLocation,
+  valueAt,
+  loadYamlSourceFile,
+  identifyLocation,
+} from './source.ts'
 import { convertString } from './strings.ts'
 import { UnsupportedError, fallBackIfUnsupported } from './unsupported.ts'
 import { asList, asMap } from './variables.ts'
@@ -45,7 +51,7 @@ export class Handlers {
       )
       try {
         if (task['block'] === undefined && imported === undefined) {
-          if (!this.#all.some(other => isSamePlace(other.location, here)))
+          if (!this.#all.some(other => identifyLocation(other.location) === identifyLocation(here)))
             this.#all.push({ location: here, inherited })
           continue
         }
@@ -101,10 +107,6 @@ export class Handlers {
     this.#refused = []
     return [...refused, ...steps]
   }
-}
-
-function isSamePlace(a: SourceLocation, b: SourceLocation): boolean {
-  return a.source.file === b.source.file && a.path.join() === b.path.join()
 }
 
 function listHandlerNames({ location, inherited: { scope } }: Handler): readonly string[] {

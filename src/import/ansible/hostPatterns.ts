@@ -1,5 +1,6 @@
-import type { HostSpec, Playbook } from '../../playbook/generated/schema.gen.ts'
+import type { Playbook } from '../../playbook/generated/schema.gen.ts'
 import { anyOf } from './celValue.ts'
+import { isLocalName } from './exampleInventory.ts'
 import { toRoleName } from './importInventory.ts'
 import type { Groups } from './inventory.ts'
 import { UnsupportedError } from './unsupported.ts'
@@ -7,7 +8,7 @@ import { UnsupportedError } from './unsupported.ts'
 export const RUNS_LOCALLY = 'it runs on this machine, and steps run on hosts'
 
 /** Splits a play's `hosts` into its terms, such as `web`, `!old` and `db[1:]`. */
-export function splitHostPattern(patterns: readonly string[]): readonly string[] {
+export function splitHostPattern(patterns: readonly string[], localHost?: string): readonly string[] {
   const terms = patterns
     .flatMap(part =>
       part.includes(',') ? part.split(',') : (part.match(/(?:[^\s:[\]]|\[[^\]]*\])+/g) ?? []),
@@ -15,8 +16,18 @@ export function splitHostPattern(patterns: readonly string[]): readonly string[]
     .map(term => term.trim())
     .filter(Boolean)
   if (terms.length === 0) throw new UnsupportedError("the play has no 'hosts'")
-  if (terms.includes('localhost') || terms.includes('127.0.0.1')) throw new UnsupportedError(RUNS_LOCALLY)
-  return terms
+  if (localHost === undefined && terms.some(isLocalName)) throw new UnsupportedError(RUNS_LOCALLY)
+  return terms.map(term => (isLocalName(term) ? (localHost ?? term) : term))
+}
+
+/** Lists the groups from which the terms take hosts, each with the number of hosts that a subscript such as `[1:]` needs. */
+export function listNamedGroups(terms: readonly string[]): readonly (readonly [string, number])[] {
+  return terms.flatMap(term => {
+    const [, name, from] = /^([\w.-]+)(?:\[(\d)\D.*)?$/.exec(term) ?? []
+    return name === undefined || (name === 'all' && from === undefined)
+      ? []
+      : [[name, Number(from ?? 0) + 1] as const]
+  })
 }
 
 /** Lists the hosts that the terms of a pattern select, in Ansible's order. Exclusions and intersections apply last. */
@@ -83,21 +94,6 @@ export function nameHosts(
   const names = terms.map(term => (Object.hasOwn(hosts, term) ? term : toRoleName(term)))
   const members = names.map(name => all.filter(host => host === name || hosts[host]?.roles?.includes(name)))
   return members.every(some => some.length > 0) && areTargets([...new Set(members.flat())]) ? names : targets
-}
-
-/** Without an inventory, each group gets a placeholder host in the playbook, whose address the user fills in. */
-export function addPlaceholderHosts(
-  terms: readonly string[],
-  { hosts }: Playbook,
-): readonly string[] | undefined {
-  const unsupported = terms.find(term => !/^[\w.-]+$/.test(term) && term !== '*')
-  if (unsupported !== undefined)
-    throw new UnsupportedError(`hosts by the pattern '${unsupported}': name the inventory with --inventory`)
-  if (terms.includes('all') || terms.includes('*')) return undefined
-  return terms.map(toRoleName).map(role => {
-    hosts[`${role}1`] = { address: null, roles: [role] } as unknown as HostSpec
-    return role
-  })
 }
 
 export function buildHostCondition(selection: readonly string[] | undefined, { hosts }: Playbook): string {

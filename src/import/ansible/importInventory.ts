@@ -33,13 +33,15 @@ interface InventoryImportOptions {
   readonly head: readonly string[]
   readonly mayBeInVault: VaultNames
   readonly settings: Settings
+  /** A host that is to be reached over SSH, although Ansible runs on it. */
+  readonly localHost?: string | undefined
 }
 
 /** Converts an Ansible inventory with its `group_vars` and `host_vars`. Secrets are never copied or printed. */
 export function importInventory(
   inventory: Inventory,
   varsFiles: VarsFiles,
-  { name, head, mayBeInVault, settings }: InventoryImportOptions,
+  { name, head, mayBeInVault, settings, localHost }: InventoryImportOptions,
 ): ImportResult {
   const order = computeGroupOrder(inventory)
   const report: ImportReportEntry[] = []
@@ -115,7 +117,7 @@ export function importInventory(
   for (const [host, effectiveVars] of effective) {
     const at = effectiveVars.get('ansible_host') ?? { line: 1 }
     const connection = toOptionalString(effectiveVars.get('ansible_connection')?.value) ?? 'ssh'
-    if (!['ssh', 'smart', 'paramiko', 'paramiko_ssh'].includes(connection)) {
+    if (host !== localHost && !['ssh', 'smart', 'paramiko', 'paramiko_ssh'].includes(connection)) {
       const reason = `runbook reaches hosts over SSH, not by '${connection}'`
       addToReport(`hosts.${host}`, at, reportDropped(reason))
       continue
@@ -204,12 +206,14 @@ function resolveGroupConflicts(
   return [...names].flatMap(name => {
     const wanted = effectiveVars.get(name)
     const value = wanted && converted.get(wanted)
-    if (value === undefined || Object.hasOwn(hostVars, name)) return []
-    const groupsAgree = groups.every(group => {
-      const values = roles.get(group) ?? {}
-      return !Object.hasOwn(values, name) || canonicalJson(values[name] ?? null) === canonicalJson(value)
-    })
-    return groupsAgree ? [] : [[name, value] as const]
+    if (Object.hasOwn(hostVars, name)) return []
+    const ofGroups = groups.map(group => roles.get(group)?.[name])
+    if (
+      new Set([value, ...ofGroups].filter(one => one !== undefined).map(one => canonicalJson(one))).size < 2
+    )
+      return []
+    // The groups must not be left to disagree, also where the winning value could not be copied.
+    return [[name, value ?? `\${{ refuse("the value of ${name} on this host was not imported") }}`] as const]
   })
 }
 
@@ -283,10 +287,11 @@ function convertConnection(host: string, variables: VariableMap, remarks: Remark
     todo('it is logged in to by password: name it, as in password: env:SSH_PASSWORD')
   const hasPassword =
     findName('ansible_become_password', 'ansible_become_pass', 'ansible_sudo_pass') !== undefined
-  if (hasPassword) todo('sudo asks for a password: name it, as in sudoPassword: env:SUDO_PASSWORD')
+  if (hasPassword) todo('sudo asks for a password, which is read from SUDO_PASSWORD')
   return {
     address: readText('ansible_ssh_host', 'ansible_host') ?? host,
     ...(!isRoot && { user, sudo: hasPassword ? ('password' as const) : ('nopasswd' as const) }),
+    ...(!isRoot && hasPassword && { sudoPassword: 'env:SUDO_PASSWORD' }),
     ...(port !== 22 && port > 0 && { port }),
     ...(key !== undefined && { identityFile: key }),
   }

@@ -36,7 +36,7 @@ export interface InheritedContext {
   readonly runsOnce?: true
   /** The unconverted value of `delegate_to`. */
   readonly delegate?: string
-  /** The hosts of the Ansible play, if there is an inventory. */
+  /** The hosts of the Ansible play, unless it is refused. */
   readonly targets?: readonly string[]
   /** The batches into which `serial` divides the hosts that reach this task. `run_once` tasks run on the first of each batch. */
   readonly batches?: readonly (readonly string[])[]
@@ -104,10 +104,15 @@ export function inheritKeywords(task: VariableMap, inherited: InheritedContext):
   }
   if (evaluateBooleanKeyword(task, 'delegate_facts', scope) === true)
     throw new UnsupportedError("'delegate_facts'")
-  const user =
-    task['become_user'] === undefined
-      ? inherited.user
-      : convertString(stringifyValue(task['become_user']), scope)
+  // `sudo` and `sudo_user` are the keywords of Ansible before 2.9.
+  const target = task['become_user'] ?? task['sudo_user']
+  const user = target === undefined ? inherited.user : convertString(stringifyValue(target), scope)
+  const becomes = evaluateBooleanKeyword(task, 'become', scope) ?? evaluateBooleanKeyword(task, 'sudo', scope)
+  if (becomes === undefined && !inherited.becomes && task['sudo_user'] !== undefined)
+    scope.warn(
+      "'sudo_user' without 'sudo' changes no user here, and does in some versions of Ansible",
+      'differs',
+    )
   const env = convertEnvironment(task['environment'], scope)
   const login = evaluateKeyword('remote_user', task['remote_user'], scope)
   const { ignoresErrors, runsOnce, ...rest } = inherited
@@ -117,7 +122,7 @@ export function inheritKeywords(task: VariableMap, inherited: InheritedContext):
   const delegate = connection === 'local' || localAction !== undefined ? 'localhost' : host
   return {
     ...rest,
-    becomes: evaluateBooleanKeyword(task, 'become', scope) ?? inherited.becomes,
+    becomes: becomes ?? inherited.becomes,
     ...(user !== undefined && { user }),
     ...(login !== undefined && { login: stringifyValue(login) }),
     ...(task['no_log'] !== undefined && parseBoolean(task['no_log']) !== false && { hidesOutput: true }),

@@ -151,7 +151,10 @@ class LiquidWriter {
   #writePrint(expression: Expression, scope: Scope): string {
     const macro =
       expression.is === 'call' && expression.of.is === 'name' && this.#macros.get(expression.of.name)
-    if (!macro) return writeLiquidOutputTag(requireStandaloneValue(translateExpression(expression, scope)))
+    if (!macro) {
+      const value = requireStandaloneValue(translateExpression(expression, scope))
+      return (value.pieces ?? [value]).map(piece => writeLiquidOutputTag(piece)).join('')
+    }
     if (this.#depth > MAX_INCLUDE_DEPTH) throw new UnsupportedError(`the macro '${macro.name}' calls itself`)
     let text = ''
     let inner = scope.with({ locals: this.#globals })

@@ -1,6 +1,7 @@
 import { getOrCompute } from '../../plan/cached.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
 import type { Json } from '../../plan/step.ts'
+import { splitExpressions } from '../../steps/language/reader.ts'
 import { resolveBuiltin } from './builtins.ts'
 import {
   allOf,
@@ -125,6 +126,7 @@ function storeAsPlaybookVariable(
 ): CelValue {
   const { store } = scope.fields
   const value = 'json' in converted ? fromPlaybookValue(converted.json) : converted
+  if (value.cel.includes('string(secret(')) return splitTextWithSecret(name, converted)
   // Playbook variables cannot refer to a loop's `item` or to the result of a step, so values that do are inlined instead.
   if (
     usesLoopItem(value.cel) ||
@@ -146,6 +148,22 @@ function storeAsPlaybookVariable(
     ...(definedIf !== undefined && { definedIf }),
     ...(value.onUse !== undefined && { onUse: value.onUse }),
   }
+}
+
+/** A playbook variable cannot hold a secret within a longer text, so each use prints the pieces of that text. */
+function splitTextWithSecret(name: string, converted: Converted): CelValue {
+  if ('pieces' in converted) return converted
+  if (!('json' in converted) || typeof converted.json !== 'string')
+    throw new UnsupportedError(`'${name}' has a secret within a longer text, which a variable cannot hold`)
+  const pieces = splitExpressions(converted.json, []).map((piece): CelValue =>
+    typeof piece === 'string'
+      ? createLiteral(piece)
+      : {
+          cel: piece.expression,
+          ...(piece.expression.includes('secret(') && { isSecret: true, kind: 'text' }),
+        },
+  )
+  return { ...fromPlaybookValue(converted.json), isSecret: true, pieces }
 }
 
 function inlineOrSave(name: string, converted: Converted, scope: Scope): CelValue {

@@ -1,4 +1,5 @@
 import { getOrCompute } from '../../plan/cached.ts'
+import { PLACEHOLDER_TAG, PLACEHOLDER_ARGV } from '../../plan/placeholder.ts'
 import type { OwnStep } from '../../playbook/generated/schema.gen.ts'
 import {
   type ImportReportEntry,
@@ -10,8 +11,7 @@ import {
   reportWithWeight,
 } from '../outcome.ts'
 import type { Section } from './sections.ts'
-import { getRedactedSourceText, type SourceLocation } from './source.ts'
-import { refuseWhere } from './task.ts'
+import { getRedactedSourceText, type SourceLocation, identifyLocation } from './source.ts'
 
 export interface UnconvertedTask {
   readonly why: string
@@ -31,6 +31,10 @@ export class ImportReport {
   unread = 0
   /** For each section of a playbook whose work a task does by hand, a host on which the first such task runs. */
   readonly sections = new Map<Section, string | undefined>()
+  /** True if a placeholder keeps some host from being applied, whatever its system. */
+  isUnfinished = false
+  /** The task from which each step was made, by the step's name. */
+  readonly origins = new Map<string, string>()
   readonly #said = new Set<string>()
   readonly #taken = new Set<string>()
 
@@ -48,8 +52,8 @@ export class ImportReport {
     this.add(location, title, reportChanged(`no step is needed: ${why}`))
   }
 
-  count({ source, path }: SourceLocation, isTranslated: boolean): void {
-    const place = JSON.stringify([source.file, path])
+  count(location: SourceLocation, isTranslated: boolean): void {
+    const place = identifyLocation(location)
     this.tasks.set(place, isTranslated && (this.tasks.get(place) ?? true))
   }
 
@@ -75,16 +79,12 @@ export class ImportReport {
     }
   }
 
-  /**
-   * Creates a placeholder step for an Ansible task that cannot be converted.
-   * The step makes the playbook invalid until the user rewrites it. With `when`, it only fails on hosts where `when` is true.
-   */
-  refuse(title: string, why: string, location: SourceLocation, when?: string): OwnStep {
+  /** Creates a placeholder step for an Ansible task that cannot be converted. No choice of other tags leaves it out. */
+  refuse(title: string, why: string, location: SourceLocation, when = 'true'): OwnStep {
     const name = this.takeName(title)
-    const step = {
-      name,
-      ...(when !== undefined && refuseWhere(when, '"this task was not translated from Ansible"')),
-    }
+    const tags = [PLACEHOLDER_TAG, 'always']
+    const step = { name, tags, ...(when !== 'true' && { when }), command: { argv: [...PLACEHOLDER_ARGV] } }
+    if (when === 'true') this.isUnfinished = true
     this.placeholders.set(step, { why, original: getRedactedSourceText(location) })
     this.add(location, name, reportDropped(why))
     this.count(location, false)

@@ -166,7 +166,7 @@ export function enterRole(
   const others = [meta, files.part(name, 'handlers'), files.part(name, 'defaults'), files.part(name, 'vars')]
   if (tasks === undefined && (from !== 'main' || others.every(path => path === undefined)))
     throw new UnsupportedError(
-      `the role '${name}'${from === 'main' ? '' : ` with '${from}'`} was not found next to the playbook`,
+      `the role '${name}'${from === 'main' ? '' : ` with '${from}'`} was not found next to the playbook: install it with ansible-galaxy, and import again`,
     )
   const roleChain = [...(outer.scope.fields.roleChain ?? []), role]
   const { defaults, vars, beforeRoles = { defaults, vars } } = outer.scope.fields

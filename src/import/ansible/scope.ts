@@ -15,9 +15,11 @@ const MAX_SITUATIONS = 500
 interface ScopeFields {
   readonly store: PlaybookVariables
   readonly files: PlaybookFiles
-  /** The hosts of the play, if there is an inventory, its roles, and whether root gathers the facts, unless the play becomes another user. */
+  /** The hosts of the play, its roles, and whether root gathers the facts, unless the play becomes another user. */
   readonly play?: {
     readonly hosts?: readonly string[]
+    /** The hosts of the current batches, in the play's `order`. */
+    readonly targets?: readonly string[]
     readonly roles?: readonly string[]
     readonly becomesRoot?: boolean
   }

@@ -6,7 +6,7 @@ import type { Scope } from './scope.ts'
 const SECTIONS = {
   ucp: /\/ucp(?![\w/.-]).*\b(install|join|upgrade)\b/,
   dtr: /\/dtr(?![\w/.-]).*\b(install|join|reconfigure|upgrade)\b/,
-  swarm: /\bdocker\b.*\b(swarm (init|join)|node (promote|update))\b|\bdocker_(swarm|node)"/,
+  swarm: /\bdocker\b.*\b(swarm (init|join)|node (promote|update))\b|\bdocker_(swarm|swarm_info|node)"/,
   stacks: /\bdocker\b.*\bstack (deploy|up)\b|\bdocker_stack"/,
   docker:
     /^(?=.*\b(apt|apt-get|dnf|package|yum|zypper)\b)(?!.*\b(absent|removed?|purge|config-manager)\b).*(?<![\w/-])docker(-ce|-ee|-engine|\.io)(?![\w/]|\.repo|-[a-z])|get\.docker\.com/,

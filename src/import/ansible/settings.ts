@@ -1,4 +1,3 @@
-import type { Playbook } from '../../playbook/generated/schema.gen.ts'
 import type { ImportReportEntry } from '../outcome.ts'
 import { decideSetting, reportDecision } from './decisions.ts'
 import type { VariableMap } from './samples.ts'
@@ -55,13 +54,6 @@ export function getDefaultLogin(settings: Settings): VariableMap {
     ansible_port: getSetting(settings, 'remote_port'),
     ansible_private_key_file: getSetting(settings, 'private_key_file'),
   })
-}
-
-/** Returns the playbook's `ssh` for hosts that the user fills in. */
-export function convertDefaultLogin(settings: Settings): Pick<Playbook, 'ssh'> {
-  const port = Number(getSetting(settings, 'remote_port')) || undefined
-  const ssh = omitUndefined({ port, identityFile: getSetting(settings, 'private_key_file') })
-  return Object.keys(ssh).length > 0 ? { ssh } : {}
 }
 
 export function reportSettings({ file, values }: Settings): readonly ImportReportEntry[] {

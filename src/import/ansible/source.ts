@@ -43,6 +43,10 @@ export function childLocation({ source, path }: SourceLocation, ...keys: Path): 
   return { source, path: [...path, ...keys] }
 }
 
+export function identifyLocation({ source, path }: SourceLocation): string {
+  return JSON.stringify([source.file, path])
+}
+
 const HIDDEN = '(hidden)'
 
 export function getRedactedSourceText({ source, path }: SourceLocation): string {

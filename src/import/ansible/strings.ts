@@ -28,7 +28,7 @@ export function convertString(text: string, scope: Scope): string {
   if (!/\{[{%#]/.test(text)) return text
   const newlines = getTrailingNewlines(text)
   const nodes = parseTemplate(text.replace(/\n$/, ''))
-  const parts = translateNodes(nodes, scope)
+  const parts = translateNodes(nodes, scope).flatMap(part => part.pieces ?? part)
   const last = parts.at(-1)
   if (parts.length === 1 && last?.mayBeOmitted) return toInterpolation(last)
   const print = (some: readonly CelValue[]): string =>
@@ -80,7 +80,7 @@ export function convertValue(value: Json, scope: Scope, path: readonly string[])
   if (isSecretVariable(path.at(-1) ?? '', value)) return toInterpolation(createSecret(...path))
   if (typeof value === 'string') {
     const singleExpression = translateIfSingleExpression(value, scope)
-    if (singleExpression === undefined) return convertString(value, scope)
+    if (singleExpression === undefined || singleExpression.pieces) return convertString(value, scope)
     return typeof singleExpression.constant === 'string'
       ? toInterpolation(singleExpression)
       : `\${{ ${requireStandaloneValue(singleExpression).cel} }}`

@@ -39,6 +39,8 @@ export interface TaskContext {
   /** True if the task only runs after another task has changed something. */
   readonly isHandler: boolean
   readonly ignoresErrors?: true
+  /** True below `rescue` and `always`. */
+  readonly cleansUp?: true
   /** Folders that earlier tasks have created. */
   readonly folders: Set<string>
   /** Returns a CEL condition that holds if the path exists before the task. */

@@ -8,6 +8,7 @@ import type { SampleHost } from './samples.ts'
 import type { Scope } from './scope.ts'
 import { LOGIN_USER } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
+import { listIncludedLayers } from './variables.ts'
 import { selectHosts } from './vaultOverrides.ts'
 
 /**
@@ -24,14 +25,15 @@ export function findTaskUser(inherited: InheritedContext, delegate?: string): st
   const users = hosts.map(host => {
     const becomes = parseBoolean(readVariable(USER_VARIABLES.becomes, host, scope)) ?? inherited.becomes
     const login = findLogin(host, inherited)
-    const isOwnLogin = login === undefined || login === host.view.user
+    const isOwnLogin = login === undefined || login === LOGIN_USER || login === host.view.user
     if (!isOwnLogin)
       scope.warn(`Ansible logs in as ${login} here, and runbook as the host's own user, who needs sudo`)
     const target = becomes
       ? (readVariable(USER_VARIABLES.user, host, scope) ?? inherited.user ?? 'root')
       : login
     const user = becomes || !isOwnLogin ? stringifyValue(target) : LOGIN_USER
-    const isRoot = (target ?? (store.inventory.size > 0 && host.view.user)) === 'root'
+    const isRoot =
+      (target ?? (!store.isExample && store.localHost === undefined && host.view.user)) === 'root'
     return { name: host.view.name, user, isRoot }
   })
   if (users.every(({ isRoot }) => isRoot)) return undefined
@@ -47,8 +49,22 @@ export function findTaskUser(inherited: InheritedContext, delegate?: string): st
 
 /** Returns the user that Ansible logs in as, or undefined if that is whoever starts it. */
 export function findLogin(host: SampleHost, { scope, login }: InheritedContext): string | undefined {
-  const variable = readVariable(USER_VARIABLES.login, host, scope)
-  return variable === undefined ? login : stringifyValue(variable)
+  const { store, vars, params } = scope.fields
+  const isOfInventory = USER_VARIABLES.login.every(
+    name => !(name in { ...vars, ...params }) && !store.assigned.has(name) && !isIncluded(name, scope),
+  )
+  try {
+    const variable = readVariable(USER_VARIABLES.login, host, scope)
+    return variable === undefined ? login : stringifyValue(variable)
+  } catch (error) {
+    // The user is asked to write a login that the inventory computes or encrypts into the host's entry.
+    if (error instanceof UnsupportedError && isOfInventory) return LOGIN_USER
+    throw error
+  }
+}
+
+function isIncluded(name: string, scope: Scope): boolean {
+  return listIncludedLayers(name, scope).some(({ files }) => files.some(({ values }) => name in values))
 }
 
 /** Returns the value that the first of these variables has on a host today. */

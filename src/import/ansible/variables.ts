@@ -39,6 +39,13 @@ export class PlaybookVariables {
   /** The inventory's variables as Ansible gives them to each host, not yet converted. They depend on the play's folder. */
   inventory: ReadonlyMap<string, VariableMap>
   groups: Groups = new Map()
+  /** True if the inventory is made up from `namedGroups`. */
+  isExample = false
+  readonly namedGroups = new Map<string, number>()
+  /** The host that stands for the machine on which Ansible is started, if the playbook runs only there. */
+  localHost: string | undefined
+  /** For each entry of the current play's `vars_files` that could not be loaded, the reason. */
+  readonly missingFiles: string[] = []
   included: IncludedVariables[] = []
   /** Variables set by Ansible's `set_fact` and `register`. For an unconvertible one, the entry is the error text. */
   assigned = new Map<string, CelValue | string>()
@@ -52,8 +59,6 @@ export class PlaybookVariables {
   /** Variables that are used but not defined anywhere, with how each is used. */
   readonly undefined = new Map<string, 'needed' | 'optional' | 'tested'>()
   mayBeInVault: VaultNames = () => true
-  /** Stands for the encrypted values in `group_vars` and `host_vars`, if there is no inventory to say whose they are. */
-  unplacedVault: VariableMap = {}
   /** Variables that are used, and that an encrypted file may set. */
   readonly overridable = new Set<string>()
   /** Differences from Ansible that were found in the current task. */
@@ -86,6 +91,10 @@ export class PlaybookVariables {
     for (const { view } of this.hosts) for (const role of view.roles) (members[role] ??= []).push(view.name)
     this.sampler = new Sampler(this.all, this.hosts, members)
     this.#inventoryNames = new Set([vars, ...this.hosts.map(host => host.vars)].flatMap(Object.keys))
+  }
+
+  nameGroup(name: string, size = 1): void {
+    this.namedGroups.set(name, Math.max(size, this.namedGroups.get(name) ?? 0))
   }
 
   isOfInventory(name: string): boolean {

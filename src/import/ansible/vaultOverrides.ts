@@ -43,8 +43,7 @@ export function findVaultOverride(name: string, scope: Scope): VaultOverride | u
   visit(vars)
   if (store.gathered.has(name)) isUnsettled = 'false'
   const hosts = [...store.inventory].filter(([host]) => play?.hosts?.includes(host) ?? true)
-  const levels = hosts.length > 0 ? hosts : [['', store.unplacedVault] as const]
-  const vaultByHost = levels.flatMap(([host, values]) => {
+  const vaultByHost = hosts.flatMap(([host, values]) => {
     const ofDefaults = Object.hasOwn(values, name) ? undefined : findOverridingVault(defaults, name)
     const file = findOverridingVault(values, name) ?? ofDefaults
     return file === undefined ? [] : [{ host, file }]
@@ -52,7 +51,7 @@ export function findVaultOverride(name: string, scope: Scope): VaultOverride | u
   if (isUnsettled !== 'false' && vaultByHost.length > 0) {
     for (const { file } of vaultByHost) files.add(file)
     const where =
-      vaultByHost.length === levels.length ? 'true' : selectHosts(vaultByHost.map(({ host }) => host))
+      vaultByHost.length === hosts.length ? 'true' : selectHosts(vaultByHost.map(({ host }) => host))
     conditions.push(allOf([isUnsettled, where]))
   }
   return files.size === 0 ? undefined : { files: [...files], when: anyOf(conditions) }

@@ -3,6 +3,7 @@ import type { Code } from '../../findings/registry.ts'
 import { serviceFact } from '../../os/facts.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
+import { isPlaceholderCommand } from '../../plan/placeholder.ts'
 import type { Check } from '../../plan/step.ts'
 import { listUrlPasswords } from '../../plan/urlPasswords.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
@@ -325,7 +326,9 @@ function validateStepShape(spec: StepSpec, path: KeyPath): readonly Finding[] {
     action?.kind === 'command' &&
     spec.cleanup?.part !== 'rescue' &&
     (spec.onChange ?? action.goal ?? action.creates ?? action.unless) === undefined
-  if (hasNoCheck) {
+  if (action?.kind === 'command' && isPlaceholderCommand(action.argv ?? []))
+    report('RB0965', ['command'], `'${name}' was not translated from Ansible`, 'write the step anew')
+  else if (hasNoCheck) {
     const message = `nothing tells whether '${name}' is needed: opaque, runs every time`
     report('RB0913', ['command'], message, "add 'goal', 'creates' or 'unless'")
   }

@@ -10,6 +10,7 @@ import { refusePullRequestTargetJob } from '../../adapters/terminal/trusted.ts'
 import { withoutSecretFacts } from '../../compile/compile.ts'
 import type { Product } from '../../compile/product.ts'
 import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
+import { isPlaceholderCommand, PLACEHOLDER_TAG } from '../../plan/placeholder.ts'
 import { quote } from '../../plan/quote.ts'
 import { serializeSavedPlan, type SavedPlan } from '../../plan/saved.ts'
 import { findBackupThatPlanReliesOn } from '../../procedures/backup/backupRequired.ts'
@@ -21,7 +22,6 @@ import { concludeRun, suggestCommandInSummary } from '../runs/conclude.ts'
 import { type DisplayFlags, renderPlanBeforeRun } from '../runs/display.ts'
 import { readRecentDurations } from '../runs/durations.ts'
 import { createFreezeExemption, requireUnlocked, requireUnlockedInLeaseSnapshot } from '../runs/lock.ts'
-import { requireNoRunningCommands } from '../runs/runningCommands.ts'
 import { createNextCommandSuggesterForFailedRun, listPinnedBranches } from '../runs/outdated.ts'
 import { rollBackIfRequested } from '../runs/rollback.ts'
 import {
@@ -33,6 +33,7 @@ import {
   formatRunArgument,
 } from '../runs/runFolder.ts'
 import { lockAndRun, listHostsToLock } from '../runs/runLocked.ts'
+import { requireNoRunningCommands } from '../runs/runningCommands.ts'
 import { excludeUnneededUnreachable } from '../survey/excludeHosts.ts'
 import type { ValidPlaybook } from '../survey/load.ts'
 import { excludeTolerableUnreachable, listSkippedUnreachable } from '../survey/mayFail.ts'
@@ -125,6 +126,7 @@ export async function planAndRun(
     request.compare?.(saved, choosePlanStream(args, io))
     await requireReadableBackups(request.playbook, hosts, report, args, io)
     if (args.dryRun) return { code: exits.ok, steps: countPendingSteps(report) }
+    requireNoPlaceholders(report)
     requireUnlockedBeforePrompt(request, hosts.seen, report, args, io)
     if (request.playbook.topology.bundle)
       await (await import('../bundle/verify.ts')).verifyBundleFiles(request.playbook, report, io)
@@ -227,6 +229,19 @@ async function requireReadableBackups(
       `the decryption key ${age.identity.secret} cannot be read on this machine, so decrypting backups was not tested\n`,
     )
   }
+}
+
+/** Throws if the run would come to a task that an import has not converted, and fail there with its work half done. */
+function requireNoPlaceholders(report: PlanReport): void {
+  const [first] = listPendingSteps(report).filter(({ run }) =>
+    run.some(op => 'exec' in op && isPlaceholderCommand(op.exec.argv)),
+  )
+  if (first === undefined) return
+  throw new Quit(
+    'invalid',
+    `the plan has tasks that were not translated from Ansible, first '${first.title}'; nothing was done`,
+    `write these steps anew (RB0965), or leave them out with --skip-tags ${PLACEHOLDER_TAG}`,
+  )
 }
 
 /** Fails before a person is asked to approve a plan whose hosts are locked. */

@@ -6,6 +6,7 @@ import { Quit } from '../../../src/adapters/terminal/exit.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { joinRepeatedTagFlags } from '../../../src/cli/flags.ts'
 import { apply, type ApplyArgs } from '../../../src/cli/verbs/apply.ts'
+import { importFile } from '../../../src/cli/verbs/import.ts'
 import { plan } from '../../../src/cli/verbs/plan.ts'
 import { resume } from '../../../src/cli/verbs/resume.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
@@ -129,6 +130,37 @@ describe("Ansible's flags", () => {
     expect(joinRepeatedTagFlags('apply x -t a --skip-tags=c --tags b -y'.split(' '))).toEqual(
       'apply x --tags=a,b --skip-tags=c -y'.split(' '),
     ))
+})
+
+describe('an imported task that is not converted', () => {
+  it('is planned, and keeps any apply from beginning until it is left out by name', async () => {
+    writeFileSync(
+      join(folder, 'hosts.ini'),
+      'db1 ansible_host=198.51.100.13\nw1 ansible_host=198.51.100.11\nw2 ansible_host=198.51.100.12\n',
+    )
+    writeFileSync(
+      join(folder, 'shop.yml'),
+      `- hosts: all
+  tasks:
+  - { copy: { dest: /srv/imported, content: x, mode: "0644" }, tags: config }
+  - { name: Pool, zfs: name=x, when: inventory_hostname == "w2" }
+  - { name: Swap, mount: { path: swap, state: absent } }`,
+    )
+    said = ''
+    expect(
+      await importFile({ file: 'shop.yml', inventory: 'hosts.ini', out: file, force: true }, cluster.io),
+    ).toBe(10)
+    expect(said).toMatch(/Swap: not carried over: 'swap' is not a plain absolute path[^]*1 of 3 tasks/)
+    expect(await applying({ dryRun: true })).toBe(0)
+    expect(said).toContain("'Pool' was not translated from Ansible")
+    for (const flags of [{}, { tags: 'config' }])
+      await expect(applying(flags)).rejects.toThrow(
+        /not translated from Ansible, first 'Pool on w2'; nothing was done/,
+      )
+    expect(has('/srv/imported')).toBe(false)
+    expect(await applying({ skipTags: 'unconverted' })).toBe(0)
+    expect(has('/srv/imported')).toBe(true)
+  })
 })
 
 describe('a pause', () => {

@@ -69,7 +69,7 @@ describe('the report names', () => {
   })
 
   it('the variables that it cannot place without an inventory', () => {
-    const { todos } = importFiles({ ...play(''), 'group_vars/all.yml': 'port: 1' }, { inventory: undefined })
-    expect(todos.join('\n')).toContain('the values in group_vars are not read')
+    const { todos } = importFiles({ ...play(''), 'group_vars/live.yml': 'port: 1' }, { inventory: undefined })
+    expect(todos.join('\n')).toContain('the values in group_vars/live.yml are not read')
   })
 })

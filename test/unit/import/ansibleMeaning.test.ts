@@ -231,12 +231,14 @@ it('finds a role of a collection beside the playbook', () => {
   expect(expand().effects).toEqual(['w1: touch /x'])
 })
 
-it('refuses a task that is not translated only on the hosts that need it', () => {
+it('has a placeholder for a task that is not translated only on the hosts that need it', () => {
   const { expand } = importFiles({
     'site.yml': '- hosts: all\n  vars: { wanted: false }\n  tasks: [{ zfs: name=x, when: wanted }]',
   })
   expect(expand()).toEqual({ effects: [], codes: [] })
-  expect(expand({ wanted: true }).codes).toEqual(['RB0962'])
+  expect(expand({ wanted: true }).effects).toEqual(
+    ['w1', 'w2'].map(host => `${host}: false this task was not translated from Ansible`),
+  )
 })
 
 it.skipIf(whyNoAnsible() !== undefined).each(['when', 'string', 'template'] as const)(

@@ -6,6 +6,7 @@ import { afterAll, describe, expect, it } from 'vitest'
 import { importPlays } from '../../../src/import/ansible/convert/plays.ts'
 import type { PlaybookFiles } from '../../../src/import/ansible/task.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
+import { createExampleHosts } from '../../support/exampleHosts.ts'
 
 await loadStepTools()
 const folder = mkdtempSync(join(tmpdir(), 'runbook-modules-'))
@@ -25,7 +26,12 @@ const beside: PlaybookFiles = {
 
 function importTask(task: object, vars: object = {}) {
   const play = { hosts: 'all', become: true, vars, tasks: [task] }
-  const imported = importPlays(JSON.stringify([play]), { name: 'site', head: [], beside })
+  const imported = importPlays(JSON.stringify([play]), {
+    name: 'site',
+    head: [],
+    beside,
+    hosts: createExampleHosts(),
+  })
   if ('message' in imported) throw new Error(imported.message)
   const [step] = imported.draft.playbook.steps ?? []
   return { step, remarks: imported.said.map(({ text }) => text).join('\n'), templates: imported.templates }

@@ -1,10 +1,12 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { type ImportedPlays, importPlays } from '../../../src/import/ansible/convert/plays.ts'
-import type { PlaybookFiles } from '../../../src/import/ansible/task.ts'
 import { SECRET_NOT_COPIED } from '../../../src/import/ansible/secretValues.ts'
+import type { PlaybookFiles } from '../../../src/import/ansible/task.ts'
 import { renderDraft } from '../../../src/playbook/draft.ts'
 import type { OwnStep } from '../../../src/playbook/generated/schema.gen.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
+import { createExampleHosts } from '../../support/exampleHosts.ts'
+import { placeholder } from './importFiles.ts'
 
 beforeAll(loadStepTools)
 
@@ -33,8 +35,10 @@ const beside: PlaybookFiles = {
   read: path => files[path],
 }
 
-function made(text: string): ImportedPlays {
-  const all = importPlays(text, { name: 'site', head: [], beside })
+const options = { name: 'site', head: [], beside, hosts: createExampleHosts() }
+
+function made(text: string, ...groups: readonly string[]): ImportedPlays {
+  const all = importPlays(text, { ...options, hosts: createExampleHosts(...groups) })
   if ('message' in all) throw new Error(`${all.line}: ${all.message}`)
   return all
 }
@@ -234,7 +238,7 @@ describe('what has no counterpart is no step, and says why', () => {
   ])('%s', (task, why) => {
     const all = play(`- name: It\n${task.replaceAll(/^/gm, '  ')}`)
     expect(whys(all)).toEqual([why])
-    expect(stepsOf(all)[0]).toEqual({ name: 'It' })
+    expect(stepsOf(all)[0]).toEqual(placeholder('It'))
   })
 })
 
@@ -341,8 +345,8 @@ describe('around tasks', () => {
         risk: 'interrupts',
         command: { argv: ['systemctl', 'restart', 'web'] },
       },
-      { name: 'Both' },
-      { name: 'A file' },
+      placeholder('Both'),
+      placeholder('A file'),
     ])
   })
 
@@ -395,9 +399,6 @@ describe('around tasks', () => {
 
   it('refuses the tasks of a block or another file where what is said of it has no counterpart', () => {
     expect(whys(play('- import_tasks: more.yml\n  port: 2222'))).toEqual(["'port': a host has one port"])
-    expect(whys(play('- import_tasks: more.yml\n  run_once: yes'))).toEqual([
-      "'run_once' without an inventory",
-    ])
   })
 
   it('gives a role what it is called with, whatever another one has under that name', () => {
@@ -426,7 +427,8 @@ describe('around tasks', () => {
 
 describe('plays', () => {
   it('are groups, with their hosts and how many at once', () => {
-    const all = made(`- import_playbook: none.yml
+    const all = made(
+      `- import_playbook: none.yml
 - name: Web
   hosts: web,db
   serial: 30%
@@ -435,9 +437,12 @@ describe('plays', () => {
 - hosts: web:!old
   tasks: [{ group: name=b }]
 - hosts: localhost
-  tasks: [{ group: name=c }]`)
+  tasks: [{ group: name=c }]`,
+      'web',
+      'db',
+    )
     expect(stepsOf(all)).toEqual([
-      { name: 'Play on hosts' },
+      placeholder('Play on hosts'),
       {
         name: 'Web',
         hosts: ['web', 'db'],
@@ -445,17 +450,16 @@ describe('plays', () => {
         mayFail: '10%',
         steps: [{ name: 'group name=a', group: { name: 'a' } }],
       },
-      { name: 'Play on web:!old', steps: [{ name: 'group name=b' }] },
-      { name: 'Play on localhost', steps: [{ name: 'group name=c' }] },
+      { name: 'Play on web:!old', hosts: ['web1'], steps: [{ name: 'group name=b', group: { name: 'b' } }] },
+      { name: 'Play on localhost', steps: [placeholder('group name=c')] },
     ])
     expect(whys(all)).toEqual([
       "'none.yml' cannot be read",
-      "hosts by the pattern '!old': name the inventory with --inventory",
       'it runs on this machine, and steps run on hosts',
     ])
     expect(all.draft.playbook.hosts).toEqual({
-      web1: { address: null, roles: ['web'] },
-      db1: { address: null, roles: ['db'] },
+      web1: { address: 'web1.invalid', roles: ['web'] },
+      db1: { address: 'db1.invalid', roles: ['db'] },
     })
   })
 
@@ -481,14 +485,14 @@ describe('plays', () => {
     const text =
       '\uFEFF---\r\n- hosts: all\r\n  tasks:\r\n  - name: A\r\n    shell: |\r\n      id\r\n      who\r\n'
     expect(stepsOf(made(text))).toMatchObject([{ name: 'A', command: { shell: 'id\nwho' } }])
-    expect(importPlays('- apt: name=x\n', { name: 'x', head: [], beside })).toMatchObject({
+    expect(importPlays('- apt: name=x\n', options)).toMatchObject({
       message: expect.stringContaining('this file holds tasks') as string,
     })
-    expect(importPlays('- hosts: all\n  vars:\n    a: {{ b }}\n', { name: 'x', head: [], beside })).toEqual({
+    expect(importPlays('- hosts: all\n  vars:\n    a: {{ b }}\n', options)).toEqual({
       line: 3,
       message: "a value that begins with '{{' must be put in quotes",
     })
-    expect(importPlays('- hosts: all\n\ttasks: []\n', { name: 'x', head: [], beside })).toMatchObject({
+    expect(importPlays('- hosts: all\n\ttasks: []\n', options)).toMatchObject({
       line: 2,
     })
   })

@@ -212,7 +212,7 @@ describe('a result', () => {
   it.each([
     ['command: make', 'file: { path: "/{{ r.stdout }}", state: directory }', 'known only during the run'],
     ['command: make, no_log: yes', 'shell: "echo {{ r.stdout }}"', 'what an earlier task found'],
-    ['command: docker swarm join-token -q worker', 'shell: "echo {{ r.stdout }}"', 'a secret of the swarm'],
+    ['command: docker swarm init', 'shell: "echo {{ r.stdout }}"', 'a secret of the swarm'],
   ])('of %s is refused in %s', (first, second, why) => {
     expect(importTasks(`{ ${first}, register: r }`, `{ ${second} }`).left).toEqual([
       expect.stringContaining(why),

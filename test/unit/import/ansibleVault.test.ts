@@ -1,12 +1,12 @@
 import { spawnSync } from 'node:child_process'
+import { createCipheriv, createHmac, pbkdf2Sync } from 'node:crypto'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { createCipheriv, createHmac, pbkdf2Sync } from 'node:crypto'
 import { expect, it, onTestFinished } from 'vitest'
 import { importAnsibleInventoryFile } from '../../../src/cli/verbs/importInventory.ts'
 import { whyMissing } from '../../support/programs.ts'
-import { importFiles } from './importFiles.ts'
+import { importFiles, placeholder } from './importFiles.ts'
 
 type Files = { readonly [path: string]: string }
 
@@ -155,9 +155,7 @@ it.each([
   ],
 ] as const)('converts no task that needs a value which may be encrypted as %s', (_, tasks, more?: Files) => {
   const { playbook } = importFiles(project(tasks, more))
-  expect(playbook.steps).toEqual([
-    expect.objectContaining({ steps: [{ name: expect.any(String) as string }] }),
-  ])
+  expect(playbook.steps).toEqual([expect.objectContaining({ steps: [placeholder(expect.any(String))] })])
   expect(JSON.stringify(playbook)).not.toContain('factory')
 })
 

@@ -13,6 +13,12 @@ import type { Io } from '../../../src/adapters/terminal/io.ts'
 
 await loadStepTools()
 
+export const placeholder = (name: unknown) => ({
+  name,
+  tags: ['unconverted', 'always'],
+  command: { argv: ['false', 'this task was not translated from Ansible'] },
+})
+
 const HOSTS = '[web]\nw1 ansible_user=root size=5\nw2 ansible_user=root\n'
 
 /** Imports `site.yml` from these files. `expand` gives the steps after the user has changed some values. */
@@ -34,7 +40,7 @@ export function importFiles(files: { readonly [path: string]: string }, flags: o
   }
   const imported = importAnsiblePlaybook(files[options.file] ?? '', options, io)
   if ('message' in imported) throw new Error(imported.message)
-  writeTemplates(imported.templates, cwd, io)
+  writeTemplates(imported.templates, cwd)
   const { playbook } = imported.draft
   const load = (vars: { readonly [name: string]: Json } = {}) => {
     writeFileSync(

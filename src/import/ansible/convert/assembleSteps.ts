@@ -42,7 +42,8 @@ export function checkStep(
     throw new UnsupportedError(
       "a secret would be visible here: only a file's content, a password, and a command's env and stdin can hold one",
     )
-  if (env !== undefined && !isCommandModule(call)) scope.warn("'environment' applies only to commands here")
+  const passesEnv = isCommandModule(call) || (typeof step.command === 'object' && 'env' in step.command)
+  if (env !== undefined && !passesEnv) scope.warn("'environment' applies only to commands here")
   const { facts } = scope.fields.store
   const { shell = '', ...command } = typeof step.command === 'object' ? step.command : {}
   // An earlier step's output can stand in `argv`, but not in `shell`.

@@ -20,7 +20,7 @@ import type { ImportReport } from '../report.ts'
 import { createTaskResult, definePathExistsFact, type ResultContext, SKIPPED_RESULT } from '../results.ts'
 import type { VariableMap } from '../samples.ts'
 import type { Scope } from '../scope.ts'
-import type { SourceLocation } from '../source.ts'
+import { type SourceLocation, identifyLocation } from '../source.ts'
 import { omitUndefined, type TaskContext, type ConvertedStep } from '../task.ts'
 import { UnsupportedError, fallBackIfUnsupported } from '../unsupported.ts'
 import { findTaskUser } from '../users.ts'
@@ -35,6 +35,8 @@ export interface Conversion extends Pick<TaskContext, 'folders' | 'write'> {
   handlers: Handlers
   /** For each Ansible `register` variable: the steps that its task became, and the condition under which they run. */
   readonly registered: Map<string, { readonly steps: readonly string[]; readonly when: string }>
+  /** The tasks whose steps the playbook's own checks have refused in an earlier pass, with the reasons. */
+  readonly invalid: ReadonlyMap<string, string>
   lastStep?: string
 }
 
@@ -49,7 +51,10 @@ export interface LocatedTask {
 const CHANGED =
   /^\s*(\w+)(?:\.changed|\['changed'\]|\s+is\s+changed|\s*\|\s*changed)(?:\s*\|\s*bool|\s*==\s*[Tt]rue)?\s*$/
 
-const PRINTS_SWARM_SECRET = /\bswarm\W+(init|join-token|unlock-key)\b/
+const PRINTS_SWARM_SECRET = /\bswarm\W+(join-token|unlock-key)\b/
+const STARTS_SWARM = /\bswarm\W+init\b/
+const SWARM_SECRET =
+  "a secret of the swarm, which no log or command line may show: the section 'swarm:' joins nodes"
 
 /** True if a condition depends on what an earlier task has read. */
 export function usesTaskResult(condition: string): boolean {
@@ -112,7 +117,8 @@ export function convertModuleCall(
     return []
   }
   if (call.module === 'debug') return skip('runbook plan shows values')
-  if (outer.refusal !== undefined) throw new UnsupportedError(outer.refusal)
+  const refusal = outer.refusal ?? conversion.invalid.get(identifyLocation(location))
+  if (refusal !== undefined) throw new UnsupportedError(refusal)
   const { loop, when } = convertLoopAndCondition(locatedTask, trigger.rest, taskScope)
   if (when === 'false' || trigger.causes?.length === 0) return skip()
   if (trigger.causes !== undefined && outer.causes !== undefined)
@@ -120,6 +126,8 @@ export function convertModuleCall(
   const scope = (loop?.scope ?? taskScope).where(when)
   const inherited = inheritKeywords(task, { ...(loop ? enterLoop(outer, loop, outerWhen) : outer), scope })
   const placement = placeTask(call.module, inherited)
+  if (isCommandModule(call) && PRINTS_SWARM_SECRET.test(JSON.stringify(call.args)))
+    throw new UnsupportedError(`it prints ${SWARM_SECRET}`)
   if (isCommandModule(call) && !/\bchdir["=]/.test(JSON.stringify(call.args)))
     scope.warn(
       'the command runs in the folder /, and in Ansible in a home folder, which matters for relative paths',
@@ -149,8 +157,7 @@ export function convertModuleCall(
     if (register !== undefined) store.assigned.set(register, shareResult(value, inherited, placement))
   }
   const context = createTaskContext(inherited, placement, result, causes !== undefined, conversion)
-  const mayAddStep =
-    placement.delegate === undefined && !(inherited.runsOnce && !inherited.batches) && !usesTaskResult(when)
+  const mayAddStep = placement.delegate === undefined && !usesTaskResult(when)
   const reading = readInsteadOfRunning(
     task,
     call,
@@ -177,6 +184,7 @@ export function convertModuleCall(
   const common = { title, when: allOf([when, placement.guard]), loop, causes, keys }
   const steps = place(assembleSteps(checked, common, report), topics.length > 0)
   const names = steps.map(({ name = '' }) => name)
+  for (const step of names) report.origins.set(step, identifyLocation(location))
   for (const step of names)
     conversion.handlers.pending.push(...topics.map(topic => ({ topic, step, location })))
   if (register !== undefined) {
@@ -200,10 +208,8 @@ export function convertModuleCall(
       step && mayKeep ? keepCommandOutput(task, variants[0]?.steps[0], step, result, finish) : undefined
     const choose = (key: CelValue): CelValue | undefined => {
       const name = stringifyValue(key.constant)
-      if (name.startsWith('stdout') && PRINTS_SWARM_SECRET.test(line))
-        throw new UnsupportedError(
-          `'${register}' holds a secret of the swarm, which no command line may show: the section 'swarm:' joins nodes`,
-        )
+      if (name.startsWith('stdout') && STARTS_SWARM.test(line))
+        throw new UnsupportedError(`'${register}' holds ${SWARM_SECRET}`)
       return hasSucceeded && /^(failed|rc)$/.test(name) ? undefined : kept?.member?.(key)
     }
     assignResult(createFilledMap(key => choose(key) ?? plain.member?.(key) ?? plain))
@@ -237,6 +243,7 @@ function createTaskContext(
       user: findTaskUser(inherited, delegate),
       env: inherited.env,
       ignoresErrors: inherited.ignoresErrors,
+      cleansUp: inherited.cleansUp,
     }),
     scope: inherited.scope,
     isHandler,

@@ -2,7 +2,7 @@ import { keepResult } from '../../../plan/wrapped.ts'
 import type { OwnStep } from '../../../playbook/generated/schema.gen.ts'
 import { createFieldOnlyValue, requireName } from '../builtins.ts'
 import { translateCondition } from '../cel.ts'
-import { type CelValue, createLiteral, stringifyValue } from '../celValue.ts'
+import { type CelValue, stringifyValue, createCondition, allOf } from '../celValue.ts'
 import type { InheritedContext, ModuleCall } from '../keywords.ts'
 import { findLoopKey } from '../loops.ts'
 import { MODULES } from '../modules/moduleTable.ts'
@@ -47,7 +47,7 @@ export function readCommandOutput(
     context.scope.warn(
       'the command only reads and became a fact, so its failure does not stop the run by itself',
     )
-  return applyFailedWhen(defineCommandFacts(result, runAs(user, argv), mayFail), task)
+  return applyFailedWhen(defineCommandFacts(result, runAs(user, argv), mayFail), task, result)
 }
 
 function runAs(user: string | undefined, argv: readonly string[]): readonly string[] {
@@ -73,15 +73,16 @@ export function keepCommandOutput(
     const { command } = finish({ command: { argv: keepResult(runAs(user, argv), folder), ...rest } })
     Object.assign(step, { command })
   }
-  return applyFailedWhen(defineKeptResultFacts(result, step.name ?? '', wrap), task)
+  return applyFailedWhen(defineKeptResultFacts(result, step.name ?? '', wrap), task, result)
 }
 
-function applyFailedWhen(value: CelValue, task: VariableMap): CelValue {
+function applyFailedWhen(value: CelValue, task: VariableMap, { name, scope, when }: ResultContext): CelValue {
   if (task['failed_when'] === undefined) return value
   return createFieldOnlyValue(key => {
     if (key.constant !== 'failed') return value.member?.(key) ?? value
-    if (FALSE.test(stringifyValue(task['failed_when']))) return createLiteral(false)
-    throw new UnsupportedError("whether a task with 'failed_when' has failed")
+    return createCondition(
+      allOf([when, translateCondition(task['failed_when'], scope.withLocal(name, value))]),
+    )
   })
 }
 

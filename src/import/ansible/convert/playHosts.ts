@@ -2,7 +2,7 @@ import { isSecretName } from '../../../plan/secretNames.ts'
 import type { Json } from '../../../plan/step.ts'
 import type { OwnStep, Playbook } from '../../../playbook/generated/schema.gen.ts'
 import { stringifyValue } from '../celValue.ts'
-import { addPlaceholderHosts, matchHosts, nameHosts, splitHostPattern } from '../hostPatterns.ts'
+import { matchHosts, nameHosts, splitHostPattern, listNamedGroups } from '../hostPatterns.ts'
 import { loadOrDeferVarsFile } from '../includes.ts'
 import { evaluateKeyword } from '../keywords.ts'
 import { resolveCurrentVariableValue } from '../names.ts'
@@ -16,7 +16,7 @@ import type { VariableMap } from '../samples.ts'
 import type { Scope } from '../scope.ts'
 import { type SourceLocation, childLocation } from '../source.ts'
 import { omitUndefined } from '../task.ts'
-import { UnsupportedError } from '../unsupported.ts'
+import { UnsupportedError, MissingFileError } from '../unsupported.ts'
 import { asList, asMap } from '../variables.ts'
 import { mergeVariables } from '../vaultFiles.ts'
 import { VAULTED } from '../yamlValues.ts'
@@ -24,10 +24,12 @@ import { VAULTED } from '../yamlValues.ts'
 /** Hosts that go through a play in batches of one size. A `serial` with several sizes divides a play into several of these. */
 export interface PlayPart {
   readonly group: Pick<OwnStep, 'hosts' | 'atOnce' | 'mayFail'>
-  /** The hosts of the whole play. Absent without an inventory, like `batches`. */
+  /** The hosts of the whole play, whatever its `order`. Absent for a play that is refused, like `batches`. */
   readonly playHosts?: readonly string[]
   readonly batches?: readonly (readonly string[])[]
 }
+
+export const NOT_OVER_SSH = 'its hosts are not reached over SSH'
 
 const ORDERS: { readonly [order: string]: (hosts: readonly string[]) => readonly string[] } = {
   inventory: hosts => hosts,
@@ -40,8 +42,9 @@ const ORDERS: { readonly [order: string]: (hosts: readonly string[]) => readonly
 /** Converts `hosts`, `order`, `serial` and `max_fail_percentage`. Returns no part for a play that has no host. */
 export function dividePlay(play: VariableMap, playbook: Playbook, scope: Scope): readonly PlayPart[] {
   const read = (key: string): readonly Json[] => asList(evaluateKeyword(key, play[key], scope))
-  const { groups } = scope.fields.store
-  const terms = splitHostPattern(read('hosts').map(stringifyValue))
+  const { store } = scope.fields
+  const terms = splitHostPattern(read('hosts').map(stringifyValue), store.localHost)
+  for (const [name, size] of listNamedGroups(terms)) store.nameGroup(name, size)
   const sizes = read('serial').map(stringifyValue)
   if (!sizes.every(size => /^(\d+|([1-9]\d?|100)%)$/.test(size)))
     throw new UnsupportedError("'serial' that is neither a number nor a share")
@@ -52,18 +55,16 @@ export function dividePlay(play: VariableMap, playbook: Playbook, scope: Scope):
       atOnce: size.endsWith('%') ? size : Number(size) || undefined,
       mayFail: share > 0 ? `${Math.min(share, 100)}%` : undefined,
     })
-  if (groups.size === 0) {
-    if (sizes.length > 1)
-      throw new UnsupportedError("'serial' with several sizes: name the inventory with --inventory")
-    return [{ group: createGroup(addPlaceholderHosts(terms, playbook), sizes[0]) }]
-  }
   const order = ORDERS[stringifyValue(read('order')[0] ?? 'inventory')]
   if (order === undefined) throw new UnsupportedError("'order'")
-  const matched = order(matchHosts(terms, groups))
+  const matched = matchHosts(terms, store.groups)
   const playHosts = matched.filter(host => Object.hasOwn(playbook.hosts, host))
-  const left = [...playHosts]
-  if (left.length === 0 && matched.length > 0)
-    throw new UnsupportedError('its hosts are not reached over SSH')
+  const left = [...order(playHosts)]
+  if (left.length === 0 && matched.length > 0) throw new UnsupportedError(NOT_OVER_SSH)
+  if (left.length === 0 && store.isExample)
+    throw new UnsupportedError(
+      `hosts by the pattern '${terms.join(':')}': name the inventory with --inventory`,
+    )
   return (sizes.length === 0 ? ['0'] : sizes).flatMap((size, i): readonly PlayPart[] => {
     const count = size.endsWith('%')
       ? Math.max(1, Math.floor((matched.length * Number.parseInt(size, 10)) / 100))
@@ -87,7 +88,7 @@ export function buildPlayScope(
   const { store, situations } = outer.fields
   let scope = outer.with({
     situations: situations.filter(({ host }) => targets?.includes(host.view.name) ?? true),
-    play: omitUndefined({ hosts: playHosts }),
+    play: omitUndefined({ hosts: playHosts, targets }),
   })
   const addVariables = (values: VariableMap): Scope =>
     scope.with({ vars: mergeVariables(scope.fields.vars, values) })
@@ -99,7 +100,15 @@ export function buildPlayScope(
     else store.undefined.set(asked, 'needed')
     if (asked !== name && !isSecretName(name)) scope = addVariables({ [name]: `{{ ${asked} }}` })
   }
-  for (const entry of asList(play['vars_files'])) scope = addVariables(loadOrDeferVarsFile(entry, scope))
+  for (const entry of asList(play['vars_files']))
+    try {
+      scope = addVariables(loadOrDeferVarsFile(entry, scope))
+    } catch (error) {
+      if (!(error instanceof MissingFileError)) throw error
+      store.missingFiles.push(
+        `${error.message}, so the steps of the play lack its values: add the file, and import again`,
+      )
+    }
   const entries = convertRoleListToIncludeTasks(childLocation(location, 'roles'))
   const roles = [
     ...entries,

@@ -8,6 +8,7 @@ import { stringifyValue } from '../celValue.ts'
 import { completePlaybook } from '../completion.ts'
 import { replaceCreatesOfLaterFiles } from '../createdLater.ts'
 import { USER_VARIABLES, decidePlayKeyword, decideTaskKeyword } from '../decisions.ts'
+import type { NamedGroups } from '../exampleInventory.ts'
 import { Handlers } from '../handlers.ts'
 import { buildHostCondition, RUNS_LOCALLY } from '../hostPatterns.ts'
 import { stripRoleOrPlaybookFolder, MAX_INCLUDE_DEPTH } from '../includes.ts'
@@ -20,7 +21,6 @@ import type { VariableMap } from '../samples.ts'
 import { Scope } from '../scope.ts'
 import {
   type Settings,
-  convertDefaultLogin,
   NO_SETTINGS,
   getDefaultLogin,
   getDefaultKeywords,
@@ -33,7 +33,7 @@ import { findTaskUser, findLogin } from '../users.ts'
 import { asList, asMap, PlaybookVariables } from '../variables.ts'
 import { type VaultNames, findOverridingVault } from '../vaultFiles.ts'
 import type { Conversion } from './moduleCall.ts'
-import { type PlayPart, dividePlay, buildPlayScope } from './playHosts.ts'
+import { type PlayPart, dividePlay, buildPlayScope, NOT_OVER_SSH } from './playHosts.ts'
 import { TaskConverter } from './tasks.ts'
 
 type Translated = Extract<ImportResult, { draft: unknown }>
@@ -42,9 +42,11 @@ export interface PlayImportOptions {
   readonly name: string
   readonly head: readonly string[]
   readonly beside: PlaybookFiles
-  /** The converted inventory. If absent, the user has to fill in the hosts by hand. */
-  readonly hosts?: Translated & {
+  /** The converted inventory. */
+  readonly hosts: Translated & {
     readonly inventory: Inventory
+    readonly isExample?: boolean
+    readonly localHost?: string | undefined
     /** Reads the variable files that apply to the plays of an imported playbook, or by default of the main one. */
     readonly readVarsFiles: (playbook?: string) => VarsFiles
   }
@@ -52,8 +54,7 @@ export interface PlayImportOptions {
   /** Remarks on what Ansible would read, and the import does not. */
   readonly unread?: readonly string[]
   readonly mayBeInVault?: VaultNames
-  /** Without an inventory: a note of a file in `group_vars` or `host_vars` that has encrypted values. */
-  readonly unplacedVault?: VariableMap
+  readonly invalid?: Conversion['invalid']
 }
 
 export interface ImportedPlays {
@@ -63,6 +64,12 @@ export interface ImportedPlays {
   readonly templates: ReadonlyMap<string, string>
   /** Task counts for the import report. Tasks that need no step, such as `debug`, are not counted. */
   readonly tasks: { readonly translated: number; readonly left: number; readonly unreadFiles: number }
+  /** True if the user has to write steps or addresses before the playbook can be applied. */
+  readonly isUnfinished: boolean
+  readonly origins: ImportReport['origins']
+  readonly namedGroups: NamedGroups
+  /** True if there are plays, and all run on the machine on which Ansible is started. */
+  readonly isLocal: boolean
 }
 
 /** The playbook that a play stands in. */
@@ -110,22 +117,17 @@ class PlayConverter {
   readonly #templates = new Map<string, string>()
   /** The hosts for which inventory, settings or a play have said who logs in. */
   readonly #withLogin = new Set<string>()
+  /** For each play, whether it runs on the machine on which Ansible is started. */
+  readonly #areLocal: boolean[] = []
 
   constructor(options: PlayImportOptions) {
     this.#options = options
     const { hosts, name } = options
-    this.#playbook =
-      hosts === undefined
-        ? ({
-            runbook: 1,
-            name,
-            ...convertDefaultLogin(options.settings ?? NO_SETTINGS),
-            hosts: {},
-            steps: [],
-          } as unknown as Playbook)
-        : { ...hosts.draft.playbook, name }
+    this.#playbook = { ...hosts.draft.playbook, name }
     this.#store = new PlaybookVariables(this.#playbook, this.#readInventoryVariables())
-    if (hosts !== undefined) this.#store.groups = listGroups(hosts.inventory)
+    this.#store.groups = listGroups(hosts.inventory)
+    this.#store.isExample = hosts.isExample === true
+    this.#store.localHost = hosts.localHost
     for (const [host, values] of this.#store.inventory)
       if (
         USER_VARIABLES.login.some(
@@ -134,7 +136,6 @@ class PlayConverter {
       )
         this.#withLogin.add(host)
     if (options.mayBeInVault) this.#store.mayBeInVault = options.mayBeInVault
-    this.#store.unplacedVault = options.unplacedVault ?? {}
     const report = new ImportReport()
     const write = (source: string, text: string): string => this.#saveTemplate(source, text)
     this.#conversion = {
@@ -142,6 +143,7 @@ class PlayConverter {
       handlers: new Handlers(report),
       registered: new Map(),
       folders: new Set(),
+      invalid: options.invalid ?? new Map(),
       write,
     }
     this.#tasks = new TaskConverter(this.#conversion)
@@ -149,7 +151,6 @@ class PlayConverter {
 
   #readInventoryVariables(playbook?: string): ReadonlyMap<string, VariableMap> {
     const { hosts } = this.#options
-    if (hosts === undefined) return new Map()
     return resolveVariablesByHost(
       Object.keys(this.#playbook.hosts),
       hosts.inventory,
@@ -209,7 +210,14 @@ class PlayConverter {
       const inherited = this.#buildContext(location, keywords, place, { group, ...part })
       for (const { text, weight } of store.differences.splice(0))
         report.addDifference(location, title, text, weight)
-      const steps = this.#convertTasks(location, { ...inherited, ...omitUndefined({ refusal }) })
+      const missing = store.missingFiles.splice(0).map(why => {
+        report.unread += 1
+        return report.refuse(`${title} (vars_files)`, why, childLocation(location, 'vars_files'))
+      })
+      const steps = [
+        ...missing,
+        ...this.#convertTasks(location, { ...inherited, ...omitUndefined({ refusal }) }),
+      ]
       store.included = store.included.filter(({ over }) => over === undefined)
       const isSideBySide = part.batches?.some(batch => batch.length > 1) ?? group.atOnce !== 1
       const isLinear = !/^(free|host_pinned)$/.test(stringifyValue(play['strategy']))
@@ -237,10 +245,12 @@ class PlayConverter {
           'no host of the inventory matches the play, so it is left out',
           'differs',
         )
+      if (parts.length > 0) this.#areLocal.push(play['connection'] === 'local')
       return parts.flatMap(part => convertPart(part))
     } catch (error) {
       if (!(error instanceof UnsupportedError)) throw error
       store.differences = []
+      this.#areLocal.push(error.message === RUNS_LOCALLY || error.message === NOT_OVER_SSH)
       const [assigned, included] = [new Map(store.assigned), [...store.included]]
       const steps = convertPart({ group: {} }, error.message)
       // The values that a play sets on this machine are not those of the hosts.
@@ -312,7 +322,7 @@ class PlayConverter {
   #setLogin(inherited: InheritedContext): void {
     const [situation] = inherited.scope.fields.situations
     const user = situation && this.#withLogin.size === 0 ? findLogin(situation.host, inherited) : undefined
-    if (user === undefined) return
+    if (user === undefined || user === LOGIN_USER) return
     for (const { view } of this.#store.hosts) this.#withLogin.add(Object.assign(view, { user }).name)
     if (user !== 'root') this.#playbook.ssh = { ...this.#playbook.ssh, user, sudo: 'nopasswd' }
   }
@@ -327,11 +337,15 @@ class PlayConverter {
     const todo = (text: string): number => remarks.push({ path: ['hosts'], text, todo: true })
     for (const text of this.#options.unread ?? []) todo(text)
     const unnamed = [...this.#store.inventory.keys()].filter(host => !this.#withLogin.has(host))
-    if (hosts === undefined) {
-      if (Object.keys(playbook.hosts).length === 0)
-        Object.assign(playbook.hosts, { server1: { address: null } })
-      todo('write the addresses, or name the inventory: --inventory FILE')
-    } else if (unnamed.length > 0)
+    if (hosts.isExample === true)
+      todo(
+        "these hosts are examples: write their addresses. Patterns, 'run_once' and 'delegate_to' have become the names of these hosts, so for other hosts import again with --inventory FILE",
+      )
+    if (hosts.localHost !== undefined)
+      todo(
+        `the plays run where Ansible is started, and steps run over SSH: write the address of that machine for ${hosts.localHost}. Sources of files and templates are read when the plan is made`,
+      )
+    if (unnamed.length > 0)
       todo(
         `nobody is named who logs in to ${unnamed.join(', ')}: with Ansible it is whoever starts it, here root; name another one as in ssh: { user: ann, sudo: nopasswd }`,
       )
@@ -343,12 +357,12 @@ class PlayConverter {
     // Importing the tasks has converted those values, so drop these warnings.
     const isSettled = (text: string): boolean =>
       /a secret is not copied|more Jinja than|may override it/.test(text)
-    const ofInventory = (hosts?.draft.remarks ?? []).filter(
+    const ofInventory = hosts.draft.remarks.filter(
       ({ path, text }) => path[0] !== 'steps' && !isSettled(text),
     )
     const said = [
       ...reportSettings(settings),
-      ...(hosts?.said ?? []).filter(({ text }) => !text.includes('more Jinja than')),
+      ...hosts.said.filter(({ text }) => !text.includes('more Jinja than')),
     ]
     for (const text of new Set(said.filter(({ weight }) => weight === 'differs').map(entry => entry.text)))
       remarks.push({ path: ['hosts'], text, todo: true, isReported: true })
@@ -359,6 +373,10 @@ class PlayConverter {
       said: [...said, ...report.entries],
       templates: new Map([...this.#templates].filter(([path]) => used.includes(JSON.stringify(path)))),
       tasks: { translated, left: report.tasks.size - translated, unreadFiles: report.unread },
+      isUnfinished: report.isUnfinished || hosts.isExample === true || hosts.localHost !== undefined,
+      origins: report.origins,
+      namedGroups: this.#store.namedGroups,
+      isLocal: this.#areLocal.length > 0 && this.#areLocal.every(Boolean),
     }
   }
 }

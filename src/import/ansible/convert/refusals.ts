@@ -42,7 +42,9 @@ export function refuseTask(
   const causes = trigger.causes ?? inherited.causes ?? []
   const reason =
     causes.length === 0 ? why : `${why}; it follows ${causes.map(cause => `'${cause}'`).join(', ')}`
-  const step = conversion.report.refuse(title, reason, location, scope.mayBeFalse(when) ? when : undefined)
+  const step = conversion.report.refuse(title, reason, location, scope.mayBeFalse(when) ? when : 'true')
+  if (scope.sample(when).some(({ situation, value }) => value === true && situation.system === undefined))
+    conversion.report.isUnfinished = true
   const name = step.name ?? ''
   const topics = task['notify'] === undefined ? inherited.notify : asList(task['notify'])
   conversion.handlers.pending.push(

@@ -1,8 +1,9 @@
 import { splitShellWords } from '../../shellWords.ts'
 import type { ModuleArgs } from '../args.ts'
+import { defineLoginHome } from '../builtins.ts'
 import { editAroundExpressions, fromPlaybookValue, stringifyValue } from '../celValue.ts'
 import { convertString } from '../strings.ts'
-import { omitUndefined, type TaskContext } from '../task.ts'
+import { omitUndefined, type TaskContext, LOGIN_USER } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 import { applySymbolicMode, formatMode, isRelativeMode } from './modes.ts'
 
@@ -13,7 +14,7 @@ export interface FileAttributes {
 }
 
 /**
- * Reads a path argument of an Ansible module. runbook rejects `//` and `~` in paths, so they become `/` and (for root) `/root`.
+ * Reads a path argument of an Ansible module. runbook rejects `//` and `~` in paths, so they become `/` and a home folder.
  */
 export function readAbsolutePathArgument(
   args: ModuleArgs,
@@ -21,7 +22,10 @@ export function readAbsolutePathArgument(
   ...keys: readonly string[]
 ): string {
   const writtenPath = args.requireText(...keys)
-  const expanded = task.user === undefined ? writtenPath.replace(/^~(root)?(?=\/|$)/, '/root') : writtenPath
+  const expanded = writtenPath.replace(/^~(root)?(?=\/|$)/, (tilde, root?: string) => {
+    if (root !== undefined || task.user === undefined) return '/root'
+    return task.user === LOGIN_USER ? `\${{ ${defineLoginHome(task.scope)} }}` : tilde
+  })
   const path = editAroundExpressions(expanded, text => text.replaceAll(/\/(\.?\/)+/g, '/'))
   // Allow an empty path if the task has a condition, because a task that is switched off often has its path set to ''.
   // If the step does run with an empty path, runbook rejects it then.

@@ -26,6 +26,12 @@ const convertAssert: ModuleConverter = (args, { scope }) => {
   return holds === 'true' ? { unneeded: 'the assertion always holds' } : refuseWhere(negate(holds), message)
 }
 
+const convertFail: ModuleConverter = (args, { cleansUp }) => {
+  const message = readFailureMessageAsCel(args, 'the playbook fails here on purpose')
+  // A cleanup may never run, so it fails in the run and does not refuse the plan.
+  return cleansUp ? { command: { argv: ['false', `\${{ ${message} }}`] } } : refuseWhere('true', message)
+}
+
 function readSeconds(args: ModuleArgs, key: string): { readonly withinSeconds?: number } {
   const seconds = args.choice(key)
   return seconds === undefined ? {} : { withinSeconds: Number(seconds) }
@@ -88,7 +94,7 @@ const skipWithReason =
 
 export const checkModules: ModuleTable = {
   assert: convertAssert,
-  fail: args => refuseWhere('true', readFailureMessageAsCel(args, 'the playbook fails here on purpose')),
+  fail: convertFail,
   wait_for: convertWaitFor,
   uri: convertUri,
   pause: convertPause,

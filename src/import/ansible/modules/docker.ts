@@ -1,4 +1,5 @@
 import type { ModuleArgs } from '../args.ts'
+import { fromPlaybookValue } from '../celValue.ts'
 import { convertString } from '../strings.ts'
 import {
   checkedCommandAsUser,
@@ -46,22 +47,27 @@ function readData(args: ModuleArgs, name: string): { argv: string[]; stdin?: str
 }
 
 const convertSwarm: ModuleConverter = (args, task) => {
+  if (args.peek('state') === 'join') throw new UnsupportedError("the section 'swarm:' joins nodes")
   args.requireDefaults({ state: 'present' })
   task.scope.warn('an existing swarm keeps its settings')
   return checkedCommandAsUser(
     task,
-    ['docker', 'swarm', 'init', ...readOptions(args, ['advertise_addr', 'listen_addr', 'data_path_addr'])],
+    // The client prints the join token.
+    shellScript(
+      'docker swarm init "$@" >/dev/null',
+      ...readOptions(args, ['advertise_addr', 'listen_addr', 'data_path_addr']),
+    ),
     ['docker', 'node', 'inspect', 'self'],
   )
 }
 
 function runEveryTime(
   argv: string[],
-  { user, scope }: TaskContext,
+  { user, env, scope }: TaskContext,
   stdin?: string,
 ): ReturnType<ModuleConverter> {
   scope.warn("Docker's client does this in every run, so the step always counts as a change")
-  return { command: { argv, ...omitUndefined({ stdin, user }) } }
+  return { command: { argv, ...omitUndefined({ stdin, user, env: env && { ...env } }) } }
 }
 
 const convertStack: ModuleConverter = (args, task) => {
@@ -98,7 +104,41 @@ const convertImage: ModuleConverter = (args, task) => {
   return checkedCommandAsUser(task, ['docker', 'pull', image], ['docker', 'image', 'inspect', image])
 }
 
+const convertCompose: ModuleConverter = (args, task) => {
+  const state = args.choice('state', ['present', 'absent']) ?? 'present'
+  const pull = args.choice('pull') ?? 'policy'
+  const build = { always: ['--build'], never: ['--no-build'] }[args.choice('build') ?? ''] ?? []
+  const policies = [...(pull === 'policy' ? [] : ['--pull', pull]), ...build]
+  const recreate =
+    { always: ['--force-recreate'], never: ['--no-recreate'] }[args.choice('recreate') ?? ''] ?? []
+  const cleaning = readOptions(args, [], ['remove_orphans'])
+  const action = {
+    present: ['up', '--detach', ...policies, ...recreate, ...cleaning, ...readOptions(args, [], ['wait'])],
+    absent: ['down', ...cleaning],
+    restarted: ['restart'],
+  }[state]
+  if (action === undefined) throw new UnsupportedError(`'state: ${state}'`)
+  const argv = [
+    ...['env', `--chdir=${args.requireText('project_src')}`, 'docker', 'compose'],
+    ...readOptions(args, ['project_name']),
+    ...readRepeatedOption(args, '--file', 'files'),
+    ...action,
+    ...(args.list('services') ?? []),
+  ]
+  return runEveryTime(argv, task)
+}
+
+/** Converts a list to one option for each item. A list from a variable stays an expression. */
+function readRepeatedOption(args: ModuleArgs, option: string, ...keys: readonly string[]): readonly string[] {
+  return (args.list(...keys) ?? []).map(item =>
+    item.includes('${{')
+      ? `\${{ flatten([${fromPlaybookValue(item).cel}], 1).map(value, "${option}=" + toText(value)) }}`
+      : `${option}=${item}`,
+  )
+}
+
 export const dockerModules: ModuleTable = {
+  docker_compose_v2: convertCompose,
   docker_config: convertObject('config', readData),
   docker_image: convertImage,
   docker_login: convertLogin,
