@@ -109,7 +109,8 @@ async function runImported(work: string, settings: Settings): Promise<{ state: H
   playbook.setIn(['ssh', 'knownHosts'], [lab.knownHostsPath])
   visit(playbook, {
     Map(_, step) {
-      const keys = step.items.length === 1 ? settings.steps?.[String(step.get('name'))] : undefined
+      const keys = step.has('tags') ? settings.steps?.[String(step.get('name'))] : undefined
+      if (keys !== undefined) for (const key of ['tags', 'command']) step.delete(key)
       for (const [key, value] of Object.entries(keys ?? {})) step.set(key, value)
     },
   })

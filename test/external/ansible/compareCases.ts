@@ -146,7 +146,7 @@ export class Comparison {
     if ('message' in imported) throw new Error(imported.message)
     const left = imported.said.find(({ became }) => became === 'left')
     if (left !== undefined) return { failure: left.text }
-    writeTemplates(imported.templates, this.#folder, io)
+    writeTemplates(imported.templates, this.#folder)
     const path = join(this.#folder, 'runbook.yml')
     writeFileSync(path, stringify(imported.draft.playbook, { aliasDuplicateObjects: false }))
     const { topology, diagnostics } = loadPlaybook(path, () => [])

@@ -7,6 +7,7 @@ import { showValue } from '../../../src/plan/show.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { readPlaybook } from '../../../src/playbook/read.ts'
 import { expandSteps } from '../../../src/procedures/ownSteps/expand.ts'
+import { createExampleHosts } from '../../support/exampleHosts.ts'
 import { reportMissing } from '../../support/programs.ts'
 import { Draw } from './draw.ts'
 import { drawJinja, drawVariables, type JinjaKind } from './jinjaCases.ts'
@@ -89,6 +90,7 @@ function evaluateImported(
     name: 'cases',
     head: [],
     beside,
+    hosts: createExampleHosts(),
   })
   if ('message' in imported) throw new Error(imported.message)
   const { playbook } = imported.draft
