@@ -23,11 +23,16 @@ export function completePlaybook(
   const secrets = [JSON.stringify([steps, vars]), ...templates].flatMap(text =>
     [...text.matchAll(/secret\(\\?"env:(\w+)/g)].map(([, name]) => name),
   )
-  const sections = (['ucp', 'dtr', 'swarm'] as const).filter(section => report.sections.has(section))
-  const manager = base.hosts[report.sections.get('swarm') ?? report.sections.get('ucp') ?? '']
+  const sections = (['ucp', 'dtr', 'swarm', 'stacks'] as const).filter(section =>
+    report.sections.has(section),
+  )
+  const manager =
+    base.hosts[
+      report.sections.get('swarm') ?? report.sections.get('ucp') ?? report.sections.get('stacks') ?? ''
+    ]
   const cluster = todo(
     ['steps'],
-    `these tasks build a cluster by hand, which ${sections.map(section => `'${section}:'`).join(', ')} can keep, upgrade, back up and recover: for one that runs, \`runbook init --from ssh://${manager?.address ?? 'MANAGER'} --out cluster.yml\` writes the sections, and for a new one \`runbook new\`; then add the steps that are left`,
+    `these tasks do by hand what ${sections.map(section => `'${section}:'`).join(', ')} can keep, upgrade and recover: for a cluster that runs, \`runbook init --from ssh://${manager?.address ?? 'MANAGER'} --out cluster.yml\` writes its sections, and for a new one \`runbook new\`; then add your stacks and the steps that are left`,
   )
   const hasTags = listAllSteps(steps).some(({ tags }) => tags !== undefined)
   const setsValues = report.entries.some(({ text }) => text === 'vars' || text === 'facts')

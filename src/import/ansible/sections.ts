@@ -7,7 +7,7 @@ const SECTIONS = {
   ucp: /\/ucp(?![\w/.-]).*\b(install|join|upgrade)\b/,
   dtr: /\/dtr(?![\w/.-]).*\b(install|join|reconfigure|upgrade)\b/,
   swarm: /\bdocker\b.*\b(swarm (init|join)|node (promote|update))\b|\bdocker_(swarm|swarm_info|node)"/,
-  stacks: /\bdocker\b.*\bstack (deploy|up)\b|\bdocker_stack"/,
+  stacks: /\bdocker\b.*\b(stack (deploy|up)|service create)\b|\bdocker_(stack|swarm_service)"/,
   docker:
     /^(?=.*\b(apt|apt-get|dnf|package|yum|zypper)\b)(?!.*\b(absent|removed?|purge|config-manager)\b).*(?<![\w/-])docker(-ce|-ee|-engine|\.io)(?![\w/]|\.repo|-[a-z])|get\.docker\.com/,
 }
@@ -29,6 +29,6 @@ export function findSection({ name, when, ...task }: VariableMap, { fields }: Sc
 
 export function describeSection(section: Section): string {
   return section === 'stacks'
-    ? 'the task deploys a stack: runbook has no section for stacks, so it neither compares the services nor waits for them'
+    ? "the section 'stacks:' deploys services from Compose files beside the playbook, shows in the plan which restart, and waits until they are healthy, as in stacks: { shop: { files: [compose.yml] } }; it needs 'swarm:' or 'ucp:'"
     : `the section '${section}:' does this, and knows when it is done and how to keep the quorum`
 }

@@ -157,6 +157,8 @@ describe('a task', () => {
     ['ucp', 'shell: "docker run --rm {{ image }} install --admin-password {{ password }}"'],
     ['dtr', 'command: docker run --rm mirantis/dtr:2.9.0 join --ucp-node b'],
     ['swarm', 'docker_swarm: { state: join }'],
+    ['stacks', 'docker_stack: { name: shop, compose: [/srv/shop.yml] }'],
+    ['stacks', 'shell: cd /srv && docker stack deploy -c shop.yml shop'],
   ])('that does the work of %s leads to that section', (section, task) => {
     const { todos } = importPlay(`hosts: manager, vars: { image: "docker/ucp:3.2.6" }, tasks: [{ ${task} }]`)
     expect(todos.join('\n')).toMatch(new RegExp(`'${section}:'.*runbook init --from ssh://`))
