@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { isPair, isScalar, parseDocument, visit } from 'yaml'
 import { scriptCommand } from '../../os/scriptCall.ts'
 import type { Command, Op, Value } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
@@ -106,11 +107,28 @@ export function buildDeployOps(
  * it, and then keep only one of the ports that have the same number, such as 53/tcp and 53/udp.
  */
 function pinImages(text: string, pins: readonly Pin[]): string {
-  return [...new Map(pins.map(pin => [pin.start, pin])).values()]
-    .sort((a, b) => b.start - a.start)
-    .reduce((edited, { start, end, image }) => {
+  const edits = new Map(pins.map(({ start, end, image }) => [start, { end, value: image }]))
+  if (edits.size > 0 && text.includes('&')) {
+    const document = parseDocument(text, { schema: 'failsafe', uniqueKeys: false, logLevel: 'silent' })
+    // An alias of an image that is used as something else, such as a variable, keeps the tag.
+    visit(document, {
+      Alias(_, alias, ancestors) {
+        const [target, pair, [start = 0, end = 0] = []] = [
+          alias.resolve(document),
+          ancestors.at(-1),
+          alias.range ?? undefined,
+        ]
+        const isImage = isPair(pair) && String(pair.key) === 'image'
+        if (!isImage && isScalar(target) && edits.has(target.range?.[0] ?? -1))
+          edits.set(start, { end, value: String(target.value) })
+      },
+    })
+  }
+  return [...edits]
+    .sort(([a], [b]) => b - a)
+    .reduce((edited, [start, { end, value }]) => {
       const afterBlockScalar = edited[end - 1] === '\n' ? '\n' : ''
-      return `${edited.slice(0, start)}"${image}"${afterBlockScalar}${edited.slice(end)}`
+      return edited.slice(0, start) + JSON.stringify(value) + afterBlockScalar + edited.slice(end)
     }, text)
 }
 

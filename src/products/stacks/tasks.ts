@@ -226,15 +226,17 @@ function findStoppedUpdate({ UpdateStatus: update }: Service, task: Task | undef
 
 /** A task that is stopping may still hold the port or the memory that its successor needs. */
 function findUnplacedTask({ Spec }: Service, tasks: readonly Task[], times: Times): Task | undefined {
-  const isAnyStopping = tasks.some(task => !isMeantToRun(task) && task.Status.State === 'running')
   const stopMs = Number(Spec.TaskTemplate.ContainerSpec['StopGracePeriod'] ?? DEFAULT_STOP_NANOSECONDS) / 1e6
+  const changes = tasks.map(task => {
+    if (isMeantToRun(task)) return Date.parse(task.CreatedAt)
+    return Date.parse(task.UpdatedAt) + (task.Status.State === 'running' ? stopMs : 0)
+  })
+  if (times.nowMs < Math.max(times.deployedMs, ...changes) + WATCH_MS) return undefined
   return tasks.find(
     task =>
       isMeantToRun(task) &&
       task.DesiredState !== 'ready' &&
       task.Status.State === 'pending' &&
-      task.Status.Err !== undefined &&
-      times.nowMs - Math.max(Date.parse(task.UpdatedAt), times.deployedMs) >=
-        WATCH_MS + (isAnyStopping ? stopMs : 0),
+      task.Status.Err,
   )
 }

@@ -1,0 +1,33 @@
+import { expect, it } from 'vitest'
+import { readPlaybook } from '../../../../src/playbook/read.ts'
+import { readDeclaredStack } from '../../../../src/products/stacks/declared.ts'
+import { buildDeployOps } from '../../../../src/products/stacks/deployOps.ts'
+
+const PLAYBOOK = `runbook: 1
+name: a
+hosts: { m1: 192.0.2.1 }
+docker: { version: '20.10' }
+swarm: { managers: [m1] }
+stacks: { shop: { files: [compose.yml] } }
+`
+const renderCompose = (anchored: string, alias: string, block: string): string => `version: '3.8'
+x-base: &base { image: &app ${anchored} }
+services:
+  a: { <<: *base }
+  b: { image: *app, environment: { IMAGE: ${alias} } }
+  c:
+    image: ${block}
+    init: true
+`
+
+it('pins images through anchors and merge keys, and changes nothing else', () => {
+  const compose = renderCompose('app:1', '*app', '>-\n      app:1')
+  const { topology } = readPlaybook(PLAYBOOK, 'a.yml', () => Buffer.from(compose))
+  const spec = topology?.stacks?.[0]
+  if (!topology || !spec) throw new Error('the playbook is not valid')
+  const declared = readDeclaredStack(topology, spec)
+  const pins = declared.services.map(({ imageAt }) => ({ ...imageAt, image: 'app:1@d' }))
+  expect(buildDeployOps('a', spec, declared, { pins, isPruning: false, unused: [] })[0]).toMatchObject({
+    content: renderCompose('"app:1@d"', '"app:1"', '"app:1@d"'),
+  })
+})

@@ -1,0 +1,82 @@
+import { readFileSync } from 'node:fs'
+import { expect, it } from 'vitest'
+import { tasksFact } from '../../../../src/products/stacks/tasks.ts'
+
+interface Recorded {
+  services: {
+    ID: string
+    Spec: { Name: string; TaskTemplate: { ContainerSpec: object } }
+    UpdateStatus?: object
+  }[]
+  tasks: { ServiceID: string; DesiredState: string; Status: object }[]
+  times: string
+}
+
+/** In the recording, `crash` is new and has failed three times. `dns` failed in an earlier deployment, and was rolled back. */
+const RECORDING = readFileSync(
+  new URL('../../../support/fixtures/stacks/tasks.json', import.meta.url),
+  'utf8',
+)
+
+function judge(services: readonly string[], change: (recorded: Recorded) => unknown = () => undefined) {
+  const recorded = JSON.parse(RECORDING) as Recorded
+  change(recorded)
+  const stdout = `${JSON.stringify(recorded.services)}\n${JSON.stringify(recorded.tasks)}\n${recorded.times}\n`
+  return tasksFact.parse({ code: 0, stdout, stderr: '' }, { stack: 'odd', services })
+}
+
+const findDns = ({ services }: Recorded) => services.find(({ Spec }) => Spec.Name === 'odd_dns')
+const changeDnsTask = (recorded: Recorded, Status: object): unknown =>
+  Object.assign(
+    recorded.tasks.find(
+      task => task.ServiceID === findDns(recorded)?.ID && task.DesiredState === 'running',
+    ) ?? {},
+    { Status },
+  )
+
+it('a replicated service, a global one and a job that has ended are ready, whatever failed before', () => {
+  expect(judge(['dns', 'agent', 'job'])).toMatchObject({ ready: true, settled: true, failure: '' })
+})
+
+it('the tasks of the spec before do not count, though they still run', () => {
+  const answer = judge(['dns'], recorded =>
+    Object.assign(findDns(recorded)?.Spec.TaskTemplate.ContainerSpec ?? {}, { User: 'other' }),
+  )
+  expect(answer).toMatchObject({ ready: false, settled: false, services: { dns: { running: 0, wanted: 1 } } })
+})
+
+it('a service that keeps crashing fails, but not while another is starting', () => {
+  expect(judge(['crash', 'dns'])?.failure).toMatch(
+    /^\w+ service crash keeps failing: task: non-zero exit \(1\)$/,
+  )
+  expect(judge(['crash', 'dns'], recorded => changeDnsTask(recorded, { State: 'starting' }))).toMatchObject({
+    settled: false,
+    failure: '',
+  })
+})
+
+it('a task without a node fails', () => {
+  const answer = judge(['dns'], recorded =>
+    changeDnsTask(recorded, { State: 'pending', Err: 'no suitable node' }),
+  )
+  expect(answer?.failure).toContain('service dns cannot be placed: no suitable node')
+})
+
+it("the swarm's rollback is a failure, although the old tasks run", () => {
+  const answer = judge(['dns'], recorded =>
+    Object.assign(findDns(recorded) ?? {}, {
+      UpdateStatus: { State: 'rollback_completed', Message: 'done' },
+    }),
+  )
+  expect(answer).toMatchObject({ settled: true, failure: '- service dns is rolled back by the swarm: done' })
+})
+
+it('a manager without a leader tells nothing, and a worker has no stacks', () => {
+  const parse = (message: string) =>
+    tasksFact.parse(
+      { code: 0, stdout: `${JSON.stringify({ message })}\n`.repeat(2), stderr: '' },
+      { stack: 'odd' },
+    )
+  expect(parse('rpc error: The swarm does not have a leader.')).toBeUndefined()
+  expect(parse('This node is not a swarm manager. Worker nodes can not be used')).toBeNull()
+})
