@@ -19,6 +19,7 @@ const longLabFiles = {
   container: ['registryContainer'],
   migrate: ['migrateAnywhere'],
   swarm: ['swarm'],
+  stacks: ['stacks'],
   everyday: ['everyday'],
   library: ['library'],
   'own-steps': ['ownSteps'],
