@@ -1,5 +1,5 @@
 import { getSimulatedBalancer } from '../../../src/models/state/balancer.ts'
-import { findNodeOfHost, readEngineState } from '../../../src/models/state/docker.ts'
+import { findNodeOfHost, getSwarms, readEngineState } from '../../../src/models/state/docker.ts'
 import { simulateReplicaCrash, getBlobStoreId, getSimulatedDtr } from '../../../src/models/state/dtr.ts'
 import { FILLER } from '../../../src/models/state/registry.ts'
 import { getSimulatedStore, setSimulatedStore } from '../../../src/models/state/storage.ts'
@@ -92,6 +92,9 @@ export const siteDamage: { readonly [event: string]: (site: Site) => void } = {
   },
   'stop-engines'(site) {
     for (const host of Object.keys(site.simulation.hosts)) stopService(site, host, 'docker')
+  },
+  'remove-stack'({ simulation }) {
+    for (const swarm of Object.values(getSwarms(simulation))) delete swarm.stacks
   },
   'lose-all-hosts'(site) {
     for (const host of Object.keys(site.simulation.hosts)) replaceDisk(site, host)

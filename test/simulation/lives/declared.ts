@@ -101,6 +101,18 @@ const hasUsers: Check = ({ registry, members, env }) => {
 const hasLoadedRelease: Check = ({ stepHosts, vars }) =>
   stepHosts.every(({ isApp, read }) => !isApp || read('/etc/app/loaded') === `${vars?.release}\n`)
 
+/** The web server has the playbook's tag, and a secret with the present content, of which the simulation keeps a digest. */
+const hasShop: Check = ({ stacks, runningSwarm, env }) => {
+  const { services, objects } = runningSwarm?.stacks?.['shop'] ?? {}
+  const web = services?.['shop_web']?.spec.TaskTemplate.ContainerSpec
+  const secret = objects?.[`secret ${web?.Secrets?.[0]?.SecretName}`]
+  return (
+    !stacks?.shop ||
+    (web?.Image === `nginx:${stacks.shop.variables.TAG}` &&
+      secret?.content === sha256(JSON.stringify([env['SHOP_API_TOKEN']])))
+  )
+}
+
 const checks = {
   docker: hasEngines,
   'docker.install.packages': hasEngines,
@@ -118,6 +130,7 @@ const checks = {
     swarm?.autolock === undefined || swarm.autolock === (runningSwarm?.unlockKey !== undefined),
   'swarm.dataPathPort': ({ swarm, runningSwarm }) =>
     swarm?.dataPathPort === undefined || swarm.dataPathPort === (runningSwarm?.dataPathPort ?? 4789),
+  stacks: hasShop,
 
   'ucp.version': ({ ucp, runningUcp }) => ucp?.version === runningUcp?.version,
   'ucp.managers': ({ ucp, hasRole }) => (ucp?.managers ?? []).every(host => hasRole(host, 'manager')),
@@ -254,6 +267,10 @@ export function listLeftovers(site: Site): readonly string[] {
     'a removed manager still votes':
       nodes.filter(({ role }) => role === 'manager').length > listManagers(playbook).length,
     'a removed node is still in the swarm': nodes.length > listNodes(playbook).length,
+    'a removed stack still runs':
+      playbook.stacks !== undefined &&
+      !playbook.stacks.shop &&
+      findWorkingSwarm(site)?.stacks?.['shop'] !== undefined,
     'a removed replica is still in DTR': replicas.length > (dtr?.replicas.length ?? 0),
     'a removed member still runs the registry': hosts.some(
       host => !registry?.hosts.includes(host) && getFilesLoadedByRegistry(simulation, host),

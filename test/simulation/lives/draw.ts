@@ -1,5 +1,6 @@
 import { getOsState } from '../../../src/os/bareHost.ts'
 import { listOutages } from './damage.ts'
+import { stackSets } from './kinds.ts'
 import { listRuns, listUsedHosts, type Site } from './site.ts'
 import { mishapKinds } from './terminal.ts'
 
@@ -34,6 +35,9 @@ export function drawEvent(site: Site, random: () => number): string {
     [18, true, `set ${key} ${JSON.stringify(pick(values))}`],
     [2, kind.ownSteps, `own-steps ${pick([1, 2, 3])}`],
     [2, kind.rotated.length, `rotate ${pick(kind.rotated)}`],
+    [6, hasEngines, `set stacks ${JSON.stringify(hasEngines && pick(stackSets))}`],
+    [2, playbook.stacks?.shop, 'rotate SHOP_API_TOKEN'],
+    [2, playbook.stacks?.shop, 'remove-stack'],
     [12, true, `next-run ${pick(mishapKinds)} ${pickSmall(25)} ${pickSmall(12)}`],
     [2, true, `days-pass ${pick([1, 40, 400])}`],
     [4, true, `power-off ${host}`],

@@ -41,6 +41,18 @@ const listOwnSteps = (hosts: readonly string[], service: string): readonly objec
     { name: 'Restart', service: { name: service, state: 'restarted' }, onChange: ['Release'] },
   ].map(step => ({ ...step, hosts: [...hosts] }))
 
+/** Values of `stacks` for a cluster with a swarm. */
+export const stackSets: readonly object[] = [
+  ...['1.27', '1.28'].map(TAG => ({
+    shop: {
+      files: ['files/shop/compose.yml'],
+      variables: { TAG },
+      secrets: { api_token: 'env:SHOP_API_TOKEN' },
+    },
+  })),
+  {},
+]
+
 const backup = { to: { directory: 'backups' }, keep: 2 }
 const backupEdits: Edits = { 'backup.maxAgeHours': [12, 720], 'backup.keep': [1, 3] }
 const managerSets = listsOf('m1 m2 m3', 'm1 m2 m3 m4 m5', 'm1 m2 m4', 'm2 m3 m4', 'm3 m4 m5', 'm1')

@@ -56,6 +56,7 @@ export interface Playbook {
   }
   readonly storage?: { readonly url: string; readonly options?: string }
   readonly backup?: { readonly keep: number; readonly maxAgeHours?: number }
+  readonly stacks?: { readonly shop?: { readonly variables: { readonly TAG: string } } }
   readonly steps?: readonly object[]
   readonly vars?: {
     readonly release: number
@@ -127,7 +128,7 @@ export function createSite(kind: Kind): Site {
     ([name, { address }]) => [name, createBareHost(name, address)] as const,
   )
   const names =
-    'UCP_ADMIN_PASSWORD REGISTRY_SECRET ALICE_PASSWORD BOB_PASSWORD CI_PASSWORD APP_PASSWORD SWARM_KEY'
+    'UCP_ADMIN_PASSWORD REGISTRY_SECRET ALICE_PASSWORD BOB_PASSWORD CI_PASSWORD APP_PASSWORD SWARM_KEY SHOP_API_TOKEN'
   const env = Object.fromEntries(names.split(' ').map((name, i) => [name, `Pa55-phrase-${i}-x`]))
   return {
     kind,
