@@ -1,4 +1,3 @@
-import { getOrCompute } from './cached.ts'
 import type { Check, Command, FactRef, HostName, Json } from './step.ts'
 import { canonicalJson } from './canonical.ts'
 import type { ShellCheck } from './shellCheck.ts'
@@ -105,14 +104,16 @@ export function lookUpAnswer<Answer extends Json>(
 }
 
 /** Returns the key of a query: `fact@host`, followed by the canonical JSON of its arguments, if any. */
-export function factKey(query: FactRef): string {
-  return `${query.fact}@${query.host}${query.args === undefined ? '' : ` ${canonicalArgs(query.args)}`}`
+export function factKey({ fact, host, args }: FactRef): string {
+  if (typeof args !== 'object' || args === null)
+    return `${fact}@${host}${args === undefined ? '' : ` ${canonicalJson(args)}`}`
+  const last = lastKeyByArgs.get(args)
+  if (last?.fact === fact && last.host === host) return last.key
+  const json = last?.json ?? canonicalJson(args)
+  const key = `${fact}@${host} ${json}`
+  lastKeyByArgs.set(args, { fact, host, json, key })
+  return key
 }
 
-/** Caches the JSON text of a query's arguments, which is needed very often and never changes. */
-const argsKeyCache = new WeakMap<object, string>()
-
-function canonicalArgs(args: Json): string {
-  if (typeof args !== 'object' || args === null) return canonicalJson(args)
-  return getOrCompute(argsKeyCache, args, () => canonicalJson(args))
-}
+/** Caches keys, which are needed very often: a map finds the same string faster than an equal one. */
+const lastKeyByArgs = new WeakMap<object, Pick<FactRef, 'fact' | 'host'> & { json: string; key: string }>()

@@ -51,6 +51,7 @@ export function findQuorumBreakingSteps(
   plan: Plan,
   facts: Facts,
 ): readonly { readonly step: StepId; readonly groups: readonly BrokenQuorum[] }[] {
+  if (plan.quorums.length === 0) return []
   const forecastByStep = new Map(forecastPlan(plan, facts).map(forecast => [forecast.step, forecast.will]))
   const expectedFacts = new Map(facts)
   return plan.steps.flatMap(step => {

@@ -124,6 +124,7 @@ function isBackupBlockedByDeadManager(topology: Topology, facts: Facts): boolean
 }
 
 export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts): readonly Finding[] {
+  if (plan.steps.every(step => step.risk !== 'irreversible')) return []
   const stepsToRun = forecastPlan(plan, facts).filter(forecast => forecast.will !== 'hold')
   const deadIds = listDeadMemberIds(topology, facts)
   const steps = plan.steps.filter(

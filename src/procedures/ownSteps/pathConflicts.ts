@@ -84,7 +84,7 @@ function findAttributeConflicts(goals: readonly PathGoal[]): readonly Finding[] 
       const { entry, host, path, is: expected } = pathGoal
       const value = getProperty(expected, attribute)
       if (value === undefined) continue
-      const key = JSON.stringify([host, path, attribute])
+      const key = `${host} ${attribute} ${path}`
       const before = first.get(key)
       const other = getProperty(before?.is, attribute)
       if (before === undefined) first.set(key, pathGoal)

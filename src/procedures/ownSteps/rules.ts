@@ -2,6 +2,7 @@ import { type Finding, createFinding, means } from '../../findings/finding.ts'
 import type { Code } from '../../findings/registry.ts'
 import { serviceFact } from '../../os/facts.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
+import { getOrCompute } from '../../plan/cached.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import { isPlaceholderCommand } from '../../plan/placeholder.ts'
 import type { Check } from '../../plan/step.ts'
@@ -86,9 +87,11 @@ export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
     ...findHostIndependentVariableErrors(topology).filter(
       finding => !expansion.findings.some(other => findingKey(other) === findingKey(finding)),
     ),
-    ...findConflictingSteps(expansion),
+    ...getOrCompute(conflictCache, expansion, () => findConflictingSteps(expansion)),
   ]
 }
+
+const conflictCache = new WeakMap<Expansion, readonly Finding[]>()
 
 /** Reports steps that undo each other on every apply. Conditional steps may apply to different hosts, and a cleanup is meant to undo. */
 function findConflictingSteps({ selectedEntries: expanded, undecided }: Expansion): readonly Finding[] {

@@ -58,12 +58,16 @@ export async function loadValidPlaybook(
   // Show file names relative to the playbook's path as the user typed it.
   const displayName = (name: string): string =>
     name === loaded.file ? file : join(dirname(file), relative(dirname(path), resolve(io.cwd, name)))
-  const baseTopology = loaded.topology && {
-    ...loaded.topology,
-    ...(loaded.topology.backup && { playbook: { file: basename(path), sha256: hashPlaybookFile(path) } }),
+  const additions = {
+    ...(loaded.topology?.backup && { playbook: { file: basename(path), sha256: hashPlaybookFile(path) } }),
     ...(getSandbox() !== undefined && { isInSandbox: true as const }),
+    ...(prune && { prune: true as const }),
   }
-  const topology = baseTopology && prune ? { ...baseTopology, prune: true as const } : baseTopology
+  // Keep the validated object if possible, because its expanded steps are cached by identity.
+  const topology =
+    loaded.topology && Object.keys(additions).length > 0
+      ? { ...loaded.topology, ...additions }
+      : loaded.topology
   if (hasErrors(diagnostics) || topology === undefined || digest === undefined) {
     const named = diagnostics.map(diagnostic => ({ ...diagnostic, file: displayName(diagnostic.file) }))
     io.err(`${renderDiagnostics(named, io.coloured.err)}\n`)
