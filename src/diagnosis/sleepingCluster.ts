@@ -65,6 +65,13 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
       readable && !manager && spec.workers.includes(host) && !swarmHostnames.includes(host),
   )
   if (swarmHostnames.length > 0 && strayWorkers.length > 0) return strayWorkers
+  // Likewise for a replica that DTR has removed: its join would find the old containers in its way.
+  const strayReplicaHosts = stoppedHosts.filter(
+    engine =>
+      topology.dtr?.replicas.some(({ host }) => host === engine.host) &&
+      findReplicasOnStoppedHost(engine).some(({ id }) => isRemovedFromDtr(topology, facts, id)),
+  )
+  if (strayReplicaHosts.length > 0) return strayReplicaHosts
   const stoppedSwarmHosts = stoppedHosts.filter(({ host }) => swarmHostnames.includes(host))
   // Only a running engine shows whether a replica without containers has left its data in volumes.
   const mayHoldVolumes = (host: HostName): boolean =>
@@ -100,14 +107,21 @@ function findReplicasOnStoppedHost({ host, containers }: SleepingHost): readonly
   })
 }
 
-/** Lists the replicas that could work if started: they have all containers, and their hosts are in a swarm with a leader. */
+function isRemovedFromDtr(topology: Topology, facts: Facts, replicaId: string): boolean {
+  const dtrTopology = asDtrTopology(topology)
+  const membership = dtrTopology && readDtrMembership(dtrTopology, facts)
+  return membership?.database === 'listed' && !membership.members.some(({ id }) => id === replicaId)
+}
+
+/** Lists the replicas that could work if started: they are whole, were not removed, and their hosts are in a swarm with a leader. */
 export function listUsableReplicas(context: RecoveryContext): readonly FoundReplica[] {
   const { facts, lost } = context
   const topology = withoutLostHosts(context.topology, lost)
   if (!topology.ucp || !canElectLeader(context)) return []
   const nodes = listSwarmNodes(topology.ucp, facts).map(({ hostname }) => hostname)
   return findInstalledReplicas(topology, facts).filter(
-    ({ complete, host }) => complete && (nodes.length === 0 || nodes.includes(host)),
+    ({ id, complete, host }) =>
+      complete && (nodes.length === 0 || nodes.includes(host)) && !isRemovedFromDtr(topology, facts, id),
   )
 }
 

@@ -19,7 +19,7 @@ export function checkStoppedEngines(topology: Topology, facts: Facts): readonly 
     ...listNodeDifferences(topology, facts, stoppedHosts),
     ...listReplicaDifferences(topology, facts),
   ]
-  const stoppedMessage = `Docker Engine is off on ${stoppedHosts.map(({ host }) => host).join(', ')}, so the cluster cannot list its members`
+  const stoppedMessage = `Docker Engine is off on ${stoppedHosts.map(({ host }) => host).join(', ')}, so not all members can be listed`
   const help =
     '`runbook apply FILE` first starts the stopped services, then plans again; `runbook recover power-cut FILE` only starts them'
   if (playbookMismatch === undefined)

@@ -77,7 +77,7 @@ export async function startClusterThenRun(
   const { starter } = chosen
   if (!starter) return code
   io.err(
-    `the cluster ${topology.name} is stopped. This plan only starts it; a second plan will then make the remaining changes.\n`,
+    `the cluster ${topology.name} is stopped, or a part of it. This plan only starts that; a second plan will then make the remaining changes.\n`,
   )
   const hasStartedMeanwhile = ({ facts }: Survey): boolean =>
     starter.applies({ topology, facts, lost }).length > 0

@@ -489,3 +489,6 @@ a worker that was removed while its engine was off is started before its join is
 a run that would wait at the balancer for a stopped replica gets a new plan:
   - 'dtr-ha: drain-by-hand d1; next-run killed 1 0; apply; stop-replica d2'
   - resume --replan 0 dtr.start@d2; never resume 15
+a replica that was removed while its engine was off is started before its join is planned:
+  - 'dtr-ha: apply; backup create; next-run ctrl-c 7 0; drill dtr-majority-loss'
+  - recover site-rejoin 0 dtr.join@d2; never apply 15
