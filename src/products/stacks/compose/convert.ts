@@ -31,7 +31,10 @@ export interface Declared {
 }
 export const SECTIONS = ['networks', 'volumes', 'secrets', 'configs'] as const
 export type Section = (typeof SECTIONS)[number]
-export type Scope = Record<Section, { readonly [key: string]: Declared | null }> & { readonly stack: string }
+export type Scope = Record<Section, { readonly [key: string]: Declared | null }> & {
+  readonly stack: string
+  readonly client: number
+}
 
 /** Finds what a service refers to, and gives it its name in the swarm. */
 export function findDeclared(scope: Scope, section: Section, key = ''): Declared & { readonly name: string } {
@@ -75,7 +78,7 @@ export function convertService(name: string, service: Service, scope: Scope): Se
     Mode: within(['deploy'], () => convertMode(deploy)),
     UpdateConfig: within(['deploy', 'update_config'], () => convertUpdate(deploy.update_config)),
     RollbackConfig: within(['deploy', 'rollback_config'], () => convertUpdate(deploy.rollback_config)),
-    EndpointSpec: convertEndpoint(service),
+    EndpointSpec: convertEndpoint(service, scope.client),
   })
 }
 
@@ -300,11 +303,11 @@ function convertUpdate(update: ComposeUpdate | undefined) {
   }
 }
 
-function convertEndpoint({ ports, deploy }: Service) {
+function convertEndpoint({ ports, deploy }: Service, client: number) {
   const Mode = within(['deploy'], () =>
     choose('invalid resolution mode', deploy.endpoint_mode?.toLowerCase(), ['vip', 'dnsrr'], 'endpoint_mode'),
   )
-  const Ports = ports.map(({ protocol = '', target, published = 0, mode }) => ({
+  const Ports = ports.map(({ protocol = '', target = 0, published = 0, mode }) => ({
     Protocol: /^(udp|sctp)$/i.test(protocol) ? protocol.toLowerCase() : 'tcp',
     TargetPort: target,
     PublishedPort: published,
@@ -318,5 +321,11 @@ function convertEndpoint({ ports, deploy }: Service) {
     published,
     port => `duplicate published ports provided: ${port.PublishedPort}/${port.Protocol}`,
   )
+  // Before 29.3, ports with the same published number keep the order of the file.
+  if (client >= 29.03)
+    Ports.sort(
+      (a, b) =>
+        a.TargetPort - b.TargetPort || compareValues(a.Protocol + a.PublishMode, b.Protocol + b.PublishMode),
+    )
   return { Mode, Ports: Ports.sort((a, b) => a.PublishedPort - b.PublishedPort) }
 }

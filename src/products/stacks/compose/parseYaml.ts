@@ -16,13 +16,14 @@ interface KeyPlace {
 }
 
 /** Limits against aliases that multiply or contain themselves. */
-const MAX_VALUES = 200_000
+const MAX_VALUES = 50_000
 const MAX_DEPTH = 100
 
 export function parseComposeYaml(text: string, client: number): ParsedYaml {
   const lineCounter = new LineCounter()
   const options = { schema: 'failsafe', uniqueKeys: false, prettyErrors: false, lineCounter } as const
-  const document = parseDocument(text, { ...options, logLevel: 'error' })
+  const skipped = text.startsWith('\uFEFF') ? 1 : 0
+  const document = parseDocument(text.slice(skipped), { ...options, logLevel: 'error' })
   const lineOf = (node: unknown): number => lineCounter.linePos(getRange(node)[0] ?? 0).line
   const error = document.errors.find(({ code }) => code !== 'MULTIPLE_DOCS')
   if (error !== undefined) refuse(`yaml: ${error.message}`, lineCounter.linePos(error.pos[0]).line)
@@ -47,7 +48,11 @@ export function parseComposeYaml(text: string, client: number): ParsedYaml {
     }
     const convertChild = (child: unknown, key: string | number, place = child): unknown => {
       const [start = 0, end = 0] = getRange(isAlias(child) ? targets.get(child) : child)
-      places.set([...path, key].join('\n'), { line: lineOf(place), start, end })
+      places.set([...path, key].join('\n'), {
+        line: lineOf(place),
+        start: start + skipped,
+        end: end + skipped,
+      })
       return convert(child, [...path, key], depth + 1)
     }
     if (isSeq(node)) return node.items.map((item, index) => convertChild(item, index))

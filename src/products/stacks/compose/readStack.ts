@@ -66,7 +66,7 @@ export interface Stack {
 }
 
 type Reading = { readonly stack: Stack } | { readonly problems: readonly ComposeProblem[] }
-type ComposeFile = Partial<Omit<Scope, 'stack'>> & {
+type ComposeFile = Partial<Pick<Scope, Section>> & {
   readonly services?: { readonly [name: string]: WrittenService }
 }
 
@@ -74,6 +74,22 @@ const IGNORED = new Set(
   `build cgroupns_mode cgroup_parent container_name depends_on devices domainname expose external_links ipc links
    mac_address network_mode pid privileged security_opt shm_size tmpfs userns_mode`.split(/\s+/),
 )
+/** Keys that only later clients pass on, with the first version that does. */
+const IGNORED_BEFORE: { readonly [key: string]: number } = {
+  sysctls: 19,
+  cap_add: 20,
+  cap_drop: 20,
+  ulimits: 20,
+}
+/** The first client that reads each format 3.x. */
+const NEWEST_FORMATS = [
+  [27, 13],
+  [25, 12],
+  [24, 11],
+  [23, 10],
+  [20, 9],
+  [19, 8],
+] as const
 const FORBIDDEN: { readonly [key: string]: string } = {
   extends: 'Support for `extends` is not implemented yet',
   volume_driver: 'Set the driver in the top-level `volumes`',
@@ -87,18 +103,20 @@ const FORBIDDEN: { readonly [key: string]: string } = {
 }
 
 export function readStack(source: StackSource): Reading {
-  if (source.client !== undefined) return readAsClient(source, Number.parseInt(source.client))
+  const [major, minor = 0] = source.client?.match(/\d+/g)?.map(Number) ?? []
+  if (major !== undefined) return readAsClient(source, major + minor / 100)
   const newer = readAsClient(source, 28)
   const older = 'stack' in newer ? newer : readAsClient(source, 27)
   return 'stack' in older ? older : newer
 }
 
-/** @param client the major version of Docker's client */
+/** @param client the version of Docker's client as a number: 20.1 for 20.10, and 29.03 for 29.3 */
 function readAsClient(source: StackSource, client: number): Reading {
   const parsed: (ParsedYaml & { readonly path: string })[] = []
   const [services, unset] = [new Map<string, Service>(), new Set<string>()]
-  const scope: Scope = { stack: source.name, networks: {}, volumes: {}, secrets: {}, configs: {} }
+  const scope: Scope = { stack: source.name, client, networks: {}, volumes: {}, secrets: {}, configs: {} }
   const ignored: ComposeProblem[] = []
+  const isIgnored = (key: string): boolean => IGNORED.has(key) || client < (getOwn(IGNORED_BEFORE, key) ?? 0)
   const lookup = (name: string, hasDefault: boolean): string | undefined => {
     if (!hasDefault && !Object.hasOwn(source.variables, name)) unset.add(name)
     return getOwn(source.variables, name)
@@ -128,16 +146,17 @@ function readAsClient(source: StackSource, client: number): Reading {
       const refusals = checkSchema(file, minor)
       if (refusals.length > 0) return { problems: refusals.map(toProblem) }
       for (const [name, written] of Object.entries(file.services ?? {})) {
-        const service = within(['services', name], () => expandService(written, source))
+        const used = Object.fromEntries(Object.entries(written).filter(([key]) => !isIgnored(key)))
+        const service = within(['services', name], () => expandService(used, source))
         const earlier = services.get(name)
-        services.set(name, earlier === undefined ? service : mergeServices(earlier, service))
+        services.set(name, earlier === undefined ? service : mergeServices(earlier, service, client))
       }
       for (const section of SECTIONS) {
         for (const [key, declared] of Object.entries(file[section] ?? {}))
           within([section, key], () => checkDeclared(section, key, declared ?? {}))
         scope[section] = { ...scope[section], ...file[section] }
       }
-      for (const [name, key] of keys.filter(([, key]) => IGNORED.has(key)))
+      for (const [name, key] of keys.filter(([, key]) => isIgnored(key)))
         ignored.push(
           toProblem(new Refusal(`a swarm ignores ${key} of service ${name}`, ['services', name, key])),
         )
@@ -212,7 +231,7 @@ function checkVersion(
   client: number,
   keys: ReturnType<typeof listServiceKeys>,
 ): number {
-  const newest = client >= 27 ? 13 : client >= 25 ? 12 : client >= 23 ? client - 13 : client === 20 ? 9 : 8
+  const newest = NEWEST_FORMATS.find(([since]) => client >= since)?.[1] ?? 7
   const [version = '', expected = ''] = [written, first].map(one => {
     if (one === undefined) return client >= 23 ? `3.${newest}` : '1.0'
     const text = typeof one === 'string' ? one : JSON.stringify(one)

@@ -166,38 +166,48 @@ function resolveSource(volume: ComposeVolume, { variables, directory }: Surround
 export const compareValues = <Value>(a: Value, b: Value): number => (a < b ? -1 : a > b ? 1 : 0)
 
 /** Merges a later file's service into an earlier one's. Ports, volumes, secrets and configs are sorted even if only one has any. */
-export function mergeServices(base: Service, later: Service): Service {
-  const mergeBy = <Item>(items: readonly Item[], keyOf: (item: Item) => unknown): Item[] =>
-    [...new Map(items.map(item => [keyOf(item), item])).values()].sort((a, b) =>
-      compareValues(keyOf(a), keyOf(b)),
-    )
-  const merged = mergeValues(base, later, '') as Service
-  const [driver, laterDriver] = [base.logging?.driver, later.logging?.driver]
+export function mergeServices(base: Service, later: Service, client: number): Service {
+  const merged = mergeValues(base, later, client >= 23 ? ZERO_OVERRIDES : []) as Service
   const mergeList = <Key extends 'ports' | 'volumes' | 'secrets' | 'configs'>(
     key: Key,
     keyOf: (item: Service[Key][number]) => unknown,
-  ) => (base[key].length === 0 ? later[key] : mergeBy<Service[Key][number]>(merged[key], keyOf))
+  ): Service[Key][number][] => {
+    if (base[key].length === 0) return later[key]
+    const byKey = new Map(merged[key].map(item => [keyOf(item), item]))
+    return [...byKey.values()].sort((a, b) => compareValues(keyOf(a), keyOf(b)))
+  }
+  const [driver, laterDriver] = [base.logging?.driver, later.logging?.driver]
   return {
     ...merged,
-    command: later.command.length > 0 ? later.command : base.command,
-    entrypoint: later.entrypoint.length > 0 ? later.entrypoint : base.entrypoint,
-    environment: { ...base.environment, ...later.environment },
     labels: { ...base.labels, ...later.labels },
+    deploy: { ...merged.deploy, labels: { ...base.deploy.labels, ...later.deploy.labels } },
     logging: driver && laterDriver && driver !== laterDriver ? later.logging : merged.logging,
-    networks: mapValues(merged.networks, (one, name) => one && { ...one, ...later.networks[name] }),
     ports: mergeList('ports', port => port.published ?? 0),
-    volumes: mergeList('volumes', volume => volume.target),
     secrets: mergeList('secrets', secret => secret.source),
     configs: mergeList('configs', config => config.source),
+    // Older clients join the following lists like any other, even the words of two commands.
+    ...(client >= 20 && {
+      networks: mapValues(merged.networks, (one, name) => {
+        const other = later.networks[name]
+        return other ? { ...one, aliases: other.aliases ?? [] } : one
+      }),
+    }),
+    ...(client >= 23 && {
+      command: later.command.length > 0 ? later.command : base.command,
+      entrypoint: later.entrypoint.length > 0 ? later.entrypoint : base.entrypoint,
+      volumes: mergeList('volumes', volume => volume.target),
+    }),
   }
 }
 
 /** Keys at which a later file's 0 counts. Elsewhere 0, false and an empty text leave the earlier value. */
-const ZERO_OVERRIDES = new Set(['replicas', 'parallelism', 'max_attempts', 'retries'])
+const ZERO_OVERRIDES = ['replicas', 'parallelism', 'max_attempts', 'retries']
 
-function mergeValues(base: unknown, later: unknown, key: string): unknown {
+function mergeValues(base: unknown, later: unknown, zeroOverrides: readonly string[]): unknown {
   if (isList(base) && isList(later)) return [...base, ...later]
-  if (isMapping(base) && isMapping(later))
-    return { ...base, ...mapValues(later, (value, name) => mergeValues(getOwn(base, name), value, name)) }
-  return later || base === undefined || ZERO_OVERRIDES.has(key) ? later : base
+  if (!isMapping(base) || !isMapping(later))
+    return later || base === undefined || base === null ? later : base
+  const mergeMember = (value: unknown, key: string): unknown =>
+    zeroOverrides.includes(key) ? value : mergeValues(getOwn(base, key), value, zeroOverrides)
+  return { ...base, ...mapValues(later, mergeMember) }
 }
