@@ -20,6 +20,7 @@ const longLabFiles = {
   migrate: ['migrateAnywhere'],
   swarm: ['swarm'],
   stacks: ['stacks'],
+  compose: ['composeEdits'],
   everyday: ['everyday'],
   library: ['library'],
   'own-steps': ['ownSteps'],
