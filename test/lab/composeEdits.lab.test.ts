@@ -131,9 +131,10 @@ describe.skipIf(reason !== undefined)(`edits of a Compose file on a real swarm, 
 
   test('Docker refuses broken files for the reasons that are given', async () => {
     const otherwise: string[] = []
-    for (const { text, reason } of refusedFiles) {
+    for (const { text, reason, olderReason = reason } of refusedFiles) {
       const { err } = await host.exec('docker stack deploy -c - refused', { input: text })
-      if (!err.includes(reason)) otherwise.push(`expected ${reason}, got ${err}`)
+      if (!err.includes(reason) && !err.includes(olderReason))
+        otherwise.push(`expected ${reason}, got ${err}`)
     }
     expect(otherwise).toEqual([])
   })

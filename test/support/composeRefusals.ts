@@ -3,9 +3,12 @@ export interface RefusedFile {
   readonly text: string
   readonly line: number
   readonly reason: string
+  /** The words of older clients, which leave the check to the engine. */
+  readonly olderReason?: string
 }
 
 const head = "version: '3.8'\nservices:\n  web:\n    image: 127.0.0.1:5001/tiny:1\n"
+const olderReason = 'is not a valid repository/tag'
 const withKey = (key: string, reason: string, line = 5): RefusedFile => ({
   text: `${head}    ${key}\n`,
   line,
@@ -24,8 +27,8 @@ export const refusedFiles: readonly RefusedFile[] = [
     line: 5,
     reason: 'Additional property init is not allowed',
   },
-  { text: head.replace('tiny', 'Tiny'), line: 4, reason: 'must be lowercase' },
-  { text: head.replace(':1\n', ':${TAG}\n'), line: 4, reason: 'invalid reference format' },
+  { text: head.replace('tiny', 'Tiny'), line: 4, reason: 'must be lowercase', olderReason },
+  { text: head.replace(':1\n', ':${TAG}\n'), line: 4, reason: 'invalid reference format', olderReason },
   { text: head.replace('web', 'web.1'), line: 3, reason: 'name must be valid as a DNS name component' },
   withKey('<<: *base', "unknown anchor 'base' referenced"),
   withKey('enviroment: [A=1]', 'Additional property enviroment is not allowed'),

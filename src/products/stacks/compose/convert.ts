@@ -91,7 +91,9 @@ function convertContainer(service: Service, scope: Scope) {
   refuseRepeated(['volumes'], Mounts, ({ Target = '' }) => `duplicate mount point: ${Target}`)
   const runtimeConfig = credentials?.config && findDeclared(scope, 'configs', credentials.config).name
   return {
-    Image: within(['image'], () => normalizeImage(service.image || refuse('no image specified'))),
+    Image: within(['image'], () =>
+      normalizeImage(service.image || refuse('image reference must be provided: no image specified')),
+    ),
     Labels: { ...service.labels, [STACK_LABEL]: scope.stack },
     Command: service.entrypoint,
     Args: service.command,

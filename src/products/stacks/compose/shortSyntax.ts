@@ -112,7 +112,8 @@ const IMAGE = new RegExp(
 /** Writes an image's name as Docker's client sends it: without `docker.io/library/`, and with `latest` if it has no tag or digest. */
 export function normalizeImage(image: string): string {
   const reason = IMAGE.test(image.toLowerCase()) ? ': repository name must be lowercase' : ''
-  const [, name = '', tag, digest] = IMAGE.exec(image) ?? refuse(`invalid reference format${reason}`)
+  const [, name = '', tag, digest] =
+    IMAGE.exec(image) ?? refuse(`"${image}" is not a valid repository/tag: invalid reference format${reason}`)
   const short = name.replace(/^(?:index\.)?docker\.io\//, '').replace(/^library\/(?=[^/]+$)/, '')
   return `${short}${tag ?? (digest === undefined ? ':latest' : '')}${digest ?? ''}`
 }
