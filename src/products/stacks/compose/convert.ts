@@ -89,6 +89,7 @@ function convertContainer(service: Service, scope: Scope) {
     within(['volumes', index], () => convertMount(one, scope)),
   )
   refuseRepeated(['volumes'], Mounts, ({ Target = '' }) => `duplicate mount point: ${Target}`)
+  const hasDns = [dns, dns_search].some(list => list && (list.length > 0 || scope.client < 29))
   const runtimeConfig = credentials?.config && findDeclared(scope, 'configs', credentials.config).name
   return {
     Image: within(['image'], () =>
@@ -117,7 +118,7 @@ function convertContainer(service: Service, scope: Scope) {
     StopGracePeriod: toNanoseconds(service.stop_grace_period),
     Healthcheck: convertHealthcheck(service.healthcheck),
     Hosts: service.extra_hosts,
-    DNSConfig: dns.length + dns_search.length > 0 ? { Nameservers: dns, Search: dns_search } : undefined,
+    DNSConfig: hasDns ? { Nameservers: dns, Search: dns_search } : undefined,
     Secrets: convertFiles('secrets', service, scope).map(({ name, File }) => ({ SecretName: name, File })),
     Configs: [
       ...convertFiles('configs', service, scope).map(({ name, File }) => ({ ConfigName: name, File })),

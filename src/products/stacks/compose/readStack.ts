@@ -247,7 +247,8 @@ function checkVersion(
         key,
       ])
   const minor = Number(/^3\.([1-9]?\d)$/.exec(version)?.[1])
-  return minor <= newest ? minor : refuse(`unsupported Compose file version: ${version}`, ['version'])
+  const hint = written === undefined ? ` (Docker before 23 needs a line such as version: '3.${newest}')` : ''
+  return minor <= newest ? minor : refuse(`unsupported Compose file version: ${version}${hint}`, ['version'])
 }
 
 function checkDeclared(section: Section, key: string, declared: Declared): void {

@@ -92,8 +92,8 @@ export function expandService(written: WrittenService, around: Surroundings) {
     ...written,
     command: toCommand('command'),
     entrypoint: toCommand('entrypoint'),
-    dns: [written.dns ?? []].flat(),
-    dns_search: [written.dns_search ?? []].flat(),
+    dns: toList(written.dns),
+    dns_search: toList(written.dns_search),
     environment: readEnvironment(written, around),
     extra_hosts: listHosts(written.extra_hosts ?? []),
     labels: toTexts(written.labels),
@@ -117,6 +117,7 @@ export function expandService(written: WrittenService, around: Surroundings) {
   }
 }
 
+const toList = (words: Words | undefined) => (typeof words === 'string' ? [words] : words)
 const isList = (value: unknown): value is readonly string[] => Array.isArray(value)
 
 function listPairs(pairs: Pairs = []): (readonly [string, string | null])[] {
@@ -204,7 +205,7 @@ export function mergeServices(base: Service, later: Service, client: number): Se
 const ZERO_OVERRIDES = ['replicas', 'parallelism', 'max_attempts', 'retries']
 
 function mergeValues(base: unknown, later: unknown, zeroOverrides: readonly string[]): unknown {
-  if (isList(base) && isList(later)) return [...base, ...later]
+  if (isList(later)) return later.length === 0 ? base : [...(isList(base) ? base : []), ...later]
   if (!isMapping(base) || !isMapping(later))
     return later || base === undefined || base === null ? later : base
   const mergeMember = (value: unknown, key: string): unknown =>

@@ -100,6 +100,14 @@ describe("the version of Docker's client", () => {
     })
   })
 
+  it('decides whether an empty list of name servers is stored', () => {
+    expect(readValid([web('dns: []')], { client: '20.10' }).container?.['DNSConfig']).toEqual({})
+    expect(readValid([web('dns: []')], { client: '29.4' }).container).not.toHaveProperty('DNSConfig')
+    expect(readValid([web(''), web('dns: []')], { client: '20.10' }).container).not.toHaveProperty(
+      'DNSConfig',
+    )
+  })
+
   it('decides whether capabilities are passed on', () => {
     const { container, ignored } = readValid([web('cap_add: [NET_ADMIN]')], { client: '19.03' })
     expect(container).not.toHaveProperty('CapabilityAdd')
