@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { compareServices } from '../../src/products/stacks/compose/compareServices.ts'
 import { readStack } from '../../src/products/stacks/compose/readStack.ts'
 import { normalizeSpec } from '../../src/products/stacks/compose/spec.ts'
@@ -7,8 +8,9 @@ import { random } from '../simulation/faults/random.ts'
 import { refusedFiles } from '../support/composeRefusals.ts'
 import { createEditedStack, images, otherFiles, variables } from './compose/edits.ts'
 import { askEngine, judge, type Observed, observeSettled, prepareHost } from './compose/judge.ts'
-import { labDown, type LabHost, labUp } from './harness.ts'
+import { type Lab, labDown, type LabHost, labUp } from './harness.ts'
 import { whyNoLab } from './machine.ts'
+import { placeExample } from './shipped.ts'
 
 const reason = await whyNoLab()
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
@@ -17,6 +19,7 @@ const seed = Number(process.env['SEED'] ?? Date.now() % 100_000)
 const editCount = Number(process.env['EDITS'] ?? 200)
 /** The path of another `docker`, which then deploys to Debian 13's engine. */
 const otherClient = process.env['RUNBOOK_LAB_DOCKER']
+const runbookEditCount = Number(process.env['RUNBOOK_EDITS'] ?? 40)
 const SERVICES = 10
 const directory = '/srv/stack'
 
@@ -35,14 +38,14 @@ const byHand = [
 
 describe.skipIf(reason !== undefined)(`edits of a Compose file on a real swarm, SEED=${seed}`, () => {
   const stack = createEditedStack(SERVICES, random(seed))
+  let lab: Lab
   let host: LabHost
   let client: string
   let before: Map<string, Observed>
   beforeAll(async () => {
     await labDown()
-    host = (await labUp({ hosts: [otherClient === undefined ? 'm1' : 'm1@trixie'], images: false })).host(
-      'm1',
-    )
+    lab = await labUp({ hosts: [otherClient === undefined ? 'm1' : 'm1@trixie'], images: false })
+    host = lab.host('m1')
     await prepareHost(host, otherClient)
     await host.must(`docker swarm init --advertise-addr ${host.address} --task-history-limit 1`)
     await host.must(`docker node update --label-add zone=a m1 && mkdir ${directory}`)
@@ -128,6 +131,44 @@ describe.skipIf(reason !== undefined)(`edits of a Compose file on a real swarm, 
     before = await observeSettled(host)
     expect(await listWrongForecasts(new Map(byHand.map((flags, n) => [`s${n}`, flags])))).toEqual([])
   })
+
+  test(
+    `so they are in ${runbookEditCount} edits through plan and apply`,
+    { timeout: 3_600_000 },
+    async () => {
+      const site = await placeExample(lab, 'stack.yml', { without: ['w1'] })
+      onTestFinished(() => site.discard())
+      const write = (path: string, text: string) =>
+        writeFileSync(join(site.directory, path), text, { mode: 0o600 })
+      const writeFiles = () => stack.listFiles().map(({ path, text }) => write(`edited-${path}`, text))
+      for (const [path, text] of Object.entries(otherFiles)) write(path, text)
+      site.remove('swarm.workers')
+      site.set('docker', { version: /^\d+\.\d+/.exec(client)?.[0] })
+      site.set('stacks', { edits: { files: ['edited-stack.yml', 'edited-override.yml'], variables } })
+      writeFiles()
+      await site.done('apply', site.file, '--yes')
+      before = await observeSettled(host)
+
+      const wrong: string[] = []
+      for (let done = 0; done < runbookEditCount; done += SERVICES) {
+        const edits = stack.edit()
+        writeFiles()
+        const plan = await site.done('plan', site.file)
+        await site.done('apply', site.file, '--yes')
+        const after = await observeSettled(host)
+        for (const [name, edit] of edits) {
+          const told = new RegExp(`^ +${name}: (.*)`, 'm').exec(plan)?.[1]
+          const [old, now] = [before, after].map(all => all.get(`edits_${name}`)) as [Observed, Observed]
+          const { changes, restarts } = judge(old, now)
+          const isRight = changes === (told !== undefined) && restarts === /^tasks restart/.test(told ?? '')
+          if (!isRight) wrong.push(JSON.stringify({ edit, told, changes, restarts }))
+        }
+        before = after
+      }
+      expect(wrong).toEqual([])
+      expect(await site.done('plan', site.file)).toContain('no changes')
+    },
+  )
 
   test('Docker refuses broken files for the reasons that are given', async () => {
     const otherwise: string[] = []
