@@ -1,10 +1,9 @@
-import { Quit } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { localUserName } from '../hosts/login/localUser.ts'
 import type { Phase } from '../plan/drill.ts'
 import { listPlanQueries } from '../plan/refs.ts'
 import type { HostName, Plan } from '../plan/step.ts'
-import { buildCanaries } from '../procedures/faults/canaries.ts'
+import { buildCanaries, buildUrlCanary } from '../procedures/faults/canaries.ts'
 import type { DrillOutcome } from '../run/drillEvent.ts'
 import type { Event } from '../run/event.ts'
 import { createRedact } from '../run/redact.ts'
@@ -52,9 +51,7 @@ export async function runDrillSegment(
 ): Promise<DrillOutcome> {
   const { validDrill, id, io, readPhasePlan, savePhasePlan } = job
   const { drill, playbook, identity } = validDrill
-  const canaries = buildCanaries(playbook.topology, drill.canaries.from)
-  if (canaries === undefined)
-    throw new Quit('invalid', `cluster ${playbook.topology.name} has no registry for the drill to test`)
+  const { from, url } = drill.canaries
   return runDrill({
     id,
     drill,
@@ -62,7 +59,8 @@ export async function runDrillSegment(
     by: localUserName(),
     world,
     sessions,
-    canaries,
+    canaries: buildCanaries(playbook.topology, from),
+    urlCanary: url === undefined ? undefined : buildUrlCanary(url, from),
     quorums: listQuorumsToMonitor(playbook.topology),
     past: job.past,
     emit: job.emit,

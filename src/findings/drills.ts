@@ -6,7 +6,7 @@ export const drillsPages = {
     severity: 'warning',
     title: "A drill's `abortWhen` rule or objective names something that the drill does not watch",
     why: 'The rule never aborts the drill, and the objective is never measured. Either the name fits no quorum of the cluster, or several; or it is `metadata`, which is tested only on request.',
-    fix: "Write one of the quorums that the warning lists, or set 'canaries.metadata'.",
+    fix: "Write one of the quorums that the warning lists, or set 'canaries.metadata' or 'canaries.url'.",
   },
   RB0950: {
     severity: 'error',
@@ -53,8 +53,8 @@ export const drillsPages = {
   RB0957: {
     severity: 'error',
     title: 'The cluster that the drill tests has no registry',
-    why: 'A drill measures recovery time and data loss by pushing to and pulling from a registry.',
-    fix: "Name a playbook with a 'dtr' or 'registry' section.",
+    why: 'A drill measures recovery time and data loss by pushing to and pulling from a registry, or by requesting a URL.',
+    fix: "Name a playbook with a 'dtr' or 'registry' section, or set 'canaries.url'.",
   },
   RB0958: {
     severity: 'error',

@@ -12,9 +12,14 @@ import type { Exit } from './fact.ts'
 export const drillModes = ['tabletop', 'readiness', 'rehearse', 'isolated', 'live'] as const
 export type DrillMode = (typeof drillModes)[number]
 
-/** The registry operations whose availability a disaster recovery drill measures, by sending test requests repeatedly. */
-export const drillServices = ['pull', 'push', 'metadata'] as const
+/** The services whose availability a drill measures, by sending test requests repeatedly: the registry's, and an application's URL. */
+export const drillServices = ['pull', 'push', 'metadata', 'url'] as const
 export type Service = (typeof drillServices)[number]
+
+/** Returns how many successes in a row mean that a service is back. Writes are tested less often, so one is enough. */
+export function countSuccessesNeeded(service: Service, goodRun: number): number {
+  return service === 'pull' || service === 'url' ? goodRun : 1
+}
 
 export const faultKinds = [
   'stop-containers',
@@ -165,6 +170,8 @@ export interface Drill extends DrillRecords {
     /** Number of consecutive successful requests after which a service counts as recovered. */
     readonly goodRun: number
     readonly everySeconds: { readonly [service in Service]?: number }
+    /** The address that the service `url` requests. */
+    readonly url?: string
   }
   readonly phases: readonly Phase[]
 }
@@ -184,7 +191,7 @@ export interface CanaryRequest {
   readonly read: (exit: Exit) => CanaryResult
 }
 
-/** The test requests that exercise a service as a client would. */
+/** The test requests that exercise a registry as a client would. */
 export interface Canaries {
   /** Creates the image repository that the drill's test pushes write to. Idempotent. */
   readonly prepare: CanaryRequest

@@ -6,11 +6,13 @@ import type { DrillEvent } from '../../run/drillEvent.ts'
 import type { DrillState } from './state.ts'
 import type { Sessions, World } from '../../run/world.ts'
 
-/** Context for the test clients ("canaries") that push to and pull from the registry throughout a drill. */
+/** Context for the test clients ("canaries") that use the registry and an application throughout a drill. */
 export interface CanaryContext {
   readonly id: string
   readonly drill: Drill
-  readonly canaries: Canaries
+  /** Undefined on a cluster without a registry. */
+  readonly canaries: Canaries | undefined
+  readonly urlCanary: CanaryRequest | undefined
   readonly world: World
   readonly sessions: Sessions
   readonly record: (event: DrillEvent) => void
@@ -50,27 +52,32 @@ export async function runCanaryOnce(
   }
 }
 
-/** Starts one loop of test requests per registry service (push, pull, metadata). Unexpected errors are passed to `fail`. */
+/** Starts one loop of test requests per service. Unexpected errors are passed to `fail`. */
 export function startCanaries(
   context: CanaryContext,
   before: DrillState,
   fail: (error: unknown) => void,
 ): RunningCanaries {
-  const { id, drill, canaries, world, record, maxSleepMs } = context
+  const { id, drill, canaries, urlCanary, world, record, maxSleepMs } = context
   const { clock } = world
   let stopped = false
   const isStopped = (): boolean => stopped
   let digest = before.written.find(write => write.service === 'push')?.digest
+  const buildRequest = (service: Service, tag: string): CanaryRequest | undefined => {
+    if (service === 'url') return urlCanary
+    if (service !== 'pull') return canaries?.[service](tag)
+    return digest === undefined ? undefined : canaries?.pull(digest)
+  }
   const loop = async (service: Service, everySeconds: number): Promise<void> => {
     let seq = before.next[service]
     let nextMs = clock.now()
     while (!isStopped()) {
       const startedMs = clock.now()
       const tag = `drill-${id}-${seq}`.toLowerCase()
-      const isPull = service === 'pull'
-      if (!isPull || digest !== undefined) {
-        const line = isPull ? canaries.pull(digest ?? '') : canaries[service](tag)
-        const writeJob = isPull ? undefined : `${id}.canary-${service}.${seq}`
+      const isWrite = service === 'push' || service === 'metadata'
+      const line = buildRequest(service, tag)
+      if (line !== undefined) {
+        const writeJob = isWrite ? `${id}.canary-${service}.${seq}` : undefined
         const result = await runCanaryOnce(line, context, writeJob)
         if (isStopped()) return
         if (service === 'push' && result?.ok === true) digest ??= result.digest
@@ -80,7 +87,7 @@ export function startCanaries(
           seq,
           startedAt: new Date(startedMs).toISOString(),
           ok: result?.ok ?? null,
-          ...(!isPull && { tag }),
+          ...(isWrite && { tag }),
           ...(result?.digest !== undefined && { digest: result.digest }),
           ...(result === undefined && { detail: `${drill.canaries.from} could not be asked` }),
           ...(result?.detail !== undefined && { detail: result.detail }),
@@ -95,7 +102,7 @@ export function startCanaries(
     }
   }
   const { everySeconds } = drill.canaries
-  const loops = (['push', 'pull', 'metadata'] as const).flatMap(service => {
+  const loops = (['push', 'pull', 'metadata', 'url'] as const).flatMap(service => {
     const intervalSeconds = everySeconds[service]
     return intervalSeconds === undefined ? [] : [loop(service, intervalSeconds).catch(fail)]
   })

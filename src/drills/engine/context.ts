@@ -1,4 +1,4 @@
-import type { Canaries, Drill, DrillIdentity, Phase } from '../../plan/drill.ts'
+import type { Canaries, CanaryRequest, Drill, DrillIdentity, Phase } from '../../plan/drill.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName, Json, Plan, Quorum, StepId } from '../../plan/step.ts'
 import type { DrillEvent, PhaseOutcome } from '../../run/drillEvent.ts'
@@ -32,7 +32,8 @@ export interface DrillContext {
   readonly by: string
   readonly world: World
   readonly sessions: Sessions
-  readonly canaries: Canaries
+  readonly canaries: Canaries | undefined
+  readonly urlCanary: CanaryRequest | undefined
   readonly quorums: readonly Quorum[]
   readonly past: readonly Event[]
   readonly emit: (event: Event) => void

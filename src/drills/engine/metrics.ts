@@ -1,7 +1,7 @@
-import type { Drill, Service } from '../../plan/drill.ts'
+import { countSuccessesNeeded, type Drill, drillServices, type Service } from '../../plan/drill.ts'
 import type { Event } from '../../run/event.ts'
 
-/** Downtime of one service (pull, push or metadata) during a drill. */
+/** Downtime of one service during a drill. */
 export interface ServiceMetrics {
   readonly service: Service
   readonly tries: number
@@ -70,7 +70,7 @@ export function computeDrillMetrics(events: readonly Event[], drill: Drill): Dri
     event =>
       event.kind === 'phase-ended' && phases.get(event.phase) === 'failback' && event.outcome === 'done',
   )?.at
-  const services = (['pull', 'push', 'metadata'] as const).flatMap(service => {
+  const services = drillServices.flatMap(service => {
     const tries = listAttempts(events, service)
     return tries.length === 0 ? [] : [computeServiceMetrics(service, tries, faultAt, lastFaultAt, drill)]
   })
@@ -155,9 +155,7 @@ function computeServiceMetrics(
   const isAfterLastFault = ({ at }: CanaryAttempt): boolean =>
     lastFaultAt !== undefined && Date.parse(at) > Date.parse(lastFaultAt)
   const brokeAgain = afterFault.some(attempt => isAfterLastFault(attempt) && attempt.ok === false)
-  // Image pulls must succeed several times in a row to count as recovered. The registry's other services are tested less
-  // often, so one success is enough.
-  const minSuccesses = service === 'pull' ? goodRun : 1
+  const minSuccesses = countSuccessesNeeded(service, goodRun)
   const isSuccessStreak = (attempts: readonly CanaryAttempt[]): boolean =>
     attempts.length >= minSuccesses && attempts.every(attempt => attempt.ok)
   const recoveryIndex = afterFault.findIndex(

@@ -37,6 +37,7 @@ export async function runDrill(setup: DrillContext): Promise<DrillOutcome> {
     id,
     drill,
     canaries: setup.canaries,
+    urlCanary: setup.urlCanary,
     world,
     sessions,
     record,
@@ -148,6 +149,7 @@ async function runPhaseAndRecordOutcome(
 }
 
 async function prepareCanariesWithRetry(context: CanaryContext, sequence: number): Promise<void> {
+  if (context.canaries === undefined) return
   for (let attempt = 0; attempt < 3; attempt += 1) {
     const job = `${context.id}.canary-prepare.${attempt}.${sequence}`
     if ((await runCanaryOnce(context.canaries.prepare, context, job))?.ok === true) return

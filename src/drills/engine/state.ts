@@ -25,7 +25,7 @@ export interface DrillState {
    * what the fault stopped, because the cluster has carried on without that host.
    */
   readonly off: readonly HostName[]
-  /** Sequence number of the drill's next test request to each registry service. */
+  /** Sequence number of the drill's next test request to each service. */
   readonly next: { readonly [service in Service]: number }
   readonly written: readonly CanaryWrite[]
   /** Test writes that have already been checked for data loss. Each entry is a service name and an image tag. */
@@ -38,7 +38,7 @@ export function computeDrillState(events: readonly Event[]): DrillState {
   const done = new Set<string>()
   const faults = new Map<string, HostName>()
   const off = new Set<HostName>()
-  const next = { pull: 0, push: 0, metadata: 0 }
+  const next = { pull: 0, push: 0, metadata: 0, url: 0 }
   const written: CanaryWrite[] = []
   const found = new Set<string>()
   let startedAt: string | undefined

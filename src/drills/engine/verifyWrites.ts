@@ -9,6 +9,7 @@ export async function verifyCanaryWrites(
   { written, found }: DrillState,
 ): Promise<void> {
   const { canaries, record } = context
+  if (canaries === undefined) return
   const unchecked = written.filter(write => !found.has(`${write.service} ${write.tag}`))
   const queue = unchecked.values()
   const checkQueued = async (): Promise<void> => {

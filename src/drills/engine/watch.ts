@@ -1,5 +1,5 @@
 import { factKey, type Facts } from '../../plan/fact.ts'
-import type { AbortRule, Drill, Service } from '../../plan/drill.ts'
+import { type AbortRule, countSuccessesNeeded, type Drill, type Service } from '../../plan/drill.ts'
 import { computeQuorumMargins } from '../../plan/quorum.ts'
 import { uniqueQueries } from '../../plan/refs.ts'
 import type { HostName, Quorum } from '../../plan/step.ts'
@@ -180,7 +180,7 @@ function recordUndoIfFaultIsUndone(
   record({ kind: 'fault', fault, host, state: 'undone', by: undoneBy, ...(status.off && { off: true }) })
 }
 
-/** Tracks whether each registry service works, by counting its consecutive successful test requests. */
+/** Tracks whether each service works, by counting its consecutive successful test requests. */
 function createServiceTracker({ everySeconds, goodRun }: Drill['canaries']) {
   const tested = (Object.keys(everySeconds) as Service[]).filter(
     service => everySeconds[service] !== undefined,
@@ -202,7 +202,7 @@ function createServiceTracker({ everySeconds, goodRun }: Drill['canaries']) {
     forgetSuccesses: () => successStreaks.clear(),
     isFailing: (service: Service) => failing.has(service),
     areGood: () =>
-      tested.every(service => (successStreaks.get(service) ?? 0) >= (service === 'pull' ? goodRun : 1)),
+      tested.every(service => (successStreaks.get(service) ?? 0) >= countSuccessesNeeded(service, goodRun)),
   }
 }
 

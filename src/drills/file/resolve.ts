@@ -4,6 +4,7 @@ import { getOwn } from '../../plan/collections.ts'
 import {
   type AbortRule,
   type Drill,
+  drillServices,
   type FaultSpec,
   type Phase,
   pickDrillComplianceFields,
@@ -71,14 +72,24 @@ export function resolveDrill(
       `the drill's test clients run on host ${from}, but the drill breaks that host, so they may report an outage while the registry still works`,
       "set 'canaries.from' to a host that the drill does not break",
     )
-  if (topology.dtr === undefined && topology.registry === undefined)
+  const hasRegistry = topology.dtr !== undefined || topology.registry !== undefined
+  if (!hasRegistry && canaries.url === undefined)
     report(
       'RB0957',
       ['cluster'],
       `${topology.name} has no registry, so the drill has nothing to measure`,
-      "name a playbook with 'dtr' or 'registry'",
+      "name a playbook with 'dtr' or 'registry', or set 'canaries.url'",
     )
-  checkMetadataIsTested(file, report)
+  const everySeconds = parseDurations({
+    ...(hasRegistry && {
+      pull: canaries.pull ?? '2s',
+      push: canaries.push ?? '10s',
+      metadata: canaries.metadata,
+    }),
+    ...(canaries.url !== undefined && { url: canaries.urlEvery ?? '2s' }),
+  })
+  if (hasRegistry || canaries.url !== undefined)
+    checkServicesAreTested(file, everySeconds, hasRegistry, report)
   const { excluded = [], ...people } = roles
   const { redundancy, ...rto } = objectives.rto ?? {}
   const drill: Drill = {
@@ -103,11 +114,8 @@ export function resolveDrill(
     canaries: {
       from,
       goodRun: canaries.goodRun ?? 3,
-      everySeconds: {
-        pull: parseDurationSeconds(canaries.pull ?? '2s'),
-        push: parseDurationSeconds(canaries.push ?? '10s'),
-        ...(canaries.metadata !== undefined && { metadata: parseDurationSeconds(canaries.metadata) }),
-      },
+      everySeconds,
+      ...(canaries.url !== undefined && { url: canaries.url }),
     },
     phases,
   }
@@ -147,21 +155,27 @@ function resolveAbortRules(
   })
 }
 
-/** Warns of rules and objectives on metadata, the one service that is tested only on request. */
-function checkMetadataIsTested({ canaries, guards, objectives }: DrillFile, report: ReportFinding): void {
-  if (canaries?.metadata !== undefined) return
-  const warn = (path: Path, effect: string): void =>
-    report(
-      'RB0949',
-      path,
-      `the drill does not test metadata, so ${effect}`,
-      "set 'canaries.metadata' to an interval, such as 60s",
-    )
+/** Warns of rules and objectives on a service that the drill does not test. */
+function checkServicesAreTested(
+  { guards, objectives }: DrillFile,
+  everySeconds: Drill['canaries']['everySeconds'],
+  hasRegistry: boolean,
+  report: ReportFinding,
+): void {
+  const check = (name: string | undefined, path: Path, effect: string): void => {
+    const service = drillServices.find(one => one === (name === 'images' ? 'push' : name))
+    if (service === undefined || everySeconds[service] !== undefined) return
+    const registryHelp = hasRegistry
+      ? "set 'canaries.metadata' to an interval, such as 60s"
+      : 'remove it, since the cluster has no registry'
+    const help = service === 'url' ? "set 'canaries.url'" : registryHelp
+    report('RB0949', path, `the drill does not test ${service}, so ${effect}`, help)
+  }
   for (const [i, { canary }] of (guards?.abortWhen ?? []).entries())
-    if (canary === 'metadata') warn(['guards', 'abortWhen', i, 'canary'], 'this rule never aborts it')
+    check(canary, ['guards', 'abortWhen', i, 'canary'], 'this rule never aborts it')
   for (const kind of ['rto', 'rpo'] as const)
-    if (objectives?.[kind]?.metadata !== undefined)
-      warn(['objectives', kind, 'metadata'], 'this objective is never measured')
+    for (const name of Object.keys(objectives?.[kind] ?? {}))
+      check(name, ['objectives', kind, name], 'this objective is never measured')
 }
 
 function checkSelectorNames(selector: Hosts, path: Path, topology: Topology, report: ReportFinding): void {

@@ -1,3 +1,4 @@
+import { drillServices } from '../../plan/drill.ts'
 import type { Event } from '../../run/event.ts'
 import { type DrillReport, filterByKind } from './report.ts'
 import { listMilestones } from './content.ts'
@@ -55,9 +56,7 @@ export function renderTimelineChart(report: DrillReport, width: number): string 
 export function renderCanaryChart(report: DrillReport, events: readonly Event[], width: number): string {
   const scale = createTimeScale(report, width)
   const tries = filterByKind(events, 'canary')
-  const services = (['pull', 'push', 'metadata'] as const).filter(service =>
-    tries.some(attempt => attempt.service === service),
-  )
+  const services = drillServices.filter(service => tries.some(attempt => attempt.service === service))
   if (services.length === 0) return ''
   const height = TOP + services.length * 40 + 26
   const rows = services.map((service, i) => {

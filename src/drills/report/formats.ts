@@ -90,6 +90,9 @@ export function renderDrillCsv(report: DrillReport): string {
     work_s: figures.workSeconds,
     file_sha256: report.file,
     journal_sha256: report.journal,
+    ...(figures.services.some(({ service }) => service === 'url') && {
+      rto_url_s: getRtoSeconds(figures, 'url'),
+    }),
   }
   return `${Object.keys(columns).join(',')}\n${Object.values(columns).map(formatCsvCell).join(',')}\n`
 }

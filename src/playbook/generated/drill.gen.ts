@@ -82,6 +82,10 @@ export interface DrillFile {
        */
       metadata?: string
       /**
+       * Until `canaries.url` answers again.
+       */
+      url?: string
+      /**
        * Until every group has all its members again.
        */
       redundancy?: string
@@ -148,7 +152,7 @@ export interface DrillFile {
       /**
        * This service fails.
        */
-      canary?: 'pull' | 'push' | 'metadata'
+      canary?: 'pull' | 'push' | 'metadata' | 'url'
       /**
        * How long this must last.
        */
@@ -160,7 +164,7 @@ export interface DrillFile {
     maxDuration?: string
   }
   /**
-   * Clients that use the registry throughout the drill, under its public name.
+   * Clients that use the registry under its public name, and an application, throughout the drill.
    */
   canaries?: {
     /**
@@ -183,6 +187,14 @@ export interface DrillFile {
      * How often to create a repository.
      */
     metadata?: string
+    /**
+     * An application's URL, without a login. It works if it answers within 5 s, after redirects, with a status below 400.
+     */
+    url?: string
+    /**
+     * How often to request `url`.
+     */
+    urlEvery?: string
   }
   /**
    * The phases, in order.

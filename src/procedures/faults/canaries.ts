@@ -8,6 +8,7 @@ import { canaryScript, openCanaryScript } from './canaryScript.ts'
 
 const CANARY_REPOSITORY = 'runbook-drill'
 const TIMEOUT_SECONDS = 40
+const URL_TIMEOUT_SECONDS = 5
 
 /** Settings of the canary, a test client that pushes to and pulls from the registry during a drill. */
 interface CanaryClient {
@@ -71,8 +72,19 @@ export function buildCanaries(topology: Topology, from: HostName): Canaries | un
   }
 }
 
+/** Builds a request that passes if `url`, after redirects, answers in time with a status below 400. */
+export function buildUrlCanary(url: string, from: HostName): CanaryRequest {
+  const script = `exec curl -fsSLg -o /dev/null --max-time ${URL_TIMEOUT_SECONDS} --url "$1"`
+  return {
+    host: from,
+    command: { argv: ['sh', '-c', script, 'runbook-drill-url', url] },
+    timeoutSeconds: TIMEOUT_SECONDS,
+    read: parseCanaryResult,
+  }
+}
+
 /**
- * Parses the result of a test push or pull.
+ * Parses the result of a test request.
  * An image counts as missing only if the script exits with 3 and prints `absent`. Any other error is a failed request.
  */
 function parseCanaryResult({ code, stdout, stderr }: Exit): CanaryResult {
