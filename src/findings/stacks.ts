@@ -62,4 +62,18 @@ export const stackPages = {
     why: 'A service cannot change between replicated and global.',
     fix: 'Give the service a new name and apply with `--prune`, or remove it first with `docker service rm`.',
   },
+  RB1320: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'A service is left without a place',
+    why: 'After this plan, too few active nodes meet its `constraints` and `max_replicas_per_node`, so tasks stay pending and its stack does not become ready. Reserved memory, CPUs and ports are not counted.',
+    fix: 'Give another node the label, add a worker, or keep the node active until the service has moved.',
+  },
+  RB1321: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'A service has no place while an engine is upgraded',
+    why: 'The node is drained for the upgrade, and no other can take these tasks. They start again afterwards.',
+    fix: 'Let a second node meet its placement, or upgrade when the service may be away.',
+  },
 } as const satisfies HostPages

@@ -1,4 +1,4 @@
-// Stacks on simulated hosts. Tasks start after a few seconds if any node takes tasks; constraints and resources do not count.
+// Stacks on simulated hosts. Tasks start after a few seconds on the nodes that fit; resources do not count.
 import { dirname, join } from 'node:path'
 import type { CommandLine } from '../hosts/session.ts'
 import { exit, exitWithLines } from '../os/exit.ts'
@@ -7,6 +7,7 @@ import { canonicalJson, digest } from '../plan/canonical.ts'
 import { mapValues } from '../plan/collections.ts'
 import type { Exit } from '../plan/fact.ts'
 import { changeContainer } from '../products/stacks/comparable.ts'
+import { meetsConstraints } from '../products/stacks/compose/placement.ts'
 import { readStack } from '../products/stacks/compose/readStack.ts'
 import { type ServiceSpec, STACK_LABEL } from '../products/stacks/compose/spec.ts'
 import { OWNER_LABEL } from '../products/stacks/scripts.ts'
@@ -18,6 +19,7 @@ import { rejectUnlessActiveManager } from './docker/swarm.ts'
 import {
   findSwarmOfHost,
   getEngineVersion,
+  getSwarms,
   isEngineUp,
   isNodeUp,
   type SimulatedSwarm,
@@ -96,6 +98,14 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
       JSON.stringify(services.flatMap(([, service]) => listTasks(service, call))),
       `${Math.floor(call.simulation.clockMs / 1000)} `,
     ])
+  },
+  nodes: ({ swarm }) => {
+    const nodes = Object.entries(swarm.nodes).map(([ID, { hostname, role, availability, labels }]) => ({
+      ID,
+      Spec: { Role: role, Availability: availability, Labels: labels },
+      Description: { Hostname: hostname, Platform: { OS: 'linux', Architecture: 'x86_64' } },
+    }))
+    return exitWithLines([JSON.stringify(nodes)])
   },
   config: ({ swarm, args }) => {
     const { objects } = ensureStackState(swarm, readLabel(args, STACK_LABEL))
@@ -199,25 +209,65 @@ function updateServices(
   stack.services = { ...(!isPruning && stack.services), ...Object.fromEntries(updated) }
 }
 
-function listTasks({ spec, changedMs = 0 }: SimulatedStack['services'][string], { swarm, simulation }: Call) {
-  const nodes = Object.values(swarm.nodes).filter(
-    node => node.availability === 'active' && isNodeUp(simulation, node),
-  )
+function listTasks(
+  { spec, changedMs = 0 }: SimulatedStack['services'][string],
+  { swarm, simulation }: Pick<Call, 'swarm' | 'simulation'>,
+) {
+  const { Constraints, MaxReplicas = Infinity } = spec.TaskTemplate.Placement ?? {}
+  const nodes = Object.entries(swarm.nodes).flatMap(([id, node]) => {
+    const fits = meetsConstraints({ ...node, id }, Constraints) !== false
+    return fits && node.availability === 'active' && isNodeUp(simulation, node) ? id : []
+  })
   const { Replicated, ReplicatedJob, GlobalJob } = spec.Mode
-  const describe = (): readonly [desired: string, state: string, error?: string] => {
-    if (nodes.length === 0) return ['running', 'pending', 'no suitable node']
+  const describe = (index: number): readonly [desired: string, state: string, error?: string] => {
+    if (nodes.length === 0 || index >= nodes.length * MaxReplicas)
+      return ['running', 'pending', 'no suitable node']
     if (simulation.clockMs < changedMs + TASKS_START_AFTER_MS) return ['running', 'starting']
     if (getImages(simulation)[spec.TaskTemplate.ContainerSpec.Image] === 'crashing')
       return ['shutdown', 'failed', 'task: non-zero exit (1)']
     return ReplicatedJob || GlobalJob ? ['complete', 'complete'] : ['running', 'running']
   }
-  const [DesiredState, State, Err] = describe()
   const at = new Date(changedMs).toISOString()
   return Array.from(
     { length: Replicated?.Replicas ?? ReplicatedJob?.TotalCompletions ?? nodes.length },
-    (_, i) => ({
-      ...{ ID: `${spec.Name}.${i + 1}`, ServiceID: spec.Name, Slot: i + 1, Spec: spec.TaskTemplate },
-      ...{ CreatedAt: at, UpdatedAt: at, DesiredState, Status: { State, Err } },
-    }),
+    (_, i) => {
+      const [DesiredState, State, Err] = describe(i)
+      return {
+        ...{
+          ID: `${spec.Name}.${i + 1}`,
+          ServiceID: spec.Name,
+          Slot: i + 1,
+          NodeID: nodes[i % nodes.length],
+        },
+        ...{ Spec: spec.TaskTemplate, CreatedAt: at, UpdatedAt: at, DesiredState, Status: { State, Err } },
+      }
+    },
   )
+}
+
+/**
+ * Answers a drill's request to a URL: every service that publishes its port must have a running task. If none publishes it,
+ * something stands in front, and all services that publish a port count.
+ */
+export function simulateUrlCanary(simulation: Simulation, url: string): Exit {
+  const { hostname, port, protocol } = new URL(url)
+  const swarms = Object.values(getSwarms(simulation))
+  const services = swarms.flatMap(swarm =>
+    Object.values(swarm.stacks ?? {})
+      .flatMap(stack => Object.values(stack.services))
+      .map(service => ({
+        ports: service.spec.EndpointSpec?.Ports?.map(({ PublishedPort }) => PublishedPort) ?? [],
+        runs: listTasks(service, { swarm, simulation }).some(task => task.Status.State === 'running'),
+      })),
+  )
+  const exact = services.filter(({ ports }) =>
+    ports.includes(Number(port || (protocol === 'https:' ? 443 : 80))),
+  )
+  const asked = exact.length > 0 ? exact : services.filter(({ ports }) => ports.length > 0)
+  const isHostDown = swarms
+    .flatMap(swarm => Object.values(swarm.nodes))
+    .some(node => [node.addr, node.hostname].includes(hostname) && !isNodeUp(simulation, node))
+  return !isHostDown && asked.every(({ runs }) => runs)
+    ? exit(0)
+    : exit(7, '', `curl: (7) Failed to connect to ${hostname}: Connection refused\n`)
 }

@@ -16,6 +16,7 @@ import { resolveFolderStore } from '../state/registry.ts'
 import { updateSharedIpHeldSinceTimes } from '../state/sharedAddress.ts'
 import { updateStorageHost, setSimulatedStore, getSimulatedStore } from '../state/storage.ts'
 import { getSimulatedUcp } from '../state/ucp.ts'
+import { simulateUrlCanary } from '../stacks.ts'
 import { simulateDtrCanary } from './dtrCanary.ts'
 import { simulateRegistryCanary } from './registryCanary.ts'
 
@@ -42,6 +43,7 @@ export const drillModel: CommandModel = (line, host, simulation) => {
     return simulateDtrCanary(simulation, host, args, line.stdin ?? '')
   if (scriptName === 'runbook-drill-client')
     return simulateRegistryCanary(simulation, host, args, line.stdin ?? '')
+  if (scriptName === 'runbook-drill-url') return simulateUrlCanary(simulation, args[0] ?? '')
   if (scriptName === 'runbook-drill-look') return simulateListFaults(simulation, host)
   if (scriptName === 'runbook-drill-strike') return simulateInjectScript(simulation, host, args)
   if (scriptName === 'runbook-drill-undo') return simulateUndoScript(simulation, host, args)

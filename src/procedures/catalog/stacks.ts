@@ -4,6 +4,7 @@ import type { Product } from '../../compile/product.ts'
 import { stacksModel } from '../../models/stacks.ts'
 import { imagesFact } from '../../products/stacks/images.ts'
 import { stackStepKinds } from '../../products/stacks/kinds.ts'
+import { nodesFact, nodesQuery } from '../../products/stacks/nodes.ts'
 import { checkStacks } from '../../products/stacks/rules.ts'
 import { formerStacksFact, formerStacksQuery, servicesFact } from '../../products/stacks/liveStack.ts'
 import { tasksFact, readyFact, buildReadyCheck } from '../../products/stacks/tasks.ts'
@@ -17,9 +18,12 @@ export const stacks: Product = {
   ...emptyProduct,
   name: 'stacks',
   wanted: topology => topology.stacks !== undefined,
-  facts: [servicesFact, tasksFact, readyFact, imagesFact, formerStacksFact],
+  facts: [servicesFact, tasksFact, readyFact, imagesFact, formerStacksFact, nodesFact],
   listPlanningQueries: topology =>
-    (getClusterSpec(topology)?.managers ?? []).map(host => formerStacksQuery(topology, host)),
+    (getClusterSpec(topology)?.managers ?? []).flatMap(host => [
+      formerStacksQuery(topology, host),
+      nodesQuery(host),
+    ]),
   plays: { converge: convergeStacks },
   healthy: topology => surveyStacks(topology, new Map()).map(({ queries }) => buildReadyCheck(queries.tasks)),
   status: buildStackStatusRows,

@@ -41,6 +41,9 @@ export const tasksScript = `${API}
 api "http://localhost/services?$(filter "${STACK_LABEL}=$1")" "http://localhost/tasks?$(filter "${STACK_LABEL}=$1")" || exit
 echo "$(date +%s) $(cat "$2/deployed" 2>/dev/null)"`
 
+export const nodesScript = `${API}
+api http://localhost/nodes`
+
 /** Argument: the playbook's name. */
 export const ownedScript = `${API}
 api "http://localhost/secrets?$(filter "${OWNER_LABEL}=$1")"`

@@ -5,8 +5,8 @@ import { getProperty, requireStringArg } from '../../os/text.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import { type Fact, factQuery, type TypedQuery } from '../../plan/fact.ts'
-import type { Check, HostName } from '../../plan/step.ts'
-import type { ServiceSpec } from './compose/spec.ts'
+import type { Check, HostName, Json } from '../../plan/step.ts'
+import type { Placement, ServiceSpec } from './compose/spec.ts'
 import { getStackFolder } from './declared.ts'
 import { tasksScript } from './scripts.ts'
 import { parseApiLines } from './liveStack.ts'
@@ -36,6 +36,8 @@ type Progress = {
   readonly ready: boolean
   /** The error of the newest task that has one, while the service is not ready. */
   readonly error?: string
+  /** The node of each task that is meant to run, and the placement that it was started with. */
+  readonly tasks?: readonly { readonly node: string; readonly placement: Json & Placement }[]
 }
 
 type StackTasks = {
@@ -62,7 +64,7 @@ export const tasksFact: Fact<StackTasks> = {
   name: 'stack.tasks',
   subject: args => `the tasks of stack ${requireStringArg(args, 'stack')}`,
   about:
-    "How far a stack's tasks are, read on a manager, args {stack, services}: null on a host that is no manager, or {services: {name: {running, wanted, ready, error}}, ready, settled, failure}. ready: all tasks run with their service's present spec and are healthy. failure: why the last deployment has failed. settled: it has failed, or the tasks have run for 5 s.",
+    "How far a stack's tasks are, read on a manager, args {stack, services}: null on a host that is no manager, or {services: {name: {running, wanted, ready, error, tasks}}, ready, settled, failure}. ready: all tasks run with their service's present spec and are healthy. failure: why the last deployment has failed. settled: it has failed, or the tasks have run for 5 s.",
   scope: 'cluster',
   volatile: true,
   probe(args) {
@@ -196,9 +198,19 @@ function judgeService(service: Service, unsorted: readonly Task[], times: Times)
   const failed = tasks.filter(isNewFailure)
   const error = ready ? undefined : [...live, ...failed].find(task => task.Status.Err)?.Status.Err
   const ailing = ready ? [] : slots.filter(slot => !slot.some(task => running.includes(task)))
+  const placed = live.map(task => ({
+    node: task.NodeID ?? '',
+    placement: (task.Spec.Placement ?? {}) as Json & Placement,
+  }))
   const crashes = ailing.map(slot => slot.filter(isNewFailure)).find(slot => slot.length >= MAX_CRASHES)
   return {
-    progress: { running: done, wanted, ready, ...(error !== undefined && { error }) },
+    progress: {
+      running: done,
+      wanted,
+      ready,
+      ...(error !== undefined && { error }),
+      ...(placed.length > 0 && { tasks: placed }),
+    },
     isSteady: ready && running.every(task => times.nowMs - Date.parse(task.UpdatedAt) >= WATCH_MS),
     failure:
       findStoppedUpdate(service, failed[0]) ??

@@ -2,14 +2,17 @@ import { createFinding, type Finding } from '../../../findings/finding.ts'
 import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { formerStacksQuery } from '../../../products/stacks/liveStack.ts'
+import { checkPlacement } from './placement.ts'
 import { pickStackManager, surveyStacks } from './survey.ts'
 
 export function listStackFindings(topology: Topology, facts: Facts): readonly Finding[] {
-  const former = lookUpAnswer(formerStacksQuery(topology, pickStackManager(topology, facts)), facts) ?? []
+  const manager = pickStackManager(topology, facts)
+  const former = lookUpAnswer(formerStacksQuery(topology, manager), facts) ?? []
   const reportLeftover = (path: Finding['path'], message: string): readonly Finding[] =>
     topology.prune ? [] : [createFinding('RB1311', path, message, '`runbook apply FILE --prune` removes it')]
   return [
     ...former.flatMap(name => reportLeftover(['stacks'], `stack ${name} has left the playbook, and stays`)),
+    ...checkPlacement(topology, facts, manager),
     ...surveyStacks(topology, facts).flatMap(({ spec, live, images, services }) => {
       const path = ['stacks', spec.name]
       return [

@@ -12,6 +12,7 @@ import { readDeclaredStack } from '../../../products/stacks/declared.ts'
 import { imagesQuery } from '../../../products/stacks/images.ts'
 import { servicesQuery } from '../../../products/stacks/liveStack.ts'
 import { tasksQuery } from '../../../products/stacks/tasks.ts'
+import { listPlannedNodes } from './placement.ts'
 
 export type StackSurvey = ReturnType<typeof surveyStack>
 export type ServiceSurvey = StackSurvey['services'][number]
@@ -33,6 +34,7 @@ export function surveyStack(topology: Topology, facts: Facts, spec: StackSpec) {
   const live = lookUpAnswer(queries.services, facts)
   const tasks = lookUpAnswer(queries.tasks, facts)
   const images = queries.images && lookUpAnswer(queries.images, facts)
+  const nodes = listPlannedNodes(topology, facts, manager) ?? []
   const services = declared.services.map(({ name, imageAt, comparable }) => {
     const before = getOwn(live?.services ?? {}, name)
     const progress = getOwn(tasks?.services ?? {}, name)
@@ -43,11 +45,11 @@ export function surveyStack(topology: Topology, facts: Facts, spec: StackSpec) {
       ...comparable,
       digest: comparable.digest || (getOwn(images?.digests ?? {}, image) ?? kept),
     }
-    // Only the swarm knows how many tasks a global service has.
-    const task = { placement: before?.spec.TaskTemplate.Placement, node: {} }
-    const globalTasks =
-      wanted.spec.Mode.Global && progress && Array.from({ length: progress.wanted }, () => task)
-    const difference = before && compareServices(withDigest(before), withDigest(wanted), globalTasks)
+    const running = progress?.tasks?.map(({ node, placement }) => ({
+      placement,
+      node: nodes.find(({ id }) => id === node) ?? {},
+    }))
+    const difference = before && compareServices(withDigest(before), withDigest(wanted), running)
     const isUntold = comparable.digest === '' && (!images || Object.hasOwn(images.problems, image))
     return { name, image, imageAt, wanted, difference, progress, isUntold }
   })

@@ -1,7 +1,7 @@
 // Placement constraints, as the swarm's scheduler reads them.
 import { getOwn } from '../../../plan/collections.ts'
 import { refuse } from './refusal.ts'
-import type { Texts } from './spec.ts'
+import type { ServiceSpec, Texts } from './spec.ts'
 
 /** What constraints can ask about a node. A member that is left out is not known. */
 export interface PlacementNode {
@@ -37,6 +37,17 @@ export function meetsConstraints(
     return actual === undefined ? undefined : (actual.toLowerCase() === value.toLowerCase()) === isEqual
   })
   return answers.includes(false) ? false : answers.includes(undefined) ? undefined : true
+}
+
+/** Counts the tasks of a service that surely fit on none of `nodes`. A global service wants at least one, and a job none. */
+export function countUnplacedTasks(
+  { Mode, TaskTemplate }: ServiceSpec,
+  nodes: readonly PlacementNode[],
+): number {
+  const { Constraints, MaxReplicas } = TaskTemplate.Placement ?? {}
+  const wanted = Mode.Replicated?.Replicas ?? (Mode.Global ? 1 : 0)
+  const fitting = nodes.filter(node => meetsConstraints(node, Constraints) !== false)
+  return Math.max(0, wanted - fitting.length * (MaxReplicas ?? wanted))
 }
 
 /** Reads the attribute that a constraint names. Null for a key that a swarm does not know, which no node meets. */

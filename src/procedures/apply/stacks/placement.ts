@@ -1,0 +1,100 @@
+// Tells which services a plan leaves without a node to run on: for good, or while an engine is upgraded.
+import { getClusterSpec } from '../../../compile/clusterSpec.ts'
+import { findNodesToRemove } from '../../../diagnosis/nodesToRemove.ts'
+import { findOutdatedEngineHosts } from '../../../diagnosis/outdatedEngines.ts'
+import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
+import { classifyNodeState } from '../../../products/docker/nodeState.ts'
+import { createFinding, type Finding } from '../../../findings/finding.ts'
+import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
+import type { HostName } from '../../../plan/step.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import { getSwarmField } from '../../../products/docker/engineState.ts'
+import {
+  countUnplacedTasks,
+  meetsConstraints,
+  type PlacementNode,
+} from '../../../products/stacks/compose/placement.ts'
+import type { ServiceSpec } from '../../../products/stacks/compose/spec.ts'
+import { readDeclaredStack } from '../../../products/stacks/declared.ts'
+import { nodesQuery } from '../../../products/stacks/nodes.ts'
+
+interface PlannedNode extends PlacementNode {
+  /** The playbook's name of the host, or else the node's own. */
+  readonly name: string
+  /** Why it takes no tasks after the plan, such as `is drained`. */
+  readonly closed: string | undefined
+}
+
+/** Lists the nodes as they are after the plan, those that leave included. Undefined if the swarm could not be asked. */
+export function listPlannedNodes(
+  topology: Topology,
+  facts: Facts,
+  manager: HostName,
+): PlannedNode[] | undefined {
+  const [cluster, live] = [getClusterSpec(topology), lookUpAnswer(nodesQuery(manager), facts)]
+  if (!cluster || live === undefined) return undefined
+  const leaving = new Set(findNodesToRemove(topology, facts).map(({ id }) => id))
+  const down = listSwarmNodes(cluster, facts).filter(node => classifyNodeState(node) === 'down')
+  const describeClosed = (availability = 'active'): string | undefined =>
+    availability === 'active' ? undefined : availability === 'drain' ? 'is drained' : 'is paused'
+  const members = [...cluster.managers, ...cluster.workers].map(name => {
+    const id = getSwarmField(facts, name, 'nodeId')
+    const node = live?.find(one => !leaving.has(one.id) && (id ? one.id === id : one.hostname === name))
+    const { labels, availability = node?.availability } = topology.swarm?.nodes?.[name] ?? {}
+    const role = cluster.managers.includes(name) ? 'manager' : 'worker'
+    return {
+      ...node,
+      name,
+      role,
+      labels: { ...node?.labels, ...labels },
+      closed: describeClosed(availability),
+    }
+  })
+  const others = (live ?? []).filter(({ id }) => !members.some(member => member.id === id))
+  return [
+    ...members,
+    ...others.map(node => {
+      const state = down.some(({ id }) => id === node.id) ? 'is down' : describeClosed(node.availability)
+      return { ...node, name: node.hostname, closed: leaving.has(node.id) ? 'is removed' : state }
+    }),
+  ]
+}
+
+export function checkPlacement(topology: Topology, facts: Facts, manager: HostName): readonly Finding[] {
+  const nodes = listPlannedNodes(topology, facts, manager)
+  if (nodes === undefined) return []
+  const open = nodes.filter(({ closed }) => closed === undefined)
+  const upgraded = topology.docker.install ? findOutdatedEngineHosts(topology, facts) : []
+  return (topology.stacks ?? []).flatMap(stack =>
+    readDeclaredStack(topology, stack).services.flatMap(({ name, spec }) => {
+      const [path, unplaced] = [['stacks', stack.name], countUnplacedTasks(spec, open)]
+      const describeLack = (count: number): string => {
+        const wanted = spec.Mode.Replicated?.Replicas ?? count
+        return `service ${name} of stack ${stack.name} has no place${count < wanted ? ` for ${count} of its ${wanted} tasks` : ''}`
+      }
+      if (unplaced > 0) {
+        const fitting = nodes.filter(
+          node => meetsConstraints(node, spec.TaskTemplate.Placement?.Constraints) !== false,
+        )
+        const causes = fitting.flatMap(node => (node.closed ? `${node.name} ${node.closed}` : []))
+        const message = `${describeLack(unplaced)}${causes.length > 0 ? `: ${causes.join(', ')}` : ''}`
+        return createFinding('RB1320', path, message, describeNeeds(spec))
+      }
+      return upgraded.flatMap(host => {
+        const count = countUnplacedTasks(
+          spec,
+          open.filter(node => node.name !== host),
+        )
+        const message = `${describeLack(count)} while the engine on ${host} is upgraded`
+        return count > 0 ? createFinding('RB1321', path, message, describeNeeds(spec)) : []
+      })
+    }),
+  )
+}
+
+function describeNeeds({
+  TaskTemplate: { Placement: { Constraints, MaxReplicas } = {} },
+}: ServiceSpec): string {
+  const constraints = Constraints ? ` with ${Constraints.join(' and ')}` : ''
+  return `it needs another active node${constraints}${MaxReplicas ? `, since each runs at most ${MaxReplicas} of its tasks` : ''}`
+}
