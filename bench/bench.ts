@@ -9,6 +9,7 @@ import { locked } from '../test/lab/lock.ts'
 import { benchCluster, whyNoCluster } from './cluster/cluster.ts'
 import { removeStaleBridge } from './hosts.ts'
 import { benchLook } from './look/look.ts'
+import { benchStack } from './look/stack.ts'
 import { describeMachine, findMissingRequirement, root, say } from './machine.ts'
 import { benchMigrate } from './migrate/migrate.ts'
 import { renderSection, type Section, writeSection } from './results.ts'
@@ -17,6 +18,7 @@ import { benchSteps } from './steps.ts'
 const USAGE = `usage: npm run bench -- quick|full [--only W1,W4,alone] [--tools runbook,ssh-batch] [--builds MAIN.cjs,…] [--profile]
        npm run bench -- cluster [--only there,pulled] [--tools runbook,script]
        npm run bench -- look [--only lab,fleet] [--keep-lab]
+       npm run bench -- stack
        npm run bench -- migrate [--only small,large,distant,cutover] [--scale 0.1]
 All but migrate take --rounds N and --out FILE.`
 
@@ -36,11 +38,12 @@ const { values, positionals } = parseArgs({
 const [kind = ''] = positionals
 const [only, tools] = [values.only?.split(','), values.tools?.split(',')]
 const rounds = Number(values.rounds ?? (kind === 'cluster' ? 1 : 5))
-const usesLab = kind === 'cluster' || (kind === 'look' && only?.includes('lab') !== false)
+const usesLab = kind === 'cluster' || kind === 'stack' || (kind === 'look' && only?.includes('lab') !== false)
 
 function measure(directory: string): Promise<Section> {
   if (kind === 'cluster') return benchCluster(directory, { rounds, only, sides: tools })
   if (kind === 'look') return benchLook(directory, { rounds, only, keepLab: values['keep-lab'] })
+  if (kind === 'stack') return benchStack(directory, rounds)
   const isFull = kind === 'full'
   // The limits leave time to take the hosts down. Rounds that are asked for have none.
   const limitSeconds = values.rounds === undefined ? (isFull ? 1200 : 165) : Infinity
@@ -70,7 +73,7 @@ async function run(): Promise<number> {
 }
 
 async function main(): Promise<number> {
-  if (!['quick', 'full', 'cluster', 'look', 'migrate'].includes(kind)) {
+  if (!['quick', 'full', 'cluster', 'look', 'stack', 'migrate'].includes(kind)) {
     say(USAGE)
     return 2
   }

@@ -106,7 +106,7 @@ async function measureLab(
 }
 
 /** Returns the processor seconds of each host's control group, which includes the engine and the containers. */
-function readHostCpuSeconds({ hosts, layout }: Lab): readonly number[] {
+export function readHostCpuSeconds({ hosts, layout }: Lab): readonly number[] {
   return hosts.map(
     ({ name }) =>
       Number(readFileSync(`/sys/fs/cgroup/cpuacct/${layout.prefix}/${name}/cpuacct.usage`, 'utf8')) / 1e9,
