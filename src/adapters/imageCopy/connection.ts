@@ -1,10 +1,11 @@
 import { isIP } from 'node:net'
 import type { Readable } from 'node:stream'
 import { checkServerIdentity, createSecureContext, rootCertificates } from 'node:tls'
-import type { buildConnector, Dispatcher } from 'undici'
+import type { buildConnector } from 'undici'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import { type Clock, monotonicMs } from '../../run/world.ts'
 import { getRetryDelayMsFromHeaders, sendWithRetries } from '../http/retry.ts'
+import { dispatchRequest, type RegistryResponse } from './response.ts'
 
 export interface RegistryRequest {
   readonly method: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
@@ -20,13 +21,6 @@ export interface RegistryRequest {
   readonly timeoutMs?: number
   /** Limit on the total wait between this request's retries. Ignored if the connection's own limit is lower. */
   readonly waitMs?: number
-}
-
-/** An HTTP response. The body must be read or discarded to free the connection. */
-export interface RegistryResponse {
-  readonly status: number
-  readonly headers: Pick<Headers, 'get' | 'has'>
-  readonly body: Dispatcher.ResponseData['body']
 }
 
 export interface RegistryConnection {
@@ -113,24 +107,28 @@ async function createSender(
     ...common,
     ...(trust && { connect: trust, requestTls: trust }),
   })
+  const close = async (): Promise<void> => {
+    signal?.removeEventListener('abort', abort)
+    await Promise.all([direct.destroy(), byName.destroy()])
+  }
+  const abort = (): void => void close()
+  signal?.addEventListener('abort', abort)
   return {
     async send({ method, at, headers = {}, json, body = json && JSON.stringify(json), timeoutMs }) {
-      const target = new URL(at, registryUrl)
-      const answer = await undici.request(target, {
+      signal?.throwIfAborted()
+      const { origin, host, pathname, search } = new URL(at, url)
+      return dispatchRequest(members.length > 0 && host === registryUrl.host ? direct : byName, {
+        origin,
+        path: pathname + search,
         method,
-        headers: { ...headers, ...(json && { 'content-type': 'application/json' }) },
+        headers: json ? { ...headers, 'content-type': 'application/json' } : headers,
+        body: body ?? null,
+        headersTimeout: timeoutMs ?? HEADERS_TIMEOUT_MS,
         // Keep the connection open. By default undici closes it after a HEAD request, and half of our requests are HEAD.
         ...(method === 'HEAD' && { reset: false }),
-        dispatcher: members.length > 0 && target.host === registryUrl.host ? direct : byName,
-        ...(body !== undefined && { body }),
-        ...(timeoutMs !== undefined && { headersTimeout: timeoutMs }),
-        ...(signal !== undefined && { signal }),
       })
-      return { status: answer.statusCode, headers: toHeaders(answer.headers), body: answer.body }
     },
-    async close() {
-      await Promise.all([direct.destroy(), byName.destroy()])
-    },
+    close,
   }
 }
 
@@ -178,17 +176,6 @@ function createRoundRobinConnector(
       })
     }
     attempt(0)
-  }
-}
-
-/** Wraps raw headers, which is cheaper than a `Headers` object. Names must be given in lower case. */
-function toHeaders(raw: Dispatcher.ResponseData['headers']): RegistryResponse['headers'] {
-  return {
-    has: name => raw[name] !== undefined,
-    get(name) {
-      const value = raw[name] ?? null
-      return Array.isArray(value) ? value.join(', ') : value
-    },
   }
 }
 

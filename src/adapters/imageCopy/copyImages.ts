@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events'
 import type { CopyResult, CopyImages } from '../../run/images.ts'
 import { type Clock, monotonicMs } from '../../run/world.ts'
 import { sleepUnlessAborted } from './connection.ts'
@@ -18,8 +17,6 @@ const CONNECTIONS_PER_IMAGE = 3
 export function createImageCopier(clock: Clock, waitMs?: number): CopyImages {
   return async (request, options = {}) => {
     const { parallel = PARALLEL, signal } = options
-    // Every open request listens to the signal, which would make Node warn of a leak.
-    if (signal) setMaxListeners(0, signal)
     const connection = {
       clock,
       maxConnections: parallel * CONNECTIONS_PER_IMAGE,

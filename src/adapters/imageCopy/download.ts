@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
-import type { RegistryResponse } from './connection.ts'
 import { formatPullScope } from './login.ts'
 import { findAlgorithm } from './manifest.ts'
 import type { CheckedRequest } from './requests.ts'
+import type { RegistryResponse } from './response.ts'
 
 /** Number of times that one download is continued after its connection broke. */
 const MAX_CONTINUATIONS = 8
@@ -48,7 +48,7 @@ export async function downloadBlob(
       // again.
       let position = reply.status === 206 ? received : 0
       try {
-        for await (const chunk of reply.body as AsyncIterable<Buffer>) {
+        for (let chunk = await reply.body.read(); chunk; chunk = await reply.body.read()) {
           const fresh = chunk.subarray(Math.max(0, received - position))
           position += chunk.length
           if (fresh.length === 0) continue
@@ -73,11 +73,9 @@ export async function downloadBlob(
     chunk.catch((error: unknown) => (failure = error as Error))
     return chunk
   }
-  // The first chunk is read at once, because a connection that breaks discards what nobody has read.
-  const ahead = [read()]
   return {
     // The reader gets only `next`, so that it cannot throw its own error into the download.
-    body: { [Symbol.asyncIterator]: () => ({ next: () => ahead.pop() ?? read() }) },
+    body: { [Symbol.asyncIterator]: () => ({ next: read }) },
     ...(Number.isInteger(bytes) && { bytes }),
     receivedBytes: () => received,
     failure: () => failure,
@@ -101,7 +99,5 @@ async function requestBlob(
     await reply.body.dump()
     return null
   }
-  // Add a no-op listener, so that a stream error cannot crash the process before the caller starts reading the body.
-  reply.body.on('error', () => undefined)
   return reply
 }

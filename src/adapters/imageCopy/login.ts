@@ -1,12 +1,8 @@
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import type { Clock } from '../../run/world.ts'
-import {
-  type RegistryRequest,
-  hasStreamBody,
-  type RegistryResponse,
-  type RegistryConnection,
-} from './connection.ts'
+import { type RegistryRequest, hasStreamBody, type RegistryConnection } from './connection.ts'
 import { askCredentialHelper } from './credentialHelper.ts'
+import type { RegistryResponse } from './response.ts'
 
 /** Marks a request to the management API of DTR or Harbor, which uses basic authentication instead of tokens. */
 export const VENDOR_API = 'own'
@@ -119,7 +115,9 @@ export async function createAuthenticatedClient(
   return {
     tokenService,
     async call(scope, request) {
-      if (new URL(request.at, registryUrl).origin !== registryUrl.origin) return connection.call(request)
+      const isOwn =
+        request.at.startsWith('/v2/') || new URL(request.at, registryUrl).origin === registryUrl.origin
+      if (!isOwn) return connection.call(request)
       if (helper === undefined) return sendWithToken(scope, request)
       // A login from a Docker credential helper expires within hours. If the registry rejects it, ask the helper for a new
       // login and retry. Status 403 counts as a rejection too, because Amazon ECR uses it for expired logins.

@@ -158,7 +158,7 @@ function createManifestApi(
       await reply.body.dump()
       return null
     }
-    const bytes = Buffer.from(await reply.body.arrayBuffer())
+    const bytes = await reply.body.bytes()
     const declared = parseJsonObject(bytes)?.['mediaType']
     const type = typeof declared === 'string' && declared !== '' ? declared : readContentType(reply)
     return { bytes, type, digest: isTag(reference) ? computeManifestDigest(bytes) : reference }

@@ -1,8 +1,9 @@
 import { getProperty, parseJson, stringOrEmpty } from '../../os/text.ts'
 import type { Json } from '../../plan/step.ts'
 import { RegistryError } from '../../run/images.ts'
-import { hasStreamBody, type RegistryRequest, type RegistryResponse } from './connection.ts'
+import { hasStreamBody, type RegistryRequest } from './connection.ts'
 import { type AuthenticatedClient, extractErrorMessage } from './login.ts'
+import type { RegistryResponse } from './response.ts'
 
 /** Placeholder origin, needed to parse a bare path with `new URL`. No request is sent to it. */
 export const PATH_BASE = 'http://registry'

@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream'
 import { RegistryError } from '../../run/images.ts'
-import type { RegistryResponse } from './connection.ts'
 import { formatPullScope, formatPushScope } from './login.ts'
 import { type CheckedRequest, discardBody, hasStatus, PATH_BASE } from './requests.ts'
+import type { RegistryResponse } from './response.ts'
 
 /** Options of a request that carries data. Object stores can take minutes to move a large layer into place. */
 const UPLOAD_OPTIONS = { timeoutMs: 900_000, isUnsafeToRetry: true } as const
