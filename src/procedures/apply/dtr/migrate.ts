@@ -156,9 +156,10 @@ function buildMigrateStorageStep(context: DtrContext, moved?: readonly Check[]):
  */
 function buildImagesStillIntactCheck(context: DtrContext, mayChange = false): Check {
   const query = imageIntegrityQuery(context, context.contactReplica)
-  const { images: sampledImages = {}, whole } = lookUpAnswer(query, context.facts) ?? {}
-  if (mayChange && whole) return { ...query, is: { whole } }
-  const completeImages = Object.entries(sampledImages).filter(([, isComplete]) => isComplete === true)
+  const sample = lookUpAnswer(query, context.facts)
+  // A busy DTR may not answer in time, which must neither change the plan nor leave nothing to check.
+  if (mayChange && (sample === undefined || sample?.whole)) return { ...query, is: { whole: true } }
+  const completeImages = Object.entries(sample?.images ?? {}).filter(([, isComplete]) => isComplete === true)
   return { ...query, is: { images: Object.fromEntries(completeImages) } }
 }
 

@@ -1,9 +1,11 @@
 import { beforeAll, describe, expect, it } from 'vitest'
+import { compilePlan } from '../../../../src/compile/compile.ts'
 import { ensureEngineState } from '../../../../src/models/state/docker.ts'
 import { getBlobStoreId, getSimulatedDtr, type SimulatedDtr } from '../../../../src/models/state/dtr.ts'
 import { exit } from '../../../../src/os/exit.ts'
 import type { StorageSpec, Topology } from '../../../../src/playbook/topology.ts'
 import { withoutMove } from '../../../../src/procedures/apply/storage/move.ts'
+import { products } from '../../../../src/procedures/catalog/products.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
 import type { CommandModel, Simulation } from '../../../../src/twin/simulation.ts'
@@ -87,6 +89,13 @@ describe("a move of DTR's images", () => {
       expect.stringMatching(/^RB0858 .*both storages are buckets/),
     ])
     await move(moveTo(otherExport), onBucket)
+  })
+
+  it('has the same plan if a busy DTR does not say whether its images are whole', async () => {
+    const { plan, facts } = await look(moveTo(bucket), copySimulation(three))
+    const others = new Map([...facts].filter(([key]) => !key.includes('dtr.images')))
+    expect(others.size).toBe(facts.size - 1)
+    expect(compilePlan(moveTo(bucket), 'matrix', products, others).steps).toEqual(plan.steps)
   })
 
   it('leaves the disk of the one replica before others join', async () => {
