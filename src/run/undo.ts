@@ -34,7 +34,7 @@ export function planRollback(plan: Plan, run: Run, events: readonly Event[]): Ro
   )
   const undone = [...reversible.filter(step => !isChangeHandler(step)), ...handlersToRerun]
   const steps = undone.map((step, i): Step => {
-    const { undo } = step
+    const { undo, undoInterrupts: interrupts } = step
     const before = undone[i - 1]
     return {
       id: `undo:${step.id}`,
@@ -46,7 +46,8 @@ export function planRollback(plan: Plan, run: Run, events: readonly Event[]): Ro
       requires: [],
       // Undoing a step may remove a cluster member, so tell the quorum check to count that member as down.
       during: [...(undo?.goal ?? []), ...step.during],
-      risk: step.risk === 'none' ? 'none' : 'interrupts',
+      risk: step.risk === 'none' && interrupts === undefined ? 'none' : 'interrupts',
+      ...(interrupts && { interrupts }),
       inDoubt: step.inDoubt,
       ...(step.lane !== undefined && { lane: step.lane }),
       takes: step.takes,

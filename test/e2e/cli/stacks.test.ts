@@ -84,6 +84,15 @@ describe('the life of a stack', () => {
     expect(await plan()).toContain('no changes')
   })
 
+  it('a rollback says that it takes a new service away', async () => {
+    edit(COMPOSE, 'services:\n', 'services:\n  extra: { image: nginx }\n')
+    await apply()
+    edit(COMPOSE, / {2}extra.*\n/, '')
+    const { code, text } = await site.type('runbook rollback --yes')
+    expect(code, text).toBe(0)
+    expect(text).toMatch(/interrupts: Undo: Deploy stack shop: extra \(step 1\): extra /)
+  })
+
   it('an offline plan compares with the base branch', async () => {
     cpSync(join(site.folder, 'files'), join(site.folder, 'base/files'), { recursive: true })
     cpSync(join(site.folder, 'stack.yml'), join(site.folder, 'base/stack.yml'))

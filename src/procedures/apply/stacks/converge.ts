@@ -49,6 +49,7 @@ function buildDeployStep(topology: Topology, stack: StackSurvey): Step {
   const removed = isPruning ? (live?.extra ?? []) : []
   const changed = services.filter(service => live !== undefined && describeService(service).length > 0)
   const away = [...services.filter(({ difference }) => difference?.away).map(({ name }) => name), ...removed]
+  const awayInUndo = services.filter(({ isAwayInUndo }) => isAwayInUndo).map(({ name }) => name)
   const notes = describeDeployment(stack, isPruning)
   const pins = services.flatMap(({ imageAt, image, wanted: { digest } }) =>
     digest === '' ? [] : { ...imageAt, image: `${image}@${digest}` },
@@ -73,6 +74,7 @@ function buildDeployStep(topology: Topology, stack: StackSurvey): Step {
     ],
     undo: buildUndo(stack, undoRecord),
     ...(away.length > 0 && { risk: 'interrupts', interrupts: [away.join(', ')] }),
+    ...(awayInUndo.length > 0 && { undoInterrupts: [awayInUndo.join(', ')] }),
     takes: { p50Seconds: 15, p90Seconds: 180 },
   }
 }

@@ -50,8 +50,9 @@ export function surveyStack(topology: Topology, facts: Facts, spec: StackSpec) {
       node: nodes.find(({ id }) => id === node) ?? {},
     }))
     const difference = before && compareServices(withDigest(before), withDigest(wanted), running)
+    const isAwayInUndo = !before || compareServices(withDigest(wanted), withDigest(before)).away
     const isUntold = comparable.digest === '' && (!images || Object.hasOwn(images.problems, image))
-    return { name, image, imageAt, wanted, difference, progress, isUntold }
+    return { name, image, imageAt, wanted, difference, progress, isAwayInUndo, isUntold }
   })
   return { spec, manager, declared, queries, live, images, services }
 }
