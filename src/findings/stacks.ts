@@ -62,6 +62,13 @@ export const stackPages = {
     why: 'A service cannot change between replicated and global.',
     fix: 'Give the service a new name and apply with `--prune`, or remove it first with `docker service rm`.',
   },
+  RB1314: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'The swarm lacks an external network, secret or config',
+    why: 'Docker refuses to deploy the stack without it. The network of a stack that stands earlier in the playbook is taken as there.',
+    fix: "Create it, or give a secret's content under the stack's `secrets`. Accept this finding if a step of the playbook creates it first.",
+  },
   RB1320: {
     severity: 'warning',
     acceptable: true,

@@ -107,6 +107,11 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
     }))
     return exitWithLines([JSON.stringify(nodes)])
   },
+  // `shared.absentObjects` lists the exceptions: a simulated swarm has whatever a stack declares as external.
+  external: ({ simulation: { shared }, args }) => {
+    const absent = (shared['absentObjects'] ?? []) as readonly string[]
+    return exitWithLines(args.map(object => (absent.includes(object) ? '404' : '200')))
+  },
   config: ({ swarm, args }) => {
     const { objects } = ensureStackState(swarm, readLabel(args, STACK_LABEL))
     objects[`config ${args[0] ?? ''}`] = { playbook: readLabel(args, OWNER_LABEL) }

@@ -192,6 +192,20 @@ describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private i
     }
   })
 
+  test('the plan names what is declared as external, until it is there', async () => {
+    const before = readFileSync(join(site.directory, COMPOSE), 'utf8')
+    edit(COMPOSE, '[api_token]', '[api_token, key]\n    networks: [proxy]')
+    edit(
+      COMPOSE,
+      /^secrets:/m,
+      'networks: { proxy: { external: true } }\nsecrets:\n  key: { external: true }',
+    )
+    expect(await plan()).toMatch(/network "proxy" is declared as external.*secret "key" is declared/)
+    await m1.must('docker network create --driver overlay proxy && echo x | docker secret create key -')
+    expect(await plan()).not.toContain('RB1314')
+    writeFileSync(join(site.directory, COMPOSE), before)
+  })
+
   test('a change by hand is drift', async () => {
     await withClient('by hand', async () => {
       await m1.must(

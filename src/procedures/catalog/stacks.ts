@@ -2,6 +2,7 @@ import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { stacksModel } from '../../models/stacks.ts'
+import { absentFact, absentQuery } from '../../products/stacks/external.ts'
 import { imagesFact } from '../../products/stacks/images.ts'
 import { stackStepKinds } from '../../products/stacks/kinds.ts'
 import { nodesFact, nodesQuery } from '../../products/stacks/nodes.ts'
@@ -18,11 +19,12 @@ export const stacks: Product = {
   ...emptyProduct,
   name: 'stacks',
   wanted: topology => topology.stacks !== undefined,
-  facts: [servicesFact, tasksFact, readyFact, imagesFact, formerStacksFact, nodesFact],
+  facts: [servicesFact, tasksFact, readyFact, imagesFact, formerStacksFact, nodesFact, absentFact],
   listPlanningQueries: topology =>
     (getClusterSpec(topology)?.managers ?? []).flatMap(host => [
       formerStacksQuery(topology, host),
       nodesQuery(host),
+      ...[absentQuery(topology, host) ?? []].flat(),
     ]),
   plays: { converge: convergeStacks },
   healthy: topology => surveyStacks(topology, new Map()).map(({ queries }) => buildReadyCheck(queries.tasks)),

@@ -24,6 +24,8 @@ export interface DeclaredStack {
   readonly secrets: readonly ManagedObject[]
   /** Each name ends with a digest of the content. */
   readonly configs: readonly ManagedObject[]
+  /** What its services use and neither it nor an earlier stack creates, as `network NAME`, `secret NAME` or `config NAME`. */
+  readonly external: readonly string[]
   /** A secret that no service uses. It shows that the playbook has deployed the stack, and with which logins. */
   readonly receipt: ManagedObject
 }
@@ -94,6 +96,7 @@ export function readDeclaredStack(topology: Topology, spec: StackSpec): Declared
         return content ? toManagedObject(secret, content) : []
       }),
       configs: [...configs.values()],
+      external: listExternal(topology, spec, reading.stack),
       receipt: {
         key: '',
         name: `${spec.name}_runbook`,
@@ -102,6 +105,27 @@ export function readDeclaredStack(topology: Topology, spec: StackSpec): Declared
       },
     }
   })
+}
+
+function listExternal(topology: Topology, spec: StackSpec, stack: Stack): readonly string[] {
+  const { stacks = [] } = topology
+  const earlier = stacks.slice(0, stacks.indexOf(spec)).flatMap(other => {
+    const reading = readComposeFiles(topology, other)
+    return 'stack' in reading ? reading.stack.networks.filter(({ external }) => !external) : []
+  })
+  const provided = ['host', 'bridge', 'none', ...earlier.map(({ name }) => name)]
+  const containers = stack.services.map(service => service.spec.TaskTemplate.ContainerSpec)
+  const [secrets, configs] = [
+    containers.flatMap(({ Secrets = [] }) => Secrets.map(one => one.SecretName)),
+    containers.flatMap(({ Configs = [] }) => Configs.map(one => one.ConfigName)),
+  ]
+  const list = (kind: string, objects: readonly StackObject[], isNeeded: (one: StackObject) => boolean) =>
+    objects.filter(one => one.external && isNeeded(one)).map(({ name }) => `${kind} ${name}`)
+  return [
+    ...list('network', stack.networks, ({ name }) => !provided.includes(name)),
+    ...list('secret', stack.secrets, ({ key, name }) => secrets.includes(name) && !getOwn(spec.secrets, key)),
+    ...list('config', stack.configs, ({ name }) => configs.includes(name)),
+  ]
 }
 
 function toManagedObject({ key, name, labels, templateDriver }: StackObject, content: Value): ManagedObject {

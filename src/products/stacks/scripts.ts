@@ -44,6 +44,12 @@ echo "$(date +%s) $(cat "$2/deployed" 2>/dev/null)"`
 export const nodesScript = `${API}
 api http://localhost/nodes`
 
+/** Arguments: `KIND NAME` for each network, secret or config. Prints the status with which the engine answers for each. */
+export const externalScript = `${API}
+for object; do
+  api --output /dev/null --write-out '%{http_code}\\n' "http://localhost/\${object%% *}s/\${object#* }" || exit
+done`
+
 /** Argument: the playbook's name. */
 export const ownedScript = `${API}
 api "http://localhost/secrets?$(filter "${OWNER_LABEL}=$1")"`

@@ -93,6 +93,21 @@ describe('the life of a stack', () => {
     expect(text).toMatch(/interrupts: Undo: Deploy stack shop: extra \(step 1\): extra /)
   })
 
+  it('the plan names an external network or secret that the swarm lacks', async () => {
+    const before = readFileSync(join(site.folder, COMPOSE), 'utf8')
+    edit(COMPOSE, '[api_token]', '[api_token, key]\n    networks: [proxy, there, host]')
+    edit(COMPOSE, /^secrets:/m, 'secrets:\n  key: { external: true }\n  unused: { external: true }')
+    const networks = ['proxy', 'there', 'host'].map(name => `${name}: { external: true }`).join()
+    edit(COMPOSE, /^volumes:/m, `networks: { ${networks} }\nvolumes:`)
+    site.simulation.shared['absentObjects'] = ['network proxy', 'network host', 'secret key', 'secret unused']
+    const text = await plan()
+    write(COMPOSE, before)
+    expect(text.match(/\w+ "\w+" is declared as external, but could not be found/g)).toEqual([
+      'network "proxy" is declared as external, but could not be found',
+      'secret "key" is declared as external, but could not be found',
+    ])
+  })
+
   it('an offline plan compares with the base branch', async () => {
     cpSync(join(site.folder, 'files'), join(site.folder, 'base/files'), { recursive: true })
     cpSync(join(site.folder, 'stack.yml'), join(site.folder, 'base/stack.yml'))

@@ -1,6 +1,7 @@
 import { createFinding, type Finding } from '../../../findings/finding.ts'
 import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
 import type { Topology } from '../../../playbook/topology.ts'
+import { absentQuery } from '../../../products/stacks/external.ts'
 import { formerStacksQuery } from '../../../products/stacks/liveStack.ts'
 import { checkPlacement } from './placement.ts'
 import { pickStackManager, surveyStacks } from './survey.ts'
@@ -8,12 +9,14 @@ import { pickStackManager, surveyStacks } from './survey.ts'
 export function listStackFindings(topology: Topology, facts: Facts): readonly Finding[] {
   const manager = pickStackManager(topology, facts)
   const former = lookUpAnswer(formerStacksQuery(topology, manager), facts) ?? []
+  const query = absentQuery(topology, manager)
+  const absent = (query && lookUpAnswer(query, facts)) ?? []
   const reportLeftover = (path: Finding['path'], message: string): readonly Finding[] =>
     topology.prune ? [] : [createFinding('RB1311', path, message, '`runbook apply FILE --prune` removes it')]
   return [
     ...former.flatMap(name => reportLeftover(['stacks'], `stack ${name} has left the playbook, and stays`)),
     ...checkPlacement(topology, facts, manager),
-    ...surveyStacks(topology, facts).flatMap(({ spec, live, images, services }) => {
+    ...surveyStacks(topology, facts).flatMap(({ spec, declared, live, images, services }) => {
       const path = ['stacks', spec.name]
       return [
         ...(live?.extra ?? []).flatMap(name =>
@@ -23,6 +26,10 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
           const help = "check the name, the registry, and the stack's 'logins'"
           return createFinding('RB1312', path, `${image} cannot be looked up: ${why}`, help)
         }),
+        // Only a manager knows all networks.
+        ...declared.external.flatMap(object =>
+          live && absent.includes(object) ? reportAbsent(path, object) : [],
+        ),
         ...services.flatMap(({ name, difference }) => {
           const help = `rename the service, or remove it first: docker service rm ${spec.name}_${name}`
           return difference?.refusal
@@ -32,4 +39,19 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
       ]
     }),
   ]
+}
+
+function reportAbsent(path: Finding['path'], object: string): Finding {
+  const [kind = '', name = ''] = object.split(' ')
+  const words = kind === 'network' ? `--driver overlay ${name}` : `${name} FILE`
+  const help =
+    kind === 'secret'
+      ? "give its content under the stack's 'secrets'"
+      : `create it first: docker ${kind} create ${words}`
+  return createFinding(
+    'RB1314',
+    path,
+    `${kind} "${name}" is declared as external, but could not be found`,
+    help,
+  )
 }
