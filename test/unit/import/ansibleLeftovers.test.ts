@@ -81,8 +81,8 @@ it('prints a variable that has a secret within its text', () => {
 
 it('settles groups that disagree on a variable whose winning value is computed', () => {
   const { playbook, expand } = importFiles({
-    'hosts.ini': '[a]\nw1 v="{{ 1 + 1 }}x"\n[b]\nw1\n[a:vars]\nv=a\n[b:vars]\nv=b',
-    'site.yml': `- { hosts: all, tasks: [${write('{{ v }}')}] }`,
+    'hosts.ini': '[a]\nw1 v="{{ 1 + 1 }}x"\nw2\n[b]\nw1\nw3\n[a:vars]\nv=a\n[b:vars]\nv=b',
+    'site.yml': `- { hosts: w1, tasks: [${write('{{ v }}')}] }`,
   })
   expect(playbook.hosts['w1']?.vars).toEqual({ v: expect.stringContaining('refuse(') as string })
   expect(expand()).toEqual({ effects: ['w1: 2x'], codes: [] })
