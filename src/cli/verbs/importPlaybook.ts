@@ -249,6 +249,7 @@ function createAnsibleFileLookup(
         .find(candidate => existsSync(candidate))
       return path === undefined ? undefined : toRelativePath(path)
     },
+    locate: role => (role === undefined ? folder : findRoleFolder(role)),
     list(path) {
       const listed = resolve(outputFolder, path)
       if (describeFile(listed)?.isFolder !== true) return undefined

@@ -56,7 +56,7 @@ const SAME_FACT: { readonly [name: string]: string } = {
 
 /** Translates Ansible's built-in variables and facts. Returns undefined for a user-defined name. */
 export function resolveBuiltin(name: string, scope: Scope): CelValue | undefined {
-  const { play, role, vars, defaults } = scope.fields
+  const { play, role, vars, defaults, files } = scope.fields
   const expression = EXPRESSIONS.get(name)
   if (name === 'ansible_distribution_version')
     scope.warn("Debian's version has no point release here: it is '12' where Ansible may say '12.11'")
@@ -76,6 +76,12 @@ export function resolveBuiltin(name: string, scope: Scope): CelValue | undefined
       `'${name}' has the hosts that the play has today, also those that are in another batch or have failed`,
     )
     return createLiteral(name === 'play_hosts' ? (play.targets ?? play.hosts) : play.hosts)
+  }
+  if (files.locate && (name === 'playbook_dir' || (name === 'role_path' && role !== undefined))) {
+    scope.warn(
+      `'${name}' is the folder on the machine of the import, and does not follow a move of the project`,
+    )
+    return createLiteral(files.locate(name === 'role_path' ? role : undefined))
   }
   if (/^(playbook_dir|role_path|inventory_dir|play_hosts)$/.test(name)) throw noEquivalent(name)
   const isSetting = name === 'ansible_python_interpreter'
@@ -154,6 +160,7 @@ function resolveFact(name: string, scope: Scope): CelValue {
     }
     case 'ansible_lsb':
       return createFieldOnlyValue(key => scope.resolve(`${name}_${requireName(key)}`))
+    case 'ansible_apparmor':
     case 'ansible_env':
     case 'ansible_selinux':
       return createFilledMap(key => scope.resolve(`${name}_${requireName(key)}`))

@@ -69,7 +69,7 @@ export const decidePlayKeyword = createTable([
   ['differs', FORCED, 'force_handlers=false'],
   [
     'differs',
-    'nothing is asked, and no default or hash is applied: give the values with --set',
+    'nothing is asked, and no hash is applied: give other values than the defaults with --set',
     'vars_prompt',
   ],
 ])

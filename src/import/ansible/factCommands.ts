@@ -1,4 +1,5 @@
 const ROUTE = 'ip -4 route get 192.0.2.1 | sed -n'
+const DMI = 'cat /sys/devices/virtual/dmi/id'
 
 /** For each Ansible fact, a shell command that prints the value that Ansible would gather. */
 const COMMANDS: { readonly [name: string]: string } = {
@@ -13,6 +14,10 @@ const COMMANDS: { readonly [name: string]: string } = {
   ansible_userspace_bits: 'getconf LONG_BIT',
   ansible_selinux_status: 'if selinuxenabled 2>/dev/null; then echo enabled; else echo disabled; fi',
   ansible_selinux_mode: '{ getenforce 2>/dev/null || echo disabled; } | tr A-Z a-z',
+  ansible_system_vendor: `${DMI}/sys_vendor 2>/dev/null || echo NA`,
+  ansible_product_name: `${DMI}/product_name 2>/dev/null || echo NA`,
+  ansible_apparmor_status:
+    'if [ -e /sys/kernel/security/apparmor ]; then echo enabled; else echo disabled; fi',
   ansible_machine_id: 'cat /etc/machine-id',
   ansible_default_ipv4_address: `${ROUTE} 's/.* src \\([^ ]*\\).*/\\1/p'`,
   ansible_default_ipv4_interface: `${ROUTE} 's/.* dev \\([^ ]*\\).*/\\1/p'`,

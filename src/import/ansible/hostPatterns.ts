@@ -23,7 +23,7 @@ export function splitHostPattern(patterns: readonly string[], localHost?: string
 /** Lists the groups from which the terms take hosts, each with the number of hosts that a subscript such as `[1:]` needs. */
 export function listNamedGroups(terms: readonly string[]): readonly (readonly [string, number])[] {
   return terms.flatMap(term => {
-    const [, name, from] = /^([\w.-]+)(?:\[(\d)\D.*)?$/.exec(term) ?? []
+    const [, name, from] = /^([\w.-]+)(?:\*|\[(\d)\D.*)?$/.exec(term) ?? []
     return name === undefined || (name === 'all' && from === undefined)
       ? []
       : [[name, Number(from ?? 0) + 1] as const]

@@ -8,7 +8,7 @@ import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
 import { convertString, translateIfSingleExpression } from './strings.ts'
 import { omitUndefined } from './task.ts'
-import { UnsupportedError } from './unsupported.ts'
+import { UnsupportedError, fallBackIfUnsupported } from './unsupported.ts'
 import { asList, asMap } from './variables.ts'
 import { mergeVariables } from './vaultFiles.ts'
 
@@ -20,6 +20,8 @@ export interface InheritedContext {
   readonly user?: string
   readonly login?: string
   readonly tags: readonly string[]
+  /** True below the tag `always`, which wins over `never`. That of a dynamic include does not reach its tasks. */
+  readonly isAlways?: boolean
   /** True below `no_log`. */
   readonly hidesOutput?: true
   /** True below `rescue` and `always`. */
@@ -127,8 +129,9 @@ export function inheritKeywords(task: VariableMap, inherited: InheritedContext):
     ...(login !== undefined && { login: stringifyValue(login) }),
     ...(task['no_log'] !== undefined && parseBoolean(task['no_log']) !== false && { hidesOutput: true }),
     tags: addTags(inherited.tags, task, scope),
+    ...(addTags([], task, scope).includes('always') && { isAlways: true }),
     ...(env !== undefined && { env: { ...inherited.env, ...env } }),
-    ...((evaluateBooleanKeyword(task, 'ignore_errors', scope) ?? ignoresErrors) && { ignoresErrors: true }),
+    ...((readIgnoreErrors(task, scope) ?? ignoresErrors) && { ignoresErrors: true }),
     ...((evaluateBooleanKeyword(task, 'run_once', scope) ?? runsOnce) && { runsOnce: true }),
     ...(delegate !== undefined && { delegate: stringifyValue(delegate) }),
     notify: task['notify'] === undefined ? inherited.notify : asList(task['notify']),
@@ -166,6 +169,16 @@ function evaluateBooleanKeyword(task: VariableMap, key: string, scope: Scope): b
   if (value !== undefined && truth === undefined)
     throw new UnsupportedError(`'${key}' is neither true nor false`)
   return truth
+}
+
+function readIgnoreErrors(task: VariableMap, scope: Scope): boolean | undefined {
+  const value = fallBackIfUnsupported(null, () => evaluateBooleanKeyword(task, 'ignore_errors', scope))
+  if (value !== null) return value
+  scope.warn(
+    "'ignore_errors' depends on the host or the run, and is left out: a failure stops the run",
+    'differs',
+  )
+  return false
 }
 
 export function withTaskVariables(task: VariableMap, scope: Scope): Scope {

@@ -78,7 +78,10 @@ export function assignVariable(
     return
   }
   const branch: Branch = [condition, inlineOrSave(`${name}_new`, converted, scope)]
-  const choice = storeIfElseVariable(name, [branch], current ?? UNDEFINED, scope)
+  // As in `node: "{{ node.stdout }}"`: the hosts that skip this keep a task's result, which is no value of a playbook.
+  const kept =
+    current?.cel === '' ? createCall('refuse', [createLiteral(`${name} is a task's result here`)]) : current
+  const choice = storeIfElseVariable(name, [branch], kept ?? UNDEFINED, scope)
   const earlier = store.assigned.get(name)
   const earlierWhen = typeof earlier === 'object' ? (store.conditional.get(earlier)?.when ?? 'true') : 'false'
   if (earlierWhen !== 'true') {
@@ -258,7 +261,10 @@ function resolveDeclared(name: string, scope: Scope): CelValue | undefined {
   const cel = `vars.${name}`
   if (owners.every(([host, values]) => isAlreadyInPlaybook(name, values[name] ?? null, host, scope))) {
     if (isEverywhere || fallback?.cel === cel) return { cel }
-    if (fallback === undefined && store.hasUsualOwners(name)) return { cel, definedIf: `has(${cel})` }
+    if (fallback === undefined && store.hasUsualOwners(name) && !Object.hasOwn(store.all, name)) {
+      store.undefinedOnSomeHosts.add(name)
+      return { cel, definedIf: `has(${cel})` }
+    }
     return storeIfElseVariable(
       name,
       [[selectHosts(owners.map(([host]) => host)), { cel }]],
@@ -307,6 +313,7 @@ function translateUndefinedVariable(name: string, { fields: { store, isCertain }
   // A variable of this name exists, but belongs to another role or play and is not visible here.
   if (Object.hasOwn(store.all, name) || store.isOfInventory(name))
     return { cel: `refuse("${name} is not defined here")`, definedIf: 'false' }
+  if (store.unsetSecrets.includes(name)) return createSecret(name)
   if (!store.undefined.has(name)) store.undefined.set(name, 'optional')
   return {
     cel: `vars.${name}`,

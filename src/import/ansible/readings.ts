@@ -184,9 +184,17 @@ const readUnit: Reader = (args, context) => {
   return createTaskResult(context, { ...succeeded, status: () => createFieldOnlyValue(readProperty) })
 }
 
+const readDockerHost: Reader = (args, context) => {
+  args.requireDefaults({ api_version: 'auto' })
+  const cel = defineFact(context, '', ['docker', 'info', '--format', '{{json .}}'], 'json')
+  context.scope.warn('an engine that does not answer stops the run only where a later step uses the answer')
+  return createTaskResult(context, { host_info: () => ({ cel, kind: 'map' }) })
+}
+
 const READERS: { readonly [module: string]: Reader } = {
   stat: (args, context) => convertStatTask(context, readPathArgument(args), readFollowLinksOption(args)),
   slurp: (args, context) => convertSlurpTask(context, readPathArgument(args)),
+  docker_host_info: readDockerHost,
   find: readFind,
   getent: readGetent,
   package_facts: readPackages,

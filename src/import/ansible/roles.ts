@@ -67,13 +67,27 @@ export function listImportedRoles(
   })
 }
 
-export function listRolesImportedBy(role: RoleWithVars, scope: Scope, depth = 0): readonly RoleWithVars[] {
+/** Lists the roles that a role and its dependencies import. Ansible loads them all before the first task of any runs. */
+export function listRolesImportedBy(
+  { name }: RoleWithVars,
+  scope: Scope,
+  depth = 0,
+  from = 'main',
+): readonly RoleWithVars[] {
   const { files } = scope.fields
-  const path = depth > MAX_INCLUDE_DEPTH ? undefined : files.part(role.name, 'tasks')
-  return fallBackIfUnsupported([], () =>
-    path === undefined
+  const [meta, tasks] =
+    depth > MAX_INCLUDE_DEPTH ? [] : [files.part(name, 'meta'), files.part(name, 'tasks', from)]
+  return fallBackIfUnsupported([], () => [
+    ...listDependencies(meta, scope).flatMap(dependency => listRolesImportedBy(dependency, scope, depth + 1)),
+    ...(tasks === undefined
       ? []
-      : listImportedRoles(loadYamlSourceFile(path, files), scope.with({ role: role.name }), depth + 1),
+      : listImportedRoles(loadYamlSourceFile(tasks, files), scope.with({ role: name }), depth + 1)),
+  ])
+}
+
+function listDependencies(meta: string | undefined, { fields: { files } }: Scope): readonly RoleCall[] {
+  return convertRoleListToIncludeTasks(
+    meta === undefined ? undefined : childLocation(loadYamlSourceFile(meta, files), 'dependencies'),
   )
 }
 
@@ -84,13 +98,7 @@ export function withRoleVariables(
   dependents: readonly string[] = [],
 ): Scope {
   const { name } = role
-  const meta = outer.fields.files.part(name, 'meta')
-  const dependencies = convertRoleListToIncludeTasks(
-    meta === undefined
-      ? undefined
-      : childLocation(loadYamlSourceFile(meta, outer.fields.files), 'dependencies'),
-  )
-  const scope = dependencies
+  const scope = listDependencies(outer.fields.files.part(name, 'meta'), outer)
     .filter(dependency => !dependents.includes(dependency.name))
     .reduce((inner, dependency) => withRoleVariables(dependency, inner, [...dependents, name]), outer)
   return withOwnVariables(role, scope)

@@ -38,7 +38,8 @@ export function createSecret(...path: readonly string[]): CelValue {
   return { cel: `secret("env:${name}")`, isSecret: true, kind: 'text' }
 }
 
-const REFERENCE = /["']?\{\{(?:(?!\}\})[^'"])*\}\}["']?/g
+/** Matches an expression without a quoted text, except for keys, as in `hostvars['m1']`. */
+const REFERENCE = /["']?\{\{(?:(?<=[\w\]])\[(?:'[\w.-]+'|"[\w.-]+")\]|(?!\}\})[^'"])*\}\}["']?/g
 
 export function isVariableReference(text: string): boolean {
   return text.replace(REFERENCE, '').trim() === ''

@@ -14,6 +14,8 @@ export interface PlaybookFiles {
   ) => FoundFile | undefined
   /** Returns the path of an Ansible role's tasks, handlers, defaults, vars or meta file, if the role has one. */
   readonly part: (role: string, part: RolePart, file?: string) => string | undefined
+  /** Returns the absolute path of a role's folder, or else of the playbook's. */
+  readonly locate?: (role?: string) => string
   /** Lists the files directly in a folder, sorted by name. Returns undefined for a path that is no folder. */
   readonly list?: (path: string) => readonly string[] | undefined
   /** Returns the lookup for what a playbook or a file of tasks names, which also searches beside that file. */

@@ -58,6 +58,10 @@ export class PlaybookVariables {
   readonly gathered = new Map<string, CelValue>()
   /** Variables that are used but not defined anywhere, with how each is used. */
   readonly undefined = new Map<string, 'needed' | 'optional' | 'tested'>()
+  /** Passwords and the like that an earlier pass has found among those. */
+  unsetSecrets: readonly string[] = []
+  /** Inventory variables that a task has used without a default. No other role's default may get their name. */
+  readonly undefinedOnSomeHosts = new Set<string>()
   mayBeInVault: VaultNames = () => true
   /** Variables that are used, and that an encrypted file may set. */
   readonly overridable = new Set<string>()
@@ -120,6 +124,7 @@ export class PlaybookVariables {
       const name = i === 1 ? base : `${base}_${i}`
       if (
         this.undefined.has(name) ||
+        this.undefinedOnSomeHosts.has(name) ||
         (this.isOfInventory(name) && !(yieldsToHosts && this.hasUsualOwners(name)))
       )
         continue

@@ -232,7 +232,7 @@ describe('what has no counterpart is no step, and says why', () => {
       "'ansible_mounts' is an Ansible variable without a runbook equivalent",
     ],
     ['shell: id\nwith_lines: ls', "'with_lines'"],
-    ['docker_container: { name: x }', "the module 'docker_container'"],
+    ['docker_plugin: { name: x }', "the module 'docker_plugin'"],
     ['', 'it names no module'],
     ['copy: { src: motd, dest: /x }\nfile: path=/y', "it names two modules, 'copy' and 'file'"],
   ])('%s', (task, why) => {

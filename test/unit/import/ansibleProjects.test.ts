@@ -221,3 +221,38 @@ describe('a result', () => {
     ])
   })
 })
+
+it("shows the variables of a role that an included role imports to the latter's dependencies", () => {
+  const files = {
+    'roles/app/meta/main.yml': 'dependencies: [base]',
+    'roles/app/tasks/main.yml': '- import_role: { name: late }',
+    'roles/base/tasks/main.yml': '- command: echo {{ v }}',
+    'roles/base/defaults/main.yml': 'v: base',
+    'roles/late/vars/main.yml': 'v: late',
+  }
+  expect(listCommands('include_role: { name: app }', files)).toEqual(['a: echo late'])
+})
+
+it.each([
+  ['before', (use: string, role: string) => `${use}, ${role}`],
+  ['after', (use: string, role: string) => `${role}, ${use}`],
+])("keeps an included role's default from a task %s it, where other hosts have the variable", (_, order) => {
+  const files = {
+    'host_vars/b.yml': 'v: own',
+    'roles/app/tasks/main.yml': '- command: echo app {{ v }}',
+    'roles/app/defaults/main.yml': 'v: usual',
+  }
+  const tasks = order(`command: "echo {{ v | default('none') }}"`, 'include_role: { name: app }')
+  expect(listCommands(tasks, files).toSorted()).toEqual(['a: echo app usual', 'a: echo none'])
+})
+
+it.each([
+  ['include_tasks', []],
+  ['import_tasks', ['a: id']],
+])("weighs the tag 'always' of %s against a task's 'never'", (kind, commands) => {
+  expect(
+    listCommands(`{ ${kind}: a.yml, tags: always }`, {
+      'a.yml': '- { command: id, tags: never }\n- command: ls',
+    }),
+  ).toEqual([...commands, 'a: ls'])
+})

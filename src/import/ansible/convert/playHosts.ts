@@ -96,7 +96,9 @@ export function buildPlayScope(
     const name = stringifyValue(asMap(prompt)['name'])
     // The answer wins over other values of this name, so it gets a name of its own if there are any.
     const asked = resolveCurrentVariableValue(name, scope) === undefined ? name : `${name}_answer`
+    const { default: usual, encrypt } = asMap(prompt)
     if (isSecretName(name)) scope = addVariables({ [name]: VAULTED })
+    else if (usual !== undefined && encrypt === undefined) scope = addVariables({ [asked]: usual })
     else store.undefined.set(asked, 'needed')
     if (asked !== name && !isSecretName(name)) scope = addVariables({ [name]: `{{ ${asked} }}` })
   }

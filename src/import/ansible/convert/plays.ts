@@ -19,6 +19,7 @@ import { ImportReport } from '../report.ts'
 import { convertRoleListToIncludeTasks, registerRoleHandlers } from '../roles.ts'
 import type { VariableMap } from '../samples.ts'
 import { Scope } from '../scope.ts'
+import { isSecretVariable } from '../secretValues.ts'
 import {
   type Settings,
   NO_SETTINGS,
@@ -55,6 +56,7 @@ export interface PlayImportOptions {
   readonly unread?: readonly string[]
   readonly mayBeInVault?: VaultNames
   readonly invalid?: Conversion['invalid']
+  readonly unsetSecrets?: readonly string[]
 }
 
 export interface ImportedPlays {
@@ -105,7 +107,12 @@ export function importPlays(text: string, options: PlayImportOptions): ImportedP
       message: "this file holds tasks without 'hosts': import the playbook that includes it instead",
     }
   const plays = new PlayConverter(options)
-  return plays.complete(plays.convertPlays({ source, path: [] }, { files: options.beside, imports: [] }))
+  const steps = plays.convertPlays({ source, path: [] }, { files: options.beside, imports: [] })
+  // A password that is given with `-e` must not become a plain variable, which the plan would show.
+  const unsetSecrets = [...(options.unsetSecrets ?? []), ...plays.listUnsetSecrets()]
+  return unsetSecrets.length > (options.unsetSecrets?.length ?? 0)
+    ? importPlays(text, { ...options, unsetSecrets })
+    : plays.complete(steps)
 }
 
 class PlayConverter {
@@ -128,6 +135,7 @@ class PlayConverter {
     this.#store.groups = listGroups(hosts.inventory)
     this.#store.isExample = hosts.isExample === true
     this.#store.localHost = hosts.localHost
+    this.#store.unsetSecrets = options.unsetSecrets ?? []
     for (const [host, values] of this.#store.inventory)
       if (
         USER_VARIABLES.login.some(
@@ -147,6 +155,14 @@ class PlayConverter {
       write,
     }
     this.#tasks = new TaskConverter(this.#conversion)
+  }
+
+  /** Lists the variables that are named like a secret, that nothing sets, and that no task can do without. */
+  listUnsetSecrets(): readonly string[] {
+    const { undefined: unset, unsetSecrets } = this.#store
+    return [...unset].flatMap(([name, use]) =>
+      use !== 'tested' && isSecretVariable(name, 'unknown') && !unsetSecrets.includes(name) ? [name] : [],
+    )
   }
 
   #readInventoryVariables(playbook?: string): ReadonlyMap<string, VariableMap> {

@@ -2,6 +2,7 @@ import { canonicalJson } from '../../../plan/canonical.ts'
 import type { OwnStep } from '../../../playbook/generated/schema.gen.ts'
 import { StepError } from '../../../steps/errors.ts'
 import { reportCopied, reportDropped } from '../../outcome.ts'
+import { parseKeyValuePairs } from '../args.ts'
 import { translateCondition } from '../cel.ts'
 import { allOf, anyOf, negate, stringifyValue } from '../celValue.ts'
 import {
@@ -19,12 +20,14 @@ import {
   parseModuleCall,
   withTaskVariables,
   addTags,
+  isKeyword,
 } from '../keywords.ts'
 import { convertLoop, enterLoop, findLoopKey, appendLoopLabel } from '../loops.ts'
 import {
   enterRole,
   withParameters,
   listImportedRoles,
+  listRolesImportedBy,
   convertRoleListToIncludeTasks,
   type RoleWithVars,
   withRoleChain,
@@ -151,9 +154,15 @@ export class TaskConverter {
     const call = parseModuleCall(task)
     const scope = withTaskVariables(task, inherited.scope)
     const tags = call.module.startsWith('import') ? [] : addTags(inherited.tags, task, scope)
-    if (tags.includes('never') && !tags.includes('always')) {
+    if (tags.includes('never') && !inherited.isAlways && !addTags([], task, scope).includes('always')) {
       this.#conversion.report.add(location, title, reportDropped("its tag 'never' keeps it from running"))
       return []
+    }
+    const { pairs, rest } = parseKeyValuePairs(stringifyValue(task['include']))
+    // The old `include` takes variables in the line of the file. Unlike its `vars`, they rank below `set_fact`.
+    if (rest !== '' && Object.keys(pairs).length > 0 && !Object.keys(pairs).some(isKeyword)) {
+      const withPairs = { ...inherited, scope: withTaskVariables({ vars: pairs }, inherited.scope) }
+      return this.#convertInclude(locatedTask, { ...call, args: { _raw_params: rest } }, withPairs)
     }
     if (INCLUDE.test(call.module)) return this.#convertInclude(locatedTask, call, inherited)
     if (call.module === 'meta') return this.#convertMeta(locatedTask, call, inherited)
@@ -242,7 +251,9 @@ export class TaskConverter {
     const { ignore_errors, no_log, timeout, ...passedOn } = task
     const keywords = module.startsWith('include_') ? passedOn : task
     const inLoop = loop === undefined ? outer : enterLoop(outer, loop, outerWhen)
-    const entered = this.#enter(asMap(apply), this.#enter(keywords, inLoop, isDynamic), false)
+    const around = this.#enter(keywords, inLoop, isDynamic)
+    const { isAlways = false } = module.startsWith('include_') ? outer : around
+    const entered = this.#enter(asMap(apply), { ...around, isAlways }, false)
     const inherited = { ...entered, scope: withParameters({ module, args }, task, entered.scope) }
     if (isDynamic && outer.batches !== undefined && !outer.runsOnce && task['run_once'] === undefined) {
       // The hosts that skip a dynamic include do not count for `run_once` within it.
@@ -299,12 +310,15 @@ export class TaskConverter {
 
   #convertFile(path: string, inherited: InheritedContext): readonly OwnStep[] {
     const root = loadYamlSourceFile(path, inherited.scope.fields.files)
-    const known = [...(inherited.scope.fields.play?.roles ?? []), ...this.#laterRoles.map(({ name }) => name)]
-    const imported = listImportedRoles(root, inherited.scope).filter(({ name }) => !known.includes(name))
-    this.#laterRoles = [...this.#laterRoles, ...imported]
+    this.#addLaterRoles(listImportedRoles(root, inherited.scope), inherited)
     return this.#descend(path, () =>
       this.convertList(root, { ...inherited, scope: enterFile(path, inherited.scope) }),
     )
+  }
+
+  #addLaterRoles(roles: readonly RoleWithVars[], { scope }: InheritedContext): void {
+    const known = [...(scope.fields.play?.roles ?? []), ...this.#laterRoles.map(({ name }) => name)]
+    this.#laterRoles = [...this.#laterRoles, ...roles.filter(({ name }) => !known.includes(name))]
   }
 
   #descend(name: string, convert: () => readonly OwnStep[]): readonly OwnStep[] {
@@ -335,6 +349,7 @@ export class TaskConverter {
     const allowsDuplicates = asMap(meta && valueAt(meta))['allow_duplicates'] === true
     if (entry !== undefined && this.#doneRoles.has(key) && !allowsDuplicates) return []
     this.#doneRoles.add(key)
+    this.#addLaterRoles(listRolesImportedBy({ name }, inherited.scope, 0, stringifyValue(from)), inherited)
     const dependencies = this.#descend(name, () =>
       convertRoleListToIncludeTasks(meta && childLocation(meta, 'dependencies')).flatMap(call =>
         this.convertTask(call.location, inherited, call.task),

@@ -1,6 +1,9 @@
+import { isObject } from '../../../plan/check.ts'
+import { mapValues } from '../../../plan/collections.ts'
+import { splitShellWords } from '../../shellWords.ts'
 import type { ModuleArgs } from '../args.ts'
-import { fromPlaybookValue } from '../celValue.ts'
-import { convertString } from '../strings.ts'
+import { fromPlaybookValue, stringifyValue } from '../celValue.ts'
+import { convertString, convertValue } from '../strings.ts'
 import {
   checkedCommandAsUser,
   type ModuleConverter,
@@ -10,7 +13,7 @@ import {
   type TaskContext,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
-import { asList } from '../variables.ts'
+import { asList, asMap } from '../variables.ts'
 
 /** Converts arguments to the options of Docker's client that have the same names. */
 function readOptions(args: ModuleArgs, texts: readonly string[], flags: readonly string[] = []): string[] {
@@ -137,9 +140,72 @@ function readRepeatedOption(args: ModuleArgs, option: string, ...keys: readonly 
   )
 }
 
+/** Shell script for the container $1 and the image $2. As in Ansible, a container of another image is replaced, and its volumes stay. */
+const START_CONTAINER = `set -e; name=$1 image=$2; shift 2
+docker image inspect "$image" >/dev/null 2>&1 || docker pull "$image"
+old=$(docker container inspect --format '{{.Image}}' "$name" 2>/dev/null) || old=
+if [ "$old" = "$(docker image inspect --format '{{.Id}}' "$image")" ]; then exec docker start "$name"; fi
+if [ -n "$old" ]; then docker stop "$name"; docker rm "$name"; fi
+docker run --detach --name "$name" "$@"`
+
+const CONTAINER_RUNS = `[ "$(docker container inspect --format '{{.State.Running}} {{.Image}}' "$1")" = "true $(docker image inspect --format '{{.Id}}' "$2")" ]`
+
+/** Reads a map whose keys are written out. */
+function readMap(args: ModuleArgs, key: string, { scope }: TaskContext): { [name: string]: string } {
+  const given = args.take(key) ?? {}
+  if (!isObject(given)) throw new UnsupportedError(`'${key}' that is given by an expression`)
+  return mapValues(asMap(convertValue(given, scope, [key])), stringifyValue)
+}
+
+const convertContainer: ModuleConverter = (args, task) => {
+  args.requireDefaults({ state: 'started', detach: true, pull: false, recreate: false, restart: false })
+  const [name, image, restart] = [
+    args.requireText('name'),
+    args.requireText('image'),
+    args.text('restart_policy'),
+  ]
+  const env = readMap(args, 'env', task)
+  // Values reach the client in its environment, since they may be secrets. These would also change what the client does.
+  const own = Object.keys(env).find(key => /^(DOCKER_\w+|HOME|LC_ALL|LD_\w+|PATH)$/.test(key))
+  if (own !== undefined) throw new UnsupportedError(`'${own}' under 'env'`)
+  const networks = asList(args.take('networks')).map(network => {
+    const { name: given, ...others } = asMap(network)
+    if (typeof given !== 'string' || Object.keys(others).length > 0)
+      throw new UnsupportedError("'networks' with more than names")
+    return convertString(given, task.scope)
+  })
+  const command = args.take('command') ?? []
+  if (!Array.isArray(command) && /[{#]/.test(stringifyValue(command)))
+    throw new UnsupportedError("'command' with an expression: write it as a list")
+  const words = Array.isArray(command) ? asList(command) : splitShellWords(stringifyValue(command))
+  const options = [
+    ...readOptions(args, ['hostname', 'user'], ['init', 'privileged', 'read_only']),
+    ...(restart === undefined ? [] : [`--restart=${restart}`]),
+    ...[args.text('network_mode') ?? [], networks].flat().map(network => `--network=${network}`),
+    ...readRepeatedOption(args, '--publish', 'published_ports', 'ports'),
+    ...readRepeatedOption(args, '--volume', 'volumes'),
+    ...readRepeatedOption(args, '--device', 'devices'),
+    ...readRepeatedOption(args, '--cap-add', 'capabilities'),
+    ...Object.entries(readMap(args, 'labels', task)).map(([key, value]) => `--label=${key}=${value}`),
+    ...Object.keys(env).map(key => `--env=${key}`),
+  ]
+  task.scope.warn(
+    'a container of the same image keeps its settings, and Ansible replaces one that differs',
+    'differs',
+  )
+  const argv = [...options, image, ...words.map(word => convertString(stringifyValue(word), task.scope))]
+  const step = checkedCommandAsUser(
+    task,
+    shellScript(START_CONTAINER, name, image, ...argv),
+    shellScript(CONTAINER_RUNS, name, image),
+  )
+  return { command: { ...step.command, ...(Object.keys(env).length > 0 && { env }) } }
+}
+
 export const dockerModules: ModuleTable = {
   docker_compose_v2: convertCompose,
   docker_config: convertObject('config', readData),
+  docker_container: convertContainer,
   docker_image: convertImage,
   docker_login: convertLogin,
   docker_network: convertObject('network', (args, name) => ({
