@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parseDocument } from 'yaml'
+import { ARTIFACT_PROGRAMS, createArtifactClients } from '../support/artifactClients.ts'
+import { findProgram, whyMissing } from '../support/programs.ts'
 import { missing, RealRegistry } from '../unit/adapters/imageCopy/real.ts'
 import { tokenAuth, TokenFront } from '../unit/adapters/imageCopy/tokenFront.ts'
 import { HarborMock } from '../unit/workflow/migrate/harborMock.ts'
@@ -17,7 +19,7 @@ import { PushingClient, type Route } from './pushingClient.ts'
 import { outputOf, runIn } from './run.ts'
 import { get } from './vendor.ts'
 
-const reason = (await whyNoLab()) ?? missing
+const reason = (await whyNoLab()) ?? missing ?? whyMissing(...ARTIFACT_PROGRAMS)
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
 
 const PASSWORD = 'pass word'
@@ -176,6 +178,23 @@ describe.skipIf(reason !== undefined)('from DTR to registries outside of any pla
     expect(await client.findLost(dtr)).toEqual([])
   }
 
+  /** Installs crane, cosign, oras and Helm on m1, which reaches no network but the lab's, and logs in to both registries. */
+  async function installArtifactClients() {
+    const m1 = lab.host('m1')
+    for (const name of ARTIFACT_PROGRAMS)
+      await m1.must(`install /dev/stdin /usr/local/bin/${name}`, readFileSync(findProgram(name) ?? name))
+    const authorities = [
+      (await get(lab, `https://${registryName}/ca`)).body,
+      readFileSync(join(directory, 'ca.pem'), 'utf8'),
+    ]
+    await m1.must('mkdir /tmp/clients && cat >/tmp/clients/ca.pem', authorities.join('\n'))
+    const runThere = (line: string, input?: string): Promise<string> =>
+      m1.must(`cd /tmp/clients; export HOME=$PWD SSL_CERT_FILE=$PWD/ca.pem; ${line}`, input)
+    await runThere(`crane auth login ${registryName} -u admin --password-stdin`, adminPassword)
+    await runThere(`crane auth login ${front.member} -u admin --password-stdin`, PASSWORD)
+    return createArtifactClients(runThere, 'https')
+  }
+
   test('DTR is installed', async () => {
     await done('apply', 'lab.yml', '--yes')
   })
@@ -239,5 +258,51 @@ describe.skipIf(reason !== undefined)('from DTR to registries outside of any pla
     expect(await challenge()).toContain('service="front"')
     await done(...command, '--back')
     expect(await challenge()).toContain('service="dtr"')
+  })
+
+  test('signatures, SBOMs and a chart go there and back, while a tag moves and runbook is killed', async () => {
+    const { push, attachSbom, fill, observe } = await installArtifactClients()
+    const [old, own] = [`${registryName}/admin`, `${front.member}/admin`]
+    const there = { url: front.url, prefix: '', password: PASSWORD, tokenQuery: 'service=front' }
+    const command = migrate('lab.yml', front.url, '--only', 'admin/signed-*')
+    await createClient('signed-app', 'signed-app-chart')
+    const client = await createClient('signed-busy')
+    /** Moves a tag in the registry that clients leave, until they have changed sides. */
+    const switchWhileTagMoves = async (way: string, from: string, to: Route): Promise<void> => {
+      const moving = new AbortController()
+      const moves = (async () => {
+        const digests: string[] = []
+        // DTR refuses pushes from the middle of the cutover on.
+        while (!moving.signal.aborted)
+          digests.push(await push(`${from}/signed-app:latest`).catch(() => sleep(500).then(() => '')))
+        return digests.filter(Boolean)
+      })()
+      const changeSides = async (): Promise<void> => {
+        await sleep(TTL_MS)
+        moving.abort()
+        client.route = to
+      }
+      const killsBefore = kills.length
+      await switchUnderLoad([...command, way], client, [/^migrate.note/, changeSides], KILLS / 2)
+      const { length } = await moves
+      console.info(
+        `${way}: the tag moved ${String(length)} times; ${String(kills.length - killsBefore)} kills`,
+      )
+      expect(length).toBeGreaterThan(1)
+      expect(await client.findLost(to)).toEqual([])
+    }
+
+    const app = await fill(old, 'signed-app')
+    const before = await observe(old, 'signed-app', app)
+    await switchWhileTagMoves('--cutover', old, there)
+    const after = await observe(own, 'signed-app', app)
+    expect(after).toMatchObject(before)
+    expect(after).toEqual(await observe(old, 'signed-app', app))
+
+    const web = await fill(own, 'signed-web')
+    await attachSbom(`${own}/signed-app@${app[0]}`)
+    await switchWhileTagMoves('--back', own, dtr)
+    expect(await observe(old, 'signed-web', web)).toEqual(await observe(own, 'signed-web', web))
+    expect(await observe(old, 'signed-app', app)).toEqual(await observe(own, 'signed-app', app))
   })
 })

@@ -5,13 +5,13 @@
  */
 import { deepStrictEqual, ok } from 'node:assert'
 import { spawn } from 'node:child_process'
-import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { networkInterfaces, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { command, must, until } from '../../lab/command.ts'
+import { ARTIFACT_PROGRAMS, createArtifactClients } from '../../support/artifactClients.ts'
 import { whyMissing } from '../../support/programs.ts'
 import { RealRegistry } from '../../unit/adapters/imageCopy/real.ts'
 
@@ -19,14 +19,15 @@ const KILLS_EACH_WAY = 5
 const GITEA = '127.0.0.1:3000'
 const PASSWORD = 'gitea-password'
 
-if (whyMissing('docker-registry', 'gitea', 'crane', 'cosign', 'oras', 'helm') !== undefined) process.exit(3)
+if (whyMissing('docker-registry', 'gitea', ...ARTIFACT_PROGRAMS) !== undefined) process.exit(3)
 ok(Object.keys(networkInterfaces()).join() === 'lo', 'start it as `npm run test:external registries`')
 
 const distribution = new RealRegistry()
 const cwd = distribution.dir
-const env = { PATH: process.env['PATH'], HOME: cwd, COSIGN_PASSWORD: '', PASSWORD }
-const run = async (line: string): Promise<string> => (await must(line.split(' '), { cwd, env })).trim()
-const write = (name: string, content: string | Buffer): void => writeFileSync(join(cwd, name), content)
+const env = { PATH: process.env['PATH'], HOME: cwd, PASSWORD }
+const run = async (line: string): Promise<string> => (await must(['sh', '-c', line], { cwd, env })).trim()
+const write = (name: string, content: string): void => writeFileSync(join(cwd, name), content)
+const { push, attachSbom, fill, observe } = await createArtifactClients(run, 'http')
 
 async function startGitea() {
   mkdirSync(join(cwd, 'gitea'))
@@ -43,79 +44,6 @@ async function startGitea() {
     `gitea ${place} admin user create --username acme --password ${PASSWORD} --email a@example.com --must-change-password=false`,
   )
   return spawn('gitea', `${place} web`.split(' '), { cwd, env, stdio: 'ignore' })
-}
-
-/** Pushes a new image, and returns its digest. */
-async function push(image: string): Promise<string> {
-  write('layer', randomBytes(200_000))
-  await run('tar cf layer.tar layer')
-  return (await run(`crane append --oci-empty-base -f layer.tar -t ${image}`)).replace(/.*@/, '')
-}
-
-const sign = (image: string, isBundle: boolean) =>
-  run(
-    `cosign sign -y --key cosign.key --use-signing-config=false --tlog-upload=false --new-bundle-format=${String(isBundle)} ${image}`,
-  )
-
-async function attachSbom(image: string): Promise<void> {
-  write('sbom.json', JSON.stringify({ serial: randomBytes(8).toString('hex') }))
-  await run(`oras attach --plain-http --artifact-type application/spdx+json ${image} sbom.json`)
-}
-
-/** Fills a repository. Returns the digests of a signed image for two platforms, and of a signed image whose tag has moved on. */
-async function fill(registry: string, name: string): Promise<readonly string[]> {
-  const repository = `${registry}/${name}`
-  for (const platform of ['amd64', 'arm64']) {
-    await push(`${repository}:${platform}`)
-    await run(`crane mutate --set-platform linux/${platform} ${repository}:${platform}`)
-  }
-  await run(`crane index append -m ${repository}:amd64 -m ${repository}:arm64 -t ${repository}:1.0`)
-  const digests = [await run(`crane digest ${repository}:1.0`), await push(`${repository}:prod`)]
-  for (const digest of digests) {
-    for (const isBundle of [false, true]) await sign(`${repository}@${digest}`, isBundle)
-    await attachSbom(`${repository}@${digest}`)
-  }
-  await run(`crane pull --format oci ${repository}:prod ${name}-replaced`)
-  await push(`${repository}:prod`)
-  // Gitea deletes an image that loses its tag, so it is stored again by its digest.
-  await run(`crane push ${name}-replaced ${repository}@${digests[1] ?? ''}`)
-  await run(`crane tag ${repository}:1.0 RC1`)
-  await run(`helm create ${name}-chart`)
-  await run(`helm package ${name}-chart`)
-  await run(`helm push --plain-http ${name}-chart-0.1.0.tgz oci://${registry}`)
-  return digests
-}
-
-/** Returns what clients see of a repository. */
-async function observe(registry: string, name: string, digests: readonly string[]) {
-  const repository = `${registry}/${name}`
-  const seen: Record<string, unknown> = {}
-  for (const tag of (await run(`crane ls ${repository}`)).split('\n'))
-    if (!/^sha256-\w+$/.test(tag)) seen[tag.toLowerCase()] = await run(`crane digest ${repository}:${tag}`)
-  for (const digest of digests) {
-    const image = `${repository}@${digest}`
-    await run(`crane pull --format oci ${image} pulled`)
-    const found = JSON.parse(await run(`oras discover --plain-http --format json ${image}`)) as Record<
-      string,
-      { digest: string }[] | undefined
-    >
-    const referrers = (found['referrers'] ?? found['manifests'] ?? []).map(referrer => referrer.digest).sort()
-    ok(referrers.length >= 2, `${image} has lost referrers`)
-    for (const referrer of referrers)
-      await run(`oras pull --plain-http -o pulled-referrer ${repository}@${referrer}`)
-    for (const isBundle of ['false', 'true'])
-      await run(
-        `cosign verify --key cosign.pub --insecure-ignore-tlog --trusted-root root.json --new-bundle-format=${isBundle} ${image}`,
-      )
-    seen[digest] = referrers
-  }
-  await run(`helm pull --plain-http oci://${repository}-chart --version 0.1.0`)
-  return {
-    ...seen,
-    chart: createHash('sha256')
-      .update(readFileSync(join(cwd, `${name}-chart-0.1.0.tgz`)))
-      .digest('hex'),
-  }
 }
 
 function countCopiedImages(): number {
@@ -164,8 +92,6 @@ try {
   )
   await until('Gitea', 120_000, () => fetch(`http://${GITEA}/api/healthz`).catch(() => undefined))
   await run(`crane auth login ${GITEA} -u acme -p ${PASSWORD}`)
-  await run('cosign generate-key-pair')
-  await run('cosign trusted-root create --out root.json')
 
   const app = await fill(old, 'app')
   await migrate('--cutover', `${old}/app`)
@@ -173,7 +99,7 @@ try {
   console.log('PASS  from Gitea to Distribution')
 
   const web = await fill(own, 'web')
-  for (const side of [old, own]) await attachSbom(`${side}/app@${app[0] ?? ''}`)
+  for (const side of [old, own]) await attachSbom(`${side}/app@${app[0]}`)
   await migrate('--back', `${own}/app`)
   deepStrictEqual(await observe(old, 'web', web), await observe(own, 'web', web))
   await migrate('--cutover')
