@@ -6,6 +6,7 @@ import { parseArgs } from 'node:util'
 import { must } from '../test/lab/command.ts'
 import { labDown } from '../test/lab/harness.ts'
 import { locked } from '../test/lab/lock.ts'
+import { whyMissing } from '../test/support/programs.ts'
 import { benchCluster, whyNoCluster } from './cluster/cluster.ts'
 import { removeStaleBridge } from './hosts.ts'
 import { benchLook } from './look/look.ts'
@@ -19,8 +20,8 @@ const USAGE = `usage: npm run bench -- quick|full [--only W1,W4,alone] [--tools 
        npm run bench -- cluster [--only there,pulled] [--tools runbook,script]
        npm run bench -- look [--only lab,fleet] [--keep-lab]
        npm run bench -- stack
-       npm run bench -- migrate [--only small,large,distant,cutover] [--scale 0.1]
-All but migrate take --rounds N and --out FILE.`
+       npm run bench -- migrate [--only small,large,distant,cutover] [--tools crane,runbook,skopeo] [--scale 0.1] [--profile]
+All take --rounds N and --out FILE.`
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -37,13 +38,22 @@ const { values, positionals } = parseArgs({
 })
 const [kind = ''] = positionals
 const [only, tools] = [values.only?.split(','), values.tools?.split(',')]
-const rounds = Number(values.rounds ?? (kind === 'cluster' ? 1 : 5))
+const rounds = Number(values.rounds ?? (['cluster', 'migrate'].includes(kind) ? 1 : 5))
 const usesLab = kind === 'cluster' || kind === 'stack' || (kind === 'look' && only?.includes('lab') !== false)
 
-function measure(directory: string): Promise<Section> {
+function measure(directory: string, save: (section: Section) => void): Promise<Section> {
   if (kind === 'cluster') return benchCluster(directory, { rounds, only, sides: tools })
   if (kind === 'look') return benchLook(directory, { rounds, only, keepLab: values['keep-lab'] })
   if (kind === 'stack') return benchStack(directory, rounds)
+  if (kind === 'migrate')
+    return benchMigrate(directory, {
+      rounds,
+      only,
+      tools,
+      scale: Number(values.scale),
+      profile: values.profile,
+      save,
+    })
   const isFull = kind === 'full'
   // The limits leave time to take the hosts down. Rounds that are asked for have none.
   const limitSeconds = values.rounds === undefined ? (isFull ? 1200 : 165) : Infinity
@@ -54,7 +64,6 @@ function measure(directory: string): Promise<Section> {
 async function run(): Promise<number> {
   say('building the bundle')
   await must(['npm', 'run', '--silent', 'build'], { cwd: root })
-  if (kind === 'migrate') return benchMigrate(only, Number(values.scale))
   const typed = process.argv
     .slice(2)
     .join(' ')
@@ -65,10 +74,12 @@ async function run(): Promise<number> {
   const stop = (): void =>
     void Promise.all([usesLab && labDown(), removeStaleBridge()]).finally(() => process.exit(130))
   process.once('SIGINT', stop).once('SIGTERM', stop)
-  const section = await measure(directory)
-  const text = renderSection(section, origin)
-  process.stdout.write(text)
-  if (values.out !== undefined) writeSection(values.out, text)
+  const save = (section: Section): void => {
+    if (values.out !== undefined) writeSection(values.out, renderSection(section, origin))
+  }
+  const section = await measure(directory, save)
+  process.stdout.write(renderSection(section, origin))
+  save(section)
   return section.invalid.length === 0 ? 0 : 1
 }
 
@@ -79,7 +90,14 @@ async function main(): Promise<number> {
   }
   const reason =
     (usesLab ? await whyNoCluster() : undefined) ??
-    (kind === 'migrate' ? undefined : await findMissingRequirement())
+    (kind === 'migrate'
+      ? whyMissing(
+          'docker-registry',
+          'python3',
+          'crane',
+          ...(tools?.includes('skopeo') === false ? [] : ['skopeo']),
+        )
+      : await findMissingRequirement())
   if (reason === undefined) return locked(join(tmpdir(), 'runbook-bench.lock'), run)
   say(reason)
   return 3

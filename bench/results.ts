@@ -11,7 +11,13 @@ export interface Row {
   readonly beside?: readonly (readonly [tool: string, values: readonly number[]])[]
 }
 
-const HEADINGS = ['Steps', 'A whole cluster', 'A cluster with nothing to do', 'A stack'] as const
+const HEADINGS = [
+  'Steps',
+  'A whole cluster',
+  'A cluster with nothing to do',
+  'A stack',
+  'Moving images',
+] as const
 
 /** The part of RESULTS.md that one command measures. */
 export interface Section {
