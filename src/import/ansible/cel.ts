@@ -20,6 +20,7 @@ import { translateTest } from './jinjaTests.ts'
 import { translateCall } from './methods.ts'
 import { translateBinaryOperation } from './operators.ts'
 import type { Scope } from './scope.ts'
+import { SECRET_NOT_EMPTY } from './secretValues.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { asList } from './variables.ts'
 
@@ -65,7 +66,10 @@ export function toCelCondition(value: CelValue, scope?: Scope): string {
   if (value.condition !== undefined) return value.condition
   if (value.doubt !== undefined)
     throw new UnsupportedError(`${value.doubt}, and a condition cannot read a secret`)
-  if (value.isSecret) return 'true'
+  if (value.isSecret) {
+    scope?.warn(SECRET_NOT_EMPTY, 'differs')
+    return 'true'
+  }
   const { cel, constant } = requireOperand(value)
   if (constant !== undefined && typeof constant !== 'object') return String(Boolean(constant))
   return (scope?.kindOf(value) ?? value.kind) === 'truth' ? cel : `truthy(${cel})`

@@ -15,6 +15,7 @@ import {
 } from './celValue.ts'
 import type { Expression } from './expression.ts'
 import type { Scope } from './scope.ts'
+import { SECRET_NOT_EMPTY } from './secretValues.ts'
 import { UNSUPPORTED_SYSTEMS } from './systems.ts'
 import { UnsupportedError } from './unsupported.ts'
 
@@ -137,8 +138,10 @@ function alwaysNamesSupportedOs({ cel }: CelValue, scope: Scope): boolean {
 
 function translateEquality(operator: '==' | '!=', left: CelValue, right: CelValue, scope: Scope): CelValue {
   const constantResult = (areEqual: boolean): CelValue => createLiteral(areEqual === (operator === '=='))
-  if (left.isSecret && left.doubt === undefined && (right.constant === '' || right.constant === null))
+  if (left.isSecret && left.doubt === undefined && (right.constant === '' || right.constant === null)) {
+    scope.warn(SECRET_NOT_EMPTY, 'differs')
     return constantResult(false)
+  }
   if (left.cel === '' && left.condition === 'true' && typeof right.constant === 'boolean')
     return constantResult(false)
   const [leftKind, rightKind] = [left, right].map(value => scope.kindOf(requireOperand(value)))

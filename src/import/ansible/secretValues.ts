@@ -6,6 +6,9 @@ import { VAULTED } from './yamlValues.ts'
 export const SECRET_NOT_COPIED =
   'a secret is not copied: name it where it is used, as in ${{ secret("env:NAME") }}'
 
+export const SECRET_NOT_EMPTY =
+  'a condition cannot read a secret, so the secret counts as given and not empty: what is done without it is left out'
+
 /** Matches names of settings that concern a secret but are not secret themselves, such as `password_max_days`. */
 const SETTING_NAME =
   /[_-](days|age|min|max|len|length|size|bits|count|retries|ttl|timeout|lifetime|expires?|file|path|dir|url|uri|name|user|type|method|algorithm|encryption|policy|authentication|enabled|state|mode|owner|group|command|id)$/i

@@ -105,3 +105,14 @@ it("passes on the variables in the line of an old 'include'", () => {
   })
   expect(expand().effects).toEqual(['w1: 2 a b'])
 })
+
+it.each(["lookup('env', 'HUB_PASSWORD') == ''", "not lookup('env', 'HUB_PASSWORD')"])(
+  'says that it leaves out a task with the condition %s',
+  when => {
+    const { steps, todos } = importTasks([`{ name: Log out, command: docker logout, when: "${when}" }`])
+    expect(steps).toEqual([])
+    expect(todos).toContainEqual(
+      expect.stringMatching(/the secret counts as given and not empty.*: Log out$/),
+    )
+  },
+)
