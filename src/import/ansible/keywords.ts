@@ -19,6 +19,10 @@ export interface InheritedContext {
   readonly becomes: boolean
   readonly user?: string
   readonly login?: string
+  /** The keywords with one value that the play, a block or an include has set. */
+  readonly keywords?: readonly string[]
+  /** Those set around the last `import_role` or `include_role`. They win over the keywords of that role's dependencies. */
+  readonly outranking?: readonly string[]
   readonly tags: readonly string[]
   /** True below the tag `always`, which wins over `never`. That of a dynamic include does not reach its tasks. */
   readonly isAlways?: boolean
@@ -95,6 +99,8 @@ export function parseModuleCall(task: VariableMap): ModuleCall {
   return { module, args: { ...extra, ...pairs } }
 }
 
+const SINGLE_VALUED = /^(become|become_user|delegate_to|ignore_errors|remote_user)$/
+
 /** Applies Ansible's inheritable keywords, such as `become` and `environment`. `when` is handled separately. */
 export function inheritKeywords(task: VariableMap, inherited: InheritedContext): InheritedContext {
   const { scope } = inherited
@@ -124,6 +130,7 @@ export function inheritKeywords(task: VariableMap, inherited: InheritedContext):
   const delegate = connection === 'local' || localAction !== undefined ? 'localhost' : host
   return {
     ...rest,
+    keywords: [...(inherited.keywords ?? []), ...Object.keys(task).filter(key => SINGLE_VALUED.test(key))],
     becomes: becomes ?? inherited.becomes,
     ...(user !== undefined && { user }),
     ...(login !== undefined && { login: stringifyValue(login) }),

@@ -189,7 +189,8 @@ class LiquidWriter {
     if (first === undefined) return this.#writeNodes(otherwise, scope, shared)
     // `append` gives None, so `{% if list.append(x) %}{% endif %}` only appends.
     const append = this.#writeAppend(parseJinjaExpression(first.when), scope)
-    const condition = append === undefined ? toCelCondition(translateJinja(first.when, scope)) : 'false'
+    const asked = append === undefined ? translateJinja(first.when, scope) : undefined
+    const condition = asked ? toCelCondition(asked, asked.isSecret && scope) : 'false'
     if (condition === 'true') return this.#writeNodes(first.body, scope, shared)
     const uncertain = scope.with({ isCertain: false })
     const body = condition === 'false' ? '' : this.#writeNodes(first.body, uncertain, shared)

@@ -256,3 +256,16 @@ it.each([
     }),
   ).toEqual([...commands, 'a: ls'])
 })
+
+it.each([
+  ['become: no, tasks: [import_role: { name: app }]', '${{ host.user }}'],
+  ['tasks: [import_role: { name: app }]', undefined],
+  ['become: no, roles: [app]', undefined],
+])("weighs a dependency's 'become' against a play with %s", (keys, user) => {
+  const { steps } = importPlay(`hosts: all, ${keys}`, {
+    'ansible.cfg': '[privilege_escalation]\nbecome = False',
+    'roles/app/meta/main.yml': 'dependencies: [{ role: base, become: yes }]',
+    'roles/base/tasks/main.yml': '- command: id',
+  })
+  expect(steps[0]?.steps?.[0]?.command).toEqual({ argv: ['id'], user })
+})

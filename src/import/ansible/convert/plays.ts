@@ -316,7 +316,12 @@ class PlayConverter {
       ...place.imports.toReversed(),
       { ...omitUndefined({ remote_user: play['user'] }), ...play },
     ]
-    const inherited = around.reduce<InheritedContext>((outer, keywords) => inheritKeywords(keywords, outer), {
+    // What ansible.cfg sets outranks nothing.
+    const inherit = (outer: InheritedContext, keywords: VariableMap, i: number): InheritedContext => ({
+      ...inheritKeywords(keywords, outer),
+      ...(i === 0 && { keywords: [] }),
+    })
+    const inherited = around.reduce<InheritedContext>(inherit, {
       ...{ scope, becomes: false, tags: [], notify: [] },
       when: place.imports.map(entry => taskScope => translateCondition(entry['when'], taskScope)),
       onHosts:

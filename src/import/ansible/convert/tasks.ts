@@ -350,10 +350,14 @@ export class TaskConverter {
     if (entry !== undefined && this.#doneRoles.has(key) && !allowsDuplicates) return []
     this.#doneRoles.add(key)
     this.#addLaterRoles(listRolesImportedBy({ name }, inherited.scope, 0, stringifyValue(from)), inherited)
+    const outranking = (entry === undefined ? outer.keywords : outer.outranking) ?? []
     const dependencies = this.#descend(name, () =>
-      convertRoleListToIncludeTasks(meta && childLocation(meta, 'dependencies')).flatMap(call =>
-        this.convertTask(call.location, inherited, call.task),
-      ),
+      convertRoleListToIncludeTasks(meta && childLocation(meta, 'dependencies')).flatMap(call => {
+        const task = Object.fromEntries(
+          Object.entries(call.task).filter(([key]) => !outranking.includes(key)),
+        )
+        return this.convertTask(call.location, { ...inherited, outranking }, task)
+      }),
     )
     const steps = tasks === undefined ? [] : this.#convertFile(tasks, inherited)
     if (steps.length === 0) return dependencies
