@@ -94,7 +94,7 @@ export const tasksFact: Fact<StackTasks> = {
     const isAnyStarting = verdicts.some(({ progress, crash }) => !progress.ready && crash === undefined)
     const [failure = ''] = verdicts.flatMap(({ name, failure: sure, crash }) => {
       const found = sure ?? (isAnyStarting ? undefined : crash)
-      return found ? `${found.task?.ID ?? '-'} service ${name} ${found.reason}`.replaceAll('\n', ' ') : []
+      return found ? `${found.taskWithLogs ?? '-'} service ${name} ${found.reason}`.replaceAll('\n', ' ') : []
     })
     return {
       services: Object.fromEntries(verdicts.map(({ name, progress }) => [name, progress])),
@@ -142,7 +142,8 @@ export function tasksQuery(
 }
 
 interface Failure {
-  readonly task?: Task | undefined
+  /** The id of the task, if it has had a container. */
+  readonly taskWithLogs?: string
   readonly reason: string
 }
 
@@ -224,7 +225,9 @@ const lacksImage = ({ Status }: Task): boolean =>
   Status.State === 'rejected' && /No such image|pull|resolve reference/i.test(Status.Err ?? '')
 
 function describeFailure(what: string, task: Task | undefined): Failure | undefined {
-  return task && { task, reason: `${what}: ${task.Status.Err ?? task.Status.State}` }
+  if (task === undefined) return undefined
+  const { Err, State } = task.Status
+  return { reason: `${what}: ${Err ?? State}`, ...(State === 'failed' && { taskWithLogs: task.ID }) }
 }
 
 /** Each deployment clears the state of a service's last update. */

@@ -55,11 +55,11 @@ it('a service that keeps crashing fails, but not while another is starting', () 
   })
 })
 
-it('a task without a node fails', () => {
+it('a task without a node fails, and its logs are not asked for', () => {
   const answer = judge(['dns'], recorded =>
     changeDnsTask(recorded, { State: 'pending', Err: 'no suitable node' }),
   )
-  expect(answer?.failure).toContain('service dns cannot be placed: no suitable node')
+  expect(answer?.failure).toBe('- service dns cannot be placed: no suitable node')
 })
 
 it("the swarm's rollback is a failure, although the old tasks run", () => {
