@@ -73,7 +73,7 @@ export const stackPages = {
     severity: 'warning',
     acceptable: true,
     title: 'A service is left without a place',
-    why: 'After this plan, too few active nodes meet its `constraints` and `max_replicas_per_node`, so tasks stay pending and its stack does not become ready. Reserved memory, CPUs and ports are not counted.',
+    why: 'After this plan, too few active nodes meet its `constraints` and `max_replicas_per_node`, so tasks stay pending and its stack does not become ready. A global service just has no task, which fails nothing. Reserved memory, CPUs and ports are not counted.',
     fix: 'Give another node the label, add a worker, or keep the node active until the service has moved.',
   },
   RB1321: {

@@ -37,6 +37,18 @@ server { listen 80; location / { set $web tasks.web; proxy_pass http://$web; pro
 `,
 }
 
+const describeDrill = (url: string): string => `drill: 1
+name: worker
+cluster: stack.yml
+canaries: { from: m1, url: '${url}' }
+objectives: { rto: { url: 5m } }
+phases:
+  - fault: { faults: [{ do: stop-engine, on: { host: w1 } }] }
+  - detect: { timeout: 2m }
+  - recover: { recipe: undo }
+  - verify: { within: 4m }
+`
+
 describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private images', () => {
   let site: Site
   let m1: LabHost
@@ -242,6 +254,21 @@ describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private i
     expect((await site.run(['status', site.file])).out).toMatch(/absent +service shop_web/)
     await change(['cache', 'front', 'web'])
     await until('the shop', 30_000, async () => ((await ask()) === '200 sale\n' ? true : undefined))
+  })
+
+  test('a drain names the service that only this node can run, and a drill measures its loss', async () => {
+    edit(COMPOSE, 'replicas: 2', 'replicas: 2\n      placement: { constraints: [node.role == worker] }')
+    await site.done('apply', site.file, '--yes')
+    site.set('swarm.nodes', { w1: { availability: 'drain' } })
+    expect((await plan()).match(/service \w+ of stack shop has no place: \w+ is drained/g)).toEqual([
+      'service web of stack shop has no place: w1 is drained',
+    ])
+    site.remove('swarm.nodes')
+
+    writeFileSync(join(site.directory, 'drill.yml'), describeDrill(`http://${m1.address}:8001/`))
+    const said = await site.done('drill', 'run', 'drill.yml', '--mode', 'live', '--yes')
+    console.info(said)
+    expect(said).toMatch(/RTO url +met[^]*RTO url .* [1-9]\d* of \d+ tries failed/)
   })
 
   test('a service that has left the file stays until --prune, and its volume always', async () => {
