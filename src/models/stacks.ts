@@ -43,7 +43,9 @@ export const stacksModel: CommandModel = (line, host, simulation) => {
   if (!isEngineUp(simulation, host)) return daemonUnreachable()
   if (name === 'runbook-stack-images')
     return exitWithLines(
-      args.flatMap((image, i) => (i % 2 === 0 ? `${image} ${lookUpImage(simulation, image)}` : [])),
+      args
+        .flatMap((batch, i) => (i % 2 === 1 ? batch.split(' ') : []))
+        .map(image => `${image} ${lookUpImage(simulation, image)}`),
     )
   const swarm = findSwarmOfHost(simulation, host)?.swarm
   const rejection = rejectUnlessActiveManager(host, simulation)

@@ -1,5 +1,6 @@
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { getProperty, isProgramMissing, parseJson, stringOrEmpty } from '../../os/text.ts'
+import { groupByKey } from '../../plan/collections.ts'
 import { type Fact, factQuery, type TypedQuery } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
@@ -18,6 +19,9 @@ type Lookups = {
 
 type ImagesArgs = { readonly images: readonly string[]; readonly logins: StackSpec['logins'] }
 
+/** The lookups that run at once with one login. The images of a batch share one `curl`. */
+const MAX_BATCHES = 8
+
 function getRegistryName(image: string): string {
   return /^([^/]*[.:][^/]*|localhost)\//.exec(image)?.[1] ?? 'docker.io'
 }
@@ -32,10 +36,13 @@ export const imagesFact: Fact<Lookups> = {
   timeoutSeconds: 120,
   probe(args) {
     const { images, logins } = args as ImagesArgs
-    const pairs = images.flatMap(image => [
-      image,
-      String(Object.keys(logins).indexOf(getRegistryName(image))),
-    ])
+    const byLogin = groupByKey(images, image => String(Object.keys(logins).indexOf(getRegistryName(image))))
+    const pairs = [...byLogin].flatMap(([login, own]) =>
+      [...groupByKey(own, image => String(own.indexOf(image) % MAX_BATCHES)).values()].flatMap(batch => [
+        login,
+        batch.join(' '),
+      ]),
+    )
     const env = Object.values(logins).map((login, i) => [`LOGIN_${i}`, buildJsonBody(login)] as const)
     return { ...scriptCommand(imagesScript, 'runbook-stack-images', pairs), env: Object.fromEntries(env) }
   },

@@ -55,27 +55,31 @@ export const ownedScript = `${API}
 api "http://localhost/secrets?$(filter "${OWNER_LABEL}=$1")"`
 
 /**
- * Arguments: `IMAGE LOGIN` for each image, where `$LOGIN_N` has login N. The engine asks the registries, eight at a time.
+ * Arguments: `LOGIN IMAGES` for each batch, where `$LOGIN_N` has login N. The engine asks the registries, for all batches at once.
  * An image that no registry gives is `local` if it was built or loaded on this host.
  */
 export const imagesScript = `${API}
+set -f
 api http://localhost/_ping >/dev/null || exit
 look_up() {
-  answer=$(printf 'header = "X-Registry-Auth: %s"\\n' "$(printenv "LOGIN_$2" | base64 | tr -d '\\n' | tr +/ -_)" |
-    api --config - --max-time 20 "http://localhost/distribution/$1/json" 2>&1 | tr -d '\\n')
-  case $answer in *'"Descriptor"'*) ;; *)
-    case $(api "http://localhost/images/$1/json" | grep -oE '"RepoDigests":(null|[^]]*)') in
-    '' | *"\\"\${1%:*}@"*) ;;
-    *) answer=local ;;
-    esac ;;
-  esac
-  printf '%s %.600s\\n' "$1" "$answer"
+  printf 'header = "X-Registry-Auth: %s"\\n' "$(printenv "LOGIN_$1" | base64 | tr -d '\\n' | tr +/ -_)" |
+    api --config - --max-time 20 --write-out '\\t' $(printf 'http://localhost/distribution/%s/json ' $2) 2>&1 |
+    tr '\\n\\t' ' \\n' | for image in $2; do
+    read -r answer || exit
+    case $answer in *'"Descriptor"'*) ;; *)
+      case $(api "http://localhost/images/$image/json" | grep -oE '"RepoDigests":(null|[^]]*)') in
+      '' | *"\\"\${image%:*}@"*) ;;
+      *) answer=local ;;
+      esac ;;
+    esac
+    printf '%s %.600s\\n' "$image" "$answer"
+  done
 }
 while [ $# -gt 0 ]; do
   look_up "$1" "$2" &
   shift 2
-  [ $(($# % 16)) -gt 0 ] || wait
-done`
+done
+wait`
 
 /** Arguments: undo record, stack, run. Saves the services' specs as the swarm stores them, once in a run. */
 export const noteScript = `${API}
