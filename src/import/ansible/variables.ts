@@ -92,8 +92,10 @@ export class PlaybookVariables {
       vars: Object.assign({}, ...(host.roles ?? []).map(role => roles[role]?.vars), host.vars) as VariableMap,
     }))
     const members: { [role: string]: string[] } = {}
-    for (const { view } of this.hosts) for (const role of view.roles) (members[role] ??= []).push(view.name)
-    this.sampler = new Sampler(this.all, this.hosts, members)
+    // A playbook has `hosts` and `roles` in the order of the names, whatever that of the inventory.
+    const sorted = this.hosts.toSorted((a, b) => (a.view.name < b.view.name ? -1 : 1))
+    for (const { view } of sorted) for (const role of view.roles) (members[role] ??= []).push(view.name)
+    this.sampler = new Sampler(this.all, sorted, members)
     this.#inventoryNames = new Set([vars, ...this.hosts.map(host => host.vars)].flatMap(Object.keys))
   }
 

@@ -269,3 +269,12 @@ it.each([
   })
   expect(steps[0]?.steps?.[0]?.command).toEqual({ argv: ['id'], user })
 })
+
+it("knows a group's first host where the inventory names another one earlier", () => {
+  const include = '{ include_tasks: a.yml, when: "inventory_hostname == groups.web[0]" }'
+  const { expand } = importPlay(`hosts: all, become: yes, tasks: [${include}]`, {
+    'hosts.ini': '[db]\nc\n[web]\nb\nc',
+    'a.yml': '- { command: id, run_once: yes }',
+  })
+  expect(expand().effects).toEqual(['b: id'])
+})
