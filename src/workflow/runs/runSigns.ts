@@ -5,6 +5,7 @@ import type { RunSigns } from '../../diagnosis/run.ts'
 import { errorMessage } from '../../hosts/errors.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
 import { type HostLease, readLeases } from '../../run/leaseState.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { chooseJournalCopyHosts, downloadRunFile } from '../../run/replicate.ts'
@@ -17,19 +18,30 @@ import type { RunConnection } from './reconnect.ts'
 import { findReplacingRun, type StoredRun } from './runFolder.ts'
 import { listHostsToLock, REPLACED_MARKER } from './runLocked.ts'
 
+/** The oldest version whose steps mean the same today. Raise it in a release that changes the meaning of a stored step. */
+const OLDEST_RESUMABLE_VERSION = '0.1'
+
+const majorMinor = (version: string): string => version.split('.').slice(0, 2).join('.')
+
+/** A later minor version may have written steps that this one does not know. */
+function canRunStepsOf(version: string): boolean {
+  return (
+    isVersionAtLeast(majorMinor(version), OLDEST_RESUMABLE_VERSION) &&
+    isVersionAtLeast(packageVersion(), majorMinor(version))
+  )
+}
+
 /** Reads the signs that this machine's folder of runs shows. */
 export function readFolderSigns({ at, origin: { tool }, past }: StoredRun): RunSigns {
   if (!existsSync(at.journal)) return { unstarted: `run ${at.id} never began, so nothing was changed` }
   const successor = findReplacingRun(at)
   const last = past.events.at(-1)
-  const majorMinor = (version: string): string => version.split('.').slice(0, 2).join('.')
   return {
     ...(successor !== undefined && {
       replaced: `${describeReplacement(at.id, successor)}, so its changes may be gone`,
     }),
-    // Another minor version may read the steps differently.
     ...(tool !== undefined &&
-      majorMinor(tool) !== majorMinor(packageVersion()) && {
+      !canRunStepsOf(tool) && {
         otherVersion: `run ${at.id} was started by runbook ${tool}, but this is runbook ${packageVersion()}, and only runbook ${majorMinor(tool)} can go on with its plan`,
       }),
     ...(last?.kind === 'run-ended' && last.outcome === 'done' && { finished: `${at.id} is done already` }),

@@ -199,7 +199,7 @@ it('in doubt and not done is done again, once', async () => {
   expect(ran.filter(words => words.includes('for-good'))).toEqual(['w1 for-good'])
 })
 
-it('a run is resumed by the same minor version only, or planned anew', async () => {
+it('a run of a later minor version is not resumed, but planned anew', async () => {
   forcedExit = (_, words) => (words.startsWith('for-good') ? 3 : undefined)
   expect(await applying('stuck.yml')).toBe(15)
   const id = readdirSync(join(folder, 'runs')).sort().at(-1) ?? ''

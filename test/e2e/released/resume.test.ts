@@ -103,7 +103,7 @@ const cases: readonly Case[] = [
     isUp: true,
     isAtWork: true,
   },
-  { name: 'by an older minor version', at: 'after-window', ended: [...short, 'long'], isOlder: true },
+  { name: 'by a version before the first release', at: 'after-window', ended: [...short, 'long'], isOlder: true },
 ]
 
 const releases = unpackReleases()
@@ -153,13 +153,13 @@ describe.skipIf(why !== undefined).each(releasesWith('in-window'))('a run of %s'
         typed(['resume', run, '--output', 'plain', ...flags], said.io)
       let isRefused = false
       const code = await resume().catch((error: unknown) => {
-        // Steps may mean something else in another minor version, so it makes a new plan of what is left.
+        // No test shows what steps meant before the first release, so it makes a new plan of what is left.
         expect(error).toMatchObject({ exit: 'stale' })
         isRefused = true
         return resume('--replan', '--yes')
       })
       expect(code, said.out + said.err).toBe(0)
-      if (isOlder) expect(isRefused).toBe(true)
+      expect(isRefused).toBe(isOlder === true)
       expect(readFileSync(join(site, 'lines'), 'utf8').trim().split('\n')).toEqual([...short, 'long', 'last'])
       expect(readFileSync(join(site, 'settings'), 'utf8')).toBe('kept\n')
     },
