@@ -6,6 +6,7 @@ import type { BackupSet } from '../../../src/products/backupSets/set.ts'
 import {
   findNodeOfHost,
   findSwarmOfHost,
+  getEngineVersion,
   hasQuorum,
   readEngineState,
 } from '../../../src/models/state/docker.ts'
@@ -113,8 +114,10 @@ export function isBackupFresh({ simulation, playbook }: Site, { ofRunningVersion
   const newest = listCompleteSets().at(-1)
   if (!newest) return false
   const madeMs = Date.parse(newest.set.replace(/^(....)(..)(..T..)(..)(..Z).*/, '$1-$2-$3:$4:$5'))
+  const engines = listManagers(playbook).flatMap(host => getEngineVersion(simulation, host) ?? [])
+  const { engine } = newest.versions
   const running = {
-    ...newest.versions,
+    engine: engines.includes(engine) ? engine : (engines[0] ?? engine),
     ucp: getSimulatedUcp(simulation)?.version ?? '',
     dtr: getSimulatedDtr(simulation)?.version ?? '',
   }
