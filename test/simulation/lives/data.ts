@@ -2,6 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createHash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
+import { type Assessment, ASSESSMENT_FILE } from '../../../src/products/backupSets/assessment.ts'
 import type { BackupSet } from '../../../src/products/backupSets/set.ts'
 import {
   findNodeOfHost,
@@ -103,6 +104,12 @@ export function listCompleteSets(): readonly BackupSet[] {
   return listSets()
     .filter(set => existsSync(join(backupsFolder, set, 'SHA256SUMS')))
     .map(readSet)
+}
+
+/** True if the backup has found images to be lost. */
+export function isMarked({ set }: BackupSet): boolean {
+  const path = join(backupsFolder, set, ASSESSMENT_FILE)
+  return existsSync(path) && (JSON.parse(readFileSync(path, 'utf8')) as Assessment).marked !== undefined
 }
 
 export function listDataInNewestBackup(site: Site): readonly string[] {

@@ -20,7 +20,7 @@ import {
 import { sha256 } from '../../../src/models/ucp/bootstrapper.ts'
 import { getSimulatedUcp, readTomlSetting } from '../../../src/models/state/ucp.ts'
 import { readSimulatedHostState } from '../../../src/steps/kinds/simulatedState.ts'
-import { findWorkingSwarm, isBackupFresh, listCompleteSets } from './data.ts'
+import { findWorkingSwarm, isBackupFresh, isMarked, listCompleteSets } from './data.ts'
 import { folder, listManagers, listNodes, listStepHosts, type Site } from './site.ts'
 
 /** Compares the simulated hosts with the playbook, key by key. Lives can only edit keys that have a check here. */
@@ -239,7 +239,8 @@ const backupChecks = {
     const sets = listCompleteSets()
     const clusterOf = (set = sets.at(-1)): string =>
       `${set?.swarm.clusterId} ${set?.registry?.externalUrl} ${set?.registry?.storage}`
-    return !backup || sets.filter(set => clusterOf(set) === clusterOf()).length <= backup.keep
+    const counted = sets.filter(set => clusterOf(set) === clusterOf() && !isMarked(set))
+    return !backup || counted.length <= backup.keep
   },
 } satisfies { readonly [key: string]: Check }
 
