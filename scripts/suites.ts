@@ -40,6 +40,7 @@ const longLabFiles = {
   store: ['objectStore'],
   'storage-move': ['storageMove'],
   releases: ['releases'],
+  'earlier-versions': ['earlierVersions'],
   paper: ['paper'],
   package: ['executable'],
 }

@@ -42,6 +42,8 @@ export class RegistryClient {
   /** The digests of all pushes that the registry acknowledged. */
   readonly acknowledged: string[] = []
   readonly phases: Phase[] = []
+  /** Set to false for a client that only pulls what it has pushed so far. */
+  isPushing = true
   private readonly everyMs: number
 
   /** Logs in as alice, and trusts the authority that the site has now. */
@@ -137,7 +139,7 @@ export class RegistryClient {
     const { acknowledged, access } = this
     // Every other pull wants the newest image, which a member may still remember as missing.
     const wanted = acknowledged.at(turn % 2 === 0 ? -1 : Math.floor(Math.random() * acknowledged.length))
-    const isPush = wanted === undefined || turn % pushEvery === 0
+    const isPush = wanted === undefined || (this.isPushing && turn % pushEvery === 0)
     try {
       if (isPush) acknowledged.push(await pushImage(access))
       else await pullImage(access, wanted)

@@ -17,6 +17,8 @@ export function outputOf({ code, out, err }: RunbookEnd): string {
 }
 
 export interface RunOptions {
+  /** Another build's `main.cjs`. */
+  readonly program?: string
   /** Variables beside those of this process. */
   readonly env?: Readonly<Record<string, string>>
   /** SIGKILL as soon as standard error has a match. */
@@ -43,11 +45,15 @@ export function runbook(
 export function runIn(directory: string, words: readonly string[], options: RunOptions): Promise<RunbookEnd> {
   const { env, killAt, limitMs = process.env['RUNBOOK_LAB_LONG'] === '1' ? 1_100_000 : 560_000 } = options
   return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [shipped, ...words, ...(killAt ? ['--verbose'] : [])], {
-      cwd: directory,
-      env: { ...process.env, ...env, NO_COLOR: '1' },
-      stdio: ['ignore', 'pipe', 'pipe'],
-    })
+    const child = spawn(
+      process.execPath,
+      [options.program ?? shipped, ...words, ...(killAt ? ['--verbose'] : [])],
+      {
+        cwd: directory,
+        env: { ...process.env, ...env, NO_COLOR: '1' },
+        stdio: ['ignore', 'pipe', 'pipe'],
+      },
+    )
     let [out, err] = ['', '']
     child.stdout.on('data', (chunk: Buffer) => {
       out += chunk.toString()

@@ -85,6 +85,8 @@ export interface HostOptions {
   readonly without?: readonly string[]
   /** Only Debian 12, and no host of its own for the NFS server. */
   readonly quick?: boolean
+  /** No host has had an earlier life. */
+  readonly unused?: boolean
 }
 
 /** Hosts that run Debian 13. Its engine is 26.1, so no host of a swarm is among them. */
@@ -115,7 +117,7 @@ export async function raiseHosts(example: string, options: HostOptions = {}): Pr
     await Promise.all(machines.map(makePlain))
   }
   const used = registry ? names.slice(0, -1) : names.slice(-3)
-  await giveEarlierLives(used.map(name => lab.host(name)))
+  if (!options.unused) await giveEarlierLives(used.map(name => lab.host(name)))
   if (storage?.kind === 'nfs' && storage.options !== undefined)
     for (const { name } of lab.layout.hosts.filter(host => host.storage === 'client'))
       await lab
