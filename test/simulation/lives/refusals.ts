@@ -1,7 +1,12 @@
 import { X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { getEngineVersion, getSwarms, readEngineState } from '../../../src/models/state/docker.ts'
+import {
+  findSwarmOfHost,
+  getEngineVersion,
+  getSwarms,
+  readEngineState,
+} from '../../../src/models/state/docker.ts'
 import { getSimulatedDtr } from '../../../src/models/state/dtr.ts'
 import { getOsState } from '../../../src/os/bareHost.ts'
 import { getSimulatedStore } from '../../../src/models/state/storage.ts'
@@ -158,7 +163,12 @@ const permittedRefusals: { readonly [reason: string]: PermittedRefusal } = {
   'no listed manager has the swarm': {
     codes: 'RB0848 RB1210',
     findEdits(site) {
-      const [listed, holders] = [listManagers(site.playbook), listDataHosts(site).swarm]
+      const [listed, managing] = [listManagers(site.playbook), listDataHosts(site).swarm]
+      // A manager that was given up has an old state, which counts only if no other is left.
+      const current = managing.filter(
+        host => !findSwarmOfHost(site.simulation, host)?.id.endsWith('-as-it-was'),
+      )
+      const holders = current.length > 0 ? current : managing
       const { swarm } = site.playbook
       if (holders.length === 0 || holders.some(host => listed.includes(host))) return false
       const managers = addKeepingOdd(listed, holders, 'm')
