@@ -124,13 +124,22 @@ export function adviseOnRun(
 }
 
 /**
- * Describes damage that the rest of an `apply` would wait at in vain, because none of its steps repairs it.
+ * Describes damage that the rest of a run would wait at in vain, because none of its steps repairs it.
  * @param kinds the kinds of the unfinished steps
  */
-export function findObstacleToRun(diagnosis: Diagnosis, kinds: readonly string[]): string | undefined {
+export function findObstacleToRun(
+  diagnosis: Diagnosis,
+  verb: string,
+  kinds: readonly string[],
+): string | undefined {
+  // Other commands stop or remove parts of the cluster on their way.
+  if (verb !== 'apply' && verb !== 'recover') return undefined
   const lacks = (...repairs: string[]): boolean => !repairs.some(kind => kinds.includes(kind))
   if (diagnosis.isAsleep && lacks('docker.start', 'dtr.start'))
     return 'the cluster is stopped, and the run would not start it'
+  if (diagnosis.balancer === 'broken' && kinds.includes('dtr.awake'))
+    return "a balancer is down, and the run would wait for DTR's logins through it"
+  if (verb === 'recover') return undefined
   const mayRegainQuorum = diagnosis.isAsleep || diagnosis.nodes.areLocked || diagnosis.silent.length > 0
   if (diagnosis.swarm === 'noQuorum' && !mayRegainQuorum)
     return 'the managers have no quorum, and the run would not bring it back'

@@ -142,7 +142,7 @@ async function readSignsOfRun(run: StoredRun, look: RunLook, io: Io): Promise<Ru
   const diagnosis = diagnose({ topology: playbook.topology, facts: survey.facts, lost: silentHosts })
   const kinds = listUnfinishedSteps(run).map(({ kind }) => kind)
   const signs: RunSigns = {
-    blocked: run.origin.by === undefined ? findObstacleToRun(diagnosis, kinds) : undefined,
+    blocked: findObstacleToRun(diagnosis, run.origin.by?.verb ?? 'apply', kinds),
     ...hostSigns,
     ...readFolderSigns(run),
     givenUp: isAbandoned(run.at)

@@ -492,3 +492,9 @@ a run that would wait at the balancer for a stopped replica gets a new plan:
 a replica that was removed while its engine was off is started before its join is planned:
   - 'dtr-ha: apply; backup create; next-run ctrl-c 7 0; drill dtr-majority-loss'
   - recover site-rejoin 0 dtr.join@d2; never apply 15
+a start that would wait for logins through a lost balancer gets a new plan:
+  - 'dtr-ha: next-run killed 2 0; stop-engines; apply; replace-disk lb1'
+  - resume --replan 0 docker.engine@d1; never resume 15
+a recovery that would wait at a stopped cluster is not resumed:
+  - 'dtr-ha: next-run host-dies 7 0; storage-down; follow-advice; stop-engines'
+  - abandon 0; never resume 15 dtr.restart
