@@ -23,6 +23,11 @@ export interface Member {
   readonly down?: readonly Check[]
   /** Operations that a member needs once it runs again, to return to its group. */
   readonly rejoin?: readonly Op[]
+  /**
+   * Set if the member needs a secret to return, which nobody can tell while it is down. An outage within one command is wrapped, so
+   * that the secret is read first. Any other needs `rejoin`, or is refused with `help`.
+   */
+  readonly withOwnSecret?: { readonly wrap: (ops: readonly Op[]) => readonly Op[]; readonly help: string }
   /** Checks that the member is back in its group. */
   readonly up?: readonly Check[]
   /** Checks that the load balancers send it clients. */

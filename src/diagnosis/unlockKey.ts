@@ -3,7 +3,7 @@ import type { Facts } from '../plan/fact.ts'
 import type { HostName, Value, Op } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { getSwarmField } from '../products/docker/engineState.ts'
-import { buildUnlockKeyRef, withSwarmUnlock } from '../products/docker/unlock.ts'
+import { buildUnlockKeyRef, unlockAfterEachCommand } from '../products/docker/unlock.ts'
 import { hasManagerState, findManagersWithQuorum } from './hosts.ts'
 import { diagnoseSwarm } from './swarm.ts'
 
@@ -32,11 +32,5 @@ export function createSwarmUnlockWrapperForOps(
   host: HostName,
 ): (ops: readonly Op[]) => readonly Op[] {
   const unlockKey = findSwarmUnlockKey(topology, facts, host)
-  if (unlockKey === undefined) return ops => ops
-  return ops =>
-    ops.map(op =>
-      'exec' in op && op.exec.stdin === undefined
-        ? { ...op, exec: withSwarmUnlock(op.exec, unlockKey), timeoutSeconds: op.timeoutSeconds + 120 }
-        : op,
-    )
+  return ops => (unlockKey === undefined ? ops : unlockAfterEachCommand(ops, unlockKey))
 }

@@ -218,4 +218,12 @@ export const hostsPages = {
     fix: 'Restart the unit instead, or start it again in a later step. The steps between the two must run on the same hosts. If the outage is intended, accept this finding.',
     acceptable: true,
   },
+  RB1252: {
+    severity: 'error',
+    blocks: ['apply', 'restore'],
+    acceptable: true,
+    title: "The playbook's own steps would lock a manager out of its swarm",
+    why: 'With autolock, a manager needs the unlock key after each start of its engine, and only a swarm with a leader tells it. With one or two managers there is no leader meanwhile. If nobody has saved the key, the swarm is lost.',
+    fix: 'Save what `docker swarm unlock-key -q` prints, and refer to it as `unlockKey`. Or restart the engine in one step, which reads the key first. If you accept this finding, the run fails at that step, and `runbook recover` asks for the key.',
+  },
 } satisfies HostPages

@@ -45,6 +45,8 @@ export function takeMembersDownOneAtATime(
   const sorted = sortByDependencies(steps)
   const surroundingsByPlace = new Map<string, Surroundings>()
   let pendingIds: ReadonlySet<StepId> | undefined
+  const mayRun = ({ id }: Step): boolean =>
+    (pendingIds ??= new Set(listPendingSteps(sorted, topology, facts).map(step => step.id))).has(id)
   const outages = findOutages(
     sorted.flatMap(step => {
       const entry = entries.get(step.id)
@@ -59,9 +61,14 @@ export function takeMembersDownOneAtATime(
             products,
           )
         })
-      const mayRun = (): boolean =>
-        (pendingIds ??= new Set(listPendingSteps(sorted, topology, facts).map(({ id }) => id))).has(step.id)
-      return [{ step, disruptions: entry.disruptions?.get(step.id) ?? [], surroundings, mayRun }]
+      return [
+        {
+          step,
+          disruptions: entry.disruptions?.get(step.id) ?? [],
+          surroundings,
+          mayRun: () => mayRun(step),
+        },
+      ]
     }),
   )
   const ofGroups = outages.filter(({ members }) => [...members].some(({ group }) => group !== undefined))
@@ -85,15 +92,40 @@ export function takeMembersDownOneAtATime(
     const entry = entries.get(first.id)
     const isDrained = entry?.groups.some(({ drain = false }) => drain !== false) === true
     const others = overlaps.get(outage) ?? []
-    const waits = planWaits(outage, others, ({ host }) => !isDrained && !commandHosts.has(host))
+    const isWrapped = canWrap(outage, entry)
+    const waits = planWaits(outage, others, isWrapped, ({ host }) => !isDrained && !commandHosts.has(host))
+    for (const { withOwnSecret: { wrap } = {} } of isWrapped ? outage.members : [])
+      if (wrap)
+        update(first.id, ({ run, undo }) => ({
+          run: wrap(run),
+          ...(undo && { undo: { ...undo, run: wrap(undo.run) } }),
+        }))
     update(first.id, ({ run, during }) => ({
       run: [...waits.before, ...run],
       ...(first !== last && during.length > 0 && { afterwards: during }),
     }))
     if (last) update(last.id, step => addReturn(step, outage, waits.after))
-    return entry ? reportGroupsLeftEmpty(outage, others, ofGroups, entry) : []
+    if (!entry) return []
+    const lockedOut = isWrapped ? [] : reportLockedOut(outage, entry).filter(() => mayRun(first))
+    return [...reportGroupsLeftEmpty(outage, others, ofGroups, entry), ...lockedOut]
   })
   return { steps: [...byId.values()], findings }
+}
+
+/** True if the outage begins and ends within a command that outlives it, and whose input is free for a secret. */
+function canWrap({ first, last }: Outage, entry: ExpandedEntry | undefined): boolean {
+  return (
+    first === last &&
+    entry?.disruptions?.get(first.id)?.some(({ on }) => on === 'host') === false &&
+    first.run.every(op => !('exec' in op) || op.exec.stdin === undefined)
+  )
+}
+
+function reportLockedOut({ members }: Outage, { path, name }: ExpandedEntry): readonly Finding[] {
+  return [...members].flatMap(({ host, withOwnSecret, rejoin }) => {
+    const message = `after '${name}' ${host} would wait for a key that no other host can tell`
+    return withOwnSecret && !rejoin ? createFinding('RB1252', path, message, withOwnSecret.help, host) : []
+  })
 }
 
 /** With `--only`, built-in steps may be left out, and hosts that did not answer get none. Their goals are not counted on. */
@@ -166,6 +198,7 @@ const countHosts = (members: readonly Member[]): number => new Set(members.map((
 function planWaits(
   outage: Outage,
   others: readonly Outage[],
+  isWrapped: boolean,
   sendsClients: (inService: Check) => boolean,
 ): { readonly before: readonly Op[]; readonly after: readonly Op[] } {
   const peers = listPeers(outage, others)
@@ -191,7 +224,9 @@ function planWaits(
         members.map(({ running }) => running),
         RETURN_SECONDS,
       ),
-      ...dropDuplicates(members.flatMap(({ rejoin = [] }) => rejoin)),
+      ...dropDuplicates(
+        members.flatMap(({ rejoin = [], withOwnSecret }) => (withOwnSecret && isWrapped ? [] : rejoin)),
+      ),
       ...waitUntil(members.flatMap(listBackChecks), RETURN_SECONDS),
     ],
   }

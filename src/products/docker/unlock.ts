@@ -1,6 +1,6 @@
 import { isNotSwarmManager } from '../../os/text.ts'
 import type { Fact } from '../../plan/fact.ts'
-import type { Command, HostName, Value } from '../../plan/step.ts'
+import type { Command, HostName, Op, Value } from '../../plan/step.ts'
 
 export const unlockKeyFact: Fact<{ readonly key: string }> = {
   name: 'docker.unlockkey',
@@ -55,4 +55,13 @@ export function buildUnlockKeyRef(manager: HostName): Value {
 export function withSwarmUnlock(command: Command, unlockKey: Value): Command {
   const argv = ['sh', '-c', RUN_THEN_UNLOCK_SCRIPT, 'runbook-docker-unlocked', ...command.argv]
   return { ...command, argv, stdin: unlockKey }
+}
+
+/** Lets each command that reads no input unlock the swarm afterwards. */
+export function unlockAfterEachCommand(ops: readonly Op[], unlockKey: Value): readonly Op[] {
+  return ops.map(op =>
+    'exec' in op && op.exec.stdin === undefined
+      ? { ...op, exec: withSwarmUnlock(op.exec, unlockKey), timeoutSeconds: op.timeoutSeconds + 120 }
+      : op,
+  )
 }

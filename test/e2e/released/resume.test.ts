@@ -103,7 +103,12 @@ const cases: readonly Case[] = [
     isUp: true,
     isAtWork: true,
   },
-  { name: 'by a version before the first release', at: 'after-window', ended: [...short, 'long'], isOlder: true },
+  {
+    name: 'by a version before the first release',
+    at: 'after-window',
+    ended: [...short, 'long'],
+    isOlder: true,
+  },
 ]
 
 const releases = unpackReleases()

@@ -498,3 +498,6 @@ a start that would wait for logins through a lost balancer gets a new plan:
 a recovery that would wait at a stopped cluster is not resumed:
   - 'dtr-ha: next-run host-dies 7 0; storage-down; follow-advice; stop-engines'
   - abandon 0; never resume 15 dtr.restart
+own steps read the unlock key before they restart one of two managers:
+  - 'swarm-ha: power-off m2; own-steps 2; set swarm.autolock true; follow-advice'
+  - apply --without m2 0 swarm.autolock step.service@m3; never swarm-locked

@@ -2,12 +2,16 @@ import { getClusterSpec } from '../../../compile/clusterSpec.ts'
 import type { Foundation, Member } from '../../../compile/member.ts'
 import { checkHolds } from '../../../plan/check.ts'
 import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
-import type { HostName } from '../../../plan/step.ts'
+import type { HostName, Value } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { buildInServiceChecks } from '../../../products/balancer/drain.ts'
 import { engineQuery, getSwarmField } from '../../../products/docker/engineState.ts'
 import { swarmQuery } from '../../../products/docker/swarmFacts.ts'
-import { withSwarmUnlock, buildUnlockKeyRef } from '../../../products/docker/unlock.ts'
+import {
+  buildUnlockKeyRef,
+  unlockAfterEachCommand,
+  withSwarmUnlock,
+} from '../../../products/docker/unlock.ts'
 import { dtrPingQuery } from '../../../products/dtr/queries.ts'
 import { swarmSettingsQuery } from '../../../products/swarm/facts.ts'
 import { buildDatabasesRunningCheck } from '../../../products/ucp/cluster.ts'
@@ -52,28 +56,45 @@ function describeManager(
   host: HostName,
   managers: readonly HostName[],
 ): Role {
-  const role = {
+  return {
     group: { name: 'the swarm managers', needsMajority: true },
     down: listExpectedOutagesDuringRestart(topology, host, true),
-  }
-  // Autolock holds for the whole swarm, but a step that turns it on checks only one manager's settings.
-  const hasAutolock = managers.some(
-    manager =>
-      lookUpAnswer(swarmSettingsQuery(manager), facts)?.autolock ?? getSwarmField(facts, manager, 'autolock'),
-  )
-  const keySource = managers.find(other => other !== host && checkHolds(buildQuorumCheck(other), facts))
-  // The only manager of a swarm with autolock stays locked, since nobody is left to ask for the key.
-  if (hasAutolock && keySource === undefined) return role
-  const unlock = (manager: HostName) => withSwarmUnlock({ argv: ['true'] }, buildUnlockKeyRef(manager))
-  return {
-    ...role,
-    rejoin: hasAutolock && keySource !== undefined ? [{ exec: unlock(keySource), timeoutSeconds: 180 }] : [],
+    ...planUnlock(topology, facts, host, managers),
     up: [
       buildQuorumCheck(host),
       ...(topology.ucp ? [buildDatabasesRunningCheck(host)] : []),
       ...listPassingHealthChecks(topology, facts, host),
     ],
     inService: topology.ucp ? buildInServiceChecks(topology, facts, host, ['ucp']) : [],
+  }
+}
+
+/** Plans how a manager gets the unlock key after a restart. Only a swarm with a leader tells the key. */
+function planUnlock(
+  topology: Topology,
+  facts: Facts,
+  host: HostName,
+  managers: readonly HostName[],
+): Pick<Role, 'rejoin' | 'withOwnSecret'> {
+  const isLockedAlready = managers.some(manager => getSwarmField(facts, manager, 'autolock'))
+  // Autolock holds for the whole swarm, but a step that turns it on checks only one manager's settings.
+  const hasAutolock = managers.some(
+    manager =>
+      lookUpAnswer(swarmSettingsQuery(manager), facts)?.autolock ?? getSwarmField(facts, manager, 'autolock'),
+  )
+  if (!hasAutolock) return {}
+  const unlock = (key: Value) => [{ exec: withSwarmUnlock({ argv: ['true'] }, key), timeoutSeconds: 180 }]
+  const others = managers.filter(other => other !== host && checkHolds(buildQuorumCheck(other), facts))
+  if (others[0] !== undefined && others.length > managers.length / 2)
+    return { rejoin: unlock(buildUnlockKeyRef(others[0])) }
+  // Turning autolock on makes a new key, which the playbook cannot know.
+  const knownKey = isLockedAlready ? getClusterSpec(topology)?.unlockKey : undefined
+  return {
+    ...(knownKey && { rejoin: unlock({ join: [knownKey, '\n'] }) }),
+    withOwnSecret: {
+      wrap: ops => unlockAfterEachCommand(ops, buildUnlockKeyRef(host)),
+      help: `${isLockedAlready ? '' : 'turn autolock on in an apply of its own; then '}save what \`docker swarm unlock-key -q\` prints, and refer to it as 'unlockKey'`,
+    },
   }
 }
 

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { stepDescriber } from '../../../../src/procedures/catalog/describeStep.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
+import { findSwarmOfHost, hasQuorum } from '../../../../src/models/state/docker.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { getOrCompute } from '../../../../src/plan/cached.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
@@ -43,14 +44,15 @@ interface Options {
   readonly meanwhile?: (simulation: Simulation) => void
   readonly without?: readonly string[]
   readonly more?: string
+  readonly edit?: (example: string) => string
 }
 
 /** Plans a shipped example with own steps added, on the cluster that the example installs. */
 async function planSteps(name: string, steps: readonly object[], options: Options = {}) {
-  const { isBare, meanwhile, without = [], more = '' } = options
+  const { isBare, meanwhile, without = [], more = '', edit = String } = options
   const file = join(folder, 'site.yml')
   const text = readFileSync(join(playbooks, `${name}.yml`), 'utf8')
-  writeFileSync(file, `${text}\n${more}\nsteps: ${JSON.stringify(steps)}\n`)
+  writeFileSync(file, `${edit(text)}\n${more}\nsteps: ${JSON.stringify(steps)}\n`)
   const { topology, diagnostics } = await checkPlaybook(file)
   if (!topology || hasErrors(diagnostics)) throw new Error(JSON.stringify(diagnostics))
   const base = isBare ? (await example(name)).stage : await getOrCompute(clusters, name, () => install(name))
@@ -324,5 +326,31 @@ describe('the firewall after the plan', () => {
     const { said } = await planSteps('registry-ha', [enable])
     expect(said).toMatch(/lb1 .* 443\/tcp, and so cuts off the clients/)
     expect(said).toMatch(/lb1 .* vrrp, and so cuts off the balancers' shared address/)
+  })
+})
+
+describe('own steps on a swarm with autolock that has no leader without the host', () => {
+  const playbook = (swarm: string) => (text: string) =>
+    text
+      .replace('managers: [m1, m2, m3]', `managers: [m1]\n  autolock: true${swarm}`)
+      .replaceAll(/ +m[23]: \{ availability: drain \}\n/g, '')
+  const plan = (steps: readonly object[], swarm = '') =>
+    planSteps('swarm-ha', steps, { isBare: true, edit: playbook(swarm) })
+
+  it('read the key before a restart, and unlock the manager with it', async () => {
+    const planned = await plan(handler(['m1'], restart('docker')))
+    expect(planned.codes).toEqual([])
+    const { run, simulation } = await simulateRun(planned.plan, planned.stage, {})
+    expect(run.outcome).toBe('done')
+    const { swarm } = findSwarmOfHost(simulation, 'm1') ?? {}
+    expect(swarm && hasQuorum(simulation, swarm)).toBe(true)
+  })
+
+  it.each([
+    ['a reboot', handler(['m1'], { reboot: {} })],
+    ['a stop and a start', [stop(['m1']), start(['m1'])]],
+  ])('are refused for %s, after which nobody would know the new key', async (_, steps) => {
+    expect((await plan(steps)).codes).toEqual(['error RB1252'])
+    expect((await plan(steps, '\n  unlockKey: env:KEY')).codes).toEqual(['error RB1252'])
   })
 })
