@@ -19,7 +19,7 @@ import {
 import { findNodesToRemove } from './nodesToRemove.ts'
 import { type RecoveryContext, isSiteLost } from './recoveryContext.ts'
 import { diagnoseOpenRegistry, withoutUninstalledRegistryHosts } from './registry.ts'
-import { isClusterAsleep } from './sleepingCluster.ts'
+import { findEnginesToStart, isClusterAsleep } from './sleepingCluster.ts'
 import { isDtrStorageFailing } from './storage.ts'
 
 /** The states that need more than the hosts' facts: the plan of `apply`, and the backup store. */
@@ -40,6 +40,7 @@ export function diagnose(look: RecoveryContext, { isBackupRequired, ...surroundi
     silent: lost,
     section: getClusterSectionName(topology),
     isAsleep: isClusterAsleep(context),
+    enginesToStart: findEnginesToStart(topology, context.facts).map(({ host }) => host),
     swarm: !getClusterSpec(topology)
       ? 'unused'
       : needsNewManagerCluster(context) || swarm === 'lost'

@@ -26,6 +26,7 @@ export interface Diagnosis {
   readonly section: 'ucp' | 'swarm'
   /** True if stopped engines or replicas keep the cluster from working. */
   readonly isAsleep: boolean
+  readonly enginesToStart: readonly HostName[]
   readonly swarm: 'unused' | 'absent' | 'unknown' | 'noQuorum' | 'degraded' | 'healthy'
   /** The mishaps that the swarm's nodes show. A site is lost if a manager and a replica are silent. */
   readonly nodes: {

@@ -1,6 +1,6 @@
 import type { Diagnosis } from './diagnosis.ts'
 import type { AdvisedCommand } from '../plan/advisedCommand.ts'
-import type { HostName } from '../plan/step.ts'
+import type { HostName, Step } from '../plan/step.ts'
 
 /** The reasons for which a run needs a new plan, in the order in which they are reported. */
 const OUTDATING_CAUSES = [
@@ -125,17 +125,23 @@ export function adviseOnRun(
 
 /**
  * Describes damage that the rest of a run would wait at in vain, because none of its steps repairs it.
- * @param kinds the kinds of the unfinished steps
+ * @param steps the unfinished steps
  */
 export function findObstacleToRun(
   diagnosis: Diagnosis,
   verb: string,
-  kinds: readonly string[],
+  steps: readonly Pick<Step, 'kind' | 'host'>[],
 ): string | undefined {
   // Other commands stop or remove parts of the cluster on their way.
   if (verb !== 'apply' && verb !== 'recover') return undefined
+  const kinds = steps.map(({ kind }) => kind)
   const lacks = (...repairs: string[]): boolean => !repairs.some(kind => kinds.includes(kind))
-  if (diagnosis.isAsleep && lacks('docker.start', 'dtr.start'))
+  const staysStopped = (engine: HostName): boolean =>
+    !steps.some(({ kind, host }) => kind === 'docker.start' && host === engine)
+  if (
+    diagnosis.enginesToStart.some(staysStopped) ||
+    (diagnosis.isAsleep && lacks('docker.start', 'dtr.start'))
+  )
     return 'the cluster is stopped, and the run would not start it'
   if (diagnosis.balancer === 'broken' && kinds.includes('dtr.awake'))
     return "a balancer is down, and the run would wait for DTR's logins through it"

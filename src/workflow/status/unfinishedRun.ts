@@ -140,9 +140,8 @@ async function readSignsOfRun(run: StoredRun, look: RunLook, io: Io): Promise<Ru
   const wasInterrupted = [...journal.steps.values()].some(({ failure }) => failure?.why === 'interrupted')
   const { playbook, survey } = look
   const diagnosis = diagnose({ topology: playbook.topology, facts: survey.facts, lost: silentHosts })
-  const kinds = listUnfinishedSteps(run).map(({ kind }) => kind)
   const signs: RunSigns = {
-    blocked: findObstacleToRun(diagnosis, run.origin.by?.verb ?? 'apply', kinds),
+    blocked: findObstacleToRun(diagnosis, run.origin.by?.verb ?? 'apply', listUnfinishedSteps(run)),
     ...hostSigns,
     ...readFolderSigns(run),
     givenUp: isAbandoned(run.at)

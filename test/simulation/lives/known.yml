@@ -501,3 +501,6 @@ a recovery that would wait at a stopped cluster is not resumed:
 own steps read the unlock key before they restart one of two managers:
   - 'swarm-ha: power-off m2; own-steps 2; set swarm.autolock true; follow-advice'
   - apply --without m2 0 swarm.autolock step.service@m3; never swarm-locked
+a run that would start a replica on a stopped engine gets a new plan:
+  - 'dtr-ha: stop-replica d2; next-run hangs 0 0; apply; stop-engines'
+  - resume --replan 0 docker.engine@d2; never resume 17
