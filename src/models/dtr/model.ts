@@ -20,6 +20,7 @@ import {
   formatSimulatedTime,
   getSimulatedDtr,
   hostUnixTime,
+  noteStoppedReplica,
 } from '../state/dtr.ts'
 import { deleteKeysWhere } from '../state/ucp.ts'
 import { connectionRefusedExit, simulateApiRequest, httpErrorExit } from './api.ts'
@@ -193,6 +194,7 @@ function simulateRemoveDtrContainersAndVolumes(host: string, simulation: Simulat
   if (containers['dtr-phase2']?.exitCode === null)
     return exit(3, '', 'runbook: dtr-phase2 runs: a bootstrapper is at work\n')
   const isDtrResource = (name: string): boolean => /^dtr-([a-z-]+-[0-9a-f]{12}|phase2)$/.test(name)
+  noteStoppedReplica(simulation, host)
   deleteKeysWhere(containers, isDtrResource)
   deleteKeysWhere(volumes, isDtrResource)
   const hasReplicaElsewhere = Object.keys(simulation.hosts).some(name =>

@@ -11,7 +11,7 @@ import {
   findNodeOfHost,
   readEngineState,
 } from '../state/docker.ts'
-import { getSimulatedDtr, noteRunningReplicas } from '../state/dtr.ts'
+import { noteRunningReplicas, noteStoppedReplica } from '../state/dtr.ts'
 import { resolveFolderStore } from '../state/registry.ts'
 import { updateSharedIpHeldSinceTimes } from '../state/sharedAddress.ts'
 import { updateStorageHost, setSimulatedStore, getSimulatedStore } from '../state/storage.ts'
@@ -333,8 +333,7 @@ function setHostNetworkPartitioned(simulation: Simulation, host: string, isParti
 export function recordWhenHostStoppedResponding(simulation: Simulation, host: string): void {
   const swarmNode = findNodeOfHost(simulation, host)
   if (swarmNode && !isNodeUp(simulation, swarmNode.node)) swarmNode.node.silentMs = simulation.clockMs
-  for (const replica of Object.values(getSimulatedDtr(simulation)?.members ?? {}))
-    if (replica.host === host) replica.downFromMs ??= simulation.clockMs
+  noteStoppedReplica(simulation, host)
 }
 
 /** Starts the named containers if they have exited. Without names, simulates a Docker restart, which restarts all running containers. */

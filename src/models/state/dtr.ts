@@ -177,6 +177,12 @@ export function hostUnixTime(simulation: Simulation, host: string): number {
   return Math.floor((SIMULATION_EPOCH_MS + simulation.clockMs + getOsState(simulation, host).skewMs) / 1000)
 }
 
+/** Notes that the replica on a host stops now, unless it has stopped before. */
+export function noteStoppedReplica(simulation: Simulation, host: string): void {
+  for (const member of Object.values(getSimulatedDtr(simulation)?.members ?? {}))
+    if (member.host === host) member.downFromMs ??= simulation.clockMs
+}
+
 /** Forgets when the replicas that run again had stopped. */
 export function noteRunningReplicas(simulation: Simulation): void {
   for (const [id, member] of Object.entries(getSimulatedDtr(simulation)?.members ?? {}))
