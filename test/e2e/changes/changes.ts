@@ -280,7 +280,10 @@ export async function playbooksOf(change: Change): Promise<{
   readonly files: ReadonlyMap<string, string>
 }> {
   return inFolder(change, false, (after, before, folder) => {
-    const names = ['after.yml', ...readdirSync(join(folder, 'files')).map(name => `files/${name}`)]
+    const entries = readdirSync(join(folder, 'files'), { withFileTypes: true }).filter(entry =>
+      entry.isFile(),
+    )
+    const names = ['after.yml', ...entries.map(({ name }) => `files/${name}`)]
     const files = new Map(names.map(name => [name, readFileSync(join(folder, name), 'utf8')]))
     return Promise.resolve({ before, after, files })
   })
