@@ -6,7 +6,7 @@ import { listRequiredContainers } from '../products/dtr/containers.ts'
 import { asDtrTopology } from '../products/dtr/queries.ts'
 import { getUcpVersion } from '../products/ucp/facts.ts'
 import { readDtrMembership } from './dtrMembers.ts'
-import { findManagersWithQuorum, getHalt } from './hosts.ts'
+import { findManagersWithQuorum, getHalt, isEngineStopped } from './hosts.ts'
 import { assessDtr, countPossibleDtrMembers } from './lostMembers.ts'
 import { holdsNoSwarmState } from './orphans.ts'
 import { findOutdatedEngineHosts } from './outdatedEngines.ts'
@@ -64,14 +64,18 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
     ({ host, manager, readable }) =>
       readable && !manager && spec.workers.includes(host) && !swarmHostnames.includes(host),
   )
-  if (swarmHostnames.length > 0 && strayWorkers.length > 0) return strayWorkers
+  // A site that is back with its old managers stays off, and `site-rejoin` starts its hosts one by one.
+  const isSiteBack = spec.managers.some(
+    host => isEngineStopped(facts, host) && !diagnoseSwarm(topology, facts).voters.includes(host),
+  )
+  if (!isSiteBack && swarmHostnames.length > 0 && strayWorkers.length > 0) return strayWorkers
   // Likewise for a replica that DTR has removed: its join would find the old containers in its way.
   const strayReplicaHosts = stoppedHosts.filter(
     engine =>
       topology.dtr?.replicas.some(({ host }) => host === engine.host) &&
       findReplicasOnStoppedHost(engine).some(({ id }) => isRemovedFromDtr(topology, facts, id)),
   )
-  if (strayReplicaHosts.length > 0) return strayReplicaHosts
+  if (!isSiteBack && strayReplicaHosts.length > 0) return strayReplicaHosts
   const stoppedSwarmHosts = stoppedHosts.filter(({ host }) => swarmHostnames.includes(host))
   // Only a running engine shows whether a replica without containers has left its data in volumes.
   const mayHoldVolumes = (host: HostName): boolean =>
