@@ -1,0 +1,6 @@
+version: '3.8'
+services:
+  web:
+    image: nginx
+    privileged: true
+    user: $WHO
