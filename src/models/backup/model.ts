@@ -24,7 +24,12 @@ import {
   simulateFileWrite,
 } from './archives.ts'
 import { simulateRegistryBackupScript } from './openRegistry.ts'
-import { simulateRemovingStaleUcpState, simulateSwarmRestore, simulateUcpRestore } from './restore.ts'
+import {
+  simulatePlainSwarmRestore,
+  simulateRemovingStaleUcpState,
+  simulateSwarmRestore,
+  simulateUcpRestore,
+} from './restore.ts'
 
 /** Simulates the backup and restore scripts. The archives are real tar files that hold the simulated state. */
 export const backupModel: CommandModel = (line, host, simulation) => {
@@ -126,6 +131,8 @@ function simulateDockerScript(
     }
     case 'runbook-restore-swarm':
       return simulateSwarmRestore(folder, subject, host, simulation)
+    case 'runbook-restore-plain-swarm':
+      return simulatePlainSwarmRestore(folder, subject, host, simulation)
     case 'runbook-restore-clear':
     case 'runbook-restore-nodes':
       return simulateRemovingStaleUcpState(host, simulation)

@@ -58,6 +58,23 @@ export function simulateSwarmRestore(
   }
 }
 
+export function simulatePlainSwarmRestore(
+  folder: string,
+  address: string,
+  host: string,
+  simulation: Simulation,
+): Exit | PendingCommand {
+  const restore = simulateSwarmRestore(folder, address, host, simulation)
+  if (!('finish' in restore)) return restore
+  return {
+    ...restore,
+    finish(laterSimulation) {
+      const result = restore.finish(laterSimulation)
+      return result.code === 0 ? simulateRemovingStaleUcpState(host, laterSimulation) : result
+    },
+  }
+}
+
 /** Simulates removing dead nodes and UCP's old services, containers, volumes and configs from a restored swarm. */
 export function simulateRemovingStaleUcpState(host: string, simulation: Simulation): Exit {
   const membership = findSwarmOfHost(simulation, host)

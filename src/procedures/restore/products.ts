@@ -295,7 +295,9 @@ function adaptStacksToRestore({ set }: RestoreSource, planSteps: StepPlanner): S
     const { topology, facts } = context
     if (mustPostponeDtr(topology, facts, set) || mustPostponeBalancers(context)) return []
     const isSwarmLost = set.parts.includes('swarm') && surveyStacks(topology, facts).some(({ live }) => !live)
-    return planSteps(context).map(step => (isSwarmLost ? { ...step, notes } : step))
+    return planSteps(context).map(step =>
+      isSwarmLost ? { ...step, notes, mayFollow: { checks: step.goal, hosts: [set.swarm.host] } } : step,
+    )
   }
 }
 

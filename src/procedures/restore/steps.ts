@@ -10,7 +10,7 @@ import {
   FEED_ARCHIVE,
   RESTORE_SWARM,
   REQUIRE_DISK_SPACE,
-  REMOVE_RESTORED_NODES,
+  RESTORE_PLAIN_SWARM,
   EXTRACT_UNLOCK_KEY,
   MARK_IMAGES_PENDING,
 } from '../../products/backupSets/scripts.ts'
@@ -91,7 +91,6 @@ export function buildRestoreSwarmStep(
       buildFetchArchiveOp(source, 'papers'),
       scriptOp(EXTRACT_UNLOCK_KEY, 'runbook-restore-key', [folder], 60),
       buildFetchArchiveOp(source, 'swarm'),
-      scriptOp(RESTORE_SWARM, 'runbook-restore-swarm', [folder, address], 900),
       // Record on the manager which backup is being restored. If the restore stops before DTR is back,
       // a later `apply` finds this record and refuses to install an empty DTR.
       {
@@ -99,9 +98,15 @@ export function buildRestoreSwarmStep(
         content: `${JSON.stringify(buildBackupRecord(source.set, true))}\n`,
         mode: '0600',
       },
-      ...(topology.ucp
-        ? []
-        : [scriptOp(REMOVE_RESTORED_NODES, 'runbook-restore-nodes', survivingWorkers, 900)]),
+      // Nothing may follow, because a resumed run finds the goal met.
+      topology.ucp
+        ? scriptOp(RESTORE_SWARM, 'runbook-restore-swarm', [folder, address], 900)
+        : scriptOp(
+            RESTORE_PLAIN_SWARM,
+            'runbook-restore-plain-swarm',
+            [folder, address, ...survivingWorkers],
+            1800,
+          ),
     ],
     goal: [
       {

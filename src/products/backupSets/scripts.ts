@@ -207,6 +207,11 @@ done || exit`
 export const REMOVE_RESTORED_NODES = `set -u
 ${REMOVE_DEAD_NODES}`
 
+/** Both in one job, since a resumed run takes a swarm with a leader for restored. Arguments: FOLDER ADDRESS, the nodes to keep. */
+export const RESTORE_PLAIN_SWARM = `${RESTORE_SWARM}
+shift 2
+${REMOVE_RESTORED_NODES}`
+
 /** Removes UCP's leftovers (except the licence) and dead nodes from a restored swarm. Arguments: nodes to keep. */
 export const REMOVE_STALE_UCP = `set -u
 names=$(docker service ls --format '{{.Name}}') || exit
