@@ -24,8 +24,8 @@ export interface Member {
   /** Operations that a member needs once it runs again, to return to its group. */
   readonly rejoin?: readonly Op[]
   /**
-   * Set if the member needs a secret to return, which nobody can tell while it is down. An outage within one command is wrapped, so
-   * that the secret is read first. Any other needs `rejoin`, or is refused with `help`.
+   * A secret that the member needs after a restart, and that no other host can supply while the member is down.
+   * `wrap` makes a restart within one command read the secret first. A reboot or a stop needs `rejoin`, or is refused with `help`.
    */
   readonly withOwnSecret?: { readonly wrap: (ops: readonly Op[]) => readonly Op[]; readonly help: string }
   /** Checks that the member is back in its group. */

@@ -250,7 +250,7 @@ export interface Step extends Change {
   readonly risk: Risk
   /** The groups that a user-defined step takes down, such as 'the web servers, one at a time'. */
   readonly interrupts?: readonly string[]
-  /** Those that its undo takes down, such as a service that the step creates. */
+  /** The groups or services that the step's undo takes down, such as a service that the step creates. */
   readonly undoInterrupts?: readonly string[]
   /** True if runbook rated the step irreversible because it deletes data, although the playbook does not say so. */
   readonly inferredRisk?: true

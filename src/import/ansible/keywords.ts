@@ -21,7 +21,7 @@ export interface InheritedContext {
   readonly login?: string
   /** The keywords with one value that the play, a block or an include has set. */
   readonly keywords?: readonly string[]
-  /** Those set around the last `import_role` or `include_role`. They win over the keywords of that role's dependencies. */
+  /** The keywords set around the last `import_role` or `include_role`. They win over the keywords of that role's dependencies. */
   readonly outranking?: readonly string[]
   readonly tags: readonly string[]
   /** True below the tag `always`, which wins over `never`. That of a dynamic include does not reach its tasks. */

@@ -78,7 +78,8 @@ export function assignVariable(
     return
   }
   const branch: Branch = [condition, inlineOrSave(`${name}_new`, converted, scope)]
-  // As in `node: "{{ node.stdout }}"`: the hosts that skip this keep a task's result, which is no value of a playbook.
+  // A `set_fact` may overwrite a registered result, as `node: "{{ node.stdout }}"` does. Hosts that skip it keep that result,
+  // which a playbook cannot express.
   const kept =
     current?.cel === '' ? createCall('refuse', [createLiteral(`${name} is a task's result here`)]) : current
   const choice = storeIfElseVariable(name, [branch], kept ?? UNDEFINED, scope)

@@ -207,7 +207,10 @@ done || exit`
 export const REMOVE_RESTORED_NODES = `set -u
 ${REMOVE_DEAD_NODES}`
 
-/** Both in one job, since a resumed run takes a swarm with a leader for restored. Arguments: FOLDER ADDRESS, the nodes to keep. */
+/**
+ * Restores a swarm without UCP and removes its dead nodes. Arguments: FOLDER ADDRESS, then the nodes to keep.
+ * This is one job, because a resumed run skips the step once the swarm has a leader.
+ */
 export const RESTORE_PLAIN_SWARM = `${RESTORE_SWARM}
 shift 2
 ${REMOVE_RESTORED_NODES}`

@@ -24,7 +24,7 @@ export interface DeclaredStack {
   readonly secrets: readonly ManagedObject[]
   /** Each name ends with a digest of the content. */
   readonly configs: readonly ManagedObject[]
-  /** What its services use and neither it nor an earlier stack creates, as `network NAME`, `secret NAME` or `config NAME`. */
+  /** The networks, secrets and configs that the swarm must have already, since no stack up to this one creates them: `network NAME`. */
   readonly external: readonly string[]
   /** A secret that no service uses. It shows that the playbook has deployed the stack, and with which logins. */
   readonly receipt: ManagedObject

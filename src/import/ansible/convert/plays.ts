@@ -316,7 +316,7 @@ class PlayConverter {
       ...place.imports.toReversed(),
       { ...omitUndefined({ remote_user: play['user'] }), ...play },
     ]
-    // What ansible.cfg sets outranks nothing.
+    // The settings of ansible.cfg come first. They are only defaults, so they do not win over a role dependency's keywords.
     const inherit = (outer: InheritedContext, keywords: VariableMap, i: number): InheritedContext => ({
       ...inheritKeywords(keywords, outer),
       ...(i === 0 && { keywords: [] }),

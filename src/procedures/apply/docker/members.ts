@@ -76,7 +76,7 @@ function planUnlock(
   host: HostName,
   managers: readonly HostName[],
 ): Pick<Role, 'rejoin' | 'withOwnSecret'> {
-  const isLockedAlready = managers.some(manager => getSwarmField(facts, manager, 'autolock'))
+  const hasAutolockAlready = managers.some(manager => getSwarmField(facts, manager, 'autolock'))
   // Autolock holds for the whole swarm, but a step that turns it on checks only one manager's settings.
   const hasAutolock = managers.some(
     manager =>
@@ -88,12 +88,12 @@ function planUnlock(
   if (others[0] !== undefined && others.length > managers.length / 2)
     return { rejoin: unlock(buildUnlockKeyRef(others[0])) }
   // Turning autolock on makes a new key, which the playbook cannot know.
-  const knownKey = isLockedAlready ? getClusterSpec(topology)?.unlockKey : undefined
+  const knownKey = hasAutolockAlready ? getClusterSpec(topology)?.unlockKey : undefined
   return {
     ...(knownKey && { rejoin: unlock({ join: [knownKey, '\n'] }) }),
     withOwnSecret: {
       wrap: ops => unlockAfterEachCommand(ops, buildUnlockKeyRef(host)),
-      help: `${isLockedAlready ? '' : 'turn autolock on in an apply of its own; then '}save what \`docker swarm unlock-key -q\` prints, and refer to it as 'unlockKey'`,
+      help: `${hasAutolockAlready ? '' : 'turn autolock on in an apply of its own; then '}save what \`docker swarm unlock-key -q\` prints, and refer to it as 'unlockKey'`,
     },
   }
 }
