@@ -82,5 +82,6 @@ export const dtrMembershipKinds = [
   'dtr.remove',
   'dtr.destroy',
   'dtr.join',
+  'dtr.putBack',
   'dtr.whole',
 ] as const

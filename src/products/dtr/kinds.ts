@@ -16,6 +16,13 @@ export const dtrStepKinds: readonly KindPage[] = [
     care: 'Causes no downtime. The replica keeps its existing data.',
   },
   {
+    kind: 'dtr.putBack',
+    title: 'Put a replaced replica back into the balancers',
+    when: 'A replica has joined in place of one that was removed.',
+    does: 'Ends the drain with which the removal began, and waits until the balancers send clients to the host.',
+    care: 'Causes no downtime.',
+  },
+  {
     kind: 'dtr.awake',
     title: 'Wait until restarted DTR replicas are healthy',
     when: 'So many replicas were stopped that the registry did not work.',

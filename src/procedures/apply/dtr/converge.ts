@@ -21,7 +21,7 @@ import { planInterleavedUpgrade } from '../../upgrade/interleaved.ts'
 import { type DtrChanges, computeDtrChanges } from './changes.ts'
 import { buildRemoveHelperStep } from './clear.ts'
 import { buildInstallFirstReplicaStep } from './install.ts'
-import { buildJoinReplicaStep } from './join.ts'
+import { buildJoinReplicaStep, planPutBack } from './join.ts'
 import { planLoginRepair, listAbsentReplicaIdsNotRunning } from './login.ts'
 import { planStorageSwitch } from './migrate.ts'
 import { planObjectStorage } from './objectStorage.ts'
@@ -126,16 +126,11 @@ export function planDtrSteps(
   ]) {
     for (const member of changes.blockingMembers)
       if (member.host === replica.host) removeMember(joinContext, member)
-    if (replica !== contactReplica && !toStart.includes(replica) && !hasId(changes.portChanges, replica.id))
-      steps.push(
-        buildJoinReplicaStep(
-          joinContext,
-          replica,
-          needs(),
-          reusesRemovedIdOrAddress(changes, replica),
-          wipesStrays,
-        ),
-      )
+    if (replica !== contactReplica && !toStart.includes(replica) && !hasId(changes.portChanges, replica.id)) {
+      const isReplacement = reusesRemovedIdOrAddress(changes, replica)
+      steps.push(buildJoinReplicaStep(joinContext, replica, needs(), isReplacement, wipesStrays))
+      if (isReplacement) steps.push(...planPutBack(joinContext, replica, needs()))
+    }
     memberIds.add(replica.id)
   }
   if (isShortOfReplicas) changePorts()

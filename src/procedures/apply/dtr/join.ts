@@ -1,3 +1,4 @@
+import { stepDefaults } from '../../../os/steps.ts'
 import type { Change, Check, Step, StepId, Op } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { putBackIntoBalancers, takeOutOfBalancers } from '../../../products/balancer/drain.ts'
@@ -29,17 +30,14 @@ export function buildJoinReplicaStep(
   context: DtrContext,
   replica: ReplicaSpec,
   needs: readonly StepId[],
-  /** True if the DTR replica replaces one that was just removed, so its host must return to the load balancer. */
+  /** True if the DTR replica replaces one that was just removed. */
   isReplacement = false,
   /** True to delete the replica's old containers and volumes, once DTR's database no longer lists it. */
   wipeLeftovers = false,
 ): Step {
   const { contactReplica, installer } = context
   const rejoinChecks: readonly Check[] = isReplacement
-    ? [
-        { ...dtrMemberQuery(context, contactReplica, replica.id), is: { ...HEALTHY_MEMBER, copies: true } },
-        ...buildBackInLoadBalancerChecks(context.topology, context.facts, replica.host, ['dtr']),
-      ]
+    ? [{ ...dtrMemberQuery(context, contactReplica, replica.id), is: { ...HEALTHY_MEMBER, copies: true } }]
     : []
   const { leftovers, unreadableHosts, reportingReplica } = context.changes.membership
   const mayHaveLeftovers =
@@ -91,8 +89,6 @@ export function buildJoinReplicaStep(
         ],
         withinSeconds: 600,
       },
-      // Removing the old replica took this host out of the load balancer, so put it back.
-      ...(isReplacement ? putBackIntoBalancers(context.topology, context.facts, replica.host) : []),
     ],
     goal: [...buildReplicaUpChecksAllowingUpgrade(context, replica), ...rejoinChecks],
     ...(mayHaveLeftovers && {
@@ -106,6 +102,34 @@ export function buildJoinReplicaStep(
     takes: { p50Seconds: 150, p90Seconds: 300 },
     undo: undoJoin(context, replica),
   }
+}
+
+/**
+ * Puts a host back into the balancers, which the removal of its former replica has drained. This is no part of the join,
+ * because a step that fails begins again, and a replica that has joined cannot join once more.
+ */
+export function planPutBack(
+  { topology, facts }: DtrContext,
+  { host }: ReplicaSpec,
+  needs: readonly StepId[],
+): readonly Step[] {
+  const run = putBackIntoBalancers(topology, facts, host)
+  const inService = buildBackInLoadBalancerChecks(topology, facts, host, ['dtr'])
+  const step: Step = {
+    ...stepDefaults,
+    id: `dtr.putBack@${host}`,
+    kind: 'dtr.putBack',
+    title: `Let the balancers send clients to ${host} again`,
+    section: DTR_SECTION,
+    host,
+    needs,
+    run: [...run, ...(inService.length === 0 ? [] : [{ await: inService, withinSeconds: 120 }])],
+    // A goal could hold while the plan is made, which is before the drain.
+    goal: [],
+    withinSeconds: 0,
+    takes: { p50Seconds: 5, p90Seconds: 30 },
+  }
+  return run.length === 0 ? [] : [step]
 }
 
 /** Builds the rollback of a join: removes the replica from DTR's database if it is listed, then cleans its host. */

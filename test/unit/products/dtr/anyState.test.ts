@@ -199,8 +199,10 @@ describe('replicas that get other ids on their hosts', () => {
     expect(steps.map(step => step.id)).toEqual([
       `dtr.remove@d1:${id('d2')}`,
       'dtr.join@d2',
+      'dtr.putBack@d2',
       `dtr.remove@d1:${id('d3')}`,
       'dtr.join@d3',
+      'dtr.putBack@d3',
       'dtr.whole@d1',
     ])
     expect(await pair({ name: 'three', simulation: three }, 'renamed', renamed)).toMatchObject({
@@ -286,6 +288,7 @@ describe('an upgrade that broke off half way', () => {
       `dtr.remove@d1:${id('d3')}`,
       'dtr.upgrade@d1:2.7.6',
       'dtr.join@d3',
+      'dtr.putBack@d3',
       'dtr.reconfigure@d1:front',
       'dtr.whole@d1',
       'dtr.balanceLogins@d1',
