@@ -56,7 +56,6 @@ export function diagnose(look: RecoveryContext, { isBackupRequired, ...surroundi
     },
     dtr: diagnoseDtr(context),
     isRemovedReplicaBack: findReplicaHostsMissingFromDtr(context).length > 0,
-    isReplicaStopped: (assessDtr(context)?.diagnosis.stoppedIds.length ?? 0) > 0,
     isDtrStorageFailing: isDtrStorageFailing(context),
     registry: diagnoseOpenRegistry(context),
     balancer: diagnoseBalancers(context),

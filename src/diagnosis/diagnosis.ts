@@ -41,7 +41,6 @@ export interface Diagnosis {
   readonly dtr: 'unused' | Verdict | 'noBalancer'
   /** True if a host answers whose replica DTR has removed. */
   readonly isRemovedReplicaBack: boolean
-  readonly isReplicaStopped: boolean
   readonly isDtrStorageFailing: boolean
   readonly registry: RegistryState
   readonly balancer: BalancerState

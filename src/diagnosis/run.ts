@@ -1,6 +1,9 @@
 import type { Diagnosis } from './diagnosis.ts'
 import type { AdvisedCommand } from '../plan/advisedCommand.ts'
-import type { HostName, Step } from '../plan/step.ts'
+import type { Facts } from '../plan/fact.ts'
+import { listStepHosts } from '../plan/order.ts'
+import { forecastPlan } from '../plan/preview.ts'
+import type { HostName, Plan, Step, StepId } from '../plan/step.ts'
 
 /** The reasons for which a run needs a new plan, in the order in which they are reported. */
 const OUTDATING_CAUSES = [
@@ -149,23 +152,34 @@ export function findObstacleToRun(
   const mayRegainQuorum = diagnosis.isAsleep || diagnosis.nodes.areLocked || diagnosis.silent.length > 0
   if (diagnosis.swarm === 'noQuorum' && !mayRegainQuorum)
     return 'the managers have no quorum, and the run would not bring it back'
-  if (diagnosis.dtr === 'noBalancer' && lacks('dtr.login'))
-    return "DTR's logins lack their balancer, and the run would not start it first"
-  if (
-    diagnosis.isReplicaStopped &&
-    kinds.includes('loadBalancer.configure') &&
-    lacks(
-      'docker.start',
-      'docker.upgrade',
-      'dtr.start',
-      'dtr.join',
-      'dtr.remove',
-      'dtr.upgrade',
-      'dtr.reconfigure',
-    )
-  )
-    return 'a replica is stopped, and the run would wait for it at the balancer'
   return diagnosis.isDtrStorageFailing && lacks('storage.mark', 'storage.client')
     ? "DTR's storage fails, and the run would only wait for it"
     : undefined
+}
+
+/**
+ * Describes work that a plan made now would do before an unfinished step of a run, and that the run lacks.
+ * @param begun the unfinished steps that were started. They may have left their hosts half changed, and finish that themselves.
+ */
+export function findMissingWork(
+  { plan, facts }: { readonly plan: Plan; readonly facts: Facts },
+  unfinished: readonly Step[],
+  begun: readonly Step[],
+): string | undefined {
+  const inRun = new Set(unfinished.map(({ id }) => id))
+  const needed = new Set<StepId>()
+  for (const { id, needs } of plan.steps.toReversed())
+    if (inRun.has(id) || needed.has(id)) for (const need of needs) needed.add(need)
+  const busyHosts = begun.flatMap(step => [...listStepHosts(step), ...step.goal.map(({ host }) => host)])
+  const forecast = forecastPlan(plan, facts)
+  const missing = plan.steps.find(
+    (step, index) =>
+      forecast[index]?.will === 'run' &&
+      step.goal.length > 0 &&
+      step.run.some(op => !('await' in op)) &&
+      needed.has(step.id) &&
+      !inRun.has(step.id) &&
+      !busyHosts.includes(step.host),
+  )
+  return missing && `the run lacks a step that has to come first: ${missing.title}`
 }

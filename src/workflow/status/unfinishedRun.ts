@@ -13,6 +13,7 @@ import {
   type RunAddress,
   type RunSigns,
   type RunState,
+  findMissingWork,
   findObstacleToRun,
 } from '../../diagnosis/run.ts'
 import { Unreachable } from '../../hosts/session.ts'
@@ -30,6 +31,8 @@ import { replayJournal, listUnfinishedSteps } from '../runs/openCommands.ts'
 import { findRepeatedEnding, hasPlaybookChanged, type TryNewPlan } from '../runs/outdated.ts'
 import { connectToContinueRun, type RunConnection } from '../runs/reconnect.ts'
 import { isAbandoned, loadRun, type StoredRun } from '../runs/runFolder.ts'
+import { getWithoutAndOnlyFlagValues } from '../survey/onlyFlag.ts'
+import type { Survey } from '../survey/survey.ts'
 import { findEditedSteps, readFolderSigns, readHostSigns, findChangedFile } from '../runs/runSigns.ts'
 
 interface RunLook extends SurveyedPlaybook, RunConnection {
@@ -140,8 +143,12 @@ async function readSignsOfRun(run: StoredRun, look: RunLook, io: Io): Promise<Ru
   const wasInterrupted = [...journal.steps.values()].some(({ failure }) => failure?.why === 'interrupted')
   const { playbook, survey } = look
   const diagnosis = diagnose({ topology: playbook.topology, facts: survey.facts, lost: silentHosts })
+  const unfinished = listUnfinishedSteps(run)
+  const begun = unfinished.filter(({ id }) => journal.steps.get(id)?.touched)
   const signs: RunSigns = {
-    blocked: findObstacleToRun(diagnosis, run.origin.by?.verb ?? 'apply', listUnfinishedSteps(run)),
+    blocked:
+      findObstacleToRun(diagnosis, run.origin.by?.verb ?? 'apply', unfinished) ??
+      (isComparable(run, survey) ? findMissingWork(survey, unfinished, begun) : undefined),
     ...hostSigns,
     ...readFolderSigns(run),
     givenUp: isAbandoned(run.at)
@@ -159,4 +166,11 @@ async function readSignsOfRun(run: StoredRun, look: RunLook, io: Io): Promise<Ru
   return run.origin.by?.verb === 'reset'
     ? { ...signs, givenUp: `${state.why}; type the reset again if it is still wanted` }
     : { ...signs, isNewPlanAccepted: await look.tryNewPlan?.(run) }
+}
+
+/** True if the survey's plan could take the place of the run: both are of `apply`, for all hosts, and nothing refuses the new one. */
+function isComparable({ origin, plan }: StoredRun, { findings, unreachable }: Survey): boolean {
+  const { without, only } = getWithoutAndOnlyFlagValues(plan)
+  const isWhole = origin.by === undefined && without === undefined && only === undefined
+  return isWhole && unreachable.size === 0 && findings.every(({ severity }) => severity !== 'error')
 }
