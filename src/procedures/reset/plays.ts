@@ -15,9 +15,8 @@ import {
 } from '../../products/balancer/addressSteps.ts'
 import { dtrHelperContainerQuery, dtrReplicaQuery } from '../../products/dtr/queries.ts'
 import { sweepScript } from '../../products/dtr/scripts.ts'
-import { runInstallerOp, buildUninstallCommand } from '../../products/ucp/commands.ts'
+import { runInstallerOp, buildUninstallCommand, sweepUcpOp } from '../../products/ucp/commands.ts'
 import { ucpNodeQuery } from '../../products/ucp/facts.ts'
-import { CLEANUP_SCRIPT } from '../../products/ucp/scripts.ts'
 
 const irreversibleStep = { ...stepDefaults, risk: 'irreversible' } as const
 
@@ -133,7 +132,7 @@ function buildRemoveUcpLeftoversStep(
     host,
     needs,
     requires: [{ fact: 'docker.swarm', host, is: { state: 'inactive' } }],
-    run: [{ exec: { argv: ['sh', '-c', CLEANUP_SCRIPT, 'runbook-ucp-sweep'] }, timeoutSeconds: 300 }],
+    run: [sweepUcpOp],
     goal: [noLeftoversCheck],
     withinSeconds: 5,
     takes: { p50Seconds: 10, p90Seconds: 60 },

@@ -11,7 +11,7 @@ import { engineQuery, getSwarmField } from '../../products/docker/engineState.ts
 import { swarmQuery } from '../../products/docker/swarmFacts.ts'
 import { classifyVersionChange } from '../../products/docker/versions.ts'
 import { dtrReplicaQuery } from '../../products/dtr/queries.ts'
-import { ucpNodeQuery, getUcpVersion } from '../../products/ucp/facts.ts'
+import { ucpNodeQuery } from '../../products/ucp/facts.ts'
 import { findNodesToClear } from './leaveLostSwarm.ts'
 import { hasDtrSurvived, hasUcpSurvived } from './scope.ts'
 
@@ -143,7 +143,7 @@ function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): 
         'remove the old cluster with `runbook reset`, or what is left of it with `docker swarm leave --force`'
       findings.push({ ...createFinding('RB0534', ['hosts', host], message, help), host })
     }
-    if (getUcpVersion(host, facts) !== undefined) {
+    if (lookUpAnswer(ucpNodeQuery(host), facts)) {
       const help = 'uninstall UCP first: no part of UCP may run on any node'
       findings.push({ ...createFinding('RB0534', ['hosts', host], `UCP is on ${host} already`, help), host })
     }

@@ -8,7 +8,7 @@ import type { HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/set.ts'
 import { swarmQuery } from '../../products/docker/swarmFacts.ts'
-import { CLEANUP_SCRIPT } from '../../products/ucp/scripts.ts'
+import { sweepUcpOp } from '../../products/ucp/commands.ts'
 
 /** True for a swarm worker that still contacts the backed-up manager's address, and so rejoins by itself after the restore. */
 export function isWorkerOfBackedUpManager(host: HostName, set: BackupSet, facts: Facts): boolean {
@@ -39,10 +39,7 @@ export function buildLeaveLostSwarmStep({ ucp }: Topology, host: HostName, needs
     needs,
     requires: [{ ...swarmQuery(host), is: { manager: false } }],
     // Without --force, Docker refuses if the host is a manager after all.
-    run: [
-      execOp(['docker', 'swarm', 'leave'], 120),
-      ...(ucp ? [execOp(['sh', '-c', CLEANUP_SCRIPT, 'runbook-ucp-sweep'], 300)] : []),
-    ],
+    run: [execOp(['docker', 'swarm', 'leave'], 120), ...(ucp ? [sweepUcpOp] : [])],
     goal: [{ ...swarmQuery(host), is: { state: 'inactive' } }],
     withinSeconds: 60,
     risk: 'irreversible',

@@ -5,7 +5,14 @@ import { isVersionAtLeast } from '../../plan/version.ts'
 import { FATAL_LINE } from '../docker/api.ts'
 import { containerFact } from '../docker/facts.ts'
 import { buildNodeIdRef } from '../docker/swarmFacts.ts'
-import { CERTIFICATE_PUT, CONFIG_GET, CONFIG_SET, LICENSE_PUT, RELEASE_WORKER_SCRIPT } from './scripts.ts'
+import {
+  CERTIFICATE_PUT,
+  CLEANUP_SCRIPT,
+  CONFIG_GET,
+  CONFIG_SET,
+  LICENSE_PUT,
+  RELEASE_WORKER_SCRIPT,
+} from './scripts.ts'
 
 /** Vendor commands used for UCP, with sources and versions. A test compares the command builders with this list. */
 export const ucpVendorCommands = [
@@ -230,4 +237,10 @@ export function buildWriteCertificateOps({ ca, cert, key }: CertificateSpec): re
     buildWriteCertificateCommand('cert.pem', { file: cert.file, sha256: cert.sha256 }),
     buildWriteCertificateCommand('key.pem', key),
   ].map(command => ({ exec: command, timeoutSeconds: 60 }))
+}
+
+/** Deletes UCP's containers and volumes on a host that is in no swarm. */
+export const sweepUcpOp: Op = {
+  exec: { argv: ['sh', '-c', CLEANUP_SCRIPT, 'runbook-ucp-sweep'] },
+  timeoutSeconds: 300,
 }

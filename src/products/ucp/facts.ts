@@ -14,6 +14,7 @@ import type { HostName, Json, Value } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { UcpSpec } from '../../playbook/topology.ts'
 import { wakeOnContainerEvent } from '../docker/engineApi.ts'
+import { swarmQuery } from '../docker/swarmFacts.ts'
 import { REFUSED_PASSWORD_ADVICE } from '../errorHints.ts'
 import { buildGetConfigCommand } from './commands.ts'
 import { parseLicenseExpiryMs } from './license.ts'
@@ -321,9 +322,10 @@ export function ucpNodeQuery(host: HostName) {
   return factQuery(ucpNodeFact, host)
 }
 
-/** Returns the UCP version on a host; undefined if UCP is missing or the host could not be queried. */
+/** Returns the UCP version of a node; undefined if it has none or could not be asked. Containers outside of a swarm are only leftovers. */
 export function getUcpVersion(host: HostName, facts: Facts): string | undefined {
-  return lookUpAnswer(ucpNodeQuery(host), facts)?.version
+  const isOutside = lookUpAnswer(swarmQuery(host), facts)?.state === 'inactive'
+  return isOutside ? undefined : lookUpAnswer(ucpNodeQuery(host), facts)?.version
 }
 
 export function licenseQuery(host: HostName) {

@@ -2,11 +2,11 @@ import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { UcpSpec } from '../../playbook/topology.ts'
-import { getUcpVersion } from './facts.ts'
+import { getUcpVersion, ucpNodeQuery } from './facts.ts'
 import { ownCertificateQuery, buildCertificateServedCheck } from './ownCertificate.ts'
 
 export function isUcpInstalled(ucp: UcpSpec, facts: Facts): boolean {
-  return ucp.managers.some(host => isUcpOnHost(facts, host))
+  return ucp.managers.some(host => lookUpAnswer(ucpNodeQuery(host), facts))
 }
 
 export function isUcpOnHost(facts: Facts, host: HostName): boolean {

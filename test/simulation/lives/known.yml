@@ -335,7 +335,7 @@ DTR trusts UCP again after a restore has brought back an older CA:
   - restore restore.ucp; dtr.login
 a resumed join puts its replica back into NGINX:
   - 'dtr-ha: set loadBalancer.kind "nginx"; apply; next-run killed 20 0; replace-disk d3; follow-advice'
-  - apply 137 dtr.join@d3; resume 0 dtr.join@d3
+  - apply 137 dtr.join@d3; resume 0 dtr.putBack@d3
 a stopped manager that has left the playbook is started for an upgrade:
   - 'swarm-ha: set swarm.managers ["m2","m3","m4"]; apply; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; stop m1 docker'
   - apply 0 docker.engine@m1 docker.upgrade@m2
@@ -446,7 +446,7 @@ nobody waits for a replica that DTR has dropped:
   - apply 15 docker.engine@m1; recover site-rejoin 0 dtr.join@d3
 nobody waits for a replica whose containers are gone:
   - 'dtr-ha: next-run host-dies 18 0; set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply --prune; wipe-replica d2'
-  - resume 15; apply 0 dtr.join@d2
+  - resume --replan 0 dtr.join@d2; never resume 15
 a reset does not explain an empty storage:
   - 'registry-ha: reset; lose-storage'
   - status RB1120 next:restore; restore 0 restore.images
@@ -504,3 +504,12 @@ own steps read the unlock key before they restart one of two managers:
 a run that would start a replica on a stopped engine gets a new plan:
   - 'dtr-ha: stop-replica d2; next-run hangs 0 0; apply; stop-engines'
   - resume --replan 0 docker.engine@d2; never resume 17
+a run that lacks the start of a replica gets a new plan:
+  - 'dtr-ha: next-run killed 19 11; set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply --prune; stop-replica d1'
+  - resume --replan 0 dtr.start@d1; never resume 15
+a manager that has left the swarm joins after the upgrade of UCP:
+  - 'dtr-ha: replace-disk m3; apply --prune; rollback; set ucp.version "3.3.2"'
+  - apply 0 ucp.upgrade@m1:3.3.2 ucp.join@m3; never apply 15
+the plan foresees that logins are balanced once NGINX has a manager again:
+  - 'dtr-ha: set loadBalancer.kind "nginx"; set dtr.replicas [{"host":"d1"}]; follow-advice; reset'
+  - apply 0 ucp.install@m1 dtr.balanceLogins@d1

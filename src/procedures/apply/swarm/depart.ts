@@ -8,7 +8,7 @@ import type { Facts } from '../../../plan/fact.ts'
 import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { buildHasQuorumCheck, buildManagersReachableChecks } from '../../../products/docker/swarmFacts.ts'
-import { CLEANUP_SCRIPT } from '../../../products/ucp/scripts.ts'
+import { sweepUcpOp } from '../../../products/ucp/commands.ts'
 
 const SECTION = 'Nodes that leave'
 const LOST_SECTION = 'Nodes that are lost'
@@ -177,7 +177,7 @@ function buildLeaveSwarmSteps(
     title: `Delete UCP's containers and volumes on ${name}, so that it can join again`,
     requires: [leftSwarmCheck],
     goal: [{ fact: 'ucp.remains', host, is: { containers: 0, volumes: 0 } }],
-    run: [execOp(['sh', '-c', CLEANUP_SCRIPT, 'runbook-ucp-sweep'], 300)],
+    run: [sweepUcpOp],
     withinSeconds: 60,
     takes: { p50Seconds: 10, p90Seconds: 60 },
   }

@@ -1,10 +1,11 @@
 import type { StepPlanner } from '../../../compile/product.ts'
-import { diagnoseHost, isActiveNode } from '../../../diagnosis/hosts.ts'
+import { diagnoseHost, isActiveNode, reportsNoSwarm } from '../../../diagnosis/hosts.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
 import { stepDefaults } from '../../../os/steps.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { CertificateSpec, Topology, UcpSpec } from '../../../playbook/topology.ts'
+import { findBlockedReplicas, listRouteOpenChecks } from '../../../products/balancer/ucpRoute.ts'
 import { engineRunningCheck } from '../../../products/docker/engine.ts'
 import { groupImagePullStepIdsByHost } from '../../../products/images/ownImages.ts'
 import {
@@ -24,6 +25,7 @@ import {
   LICENSE_PATH,
   buildUploadLicenseCommand,
   buildWriteCertificateOps,
+  sweepUcpOp,
 } from '../../../products/ucp/commands.ts'
 import { licenseQuery, ucpNodeQuery } from '../../../products/ucp/facts.ts'
 import { isUcpInstalled } from '../../../products/ucp/installation.ts'
@@ -35,6 +37,7 @@ import {
   isJoinStep,
   buildJoinSwarmStep,
   dropUnavailableNodesIfSafe,
+  MANAGER_JOIN_KINDS,
 } from '../swarm/join.ts'
 import { markIfAlreadyMember } from '../swarm/returning.ts'
 import { buildReplaceCertificateSteps } from './recertify.ts'
@@ -127,8 +130,28 @@ export const convergeUcp: StepPlanner = ({ topology, facts: observed, after }) =
   }
   return steps
     .map(allowParallelImagePulls)
+    .map(step => prependSweepOfOtherVersion(step, ucp, facts))
+    .map(step => foretellOpenRoute(step, topology, facts))
     .map(step => (diagnoseHost(facts, step.host).is === 'joining' ? prependCancelOfStuckJoin(step) : step))
     .map(step => markIfAlreadyMember(step, ucp, primary, facts))
+}
+
+/** UCP does not upgrade a host that has left the swarm, and what it left there would keep the host at its old version. */
+function prependSweepOfOtherVersion(step: Step, ucp: UcpSpec, facts: Facts): Step {
+  const leftovers = reportsNoSwarm(facts, step.host) && lookUpAnswer(ucpNodeQuery(step.host), facts)
+  if (!isJoinStep(step) || !leftovers || leftovers.version === ucp.version) return step
+  return {
+    ...step,
+    title: `${step.title}, after deleting the containers and volumes that UCP ${leftovers.version} left there`,
+    run: [sweepUcpOp, ...step.run],
+  }
+}
+
+/** Tells the forecast that UCP's balanced name works once a manager is set up, if only a healthy manager is missing behind it. */
+function foretellOpenRoute(step: Step, topology: Topology, facts: Facts): Step {
+  const lacksManager = findBlockedReplicas(topology, facts).some(({ obstacle }) => obstacle === 'unhealthy')
+  const addsManager = step.kind === 'ucp.install' || MANAGER_JOIN_KINDS.includes(step.kind)
+  return lacksManager && addsManager ? { ...step, afterwards: listRouteOpenChecks(topology) } : step
 }
 
 function stepIdsOrElse(steps: readonly Step[], fallback: readonly StepId[]): readonly StepId[] {
