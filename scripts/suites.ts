@@ -60,7 +60,7 @@ export const suites: readonly Suite[] = [
   { id: 'check', command: 'npm run --silent check' },
   { id: 'test', command: 'vitest run' },
   { id: 'packed', command: '.ci/packed', needsBuild: true },
-  { id: 'from-git', command: '.ci/from-git' },
+  { id: 'from-git', command: '.ci/from-git --tutorial' },
 
   { id: 'sim/sweep', command: `${bundled} test/simulation/sweep/sweep.ts` },
   { id: 'sim/sweep-changes', command: `${bundled} test/simulation/sweep/sweep.ts --all` },

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { chmodSync, cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -78,6 +78,13 @@ describe.skipIf(reason !== undefined)('the single executable', () => {
     expect(await runInRoot('runbook --version')).toMatch(/^\d\S+ \([0-9a-f]{12}(-dirty)?\)\n$/)
     expect(await runInRoot('runbook demo')).toContain('nothing is left behind')
     expect(await runInRoot('ls -A /work /tmp')).toBe('/tmp:\n\n/work:\n')
+  })
+
+  test('takes a user without root through the tutorial', async () => {
+    const bin = join(folder, 'bin')
+    cpSync(executable, join(bin, 'runbook'))
+    chmodSync(folder, 0o755)
+    expect(await must(['.ci/tutorial', bin])).toContain('runbook sandbox down')
   })
 
   test('holds help, schemas and examples, which name the schema of the release', async () => {
