@@ -178,7 +178,7 @@ function findOutdatedDtr(topology: Topology, facts: Facts): Loss | undefined {
 }
 
 /** Returns the registry's settings if its storage may have been wiped: no host finds the test image that runbook pushed. */
-function findPossiblyWipedRegistry(topology: Topology, facts: Facts): RegistrySpec | undefined {
+export function findPossiblyWipedRegistry(topology: Topology, facts: Facts): RegistrySpec | undefined {
   const { registry } = topology
   if (!registry || registry.mirrorOf) return undefined
   const findsTestImage = (host: HostName): boolean =>

@@ -3,6 +3,8 @@ import type { Io } from '../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../adapters/terminal/seconds.ts'
 import { compilePlan } from '../compile/compile.ts'
 import { usedHosts } from '../compile/usedHosts.ts'
+import { findPossiblyWipedRegistry } from '../diagnosis/loss.ts'
+import { means } from '../findings/finding.ts'
 import { products } from '../procedures/catalog/products.ts'
 import { recipes } from '../procedures/recover/recipes.ts'
 import type { DrillOutcome } from '../run/drillEvent.ts'
@@ -50,8 +52,11 @@ export async function runDrillWithLocks(
       )
     // Refuse to start a drill if the registry has lost its images. The drill pushes test images, so the registry would no
     // longer look empty and `runbook status` would stop reporting the loss.
-    if (seen.restorable && job.past.length === 0)
-      requireNoErrorFindings({ findings: [seen.restorable.finding] })
+    // While the playbook names another storage, no loss is looked for. Then the lack of test images has to do as a sign.
+    const mayBeWiped = findPossiblyWipedRegistry(playbook.topology, seen.facts) !== undefined
+    const losses = seen.findings.filter(finding => mayBeWiped && means(finding, 'dataElsewhere'))
+    if (job.past.length === 0)
+      requireNoErrorFindings({ findings: seen.restorable ? [seen.restorable.finding] : losses })
     const plan = compilePlan(playbook.topology, playbook.digest, products, seen.facts)
     const scope = usedHosts(playbook.topology).filter(host => !unreachable.includes(host))
     const lock = await lockHosts(scope, plan, sessions, {
