@@ -3,7 +3,9 @@ import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { dtrReplicaQuery, asDtrTopology } from '../products/dtr/queries.ts'
 import { findReplicasWithStorageErrors } from '../products/dtr/withoutStorage.ts'
+import { storageMarkersQuery } from '../products/storage/facts.ts'
 import { storageStatus } from '../products/storage/status.ts'
+import { toDirectlyAccessibleStorage } from '../products/storage/target.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
 
@@ -14,6 +16,18 @@ function findReplicaHostsWithBrokenStorage(topology: Topology, facts: Facts): re
       ? [host]
       : [],
   )
+}
+
+/** Builds the query for whether a host can read DTR's shared files. There is none for a bucket, whose keys a recovery must not need. */
+export function sharedFilesQuery(topology: Topology, host: HostName) {
+  const target = toDirectlyAccessibleStorage(topology.storage)
+  return target && target.kind !== 's3' ? storageMarkersQuery(topology, target, host) : undefined
+}
+
+/** True if the host has tried to read DTR's shared files, and failed. Its replica cannot be healthy until that is mended. */
+export function lacksSharedFiles(topology: Topology, facts: Facts, host: HostName): boolean {
+  const query = sharedFilesQuery(topology, host)
+  return query !== undefined && lookUpAnswer(query, facts)?.unreadable !== undefined
 }
 
 /** True if DTR's replicas report that they cannot use their shared storage, or their hosts cannot read it. */

@@ -5,6 +5,7 @@ import { isEngineStopped, reportsNoSwarm } from '../../diagnosis/hosts.ts'
 import { getSwarmHealth, assessDtr, countPossibleDtrMembers } from '../../diagnosis/lostMembers.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
+import { lacksSharedFiles, sharedFilesQuery } from '../../diagnosis/storage.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import { type Finding, createFinding, selectFindingsFor } from '../../findings/finding.ts'
 import type { Work } from '../../findings/page.ts'
@@ -25,7 +26,11 @@ import { createDtrContext } from '../apply/dtr/converge.ts'
 import { listDtrQueries, listDtrFindings } from '../apply/dtr/findings.ts'
 import { buildJoinReplicaStep } from '../apply/dtr/join.ts'
 import { checkReplicaPorts } from '../apply/dtr/placementFindings.ts'
-import { buildEmergencyRepairStep, buildRepairAndLoginSteps } from '../apply/dtr/repair.ts'
+import {
+  buildDatabaseRepairStep,
+  buildEmergencyRepairStep,
+  buildRepairAndLoginSteps,
+} from '../apply/dtr/repair.ts'
 import { buildVerifyClusterStep } from '../apply/dtr/verify.ts'
 import { dtr } from '../catalog/dtr.ts'
 import { reuseApplySteps } from './applySteps.ts'
@@ -64,8 +69,12 @@ export function planDtrRepair(lostHosts: readonly HostName[]): StepPlanner {
       .sort()
       .filter(host => lookUpAnswer(dtrHelperContainerQuery({ host }), facts)?.left)
     const hasLostManager = (topology.ucp?.managers ?? []).some(host => lostHosts.includes(host))
+    const clearing = hostsWithHelper.map(host => buildRemoveHelperStep(context, { host }, []))
+    // No replica becomes healthy without its storage, and `storage-loss` needs the database. `status` names what is left to do.
+    if (lacksSharedFiles(topology, facts, survivor.host))
+      return chainSteps(after, [...clearing, buildDatabaseRepairStep(context, [])])
     return chainSteps(after, [
-      ...hostsWithHelper.map(host => buildRemoveHelperStep(context, { host }, [])),
+      ...clearing,
       ...(hasLostManager ? buildRepairAndLoginSteps(context, []) : [buildEmergencyRepairStep(context, [])]),
       ...context.otherReplicas.map(replica => buildJoinReplicaStep(context, replica, [], false, true)),
       buildVerifyClusterStep(context, []),
@@ -86,6 +95,7 @@ export function buildDtrRepairPart(
       const { replicas } = dtrTopology.dtr
       return [
         ...listDtrQueries(dtrTopology.topology),
+        ...replicas.flatMap(({ host }) => sharedFilesQuery(topology, host) ?? []),
         ...replicas.flatMap(replica => [
           lastWriteQuery(replica),
           databaseWorksQuery(dtrTopology, replica),

@@ -513,3 +513,9 @@ a manager that has left the swarm joins after the upgrade of UCP:
 the plan foresees that logins are balanced once NGINX has a manager again:
   - 'dtr-ha: set loadBalancer.kind "nginx"; set dtr.replicas [{"host":"d1"}]; follow-advice; reset'
   - apply 0 ucp.install@m1 dtr.balanceLogins@d1
+a repair of DTR does not wait for a storage that is known to be away:
+  - 'dtr-ha: storage-down; replace-disk d2; power-off d1; follow-advice'
+  - recover dtr-majority-loss dtr.repair@d3; recover storage-loss; never resume --replan
+a drill does not refill an emptied storage while the playbook names another one:
+  - 'registry-ha: set storage.url "nfs://198.51.100.41/export/registry"; lose-storage; drill registry-lb-loss'
+  - drill 12 RB1057; restore 0 restore.images@r1

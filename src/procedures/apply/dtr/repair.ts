@@ -21,18 +21,10 @@ import {
  * A single step could not be retried if only the logins failed, because the repair refuses to run once DTR has a quorum again.
  */
 export function buildRepairAndLoginSteps(context: DtrContext, needs: readonly StepId[]): readonly Step[] {
-  const { contactReplica: survivor, installer } = context
-  const combinedStep = buildEmergencyRepairStep(context, needs)
-  const repairStep: Step = {
-    ...combinedStep,
-    run: buildEmergencyRepairOps(context),
-    goal: installer.dtr.replicas.map(replica => ({
-      ...dtrMajorityQuery(replica),
-      is: { seen: replica.id === survivor.id },
-    })),
-  }
+  const { contactReplica: survivor } = context
+  const repairStep = buildDatabaseRepairStep(context, needs)
   const { mayFollow: _, ...loginStep } = buildMoveLoginsStep(context, [repairStep.id])
-  const { goal, withinSeconds } = combinedStep
+  const { goal, withinSeconds } = buildEmergencyRepairStep(context, needs)
   const run = buildRestoreLoginOps(context)
   if (getBalancedAddress(context.topology) === undefined)
     return [repairStep, { ...loginStep, run, goal, withinSeconds }]
@@ -42,6 +34,19 @@ export function buildRepairAndLoginSteps(context: DtrContext, needs: readonly St
     repairStep,
     { ...loginStep, mayFollow, run: [...run, { await: goal, withinSeconds }], goal, withinSeconds: 20 },
   ]
+}
+
+/** Runs DTR's emergency repair, and waits for nothing but the database. */
+export function buildDatabaseRepairStep(context: DtrContext, needs: readonly StepId[]): Step {
+  const { contactReplica: survivor, installer } = context
+  return {
+    ...buildEmergencyRepairStep(context, needs),
+    run: buildEmergencyRepairOps(context),
+    goal: installer.dtr.replicas.map(replica => ({
+      ...dtrMajorityQuery(replica),
+      is: { seen: replica.id === survivor.id },
+    })),
+  }
 }
 
 /** Rebuilds DTR from one surviving replica. The step refuses to run if DTR works again. */
