@@ -43,10 +43,10 @@ export function forgetUploadsLostTo<T>(site: Site, damage: () => T, { isIntended
   site.acknowledged = site.acknowledged.filter(name => !lost.includes(name) || backedUp.includes(name))
   const isGone = (group: 'swarm' | 'dtr'): boolean =>
     holdersBefore[group].length > 0 && holders[group].length === 0
-  if (isGone('swarm') || isGone('dtr')) site.hasLostData = true
+  if (!isGone('swarm') && !isGone('dtr')) return result
+  site.hasLostData = true
   // Whoever removes a cluster also gives up the uploads that only its backup still had.
-  if (isIntended && isGone(site.playbook.dtr ? 'dtr' : 'swarm'))
-    site.acknowledged = site.acknowledged.filter(name => after.has(name))
+  if (isIntended) site.acknowledged = site.acknowledged.filter(name => after.has(name))
   return result
 }
 
