@@ -125,7 +125,7 @@ export const losses: readonly Loss[] = [
     change: simulation => {
       wipe(simulation, 'd2')
     },
-    does: ['dtr.remove@d1', 'dtr.join@d2', 'dtr.whole@d1'],
+    does: ['dtr.remove@d1', 'dtr.join@d2', 'dtr.putBack@d2', 'dtr.whole@d1'],
   },
   {
     what: 'a registry host that is gone',
@@ -153,6 +153,7 @@ export const losses: readonly Loss[] = [
       'storage.client@d3',
       'dtr.remove@d1',
       'dtr.join@d3',
+      'dtr.putBack@d3',
       'dtr.whole@d1',
     ],
   },
