@@ -519,3 +519,6 @@ a repair of DTR does not wait for a storage that is known to be away:
 a drill does not refill an emptied storage while the playbook names another one:
   - 'registry-ha: set storage.url "nfs://198.51.100.41/export/registry"; lose-storage; drill registry-lb-loss'
   - drill 12 RB1057; restore 0 restore.images@r1
+a new plan frees a host that has left the playbook:
+  - 'registry-ha: own-steps 2; next-run killed 3 0; apply; set registry.hosts ["r1","r2"]; set loadBalancer.registry.port 443'
+  - resume --replan 0; apply --prune 0 registry.remove@r3
