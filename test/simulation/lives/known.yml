@@ -522,3 +522,6 @@ a drill does not refill an emptied storage while the playbook names another one:
 a new plan frees a host that has left the playbook:
   - 'registry-ha: own-steps 2; next-run killed 3 0; apply; set registry.hosts ["r1","r2"]; set loadBalancer.registry.port 443'
   - resume --replan 0; apply --prune 0 registry.remove@r3
+a start of a replica that has hung is repeated at once:
+  - 'dtr-ha: stop-replica d2; next-run hangs 0 0; apply; wipe-replica d1'
+  - apply 17 dtr.start@d2; resume dtr.start@d2

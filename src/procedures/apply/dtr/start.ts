@@ -15,12 +15,8 @@ export function buildStartReplicaStep(
   awaitedReplicas: readonly ReplicaSpec[] = [replica],
 ): Step {
   const step = buildStartContainersStep(replica, needs)
-  return awaitedReplicas.length === 0
-    ? step
-    : {
-        ...step,
-        goal: awaitedReplicas.flatMap(replica => buildReplicaUpChecksAllowingUpgrade(context, replica)),
-      }
+  const goal = awaitedReplicas.flatMap(replica => buildReplicaUpChecksAllowingUpgrade(context, replica))
+  return goal.length === 0 ? step : { ...step, run: [...step.run, { await: goal, withinSeconds: 600 }], goal }
 }
 
 export function buildStartContainersStep(
@@ -40,7 +36,8 @@ export function buildStartContainersStep(
       { exec: { argv: ['sh', '-c', startScript, 'runbook-dtr-start', replica.id] }, timeoutSeconds: 300 },
     ],
     goal: [{ ...dtrReplicaQuery(replica), is: { [replica.id]: { running: true } } }],
-    withinSeconds: 600,
+    // Short, because a start whose end nobody saw is better repeated than waited for.
+    withinSeconds: 45,
     risk: 'none',
     inDoubt: 'repeat',
     lane: BOOTSTRAPPER_LANE,
