@@ -5,9 +5,9 @@ import type { Topology } from '../playbook/topology.ts'
 import { type BackupRecord, backupSetsFact } from '../products/backupSets/facts.ts'
 import { engineQuery, getSwarmField } from '../products/docker/engineState.ts'
 import { asDtrTopology } from '../products/dtr/queries.ts'
-import { getUcpVersion } from '../products/ucp/facts.ts'
 import { readDtrMembership } from './dtrMembers.ts'
 import { listSwarmNodes } from './swarmNodes.ts'
+import { getUcpVersion } from './ucpNodes.ts'
 
 export type BackupFreshness =
   /** The backup is complete, verified, and younger than `backup.maxAgeHours`. */

@@ -1,8 +1,9 @@
 import type { ClusterSpec } from '../compile/clusterSpec.ts'
 import { lookUpAnswer, type Facts } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
-import { ucpPingQuery, getUcpVersion } from '../products/ucp/facts.ts'
+import { ucpPingQuery } from '../products/ucp/facts.ts'
 import { findManagersWithQuorum, wasGivenUp } from './hosts.ts'
+import { getUcpVersion } from './ucpNodes.ts'
 
 /** Picks the swarm manager that runs cluster-wide commands, preferring one with quorum and a healthy UCP. */
 export function pickPrimaryManager(spec: ClusterSpec, facts: Facts): HostName {

@@ -2,9 +2,9 @@ import { getClusterSpec, type ClusterSpec } from '../compile/clusterSpec.ts'
 import type { Facts } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
-import { getUcpVersion } from '../products/ucp/facts.ts'
 import { ucpSpecAtVersion } from '../products/ucp/upgradePath.ts'
 import { pickPrimaryManager } from './primaryManager.ts'
+import { getUcpVersion } from './ucpNodes.ts'
 
 /** Removes the lost hosts from the cluster description, and lists their swarm nodes and DTR replicas for removal (`absent`). */
 export function withoutLostHosts(topology: Topology, lostHosts: readonly HostName[]): Topology {

@@ -4,7 +4,6 @@ import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { listRequiredContainers } from '../products/dtr/containers.ts'
 import { asDtrTopology } from '../products/dtr/queries.ts'
-import { getUcpVersion } from '../products/ucp/facts.ts'
 import { readDtrMembership } from './dtrMembers.ts'
 import { findManagersWithQuorum, getHalt, isEngineStopped } from './hosts.ts'
 import { assessDtr, countPossibleDtrMembers } from './lostMembers.ts'
@@ -14,6 +13,7 @@ import type { RecoveryContext } from './recoveryContext.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
 import { type SleepingHost, diagnoseSwarm } from './swarm.ts'
 import { listSwarmNodes } from './swarmNodes.ts'
+import { getUcpVersion } from './ucpNodes.ts'
 
 /** A DTR replica that has containers on a host, whether or not the playbook lists it. */
 export interface FoundReplica {

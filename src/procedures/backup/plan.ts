@@ -4,6 +4,7 @@ import { reportsNoSwarm, diagnoseHost } from '../../diagnosis/hosts.ts'
 import { listDroppedManagers } from '../../diagnosis/outdatedManagers.ts'
 import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
+import { getUcpVersion } from '../../diagnosis/ucpNodes.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { BackupSpec, ReplicaSpec, Topology, UcpSpec } from '../../playbook/topology.ts'
@@ -22,7 +23,6 @@ import {
   accessRegistryMember,
   type RegistryAccess,
 } from '../../products/inventory/facts.ts'
-import { getUcpVersion } from '../../products/ucp/facts.ts'
 import { type RegistryBackup, planRegistryBackup, listReachableRegistryHosts } from './openRegistry.ts'
 
 /** Inputs for planning one backup: the hosts to read from, and the manifest of the backup. */

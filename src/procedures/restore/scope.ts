@@ -2,12 +2,12 @@ import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { diagnoseHost } from '../../diagnosis/hosts.ts'
 import { findReplicasOlderThanBackup } from '../../diagnosis/outdatedReplicas.ts'
 import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
+import { getUcpVersion } from '../../diagnosis/ucpNodes.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/set.ts'
 import { getSwarmField } from '../../products/docker/engineState.ts'
 import { asDtrTopology, interruptedRunQuery } from '../../products/dtr/queries.ts'
-import { getUcpVersion } from '../../products/ucp/facts.ts'
 
 /** A restore brings back only the part that is lost. The other part may have changed in any way since the backup. */
 

@@ -1,12 +1,13 @@
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { isEngineStopped, getHalt } from '../../diagnosis/hosts.ts'
+import { getUcpVersion } from '../../diagnosis/ucpNodes.ts'
 import type { Finding } from '../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { formatCompatibilityRule } from '../../products/compatibility.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
-import { ucpPingQuery, getUcpVersion } from '../../products/ucp/facts.ts'
+import { ucpPingQuery } from '../../products/ucp/facts.ts'
 import { planInterleavedUpgrade, findUpgradeOrder } from './interleaved.ts'
 
 export function checkUpgrades(topology: Topology, facts: Facts): readonly Finding[] {

@@ -1,6 +1,7 @@
 import { usedHosts } from '../../compile/usedHosts.ts'
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { findOutdatedEngineHosts } from '../../diagnosis/outdatedEngines.ts'
+import { getUcpVersion } from '../../diagnosis/ucpNodes.ts'
 import { isObject } from '../../plan/check.ts'
 import { lookUpAnswer, factKey, type Facts } from '../../plan/fact.ts'
 import type { Json, FactRef } from '../../plan/step.ts'
@@ -10,7 +11,7 @@ import type { VersionCombination } from '../../products/compatibility.ts'
 import { engineQuery } from '../../products/docker/engineState.ts'
 import { dtrReplicaQuery, asDtrTopology } from '../../products/dtr/queries.ts'
 import { findDtrUpgradePath } from '../../products/dtr/upgradePath.ts'
-import { ucpNodeQuery, getUcpVersion } from '../../products/ucp/facts.ts'
+import { ucpNodeQuery } from '../../products/ucp/facts.ts'
 import { findUcpUpgradePath } from '../../products/ucp/upgradePath.ts'
 import {
   followsPreferredUpgradeOrder,

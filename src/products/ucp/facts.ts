@@ -8,13 +8,12 @@ import {
   requirePasswordSecretArg,
   requireStringArg,
 } from '../../os/text.ts'
-import { lookUpAnswer, factKey, factQuery, type Exit, type Fact, type Facts } from '../../plan/fact.ts'
+import { factKey, factQuery, type Exit, type Fact } from '../../plan/fact.ts'
 import { parseCidr, formatCidr } from '../../plan/ip.ts'
 import type { HostName, Json, Value } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { UcpSpec } from '../../playbook/topology.ts'
 import { wakeOnContainerEvent } from '../docker/engineApi.ts'
-import { swarmQuery } from '../docker/swarmFacts.ts'
 import { REFUSED_PASSWORD_ADVICE } from '../errorHints.ts'
 import { buildGetConfigCommand } from './commands.ts'
 import { parseLicenseExpiryMs } from './license.ts'
@@ -320,12 +319,6 @@ export const ucpFacts: readonly Fact[] = [
 
 export function ucpNodeQuery(host: HostName) {
   return factQuery(ucpNodeFact, host)
-}
-
-/** Returns the UCP version of a node; undefined if it has none or could not be asked. Containers outside of a swarm are only leftovers. */
-export function getUcpVersion(host: HostName, facts: Facts): string | undefined {
-  const isOutside = lookUpAnswer(swarmQuery(host), facts)?.state === 'inactive'
-  return isOutside ? undefined : lookUpAnswer(ucpNodeQuery(host), facts)?.version
 }
 
 export function licenseQuery(host: HostName) {

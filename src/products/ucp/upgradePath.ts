@@ -1,8 +1,6 @@
-import type { Facts } from '../../plan/fact.ts'
-import { isVersionAtLeast, compareVersions } from '../../plan/version.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
 import type { UcpSpec } from '../../playbook/topology.ts'
 import { minorVersionOf, findUpgradePath, withVersionAndMatchingImage, type UpgradePath } from '../hops.ts'
-import { getUcpVersion } from './facts.ts'
 
 /** UCP's minor versions in order. An upgrade cannot skip a minor version. */
 const MINOR_VERSIONS = ['3.0', '3.1', '3.2', '3.3', '3.4', '3.5', '3.6', '3.7', '3.8', '3.9']
@@ -42,20 +40,4 @@ export function getUcpImageOrganization(version: string): 'docker' | 'mirantis' 
   const firstMirantisRelease = INTERMEDIATE_RELEASES[minorVersionOf(version)]
   if (firstMirantisRelease !== undefined && isVersionAtLeast(version, firstMirantisRelease)) return 'mirantis'
   return isVersionAtLeast(version, '3.4.0') ? 'mirantis' : 'docker'
-}
-
-export function getOldestUcpVersion(ucp: UcpSpec, facts: Facts): string | undefined {
-  return listUcpVersions(ucp, facts)[0]
-}
-
-function listUcpVersions(ucp: UcpSpec, facts: Facts): readonly string[] {
-  return [...ucp.managers, ...ucp.workers]
-    .flatMap(host => getUcpVersion(host, facts) ?? [])
-    .sort(compareVersions)
-}
-
-export function planUcpUpgradePath(ucp: UcpSpec, facts: Facts): UpgradePath | undefined {
-  const versions = listUcpVersions(ucp, facts)
-  const [from] = versions
-  return from === undefined ? undefined : findUcpUpgradePath(from, ucp.version, versions.at(-1))
 }

@@ -1,5 +1,6 @@
 import { findNodesToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
+import { findManagersAwaitingNewCa, isUcpOnHost } from '../../../diagnosis/ucpNodes.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
@@ -9,7 +10,6 @@ import {
   chooseHealthyManager,
   type DtrTopology,
 } from '../../../products/dtr/queries.ts'
-import { findManagersAwaitingNewCa, isUcpOnHost } from '../../../products/ucp/installation.ts'
 
 /**
  * The order in which UCP's managers move to a new CA without breaking DTR's logins:

@@ -1,4 +1,5 @@
 import { readDtrMembership } from '../../../diagnosis/dtrMembers.ts'
+import { planUcpUpgradePath } from '../../../diagnosis/ucpNodes.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import { compareVersions } from '../../../plan/version.ts'
@@ -13,11 +14,7 @@ import {
 import type { UpgradePath } from '../../../products/hops.ts'
 import type { Release } from '../../../products/images/release.ts'
 import { ucpNodeQuery } from '../../../products/ucp/facts.ts'
-import {
-  ucpSpecAtVersion,
-  getUcpImageOrganization,
-  planUcpUpgradePath,
-} from '../../../products/ucp/upgradePath.ts'
+import { ucpSpecAtVersion, getUcpImageOrganization } from '../../../products/ucp/upgradePath.ts'
 import { planInterleavedUpgrade } from '../../upgrade/interleaved.ts'
 
 export interface NeededRelease extends Release {

@@ -4,13 +4,13 @@ import { isInKeepNodes, findNodesToRemove } from '../../../diagnosis/nodesToRemo
 import { holdsNoSwarmState, listPeers } from '../../../diagnosis/orphans.ts'
 import { findForeignNodes } from '../../../diagnosis/swarm.ts'
 import { isLinuxNode } from '../../../diagnosis/swarmNodes.ts'
+import { getUcpVersion } from '../../../diagnosis/ucpNodes.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import type { Node } from '../../../products/docker/nodeState.ts'
 import { swarmNodesQuery } from '../../../products/docker/swarmFacts.ts'
-import { getUcpVersion } from '../../../products/ucp/facts.ts'
 
 /**
  * Reports hosts that belong to another swarm than `primaryManager`, and swarm nodes that the playbook does not name.

@@ -1,6 +1,7 @@
 import type { StepPlanner } from '../../../compile/product.ts'
 import { diagnoseHost, isActiveNode, reportsNoSwarm } from '../../../diagnosis/hosts.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
+import { isUcpInstalled, planUcpUpgradePath } from '../../../diagnosis/ucpNodes.ts'
 import { stepDefaults } from '../../../os/steps.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName, Op, Step, StepId } from '../../../plan/step.ts'
@@ -28,8 +29,6 @@ import {
   sweepUcpOp,
 } from '../../../products/ucp/commands.ts'
 import { licenseQuery, ucpNodeQuery } from '../../../products/ucp/facts.ts'
-import { isUcpInstalled } from '../../../products/ucp/installation.ts'
-import { planUcpUpgradePath } from '../../../products/ucp/upgradePath.ts'
 import { planInterleavedUpgrade } from '../../upgrade/interleaved.ts'
 import { buildRemoveDeadNodeSteps } from '../swarm/depart.ts'
 import {

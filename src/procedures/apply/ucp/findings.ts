@@ -1,5 +1,6 @@
 import { findHostsToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
+import { getUcpVersion, getOldestUcpVersion, planUcpUpgradePath } from '../../../diagnosis/ucpNodes.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
 import { isIpAddress } from '../../../plan/ip.ts'
@@ -20,16 +21,11 @@ import {
   licenseQuery,
   ucpNodeQuery,
   ucpWebCertificateQuery,
-  getUcpVersion,
 } from '../../../products/ucp/facts.ts'
 import { parseLicenseExpiryMs } from '../../../products/ucp/license.ts'
 import { ownCertificateQuery } from '../../../products/ucp/ownCertificate.ts'
 import { willEnforceContentTrust } from '../../../products/ucp/trust.ts'
-import {
-  getOldestUcpVersion,
-  planUcpUpgradePath,
-  wouldDowngradeEtcd,
-} from '../../../products/ucp/upgradePath.ts'
+import { wouldDowngradeEtcd } from '../../../products/ucp/upgradePath.ts'
 import { listBackupQueries, adjustFindingToBackupState } from '../../backup/backupRequired.ts'
 import { checkUpgrades } from '../../upgrade/findings.ts'
 import { checkForeignSwarms } from '../swarm/foreign.ts'

@@ -1,3 +1,4 @@
+import { getUcpVersion } from '../../../diagnosis/ucpNodes.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { machineQuery } from '../../../os/facts.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
@@ -5,7 +6,6 @@ import type { HostName } from '../../../plan/step.ts'
 import type { Topology, UcpSpec } from '../../../playbook/topology.ts'
 import { DISK_FULL_MB } from '../../../products/docker/dataRoot.ts'
 import { dtrReplicaQuery } from '../../../products/dtr/queries.ts'
-import { getUcpVersion } from '../../../products/ucp/facts.ts'
 import { freeDataMb } from '../os/findings.ts'
 
 type Role = 'manager' | 'worker'

@@ -1,3 +1,4 @@
+import { isUcpInstalled, isUcpOnHost, findManagersAwaitingNewCa } from '../../../diagnosis/ucpNodes.ts'
 import { stepDefaults } from '../../../os/steps.ts'
 import { checkHolds } from '../../../plan/check.ts'
 import { chainSteps } from '../../../plan/dependencies.ts'
@@ -7,7 +8,6 @@ import type { CertificateSpec, Topology, UcpSpec } from '../../../playbook/topol
 import { putBackIntoBalancers, takeOutOfBalancers } from '../../../products/balancer/drain.ts'
 import { buildUcpHealthyCheck } from '../../../products/ucp/cluster.ts'
 import { buildWriteCertificateOps } from '../../../products/ucp/commands.ts'
-import { isUcpInstalled, isUcpOnHost, findManagersAwaitingNewCa } from '../../../products/ucp/installation.ts'
 import {
   ownCertificateQuery,
   buildRestoreCertificateCommand,

@@ -1,6 +1,7 @@
 import { isEngineStopped } from '../../../diagnosis/hosts.ts'
 import { findUnlistedVoters } from '../../../diagnosis/nodesToRemove.ts'
 import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
+import { isUcpOnHost, getOldestUcpVersion, planUcpUpgradePath } from '../../../diagnosis/ucpNodes.ts'
 import { stepDefaults } from '../../../os/steps.ts'
 import type { Facts } from '../../../plan/fact.ts'
 import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
@@ -20,13 +21,8 @@ import {
   buildUpgradeCommand,
   getWorkerBatchSize,
 } from '../../../products/ucp/commands.ts'
-import { isUcpOnHost } from '../../../products/ucp/installation.ts'
 import { buildContentTrustOffCheck } from '../../../products/ucp/trust.ts'
-import {
-  ucpSpecAtVersion,
-  getOldestUcpVersion,
-  planUcpUpgradePath,
-} from '../../../products/ucp/upgradePath.ts'
+import { ucpSpecAtVersion } from '../../../products/ucp/upgradePath.ts'
 
 /** Returns the swarm managers whose Docker Engine is stopped, so that their UCP version is unknown. */
 function findStoppedManagers(ucp: UcpSpec, facts: Facts): readonly HostName[] {

@@ -1,0 +1,54 @@
+import { checkHolds } from '../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../plan/fact.ts'
+import type { HostName } from '../plan/step.ts'
+import { compareVersions } from '../plan/version.ts'
+import type { UcpSpec } from '../playbook/topology.ts'
+import type { UpgradePath } from '../products/hops.ts'
+import { ucpNodeQuery } from '../products/ucp/facts.ts'
+import { ownCertificateQuery, buildCertificateServedCheck } from '../products/ucp/ownCertificate.ts'
+import { findUcpUpgradePath } from '../products/ucp/upgradePath.ts'
+import { reportsNoSwarm } from './hosts.ts'
+
+/** Returns the UCP version of a node; undefined if it has none or could not be asked. Containers outside of a swarm are only leftovers. */
+export function getUcpVersion(host: HostName, facts: Facts): string | undefined {
+  return reportsNoSwarm(facts, host) ? undefined : lookUpAnswer(ucpNodeQuery(host), facts)?.version
+}
+
+export function isUcpInstalled(ucp: UcpSpec, facts: Facts): boolean {
+  return ucp.managers.some(host => lookUpAnswer(ucpNodeQuery(host), facts))
+}
+
+export function isUcpOnHost(facts: Facts, host: HostName): boolean {
+  return getUcpVersion(host, facts) !== undefined
+}
+
+/**
+ * While UCP moves to another CA, returns the managers that do not serve the playbook's certificate yet. After an interrupted
+ * step, a manager may have the new CA's file and still serve the old certificate. So may one that is yet to start or join.
+ */
+export function findManagersAwaitingNewCa(ucp: UcpSpec, facts: Facts): readonly HostName[] {
+  const { certificates } = ucp
+  if (!certificates) return []
+  const getCa = (host: HostName) => lookUpAnswer(ownCertificateQuery(ucp, host), facts)?.ca
+  const managers = ucp.managers.filter(host => isUcpOnHost(facts, host) && getCa(host) !== undefined)
+  if (managers.every(host => getCa(host) === certificates.ca.sha256)) return []
+  return [...new Set([...managers, ...ucp.managers])].filter(
+    host => !checkHolds(buildCertificateServedCheck(ucp, certificates, host), facts),
+  )
+}
+
+export function getOldestUcpVersion(ucp: UcpSpec, facts: Facts): string | undefined {
+  return listUcpVersions(ucp, facts)[0]
+}
+
+function listUcpVersions(ucp: UcpSpec, facts: Facts): readonly string[] {
+  return [...ucp.managers, ...ucp.workers]
+    .flatMap(host => getUcpVersion(host, facts) ?? [])
+    .sort(compareVersions)
+}
+
+export function planUcpUpgradePath(ucp: UcpSpec, facts: Facts): UpgradePath | undefined {
+  const versions = listUcpVersions(ucp, facts)
+  const [from] = versions
+  return from === undefined ? undefined : findUcpUpgradePath(from, ucp.version, versions.at(-1))
+}
