@@ -143,6 +143,7 @@ function prependSweepOfOtherVersion(step: Step, ucp: UcpSpec, facts: Facts): Ste
     ...step,
     title: `${step.title}, after deleting the containers and volumes that UCP ${leftovers.version} left there`,
     run: [sweepUcpOp, ...step.run],
+    risk: 'irreversible',
   }
 }
 
