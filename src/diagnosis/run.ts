@@ -1,6 +1,7 @@
 import type { Diagnosis } from './diagnosis.ts'
 import type { AdvisedCommand } from '../plan/advisedCommand.ts'
 import type { Facts } from '../plan/fact.ts'
+import { comesFromPlaybook } from '../plan/only.ts'
 import { listStepHosts } from '../plan/order.ts'
 import { forecastPlan } from '../plan/preview.ts'
 import type { HostName, Plan, Step, StepId } from '../plan/step.ts'
@@ -175,6 +176,8 @@ export function findMissingWork(
   const missing = plan.steps.find(
     (step, index) =>
       forecast[index]?.will === 'run' &&
+      // A later one of the user's steps may have undone an earlier one on purpose, as a start undoes a stop.
+      !comesFromPlaybook(step) &&
       step.goal.length > 0 &&
       step.run.some(op => !('await' in op)) &&
       needed.has(step.id) &&
