@@ -9,7 +9,8 @@
   right: if (isCopied) return []
   wrong: return []
   life: the registry does not move to a storage without its images
-  rule: data
+  # The step's own precondition still keeps the images, so the run fails where the plan should have been refused.
+  rule: exit code
 
 - name: every upgrade of DTR is refused
   area: guards
