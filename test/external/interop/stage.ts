@@ -82,7 +82,8 @@ export async function stage(): Promise<Stage> {
     },
     server,
     async forUsers(settings = []) {
-      const started = await server(['UsePAM yes', ...settings])
+      // The first SetEnv counts, so these users keep their own homes.
+      const started = await server(['UsePAM yes', 'SetEnv TESTS=users', ...settings])
       chmodSync(started.folder, 0o711)
       chmodSync(join(started.folder, 'authorized_keys'), 0o644)
       return started
