@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -16,8 +16,8 @@ import { reportMissing } from '../../support/programs.ts'
 
 /**
  * Draws every golden plan anew under other versions of Node, in other locales and time zones, and compares the bytes with the
- * golden files. Node comes as packages of the registry into a folder that is removed again; a version that cannot be had is
- * named and skipped.
+ * golden files. Markdown has none, so it is compared with the first run's. Node comes as packages of the registry into a folder
+ * that is removed again; a version that cannot be had is named and skipped.
  *
  *     npm run test:external node
  */
@@ -28,20 +28,23 @@ const forms = [
 ] as const
 const golden = fileURLToPath(new URL('../../support/golden/', import.meta.url))
 
-if (process.argv[2] === '--here') process.exitCode = await here()
+if (process.argv[2] === '--here') process.exitCode = await here(process.argv[3] ?? '')
 else main()
 
 /** Compares in this process. @returns how many files differ, at most 1 */
-async function here(): Promise<number> {
+async function here(firstRun: string): Promise<number> {
   const io = { cwd: findPackageRoot(), env: {}, err: () => undefined } as unknown as Io
   let [same, other] = [0, 0]
   const compare = async (saved: SavedPlan, folder: string, name: string): Promise<void> => {
     for (const [format, ending] of forms) {
-      const file = join(golden, folder, `${name}.${ending}`)
-      if ((await renderPlan(saved, format, noPaint)) === readFileSync(file, 'utf8')) same += 1
+      const text = await renderPlan(saved, format, noPaint)
+      const file =
+        format === 'md' ? join(firstRun, `${folder}-${name}.md`) : join(golden, folder, `${name}.${ending}`)
+      if (format === 'md' && !existsSync(file)) writeFileSync(file, text)
+      else if (text === readFileSync(file, 'utf8')) same += 1
       else {
         other += 1
-        console.log(`  ${folder}/${name}.${ending} is not what the golden file says`)
+        console.log(`  ${folder}/${name}.${ending} differs from ${file}`)
       }
     }
   }
@@ -75,7 +78,7 @@ function main(): void {
       if (node === undefined) continue
       for (const [locale, zone] of places) {
         ran += 1
-        const argv = ['--import', 'tsx', fileURLToPath(import.meta.url), '--here']
+        const argv = ['--import', 'tsx', fileURLToPath(import.meta.url), '--here', folder]
         const env = { PATH: process.env['PATH'] ?? '', LC_ALL: locale, LANG: locale, TZ: zone }
         try {
           execFileSync(node, argv, { cwd: findPackageRoot(), env, stdio: 'inherit' })
