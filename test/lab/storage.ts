@@ -54,9 +54,11 @@ export function installStorageClient(of: Layout, host: HostSpec): void {
   if (server === undefined) return
   const upper = join(hostDirectory(of, host.name), 'upper')
   const units = 'etc/systemd/system'
-  for (const folder of ['usr/sbin', 'var/lib/lab']) mkdirSync(join(upper, folder), { recursive: true })
+  // From Debian 12 on, /sbin is a link.
+  const sbin = host.release === 'bullseye' ? 'sbin' : 'usr/sbin'
+  for (const folder of [sbin, 'var/lib/lab']) mkdirSync(join(upper, folder), { recursive: true })
   if (!isRpmManager(host.release))
-    copyFileSync(join(import.meta.dirname, 'host/mount.nfs'), join(upper, 'usr/sbin/mount.nfs'))
+    copyFileSync(join(import.meta.dirname, 'host/mount.nfs'), join(upper, sbin, 'mount.nfs'))
   writeFileSync(
     join(upper, 'var/lib/lab/storage-server'),
     `NAME=${server.name}\nADDRESS=${address(of, server)}\n`,
