@@ -191,6 +191,8 @@ dpkg-deb -Znone -b /tmp/package update.deb >/dev/null`,
         'echo \'show servers state myapplb\' | socat - /run/haproxy/admin.sock | awk \'$4 ~ /^w/ { printf "%s ", $7 != 0 ? "out" : $6 == 2 ? "up" : "down" }\'',
       )
     beforeAll(async () => {
+      // The example of certificates has left it on port 80.
+      await Promise.all(web.map(host => on(host, 'systemctl disable --quiet --now nginx')))
       const servers = web.map(host => `  server ${host} ${lab.host(host).address}:80 check inter 500ms`)
       const config = `global
   stats socket /run/haproxy/admin.sock mode 600 level admin
