@@ -18,8 +18,8 @@ reach() { # HOST COMMAND: runs it there as root; standard input goes along
   { [ "${'$'}{root[$1]}" != password ] || printf '%s\n' "${'$'}{rootpw[$1]}"; cat; } |
     ${'$'}{RUNBOOK_SSH:-ssh} -o BatchMode=yes ${'$'}{via[@]+"${'$'}{via[@]}"} -p "${'$'}{port[$1]}" "${'$'}{target[$1]}" "${'$'}become sh -c $(q "$2")"
 }
-call() { # HOST SECONDS: runs words with vars and input
-  local i remote='' name
+call() { # HOST SECONDS [FIRST]: runs words with vars and input, after the shell code FIRST
+  local i remote=${'$'}{3-} name
   for ((i = 0; i < ${'$'}{#vars[@]}; i += 2)); do
     name=${'$'}{vars[i]}
     remote+="IFS= read -r b; $name=\$(printf %s \"\$b\" | base64 -d; printf .); $name=${'\\$'}{$name%.}; export $name; "
@@ -31,7 +31,8 @@ call() { # HOST SECONDS: runs words with vars and input
 }
 on() { # HOST SECONDS FAILS-ON: a command that changes something; its output is shown
   local log code; log=$(mktemp); chmod 600 "$log"
-  call "$1" "$2" 2>&1 | tee "$log"; code=${'$'}{PIPESTATUS[0]}
+  # Without this folder, steps would keep their records where runbook does not look for root's.
+  call "$1" "$2" '[ "$(id -u)" != 0 ] || mkdir -p -m 700 /var/lib/runbook; ' 2>&1 | tee "$log"; code=${'$'}{PIPESTATUS[0]}
   if [ -n "$3" ] && grep -qP -- "$3" "$log"; then code=1; fi
   rm -f "$log"; return "$code"
 }

@@ -56,6 +56,17 @@ words=(sleep 5); on h 1 ''; echo $?`)
     expect(end.stdout).toBe('7\nFATAL\n1\nfine\n0\n124\n')
   })
 
+  it.each([
+    [0, 'mkdir -p -m 700 /var/lib/runbook\n'],
+    [1000, ''],
+  ])('make the folder of records before a change by root, and never for a look: user %i', (uid, made) => {
+    const bin = mkdtempSync(join(folder, 'bin-'))
+    writeFileSync(join(bin, 'id'), `#!/bin/sh\necho ${String(uid)}\n`, { mode: 0o755 })
+    writeFileSync(join(bin, 'mkdir'), '#!/bin/sh\necho mkdir "$@"\n', { mode: 0o755 })
+    const end = run(`PATH=${bin}:$PATH; words=(echo look); call h 10; words=(echo change); on h 10 ''`)
+    expect(end.stdout).toBe(`look\n${made}change\n`)
+  })
+
   it('write a whole file with its mode, whatever its name', () => {
     const path = join(folder, "a folder/it's $x")
     expect(run(`input=$'one\\ntwo'; put h ${quote(path)} 0640`).stderr).toBe('')
