@@ -234,6 +234,17 @@ it("shows the variables of a role that an included role imports to the latter's 
 })
 
 it.each([
+  ['a', 'late'],
+  ['b', 'none'],
+])('shows the variables of a role that a file imports only once a host has included it: %s', (host, seen) => {
+  const files = { 'a.yml': '- import_role: { name: late }', 'roles/late/vars/main.yml': 'v: late' }
+  const include = `{ include_tasks: a.yml, when: "inventory_hostname == '${host}'" }`
+  expect(listCommands(`${include}, command: "echo {{ v | default('none') }}"`, files)).toEqual([
+    `a: echo ${seen}`,
+  ])
+})
+
+it.each([
   ['before', (use: string, role: string) => `${use}, ${role}`],
   ['after', (use: string, role: string) => `${role}, ${use}`],
 ])("keeps an included role's default from a task %s it, where other hosts have the variable", (_, order) => {

@@ -316,9 +316,19 @@ export class TaskConverter {
     )
   }
 
-  #addLaterRoles(roles: readonly RoleWithVars[], { scope }: InheritedContext): void {
+  #addLaterRoles(roles: readonly RoleWithVars[], { scope, when }: InheritedContext): void {
     const known = [...(scope.fields.play?.roles ?? []), ...this.#laterRoles.map(({ name }) => name)]
-    this.#laterRoles = [...this.#laterRoles, ...roles.filter(({ name }) => !known.includes(name))]
+    const added = roles.filter(({ name }) => !known.includes(name))
+    if (added.length === 0) return
+    // Ansible loads them for all hosts, as soon as one host meets the condition of the include.
+    const isIncluded = scope.sample(allOf(when.map(translate => translate(scope)))).map(({ value }) => value)
+    if (isIncluded.every(value => value === false)) return
+    if (!isIncluded.includes(true))
+      scope.warn(
+        'later tasks see the variables of the roles that it imports, even if all hosts skip it',
+        'differs',
+      )
+    this.#laterRoles = [...this.#laterRoles, ...added]
   }
 
   #descend(name: string, convert: () => readonly OwnStep[]): readonly OwnStep[] {
