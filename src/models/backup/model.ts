@@ -205,13 +205,18 @@ function simulateSwarmBackup(folder: string, host: string, simulation: Simulatio
   const dockerService = getOsState(simulation, host).services['docker']
   simulateEngineStop(simulation, host)
   if (dockerService) dockerService.active = false
+  const startEngine = (laterSimulation: Simulation): void => {
+    const stoppedService = getOsState(laterSimulation, host).services['docker']
+    if (stoppedService) stoppedService.active = true
+  }
   return {
     tookMs: ENGINE_DOWNTIME_MS,
     finish(laterSimulation) {
-      const stoppedService = getOsState(laterSimulation, host).services['docker']
-      if (stoppedService) stoppedService.active = true
+      startEngine(laterSimulation)
       return simulateFileWrite(laterSimulation, host, `${folder}/swarm.tar`, archive)
     },
+    // The script starts the engine on every exit.
+    stop: startEngine,
   }
 }
 

@@ -73,6 +73,15 @@ describe('the swarm', () => {
     expect(existsSync(one.at('spool/swarm.tar'))).toBe(false)
   })
 
+  it('the engine comes back when the time limit ends the script', async () => {
+    const one = host('', { tar: 'kill -TERM $PPID $$' })
+    one.put('root/swarm/state.json', '[]')
+    const end = await one.run(scripts.ARCHIVE_SWARM, [one.at('spool')])
+    expect(end.code).toBe(143)
+    expect(one.calls(/systemctl st/)).toEqual(['systemctl stop docker', 'systemctl start docker'])
+    expect(existsSync(one.at('spool/swarm.tar'))).toBe(false)
+  })
+
   it('comes back on a host that is in none, as its only manager; one that is in a swarm is left alone', async () => {
     const one = host(`*LocalNodeState*) if [ -e $BENCH/there ]; then echo active; else echo inactive; fi ;;
 *--force-new-cluster*) [ -e $BENCH/tried ] || { touch $BENCH/tried; echo "no leader yet" >&2; exit 1; } ;;`)
