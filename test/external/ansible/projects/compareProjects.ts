@@ -174,7 +174,10 @@ async function runImported(project: Project, cwd: string): Promise<Outcome & { i
   writeFileSync(`${cwd}/runbook.yml`, stringify(playbook, { aliasDuplicateObjects: false }))
   const placeholder = remarks.find(({ original }) => original !== undefined)
   if (placeholder !== undefined) return { failure: placeholder.text }
-  if (playbook.steps?.length === 0) return { marks: [] }
+  const isExcused = [...imported.said, ...remarks].some(
+    ({ text }) => EXCUSES.test(text) || (choice !== undefined && EXCUSES_WITH_TAGS.test(text)),
+  )
+  if (playbook.steps?.length === 0) return { marks: [], isExcused }
   const { topology, diagnostics } = loadPlaybook(`${cwd}/runbook.yml`, () => [])
   if (topology === undefined) return { failure: diagnostics[0]?.message ?? '' }
   const chosen = choice && (await parseOnlyFlag(choice.join(':'), topology).catch(String))
@@ -182,9 +185,6 @@ async function runImported(project: Project, cwd: string): Promise<Outcome & { i
   if (typeof chosen === 'string') return { failure: chosen }
   const failure = await apply({ ...topology, ...(chosen && { only: chosen.only }) }, cwd)
   if (failure !== undefined) return { failure }
-  const isExcused = [...imported.said, ...remarks].some(
-    ({ text }) => EXCUSES.test(text) || (choice !== undefined && EXCUSES_WITH_TAGS.test(text)),
-  )
   return { marks: readMarks(`${cwd}/runbook.marks`), isExcused }
 }
 
