@@ -22,12 +22,13 @@ export interface IncludedVariables {
   readonly over?: VariableMap
 }
 
-/** Lists the included files that may decide on a variable here. */
+/** Lists the included files that may decide on a variable here, the weakest first: `include_vars` wins over `vars_files`. */
 export function listIncludedLayers(
   name: string,
   { fields: { store, vars } }: Scope,
 ): readonly IncludedVariables[] {
-  return store.included.filter(({ over = vars }) => over[name] === vars[name])
+  const ofPlay = store.included.filter(({ over }) => over !== undefined && over[name] === vars[name])
+  return [...ofPlay, ...store.included.filter(({ over }) => over === undefined)]
 }
 
 /** Holds the variables of the generated playbook, and the values that tasks have set so far. */

@@ -289,3 +289,23 @@ it("knows a group's first host where the inventory names another one earlier", (
   })
   expect(expand().effects).toEqual(['b: id'])
 })
+
+it('lets include_vars of an earlier play win over a file of vars_files whose name is a template', () => {
+  const first = '- { hosts: a, become: yes, tasks: [{ include_vars: early.yml }] }'
+  const second = `- { hosts: a, become: yes, vars_files: ["{{ stem }}.yml"], tasks: [{ command: "echo {{ v }}" }] }`
+  const { expand } = importFiles({
+    'hosts.ini': `${HOSTS}stem=late\n`,
+    'site.yml': `${first}\n${second}`,
+    'early.yml': 'v: early',
+    'late.yml': 'v: late',
+  })
+  expect(expand().effects).toEqual(['a: echo early'])
+})
+
+it.each([
+  ['a block', 'block: [{ command: id, vars: { v: 1 } }]'],
+  ['an import', 'import_tasks: a.yml'],
+])("asks the condition of %s with the task's own variables", (_, outer) => {
+  const files = { 'a.yml': '- { command: id, vars: { v: 1 } }' }
+  expect(listCommands(`{ ${outer}, when: v is defined }`, files)).toEqual(['a: id'])
+})

@@ -100,10 +100,8 @@ export class TaskConverter {
     store.differences = []
     let outerWhen = 'true'
     try {
-      outerWhen = allOf([
-        negate(this.#hasEnded),
-        ...inherited.when.map(translate => translate(inherited.scope)),
-      ])
+      const taskScope = withTaskVariables(task, inherited.scope)
+      outerWhen = allOf([negate(this.#hasEnded), ...inherited.when.map(translate => translate(taskScope))])
       const steps = this.#convertByKind({ location, task, title, outerWhen }, inherited)
       for (const { text, weight } of store.differences) report.addDifference(location, title, text, weight)
       return steps
