@@ -83,6 +83,8 @@ const pauseLabel = 'com.docker.ucp.agent-pause'
 /** Sets its node up and looks after it, for ever. Run by the agent services, so also on a node that joined just now. */
 export async function agent(role: Role): Promise<void> {
   process.once('SIGTERM', () => process.exit(0))
+  // A task that was created before a power cut starts without its secrets. It must end, so that swarm makes a new one.
+  readSecret(nodeSecret)
   for (;;) {
     try {
       await reconcileNode(role)
