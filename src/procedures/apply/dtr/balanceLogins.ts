@@ -1,5 +1,6 @@
 import type { StepPlanner } from '../../../compile/product.ts'
 import { usedHosts } from '../../../compile/usedHosts.ts'
+import { isEngineStopped } from '../../../diagnosis/hosts.ts'
 import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
 import type { Check, Step } from '../../../plan/step.ts'
 import {
@@ -46,6 +47,9 @@ export const planBalancedLogins: StepPlanner = ({ topology, facts, after }) => {
   ]
   const { caRotation } = changes
   const nextManager = caRotation && 'loginManager' in caRotation ? caRotation.nextLoginManager : undefined
+  // DTR tells its address only while it runs and logins work.
+  const isAddressHidden =
+    lookUpAnswer(query, facts)?.works === false || isEngineStopped(facts, contactReplica.host)
   const step: Step = {
     ...defaults,
     id: `dtr.balanceLogins@${contactReplica.host}`,
@@ -65,9 +69,7 @@ export const planBalancedLogins: StepPlanner = ({ topology, facts, after }) => {
       withinSeconds: defaults.withinSeconds,
     },
     ...(changes.membership.installed.length === 0 && { risk: 'none' }),
-    ...(lookUpAnswer(query, facts)?.works === false && {
-      mayFollow: { checks: goal, hosts: usedHosts(topology).sort() },
-    }),
+    ...(isAddressHidden && { mayFollow: { checks: goal, hosts: usedHosts(topology).sort() } }),
   }
   return [step]
 }

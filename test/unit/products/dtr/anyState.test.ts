@@ -364,6 +364,17 @@ describe('a replica whose engine is off', () => {
       })
     },
   )
+
+  it('with every other engine: the plan does not promise a reconfigure that is not needed', async () => {
+    const simulation = changed(three, found => {
+      for (const host of Object.keys(found.hosts)) {
+        const unit = getOsState(found, host).services['docker']
+        if (unit) unit.active = false
+      }
+    })
+    const ending = await pair({ name: 'off', simulation }, 'three', playbook(['d1', 'd2', 'd3']))
+    expect(ending).toMatchObject({ end: 'reached', fidelity: { strays: [] } })
+  })
 })
 
 describe('settings that differ', () => {
