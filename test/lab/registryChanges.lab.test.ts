@@ -122,9 +122,12 @@ describe.skipIf(reason !== undefined)('registry-ha.yml as it ships, through the 
     Object.assign(client.access, { user: 'bob', password: hardSecrets[3] })
   })
 
-  test('changes the options of its storage', async () => {
+  test('changes the options of its storage, and says before that members mount it again', async () => {
     site.set('storage.options', 'nfsvers=4.1,hard,lookupcache=none')
-    await applyUnnoticed('storage options')
+    const phase = await client.during('storage options', async () => {
+      expect(await followStatus()).toMatch(/the mount options change: .* a push may fail/)
+    })
+    expect(failures(phase)).toEqual({})
     expect(await site.lab.host('r3').must('cat /etc/fstab')).toContain('lookupcache=none')
   })
 
