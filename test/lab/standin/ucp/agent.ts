@@ -132,7 +132,7 @@ async function reconcileNode(role: Role): Promise<void> {
   } else await leaveDatabases(address, credentials, there)
   const managerOnly = managerContainers(address)
   const wanted = role === 'manager' ? managerOnly : workerContainers
-  const names = new Map(there.flatMap(each => each.Names.map(name => [name, each.Image] as const)))
+  const names = new Map(there.flatMap(each => each.Names.map(name => [name, each] as const)))
   for (const name of Object.keys(managerOnly)) {
     if (!(name in wanted) && names.has(`/${name}`)) {
       info(`removing ${name}: this node is no manager any more`)
@@ -140,12 +140,12 @@ async function reconcileNode(role: Role): Promise<void> {
     }
   }
   for (const [name, spec] of Object.entries(wanted)) {
-    const image = names.get(`/${name}`)
-    if (image === spec.Image) continue
+    const found = names.get(`/${name}`)
+    if (found?.Image === spec.Image && found.State !== 'created') continue
     info(`starting ${name}`)
     changedMs = Date.now()
-    // Of another version: this agent is the one of an upgrade.
-    if (image !== undefined) await removeContainer(localEngine, name)
+    // Of another version, since this agent is the one of an upgrade; or never started, since the power was cut.
+    if (found !== undefined) await removeContainer(localEngine, name)
     await start(localEngine, name, spec)
   }
   if (manager !== undefined) await keepMembers(manager)

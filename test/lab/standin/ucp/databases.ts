@@ -60,7 +60,7 @@ async function keep(
   make: (hasData: boolean) => Promise<ContainerSpec>,
 ): Promise<void> {
   if (found?.Image === image) {
-    if (found.State === 'exited') {
+    if (found.State === 'exited' || found.State === 'created') {
       info(`starting ${name} again`)
       await json(localEngine, `/containers/${name}/start`, { method: 'POST', timeoutMs: 60_000 })
     }
