@@ -150,7 +150,11 @@ export function installStory(
         const op = (line: string): number => Number(/\.(\d+) rc/.exec(line)?.[1] ?? -1)
         const last = Math.max(...lines.map(op))
         const well = lines.filter(line => op(line) === last && line.endsWith(' rc.0'))
-        if (well.length !== 1) found.push(`${step}: ended well ${String(well.length)} times: ${ended.trim()}`)
+        // UCP's agents finish an installation whose installer was cut off, and then it must not be given again.
+        const isLeftToAgents =
+          step === 'ucp.install' && well.length === 0 && ended.trim().endsWith(`.${String(last)} rc.*`)
+        if (well.length !== 1 && !isLeftToAgents)
+          found.push(`${step}: ended well ${String(well.length)} times: ${ended.trim()}`)
       }
       const status = await clusterStatus(lab, 'd1', password)
       const words = Object.values(status?.replica_health ?? {})
