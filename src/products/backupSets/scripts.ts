@@ -1,3 +1,4 @@
+import { FORCE_RAFT_SNAPSHOT } from '../docker/forceNewCluster.ts'
 import { UCP_LOGIN_SCRIPT } from '../ucp/scripts.ts'
 
 /**
@@ -187,7 +188,8 @@ while :; do
   [ $tries -lt 20 ] || { cat "$1/.said" >&2; exit 1; }
   sleep 3
 done
-rm -f "$1/swarm.tar" "$1/unlock-key" "$1/.said" "$1/.restoring"`
+rm -f "$1/swarm.tar" "$1/unlock-key" "$1/.said" "$1/.restoring"
+${FORCE_RAFT_SNAPSHOT}`
 
 /** Shell code that demotes and removes the unreachable swarm nodes. Arguments: nodes to wait for and never remove. */
 const REMOVE_DEAD_NODES = `tries=0

@@ -29,26 +29,33 @@ export const quorumRecoveryCommands = [
 ] as const
 
 /**
- * Runs `docker swarm init --force-new-cluster` with the address $1, unless the swarm gets a leader within 15 s.
- * The output is discarded, because it contains the join token.
- * Then forces a Raft snapshot, so that a restart does not bring back the old managers.
+ * Shell code that must follow every `--force-new-cluster`: it waits for the leader, then forces a Raft snapshot.
+ * The last snapshot still names the old managers. A restart would bring them back, and a manager that joins
+ * would ignore a leader that is not among them, which costs the quorum.
  */
-export const FORCE_NEW_CLUSTER_SCRIPT = `set -u
-leads() { docker node ls >/dev/null 2>&1; }
-i=0
-until leads; do i=$((i+1)); [ "$i" -lt 4 ] || break; sleep 5; done
-if ! leads; then
-  docker swarm init --force-new-cluster --advertise-addr "$1:2377" >/dev/null || exit
-  i=0
-  until leads; do i=$((i+1)); [ "$i" -lt 120 ] || { echo 'no leader two minutes after --force-new-cluster' >&2; exit 1; }; sleep 1; done
-fi
+export const FORCE_RAFT_SNAPSHOT = `i=0
+until docker node ls >/dev/null 2>&1; do
+  i=$((i+1)); [ "$i" -lt 120 ] || { echo 'no leader two minutes after --force-new-cluster' >&2; exit 1; }; sleep 1
+done
 old=$(docker info --format '{{.Swarm.Cluster.Spec.Raft.SnapshotInterval}}') || exit
 [ "$old" -gt 1 ] 2>/dev/null || old=10000
 docker swarm update --snapshot-interval 1 >/dev/null || exit
 docker network rm runbook-temporary >/dev/null 2>&1
 docker network create --driver overlay runbook-temporary >/dev/null && docker network rm runbook-temporary >/dev/null
 made=$?
-docker swarm update --snapshot-interval "$old" >/dev/null && exit "$made"`
+docker swarm update --snapshot-interval "$old" >/dev/null || exit
+[ "$made" = 0 ] || exit "$made"`
+
+/**
+ * Runs `docker swarm init --force-new-cluster` with the address $1, unless the swarm gets a leader within 15 s.
+ * The output is discarded, because it contains the join token.
+ */
+export const FORCE_NEW_CLUSTER_SCRIPT = `set -u
+leads() { docker node ls >/dev/null 2>&1; }
+i=0
+until leads; do i=$((i+1)); [ "$i" -lt 4 ] || break; sleep 5; done
+leads || docker swarm init --force-new-cluster --advertise-addr "$1:2377" >/dev/null || exit
+${FORCE_RAFT_SNAPSHOT}`
 
 /** Stops Docker and its socket unit, which would otherwise restart Docker on the next request. */
 export const STOP_ENGINE_SCRIPT = `systemctl stop docker.socket 2>/dev/null

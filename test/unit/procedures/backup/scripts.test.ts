@@ -102,6 +102,32 @@ describe('the swarm', () => {
     expect(again).toMatchObject({ code: 3, stderr: 'runbook: this host is in a swarm (active)\n' })
     expect(one.calls(/systemctl stop/)).toHaveLength(1)
   })
+
+  it.each([
+    ['under UCP', scripts.RESTORE_SWARM],
+    ['without UCP', scripts.RESTORE_PLAIN_SWARM],
+  ])(
+    'restored %s, takes a Raft snapshot that names its new leader before anybody joins',
+    async (_, script) => {
+      const one = host(`*LocalNodeState*) echo inactive ;;
+*SnapshotInterval*) echo 5000 ;;
+"node ls") [ -e $BENCH/asked ] || { touch $BENCH/asked; exit 1; } ;;`)
+      one.put('root/swarm/state.json', '[]')
+      await one.run('mkdir -p "$1" && tar -C "$2" -cf "$1/swarm.tar" swarm', [
+        one.at('spool'),
+        one.at('root'),
+      ])
+      expect(await one.run(script, [one.at('spool'), '198.51.100.13'])).toMatchObject({ code: 0, stderr: '' })
+      expect(one.calls(/docker swarm|node ls$|network create/)).toEqual([
+        'docker swarm init --force-new-cluster --advertise-addr 198.51.100.13',
+        'docker node ls',
+        'docker node ls',
+        'docker swarm update --snapshot-interval 1',
+        'docker network create --driver overlay runbook-temporary',
+        'docker swarm update --snapshot-interval 5000',
+      ])
+    },
+  )
 })
 
 describe('papers', () => {
