@@ -37,10 +37,11 @@ export function readBackup(): Restored {
     readonly user: string
     readonly label: string
   }[]
+  const tags = rows('tags') as readonly string[]
   rmSync(directory, { recursive: true, force: true })
   return {
     ...properties,
-    tags: rows('tags') as readonly string[],
+    tags,
     repositories: Object.fromEntries(repositories.map(one => [`${one.namespace}/${one.name}`, one])),
     accounts: Object.fromEntries(accounts.map(({ name, isOrg }) => [name, { isOrg }])),
     tokens: Object.fromEntries(tokens.map(({ hash, user, label }) => [hash, { user, label }])),
