@@ -3,7 +3,7 @@ import { factQuery, lookUpAnswer, type Facts } from '../plan/fact.ts'
 import type { FactRef } from '../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../playbook/topology.ts'
 import type { BackupSet } from '../products/backupSets/set.ts'
-import { lastWriteQuery } from '../products/dtr/lossFacts.ts'
+import { LAST_WRITE_PRECISION_SECONDS, lastWriteQuery } from '../products/dtr/lossFacts.ts'
 import { asDtrTopology } from '../products/dtr/queries.ts'
 import { readDtrMembership } from './dtrMembers.ts'
 
@@ -42,8 +42,10 @@ export function findReplicasOlderThanBackup(
     const clock = lookUpAnswer(factQuery(clockFact, replica.host), facts)
     // The replica that was backed up has all that the backup has, whatever the dates of its files.
     if (!lastWrite || clock?.answeredMs === undefined || replica.id === set.dtr?.replicaId) return false
+    // An older replica is deleted, so the latest moment counts at which it may have written.
+    const latestSeconds = lastWrite.writtenSeconds + LAST_WRITE_PRECISION_SECONDS
     // The backup is dated by the controller's clock, so the host's clock only gives the age of the write.
-    return clock.answeredMs - (clock.epochSeconds - lastWrite.writtenSeconds) * 1000 < backupMs
+    return clock.answeredMs - (clock.epochSeconds - latestSeconds) * 1000 < backupMs
   }
   const remains = listRemainsOfBrokenDtr(topology, facts)
   return remains.every(isOlder) ? remains : []

@@ -6,7 +6,7 @@ import { adminQueryArgs, type DtrTopology } from './queries.ts'
 import { lastWriteScript } from './scripts.ts'
 
 /** The time of DTR's last database write is rounded down to this many seconds, so that it does not change with every query. */
-const MINUTE_SECONDS = 60
+export const LAST_WRITE_PRECISION_SECONDS = 60
 
 /** Whether DTR's database accepts writes. A server error counts as "no", and a rejected login as unknown. */
 export const databaseWorksFact: Fact<{ readonly works: boolean }> = {
@@ -70,7 +70,7 @@ export const lastWriteFact: Fact<{ readonly writtenSeconds: number }> = {
     if (parsed.get('none') === '1') return null
     const written = Number(parsed.get('written'))
     return Number.isInteger(written) && written > 0
-      ? { writtenSeconds: Math.floor(written / MINUTE_SECONDS) * MINUTE_SECONDS }
+      ? { writtenSeconds: Math.floor(written / LAST_WRITE_PRECISION_SECONDS) * LAST_WRITE_PRECISION_SECONDS }
       : undefined
   },
 }

@@ -1,6 +1,15 @@
 import { beforeAll, describe, expect, it } from 'vitest'
+import { findReplicasOlderThanBackup } from '../../../../src/diagnosis/outdatedReplicas.ts'
 import { ensureEngineState } from '../../../../src/models/state/docker.ts'
-import { simulateReplicaCrash, getSimulatedDtr, type SimulatedDtr } from '../../../../src/models/state/dtr.ts'
+import {
+  simulateReplicaCrash,
+  getSimulatedDtr,
+  hostUnixTime,
+  type SimulatedDtr,
+} from '../../../../src/models/state/dtr.ts'
+import { clockFact } from '../../../../src/os/facts.ts'
+import { factKey, factQuery } from '../../../../src/plan/fact.ts'
+import type { BackupSet } from '../../../../src/products/backupSets/set.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { findApplicableRecoveryRecipes } from '../../../../src/procedures/recover/recipes.ts'
@@ -75,6 +84,32 @@ describe('the registry has lost its majority', () => {
       expect.stringMatching(/^RB0862 .* its port /),
     ])
   })
+
+  it.each([
+    { seconds: 20, older: [] },
+    { seconds: 70, older: ['d3'] },
+  ])(
+    'takes a replica last written at second 40 for older than a backup of second $seconds: $older',
+    async row => {
+      const minuteMs = (Math.floor(cluster.stage.simulation.clockMs / 60_000) - 5) * 60_000
+      const simulation = damaged(e => {
+        for (const host of ['d1', 'd2']) destroy(e, host, true)
+        const survivor = dtrOf(e).members[idOn(e, 'd3')]
+        if (survivor) survivor.unwrittenFromMs = minuteMs + 40_000
+      })
+      const facts = new Map((await cluster.look(simulation, majorityLoss.products([]))).facts)
+      const clock = { epochSeconds: hostUnixTime(simulation, 'd3'), answeredMs: simulation.clockMs }
+      facts.set(factKey(factQuery(clockFact, 'd3')), clock)
+      const begun = new Date(minuteMs + row.seconds * 1000).toISOString().replaceAll(/[-:]|\.000/g, '')
+      const set = {
+        set: `${begun}-7f72`,
+        dtr: { host: 'd1', replicaId: idOn(simulation, 'd1') },
+      } as BackupSet
+      expect(findReplicasOlderThanBackup(cluster.topology, facts, set).map(({ host }) => host)).toEqual(
+        row.older,
+      )
+    },
+  )
 
   it('keeps the one with the newest data, and loses exactly what was written later elsewhere', async () => {
     const simulation = damaged(e => {
