@@ -42,7 +42,7 @@ export function findReplicasOlderThanBackup(
     const clock = lookUpAnswer(factQuery(clockFact, replica.host), facts)
     // The replica that was backed up has all that the backup has, whatever the dates of its files.
     if (!lastWrite || clock?.answeredMs === undefined || replica.id === set.dtr?.replicaId) return false
-    // An older replica is deleted, so the latest moment counts at which it may have written.
+    // The time of the last write is rounded down. Round it up here, because a restore deletes an older replica.
     const latestSeconds = lastWrite.writtenSeconds + LAST_WRITE_PRECISION_SECONDS
     // The backup is dated by the controller's clock, so the host's clock only gives the age of the write.
     return clock.answeredMs - (clock.epochSeconds - latestSeconds) * 1000 < backupMs

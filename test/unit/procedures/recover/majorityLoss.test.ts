@@ -86,10 +86,10 @@ describe('the registry has lost its majority', () => {
   })
 
   it.each([
-    { seconds: 20, older: [] },
-    { seconds: 70, older: ['d3'] },
+    { seconds: 20, verdict: 'newer', older: [] },
+    { seconds: 70, verdict: 'older', older: ['d3'] },
   ])(
-    'takes a replica last written at second 40 for older than a backup of second $seconds: $older',
+    'counts a replica last written at second 40 as $verdict than a backup begun at second $seconds',
     async row => {
       const minuteMs = (Math.floor(cluster.stage.simulation.clockMs / 60_000) - 5) * 60_000
       const simulation = damaged(e => {
