@@ -11,6 +11,7 @@ import {
   RESTORE_SWARM,
   REQUIRE_DISK_SPACE,
   RESTORE_PLAIN_SWARM,
+  RESTORING_MARKER,
   EXTRACT_UNLOCK_KEY,
   MARK_IMAGES_PENDING,
 } from '../../products/backupSets/scripts.ts'
@@ -114,6 +115,10 @@ export function buildRestoreSwarmStep(
         host,
         is: { state: 'active', manager: true, quorum: true, ...(clusterId !== '' && { clusterId }) },
       },
+      // A leader does not show that the Raft snapshot was taken and the dead nodes are gone. With UCP, the next step does both.
+      ...(topology.ucp
+        ? []
+        : [{ fact: 'os.file', host, args: { path: `${folder}/${RESTORING_MARKER}` }, is: null }]),
     ],
     withinSeconds: 120,
     risk: 'irreversible',

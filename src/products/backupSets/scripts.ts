@@ -165,15 +165,17 @@ echo end=1`
 export const PRINT_BACKUP_RECORD = `if [ -f "$1/$2.json" ]; then tr -d '\\n' <"$1/$2.json"; echo; fi
 echo end=1`
 
+/** Name of the file that lies in the restore's folder until the swarm is restored. */
+export const RESTORING_MARKER = '.restoring'
+
 /**
- * Script that restores the swarm state and makes this host the only manager. Arguments: FOLDER ADDRESS.
+ * Shell code that restores the swarm state and makes this host the only manager. Arguments: FOLDER ADDRESS.
  * It refuses to run on a host that is already in a swarm, except to resume its own interrupted run.
  */
-export const RESTORE_SWARM = `set -u; umask 077
-root=$(docker info --format '{{.DockerRootDir}}') || exit
+const LOAD_SWARM_STATE = `root=$(docker info --format '{{.DockerRootDir}}') || exit
 state=$(docker info --format '{{.Swarm.LocalNodeState}}') || exit
-[ "$state" = inactive ] || [ -e "$1/.restoring" ] || { echo "runbook: this host is in a swarm ($state)" >&2; exit 3; }
-: >"$1/.restoring" || exit
+[ "$state" = inactive ] || [ -e "$1/${RESTORING_MARKER}" ] || { echo "runbook: this host is in a swarm ($state)" >&2; exit 3; }
+: >"$1/${RESTORING_MARKER}" || exit
 ${STOP_DOCKER}
 rm -rf "$root/swarm" && tar -C "$root" -xf "$1/swarm.tar" || exit
 trap - EXIT
@@ -187,9 +189,14 @@ while :; do
   tries=$((tries + 1))
   [ $tries -lt 20 ] || { cat "$1/.said" >&2; exit 1; }
   sleep 3
-done
-rm -f "$1/swarm.tar" "$1/unlock-key" "$1/.said" "$1/.restoring"
-${FORCE_RAFT_SNAPSHOT}`
+done`
+
+const REMOVE_SWARM_ARCHIVE = 'rm -f "$1/swarm.tar" "$1/unlock-key" "$1/.said"'
+
+/** Restores the swarm under UCP. `REMOVE_STALE_UCP` must follow. Arguments: FOLDER ADDRESS. */
+export const RESTORE_SWARM = `set -u; umask 077
+${LOAD_SWARM_STATE}
+${REMOVE_SWARM_ARCHIVE} "$1/${RESTORING_MARKER}"`
 
 /** Shell code that demotes and removes the unreachable swarm nodes. Arguments: nodes to wait for and never remove. */
 const REMOVE_DEAD_NODES = `tries=0
@@ -211,14 +218,25 @@ ${REMOVE_DEAD_NODES}`
 
 /**
  * Restores a swarm without UCP and removes its dead nodes. Arguments: FOLDER ADDRESS, then the nodes to keep.
- * This is one job, because a resumed run skips the step once the swarm has a leader.
+ * If an earlier attempt got as far as a leader, only the rest is done.
  */
-export const RESTORE_PLAIN_SWARM = `${RESTORE_SWARM}
+export const RESTORE_PLAIN_SWARM = `set -u; umask 077
+marker="$1/${RESTORING_MARKER}"
+if [ ! -e "$marker" ] || ! docker node ls >/dev/null 2>&1; then
+${LOAD_SWARM_STATE}
+fi
+${REMOVE_SWARM_ARCHIVE}
 shift 2
-${REMOVE_RESTORED_NODES}`
+${FORCE_RAFT_SNAPSHOT}
+${REMOVE_RESTORED_NODES}
+rm -f "$marker"`
 
-/** Removes UCP's leftovers (except the licence) and dead nodes from a restored swarm. Arguments: nodes to keep. */
+/**
+ * Removes the old managers from a restored swarm's Raft snapshot, then its dead nodes and UCP's leftovers, except the licence.
+ * Arguments: nodes to keep.
+ */
 export const REMOVE_STALE_UCP = `set -u
+${FORCE_RAFT_SNAPSHOT}
 names=$(docker service ls --format '{{.Name}}') || exit
 for name in $(printf '%s\\n' "$names" | grep '^ucp-'); do docker service rm "$name" >/dev/null || exit; done
 ${REMOVE_DEAD_NODES}

@@ -104,7 +104,7 @@ describe('the swarm', () => {
   })
 
   it.each([
-    ['under UCP', scripts.RESTORE_SWARM],
+    ['under UCP', `${scripts.RESTORE_SWARM}\nshift 2\n${scripts.REMOVE_STALE_UCP}`],
     ['without UCP', scripts.RESTORE_PLAIN_SWARM],
   ])(
     'restored %s, takes a Raft snapshot that names its new leader before anybody joins',
@@ -126,6 +126,32 @@ describe('the swarm', () => {
         'docker network create --driver overlay runbook-temporary',
         'docker swarm update --snapshot-interval 5000',
       ])
+    },
+  )
+
+  it('restored under UCP, gets its snapshot from the step that a resume repeats until UCP runs', async () => {
+    const one = host('"network create"*) exit 1 ;;')
+    expect((await one.run(scripts.REMOVE_STALE_UCP, [])).code).toBe(1)
+  })
+
+  it.each(['network create', 'node rm'])(
+    'restored without UCP, is finished but not restored again after `docker %s` has failed',
+    async failing => {
+      const one = host(`"swarm init"*) touch $BENCH/active ;;
+*LocalNodeState*) [ -e $BENCH/active ] && echo active || echo inactive ;;
+"node ls"*ManagerStatus*) echo 'b|Down|m2|' ;;
+"${failing}"*) [ -e $BENCH/failed ] || { touch $BENCH/failed; exit 1; } ;;`)
+      one.put('root/swarm/state.json', '[]')
+      const spool = one.at('spool')
+      await one.run('mkdir -p "$1" && tar -C "$2" -cf "$1/swarm.tar" swarm', [spool, one.at('root')])
+      const restore = () => one.run(scripts.RESTORE_PLAIN_SWARM, [spool, '198.51.100.13'])
+      expect((await restore()).code).toBe(1)
+      expect(readdirSync(spool)).toEqual(['.restoring'])
+      expect(await restore()).toMatchObject({ code: 0, stderr: '' })
+      expect(one.calls(new RegExp(failing))).toHaveLength(2)
+      expect(one.calls(/swarm init/)).toHaveLength(1)
+      expect(readdirSync(spool)).toEqual([])
+      expect((await restore()).code).toBe(3)
     },
   )
 })

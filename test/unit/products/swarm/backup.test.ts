@@ -38,6 +38,16 @@ it('keeps a swarm without UCP in a set of two parts, and brings it back on bare 
   expect(findSwarmOfHost(back.simulation, 'm1')?.id).toBe(findSwarmOfHost(made.simulation, 'm1')?.id)
   const apply = await planned(topology, { ...stage, simulation: back.simulation }, products)
   expect(forecastPlan(apply.plan, apply.facts).filter(({ will }) => will !== 'hold')).toEqual([])
+
+  // A restore that failed after the election has left its marker, and is not done.
+  const simulation = structuredClone(back.simulation)
+  Object.assign(simulation.hosts['m3']?.files ?? {}, {
+    [`/var/lib/runbook/backup/restore-${SET}/.restoring`]: { content: '', mode: '0600' },
+  })
+  const steps = restore.plan.steps.filter(({ kind }) => kind === 'restore.swarm')
+  const onlySwarm = { ...restore.plan, steps: steps.map(step => ({ ...step, needs: [] })) }
+  const again = await simulateRun(onlySwarm, { ...stage, simulation }, {})
+  expect(again.events).toContainEqual(expect.objectContaining({ kind: 'step-started' }))
 })
 
 it('restores no set of a swarm with UCP into one without', () => {
