@@ -27,6 +27,8 @@ import type { Recipe } from './recipe.ts'
 import { refuseRecovery } from './refusals.ts'
 
 const STARTUP_TIMEOUT_SECONDS = 600
+/** A replica that starts without a quorum may never answer, and the repair cannot begin until this wait has ended. */
+const MINORITY_TIMEOUT_SECONDS = 180
 
 /** Plans starting the stopped Docker Engines and waiting for the swarm managers. Nothing is installed or joined. */
 function startEngines(lost: readonly HostName[]): StepPlanner {
@@ -99,7 +101,14 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
       }))
       return [
         ...starts,
-        buildWaitStep({ kind: 'dtr.awake' }, first.host, 'the replicas answer', started, needs),
+        buildWaitStep(
+          { kind: 'dtr.awake' },
+          first.host,
+          'the replicas answer',
+          started,
+          needs,
+          MINORITY_TIMEOUT_SECONDS,
+        ),
       ]
     }
     const members = Object.fromEntries(completeReplicas.map(({ id }) => [id, { fresh: true, present: true }]))
@@ -132,6 +141,7 @@ function buildWaitStep(
   description: string,
   goal: readonly Check[],
   needs: readonly StepId[],
+  timeoutSeconds = STARTUP_TIMEOUT_SECONDS,
 ): Step {
   return {
     ...stepDefaults,
@@ -141,7 +151,7 @@ function buildWaitStep(
     section: kind === 'dtr.awake' ? 'Registry' : 'Docker Engine',
     host,
     needs,
-    run: [{ await: goal, withinSeconds: STARTUP_TIMEOUT_SECONDS }],
+    run: [{ await: goal, withinSeconds: timeoutSeconds }],
     goal,
     withinSeconds: 30,
     takes: { p50Seconds: 30, p90Seconds: 180 },

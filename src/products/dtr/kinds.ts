@@ -26,7 +26,7 @@ export const dtrStepKinds: readonly KindPage[] = [
     kind: 'dtr.awake',
     title: 'Wait until restarted DTR replicas are healthy',
     when: 'So many replicas were stopped that the registry did not work.',
-    does: "Waits until DTR's database has a quorum and every replica has reported its health. If most of the playbook's replicas do not exist, waits only until the others answer.",
+    does: "Waits until DTR's database has a quorum and every replica has reported its health. If most of the playbook's replicas do not exist, waits only until the others answer, for at most three minutes. If they stay silent, `runbook status` names the repair.",
     care: 'Changes nothing.',
   },
   {

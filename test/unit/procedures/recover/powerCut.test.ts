@@ -79,6 +79,14 @@ describe('every engine is off', () => {
   })
 })
 
+it.each([
+  [600, []],
+  [180, ['d1', 'd2']],
+])('waits at most %i s for started replicas, with %j lost', async (withinSeconds, lost) => {
+  const { plan } = await cluster.look(stopEngines(cluster.stage.simulation), powerCut.products(lost), lost)
+  expect(plan.steps.find(({ kind }) => kind === 'dtr.awake')?.run).toMatchObject([{ withinSeconds }])
+})
+
 it('takes a data folder that was not read to its end for one that may hold anything', () => {
   const read = (stdout: string) => stoppedEngineFact.parse({ code: 0, stdout, stderr: '' }, undefined)
   expect(read('member\ncontainer dtr-nginx-0123456789ab mirror:5000/dtr-nginx:2.7.6 4443\nend\n')).toEqual({
