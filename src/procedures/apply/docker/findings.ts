@@ -25,8 +25,8 @@ export function checkEngines(topology: Topology, facts: Facts): readonly Finding
       findings.push(...reportImpossibleEngineVersionChange(topology, host, version))
       continue
     }
-    const [otherVersion, otherHost] = [...firstHostByVersion].find(([earlier]) => earlier !== version) ?? []
-    if (otherVersion !== undefined) {
+    const [otherVersion, otherHost] = [...firstHostByVersion][0] ?? [version]
+    if (otherVersion !== version) {
       const message = `the Docker Engine versions differ: ${host} has Docker Engine ${version}, ${otherHost} has ${otherVersion}`
       const help = 'install the same Docker Engine version on all hosts before installing UCP'
       findings.push({ code: 'RB0823', severity: 'warning', message, path: VERSION_PATH, host, help })

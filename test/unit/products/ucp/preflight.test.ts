@@ -51,6 +51,11 @@ describe('preflight', () => {
       { w1: { engine: '19.03.5' }, w2: { engine: '19.03.9' } },
       ['RB0823 warning w2'],
     ],
+    [
+      'one engine that differs from those before and after it',
+      { m1: { engine: '19.03.5' }, m2: { engine: '19.03.9' }, m3: { engine: '19.03.5' } },
+      ['RB0823 warning m2'],
+    ],
   ] as const)('sees %s', async (_, options, expected) => {
     expect(await listFindings(platform(), bare(options))).toEqual(expected)
   })
