@@ -10,7 +10,7 @@ import { stopAtFirstFailure } from './ordered.ts'
 import { writePlaybook } from './playbook.ts'
 import type { RunbookEnd } from './run.ts'
 import { outputOf, runbook } from './run.ts'
-import { clusterStatus } from './vendor.ts'
+import { clusterStatus, quorumLost } from './vendor.ts'
 
 const reason = await whyNoLab()
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
@@ -87,6 +87,7 @@ describe.skipIf(reason !== undefined)('a registry without its majority, on real 
 
   test('two of three hosts without power: the survivor alone; then they come back', async () => {
     for (const host of ['d2', 'd3']) await lab.host(host).kill()
+    await quorumLost(lab, 'd1')
     await done('recover', 'dtr-majority-loss', 'lab.yml', '--without', 'd2,d3', '--yes-name', 'lab')
     await membersAreOn(['d1'])
     for (const host of ['d2', 'd3']) await lab.host(host).start()

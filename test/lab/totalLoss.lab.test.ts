@@ -7,6 +7,7 @@ import { whyNoLab } from './machine.ts'
 import { followAdvice, typeCommand } from './operator.ts'
 import { stopAtFirstFailure } from './ordered.ts'
 import { loseEverything, raiseExample, type Site } from './shipped.ts'
+import { quorumLost } from './vendor.ts'
 
 const reason = await whyNoLab()
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
@@ -65,6 +66,7 @@ describe.skipIf(reason !== undefined)(
 
     test('the only replica, after an emergency repair, survives with its engine off', async () => {
       await Promise.all(['d1', 'd2'].map(host => site.lab.host(host).kill()))
+      await quorumLost(site.lab, 'd3')
       const repair = await typeCommand(site, `runbook recover dtr-majority-loss ${example} --without d1,d2`)
       expect(repair.printed).toContain('6 of 6 tags can be pulled (compared with set')
       await backUp()

@@ -73,6 +73,12 @@ export const healthy = (lab: Lab, host: string): Promise<true> =>
     (await get(lab, `https://${lab.host(host).address}/_ping`)).status === 200 ? true : undefined,
   )
 
+/** Waits until a replica has noticed that its database has no quorum. Until then, an emergency repair is refused (RB0862). */
+export const quorumLost = (lab: Lab, host: string): Promise<true> =>
+  until(`500 from /_ping of ${host}`, 60_000, async () =>
+    (await get(lab, `https://${lab.host(host).address}/_ping`)).status === 500 ? true : undefined,
+  )
+
 /**
  * Starts what the engines of these hosts did not bring up again after a power cut, as an operator does, and answers what that
  * was. An engine gives each container on an overlay network 20 s to be attached and does not try a second time
