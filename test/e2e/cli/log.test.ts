@@ -52,12 +52,13 @@ it('logs 47 steps, one of them failing, in 40 lines that end with the reason', a
 
   log = ''
   expect(await apply(args, cluster.io)).toBe(15)
-  // Heartbeats depend on how fast the simulated clock runs against this machine.
+  // Heartbeats and hints about slow steps depend on how fast the simulated clock runs against this machine.
   const lines = log
+    .replaceAll(/^\S+ has run for .*\n +runbook abort .*\n/gm, '')
     .trimEnd()
     .split('\n')
     .filter(line => !line.includes('still running'))
-  expect(lines.length).toBeLessThanOrEqual(40)
+  expect(lines.length, log).toBeLessThanOrEqual(40)
   expect(log).toMatch(/ 1-8 +Install Docker Engine 19.03 \[d1 to d3, m1 to m3, w1, w2\]/)
   expect(log).toMatch(/^::error title=Join replica \S+ on d2::exit code 1 on d2%0AFATA/m)
   expect(lines.slice(-5).join('\n')).toMatch(
