@@ -82,7 +82,7 @@ function describeFileWrite(
   const after = showValue(op.content)
   if (lastPatch?.path !== path || lastPatch.before !== before || lastPatch.after !== after)
     lastPatch = { path, before, after, patch: buildPatchWithSecretsMasked(path, before, after) }
-  return { ...target, ...lastPatch.patch }
+  return Object.assign(target, lastPatch.patch)
 }
 
 type Patch = Pick<FileChange, 'isNew' | 'added' | 'removed' | 'diff' | 'note'>

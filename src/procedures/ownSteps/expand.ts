@@ -331,7 +331,7 @@ function buildHostStep(
     if (applies === false) return []
     if (applies === undefined) undecidedConditions.push(when.trim())
   }
-  const context: HostContext = { ...site, read }
+  const context: HostContext = { read, ...site }
   const action = omitNullKeys(spec.actions[0] ?? evaluateWholeAction(spec, read), read)
   let decidingQuery: FactRef | undefined
   const draft =
