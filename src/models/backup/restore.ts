@@ -1,6 +1,7 @@
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import type { Exit } from '../../plan/fact.ts'
+import { FINISHING_MARKER, RESTORING_MARKER } from '../../products/backupSets/scripts.ts'
 import type { Simulation, MutableJson, PendingCommand } from '../../twin/simulation.ts'
 import { ensureEngineState, isNodeUp, findSwarmOfHost, type SimulatedSwarm } from '../state/docker.ts'
 import { unpackTextTar } from '../state/textTar.ts'
@@ -22,7 +23,7 @@ export function simulateSwarmRestore(
   simulation: Simulation,
 ): Exit | PendingCommand {
   const files = simulation.hosts[host]?.files ?? {}
-  const marker = `${folder}/.restoring`
+  const marker = `${folder}/${RESTORING_MARKER}`
   if (findSwarmOfHost(simulation, host) && !files[marker])
     return exit(3, '', 'runbook: this host is in a swarm (active)\n')
   const state = readJsonFromTar(simulation, host, `${folder}/swarm.tar`, /raft\/snap/) as
@@ -64,6 +65,12 @@ export function simulatePlainSwarmRestore(
   host: string,
   simulation: Simulation,
 ): Exit | PendingCommand {
+  const files = simulation.hosts[host]?.files ?? {}
+  const marker = [RESTORING_MARKER, FINISHING_MARKER].find(name => files[`${folder}/${name}`])
+  if (marker !== undefined && findSwarmOfHost(simulation, host)) {
+    for (const name of ['swarm.tar', marker]) Reflect.deleteProperty(files, `${folder}/${name}`)
+    return simulateRemovingStaleUcpState(host, simulation)
+  }
   const restore = simulateSwarmRestore(folder, address, host, simulation)
   if (!('finish' in restore)) return restore
   return {

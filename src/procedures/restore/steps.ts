@@ -12,6 +12,7 @@ import {
   REQUIRE_DISK_SPACE,
   RESTORE_PLAIN_SWARM,
   RESTORING_MARKER,
+  FINISHING_MARKER,
   EXTRACT_UNLOCK_KEY,
   MARK_IMAGES_PENDING,
 } from '../../products/backupSets/scripts.ts'
@@ -116,9 +117,12 @@ export function buildRestoreSwarmStep(
         is: { state: 'active', manager: true, quorum: true, ...(clusterId !== '' && { clusterId }) },
       },
       // A leader does not show that the Raft snapshot was taken and the dead nodes are gone. With UCP, the next step does both.
-      ...(topology.ucp
-        ? []
-        : [{ fact: 'os.file', host, args: { path: `${folder}/${RESTORING_MARKER}` }, is: null }]),
+      ...(topology.ucp ? [] : [RESTORING_MARKER, FINISHING_MARKER]).map(marker => ({
+        fact: 'os.file',
+        host,
+        args: { path: `${folder}/${marker}` },
+        is: null,
+      })),
     ],
     withinSeconds: 120,
     risk: 'irreversible',

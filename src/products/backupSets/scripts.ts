@@ -165,8 +165,11 @@ echo end=1`
 export const PRINT_BACKUP_RECORD = `if [ -f "$1/$2.json" ]; then tr -d '\\n' <"$1/$2.json"; echo; fi
 echo end=1`
 
-/** Name of the file that lies in the restore's folder until the swarm is restored. */
+/** While this file lies in the restore's folder, the host's swarm state is half restored and may be overwritten. */
 export const RESTORING_MARKER = '.restoring'
+
+/** Replaces `RESTORING_MARKER` once a swarm without UCP can be used, until it has its Raft snapshot and no dead nodes. */
+export const FINISHING_MARKER = '.finishing'
 
 /**
  * Shell code that restores the swarm state and makes this host the only manager. Arguments: FOLDER ADDRESS.
@@ -218,18 +221,21 @@ ${REMOVE_DEAD_NODES}`
 
 /**
  * Restores a swarm without UCP and removes its dead nodes. Arguments: FOLDER ADDRESS, then the nodes to keep.
- * If an earlier attempt got as far as a leader, only the rest is done.
+ * If an earlier attempt has created the swarm, only the rest is done.
  */
 export const RESTORE_PLAIN_SWARM = `set -u; umask 077
-marker="$1/${RESTORING_MARKER}"
-if [ ! -e "$marker" ] || ! docker node ls >/dev/null 2>&1; then
+restoring="$1/${RESTORING_MARKER}" finishing="$1/${FINISHING_MARKER}"
+[ "$(docker info --format '{{.Swarm.LocalNodeState}}')" != inactive ] || rm -f "$finishing"
+if [ -e "$restoring" ] && docker node ls >/dev/null 2>&1; then mv "$restoring" "$finishing" || exit; fi
+if [ ! -e "$finishing" ]; then
 ${LOAD_SWARM_STATE}
+mv "$restoring" "$finishing" || exit
 fi
 ${REMOVE_SWARM_ARCHIVE}
 shift 2
 ${FORCE_RAFT_SNAPSHOT}
 ${REMOVE_RESTORED_NODES}
-rm -f "$marker"`
+rm -f "$finishing"`
 
 /**
  * Removes the old managers from a restored swarm's Raft snapshot, then its dead nodes and UCP's leftovers, except the licence.

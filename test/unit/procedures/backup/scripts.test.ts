@@ -146,7 +146,7 @@ describe('the swarm', () => {
       await one.run('mkdir -p "$1" && tar -C "$2" -cf "$1/swarm.tar" swarm', [spool, one.at('root')])
       const restore = () => one.run(scripts.RESTORE_PLAIN_SWARM, [spool, '198.51.100.13'])
       expect((await restore()).code).toBe(1)
-      expect(readdirSync(spool)).toEqual(['.restoring'])
+      expect(readdirSync(spool)).toEqual(['.finishing'])
       expect(await restore()).toMatchObject({ code: 0, stderr: '' })
       expect(one.calls(new RegExp(failing))).toHaveLength(2)
       expect(one.calls(/swarm init/)).toHaveLength(1)
@@ -154,6 +154,26 @@ describe('the swarm', () => {
       expect((await restore()).code).toBe(3)
     },
   )
+
+  it.each([
+    ['keeps its newer state when it has lost its leader', 'pending', 'newer'],
+    ['is restored again when the host has left it', 'inactive', 'backup'],
+  ])('restored without UCP and used without the last steps, %s', async (_, nodeState, expected) => {
+    const one = host(`"swarm init"*) echo active > $BENCH/state ;;
+*LocalNodeState*) cat $BENCH/state ;;
+"node ls") grep -qx active $BENCH/state || exit 1 ;;
+"network create"*) exit 1 ;;`)
+    one.put('set/swarm/state.json', 'backup')
+    const restore = async (state: string) => {
+      one.put('state', state)
+      one.put('root/swarm/state.json', 'newer')
+      await one.run('mkdir -p "$1" && tar -C "$2" -cf "$1/swarm.tar" swarm', [one.at('spool'), one.at('set')])
+      expect((await one.run(scripts.RESTORE_PLAIN_SWARM, [one.at('spool'), '198.51.100.13'])).code).toBe(1)
+      return readFileSync(one.at('root/swarm/state.json'), 'utf8')
+    }
+    expect(await restore('inactive')).toBe('backup')
+    expect(await restore(nodeState)).toBe(expected)
+  })
 })
 
 describe('papers', () => {

@@ -39,15 +39,22 @@ it('keeps a swarm without UCP in a set of two parts, and brings it back on bare 
   const apply = await planned(topology, { ...stage, simulation: back.simulation }, products)
   expect(forecastPlan(apply.plan, apply.facts).filter(({ will }) => will !== 'hold')).toEqual([])
 
-  // A restore that failed after the election has left its marker, and is not done.
-  const simulation = structuredClone(back.simulation)
-  Object.assign(simulation.hosts['m3']?.files ?? {}, {
-    [`/var/lib/runbook/backup/restore-${SET}/.restoring`]: { content: '', mode: '0600' },
-  })
+  // A restore that failed after the election has left a marker. It is finished, and the swarm keeps its managers.
   const steps = restore.plan.steps.filter(({ kind }) => kind === 'restore.swarm')
   const onlySwarm = { ...restore.plan, steps: steps.map(step => ({ ...step, needs: [] })) }
-  const again = await simulateRun(onlySwarm, { ...stage, simulation }, {})
-  expect(again.events).toContainEqual(expect.objectContaining({ kind: 'step-started' }))
+  for (const marker of ['.restoring', '.finishing']) {
+    const simulation = structuredClone(back.simulation)
+    // Every simulated run has the same id, and would take the first run's jobs for its own.
+    for (const host of Object.values(simulation.hosts)) host.jobs = {}
+    Object.assign(simulation.hosts['m3']?.files ?? {}, {
+      [`/var/lib/runbook/backup/restore-${SET}/${marker}`]: { content: '', mode: '0600' },
+    })
+    const again = await simulateRun(onlySwarm, { ...stage, simulation }, {})
+    expect(again.events).toContainEqual(expect.objectContaining({ kind: 'step-started' }))
+    expect(again.run.outcome).toBe('done')
+    const nodes = Object.values(findSwarmOfHost(again.simulation, 'm3')?.swarm.nodes ?? {})
+    expect(nodes.filter(({ role }) => role === 'manager')).toHaveLength(3)
+  }
 })
 
 it('restores no set of a swarm with UCP into one without', () => {
