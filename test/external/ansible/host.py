@@ -76,6 +76,8 @@ def reset(folders, setup):
         for layer in ['upper', 'work']:
             os.makedirs(f'{LAYERS}/{layer}{folder}')
         mount('overlay', folder, 0, f'lowerdir={folder},upperdir={LAYERS}/upper{folder},workdir={LAYERS}/work{folder}')
+    # Steps keep their undo notes here. A job would create it, but most cases run without jobs.
+    os.makedirs('/var/lib/runbook', exist_ok=True)
     os.mkdir(CASE)
     os.chdir(CASE)
     if setup:
