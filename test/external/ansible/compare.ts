@@ -100,10 +100,13 @@ for (const machine of new Set(subjects.map(([, subject]) => subject.machine))) {
     print(
       `${name}: ${draws} draws, ${distinct} distinct: ${same} same, ${remarked} remarked, ${silent.length} silent, ${refused.length} refused, ${ansibleFails.length} fail in Ansible (${getSeconds().toFixed(1)} s, ${cpuSeconds.toFixed(1)} CPU-s)`,
     )
-    const comparedNothing = same + remarked === 0
-    for (const [kind, list] of Object.entries(values.verbose || comparedNothing ? lists : { silent }))
+    const compared = same + remarked
+    // A step that always fails shows no difference either. The sample is too small to judge by its majority.
+    const comparedTooFew = compared === 0 || refused.length > Math.max(compared, SAMPLE_CASES)
+    if (comparedTooFew) print(`  FAILED: only ${compared} of ${distinct} cases could be compared`)
+    for (const [kind, list] of Object.entries(values.verbose || comparedTooFew ? lists : { silent }))
       for (const one of list) print(`  ${kind} ${JSON.stringify(one)}`)
-    if (silent.length > 0 || comparedNothing) process.exitCode = 1
+    if (silent.length > 0 || comparedTooFew) process.exitCode = 1
   }
   comparison.close()
 }
