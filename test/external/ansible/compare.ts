@@ -84,7 +84,7 @@ const subjects = all.filter(([name, subject]) =>
 const cases = values.sample ? SAMPLE_CASES : Number(values.cases)
 
 for (const machine of new Set(subjects.map(([, subject]) => subject.machine))) {
-  const comparison = await Comparison.open(machine)
+  const comparison = await Comparison.open({ ...machine, hasCollections: !values.sample })
   for (const [name, subject] of subjects.filter(([, other]) => other.machine === machine)) {
     const [start, cpuAtStart] = [performance.now(), readCpuSeconds('self')]
     const getSeconds = (): number => (performance.now() - start) / 1000

@@ -12,6 +12,8 @@ export interface Machine {
   readonly packages?: string
   /** Packages of Debian 13 for another layer, without their dependencies. */
   readonly newerPackages?: string
+  /** Adds a layer with Debian's package `ansible`: the collections, which ansible-core lacks. */
+  readonly hasCollections?: boolean
   /** Scripts by their path below /usr, in place of programs that cannot work in the sandbox. */
   readonly standIns?: { readonly [path: string]: string }
   /** Python lines that run once on Ansible's side, for a stand-in that is no program. */
@@ -82,7 +84,7 @@ function unpackPackages(packages: string, download: string): string {
   const script = `${download}
 mkdir -p etc; for name in bin lib sbin; do mkdir -p usr/$name; ln -sfn usr/$name $name; done
 for deb in $(find debs -name '*.deb'); do dpkg-deb --fsys-tarfile $deb | tar -x --keep-directory-symlink; done; rm -r debs
-/usr/bin/python3 -m compileall -qq -x ansible_test usr/lib/python3 || :`
+/usr/bin/python3 -m compileall -qq -x 'ansible_(test|collections)' usr/lib/python3 || :`
   execFileSync('sh', ['-ec', script, 'sh', ...names], {
     cwd: `${layer}.new`,
     stdio: ['ignore', 'ignore', 'inherit'],
@@ -132,6 +134,7 @@ export async function openSandbox(machine: Machine, files: string, labHost?: num
     layers: [
       ...(machine.newerPackages ? [unpackPackages(machine.newerPackages, DOWNLOAD_NEWER)] : []),
       ...(machine.packages ? [unpackPackages(machine.packages, DOWNLOAD)] : []),
+      ...(machine.hasCollections ? [unpackPackages('ansible', DOWNLOAD)] : []),
     ],
     files: { '/ansible_side.py': readOwnFile('ansible_side.py'), ...machine.standIns },
     hidden: labHost === undefined ? ['/tmp', '/run'] : ['/tmp'],
