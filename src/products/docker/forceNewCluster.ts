@@ -1,6 +1,7 @@
 import { execOp } from '../../os/steps.ts'
 import { isNotSwarmManager, parseJson, requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact } from '../../plan/fact.ts'
+import { markerAbsentCheck, SET_MARKER_FOLDER } from '../../plan/markers.ts'
 import type { Check, Command, HostName, Op } from '../../plan/step.ts'
 import { getNestedField } from './engineApi.ts'
 import { nodeListFact, swarmStateFact } from './swarmFacts.ts'
@@ -46,16 +47,25 @@ made=$?
 docker swarm update --snapshot-interval "$old" >/dev/null || exit
 [ "$made" = 0 ] || exit "$made"`
 
+/** Marks the Raft snapshot as pending. Between the election and the snapshot, Docker's own answers do not show that. */
+const SNAPSHOT_MARKER = 'raft-snapshot'
+
 /**
- * Runs `docker swarm init --force-new-cluster` with the address $1, unless the swarm gets a leader within 15 s.
+ * Runs `docker swarm init --force-new-cluster`, unless the swarm gets a leader within 15 s. Arguments: ADDRESS RUN-ID.
  * The output is discarded, because it contains the join token.
  */
 export const FORCE_NEW_CLUSTER_SCRIPT = `set -u
 leads() { docker node ls >/dev/null 2>&1; }
 i=0
 until leads; do i=$((i+1)); [ "$i" -lt 4 ] || break; sleep 5; done
-leads || docker swarm init --force-new-cluster --advertise-addr "$1:2377" >/dev/null || exit
-${FORCE_RAFT_SNAPSHOT}`
+${SET_MARKER_FOLDER}
+pending=$runbook_owed/${SNAPSHOT_MARKER}
+if ! leads; then
+  (umask 077 && mkdir -p "$pending" && echo "$2" >"$pending/refound") || exit
+  docker swarm init --force-new-cluster --advertise-addr "$1:2377" >/dev/null || exit
+fi
+${FORCE_RAFT_SNAPSHOT}
+rm -rf -- "$pending"`
 
 /** Stops Docker and its socket unit, which would otherwise restart Docker on the next request. */
 export const STOP_ENGINE_SCRIPT = `systemctl stop docker.socket 2>/dev/null
@@ -140,7 +150,14 @@ export function buildNodesRemovedCheck(manager: HostName, names: readonly HostNa
 }
 
 export function buildForceNewClusterCommand(address: string): Command {
-  return { argv: ['sh', '-c', FORCE_NEW_CLUSTER_SCRIPT, 'runbook-docker-refound', address] }
+  return { argv: ['sh', '-c', FORCE_NEW_CLUSTER_SCRIPT, 'runbook-docker-refound', address, { run: 'id' }] }
+}
+
+export function buildSnapshotTakenChecks(manager: HostName): readonly Check[] {
+  return [
+    { fact: raftSnapshotFact.name, host: manager, is: { eager: false } },
+    markerAbsentCheck(manager, SNAPSHOT_MARKER),
+  ]
 }
 
 export function buildLeaveStaleSwarmCommand(): Command {

@@ -9,6 +9,7 @@ import {
   buildLeaveStaleSwarmCommand,
   buildNodesRemovedCheck,
   buildForceNewClusterCommand,
+  buildSnapshotTakenChecks,
 } from '../../../products/docker/forceNewCluster.ts'
 import { buildHasQuorumCheck, swarmQuery } from '../../../products/docker/swarmFacts.ts'
 import { buildNodeByNameCheck } from '../../../products/swarm/checks.ts'
@@ -52,7 +53,7 @@ export function buildForceNewClusterStep(
       ...ucpDatabases.map(name => ({ fact: 'docker.container', host, args: { name }, is: {} })),
     ],
     run: [{ exec: buildForceNewClusterCommand(topology.hosts[host]?.address ?? host), timeoutSeconds: 600 }],
-    goal: [buildHasQuorumCheck(host), { fact: 'docker.raft', host, is: { eager: false } }],
+    goal: [buildHasQuorumCheck(host), ...buildSnapshotTakenChecks(host)],
     withinSeconds: 120,
     risk: 'irreversible',
     takes: { p50Seconds: 30, p90Seconds: 180 },

@@ -1,4 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest'
+import type { Topology } from '../../../../src/playbook/topology.ts'
+import { buildForceNewClusterStep } from '../../../../src/procedures/apply/swarm/forceNewCluster.ts'
 import {
   REMOVE_DEAD_NODES_SCRIPT,
   FORCE_NEW_CLUSTER_SCRIPT,
@@ -12,6 +14,7 @@ import {
   REBUILD_ETCD_SCRIPT,
   repairCommands,
 } from '../../../../src/products/ucp/repair.ts'
+import { pendingMarkersFact } from '../../../../src/steps/kinds/markerFacts.ts'
 import { type Bench, bench } from '../sh.ts'
 
 /** The shell texts of recoveries, run by this machine's sh with a pretend docker that writes down what it is asked. */
@@ -33,6 +36,9 @@ function host(answers: string) {
   return {
     ...one,
     sh,
+    /** Runs a script that keeps markers, and keeps them in the bench, also when root runs the tests. */
+    runWithMarkers: (script: string, words: readonly string[]) =>
+      one.run(`HOME=${one.dir}\n${script.replaceAll('/var/lib/runbook', '/nonexistent')}`, words),
     calls: async (pattern: RegExp = /./): Promise<readonly string[]> =>
       (await sh('cat $1/calls')).split('\n').filter(line => line !== '' && pattern.test(line)),
   }
@@ -44,10 +50,12 @@ describe('founding the swarm anew', () => {
   "swarm init"*) touch $BENCH/leader; echo "docker swarm join --token SWMTKN-1-canary" ;;
   "info --format"*) echo 5000 ;;
   "network create"*) [ ! -e $BENCH/full ] || exit 1 ;;`
+  const refound = (one: ReturnType<typeof host>) =>
+    one.runWithMarkers(FORCE_NEW_CLUSTER_SCRIPT, ['198.51.100.13', 'run-1'])
 
   it('waits for a leader, then founds once, forces a snapshot and puts the interval back; no token is shown', async () => {
     const one = host(answers)
-    const { code, stdout, stderr } = await one.run(FORCE_NEW_CLUSTER_SCRIPT, ['198.51.100.13'])
+    const { code, stdout, stderr } = await refound(one)
     expect({ code, said: stdout + stderr }).toEqual({ code: 0, said: '' })
     expect(await one.calls(/sleep 5/)).toHaveLength(3)
     expect(await one.calls(/swarm|network/)).toEqual([
@@ -63,7 +71,7 @@ describe('founding the swarm anew', () => {
   it('founds nothing where there is a leader', async () => {
     const one = host(answers)
     await one.sh('touch $1/leader')
-    expect((await one.run(FORCE_NEW_CLUSTER_SCRIPT, ['198.51.100.13'])).code).toBe(0)
+    expect((await refound(one)).code).toBe(0)
     expect(await one.calls(/swarm init/)).toEqual([])
     expect((await one.calls(/snapshot-interval/)).at(-1)).toBe('docker swarm update --snapshot-interval 5000')
   })
@@ -71,8 +79,32 @@ describe('founding the swarm anew', () => {
   it('puts the interval back and fails where no network could be made', async () => {
     const one = host(answers)
     await one.sh('touch $1/leader $1/full')
-    expect((await one.run(FORCE_NEW_CLUSTER_SCRIPT, ['198.51.100.13'])).code).toBe(1)
+    expect((await refound(one)).code).toBe(1)
     expect((await one.calls(/snapshot-interval/)).at(-1)).toBe('docker swarm update --snapshot-interval 5000')
+  })
+
+  it('has not reached its goal if it fails between the election and the snapshot, and reaches it when repeated', async () => {
+    const one = host(`
+  "swarm update"*) [ ! -e $BENCH/busy ] || exit 1 ;;${answers}`)
+    const { goal } = buildForceNewClusterStep({ topology: { hosts: {} } as Topology, host: 'm3' }, [])
+    // The swarm has a leader and its old snapshot interval all along, so only a marker can keep the goal from holding.
+    const isSnapshotPending = async (): Promise<boolean> => {
+      const check = goal.find(({ fact, is }) => fact === pendingMarkersFact.name && is === null)
+      if (!check) return false
+      const [, , script = '', , ...words] = pendingMarkersFact.probe(check.args).argv.map(String)
+      const { code, ...output } = await one.runWithMarkers(script, words)
+      return pendingMarkersFact.parse({ code: code ?? 1, ...output }, check.args) !== null
+    }
+
+    await one.sh('touch $1/busy')
+    expect((await refound(one)).code).toBe(1)
+    expect(await one.calls(/swarm init|network create/)).toHaveLength(1)
+    expect(await isSnapshotPending()).toBe(true)
+
+    await one.sh('rm $1/busy')
+    expect((await refound(one)).code).toBe(0)
+    expect(await one.calls(/swarm init|network create/)).toHaveLength(2)
+    expect(await isSnapshotPending()).toBe(false)
   })
 
   it('strikes off what is not ready under that very name', async () => {
