@@ -187,8 +187,6 @@ describe.skipIf(reason !== undefined)('registry-ha.yml through losses, an upgrad
     const left = 'systemctl is-active docker-registry; ls -I htpasswd -I config.yml.bak /etc/docker/registry'
     for (const member of members) expect(await host(member).must(left)).toBe('inactive')
     expect(await site.done('reset', site.file, '--yes-name', 'registry-ha')).toMatch(/\b0 changes\b/)
-    // So long the balancers' kernels remember who had the address.
-    await sleep(50_000)
     await apply()
     await expectNoneLost(client.acknowledged.slice(quick), pushedByDocker.slice(docker))
   })

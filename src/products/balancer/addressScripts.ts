@@ -36,9 +36,11 @@ const VRRP_LISTENER_FUNCTION = `hear() {
 
 /**
  * Defines the shell function `used IP INTERFACE`, which prints 'yes' if another machine has that IP address, and 'no' if none has.
- * It uses an ARP or NDP lookup, which also finds machines that ignore ping. A stale cache entry can delay the answer by ten seconds.
+ * It uses an ARP or NDP lookup, which also finds machines that ignore ping. The kernel's cached answer is dropped first, because
+ * it stays REACHABLE for up to 45 seconds after a machine has given up the address.
  */
 const ADDRESS_IN_USE_FUNCTION = `used() {
+  ip neigh flush to "$1" dev "$2" >/dev/null 2>&1
   bash -c 'echo >"/dev/udp/$0/9"' "$1" 2>/dev/null
   tries=0
   while [ $tries -lt 100 ]; do

@@ -193,6 +193,15 @@ describe.skipIf(why !== undefined)('the real keepalived with our files', () => {
     for (const one of [lb1, lb2, client]) one.die()
   })
 
+  it('refuses an address that another machine has, and takes it as soon as that machine has let it go', () => {
+    client.must(['ip', 'address', 'add', `${IP}/24`, 'dev', 'br0'])
+    const refused = share('lb1')
+    expect(refused.code).toBe(4)
+    expect(refused.stderr).toContain(`somebody has ${IP}`)
+    client.must(['ip', 'address', 'delete', `${IP}/24`, 'dev', 'br0'])
+    expect(share('lb1')).toMatchObject({ code: 0, stderr: '' })
+  }, 60_000)
+
   it('gives the address to one, and moves it when its balancer or its host dies, or only the other reaches a member', async () => {
     expect(share('lb1')).toMatchObject({ code: 0 })
     await until('lb1 has the address', () => lb1.holds)
