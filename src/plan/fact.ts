@@ -61,6 +61,8 @@ export interface Fact<Answer extends Json = Json> {
   listCauseQueries?(hosts: readonly HostName[]): readonly FactRef[]
   /** True if a failing precondition on this fact shows work that a step may have left running, and that ends by itself. */
   readonly showsWork?: true
+  /** True if the answer can be wrong for some seconds after a change elsewhere. A failing precondition then gets time to pass. */
+  readonly lags?: true
   probe(args: Json | undefined): Probe
   /**
    * Parses the command's output. An implementation that shortens the output must first pass it through `masked`,

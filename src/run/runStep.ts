@@ -11,6 +11,7 @@ import { toFailure, type StepContext, StepFailed } from './stepContext.ts'
 import {
   listIdleChecks,
   readChecks,
+  readPreconditions,
   explainFactValue,
   waitForChecksToSelfRecover,
   waitForPreconditionsWithTimeout,
@@ -133,7 +134,7 @@ async function awaitIdleHosts(step: Step, context: StepContext): Promise<void> {
     const detail = `another operation is still running after ${afterSeconds} s, so this step was not started`
     throw new StepFailed({ why: 'diverged', check, seen, detail: appendReason(detail, reason) })
   }
-  await readChecks([...step.goal, ...step.requires], context)
+  await readPreconditions(step, context, step.goal)
 }
 
 function appendReason(message: string, reason: string | undefined): string {
@@ -203,7 +204,7 @@ async function runAttempts(
       starts = 0
       if (!(await pauseBeforeRetry(step, context))) throw error
     }
-    await readChecks(step.requires, context)
+    await readPreconditions(step, context)
     attempt += 1
     ended = []
     open = undefined

@@ -11,6 +11,8 @@ import { createPollPause } from './longPoll.ts'
 
 /** How long to retry a failing host query, so that a restarted service has time to respond. */
 const READ_RETRY_MS = 30_000
+/** How long a precondition may fail if its fact lags behind the hosts. */
+const LAG_SECONDS = 30
 const POLL_FIRST_MS = 500
 const POLL_MAX_MS = 5_000
 /** Growth factor of the polling interval. On real hosts, `createPollPause` ends most pauses earlier. */
@@ -48,6 +50,20 @@ export async function readChecks(
     }
     deadlineMs += await sleepAndMeasureClockJumpMs(POLL_MAX_MS, ms => clock.sleep(ms), context)
   }
+}
+
+/** Reads a step's preconditions and the `other` checks. Failing preconditions whose facts lag get some time to pass. */
+export async function readPreconditions(
+  step: Step,
+  context: StepContext,
+  other: readonly Check[] = [],
+): Promise<void> {
+  const checks = [...other, ...step.requires]
+  const facts = await readChecks(checks, context)
+  const lagging = step.requires.filter(({ fact }) => context.world.facts.get(fact)?.lags)
+  if (lagging.every(check => checkHolds(check, facts))) return
+  await waitUntil(step, lagging, LAG_SECONDS, context)
+  await readChecks(checks, context)
 }
 
 /**

@@ -146,6 +146,8 @@ export const swarmNodeFact: Fact<Omit<Node, 'hostname'> & { readonly doubles: nu
   about:
     'One node as a manager sees it, by hostname, args {name}, or by id, args {id}: null or {id, role, state, availability, reachability, leader, doubles}.',
   scope: 'cluster',
+  // After an election, nodes are "unknown" until they register again, and a manager may have another's hostname [moby/moby#46167].
+  lags: true,
   probe: () => LIST_NODES,
   parse(exit, args) {
     const nodes = parseNodeList(exit)

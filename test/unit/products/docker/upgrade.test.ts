@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { findSwarmOfHost } from '../../../../src/models/state/docker.ts'
 import { checkEngines } from '../../../../src/procedures/apply/docker/findings.ts'
+import { swarmNodeFact } from '../../../../src/products/docker/swarmFacts.ts'
 import { classifyVersionChange } from '../../../../src/products/docker/versions.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { showOp } from '../../../../src/plan/show.ts'
@@ -76,6 +77,35 @@ describe('an upgrade of engines', () => {
     expect([...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure]] : []))).toEqual([])
     expect(getOsState(done.simulation, 'w1').packages['docker-ee']).toContain('19.03')
   })
+
+  it.each([
+    [10, 'done', '19.03'],
+    [Infinity, 'failed', '18.09'],
+  ])(
+    "with a manager that the swarm lists under another node's name for %d readings ends %s",
+    async (readings, outcome, version) => {
+      const { plan, stage } = await old(['m2', 'm3'])
+      let wrongReadings = 0
+      const parse: typeof swarmNodeFact.parse = (exit, args) => {
+        const isWrong = JSON.stringify(args) === '{"name":"m1"}' && wrongReadings-- > 0
+        const stdout = isWrong ? exit.stdout.replace('"Hostname":"m1"', '"Hostname":"w1"') : exit.stdout
+        return swarmNodeFact.parse({ ...exit, stdout }, args)
+      }
+      const facts = new Map([...stage.facts, [swarmNodeFact.name, { ...swarmNodeFact, parse }]])
+      const done = await simulateRun(
+        plan,
+        { ...stage, facts },
+        {
+          heard(host, { argv }) {
+            if (host === 'm2' && argv.join(' ') === 'systemctl restart docker') wrongReadings = readings
+          },
+        },
+      )
+      expect(done.run.outcome).toBe(outcome)
+      expect(done.events.filter(({ kind }) => kind === 'step-failed').length > 0).toBe(outcome === 'failed')
+      expect(getOsState(done.simulation, 'm3').packages['docker-ee']).toContain(version)
+    },
+  )
 
   it('warns of full networks where engines cross 18.09, and nowhere else', async () => {
     const seen = async (version: string) => {
