@@ -11,8 +11,11 @@ import { LOG_IN_TO_LOCAL_REPLICA } from './scripts.ts'
 export const LIST_REPOSITORIES = `list=$(printf '%s\\n' "$config" | curl -sS -k -f --max-time 10 --config - "https://127.0.0.1:$port/api/v0/repositories?pageSize=$most") || exit
 names=$(printf '%s' "$list" | tr -d '\\n' | tr '{' '\\n' | sed -n 's/.*"namespace" *: *"\\([^"]*\\)".*/\\1 &/p' | sed -n 's/^\\([^ ]*\\) .*"name" *: *"\\([^"]*\\)".*/\\1\\/\\2/p' | head -n "$most")`
 
+/** Tags tried per repository. A push that is cut can leave a tag that is listed, but whose manifest answers 404 or 500. */
+const TRIED_TAGS = 5
+
 /**
- * Checks that the manifest and blobs of one tag per repository exist, without downloading the blobs.
+ * Checks that the blobs of one tag per repository exist, without downloading them. It takes the first tag that has a manifest.
  * Arguments: REGISTRY PORT LIMIT; stdin: curl config with the login. Prints `"name:tag":BOOLEAN` lines, then `end`.
  */
 export const checkImagesScript = `set -u
@@ -20,22 +23,25 @@ registry=$1 port=$2 most=$3
 config=$(cat)
 look() (
 ${LOG_IN_TO_LOCAL_REPLICA}
-tag=$(as -f "$url/v2/$repository/tags/list") || exit
-tag=$(printf '%s' "$tag" | tr -d '\\n' | sed -n 's/.*"tags" *: *\\[ *"\\([^"]*\\)".*/\\1/p')
-[ -n "$tag" ] || exit 0
+tags=$(as -f "$url/v2/$repository/tags/list") || exit
+tags=$(printf '%s' "$tags" | tr -d '\\n" ' | sed -n 's/.*tags:\\[\\([^]]*\\)\\].*/\\1/p' | tr , '\\n' | head -n ${TRIED_TAGS})
+[ -n "$tags" ] || exit 0
 manifest() {
   said=$(as -w '\\n%{http_code}' -H "$accept" "$url/v2/$repository/manifests/$1") || exit
-  case \${said##*
-} in
-    200) ;;
+  code=\${said##*
+}
+  case $code in
+    200) whole=true failure= ;;
     404) whole=false said= ;;
-    *) printf '%s\\n' "$said" | tail -n 1 >&2; exit 22 ;;
+    *) whole=false said= failure="status $code for the manifest of $repository:$tag" ;;
   esac
 }
-whole=true
-manifest "$tag"
+failure=
+for tag in $tags; do manifest "$tag"; ! "$whole" || break; done
+"$whole" || tag=$(printf '%s\\n' "$tags" | head -n 1)
 image=$(printf '%s' "$said" | first_of)
 [ -z "$image" ] || manifest "$image"
+[ -z "$failure" ] || { echo "$failure" >&2; exit 22; }
 for blob in $(printf '%s' "$said" | grep -o 'sha256:[0-9a-f]\\{64\\}' | sort -u); do
   code=$(as -L -I -o /dev/null -w '%{http_code}' "$url/v2/$repository/blobs/$blob") || exit
   case $code in 200) ;; 404) whole=false ;; *) echo "status $code" >&2; exit 22 ;; esac

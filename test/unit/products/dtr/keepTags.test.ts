@@ -23,6 +23,7 @@ let put: string[] = []
 let failingMethod = ''
 let uploadStatuses: number[] = []
 let blobs = new Set<string>()
+let tags: string[] = []
 
 beforeAll(async () => {
   server = createServer({ key: pem('dtr-key'), cert: pem('dtr-cert') }, (request, response) => {
@@ -51,8 +52,11 @@ beforeAll(async () => {
           'WWW-Authenticate': 'Bearer realm="https://dtr.example.com/auth/token",service="dtr.example.com"',
         })
       if (pathname === '/v2/admin/app/blobs/uploads/') return say(uploadStatuses.shift() ?? 202)
-      if (pathname === '/v2/admin/app/tags/list') return say(200, '{"name":"admin/app","tags":["1.0","2.0"]}')
+      if (pathname === '/v2/admin/app/tags/list') return say(200, JSON.stringify({ name: 'admin/app', tags }))
       if (pathname === '/v2/ops/none/tags/list') return say(200, '{"name":"ops/none","tags":null}')
+      // A push that is cut leaves its tag's link empty or missing. Distribution lists both tags, and answers 500 or 404.
+      if (pathname === '/v2/admin/app/manifests/empty-link') return say(500)
+      if (pathname === '/v2/admin/app/manifests/no-link') return say(404)
       // Pushed by `docker buildx`, whose lists a registry gives only to who accepts them.
       if (pathname === '/v2/admin/app/manifests/1.0')
         return /oci\.image\.index/.test(request.headers.accept ?? '') ? say(200, index) : say(404)
@@ -69,6 +73,7 @@ afterAll(() => {
 beforeEach(() => {
   put = []
   failingMethod = ''
+  tags = ['1.0', '2.0']
   blobs = new Set([sha('config'), sha('layer')])
 })
 
@@ -123,16 +128,36 @@ it.each(['GET', 'PUT'])('prints only the codes of a failed %s of the storage set
   one.done()
 })
 
-it('tells of an image in each repository whether all of it is in the storage', async () => {
+async function sampleImages() {
   const one = bench()
-  const look = async () => {
-    const said = await one.run(checkImagesScript, ['dtr.example.com', port, '3'], LOGIN)
-    return imageIntegrityFact.parse({ ...said, code: said.code ?? undefined }, undefined)
-  }
-  expect(await look()).toEqual({ images: { 'admin/app:1.0': true }, whole: true })
-  blobs.delete(sha('layer'))
-  expect(await look()).toEqual({ images: { 'admin/app:1.0': false }, whole: false })
+  const said = await one.run(checkImagesScript, ['dtr.example.com', port, '3'], LOGIN)
   one.done()
+  const answer = imageIntegrityFact.parse({ ...said, code: said.code ?? undefined }, undefined)
+  return { answer, stderr: said.stderr }
+}
+
+it('tells of an image in each repository whether all of it is in the storage', async () => {
+  expect((await sampleImages()).answer).toEqual({ images: { 'admin/app:1.0': true }, whole: true })
+  blobs.delete(sha('layer'))
+  expect((await sampleImages()).answer).toEqual({ images: { 'admin/app:1.0': false }, whole: false })
+})
+
+it.each(['empty-link', 'no-link'])('samples the next tag after one that a cut push left: %s', async torn => {
+  tags = [torn, '1.0']
+  expect((await sampleImages()).answer).toEqual({ images: { 'admin/app:1.0': true }, whole: true })
+})
+
+it('calls a repository incomplete if none of its tags has a manifest', async () => {
+  tags = ['no-link', '2.0']
+  expect((await sampleImages()).answer).toEqual({ images: { 'admin/app:no-link': false }, whole: false })
+})
+
+it('cannot tell, and names the tag, if no manifest is served and one fails', async () => {
+  tags = ['empty-link', 'no-link']
+  expect(await sampleImages()).toEqual({
+    answer: undefined,
+    stderr: 'status 500 for the manifest of admin/app:empty-link\n',
+  })
 })
 
 it('waits until a replica refuses a push, and takes no other failure for that', async () => {
