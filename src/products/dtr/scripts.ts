@@ -182,6 +182,7 @@ docker image inspect "$1" >/dev/null 2>&1 || exec docker pull "$1"`
  * Without the file their origin is unknown, so the script fails.
  * SIGTERM does not reach the installer's two containers, so the script removes them itself. The main container goes first, so
  * that it cannot restart the helper container.
+ * The helper does the work, and goes on if the main container loses its connection to UCP. Then the helper's exit code counts.
  */
 export const guardedRunScript = `set -u
 id=$1; shift
@@ -202,9 +203,8 @@ if [ -n "$c$v" ]; then
   [ -z "$c" ] || docker rm --force $c >/dev/null || exit 1
   [ -z "$v" ] || docker volume rm --force $v >/dev/null || exit 1
 fi
-if [ "$(docker inspect --format '{{.State.Running}}' dtr-phase2 2>/dev/null)" = false ]; then
-  docker rm dtr-phase2 >/dev/null || exit 1
-fi
+helper_ran=$(docker inspect --format '{{.State.Running}}' dtr-phase2 2>/dev/null)
+[ "$helper_ran" != false ] || docker rm dtr-phase2 >/dev/null || exit 1
 : > "$mark" || exit 1
 first=/run/runbook-dtr-phase1
 rm -f "$first"
@@ -215,6 +215,13 @@ exec 3<&0
 "$@" <&3 3<&- &
 wait "$!"
 code=$?
+if [ "$code" -ne 0 ] && [ -z "$stopped" ] && [ "$helper_ran" != true ]; then
+  docker wait dtr-phase2 2>/dev/null | grep -qx 0 &
+  if wait "$!" && docker ps --format '{{.Names}}' | grep -qE "^dtr-[a-z-]+-$id\\$"; then
+    echo "runbook: the installer exited with $code, but its helper dtr-phase2 went on and ended well" >&2
+    exec docker rm dtr-phase2 >/dev/null
+  fi
+fi
 if [ -n "$stopped" ]; then
   echo 'runbook: ended before its time, and its containers with it' >&2
   docker rm --force $(cat "$first" 2>/dev/null) dtr-phase2 >/dev/null 2>&1

@@ -14,6 +14,7 @@ case "$1 $2" in
   "rm "*) shift; [ "$1" = --force ] && shift; for c; do rm "$BENCH/containers/$c"; done ;;
   "run "*) shift; [ "$1" = --cidfile ] && { echo first >$2; shift 2; }; touch $BENCH/containers/dtr-phase2; exec sleep 5 >/dev/null 2>&1 ;;
   "inspect "*) cat $BENCH/helper 2>/dev/null || exit 1 ;;
+  "wait "*) [ -e $BENCH/containers/$2 ] || exit 1; sh $BENCH/phase2 $BENCH ;;
   "start "*) echo "$@" >> $BENCH/started ;;
 esac; exit 0`
 const bootstrapper = 'echo ran >> $BENCH/ran; exit $(cat $BENCH/exit 2>/dev/null || echo 0)'
@@ -80,6 +81,24 @@ describe('the wrapper of install and join', () => {
     expect([code, stderr]).toEqual([143, expect.stringContaining('ended before its time') as string])
     expect((await one.sh('ls $1/containers; ls $1/mark-0*')).stdout).toBe(`${one.dir}/mark-${ID}\n`)
     one.done()
+  })
+
+  describe('when the first phase dies and the second goes on', () => {
+    const makeReplica = `touch $1/containers/dtr-nginx-${ID}`
+    const firstPhase = ['sh', '-c', 'touch $0/containers/dtr-phase2; exit 1']
+
+    it.each([
+      ['takes the second’s success and removes its container', `${makeReplica}; echo 0`, '', 0, false],
+      ['fails if the second fails', `${makeReplica}; echo 1`, '', 1, true],
+      ['fails if the second was never started, for which Docker also tells 0', 'echo 0', '', 1, true],
+      ['leaves alone a second phase that ran before', `${makeReplica}; echo 0`, 'true', 1, true],
+    ])('%s', async (_, secondPhase, ranBefore, code, isHelperLeft) => {
+      const one = host(ID)
+      await one.sh(`mkdir $1/containers; echo '${secondPhase}' >$1/phase2; echo ${ranBefore} >$1/helper`)
+      expect((await one.run(one.script, [ID, ...firstPhase, one.dir])).code).toBe(code)
+      expect((await one.sh('ls $1/containers')).stdout.includes('dtr-phase2')).toBe(isHelperLeft)
+      one.done()
+    })
   })
 
   it('does not trust a mark older than a day', async () => {
