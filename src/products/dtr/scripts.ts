@@ -183,6 +183,7 @@ docker image inspect "$1" >/dev/null 2>&1 || exec docker pull "$1"`
  * SIGTERM does not reach the installer's two containers, so the script removes them itself. The main container goes first, so
  * that it cannot restart the helper container.
  * The helper does the work, and goes on if the main container loses its connection to UCP. Then the helper's exit code counts.
+ * The file stays in that case: a fatal line of the main container still fails the step, and a resume may have to repeat it.
  */
 export const guardedRunScript = `set -u
 id=$1; shift
