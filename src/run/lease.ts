@@ -322,7 +322,7 @@ function createLease(
           }
         }),
       )
-      return { unreleasedHosts, lost }
+      return { unreleasedHosts: unreleasedHosts.sort(), lost: lost.sort() }
     },
   }
 }

@@ -97,19 +97,20 @@ export async function readLeases(
   hosts: readonly HostName[],
   sessions: Sessions,
 ): Promise<{ readonly seen: readonly HostLease[]; readonly unreachable: readonly Unreachable[] }> {
-  const unreachable: Unreachable[] = []
-  const seen = await Promise.all(
+  const answers = await Promise.all(
     hosts.map(async host => {
       try {
-        return [deriveLeaseStateFromStatus(host, await sendLeaseRequest(host, sessions, { verb: 'look' }))]
+        return deriveLeaseStateFromStatus(host, await sendLeaseRequest(host, sessions, { verb: 'look' }))
       } catch (error) {
         if (!(error instanceof Unreachable)) throw error
-        unreachable.push(error)
-        return []
+        return error
       }
     }),
   )
-  return { seen: seen.flat(), unreachable }
+  return {
+    seen: answers.filter((answer): answer is HostLease => !(answer instanceof Unreachable)),
+    unreachable: answers.filter(answer => answer instanceof Unreachable),
+  }
 }
 
 export function pickAuditFields({ who, from, ci, run, backup, plan, name, reason }: Holder): object {

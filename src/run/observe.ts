@@ -24,6 +24,7 @@ const SECRET_ANSWER_REASON = 'its answer is secret and was not as expected'
 
 /**
  * Queries all hosts in parallel, with one round trip per host. Host failures are returned, not thrown.
+ * Results are in the order of the queries, so that no plan or advice depends on which host answers first.
  * @param onLease receives each host's lock state from just before the queries
  * @param isNested true if these queries supply arguments for another query. They must not depend on other queries themselves.
  */
@@ -35,11 +36,13 @@ export async function readFactsFromHosts(
   isNested = false,
 ): Promise<Observed> {
   const facts = new Map<string, Json>()
+  const leases = new Map<HostName, LeaseStatus>()
   const failureReasons = new Map<string, string>()
   const completed = new Set<string>()
   const unreachable = new Map<HostName, Unreachable>()
   const byHost = new Map<HostName, FactRef[]>()
-  for (const ref of uniqueQueries(refs)) getOrCompute(byHost, ref.host, () => []).push(ref)
+  const unique = uniqueQueries(refs)
+  for (const ref of unique) getOrCompute(byHost, ref.host, () => []).push(ref)
   /** Caches the queries whose results are arguments of other queries, so that each runs only once. */
   const lateQueries = new Map<string, Promise<Observed>>()
   const readFact: LateFactReader = async (ref, pick) => {
@@ -73,7 +76,7 @@ export async function readFactsFromHosts(
             (ms, { fact }) => Math.max(ms, 1000 * (fact.timeoutSeconds ?? 0)),
             PROBE_TIMEOUT_MS,
           ),
-          ...(onLease && { onLease: (observed: LeaseStatus) => onLease(host, observed) }),
+          ...(onLease && { onLease: (lease: LeaseStatus) => void leases.set(host, lease) }),
         })
         const asking = { askedMs, answeredMs: world.clock.now() }
         const exitsByCommand = new Map([...distinct.keys()].map((commandKey, i) => [commandKey, exits[i]]))
@@ -98,7 +101,24 @@ export async function readFactsFromHosts(
       }
     }),
   )
-  return { facts, failureReasons, completed, unreachable }
+  for (const [host, lease] of inOrderOf(byHost.keys(), leases)) onLease?.(host, lease)
+  return {
+    facts: inOrderOf(unique.map(factKey), facts),
+    failureReasons,
+    completed,
+    // A query for the argument of another may have gone to a further host.
+    unreachable: inOrderOf([...byHost.keys(), ...[...unreachable.keys()].sort()], unreachable),
+  }
+}
+
+/** Returns the entries of the map that have one of the keys, in the order of the keys. */
+function inOrderOf<Value>(keys: Iterable<string>, map: ReadonlyMap<string, Value>): Map<string, Value> {
+  const ordered = new Map<string, Value>()
+  for (const key of keys) {
+    const value = map.get(key)
+    if (value !== undefined) ordered.set(key, value)
+  }
+  return ordered
 }
 
 export function getQueryResultOrThrow(observed: Observed, ref: FactRef, fieldPath: string): Json | undefined {

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it } from 'vitest'
 import { pingFact } from '../../../src/products/dtr/facts.ts'
 import { commandFact } from '../../../src/steps/kinds/command.ts'
@@ -69,6 +70,18 @@ describe('observe', () => {
     expect([...facts]).toEqual([['web.member@a', null]])
     expect(untold.size).toBe(0)
     expect([...unreachable.keys()]).toEqual(['b'])
+  })
+  it('lists answers and unreachable hosts in the order of the queries, whichever host is faster', async () => {
+    const { world } = setting({ slow: scripted(), fast: scripted(), slowGone: scripted(), gone: scripted() })
+    const sessions = openSessions(world.hosts, async host => {
+      if (host.name.startsWith('slow')) await sleep(20)
+      if (/gone/i.test(host.name)) throw new Unreachable(host.name, 'connect', 'no route', 'look')
+      return world.connect(host)
+    })
+    const refs = Object.keys(world.hosts).map(host => ref(host))
+    const { facts, unreachable } = await readFactsFromHosts(refs, world, sessions)
+    expect([...facts.keys()]).toEqual(['web.member@slow', 'web.member@fast'])
+    expect([...unreachable.keys()]).toEqual(['slowGone', 'gone'])
   })
   it('asks a host everything at once, and the very same question once', async () => {
     const a = scripted()

@@ -1,5 +1,6 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
 import type { StatusReport } from '../../../../src/views/status.ts'
 import { operate } from '../../../e2e/cli/operated.ts'
@@ -14,9 +15,10 @@ steps:
 `
 
 /** Leaves a run in doubt, which keeps its hosts locked. */
-async function interrupt() {
+async function interrupt(slowHost?: string) {
   let isLosing = true
   const site = await operate('site', PLAYBOOK, connect => async host => {
+    if (host.name === slowHost) await sleep(300)
     const session = await connect(host)
     return {
       ...session,
@@ -52,6 +54,12 @@ it('names a run that broke off, and advises only to resume it, from a host if it
   })
   expect(await site.type('runbook abandon site.yml --from-host h1')).toMatchObject({ code: 0 })
   expect((await status()).run).toBeUndefined()
+})
+
+it('advises to fetch a run from the first host, even if another answers sooner', async () => {
+  const { status, loseFolder } = await interrupt('h1')
+  loseFolder()
+  expect((await status()).next).toEqual(['runbook resume site.yml --from-host h1'])
 })
 
 it('advises nothing while a run is at work', async () => {
