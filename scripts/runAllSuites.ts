@@ -1,4 +1,4 @@
-import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
+import { appendFileSync, closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { cannotExitCode } from '../test/lab/machine.ts'
 import { runSuite } from './runSuite.ts'
@@ -25,6 +25,8 @@ export interface Round {
 
 const resultsPath = (folder: string): string => join(folder, 'results.jsonl')
 
+const logPath = (folder: string, { id }: Suite): string => join(folder, `${id.replace('/', '-')}.log`)
+
 /** A suite whose tests were all skipped has shown nothing. */
 const isGreen = ({ passed, failed }: SuiteResult): boolean => failed === 0 && passed > 0
 
@@ -48,12 +50,13 @@ export function selectSuites(suites: readonly Suite[], names: readonly string[])
 
 /** @returns undefined when it was interrupted */
 async function measureSuite(suite: Suite, commit: string, folder: string): Promise<SuiteResult | undefined> {
-  const report = join(folder, 'report.json')
+  const report = `${logPath(folder, suite)}.json`
   rmSync(report, { force: true })
   const isVitest = suite.command.startsWith('vitest ')
   const args = isVitest ? ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`] : []
   const startedMs = Date.now()
-  const { exitCode, isInterrupted } = await runSuite(suite, args)
+  const log = openSync(logPath(folder, suite), 'w')
+  const { exitCode, isInterrupted } = await runSuite(suite, args, log).finally(() => closeSync(log))
   if (isInterrupted) return undefined
   const hasFailed = exitCode !== 0 && exitCode !== cannotExitCode
   const { passed, failed } = countTests(report) ?? { passed: exitCode === 0 && !isVitest ? 1 : 0, failed: 0 }
@@ -62,12 +65,11 @@ async function measureSuite(suite: Suite, commit: string, folder: string): Promi
 }
 
 /** Runs suites one after another, and keeps each result as soon as it is known. */
-export async function runAllSuites(
+async function runLane(
   suites: readonly Suite[],
   { folder, readCommit, again, print }: Round,
-): Promise<'green' | 'red' | 'interrupted'> {
-  mkdirSync(folder, { recursive: true })
-  const red: string[] = []
+): Promise<readonly SuiteResult[] | undefined> {
+  const results: SuiteResult[] = []
   for (const suite of suites) {
     if (suite.leftOut !== undefined) {
       print(`== ${suite.id}: left out, as ${suite.leftOut}`)
@@ -76,13 +78,35 @@ export async function runAllSuites(
     const commit = readCommit()
     const earlier = readResults(folder).findLast(one => one.suite === suite.id && one.commit === commit)
     const kept = again ? undefined : earlier
-    print(kept ? `== ${suite.id}: has run at ${commit}; --again repeats it` : `== ${suite.id}`)
+    const log = logPath(folder, suite)
+    print(kept ? `== ${suite.id}: has run at ${commit}; --again repeats it` : `== ${suite.id}: see ${log}`)
     const result = kept ?? (await measureSuite(suite, commit, folder))
-    if (result === undefined) return 'interrupted'
-    if (result !== kept) appendFileSync(resultsPath(folder), `${JSON.stringify(result)}\n`)
-    if (!isGreen(result)) red.push(suite.id)
+    if (result === undefined) return undefined
+    results.push(result)
+    if (result === kept) continue
+    appendFileSync(resultsPath(folder), `${JSON.stringify(result)}\n`)
+    if (!isGreen(result)) print(`${readFileSync(log, 'utf8')}== ${suite.id}: FAILED`)
   }
-  if (red.length > 0) print(`== failed, or ran no test: ${red.join(', ')}`)
+  return results
+}
+
+/** The lab's suites mostly wait for their hosts, so the others run beside them. */
+export async function runAllSuites(
+  suites: readonly Suite[],
+  round: Round,
+): Promise<'green' | 'red' | 'interrupted'> {
+  mkdirSync(round.folder, { recursive: true })
+  const isLab = ({ id }: Suite): boolean => id.startsWith('lab/')
+  const [others, lab] = await Promise.all([
+    runLane(
+      suites.filter(suite => !isLab(suite)),
+      round,
+    ),
+    runLane(suites.filter(isLab), round),
+  ])
+  if (others === undefined || lab === undefined) return 'interrupted'
+  const red = [...others, ...lab].filter(result => !isGreen(result)).map(({ suite }) => suite)
+  if (red.length > 0) round.print(`== failed, or ran no test: ${red.join(', ')}`)
   return red.length === 0 ? 'green' : 'red'
 }
 

@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process'
+import { isStale } from './stale.mjs'
 import type { Suite } from './suites.ts'
 
 const stopSignals = ['SIGINT', 'SIGTERM'] as const
@@ -9,11 +10,13 @@ export interface SuiteEnd {
   readonly isInterrupted: boolean
 }
 
-/** Runs a suite on this terminal. */
-export function runSuite(suite: Suite, args: readonly string[]): Promise<SuiteEnd> {
-  const script = `${suite.needsBuild ? 'npm run --silent build && ' : ''}exec ${suite.command} "$@"`
-  const env = { ...process.env, ...suite.env }
-  const child = spawn('sh', ['-c', script, suite.id, ...args], { stdio: 'inherit', env })
+/** @param output a file descriptor; without one, the suite has this terminal */
+export function runSuite(suite: Suite, args: readonly string[], output?: number): Promise<SuiteEnd> {
+  const build = suite.needsBuild && isStale() ? 'npm run --silent build && ' : ''
+  const child = spawn('sh', ['-c', `${build}exec ${suite.command} "$@"`, suite.id, ...args], {
+    stdio: output === undefined ? 'inherit' : ['ignore', output, output],
+    env: { ...process.env, ...suite.env },
+  })
   let isInterrupted = false
   // A suite may have a lab to take down, so its end is awaited.
   const forwardSignal = (signal: NodeJS.Signals): void => {

@@ -1,4 +1,4 @@
-// Every test suite. `npm run test:GROUP NAME` runs one, `npm run test:all` all but the extended ones, in this order.
+// Every test suite. `npm run test:GROUP NAME` runs one, `npm run test:all` all but the extended ones.
 
 export interface Suite {
   /** `GROUP/NAME`, or a name alone for what has a command of its own. */

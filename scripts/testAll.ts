@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto'
 import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { readResults, renderResults, runAllSuites, selectSuites } from './runAllSuites.ts'
+import { isStale } from './stale.mjs'
 import { extendedIds, suites } from './suites.ts'
 
 const git = (...args: string[]): string =>
@@ -29,10 +30,14 @@ try {
   const folder = resolve('.test-results')
   const round = { folder, readCommit, again: values.again, print: console.log }
   const chosen = selectSuites(suites, positionals)
+  // Both lanes use the build, so neither may make it.
+  if (isStale()) execFileSync('npm', ['run', '--silent', 'build'], { stdio: 'inherit' })
+  const startedMs = Date.now()
   const outcome = await runAllSuites(chosen, round)
   if (outcome === 'interrupted') console.log('== interrupted: run it again to go on')
   const runnable = chosen.filter(({ leftOut }) => leftOut === undefined)
   console.log(`\n${renderResults(runnable, readResults(folder), readCommit())}`)
+  console.log(`this run took ${Math.round((Date.now() - startedMs) / 60_000)} minutes`)
   if (positionals.length === 0)
     console.log(`\nleft to \`npm run test:all extended\`: ${extendedIds.join(', ')}`)
   process.exitCode = { green: 0, red: 1, interrupted: 130 }[outcome]

@@ -73,6 +73,20 @@ describe('test:all', () => {
     ])
   })
 
+  it("runs the lab's suites beside the others, and prints the output of one that fails", async () => {
+    const waitForLab = `until [ -e ${folder}/lab ]; do sleep 0.05; done; echo what went wrong; exit 1`
+    const chosen = [fakeSuite('a', waitForLab), fakeSuite('lab/b', `echo all is well; touch ${folder}/lab`)]
+    const lines: string[] = []
+    await runAllSuites(chosen, {
+      folder,
+      readCommit: () => 'c1',
+      again: false,
+      print: line => lines.push(line),
+    })
+    expect(lines).toContain('what went wrong\n== a: FAILED')
+    expect(lines.join('\n')).not.toContain('all is well')
+  })
+
   it('goes on with the suite that was interrupted', async () => {
     const interruptOnce = `[ -e ${folder}/once ] || { touch ${folder}/once; kill -INT $PPID; exec sleep 20; }`
     const chosen = [fakeSuite('a'), fakeSuite('b', interruptOnce), fakeSuite('c')]
