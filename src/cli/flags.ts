@@ -181,6 +181,9 @@ export const flags = {
   since: stringFlag('How far back to read logs; by default 7d'),
   'kubectl-on': stringFlag('The host where kubectl works; by default the first manager'),
   'yes-name': stringFlag('The name of the cluster to remove, instead of typing it'),
+  check: booleanFlag(
+    'Print one line, and exit as a monitoring plugin does: 0 ok, 1 at risk, 2 down or data lost, 3 cannot tell',
+  ),
   watch: booleanFlag('Repeat until Ctrl-C'),
   every: { ...stringFlag('With --watch: how often'), default: '10s' },
   mode: {

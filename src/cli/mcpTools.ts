@@ -85,7 +85,8 @@ export const mcpTools: readonly Tool[] = [
       'Shows the current state of a cluster: health, versions, quorums, certificate expiry, end of support, and drift from the playbook',
     parameters: { playbook: PLAYBOOK },
     requiredParameters: ['playbook'],
-    answer: ({ playbook = '' }, io) => status({ file: playbook, json: false, withoutPush: true }, io),
+    answer: ({ playbook = '' }, io) =>
+      status({ file: playbook, json: false, verbose: true, withoutPush: true }, io),
   },
   {
     name: 'explain',

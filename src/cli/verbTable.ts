@@ -361,9 +361,16 @@ export const verbTable: readonly VerbEntry[] = [
   {
     usage: 'status <file>',
     description:
-      'Show health, versions, quorums and drift. Exit codes: 0 healthy, 18 degraded, 20 quorum lost, 11 a host is unreachable',
+      'Say whether clients are served, whether their data is there, and what to do. Exit codes: 0 healthy, 18 degraded, 20 quorum lost, 11 a host is unreachable',
     positionals: playbook,
-    flags: ['watch', 'every', 'json', 'drills-dir', 'set'],
+    flags: ['verbose', 'watch', 'every', 'check', 'format', 'json', 'drills-dir', 'set'],
+    flagOverrides: {
+      verbose: { describe: 'Also show versions, quorums, every host, drift and findings' },
+      format: {
+        describe: "The output format; prometheus is for the node exporter's text files",
+        choices: ['text', 'json', 'prometheus'],
+      },
+    },
     requiredArguments: 'a playbook',
     load: async () => (await import('./verbs/status.ts')).status,
   },

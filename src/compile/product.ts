@@ -5,6 +5,7 @@ import type { Check, FactRef, ChangeHandler, Json, Quorum, Step, StepId } from '
 import type { Topology } from '../playbook/topology.ts'
 import type { CommandModel } from '../twin/simulation.ts'
 import type { Member } from './member.ts'
+import type { DowntimeQuery, Holding, Offer, Problem } from './offer.ts'
 
 /** The input for building a product's steps: the resolved playbook, and the facts read from the hosts. */
 export interface Context {
@@ -39,8 +40,6 @@ export interface ProductHealth {
   readonly versions: readonly string[]
   readonly wanted: string
   readonly allows?: readonly string[]
-  /** Repair advice for the operator; absent if no action is needed. */
-  readonly recipe?: string
 }
 
 /** The plugin interface through which runbook plans, checks and simulates one product, such as Docker, UCP or DTR. */
@@ -58,6 +57,13 @@ export interface Product {
   readonly listRedundantGroups?: (topology: Topology) => readonly Quorum[]
   /** Lists what the product runs on each host, and the units and packages that it lives on. */
   readonly listMembers?: (topology: Topology, facts: Facts) => readonly Member[]
+  /** What clients get from the product. `status` and drills' default clients read it. */
+  readonly serves?: (topology: Topology) => readonly Offer[]
+  /** The data that the product keeps. `status` and backups read it. */
+  readonly holds?: (topology: Topology) => readonly Holding[]
+  /** Says what is wrong, the likeliest cause first. */
+  readonly listProblems?: (topology: Topology, facts: Facts) => readonly Problem[]
+  readonly listDowntimeQueries?: (topology: Topology, facts: Facts) => readonly DowntimeQuery[]
   /** Checks that pass when the product is healthy. */
   healthy(topology: Topology): readonly Check[]
   status(topology: Topology, facts: Facts): readonly StatusRow[]

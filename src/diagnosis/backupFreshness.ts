@@ -18,7 +18,8 @@ export type BackupFreshness =
   | { readonly is: 'outdated'; readonly set: string; readonly madeWith: string }
   /** Backups exist, but none is complete and verified. */
   | { readonly is: 'unverified'; readonly set: string }
-  | { readonly is: 'none' }
+  /** `restored` names the set from which the cluster was restored. */
+  | { readonly is: 'none'; readonly restored?: string }
   /** No manager answered. */
   | { readonly is: 'unknown' }
 
@@ -122,7 +123,8 @@ export function rateNewestBackup(topology: Topology, facts: Facts): BackupFreshn
   if (records === undefined) return { is: 'unknown' }
   const createdBackups = records.filter(record => !record.restored && !record.reset)
   const [newest] = createdBackups
-  if (newest === undefined) return { is: 'none' }
+  const restored = records.find(record => record.restored && !record.reset)?.set
+  if (newest === undefined) return { is: 'none', ...(restored !== undefined && { restored }) }
   const usable = createdBackups.find(
     record => record.complete && record.verified && (topology.dtr === undefined || includesDtr(record)),
   )

@@ -1,9 +1,13 @@
 import { getClusterSectionName, getClusterSpec } from '../compile/clusterSpec.ts'
+import { usedHosts } from '../compile/usedHosts.ts'
 import { checkHolds } from '../plan/check.ts'
+import { describeFullDataRoot } from '../products/docker/dataRoot.ts'
 import { buildPingHealthyCheck } from '../products/dtr/queries.ts'
+import { isStorageFull } from '../products/registry/client.ts'
 import { rateNewestBackup } from './backupFreshness.ts'
 import { diagnoseBalancers, findBalancersToStart } from './balancer.ts'
 import type { Diagnosis } from './diagnosis.ts'
+import { getHalt } from './hosts.ts'
 import {
   findRemovedManagers,
   findRemovedWorkersStillConnected,
@@ -13,6 +17,7 @@ import {
   findLostReplicaHosts,
   withoutUnjoinedMembers,
   assessDtr,
+  countPossibleDtrMembers,
   needsNewManagerCluster,
   findLockedManagers,
 } from './lostMembers.ts'
@@ -21,23 +26,29 @@ import { type RecoveryContext, isSiteLost } from './recoveryContext.ts'
 import { diagnoseOpenRegistry, withoutUninstalledRegistryHosts } from './registry.ts'
 import { findEnginesToStart, isClusterAsleep } from './sleepingCluster.ts'
 import { isDtrStorageFailing } from './storage.ts'
+import { diagnoseSwarm } from './swarm.ts'
+import { hasEvenManagerCount } from './swarmHealth.ts'
+import { listStoppedUcpContainers } from './ucpNodes.ts'
 
-/** The states that need more than the hosts' facts: the plan of `apply`, and the backup store. */
-type Surroundings = Pick<Diagnosis, 'data' | 'hasDrift'> & { readonly isBackupRequired: boolean }
-
-const QUIET: Surroundings = { data: { is: 'intact' }, hasDrift: false, isBackupRequired: false }
+/** The states that need more than the hosts' facts: the plan of `apply`, the backup store and the connections. */
+type Surroundings = Pick<Diagnosis, 'data' | 'hasDrift' | 'loginHelp'>
 
 /** Says what the facts of one look at the hosts mean. */
-export function diagnose(look: RecoveryContext, { isBackupRequired, ...surroundings } = QUIET): Diagnosis {
+export function diagnose(look: RecoveryContext, surroundings: Surroundings): Diagnosis {
   const context = withoutNewcomers(look)
   const { topology, facts, lost } = context
   const swarm = getSwarmHealth(context)
   const hasRebuiltManager = findNodesToRemove(topology, facts).some(
     ({ manager, why }) => manager && why === 'rebuilt',
   )
+  const { halted } = diagnoseSwarm(topology, facts)
+  const { loadBalancer: balancers } = topology
+  const ofDtr = assessDtr(context)?.diagnosis
   return {
     ...surroundings,
     silent: lost,
+    areAllSilent: lost.length > 0 && usedHosts(look.topology).every(host => lost.includes(host)),
+    fullDisks: topology.docker.hosts.filter(host => describeFullDataRoot(host, facts) !== undefined),
     section: getClusterSectionName(topology),
     isAsleep: isClusterAsleep(context),
     enginesToStart: findEnginesToStart(topology, context.facts).map(({ host }) => host),
@@ -48,18 +59,32 @@ export function diagnose(look: RecoveryContext, { isBackupRequired, ...surroundi
         : swarm,
     nodes: {
       areLocked: findLockedManagers(context).length > 0,
+      inError: halted.filter(host => getHalt(facts, host) === 'error'),
+      areReconnecting: halted.some(host => getHalt(facts, host) === 'pending'),
       isSiteLost: isSiteLost(context),
       isManagerLost: hasRebuiltManager || findLostManagers(context).length > 0,
       isReplicaHostLost: findLostReplicaHosts(context).length > 0,
       areRemovedBack:
         findRemovedManagers(context).length + findRemovedWorkersStillConnected(context).length > 0,
     },
+    ucpStarts: (topology.ucp?.managers ?? []).flatMap(host => {
+      const names = listStoppedUcpContainers(host, facts)
+      return names.length === 0 ? [] : `on ${host}: docker start ${names.join(' ')}`
+    }),
     dtr: diagnoseDtr(context),
+    mayDtrLackQuorum: mayDtrLackQuorum(context),
+    hasStrayReplica: (ofDtr?.leftoverIds.length ?? 0) > 0,
+    hasEvenGroup: ofDtr?.hasEvenReplicaCount === true || hasEvenManagerCount(topology, facts),
     isRemovedReplicaBack: findReplicaHostsMissingFromDtr(context).length > 0,
     isDtrStorageFailing: isDtrStorageFailing(context),
+    isStorageFull: isStorageFull(topology, facts),
     registry: diagnoseOpenRegistry(context),
     balancer: diagnoseBalancers(context),
-    backup: diagnoseBackup(context, isBackupRequired),
+    isDtrCutOff:
+      balancers?.kind !== 'external' &&
+      !!balancers?.dtr &&
+      balancers.hosts.every(host => lost.includes(host)),
+    backup: diagnoseBackup(context),
   }
 }
 
@@ -78,9 +103,15 @@ function diagnoseDtr(context: RecoveryContext): Diagnosis['dtr'] {
   return verdict === 'no-login' && lacksOnlyBalancer ? 'noBalancer' : verdict
 }
 
-function diagnoseBackup({ topology, facts }: RecoveryContext, isRequired: boolean): Diagnosis['backup'] {
+function mayDtrLackQuorum(context: RecoveryContext): boolean {
+  const { membership, diagnosis } = assessDtr(context) ?? {}
+  if (diagnosis?.verdict !== 'unknown') return diagnosis?.verdict === 'lost' || diagnosis?.verdict === 'none'
+  const running = membership?.installed.filter(replica => replica.running) ?? []
+  return running.length <= countPossibleDtrMembers(context) / 2
+}
+
+function diagnoseBackup({ topology, facts }: RecoveryContext): Diagnosis['backup'] {
   if (!topology.backup) return 'unused'
-  if (isRequired) return 'required'
   const { is } = rateNewestBackup(topology, facts)
   return is === 'fresh' || is === 'unknown' ? is : 'due'
 }

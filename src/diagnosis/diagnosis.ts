@@ -15,14 +15,20 @@ export type DataState =
       /** 'images': the registry runs, but its users' images cannot be pulled. */
       readonly part: 'cluster' | 'dtr' | 'openRegistry' | 'images'
       readonly recipe?: RecipeName
-      /** The set that has the data, or the code of the page that says what a person must do first. */
-      readonly wayBack: { readonly set: string } | { readonly explain: string }
+      /** True if nobody has seen the storage, which may still have the images. */
+      readonly isUnseen?: true
+      /** The set that has the data, or what a person must do first, with the code of its page. */
+      readonly wayBack: { readonly set: string } | { readonly explain: string; readonly help: string }
     }
 
 /** The state of a cluster, derived from one survey of its hosts. A member that has never joined is not lost. */
 export interface Diagnosis {
   /** Hosts that do not answer or were declared lost. */
   readonly silent: readonly HostName[]
+  readonly areAllSilent: boolean
+  /** What to do about a silent host that runs, and refuses only runbook's login. */
+  readonly loginHelp: string | undefined
+  readonly fullDisks: readonly HostName[]
   readonly section: 'ucp' | 'swarm'
   /** True if stopped engines or replicas keep the cluster from working. */
   readonly isAsleep: boolean
@@ -31,19 +37,31 @@ export interface Diagnosis {
   /** The mishaps that the swarm's nodes show. A site is lost if a manager and a replica are silent. */
   readonly nodes: {
     readonly areLocked: boolean
+    readonly inError: readonly HostName[]
+    readonly areReconnecting: boolean
     readonly isSiteLost: boolean
     readonly isManagerLost: boolean
     readonly isReplicaHostLost: boolean
     /** True if hosts answer that the swarm has removed or given up. */
     readonly areRemovedBack: boolean
   }
+  /** For each manager with stopped containers of UCP, the command that starts them. */
+  readonly ucpStarts: readonly string[]
   /** 'noBalancer': the replicas work, and logins fail only because their balancer is stopped. */
   readonly dtr: 'unused' | Verdict | 'noBalancer'
+  /** True if DTR reports no quorum, or tells nothing while at most half of its replicas are seen to run. */
+  readonly mayDtrLackQuorum: boolean
+  readonly hasStrayReplica: boolean
+  /** True if the managers or the replicas are even in number. */
+  readonly hasEvenGroup: boolean
   /** True if a host answers whose replica DTR has removed. */
   readonly isRemovedReplicaBack: boolean
   readonly isDtrStorageFailing: boolean
+  readonly isStorageFull: boolean
   readonly registry: RegistryState
   readonly balancer: BalancerState
+  /** True if all balancers in front of DTR are silent. */
+  readonly isDtrCutOff: boolean
   readonly data: DataState
   /** 'required': `apply` is refused without a new backup. */
   readonly backup: 'unused' | 'fresh' | 'due' | 'required' | 'unknown'

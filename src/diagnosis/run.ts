@@ -1,4 +1,3 @@
-import type { Diagnosis } from './diagnosis.ts'
 import type { AdvisedCommand } from '../plan/advisedCommand.ts'
 import type { Facts } from '../plan/fact.ts'
 import { comesFromPlaybook } from '../plan/only.ts'
@@ -125,37 +124,6 @@ export function adviseOnRun(
     case 'unknown':
       return undefined
   }
-}
-
-/**
- * Describes damage that the rest of a run would wait at in vain, because none of its steps repairs it.
- * @param steps the unfinished steps
- */
-export function findObstacleToRun(
-  diagnosis: Diagnosis,
-  verb: string,
-  steps: readonly Pick<Step, 'kind' | 'host'>[],
-): string | undefined {
-  // Other commands stop or remove parts of the cluster on their way.
-  if (verb !== 'apply' && verb !== 'recover') return undefined
-  const kinds = steps.map(({ kind }) => kind)
-  const lacks = (...repairs: string[]): boolean => !repairs.some(kind => kinds.includes(kind))
-  const staysStopped = (engine: HostName): boolean =>
-    !steps.some(({ kind, host }) => kind === 'docker.start' && host === engine)
-  if (
-    diagnosis.enginesToStart.some(staysStopped) ||
-    (diagnosis.isAsleep && lacks('docker.start', 'dtr.start'))
-  )
-    return 'the cluster is stopped, and the run would not start it'
-  if (diagnosis.balancer === 'broken' && kinds.includes('dtr.awake'))
-    return "a balancer is down, and the run would wait for DTR's logins through it"
-  if (verb === 'recover') return undefined
-  const mayRegainQuorum = diagnosis.isAsleep || diagnosis.nodes.areLocked || diagnosis.silent.length > 0
-  if (diagnosis.swarm === 'noQuorum' && !mayRegainQuorum)
-    return 'the managers have no quorum, and the run would not bring it back'
-  return diagnosis.isDtrStorageFailing && lacks('storage.mark', 'storage.client')
-    ? "DTR's storage fails, and the run would only wait for it"
-    : undefined
 }
 
 /**

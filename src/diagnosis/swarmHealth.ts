@@ -1,4 +1,4 @@
-import { getClusterSectionName, getClusterSpec } from '../compile/clusterSpec.ts'
+import { getClusterSpec } from '../compile/clusterSpec.ts'
 import type { ProductHealth } from '../compile/product.ts'
 import { lookUpAnswer, type Facts } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
@@ -8,10 +8,9 @@ import { describeFullDataRoot } from '../products/docker/dataRoot.ts'
 import { engineQuery } from '../products/docker/engineState.ts'
 import { classifyNodeState } from '../products/docker/nodeState.ts'
 import { getHalt, diagnoseHost } from './hosts.ts'
-import { chooseSurvivingManager } from './survivingManager.ts'
 import { diagnoseSwarm } from './swarm.ts'
 
-type Verdict = Pick<ProductHealth, 'state' | 'verdict' | 'recipe'>
+type Verdict = Pick<ProductHealth, 'state' | 'verdict'>
 
 export function collectEngineVersions(
   topology: Topology,
@@ -25,19 +24,17 @@ export function collectEngineVersions(
 /** Reports the health of the Docker Engines. With UCP, the report also covers the swarm. */
 export function assessDockerHealth(topology: Topology, facts: Facts): ProductHealth {
   const verdict = topology.swarm ? assessEngines(topology, facts) : assessSwarm(topology, facts)
-  const full = topology.docker.hosts.filter(host => describeFullDataRoot(host, facts) !== undefined)
-  const recipe = `make room on ${full.join(', ')}: \`docker system df\` there says what fills the disk`
+  const isAnyFull = topology.docker.hosts.some(host => describeFullDataRoot(host, facts) !== undefined)
   return {
     product: 'Docker Engine',
     ...collectEngineVersions(topology, facts),
-    ...(verdict.state === 'healthy' && full.length > 0 ? { ...DEGRADED, recipe } : verdict),
+    ...(verdict.state === 'healthy' && isAnyFull ? DEGRADED : verdict),
   }
 }
 
 function assessEngines(topology: Topology, facts: Facts): Verdict {
   const engines = topology.docker.hosts.map(host => lookUpAnswer(engineQuery(topology, host), facts))
-  if (engines.some(engine => engine?.running === false))
-    return { ...DEGRADED, recipe: 'run apply to start Docker Engine where it is stopped' }
+  if (engines.some(engine => engine?.running === false)) return DEGRADED
   return engines.includes(undefined) ? UNKNOWN_HEALTH : engines.includes(null) ? NOT_INSTALLED : HEALTHY
 }
 
@@ -45,52 +42,34 @@ function assessEngines(topology: Topology, facts: Facts): Verdict {
 export function assessSwarm(topology: Topology, facts: Facts): Verdict {
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   if (managers.length === 0) return assessEngines(topology, facts)
-  const section = getClusterSectionName(topology)
   const swarm = diagnoseSwarm(topology, facts)
-  if (swarm.quorum === 'absent') return NOT_INSTALLED
-  const outageAdvice = listAdviceForSwarmOutages(facts, managers, section)
-  if (swarm.quorum !== 'held' && outageAdvice.length > 0) {
-    const recipe = `do not remove nodes or create a new swarm: ${outageAdvice.join('; ')}`
-    return { ...(swarm.quorum === 'lost' ? QUORUM_LOST : UNKNOWN_HEALTH), recipe }
-  }
-  if (swarm.quorum === 'unknown') return UNKNOWN_HEALTH
-  if (swarm.quorum === 'lost')
-    return {
-      ...QUORUM_LOST,
-      recipe: `the managers have no leader: start Docker Engine on the missing managers. If they are permanently lost, back up /var/lib/docker/swarm on ${chooseSurvivingManager({ topology, facts, lost: [] }) ?? ''} and run \`runbook recover ${section}-quorum-loss\`, which rebuilds the swarm${section === 'ucp' ? " and UCP's databases" : ''} from one manager and then rejoins the others`,
-    }
-  // Ignore swarm nodes that have their id in place of a hostname. They are left over from failed attempts to join, and are
-  // reported separately (RB0846).
-  const nodes = swarm.nodes.filter(node => node.hostname !== node.id)
+  if (swarm.quorum !== 'held')
+    return { absent: NOT_INSTALLED, unknown: UNKNOWN_HEALTH, lost: QUORUM_LOST }[swarm.quorum]
+  const nodes = listNamedNodes(topology, facts)
   const otherManagers = nodes.flatMap(node => (node.role === 'manager' ? node.hostname : []))
-  const members = [...new Set([...managers, ...workers, ...otherManagers])]
-  const recoveryAdvice = listAdviceForSwarmOutages(facts, members, section)
-  const downNodes = nodes.filter(
-    node => classifyNodeState(node) === 'down' && getHalt(facts, node.hostname) === undefined,
-  )
-  const areStatesKnown = nodes.length > 0 && !nodes.some(node => classifyNodeState(node) === 'unknown')
-  const isEvenCount = nodes.filter(node => node.role === 'manager').length % 2 === 0 && nodes.length > 0
+  const isNodeOut =
+    [...managers, ...workers, ...otherManagers].some(host => getHalt(facts, host)) ||
+    nodes.some(node => classifyNodeState(node) === 'down' && getHalt(facts, node.hostname) === undefined)
   const isEngineDown = topology.docker.hosts.some(host =>
     ['none', 'stopped'].includes(diagnoseHost(facts, host).engine),
   )
-  if (downNodes.length === 0 && recoveryAdvice.length === 0 && !isEvenCount && !isEngineDown)
-    return areStatesKnown ? HEALTHY : UNKNOWN_HEALTH
-  const downNames = downNodes.map(node => node.hostname).join(', ')
-  const isDegraded = downNodes.length > 0 || recoveryAdvice.length > 0 || !isEvenCount
-  const generalAdvice =
-    downNodes.length > 0
-      ? `bring back ${downNames}; to remove a permanently lost node, list it under absent.nodes and run apply, or run \`runbook recover ${section}-manager-loss\`${section === 'ucp' ? ' or dtr-node-loss' : ''}`
-      : isEvenCount
-        ? 'an even number of managers tolerates no more failures than one manager fewer: add or remove a manager'
-        : 'run apply to start Docker Engine where it is stopped'
-  return {
-    state: 'degraded',
-    verdict: [isDegraded ? 'degraded' : 'healthy', ...(isEvenCount ? ['even'] : [])],
-    recipe: [
-      ...recoveryAdvice,
-      ...(recoveryAdvice.length > 0 && downNodes.length === 0 ? [] : [generalAdvice]),
-    ].join('; '),
-  }
+  if (hasEvenManagerCount(topology, facts))
+    return { state: 'degraded', verdict: [isNodeOut ? 'degraded' : 'healthy', 'even'] }
+  if (isNodeOut || isEngineDown) return DEGRADED
+  return nodes.length > 0 && nodes.every(node => classifyNodeState(node) !== 'unknown')
+    ? HEALTHY
+    : UNKNOWN_HEALTH
+}
+
+/** Leaves out the nodes that have their id in place of a hostname. Failed attempts to join have left them (RB0846). */
+function listNamedNodes(topology: Topology, facts: Facts) {
+  return diagnoseSwarm(topology, facts).nodes.filter(node => node.hostname !== node.id)
+}
+
+/** An even number of managers tolerates no more failures than one manager fewer. */
+export function hasEvenManagerCount(topology: Topology, facts: Facts): boolean {
+  const nodes = listNamedNodes(topology, facts)
+  return nodes.length > 0 && nodes.filter(({ role }) => role === 'manager').length % 2 === 0
 }
 
 const HEALTHY = { state: 'healthy', verdict: ['healthy'] } as const

@@ -3,6 +3,7 @@ import { lookUpAnswer, type Facts } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import { compareVersions } from '../plan/version.ts'
 import type { UcpSpec } from '../playbook/topology.ts'
+import { containersQuery } from '../products/docker/facts.ts'
 import type { UpgradePath } from '../products/hops.ts'
 import { ucpNodeQuery } from '../products/ucp/facts.ts'
 import { ownCertificateQuery, buildCertificateServedCheck } from '../products/ucp/ownCertificate.ts'
@@ -51,4 +52,14 @@ export function planUcpUpgradePath(ucp: UcpSpec, facts: Facts): UpgradePath | un
   const versions = listUcpVersions(ucp, facts)
   const [from] = versions
   return from === undefined ? undefined : findUcpUpgradePath(from, ucp.version, versions.at(-1))
+}
+
+/** Matches swarm task containers (SERVICE.SLOT.TASK). Swarm replaces stopped tasks by itself. */
+const SWARM_TASK = /^[^.]+\.[^.]+\.[^.]+$/
+
+/** Lists a manager's stopped containers of UCP. Omits `ucp-reconcile`, for which being stopped is normal. */
+export function listStoppedUcpContainers(host: HostName, facts: Facts): readonly string[] {
+  return Object.entries(lookUpAnswer(containersQuery(host, 'ucp-'), facts) ?? {})
+    .flatMap(([name, { up }]) => (up || name === 'ucp-reconcile' || SWARM_TASK.test(name) ? [] : name))
+    .sort()
 }

@@ -23,7 +23,7 @@ import { resolveSteps } from './resolveSteps.ts'
 import { resolveSupport } from './resolveSupport.ts'
 import { Sources } from './sources.ts'
 import type { FactSpec } from './steps.ts'
-import type { LocalFile, SshSpec, Topology } from './topology.ts'
+import { DEFAULT_CONNECT_SECONDS, type LocalFile, type SshSpec, type Topology } from './topology.ts'
 import { resolveValues, type Values } from './values.ts'
 
 /** Inputs other than the playbook itself that are needed to resolve it. */
@@ -161,7 +161,7 @@ function buildSshSpec(playbook: Playbook, ssh: SshDefaults): SshSpec {
     transport: ssh.transport ?? 'ssh2',
     ...(ssh.knownHosts !== undefined && { knownHostsFiles: ssh.knownHosts }),
     ...(ssh.hostKeys !== undefined && { hostKeys: ssh.hostKeys }),
-    connectTimeoutSeconds: ssh.connectTimeoutSeconds ?? 15,
+    connectTimeoutSeconds: ssh.connectTimeoutSeconds ?? DEFAULT_CONNECT_SECONDS,
     ...(ssh.passphrase !== undefined && { passphrase: { secret: ssh.passphrase } }),
     ...(unsetKeysByHost.length > 0 && { open: Object.fromEntries(unsetKeysByHost) }),
   }

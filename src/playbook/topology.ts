@@ -148,6 +148,8 @@ export interface SupportOverride {
   readonly ends: string
 }
 
+export const DEFAULT_CONNECT_SECONDS = 15
+
 /** SSH settings shared by all hosts. Absent values come from the local OpenSSH configuration. */
 export interface SshSpec {
   /** SSH client to use: the built-in ssh2 library or the local `ssh` program. */
@@ -156,6 +158,8 @@ export interface SshSpec {
   readonly knownHostsFiles?: readonly string[]
   readonly hostKeys?: 'strict' | 'accept-new'
   readonly connectTimeoutSeconds: number
+  /** A shorter limit for the TCP connection alone, which a command may set. */
+  readonly tcpTimeoutSeconds?: number
   /** Passphrase for encrypted private keys. */
   readonly passphrase?: SecretReference
   /** Host key fingerprints recorded at plan time, such as 'ssh-ed25519 SHA256:…'. Hosts must still present these keys. */

@@ -39,7 +39,7 @@ export function renderRecipeList(
         ...wrapText(`  ${recipe.when}`, paint.columns, '  '),
         ...recipe.ladder.flatMap((rung, i) => wrapText(`  ${i + 1}. ${rung}`, paint.columns, '     ')),
       ]),
-    ...(silent.length === 0 ? [] : ['', paint.bold('Could not be asked, and so taken for lost here')]),
+    ...(silent.length === 0 ? [] : ['', paint.bold('Could not be asked')]),
     ...unreachableLines,
     '',
   ].join('\n')

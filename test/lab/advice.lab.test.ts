@@ -72,7 +72,7 @@ describe.skipIf(reason !== undefined)('an operator who follows the advice of sta
 
   async function expectAllBack(): Promise<void> {
     expect(await pullDigests()).toBe(digests)
-    expect(await site.done('status', example)).toMatch(
+    expect(await site.done('status', example, '--verbose')).toMatch(
       /client: pull +w1 .*the login[^]*client: push +w1 .*a test layer/,
     )
     expect(await site.done('apply', example, '--yes')).toMatch(/\b0 changes\b/)
@@ -157,7 +157,7 @@ describe.skipIf(reason !== undefined)('an operator who follows the advice of sta
     expect(refused.err).toMatch(/RB1101[^]*d1 has DTR 2\.7\.6/)
     expect((await followAdvice())[0]).toBe(`runbook apply ${example}`)
     await expectAllBack()
-    expect(await site.done('status', example)).toMatch(/^DTR +healthy +2\.7\.8/m)
+    expect(await site.done('status', example, '--verbose')).toMatch(/^DTR +healthy +2\.7\.8/m)
   })
 
   test('everything is lost beside a backup: the advice restores it', async () => {

@@ -108,7 +108,7 @@ describe.skipIf(reason !== undefined)(
     })
 
     test('status pulls and pushes through the balancer', async () => {
-      const { out } = await site.run(['status', site.file])
+      const { out } = await site.run(['status', site.file, '--verbose'])
       expect(out).toMatch(/client: pull .* the login works/)
       expect(out.replaceAll(/\s+/g, ' ')).toMatch(/client: push .* a test layer is accepted/)
     })

@@ -75,10 +75,10 @@ describe.skipIf(reason !== undefined)('managers that lock themselves, on real en
         ? true
         : undefined,
     )
-    const status = await said('status', 'lab.yml')
+    const status = await said('status', 'lab.yml', '--verbose')
     expect(status.code).toBe(18)
     expect(status.out).toContain('RB0810')
-    expect(status.out).toContain('runbook recover ucp-locked lab.yml')
+    expect(status.err).toContain('runbook recover ucp-locked lab.yml')
     expect(`${status.out}${status.err}`).not.toMatch(
       /ucp-(manager|quorum|total)-loss|absent\.nodes|not installed/,
     )
@@ -93,7 +93,7 @@ describe.skipIf(reason !== undefined)('managers that lock themselves, on real en
   test('after a power cut none tells the key, and the one that the playbook refers to opens all', async () => {
     await Promise.all(managers.map(async host => await lab.host(host).exec('systemctl restart docker')))
     expect(await Promise.all(managers.map(stateOf))).toEqual(['locked', 'locked', 'locked'])
-    expect((await said('status', 'lab.yml')).out).toContain('runbook recover ucp-locked lab.yml')
+    expect((await said('status', 'lab.yml', '--verbose')).err).toContain('runbook recover ucp-locked lab.yml')
     writeFileSync(join(directory, 'unlock.key'), `${key}\n`, { mode: 0o600 })
     writePlaybook(lab, directory, { ...options, unlockKey: 'file:unlock.key' })
     await done('recover', 'ucp-locked', 'lab.yml', '--yes')

@@ -82,7 +82,7 @@ describe.skipIf(reason !== undefined)('registry-ha.yml through losses, an upgrad
   test('comes from bare hosts, and a second apply has nothing to do', async () => {
     await apply()
     await expectNoChanges()
-    expect((await site.run(['status', site.file])).out).toMatch(/registry +healthy/)
+    expect((await site.run(['status', site.file, '--verbose'])).out).toMatch(/registry +healthy/)
   })
 
   test('gives what was pushed through the address from every member, by digest', async () => {

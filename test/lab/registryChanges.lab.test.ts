@@ -43,7 +43,7 @@ describe.skipIf(reason !== undefined)('registry-ha.yml as it ships, through the 
 
   /** Types every `next:` of `status`; then the registry has to be healthy. Answers all that was printed. */
   async function followStatus(): Promise<string> {
-    const status = await type('status', site.file)
+    const status = await type('status', site.file, '--verbose')
     expect(status.next, status.said).not.toEqual([])
     let { said } = status
     for (const line of status.next) {
@@ -56,7 +56,7 @@ describe.skipIf(reason !== undefined)('registry-ha.yml as it ships, through the 
   }
 
   async function expectHealthy(): Promise<void> {
-    const { said } = await type('status', site.file)
+    const { said } = await type('status', site.file, '--verbose')
     expect(said).toMatch(/registry +\S* *healthy/)
     expect(said).toContain('both work')
     expect(said).not.toContain('runbook apply')
@@ -100,7 +100,7 @@ describe.skipIf(reason !== undefined)('registry-ha.yml as it ships, through the 
       expect(failed.next[0], failed.said.slice(-3000)).toMatch(/^runbook resume/)
       const again = await typeAdvice(failed.next[0] ?? '')
       expect([failed.code, again.code]).toEqual([15, 15])
-      expect((await type('status', site.file)).said).toContain('2 of 3 up; r1')
+      expect((await type('status', site.file, '--verbose')).said).toContain('2 of 3 up; r1')
       await firewall('-D')
       expect((await typeAdvice(again.next[0] ?? '')).code).toBe(0)
       await expectHealthy()
@@ -200,13 +200,13 @@ describe.skipIf(reason !== undefined)('registry-ha.yml as it ships, through the 
     site.addHost('r4', { site: 'a' })
     site.set('registry.hosts', ['r1', 'r2', 'r3', 'r4'])
     await applyUnnoticed('2 to 4 members')
-    expect((await type('status', site.file)).said).toContain('4 of 4 up')
+    expect((await type('status', site.file, '--verbose')).said).toContain('4 of 4 up')
   })
 
   test('tells of a full storage, takes no member out for a change meanwhile, and goes on when there is room', async () => {
     const { pulls } = await client.during('storage full, port changed, storage free', async () => {
       await site.lab.fillStorage()
-      const status = await type('status', site.file)
+      const status = await type('status', site.file, '--verbose')
       expect([status.code, status.said]).toEqual([
         18,
         expect.stringContaining('push fails: the storage is full'),
@@ -215,7 +215,7 @@ describe.skipIf(reason !== undefined)('registry-ha.yml as it ships, through the 
       const failed = await type('apply', site.file, '--yes')
       const again = await typeAdvice(failed.next[0] ?? '')
       expect([failed.code, again.code], again.said.slice(-3000)).toEqual([15, 15])
-      expect((await type('status', site.file)).said).toContain('4 of 4 up')
+      expect((await type('status', site.file, '--verbose')).said).toContain('4 of 4 up')
       await site.lab.freeStorage()
       expect((await typeAdvice(again.next[0] ?? '')).code).toBe(0)
       await expectHealthy()
@@ -230,7 +230,7 @@ describe.skipIf(reason !== undefined)('registry-ha.yml as it ships, through the 
     const { pulls } = await client.during('balancer cut off', async () => {
       for (const member of ['r1', 'r2', 'r3', 'r4']) await site.lab.partition(holder, member)
       await expect.poll(() => hasAddress(holder), { timeout: 60_000, interval: 1000 }).toBe(false)
-      expect((await type('status', site.file)).said).toContain('0 of 4 up')
+      expect((await type('status', site.file, '--verbose')).said).toContain('0 of 4 up')
       await site.lab.heal()
       await sleep(5000)
       await expectHealthy()

@@ -220,7 +220,7 @@ describe.skipIf(reason !== undefined)('releases that go wrong, on real swarms', 
     expect(await isServing()).toBe(true)
 
     await shop.manager.must('docker stop $(docker ps -q) && sleep 2')
-    const status = await shop.type('status', shop.site.file)
+    const status = await shop.type('status', shop.site.file, '--verbose')
     expect(status.text).toMatch(/degraded service shop_proxy 1 of 2 tasks run/)
     await shop.release('1')
     expect(await isServing()).toBe(true)
@@ -232,7 +232,9 @@ describe.skipIf(reason !== undefined)('releases that go wrong, on real swarms', 
       "\n  migrate: { image: 'busybox:1', command: [echo, '${TAG}'], deploy: { restart_policy: { condition: none } } }",
     )
     for (const tag of ['1', '2', '3', '4']) await shop.release(tag, '--on-failure', 'rollback')
-    expect((await shop.type('status', shop.site.file)).text).toContain('1 of 1 tasks have finished')
+    expect((await shop.type('status', shop.site.file, '--verbose')).text).toContain(
+      '1 of 1 tasks have finished',
+    )
   })
 
   test.each(['any', 'on-failure'])('a health check that never passes is named: %s', async condition => {

@@ -141,7 +141,7 @@ describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private i
     await change(['cache', 'front', 'web'])
     expect(await ask()).toBe('200 shop\n')
     expect(await runInWeb('cat /run/secrets/api_token')).toBe(hardSecrets[1])
-    await site.done('status', site.file)
+    await site.done('status', site.file, '--verbose')
   })
 
   test('a new image, and a moved tag', async () => {
@@ -223,7 +223,7 @@ describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private i
       await m1.must(
         `docker service update -q --env-add DEBUG=1 --image ${images.registry}/nginx:front shop_web`,
       )
-      expect(await site.done('status', site.file)).toContain('differs in image, environment')
+      expect(await site.done('status', site.file, '--verbose')).toContain('differs in image, environment')
       expect(await change(['web'])).toContain('environment: removes DEBUG')
     })
   })
@@ -251,7 +251,7 @@ describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private i
 
   test('after docker stack rm it is deployed again', async () => {
     await m1.must('docker stack rm shop')
-    expect((await site.run(['status', site.file])).out).toMatch(/absent +service shop_web/)
+    expect((await site.run(['status', site.file, '--verbose'])).out).toMatch(/absent +service shop_web/)
     await change(['cache', 'front', 'web'])
     await until('the shop', 30_000, async () => ((await ask()) === '200 sale\n' ? true : undefined))
   })

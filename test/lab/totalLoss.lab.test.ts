@@ -56,7 +56,7 @@ describe.skipIf(reason !== undefined)(
       await site.done('apply', example, '--yes')
       pushed = await pushImages(site, 'w2', ['1', '2', '3'])
       await backUp()
-      expect(await site.done('status', example)).toMatch(/own images +d1 +6 of 6 tags/)
+      expect(await site.done('status', example, '--verbose')).toMatch(/own images +d1 +6 of 6 tags/)
     })
 
     test('one of three replicas survives with its engine off', async () => {

@@ -20,6 +20,7 @@ import { loadValidPlaybook } from '../../workflow/survey/load.ts'
 import { applyMayFailFlag } from '../../workflow/survey/mayFail.ts'
 import { getWithoutAndOnlyFlagValues } from '../../workflow/survey/onlyFlag.ts'
 import { applyForgeFlags, type ForgeFlags } from '../ci/namedForge.ts'
+import { createRemedyConsultant } from './consult.ts'
 import { type PlanScopeFlags, mergeSelectionFlags, pickScopeFlags } from './nextFlags.ts'
 
 export interface ApplyArgs extends RunArgs, PlanScopeFlags, ForgeFlags {
@@ -63,6 +64,7 @@ export async function apply(typed: ApplyArgs, io: Io): Promise<number> {
     products,
     ...(pins && { pins }),
     optionalHosts,
+    consultRemedies: createRemedyConsultant(io),
     ...(args.brief !== undefined && { brief: args.brief }),
     compare(currentPlan, show) {
       if (saved === undefined) return

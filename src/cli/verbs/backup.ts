@@ -7,6 +7,7 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { formatBackupLocation } from '../../plan/show.ts'
 import { formatBytes } from '../../plan/size.ts'
+import { describeDataOutsideBackups } from '../../procedures/catalog/offers.ts'
 import { formatCount } from '../../products/inventory/inventory.ts'
 import { chooseTestAccount } from '../../products/registry/facts.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -192,7 +193,9 @@ async function verifyBackupSet(args: BackupArgs, io: Io): Promise<number> {
         `${JSON.stringify({ format: 'runbook.backup-verify/1', set: backupSet.name, good: problems.length === 0, wrong: problems })}\n`,
       )
     else if (problems.length === 0)
-      io.out(`set ${backupSet.name} is complete, and what must be in it is in it\n`)
+      io.out(
+        `set ${backupSet.name} is complete, and what must be in it is in it\n${describeDataOutsideBackups(opened.playbook.topology)}`,
+      )
     if (problems.length === 0) return exits.ok
     throw new Quit(
       'refused',

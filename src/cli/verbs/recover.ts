@@ -16,6 +16,7 @@ import {
   listRecoveryRecipesForTopology,
 } from '../../procedures/recover/recipes.ts'
 import { renderRecipeList } from '../../views/recipes.ts'
+import { renderVerdictAndAdvice } from '../../views/statusScreen.ts'
 import {
   planAndRun,
   requireRunnable,
@@ -25,10 +26,13 @@ import {
 import { requireApprovals } from '../../workflow/approvals/approvals.ts'
 import { loadSavedPlan } from '../../workflow/plans/planFile.ts'
 import { requireSamePlan } from '../../workflow/runs/stale.ts'
-import { adviseNextCommands } from '../../workflow/status/nextCommands.ts'
+import { lookAtCluster } from '../../workflow/status/look.ts'
+import { reportStatus } from '../../workflow/status/statusReport.ts'
 import { loadValidPlaybook } from '../../workflow/survey/load.ts'
 import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/survey/readHosts.ts'
+import { createRemedyConsultant } from './consult.ts'
 import { pickScopeFlags } from './nextFlags.ts'
+import { createNewPlanTrial } from './replan.ts'
 import { restore } from './restore.ts'
 
 export interface RecoverArgs extends RunArgs {
@@ -107,12 +111,14 @@ async function listRecipes({ scenario: file, without, output }: RecoverArgs, io:
   const playbook = await loadValidPlaybook(file, io, false, without)
   const hosts = await readHosts(playbook, products, 'look', io)
   const { seen: survey } = hosts
-  const look = { playbook, survey, restorable: survey.restorable, connection: hosts, io }
-  const advice = await adviseNextCommands(look, survey.facts, []).finally(() => hosts.sessions.closeAll())
+  const readOnly = { ...playbook, topology: { ...playbook.topology, withoutPush: true as const } }
+  const report = await lookAtCluster(readOnly, survey, hosts, io)
+    .then(look => reportStatus(look, { tryNewPlan: createNewPlanTrial(io) }))
+    .finally(() => hosts.sessions.closeAll())
   const recipeList = {
     name: playbook.topology.name,
     recipes: listRecoveryRecipesForTopology(playbook.topology),
-    fits: advice.recipes,
+    fits: report.recipes ?? [],
     silent: [...survey.unreachable.values()].map(({ host, message }) => ({ host, message })),
   }
   const { name, fits, silent: unreachable } = recipeList
@@ -120,8 +126,13 @@ async function listRecipes({ scenario: file, without, output }: RecoverArgs, io:
   if (output === 'json')
     io.out(`${JSON.stringify({ format: 'runbook.recipes/1', name, recipes: names, fits, unreachable })}\n`)
   else io.out(renderRecipeList(recipeList, io.outPaint))
-  const next = advice.recipes.length > 0 && advice.next.length > 0 ? advice.next : [{ verb: 'status', file }]
-  for (const command of next) io.err(`next: ${formatCommand(command)}\n`)
+  const command = formatCommand({ verb: 'status', file })
+  const lines = renderVerdictAndAdvice(
+    report,
+    { command, verbose: true, mayWatch: io.interactive },
+    io.errPaint.columns,
+  )
+  io.err(['', ...lines, ...(report.advice.length === 0 ? [`next: ${command}`] : []), ''].join('\n'))
   return exits.ok
 }
 
@@ -151,6 +162,7 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
     products: recipe.products(playbook.without),
     by: { verb: 'recover', recipe: recipe.name },
     ...(saved?.hostKeys && { pins: saved.hostKeys }),
+    consultRemedies: createRemedyConsultant(io),
     optionalHosts: playbook.without,
     excludedHostsHelp: help,
     ...(args.out !== undefined && { out: args.out }),

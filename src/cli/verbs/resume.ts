@@ -16,6 +16,7 @@ import { findLostData, noteLossBeforeResume } from '../../workflow/runs/lostData
 import {
   findMovedBranches,
   hasPlaybookChanged,
+  createClusterAdviser,
   createNextCommandSuggesterForFailedRun,
   describeEdit,
   adviseApply,
@@ -33,6 +34,7 @@ import {
 import { runLocked, listHostsToLock } from '../../workflow/runs/runLocked.ts'
 import { createRunRefusal } from '../../workflow/runs/runRefusal.ts'
 import { readFolderSigns, findEditedSteps, readHostSigns } from '../../workflow/runs/runSigns.ts'
+import { createRemedyConsultant } from './consult.ts'
 import { replanRun, createNewPlanTrial } from './replan.ts'
 
 export interface ResumeArgs extends DisplayFlags {
@@ -117,6 +119,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
           isOutdated: changes.length > 0,
           tryNewPlan: createNewPlanTrial(io),
         }),
+        remedy: createClusterAdviser(storedRun, createRemedyConsultant(io)),
       },
       io,
       lockedHosts: listHostsToLock(plan),

@@ -1,19 +1,19 @@
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import { handleInterrupts } from '../../adapters/terminal/signals.ts'
 import { findOverdueDrills } from '../../drills/overdue.ts'
 import { products } from '../../procedures/catalog/products.ts'
+import { renderStatusJson, type StatusReport } from '../../views/status.ts'
 import {
-  renderStatusJson,
-  type StatusReport,
-  renderStatusText,
-  renderNextCommands,
-} from '../../views/status.ts'
-import {
-  statusExitCode,
-  listExpectedStatusQueries,
-  reportStatus,
-} from '../../workflow/status/statusReport.ts'
+  renderPluginResult,
+  renderStatusForPlugin,
+  renderStatusMetrics,
+} from '../../views/statusMonitoring.ts'
+import { renderStatusScreen } from '../../views/statusScreen.ts'
+import { listExpectedStatusQueries, lookAtCluster } from '../../workflow/status/look.ts'
+import { reportStatus, statusExitCode } from '../../workflow/status/statusReport.ts'
 import { watchStatus } from '../../workflow/status/watch.ts'
 import { loadValidPlaybook } from '../../workflow/survey/load.ts'
 import { readHosts, guardPlan } from '../../workflow/survey/readHosts.ts'
@@ -23,6 +23,9 @@ import { createNewPlanTrial } from './replan.ts'
 export interface StatusArgs {
   readonly file: string
   readonly json: boolean
+  readonly format?: string
+  readonly verbose?: boolean
+  readonly check?: boolean
   readonly watch?: boolean
   readonly every?: string
   /** Folder of past drills, used to report overdue drills. */
@@ -31,32 +34,19 @@ export interface StatusArgs {
   readonly withoutPush?: true
 }
 
-/** Prints the cluster's current health, including unreachable hosts. The exit code reflects the health. */
+/** Says whether clients are served, whether their data is there, and what to do. */
 export async function status(args: StatusArgs, io: Io): Promise<number> {
+  const format = args.json ? 'json' : (args.format ?? 'text')
+  if ((args.check && format !== 'text') || (args.watch && (args.check || format === 'prometheus')))
+    throw new Quit(
+      'usage',
+      '--check and --format prometheus go neither with --watch, nor with another format',
+    )
+  if (args.check) return checkAsPlugin(args, io)
   const everySeconds = parseDurationFlag(args.every ?? '10s', '--every')
-  const playbook = await loadValidPlaybook(args.file, io)
-  const { digest } = playbook
-  const topology = { ...playbook.topology, ...(args.withoutPush && { withoutPush: true as const }) }
-  const overdue = findOverdueDrills(playbook.path, topology.hosts, args.drillsDir ?? '.runbook/drills', io)
-  const prefetch = listExpectedStatusQueries(topology)
-  const firstRead = await readHosts(playbook, products, 'look', io, { prefetch })
-  const { world, sessions } = firstRead
-  let unusedFirstSurvey: Survey | undefined = firstRead.seen
-  const collectReport = async (): Promise<StatusReport> => {
-    const survey =
-      unusedFirstSurvey ??
-      (await guardPlan(
-        await surveyHosts(topology, digest, products, world, sessions, [], prefetch),
-        playbook,
-        'apply',
-        firstRead,
-        io,
-      ))
-    unusedFirstSurvey = undefined
-    return reportStatus({ ...playbook, topology }, survey, firstRead, io, overdue, createNewPlanTrial(io))
-  }
-  try {
-    if (args.watch === true) {
+  const screen = { command: formatCommand({ verb: 'status', file: args.file }), verbose: args.verbose }
+  return withCluster(args, io, async (collectReport, hosts) => {
+    if (args.watch) {
       const interrupt = handleInterrupts(
         () => undefined,
         () => undefined,
@@ -64,17 +54,63 @@ export async function status(args: StatusArgs, io: Io): Promise<number> {
       const outputClosed = new AbortController()
       process.stdout.once('error', () => outputClosed.abort())
       const signal = AbortSignal.any([interrupt.signal, outputClosed.signal])
-      try {
-        return statusExitCode(await watchStatus(collectReport, { everySeconds, json: args.json, signal }, io))
-      } finally {
-        interrupt.release()
-      }
+      const options = { everySeconds, json: format === 'json', screen, signal }
+      return statusExitCode(await watchStatus(collectReport, options, io).finally(() => interrupt.release()))
     }
     const report = await collectReport()
-    io.out(args.json ? renderStatusJson(report) : renderStatusText(report, io.outPaint))
-    if (!args.json) io.err(renderNextCommands(report))
+    if (format === 'prometheus') {
+      io.out(renderStatusMetrics(report, hosts))
+      return exits.ok
+    }
+    if (format === 'json') io.out(renderStatusJson(report))
+    else
+      for (const line of renderStatusScreen(report, { ...screen, mayWatch: io.interactive }, io.outPaint))
+        io[line.startsWith('next: ') ? 'err' : 'out'](`${line}\n`)
     return statusExitCode(report)
-  } finally {
-    await sessions.closeAll()
+  })
+}
+
+/** Prints one line. Whatever keeps a monitoring plugin from looking ends as UNKNOWN. */
+async function checkAsPlugin(args: StatusArgs, io: Io): Promise<number> {
+  const { line, code } = await withCluster(args, io, collectReport => collectReport()).then(
+    renderStatusForPlugin,
+    (error: unknown) =>
+      renderPluginResult('cannot tell', error instanceof Error ? error.message : String(error)),
+  )
+  io.out(line)
+  return code
+}
+
+/** Connects to the hosts for as long as `use` asks for reports. */
+async function withCluster<T>(
+  args: StatusArgs,
+  io: Io,
+  use: (collectReport: () => Promise<StatusReport>, hosts: readonly string[]) => Promise<T>,
+): Promise<T> {
+  const loaded = await loadValidPlaybook(args.file, io)
+  const topology = { ...loaded.topology, ...(args.withoutPush && { withoutPush: true as const }) }
+  const playbook = { ...loaded, topology }
+  const overdue = findOverdueDrills(playbook.path, topology.hosts, args.drillsDir ?? '.runbook/drills', io)
+  const prefetch = listExpectedStatusQueries(topology)
+  const firstRead = await readHosts(loaded, products, 'look', io, { prefetch, isUrgent: true })
+  const { world, sessions, seen } = firstRead
+  let unusedFirstSurvey: Survey | undefined = seen
+  const collectReport = async (): Promise<StatusReport> => {
+    const survey =
+      unusedFirstSurvey ??
+      (await guardPlan(
+        await surveyHosts(topology, playbook.digest, products, world, sessions, [], prefetch),
+        loaded,
+        'apply',
+        firstRead,
+        io,
+      ))
+    unusedFirstSurvey = undefined
+    return reportStatus(await lookAtCluster(playbook, survey, firstRead, io), {
+      overdue,
+      tryNewPlan: createNewPlanTrial(io),
+    })
   }
+  const hosts = [...new Set(seen.refs.map(({ host }) => host))].sort()
+  return use(collectReport, hosts).finally(() => sessions.closeAll())
 }

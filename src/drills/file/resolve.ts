@@ -14,6 +14,7 @@ import type { HostName } from '../../plan/step.ts'
 import type { DrillFile, Fault, Hosts } from '../../playbook/generated/drill.gen.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listQuorumsToMonitor, matchQuorumNames } from './quorums.ts'
+import { listOffers } from '../../procedures/catalog/offers.ts'
 
 type Path = readonly (string | number)[]
 type PhaseFile = DrillFile['phases'][number]
@@ -72,7 +73,7 @@ export function resolveDrill(
       `the drill's test clients run on host ${from}, but the drill breaks that host, so they may report an outage while the registry still works`,
       "set 'canaries.from' to a host that the drill does not break",
     )
-  const hasRegistry = topology.dtr !== undefined || topology.registry !== undefined
+  const hasRegistry = listOffers(topology).some(({ testClients }) => testClients?.includes('pull'))
   if (!hasRegistry && canaries.url === undefined)
     report(
       'RB0957',

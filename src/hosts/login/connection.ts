@@ -112,6 +112,16 @@ async function logIn(
 
     enterPhase(tunnel === undefined ? 'connect' : 'banner')
     if (tunnel === undefined) socket.once('connect', () => enterPhase('banner'))
+    const hurry = (seconds = options.tcpTimeoutSeconds ?? Infinity): void => {
+      if (phase !== 'connect' || seconds >= connectTimeoutSeconds) return
+      clearTimeout(timer)
+      const giveUp = () =>
+        phase === 'connect' && fail(connectTimeoutError({ ...attempt(), connectTimeoutSeconds: seconds }))
+      // A busy process sees its timers before its sockets.
+      timer = setTimeout(() => setImmediate(giveUp), seconds * 1000)
+    }
+    if (net.isIP(route.address)) hurry()
+    else socket.once('lookup', () => hurry())
     client.on('handshake', () => {
       if (phase === 'banner') enterPhase('auth')
     })

@@ -21,6 +21,8 @@ export interface SshOptions extends ShellSetup {
   readonly hostKeys?: 'strict' | 'accept-new'
   /** Timeout for each phase of connecting: TCP connection, key exchange and authentication. */
   readonly connectTimeoutSeconds: number
+  /** A shorter timeout for the TCP connection of the built-in client, counted from the moment at which its address is known. */
+  readonly tcpTimeoutSeconds?: number
   /** How long to keep reconnecting after a lost connection. Defaults to 60. */
   readonly reconnectSeconds?: number
   readonly host: (name: HostName) => Host | undefined

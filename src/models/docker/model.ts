@@ -2,6 +2,7 @@ import { getOsState } from '../../os/bareHost.ts'
 import { exit, exitWithLines } from '../../os/exit.ts'
 import type { Exit } from '../../plan/fact.ts'
 import { ROOM_SCRIPT_NAME } from '../../products/docker/dataRoot.ts'
+import { DOWNTIME_SCRIPT_NAME } from '../../products/docker/downtime.ts'
 import { INSTALL_SCRIPT_NAME } from '../../products/docker/packages.ts'
 import type { Simulation, CommandModel, PendingCommand } from '../../twin/simulation.ts'
 import {
@@ -78,8 +79,21 @@ const simulateDockerScript: CommandModel = ({ argv, env, stdin }, host, simulati
   if (getEngineVersion(simulation, host) === undefined) return commandNotFound('docker')
   if (scriptName === 'runbook-docker-give-up-join') return simulateCancelJoin(host, simulation)
   if (!isEngineUp(simulation, host)) return daemonUnreachable()
+  if (scriptName === DOWNTIME_SCRIPT_NAME) return simulateNodeDowntimes(simulation, host)
   if (scriptName === 'runbook-docker-members') return simulateSwarmNodeAddressListing(host, simulation)
   return simulateSwarmRecoveryScript(scriptName, args, host, simulation)
+}
+
+/** The simulation knows the time only of a fault that a drill or a sandbox has caused. */
+function simulateNodeDowntimes(simulation: Simulation, host: string): Exit {
+  const toSeconds = (ms: number): string => String(Math.floor(ms / 1000))
+  const nodes = Object.values(findSwarmOfHost(simulation, host)?.swarm.nodes ?? {})
+  return exitWithLines([
+    toSeconds(simulation.clockMs),
+    ...nodes.flatMap(({ hostname, silentMs }) =>
+      silentMs === undefined ? [] : `${hostname} down ${toSeconds(silentMs)}`,
+    ),
+  ])
 }
 
 function simulateReadDockerDataFolder(simulation: Simulation, host: string): Exit {

@@ -58,7 +58,9 @@ function describeBackupAge(freshness: BackupFreshness, maxAgeSeconds: number, ho
     case 'unverified':
       return `backup ${freshness.set} is not complete and verified`
     case 'none':
-      return `the ${hostRole}s have no record of a backup`
+      return freshness.restored === undefined
+        ? `the ${hostRole}s have no record of a backup`
+        : `none was made since set ${freshness.restored} was restored`
     case 'unknown':
       return `the backup records could not be read on any ${hostRole}`
   }

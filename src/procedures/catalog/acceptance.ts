@@ -10,6 +10,7 @@ import {
   buildClientPullQuery,
   clientPullFact,
   buildClientStatusRows,
+  listClientProblems,
 } from '../../products/acceptance/clientTest.ts'
 import {
   hasOrWillGetLicense,
@@ -40,6 +41,7 @@ export const acceptance: Product = {
       : [],
   listStatusQueries: (topology, facts) => [buildClientPullQuery(topology, facts) ?? []].flat(),
   listExpectedStatusQueries: topology => [buildClientPullQuery(topology, new Map(), () => true) ?? []].flat(),
+  listProblems: listClientProblems,
   findings: checkLicense,
   kinds: acceptanceStepKinds,
   model: acceptanceModel,

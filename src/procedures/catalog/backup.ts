@@ -4,7 +4,7 @@ import { backupModel } from '../../models/backup/model.ts'
 import { backupFacts } from '../../products/backupSets/facts.ts'
 import { backupStepKinds } from '../backup/kinds.ts'
 import { checkBackupSpec } from '../backup/rules.ts'
-import { buildBackupStatusRows } from '../status/backup.ts'
+import { buildBackupStatusRows, listBackupProblems } from '../status/backup.ts'
 
 /** The backup plugin: host queries, help pages and simulator. Backup and restore steps are planned in `creating.ts` and `restoring.ts`. */
 export const backup: Product = {
@@ -19,6 +19,7 @@ export const backup: Product = {
   quorums: () => [],
   healthy: () => [],
   status: buildBackupStatusRows,
+  listProblems: listBackupProblems,
   rules: checkBackupSpec,
   findings: () => [],
   kinds: backupStepKinds,

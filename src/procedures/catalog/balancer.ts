@@ -5,6 +5,12 @@ import { sharedAddressFacts } from '../../products/balancer/addressFacts.ts'
 import { listSharedAddressQueries, hasSharedAddress } from '../../products/balancer/addressSteps.ts'
 import { queriesForUnchosenBalancerPrograms, balancerFacts } from '../../products/balancer/facts.ts'
 import { listKeepalivedQueries } from '../../products/balancer/formerBalancers.ts'
+import {
+  listBalancerDowntimeQueries,
+  listBalancerOffers,
+  listBalancerProblems,
+} from '../../products/balancer/front.ts'
+import { haproxyDowntimeFact } from '../../products/balancer/haproxy.ts'
 import { buildBalancerHealthChecks } from '../../products/balancer/health.ts'
 import { balancerStepKinds } from '../../products/balancer/kinds.ts'
 import { listPortListenerQueries } from '../../products/balancer/ports.ts'
@@ -18,7 +24,7 @@ import { listBalancerMembers } from '../apply/balancer/members.ts'
 export const loadBalancer: Product = {
   name: 'loadBalancer',
   wanted: topology => topology.loadBalancer !== undefined,
-  facts: [...balancerFacts, ...sharedAddressFacts, deliveryFact],
+  facts: [...balancerFacts, ...sharedAddressFacts, deliveryFact, haproxyDowntimeFact],
   listPlanningQueries: topology => {
     const spec = topology.loadBalancer
     if (!spec || spec.kind === 'external') return []
@@ -32,6 +38,9 @@ export const loadBalancer: Product = {
   plays: { converge: convergeBalancer },
   quorums: () => [],
   listMembers: listBalancerMembers,
+  serves: listBalancerOffers,
+  listProblems: listBalancerProblems,
+  listDowntimeQueries: listBalancerDowntimeQueries,
   healthy: buildBalancerHealthChecks,
   status: balancerStatus,
   rules: checkBalancerSpec,

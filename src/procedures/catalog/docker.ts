@@ -8,6 +8,7 @@ import { lookUpAnswer, type Facts, factQuery } from '../../plan/fact.ts'
 import type { HostName, FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { dataRootFact, describeFullDataRoot } from '../../products/docker/dataRoot.ts'
+import { nodeDowntimeFact } from '../../products/docker/downtime.ts'
 import { engineRunningCheck } from '../../products/docker/engine.ts'
 import { engineQuery, listDockerPreflightQueries } from '../../products/docker/engineState.ts'
 import { dockerFacts } from '../../products/docker/facts.ts'
@@ -23,6 +24,7 @@ import { listEngineMembers } from '../apply/docker/members.ts'
 import { checkGivenUpHostsAtRest, checkStoppedEngines } from '../apply/stoppedEngines.ts'
 import { checkFormerManagers, listQueriesToDetectFormerManagers } from '../apply/swarm/formerManagers.ts'
 import { checkGivenUpSpareHosts, checkOnlyGivenUpManagersRun } from '../apply/swarm/givenUp.ts'
+import { listNodeDowntimeQueries, listNodeProblems } from '../status/swarmOffer.ts'
 import { checkUpgradeKeepsQuorum } from '../upgrade/engineQuorum.ts'
 
 export const docker: Product = {
@@ -36,6 +38,7 @@ export const docker: Product = {
     unlockKeyFact,
     stoppedEngineFact,
     dataRootFact,
+    nodeDowntimeFact,
   ],
   listPlanningQueries: topology => [
     ...listDockerPreflightQueries(topology),
@@ -44,6 +47,8 @@ export const docker: Product = {
   plays: { converge: convergeEngines, present: ensureEnginesRunning },
   quorums: getSwarmQuorums,
   listMembers: listEngineMembers,
+  listProblems: listNodeProblems,
+  listDowntimeQueries: listNodeDowntimeQueries,
   healthy: topology => topology.docker.hosts.map(host => engineRunningCheck(topology.docker, host)),
   status: (topology, facts) => topology.docker.hosts.map(host => buildEngineStatusRow(topology, facts, host)),
   health: assessDockerHealth,

@@ -31,6 +31,7 @@ import { convergeDtr } from '../apply/dtr/converge.ts'
 import { listDtrQueries, listDtrFindings } from '../apply/dtr/findings.ts'
 import { dtrStatus } from '../status/dtr.ts'
 import { assessDtrHealth, listDtrStatusQueries } from '../status/dtrHealth.ts'
+import { listDtrHoldings, listDtrOffers, listDtrProblems } from '../status/dtrOffer.ts'
 
 function withDeadEnd(fact: Fact): Fact {
   const findDeadEnd = { [pingFact.name]: findDtrReplicaDeadEnd, [clusterFact.name]: findDtrClusterDeadEnd }[
@@ -64,6 +65,9 @@ export const dtr: Product = {
   listPlanningQueries: listDtrQueries,
   plays: { converge: convergeDtr },
   quorums: getDtrQuorums,
+  serves: listDtrOffers,
+  holds: listDtrHoldings,
+  listProblems: listDtrProblems,
   healthy: topology => {
     const dtrTopology = asDtrTopology(topology)
     const [first] = dtrTopology?.dtr.replicas ?? []

@@ -30,6 +30,7 @@ import { convergeRegistry } from '../apply/registry/converge.ts'
 import { listRegistryFindings } from '../apply/registry/findings.ts'
 import { listRegistryMembers } from '../apply/registry/members.ts'
 import { registryHealth, buildRegistryStatusRows } from '../status/registry.ts'
+import { listRegistryOffers, listRegistryProblems } from '../status/registryOffer.ts'
 
 /** The plugin for the open-source registry (CNCF Distribution), which runs on identical hosts that share one storage. */
 export const registry: Product = {
@@ -72,6 +73,8 @@ export const registry: Product = {
     }))
     return voters ? [{ name: 'registry members', voters }] : []
   },
+  serves: listRegistryOffers,
+  listProblems: listRegistryProblems,
   healthy: ({ registry: spec }) =>
     spec?.hosts.map(host => ({
       ...registryMemberQuery(spec, host),

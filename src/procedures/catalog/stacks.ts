@@ -12,7 +12,12 @@ import { tasksFact, readyFact, releaseFact, buildReadyCheck } from '../../produc
 import { convergeStacks } from '../apply/stacks/converge.ts'
 import { listStackFindings } from '../apply/stacks/findings.ts'
 import { surveyStacks } from '../apply/stacks/survey.ts'
-import { buildStackStatusRows } from '../status/stacks.ts'
+import {
+  buildStackStatusRows,
+  listStackOffers,
+  listStackProblems,
+  listVolumeHoldings,
+} from '../status/stacks.ts'
 
 /** The applications on a swarm, which Docker's own client deploys from the user's Compose files. */
 export const stacks: Product = {
@@ -36,6 +41,9 @@ export const stacks: Product = {
       ...[absentQuery(topology, host) ?? []].flat(),
     ]),
   plays: { converge: convergeStacks },
+  serves: listStackOffers,
+  holds: listVolumeHoldings,
+  listProblems: listStackProblems,
   healthy: topology => surveyStacks(topology, new Map()).map(({ queries }) => buildReadyCheck(queries.tasks)),
   status: buildStackStatusRows,
   rules: checkStacks,

@@ -8,6 +8,7 @@ import { storageStatus } from '../../products/storage/status.ts'
 import { toDirectlyAccessibleStorage, replicaHosts } from '../../products/storage/target.ts'
 import { convergeStorage } from '../apply/storage/converge.ts'
 import { checkSharedStorage } from '../apply/storage/findings.ts'
+import { listStorageProblems } from '../status/registryOffer.ts'
 
 /** The plugin that checks the image storage which all registry hosts share. */
 export const storage: Product = {
@@ -24,6 +25,7 @@ export const storage: Product = {
     // version is unknown here.
     return target && target.kind !== 's3' ? buildSharedStorageChecks(topology, target) : []
   },
+  listProblems: listStorageProblems,
   status: storageStatus,
   rules: listStorageRuleFindings,
   findings: checkSharedStorage,

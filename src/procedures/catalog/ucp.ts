@@ -16,6 +16,7 @@ import { etcdHealthFact } from '../../products/ucp/repair.ts'
 import { checkUcpSpec } from '../../products/ucp/rules.ts'
 import { convergeUcp } from '../apply/ucp/converge.ts'
 import { listUcpPreflightQueries, checkUcp } from '../apply/ucp/findings.ts'
+import { listSwarmHoldings, listUcpOffers, listUcpProblems } from '../status/swarmOffer.ts'
 import { buildUcpStatusRows } from '../status/ucp.ts'
 import { assessUcpHealth, listUcpStatusQueries } from '../status/ucpHealth.ts'
 
@@ -27,6 +28,9 @@ export const ucp: Product = {
   listPlanningQueries: listUcpPreflightQueries,
   plays: { converge: convergeUcp },
   quorums: getUcpQuorums,
+  serves: listUcpOffers,
+  holds: listSwarmHoldings,
+  listProblems: listUcpProblems,
   healthy: buildClusterHealthChecks,
   status: buildUcpStatusRows,
   health: assessUcpHealth,

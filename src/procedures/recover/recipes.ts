@@ -1,7 +1,8 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
-import { withoutNewcomers, diagnose } from '../../diagnosis/diagnose.ts'
-import { listRepairs } from '../../diagnosis/next.ts'
+import { withoutNewcomers } from '../../diagnosis/diagnose.ts'
+import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
+import { listRemedies } from '../../diagnosis/remedies.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { balancerLoss } from './balancerLoss.ts'
 import { lockedManagers, lockedSwarm } from './lockedManagers.ts'
@@ -74,11 +75,12 @@ export function doesRecipeFit(recipe: Recipe, look: RecoveryContext): boolean {
 /** Returns the recipes that a diagnosis calls for and that fit. Omits one that is part of another. */
 export function findApplicableRecoveryRecipes(
   look: RecoveryContext,
-  diagnosis = diagnose(look),
+  diagnosis: Diagnosis,
 ): readonly Recipe[] {
-  const fitting = listRepairs(diagnosis).flatMap(repair => {
-    const recipe = repair.verb === 'recover' ? findRecipeByName(repair.recipe) : undefined
-    return recipe && doesRecipeFit(recipe, look) ? recipe : []
+  const named = listRemedies(diagnosis).flatMap(remedy => {
+    const repair = remedy.repair?.(diagnosis)
+    return (repair?.verb === 'recover' && findRecipeByName(repair.recipe)) || []
   })
+  const fitting = [...new Set(named)].filter(recipe => doesRecipeFit(recipe, look))
   return fitting.filter(({ name }) => !fitting.some(other => other.includes?.includes(name)))
 }

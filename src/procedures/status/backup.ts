@@ -1,4 +1,5 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import type { Problem } from '../../compile/offer.ts'
 import type { StatusRow } from '../../compile/product.ts'
 import { isActiveNode } from '../../diagnosis/hosts.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
@@ -16,4 +17,10 @@ export function buildBackupStatusRows(topology: Topology, facts: Facts): readonl
   const { is: rating, summary } = describeNewestBackup(topology, facts)
   const state = rating === 'fresh' ? 'ok' : rating === 'unknown' ? 'unknown' : 'degraded'
   return [{ item: 'backup', state, detail: summary }]
+}
+
+export function listBackupProblems(topology: Topology, facts: Facts): readonly Problem[] {
+  return buildBackupStatusRows(topology, facts).flatMap(({ state, detail }) =>
+    state === 'degraded' ? { text: `a backup is due: ${detail}` } : [],
+  )
 }

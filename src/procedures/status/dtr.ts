@@ -2,7 +2,7 @@ import type { StatusRow } from '../../compile/product.ts'
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { MAX_REPORT_AGE_SECONDS } from '../../products/dtr/clusterStatus.ts'
+import { isMemberHealthy, MAX_REPORT_AGE_SECONDS } from '../../products/dtr/clusterStatus.ts'
 import { listRequiredContainers, type ReplicaContainers } from '../../products/dtr/containers.ts'
 import {
   dtrClusterQuery,
@@ -59,8 +59,15 @@ export function dtrStatus(topology: Topology, facts: Facts): readonly StatusRow[
     ...(cluster.even ? ['even number of members'] : []),
     ...cluster.issues,
   ]
-  const detail = [`${cluster.healthy} of ${cluster.count} members healthy`, ...notes].join('; ')
-  return [...rows, { ...row, state: cluster.whole && !cluster.even ? 'ok' : 'degraded', detail }]
+  // The last report of a replica stays fresh for a while after its host has died.
+  const unconfirmed = dtrTopology.dtr.replicas.filter(replica => {
+    const member = cluster.members[replica.id]
+    return member && isMemberHealthy(member) && lookUpAnswer(dtrPingQuery(replica), facts)?.code !== 200
+  })
+  const healthy = cluster.healthy - unconfirmed.length
+  const detail = [`${healthy} of ${cluster.count} members healthy`, ...notes].join('; ')
+  const isWell = cluster.whole && !cluster.even && unconfirmed.length === 0
+  return [...rows, { ...row, state: isWell ? 'ok' : 'degraded', detail }]
 }
 
 function describeRunningContainers({ version, containers, up, half }: ReplicaContainers): string {

@@ -5,7 +5,7 @@ import type { HostName } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { buildSampleRows } from '../../products/inventory/status.ts'
-import { buildPushPullStatusRows, isStorageFull } from '../../products/registry/client.ts'
+import { buildPushPullStatusRows } from '../../products/registry/client.ts'
 import { buildRestartFinishedCheck } from '../../products/registry/desiredState.ts'
 import { registryMemberQuery, getUrlScheme } from '../../products/registry/facts.ts'
 import { runningQuery } from '../../products/registry/running.ts'
@@ -59,11 +59,5 @@ export function registryHealth(topology: Topology, facts: Facts): ProductHealth 
   if (allRowsAre('absent')) return { ...common, state: 'absent', verdict: ['not installed'] }
   if (rows.every(({ state }) => state === 'ok' || state === 'unknown'))
     return { ...common, state: 'unknown', verdict: ['could not tell'] }
-  const recipe = 'make room in the storage: enlarge it, or delete images and run runbook collect FILE'
-  return {
-    ...common,
-    state: 'degraded',
-    verdict: ['degraded'],
-    ...(isStorageFull(topology, facts) && { recipe }),
-  }
+  return { ...common, state: 'degraded', verdict: ['degraded'] }
 }

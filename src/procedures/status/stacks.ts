@@ -1,8 +1,14 @@
+import type { Holding, Offer, Problem, Service } from '../../compile/offer.ts'
 import type { StatusRow } from '../../compile/product.ts'
+import { diagnoseHost } from '../../diagnosis/hosts.ts'
+import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
+import { getOwn } from '../../plan/collections.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { readDeclaredStack } from '../../products/stacks/declared.ts'
+import { mayFinish } from '../../products/stacks/judge.ts'
 import { describeProgress } from '../../products/stacks/tasks.ts'
-import { surveyStacks } from '../apply/stacks/survey.ts'
+import { type ServiceSurvey, surveyStack, surveyStacks } from '../apply/stacks/survey.ts'
 
 /** Returns a row for each service. One whose tasks run is healthy, even if it differs from the playbook. */
 export function buildStackStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
@@ -16,5 +22,55 @@ export function buildStackStatusRows(topology: Topology, facts: Facts): readonly
       const detail = describeProgress(progress) + (changes && `; differs in ${changes}`)
       return { item, state: progress.ready ? 'ok' : 'degraded', detail }
     }),
+  )
+}
+
+/** True if a service should answer clients, and has no healthy task. */
+function isDown({ wanted, progress, difference }: ServiceSurvey): boolean {
+  if (mayFinish(wanted.spec)) return false
+  return !difference || (!!progress?.wanted && progress.running + (progress.older ?? 0) === 0)
+}
+
+export function listStackOffers(topology: Topology): readonly Offer[] {
+  return (topology.stacks ?? []).map(spec => ({
+    name: `stack ${spec.name}`,
+    use: `use stack ${spec.name}`,
+    judge(facts): Service {
+      const { live, tasks, services } = surveyStack(topology, facts, spec)
+      if (!live || !tasks) {
+        const mayRun = (host: string): boolean => {
+          const { is, engine } = diagnoseHost(facts, host)
+          return engine !== 'stopped' && engine !== 'none' && is !== 'empty'
+        }
+        return topology.docker.hosts.some(mayRun)
+          ? { state: 'unknown', detail: 'could not tell' }
+          : { state: 'down', detail: 'no node runs' }
+      }
+      const down = services.filter(isDown).map(({ name }) => name)
+      const tags = services.flatMap(({ name }) => {
+        const image = getOwn(live.services, name)?.spec.TaskTemplate.ContainerSpec.Image
+        return image === undefined ? [] : `${name} ${/:([^:/@]+)(@.*)?$/.exec(image)?.[1] ?? 'latest'}`
+      })
+      const up = services.filter(one => (mayFinish(one.wanted.spec) ? one.progress?.ready : !isDown(one)))
+      const seen = { detail: `${up.length} of ${services.length} services run`, runs: tags.join(', ') }
+      if (down.length === 0) return { ...seen, state: 'served' }
+      return { ...seen, state: 'down', refused: `use ${down.join(', ')} of stack ${spec.name}` }
+    },
+  }))
+}
+
+/** Lists the named volumes. No backup has them, and nothing looks into them. */
+export function listVolumeHoldings(topology: Topology): readonly Holding[] {
+  const mounts = (topology.stacks ?? [])
+    .flatMap(spec => readDeclaredStack(topology, spec).services)
+    .flatMap(({ spec }) => spec.TaskTemplate.ContainerSpec.Mounts ?? [])
+  const names = new Set(mounts.flatMap(({ Type, Source }) => (Type === 'volume' && Source) || []))
+  return [...names].map(name => ({ name: `volume ${name}`, inBackup: 'no', judge: () => 'unknown' }))
+}
+
+export function listStackProblems(topology: Topology, facts: Facts): readonly Problem[] {
+  if (diagnoseSwarm(topology, facts).quorum !== 'held') return []
+  return buildStackStatusRows(topology, facts).flatMap(({ item, state, detail }) =>
+    state === 'degraded' || state === 'absent' ? { text: `${item}: ${detail}` } : [],
   )
 }

@@ -1,3 +1,4 @@
+import type { Problem } from '../../compile/offer.ts'
 import type { StatusRow } from '../../compile/product.ts'
 import { noMasking, isProgramMissing, requireStringArg } from '../../os/text.ts'
 import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.ts'
@@ -19,9 +20,13 @@ const CURL_FAILURES: { readonly [code: number]: string } = {
   60: 'the certificate is not trusted',
 }
 
+/** The failures that may concern only the asking host. */
+const LOCAL_FAILURES = [6, 60]
+
 type PullResult = {
   readonly pulled: 'whole' | 'absent' | 'broken' | 'failed'
   readonly why?: string
+  readonly isLocal?: true
   /** HTTP status of the test push to DTR, or '000' if DTR did not answer. Undefined if no push was tried. */
   readonly push?: string
 }
@@ -53,7 +58,11 @@ export const clientPullFact: Fact<PullResult> = {
     const [line = ''] = masked(exit.stderr.trim()).split('\n')
     const message = (/"message" *: *"([^"]+)/.exec(line)?.[1] ?? line).slice(0, 200)
     if (exit.code !== 0)
-      return { pulled: 'failed', why: CURL_FAILURES[exit.code] ?? `the registry answers '${message}'` }
+      return {
+        pulled: 'failed',
+        why: CURL_FAILURES[exit.code] ?? `the registry answers '${message}'`,
+        ...(LOCAL_FAILURES.includes(exit.code) && { isLocal: true }),
+      }
     const [outcome] = exit.stdout.trim().split(' ')
     if (outcome === 'broken')
       return { pulled: outcome, why: 'a manifest or layer of the pulled image does not match its digest' }
@@ -71,10 +80,11 @@ export function buildClientPullQuery(
 ) {
   const dtrTopology = asDtrTopology(topology)
   const isDtrReplacedByOtherRegistry = topology.loadBalancer?.dtr?.servedBy
-  if (!dtrTopology || isDtrReplacedByOtherRegistry || !hasOrWillGetLicense({ topology, facts }))
-    return undefined
+  if (!dtrTopology || isDtrReplacedByOtherRegistry) return undefined
   const replica = chooseContactReplica(dtrTopology, facts)
-  const clientHost = [pickClientHost(topology, replica), replica.host].find(hasDocker)
+  const clientHost = [pickClientHost(topology, replica), replica.host, ...topology.docker.hosts].find(
+    hasDocker,
+  )
   if (clientHost === undefined) return undefined
   const port = Number(new URL(dtrTopology.dtr.externalUrl).port || 443)
   const actions = topology.withoutPush ? 'pull' : 'pull,push'
@@ -85,10 +95,23 @@ export function buildClientPullQuery(
   })
 }
 
+/** Returns what the test client got. Without a licence, no step has set its host up, so a failure of that host is no result. */
+export function getClientTest(topology: Topology, facts: Facts): PullResult | undefined {
+  const query = buildClientPullQuery(topology, facts)
+  const test = (query && lookUpAnswer(query, facts)) ?? undefined
+  return test?.isLocal && !hasOrWillGetLicense({ topology, facts }) ? undefined : test
+}
+
 /** Returns why a client's pull fails; undefined if the pull works or was not tried. */
 export function explainClientPullFailure(topology: Topology, facts: Facts): string | undefined {
-  const query = buildClientPullQuery(topology, facts)
-  return query && lookUpAnswer(query, facts)?.why
+  return getClientTest(topology, facts)?.why
+}
+
+export function listClientProblems(topology: Topology, facts: Facts): readonly Problem[] {
+  const [pull, push] = [explainClientPullFailure(topology, facts), explainClientPushFailure(topology, facts)]
+  const from = buildClientPullQuery(topology, facts)?.host ?? ''
+  const text = pull === undefined ? push && `a push fails: ${push}` : `a pull from ${from} fails: ${pull}`
+  return text ? [{ text, isSymptom: true }] : []
 }
 
 /**
@@ -96,8 +119,7 @@ export function explainClientPullFailure(topology: Topology, facts: Facts): stri
  * If no test push was made, the answer is inferred from DTR's settings and storage.
  */
 export function explainClientPushFailure(topology: Topology, facts: Facts): string | undefined {
-  const [dtrTopology, query] = [asDtrTopology(topology), buildClientPullQuery(topology, facts)]
-  const clientTest = query && lookUpAnswer(query, facts)
+  const [dtrTopology, clientTest] = [asDtrTopology(topology), getClientTest(topology, facts)]
   if (!dtrTopology || !clientTest) return undefined
   if (clientTest.pulled === 'failed') return clientTest.why
   const { push: pushStatus } = clientTest

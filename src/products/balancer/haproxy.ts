@@ -28,6 +28,25 @@ export const haproxyFact: Fact<RuntimeState> = {
   },
 }
 
+export const haproxyDowntimeFact: Fact<{ readonly [host: string]: number }> = {
+  name: 'loadBalancer.downtime',
+  about:
+    'For how many seconds, at least, HAProxy has seen each server down: {host: seconds}. Used only by `status`.',
+  scope: 'cluster',
+  volatile: true,
+  probe: args => haproxyFact.probe(args),
+  parse({ code, stdout }) {
+    if (code !== 0) return undefined
+    const [columns = [], ...rows] = stdout
+      .slice(stdout.indexOf('# pxname,'))
+      .split('\n')
+      .map(line => line.split(','))
+    const [status, lastChange] = [columns.indexOf('status'), columns.indexOf('lastchg')]
+    const down = rows.filter(cells => cells[status]?.startsWith('DOWN') && cells[lastChange])
+    return Object.fromEntries(down.map(cells => [cells[1] ?? '', Number(cells[lastChange])]))
+  },
+}
+
 /** Parses the output of HAProxy's `show info;show stat`. Returns undefined if the output of either command is missing. */
 export function parseHaproxyState(text: string): RuntimeState | undefined {
   const description = /^description: ?(.*)$/im.exec(text)?.[1]?.trim() ?? ''

@@ -93,6 +93,8 @@ export const clientFact: Fact<ClientResult> = {
 }
 
 const STORAGE_FULL = 'the storage is full'
+const NO_TEST_IMAGE = 'the test image is not in the storage'
+const LOGIN_REFUSED = "the playbook's login is refused"
 
 /** Explanations for the registry's error responses. File system errors appear as errno numbers. */
 const KNOWN_CAUSES: readonly (readonly [RegExp, string])[] = [
@@ -101,8 +103,8 @@ const KNOWN_CAUSES: readonly (readonly [RegExp, string])[] = [
   [/"Err":(1|13)\b/, "the registry's user may not write to the storage"],
   [/BLOB_UPLOAD_INVALID/, 'the members disagree on the secret'],
   [/BLOB_UPLOAD_UNKNOWN/, 'a member does not see the upload that another member has begun'],
-  [/(MANIFEST|BLOB|NAME)_UNKNOWN/, 'the test image is not in the storage'],
-  [/^40[13] (?!no token)/, "the playbook's login is refused"],
+  [/(MANIFEST|BLOB|NAME)_UNKNOWN/, NO_TEST_IMAGE],
+  [/^40[13] (?!no token)/, LOGIN_REFUSED],
   [/^405/, 'a member is read-only'],
   [/^503/, 'a member does not reach its storage'],
   [
@@ -182,8 +184,15 @@ export function buildPushPullStatusRows(topology: Topology, facts: Facts): reado
   })
 }
 
+export function listClientResults(topology: Topology, facts: Facts): readonly ClientResult[] {
+  return listPushPullTestQueries(topology, facts).flatMap(query => lookUpAnswer(query, facts) ?? [])
+}
+
+/** True if the registry has answered, and the pull has failed for a reason that concerns only the test. */
+export function saysNothingOfClients({ pull }: ClientResult): boolean {
+  return pull.startsWith(NO_TEST_IMAGE) || pull.startsWith(LOGIN_REFUSED)
+}
+
 export function isStorageFull(topology: Topology, facts: Facts): boolean {
-  return listPushPullTestQueries(topology, facts).some(query =>
-    lookUpAnswer(query, facts)?.push?.startsWith(STORAGE_FULL),
-  )
+  return listClientResults(topology, facts).some(({ push }) => push?.startsWith(STORAGE_FULL))
 }

@@ -225,7 +225,7 @@ function hasHealthCheck({ TaskTemplate: { ContainerSpec } }: ServiceSpec): boole
 }
 
 /** True if exit code 0 means that the work is done. A port or a health check shows a server, which must keep running. */
-function mayFinish(spec: ServiceSpec): boolean {
+export function mayFinish(spec: ServiceSpec): boolean {
   const isServer = hasHealthCheck(spec) || (spec.EndpointSpec?.Ports ?? []).length > 0
   return isJob(spec) || (readRestartPolicy(spec).condition !== 'any' && !isServer)
 }

@@ -1,9 +1,14 @@
 import type { StatusRow } from '../../compile/product.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import type { Topology } from '../../playbook/topology.ts'
+import type { StorageSpec, Topology } from '../../playbook/topology.ts'
 import { storageMarkersQuery, buildHostSeesMarkerFilesCheck } from './facts.ts'
 import { toDirectlyAccessibleStorage, replicaHosts } from './target.ts'
+
+export function describeStorage(storage: StorageSpec): string {
+  if (storage.kind === 'nfs') return storage.url
+  return storage.kind === 'path' ? storage.path : 'bucket' in storage ? storage.bucket : storage.kind
+}
 
 export function storageStatus(topology: Topology, facts: Facts): readonly StatusRow[] {
   const { storage } = topology

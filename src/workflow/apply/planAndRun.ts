@@ -22,7 +22,12 @@ import { concludeRun, suggestCommandInSummary } from '../runs/conclude.ts'
 import { type DisplayFlags, renderPlanBeforeRun } from '../runs/display.ts'
 import { readRecentDurations } from '../runs/durations.ts'
 import { createFreezeExemption, requireUnlocked, requireUnlockedInLeaseSnapshot } from '../runs/lock.ts'
-import { createNextCommandSuggesterForFailedRun, listPinnedBranches } from '../runs/outdated.ts'
+import {
+  type ConsultRemedies,
+  createClusterAdviser,
+  createNextCommandSuggesterForFailedRun,
+  listPinnedBranches,
+} from '../runs/outdated.ts'
 import { rollBackIfRequested } from '../runs/rollback.ts'
 import {
   type StoredRun,
@@ -67,6 +72,7 @@ export interface RunArgs extends DisplayFlags {
 const GONE_HOST_HELP = '; if a host is gone for good, remove it from `hosts` and list it under absent.nodes'
 
 export interface PlanRequest {
+  readonly consultRemedies?: ConsultRemedies
   readonly playbook: ValidPlaybook
   readonly products: readonly Product[]
   /** The command that requested the plan, stored so that a resume can plan again. Undefined means `runbook apply`. */
@@ -331,6 +337,7 @@ async function runPlan(
       done: suggestCommandInSummary(origin),
       resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
       failed: createNextCommandSuggesterForFailedRun({ at, plan, origin }, io.cwd),
+      remedy: createClusterAdviser({ at, plan, origin }, request.consultRemedies),
     },
     io,
   }

@@ -3,6 +3,7 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { IMAGES_LOST } from '../../findings/backups.ts'
 import type { HostName } from '../../plan/step.ts'
+import { describeDataOutsideBackups } from '../../procedures/catalog/offers.ts'
 import { clusterIdentityOf } from '../../products/backupSets/set.ts'
 import {
   formatCount,
@@ -39,6 +40,7 @@ export async function concludeBackup(
     if (!created) return
     const isSound = await quitOnStoreError(reportInventory(store, created, io))
     if (isSound && spec.keep !== undefined) await pruneOlderSets(store, sets, created, spec.keep, io)
+    io.err(describeDataOutsideBackups(playbook.topology))
     const isMarked = created.assessment?.marked !== undefined
     io.err(`next: ${formatCommand({ verb: isMarked ? 'status' : 'backup list', file })}\n`)
   } finally {

@@ -97,7 +97,7 @@ interface WayBack {
 }
 
 function byHand(help: string): WayBack {
-  return { help, wayBack: { explain: IMAGES_LOST } }
+  return { help, wayBack: { explain: IMAGES_LOST, help } }
 }
 
 function reportLoss(message: string, { help, wayBack }: WayBack): Restorable {

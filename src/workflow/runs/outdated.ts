@@ -9,13 +9,14 @@ import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import { isPlaybookAction } from '../../plan/effects.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
 import { isUndo } from '../../plan/reversible.ts'
-import type { FactRef } from '../../plan/step.ts'
+import type { FactRef, Step } from '../../plan/step.ts'
 import { powerCut } from '../../procedures/recover/powerCut.ts'
 import type { Run } from '../../run/fold.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { isWaitOnlyStep } from '../../run/waitFor.ts'
 import type { Sessions, World } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
+import type { RunReport } from '../../views/summary.ts'
 import { loadValidPlaybook } from '../survey/load.ts'
 import { getWithoutAndOnlyFlagValues } from '../survey/onlyFlag.ts'
 import { mayHaveStepsStillRunning } from './openCommands.ts'
@@ -74,6 +75,15 @@ type StartedRun = Pick<StoredRun, 'at' | 'plan' | 'origin'>
 
 /** Makes a run's plan again without running it. Returns whether it is accepted, or undefined if that could not be told. */
 export type TryNewPlan = (run: StartedRun) => Promise<boolean | undefined>
+
+/**
+ * Returns the verdict on the cluster and the remedy for it, as lines; undefined if there is no better advice than the run's own.
+ * @param rest the run's unfinished steps, if a resume is the alternative
+ */
+export type ConsultRemedies = (
+  run: StartedRun,
+  rest?: readonly Step[],
+) => Promise<readonly string[] | undefined>
 
 export function describeEdit({ origin, at }: StartedRun): string {
   return `${origin.named}, or a file that it names, has changed since run ${at.id} began`
@@ -165,5 +175,18 @@ export function createNextCommandSuggesterForFailedRun(
     if (needsNewPlan && (await resumed?.tryNewPlan(startedRun)) !== false)
       return formatCommand(adviseNewPlan(startedRun, cwd))
     return needsNewPlan || (ending && !mayHaveStepsStillRunning(startedRun)) ? status : undefined
+  }
+}
+
+/** Returns a function that consults the remedies after a failure that has left a quorum in doubt, or nothing but `status` to type. */
+export function createClusterAdviser(startedRun: StartedRun, consult: ConsultRemedies | undefined) {
+  return async ({ run, quorums = {}, next }: RunReport): Promise<readonly string[] | undefined> => {
+    const { plan } = startedRun
+    if (run.outcome !== 'failed' || plan.steps.some(isUndo) || mayHaveStepsStillRunning(startedRun))
+      return undefined
+    if (next.startsWith('runbook status ')) return consult?.(startedRun)
+    const isQuorumInDoubt = Object.values(quorums).some(({ spare }) => spare < 0)
+    const rest = plan.steps.filter(({ id }) => run.steps.get(id)?.state !== 'done')
+    return isQuorumInDoubt && next.startsWith('runbook resume ') ? consult?.(startedRun, rest) : undefined
   }
 }

@@ -63,6 +63,8 @@ export interface JournaledRun {
     readonly resume: string
     /** Returns a command to suggest instead of `resume`, for a failure that a resume would only repeat. */
     readonly failed?: (run: Run) => Promise<string | undefined>
+    /** Returns lines to print instead of a command, for a failure that is the cluster's and not the run's. */
+    readonly remedy?: (report: RunReport) => Promise<readonly string[] | undefined>
   }
   readonly io: Io
   /** The answer to a failed step. With 'rollback', the hosts stay locked until the rollback has run. */
@@ -257,11 +259,16 @@ async function printSummary(
   }
   if (io.env['GITHUB_ACTIONS'] === 'true')
     for (const command of buildFailureAnnotations(report)) io.annotate?.(command, 'err')
-  const text = renderRunSummary(report, job.output === 'json' ? io.errPaint : io.outPaint)
+  const remedy = await job.next.remedy?.(report)
+  const paint = job.output === 'json' ? io.errPaint : io.outPaint
+  const text = remedy
+    ? `${renderRunSummary({ ...report, next: '' }, paint)}\n${remedy.join('\n')}\n`
+    : renderRunSummary(report, paint)
   if (job.output === 'json') io.err(text)
   else io.out(text)
   if (run.outcome === 'in-doubt') io.err(formatInDoubtAdvice(run, formatRunArgument(at, io.cwd)))
   if (
+    !remedy &&
     report.next === job.next.resume &&
     [...run.steps.values()].some(step => step.failure?.why === 'diverged')
   )

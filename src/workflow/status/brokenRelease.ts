@@ -7,7 +7,7 @@ import { stacks } from '../../procedures/catalog/stacks.ts'
 import { replayJournal } from '../runs/openCommands.ts'
 import { isRollbackAdvised } from '../runs/rollbackAdvice.ts'
 import { loadRun } from '../runs/runFolder.ts'
-import type { Look } from './foresee.ts'
+import type { Look } from './look.ts'
 
 /** Advises the rollback of the last run if its release is still broken, and `apply` would only try the same release again. */
 export function adviseRollbackOfRelease({ playbook, survey, io }: Look): AdvisedCommand | undefined {

@@ -1,6 +1,5 @@
-import type { Io } from '../../adapters/terminal/io.ts'
 import type { Product } from '../../compile/product.ts'
-import type { Repair } from '../../diagnosis/next.ts'
+import type { Repair } from '../../diagnosis/remedies.ts'
 import type { Finding } from '../../findings/finding.ts'
 import { forecastPlan } from '../../plan/preview.ts'
 import type { HostName } from '../../plan/step.ts'
@@ -8,26 +7,14 @@ import { productsForBackup } from '../../procedures/catalog/forBackup.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { findRecipeByName, doesRecipeFit } from '../../procedures/recover/recipes.ts'
 import { productsForRestore } from '../../procedures/restore/products.ts'
-import type { StatusReport } from '../../views/status.ts'
+import { isWaitOnlyStep } from '../../run/waitFor.ts'
 import { chooseStarter } from '../apply/startClusterThenRun.ts'
 import { describeRestoreSource } from '../backups/backups.ts'
 import { indexFactDefinitions } from '../survey/connect.ts'
 import { excludeUnneededUnreachable } from '../survey/excludeHosts.ts'
-import type { Connection } from '../survey/hostSessions.ts'
-import type { ValidPlaybook } from '../survey/load.ts'
 import { type Purpose, guardPlan } from '../survey/readHosts.ts'
-import type { Restorable } from '../survey/restorable.ts'
 import { type Survey, surveyHosts } from '../survey/survey.ts'
-
-/** A survey of the hosts, with the open connection on which further plans can be made. */
-export interface Look {
-  readonly playbook: ValidPlaybook
-  /** The plan of `apply`. */
-  readonly survey: Survey
-  readonly restorable: Restorable | undefined
-  readonly connection: Connection
-  readonly io: Io
-}
+import { listDrift, type Look } from './look.ts'
 
 /** The outcome of planning a command. It is worth typing if it has work and no errors. */
 export interface Prospect {
@@ -37,25 +24,22 @@ export interface Prospect {
 
 const IDLE: Prospect = { errors: [], hasWork: false }
 
-export function listSilentHosts({
-  playbook,
-  survey,
-}: Pick<Look, 'playbook' | 'survey'>): readonly HostName[] {
-  return [...new Set([...playbook.without, ...survey.unreachable.keys()])].sort()
-}
-
 /** Plans a repair as its command would, so that none is advised that is then refused or has nothing to do. Changes nothing. */
 export async function foreseeRepair(repair: Repair, look: Look): Promise<Prospect> {
   const { playbook, survey, restorable } = look
   const { topology } = playbook
-  const silent = listSilentHosts(look)
+  const { silent } = look.diagnosis
   switch (repair.verb) {
     case 'apply': {
       const starter = chooseStarter({ topology, facts: survey.facts, lost: silent })
       if (starter) return judgePlan(await planAgain(look, starter.products(silent), 'start', silent))
       const planned = silent.length === 0 ? survey : await planAgain(look, products, 'apply', silent)
       // A step whose goal could not be read may be due, unless a silent host is the reason.
-      const hasWork = listDrift(planned).some(({ will }) => will === 'run' || silent.length === 0)
+      const due = listDrift(planned).filter(({ will }) => will === 'run' || silent.length === 0)
+      // No wait brings back what a silent host has taken with it.
+      const isWait = ({ step }: (typeof due)[number]): boolean =>
+        planned.plan.steps.some(one => one.id === step && isWaitOnlyStep(one))
+      const hasWork = due.some(step => silent.length === 0 || !isWait(step))
       return { ...judgePlan(planned), hasWork }
     }
     case 'recover': {
@@ -112,14 +96,4 @@ function judgePlan({ plan, facts, findings, refs, unreachable }: Survey): Prospe
     errors: findings.filter(({ severity }) => severity === 'error'),
     hasWork: forecastPlan(plan, facts).some(({ will }) => will !== 'hold'),
   }
-}
-
-/** Lists the steps by which the hosts differ from the playbook: not those that run every time, or only because another does. */
-export function listDrift({ plan, facts }: Pick<Survey, 'plan' | 'facts'>): StatusReport['drift'] {
-  const steps = new Map(plan.steps.map(step => [step.id, step]))
-  return forecastPlan(plan, facts).flatMap(({ step: id, will, changedBy, because }) => {
-    const step = steps.get(id)
-    const isAsWanted = will === 'hold' || changedBy !== undefined || because !== undefined
-    return isAsWanted || step === undefined || step.opaque ? [] : [{ step: id, title: step.title, will }]
-  })
 }

@@ -6,7 +6,8 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { RUNS_DIR } from '../../adapters/terminal/options.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'
-import { diagnose } from '../../diagnosis/diagnose.ts'
+import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
+import { findBlockOfRun } from '../../diagnosis/remedies.ts'
 import {
   adviseOnRun,
   judgeRun,
@@ -14,7 +15,6 @@ import {
   type RunSigns,
   type RunState,
   findMissingWork,
-  findObstacleToRun,
 } from '../../diagnosis/run.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
@@ -42,6 +42,7 @@ import type { Survey } from '../survey/survey.ts'
 import { findEditedSteps, readFolderSigns, readHostSigns, findChangedFile } from '../runs/runSigns.ts'
 
 interface RunLook extends SurveyedPlaybook, RunConnection {
+  readonly diagnosis: Diagnosis
   readonly tryNewPlan: TryNewPlan | undefined
   /** Tells whether the cluster does not work until a recovery has run. A run that waits for a host is then given up. */
   readonly isRecoveryDue: () => Promise<boolean>
@@ -49,6 +50,7 @@ interface RunLook extends SurveyedPlaybook, RunConnection {
 
 /** The run that locks the hosts. No other command that changes them is accepted, even if `next` is undefined. */
 interface UnfinishedRun {
+  readonly say: string
   readonly next: AdvisedCommand | undefined
   readonly report: NonNullable<StatusReport['run']>
 }
@@ -92,7 +94,22 @@ export async function readRunState(look: RunLook, io: Io): Promise<UnfinishedRun
     state: state.is,
     advice: sanitizeOutput(`State: ${state.why}.${describeChoices(state, address)}`),
   }
-  return { next: adviseOnRun(state, address), report }
+  const say = `${RUN_ADVICE[state.is]}: ${state.why}.${state.is === 'resumable' ? '' : describeChoices(state, address)}`
+  return { say: sanitizeOutput(say), next: adviseOnRun(state, address), report }
+}
+
+const RUN_ADVICE: { readonly [state in RunState['is']]: string } = {
+  running: 'wait for the run',
+  resumable: 'resume the run',
+  finished: 'let the run release its hosts',
+  resumedElsewhere: 'resume the run from its newer copy',
+  outdated: 'finish the run with a new plan',
+  replaced: 'give the run up',
+  toAbandon: 'give the run up',
+  waiting: 'bring the hosts back',
+  drill: 'finish the run',
+  withoutCopy: "find the run's journal",
+  unknown: 'make the run readable',
 }
 
 /** Says what a person can do besides the next command, or in its place. */
@@ -147,13 +164,12 @@ async function readSignsOfRun(run: StoredRun, look: RunLook, io: Io): Promise<Ru
   const journal = replayJournal(run)
   // A file can change without changing the playbook's meaning, which a step has then found.
   const wasInterrupted = [...journal.steps.values()].some(({ failure }) => failure?.why === 'interrupted')
-  const { playbook, survey } = look
-  const diagnosis = diagnose({ topology: playbook.topology, facts: survey.facts, lost: silentHosts })
+  const { survey, diagnosis } = look
   const unfinished = listUnfinishedSteps(run)
   const begun = unfinished.filter(({ id }) => journal.steps.get(id)?.touched)
   const signs: RunSigns = {
     blocked:
-      findObstacleToRun(diagnosis, run.origin.by?.verb ?? 'apply', unfinished) ??
+      findBlockOfRun(diagnosis, { verb: run.origin.by?.verb ?? 'apply', steps: unfinished }) ??
       (isComparable(run, survey) ? findMissingWork(survey, unfinished, begun) : undefined),
     ...hostSigns,
     ...readFolderSigns(run),

@@ -2,11 +2,14 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { getSandbox } from '../../adapters/terminal/sandbox.ts'
-import { getOverallState, renderStatusLine, type StatusReport, renderStatusText } from '../../views/status.ts'
+import { renderStatusJson, type StatusReport } from '../../views/status.ts'
+import { renderStatusLine } from '../../views/statusMonitoring.ts'
+import { renderStatusScreen, type ScreenOptions } from '../../views/statusScreen.ts'
 
 interface WatchOptions {
   readonly everySeconds: number
   readonly json: boolean
+  readonly screen: ScreenOptions
   readonly signal: AbortSignal
 }
 
@@ -19,9 +22,10 @@ const [CURSOR_HOME, ERASE_TO_LINE_END, ERASE_BELOW] = [`${ESC}H`, `${ESC}K`, `${
 /** Polls the status until Ctrl-C and returns the last report. Redraws a terminal, or prints one line per poll. */
 export async function watchStatus(
   poll: () => Promise<StatusReport>,
-  { everySeconds, json, signal }: WatchOptions,
+  options: WatchOptions,
   io: Io,
 ): Promise<StatusReport> {
+  const { everySeconds, json, signal } = options
   const screen = json ? undefined : io.terminal?.stream
   screen?.write(ENTER_SCREEN)
   let last: StatusReport | undefined
@@ -34,26 +38,25 @@ export async function watchStatus(
         throw new Quit('interrupted', "runbook was interrupted before it had read the cluster's status")
       }
       last = report
-      if (json)
-        io.out(
-          `${JSON.stringify({ format: 'runbook.status/1', state: getOverallState(report), ...report })}\n`,
-        )
+      if (json) io.out(renderStatusJson(report))
       else if (screen === undefined) io.out(`${renderStatusLine(report)}\n`)
-      else screen.write(renderStatusWatchFrame(report, everySeconds, screen.rows, io))
+      else screen.write(renderStatusWatchFrame(report, options, screen.rows, io))
       await sleep(everySeconds * 1000, undefined, { signal }).catch(() => undefined)
       if (signal.aborted) return report
     }
   } finally {
     screen?.write(LEAVE_SCREEN)
-    if (screen !== undefined && last !== undefined) io.out(renderStatusText(last, io.outPaint))
+    if (screen !== undefined && last !== undefined)
+      io.out(`${renderStatusScreen(last, options.screen, io.outPaint).join('\n')}\n`)
   }
 }
 
-function renderStatusWatchFrame(report: StatusReport, everySeconds: number, rows: number, io: Io): string {
+function renderStatusWatchFrame(report: StatusReport, options: WatchOptions, rows: number, io: Io): string {
+  const { everySeconds } = options
   const paint = io.terminal?.paint ?? io.errPaint
   const label = getSandbox() === undefined ? '' : '[sandbox] '
   const head = paint.dim(`${label}${report.at.slice(0, 19)}Z, every ${everySeconds} s, Ctrl-C ends`)
-  const lines = [head, ...renderStatusText(report, paint).trimEnd().split('\n')]
+  const lines = [head, ...renderStatusScreen(report, options.screen, paint)]
   const maxLines = Math.max(2, rows - 1)
   const shown =
     lines.length <= maxLines

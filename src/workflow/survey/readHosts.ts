@@ -5,6 +5,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import type { Product } from '../../compile/product.ts'
 import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
 import type { FactRef } from '../../plan/step.ts'
+import { DEFAULT_CONNECT_SECONDS } from '../../playbook/topology.ts'
 import { openSessions, type Sessions, type World } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { prefixWithHost } from '../../views/layout.ts'
@@ -34,6 +35,9 @@ export type Purpose = 'apply' | 'start' | 'recover' | 'restore' | 'backup' | 'co
 /** Plans that would succeed on emptied hosts, so that nobody would notice the loss. */
 const MAY_HIDE_LOSS: readonly Purpose[] = ['apply', 'recover', 'collect', 'backup']
 
+/** Time for TCP to send its first packet again, once or twice. */
+const URGENT_TCP_SECONDS = 2.5
+
 interface ReadOptions {
   /** Default: 'apply'. */
   readonly purpose?: Purpose
@@ -43,6 +47,8 @@ interface ReadOptions {
   /** Queries to send along with the plan's. Their answers are in `seen.firstRound`. */
   readonly prefetch?: readonly FactRef[]
   readonly excludedHostsHelp?: Survey['excludedHostsHelp']
+  /** True if a dead host must not hold the answer up. A playbook that has raised the timeout keeps it. */
+  readonly isUrgent?: boolean
 }
 
 /**
@@ -54,7 +60,7 @@ export async function readHosts(
   products: readonly Product[],
   access: 'look' | 'change',
   io: Io,
-  { purpose = 'apply', pins, alsoNeeded, prefetch, excludedHostsHelp }: ReadOptions = {},
+  { purpose = 'apply', pins, alsoNeeded, prefetch, excludedHostsHelp, isUrgent }: ReadOptions = {},
 ): Promise<HostsRead> {
   const { topology, folder, without } = playbook
   const { hosts } = topology
@@ -64,7 +70,12 @@ export async function readHosts(
   const steps = access === 'change' ? offlineSurvey.plan.steps : []
   const secretReferences = listSecretReferences([hosts, offlineSurvey.refs, queries, steps, alsoNeeded])
   const secret = await fetchSecrets(secretReferences, { env: io.env, folder })
-  const ssh = { ...topology.ssh, ...(pins !== undefined && { pins }) }
+  const isHurried = isUrgent && topology.ssh.connectTimeoutSeconds <= DEFAULT_CONNECT_SECONDS
+  const ssh = {
+    ...topology.ssh,
+    ...(pins !== undefined && { pins }),
+    ...(isHurried && { tcpTimeoutSeconds: URGENT_TCP_SECONDS }),
+  }
   const world = connectWorld({ hosts, without, ssh, folder, products, secret, may: access, io })
   const sessions = openSessions(hosts, world.connect)
   // Start connecting now, while the plan is still being compiled.

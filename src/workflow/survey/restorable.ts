@@ -156,14 +156,15 @@ function judgeLoss(
   if (newest === undefined) return undefined
   const restore = formatCommand({ verb: 'restore', file, flags: { set: newest.name } })
   const mismatches = newest.set ? findRestoreBlockers(topology, newest.set, facts) : []
-  const wayBack = mismatches[0] ? { explain: mismatches[0].code } : { set: newest.name }
-  const lost = {
-    data: { is: 'lost', part: loss.part, recipe: loss.recipe, wayBack },
-    source: newest,
-  } as const
+  const report = reportRestorableBackup(loss, newest, restore, mismatches)
+  const wayBack = mismatches[0]
+    ? { explain: mismatches[0].code, help: report.help ?? '' }
+    : { set: newest.name }
+  const { part, recipe, isStorageEmptied } = loss
   const restorable = unlessAccepted({
-    ...lost,
-    finding: reportRestorableBackup(loss, newest, restore, mismatches),
+    data: { is: 'lost', part, recipe, wayBack, ...(isStorageEmptied === false && { isUnseen: true }) },
+    source: newest,
+    finding: report,
   })
   const isUninstalled = loss.part === 'cluster' || listRegistryAccesses(topology, facts).length === 0
   if (loss.part === 'dtr' || !isUninstalled || !wasResetSince(topology, facts, newest.name)) return restorable

@@ -89,7 +89,7 @@ it('shows the plan and changes nothing where nobody agrees', async () => {
   expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation) === before).toBe(true)
   const none = await cluster.run(io => backup(list, io))
   expect(none.out).toContain('no set in backups')
-  const seen = await cluster.run(io => status({ file: 'minimal.yml', json: false }, io))
+  const seen = await cluster.run(io => status({ file: 'minimal.yml', json: false, verbose: true }, io))
   expect(seen.out).toMatch(/^degraded +backup +the managers have no record of a\s+backup$/m)
   expect(seen.err).toContain('next: runbook backup create minimal.yml\n')
   expect(seen.code).toBe(18)
@@ -162,7 +162,7 @@ it('makes a set that is complete, its files its owner’s alone, and leaves noth
 })
 
 it('lists it, and proves it', async () => {
-  const seen = await cluster.run(io => status({ file: 'minimal.yml', json: false }, io))
+  const seen = await cluster.run(io => status({ file: 'minimal.yml', json: false, verbose: true }, io))
   expect(seen.out).toMatch(/^ok +backup +backup first is complete and verified,$/m)
   expect(seen.code).toBe(0)
   const listed = await cluster.run(io => backup(list, io))

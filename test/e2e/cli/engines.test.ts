@@ -15,7 +15,7 @@ beforeAll(async () => {
 afterAll(() => cluster.close())
 
 const showStatus = async (): Promise<string> =>
-  (await cluster.run(io => status({ file, json: false }, io))).out
+  (await cluster.run(io => status({ file, json: false, verbose: true }, io))).out
 
 it('status names a full data folder', async () => {
   const os = getOsState(cluster.simulation, 'm3')

@@ -39,7 +39,7 @@ function edit({ folder, topology }: Operated, change: (text: string) => string):
 
 async function expectLoss(site: Operated, text: RegExp): Promise<readonly string[]> {
   const status = await site.type(`runbook status ${site.topology.name}.yml`)
-  expect(status.text).toMatch(/error RB1123/)
+  expect(status.text).toMatch(/^\S+: DATA LOST\. Gone: images\..*RB1123/)
   expect(status.text).toMatch(text)
   expect(status.code).toBe(18)
   return status.next
@@ -99,7 +99,7 @@ ${more}`,
       'app:3': second,
       'app:latest': second,
     })
-    expect((await site.type('runbook status own.yml')).text).not.toMatch(/RB112[23]/)
+    expect((await site.type('runbook status own.yml --verbose')).text).not.toMatch(/RB112[23]/)
   })
 
   it('ends when clients have pushed every tag of the backup again', async () => {
@@ -107,9 +107,11 @@ ${more}`,
     push(site, ['app:1'])
     await succeed(site, 'apply --yes')
     push(site, ['app:2', 'app:latest'])
-    expect((await succeed(site, 'status')).text).toContain('every tag of set good can be pulled again')
+    expect((await succeed(site, 'status --verbose')).text).toContain(
+      'every tag of set good can be pulled again',
+    )
     expect((await succeed(site, 'backup create --yes')).text).not.toContain('is marked')
-    expect((await succeed(site, 'status')).text).not.toMatch(/RB112[23]/)
+    expect((await succeed(site, 'status --verbose')).text).not.toMatch(/RB112[23]/)
   })
 
   it('marks a backup that has no list of tags, which then replaces no older set', async () => {
@@ -198,7 +200,7 @@ it("a wipe of DTR's storage is not hidden by apply, nor by more new tags than th
     'runbook restore dtr-ha.yml --set good',
   ])
   await succeed(site, 'restore')
-  expect((await site.type('runbook status dtr-ha.yml')).text).not.toMatch(/RB112[23]/)
+  expect((await site.type('runbook status dtr-ha.yml --verbose')).text).not.toMatch(/RB112[23]/)
 }, 60_000)
 
 it("a loss of DTR's tags does not end by a backup that cannot read the list of the last good set", async () => {

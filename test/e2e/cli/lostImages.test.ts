@@ -98,7 +98,7 @@ describe('the images of DTR', { timeout: 240_000 }, () => {
   it('are missed by status and by a backup, which marks its set and prunes nothing', async () => {
     const site = await installAndBackUp('minimal')
     loseLayers(site, ['team/app:2'])
-    const status = await site.type('runbook status minimal.yml')
+    const status = await site.type('runbook status minimal.yml --verbose')
     expect(status.text).toContain(
       '1 of 3 tags that were tried cannot be pulled: team/app:2 (a layer is missing)',
     )
@@ -123,7 +123,7 @@ describe('the images of DTR', { timeout: 240_000 }, () => {
     for (const tag of TAGS) Reflect.deleteProperty(dtrOf(site).tags, tag)
     rmSync(join(site.folder, 'backups'), { recursive: true })
     writeFileSync(join(site.folder, 'backups'), '')
-    const { text } = await site.type('runbook status minimal.yml')
+    const { text } = await site.type('runbook status minimal.yml --verbose')
     expect(text.replaceAll(/\s+/g, ' ')).toMatch(/RB1124.*cannot tell whether it had any.*backups/)
   })
 

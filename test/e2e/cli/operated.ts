@@ -17,6 +17,7 @@ export interface Screen {
   readonly code: number
   /** Output, error output and the refusal, with line breaks as blanks. */
   readonly text: string
+  readonly stdout: string
   /** The commands behind `next:`. */
   readonly next: readonly string[]
 }
@@ -100,7 +101,7 @@ async function openSite(
       })
       const all = said.out + said.err
       const next = [...all.matchAll(/^next: (.*)$/gm)].map(([, line = '']) => line)
-      return { code, text: all.replaceAll(/\s+/g, ' '), next }
+      return { code, stdout: said.out, text: all.replaceAll(/\s+/g, ' '), next }
     },
     reinstall(hosts) {
       const bare = createBareSimulation(topology).hosts

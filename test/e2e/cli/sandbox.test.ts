@@ -207,7 +207,7 @@ steps:
     mkdirSync(other)
     await expectExit('new dtr --managers 1 --replicas 1 --workers 0 --yes', 0, '', other)
     await expectExit('sandbox up', 0, '', other)
-    const { text } = await runbook('status runbook.yml', join(other, 'sandbox'))
+    const { text } = await runbook('status runbook.yml --verbose', join(other, 'sandbox'))
     await expectExit('sandbox push', 0, '', other)
     await expectExit('sandbox down', 0, '', other)
     expect(text.replaceAll(/\s+/g, ' ')).toContain('`runbook sandbox push` works without')

@@ -158,7 +158,7 @@ const SERVER = "ports: ['80:80'], deploy: { replicas: 2, restart_policy: { condi
 it('a server that has ended is not healthy, and apply starts it', async () => {
   await deploy(SERVER)
   endTasksOnNode(getSwarm()?.stacks ?? {}, Object.keys(getSwarm()?.nodes ?? {})[0] ?? '')
-  const { text } = await site.type('runbook status days.yml')
+  const { text } = await site.type('runbook status days.yml --verbose')
   expect(text).toContain('degraded service shop_web 1 of 2 tasks run (its task ended with exit code 0)')
   await release('good')
   expect(listRunning()).toBe('good good')
@@ -175,7 +175,7 @@ it('a backup foresees a server that the swarm does not restart, and starts it', 
 it('a migration that ends with 0 is done, although the swarm pauses its update', async () => {
   await deploy('deploy: { restart_policy: { condition: none } }')
   await release('once')
-  expect((await site.type('runbook status days.yml')).text).toContain(
+  expect((await site.type('runbook status days.yml --verbose')).text).toContain(
     'ok service shop_web 1 of 1 tasks have finished',
   )
 })

@@ -67,7 +67,9 @@ describe('the life of a stack', () => {
   it('a change by hand is drift, and the plan keeps none of its values', async () => {
     const container = getShop()?.services['shop_web']?.spec.TaskTemplate.ContainerSpec
     Object.assign(container ?? {}, { Env: ['PASSWORD=typed-by-hand'], Args: ['--key', 'typed-by-hand'] })
-    expect((await site.type('runbook status stack.yml')).text).toContain('differs in environment, command')
+    expect((await site.type('runbook status stack.yml --verbose')).text).toContain(
+      'differs in environment, command',
+    )
     expect(await plan(' -o plan.json')).toContain('environment: removes PASSWORD')
     expect(readFileSync(join(site.folder, 'plan.json'), 'utf8')).not.toContain('typed-by-hand')
     await apply()

@@ -300,7 +300,7 @@ describe('on what was built', () => {
     const seen = await run(io => status({ file, json: false }, io))
     host.up = true
     expect(seen.code).toBe(11)
-    expect(seen.out).toMatch(/^minimal: unknown\n[^]*Could not be asked/)
+    expect(seen.out).toMatch(/^minimal: DOWN\..*\n\nd1 \(.*\): no answer/)
   }, 60_000)
 })
 

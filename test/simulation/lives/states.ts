@@ -1,7 +1,6 @@
 import { parseArgs } from 'node:util'
-import { diagnose } from '../../../src/diagnosis/diagnose.ts'
 import { products } from '../../../src/procedures/catalog/products.ts'
-import { listDrift } from '../../../src/workflow/status/foresee.ts'
+import { lookAtCluster } from '../../../src/workflow/status/look.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import { readHosts } from '../../../src/workflow/survey/readHosts.ts'
 import { captureIo } from '../../e2e/cli/captureIo.ts'
@@ -72,15 +71,11 @@ async function diagnoseAfter(whole: Site, events: readonly string[]): Promise<st
     simulation: { connect: new Hosts(site, new Witness(site)).connect(undisturbed), onPlan: () => undefined },
   })
   const playbook = await loadValidPlaybook(fileOf(site), io)
-  const { seen } = await time.advanceUntil(readHosts(playbook, products, 'look', io))
-  const { silent, ...state } = diagnose(
-    { topology: playbook.topology, facts: seen.facts, lost: [...seen.unreachable.keys()] },
-    {
-      data: seen.restorable?.data ?? { is: 'intact' },
-      hasDrift: listDrift(seen).length > 0,
-      isBackupRequired: false,
-    },
-  )
+  const look = async () => {
+    const hosts = await readHosts(playbook, products, 'look', io)
+    return lookAtCluster(playbook, hosts.seen, hosts, io)
+  }
+  const { silent, ...state } = (await time.advanceUntil(look())).diagnosis
   return JSON.stringify({ ...state, hasSilentHost: silent.length > 0 })
 }
 

@@ -11,7 +11,9 @@ import type { Plan } from '../../../src/plan/step.ts'
 import { applyEvent, createRunState } from '../../../src/run/fold.ts'
 import { createLogView } from '../../../src/views/lines.ts'
 import { noPaint } from '../../../src/views/layout.ts'
-import { renderStatusLine, type StatusReport, renderStatusText } from '../../../src/views/status.ts'
+import type { StatusReport } from '../../../src/views/status.ts'
+import { renderStatusLine } from '../../../src/views/statusMonitoring.ts'
+import { emptyStatus, showStatus } from '../../support/statusReport.ts'
 import { renderRunSummary } from '../../../src/views/summary.ts'
 import { loadValidPlaybook } from '../../../src/workflow/survey/load.ts'
 import { compilePlanOffline } from '../../../src/workflow/survey/survey.ts'
@@ -112,17 +114,13 @@ it('a run, its summary and a status spell out names', () => {
   const failed = applyEvent(run, { at, kind: 'step-failed', step: step.id, failure })
   expectSeen(renderRunSummary({ plan: saved.plan, run: failed, tookSeconds: 1, next: '' }))
   const status: StatusReport = {
-    name: 'demo',
-    at,
-    health: [],
+    ...emptyStatus,
+    causes: [{ problem: 'b\u001B[8m\n::error::c', hosts: [] }],
     rows: [{ item: 'a\u202E', state: 'ok', detail: 'b\u001B[8m\n::error::c' }],
-    quorums: {},
     drift: [{ step: step.id, title: step.title, will: 'run' }],
-    findings: [],
-    unreachable: {},
-    next: [],
   }
-  expectSeen(renderStatusText(status))
+  expectSeen(showStatus(status))
+  expectSeen(showStatus(status, { verbose: true }))
   expectSeen(renderStatusLine(status))
 })
 

@@ -1,28 +1,35 @@
 import { describe, expect, it } from 'vitest'
 import type { ProductHealth } from '../../../src/compile/product.ts'
-import {
-  getOverallState,
-  renderStatusJson,
-  renderStatusLine,
-  type StatusReport,
-  renderStatusText,
-} from '../../../src/views/status.ts'
+import type { ServiceReport } from '../../../src/compile/offer.ts'
+import { getMachineState, renderStatusJson, type StatusReport } from '../../../src/views/status.ts'
+import { renderStatusLine } from '../../../src/views/statusMonitoring.ts'
+import { countScreenLines, emptyStatus, showStatus } from '../../support/statusReport.ts'
 
-const well: StatusReport = {
-  name: 'site',
-  at: '2026-01-01T00:00:00.000Z',
-  health: [
-    {
-      product: 'group',
-      state: 'degraded',
-      verdict: ['ghost', 'even'],
-      versions: ['3.1', '3.2'],
-      wanted: '3.2',
-      allows: ['start', 'remove-failed', 'destroy', 'backup'],
-      recipe:
-        'a member of which nothing is left: remove its id through a healthy one, then join (0000000000d1)',
-    },
-  ],
+const ghost: ProductHealth = {
+  product: 'group',
+  state: 'degraded',
+  verdict: ['ghost', 'even'],
+  versions: ['3.1', '3.2'],
+  wanted: '3.2',
+  allows: ['start', 'remove-failed', 'destroy', 'backup'],
+}
+
+const group: ServiceReport = {
+  ...{ name: 'group', hasClients: true, state: 'served', detail: 'answers' },
+  members: { noun: 'node', up: 2, of: 3, spare: 0 },
+}
+
+const atRisk: StatusReport = {
+  ...emptyStatus,
+  verdict: 'at risk',
+  state: 'degraded',
+  services: [group],
+  data: [{ name: 'orders', state: 'there', inBackup: 'no' }],
+  backup: { is: 'fresh', set: 'good', ageSeconds: 25_000 },
+  causes: [{ problem: 'no answer', hosts: ['node-2'], address: '192.0.2.2', seconds: 200 }],
+  advice: [{ say: 'apply the playbook', next: ['runbook plan site.yml'] }],
+  next: ['runbook plan site.yml'],
+  health: [ghost],
   drift: [
     { step: 'group.join@node-2', title: 'Join node-2', will: 'run' },
     {
@@ -34,7 +41,6 @@ const well: StatusReport = {
   findings: [
     { code: 'RB0999', severity: 'warning', message: 'node-2 is not what it was', help: 'look at it' },
   ],
-  next: ['runbook plan site.yml'],
   rows: [
     { item: 'group', state: 'ok', detail: '3.2, leader node-1' },
     { item: 'node', host: 'node-1', state: 'ok', detail: 'ready' },
@@ -47,84 +53,92 @@ const well: StatusReport = {
     { item: 'gate', host: 'gate', state: 'absent', detail: 'not configured' },
   ],
   quorums: { group: { up: 2, members: 3, spare: 0 } },
-  unreachable: {},
 }
 
-const [ghost] = well.health as [ProductHealth]
-
-describe('status', () => {
-  it('draws a table as the golden file has it', async () => {
-    const text = renderStatusText({ ...well, unreachable: { 'node-3': 'no answer within 10 s' } })
+describe('the screen of status', () => {
+  it('has its tables only with --verbose, as the golden file has them', async () => {
+    const report = { ...atRisk, unreachable: { 'node-3': 'no answer within 10 s' } }
+    const text = showStatus(report, { verbose: true })
     for (const line of text.split('\n')) expect(line.length).toBeLessThanOrEqual(80)
     await expect(text).toMatchFileSnapshot('../../support/golden/status.txt')
+    expect(showStatus(report)).not.toContain('PRODUCT')
   })
 
-  it.each([
-    ['degraded', well],
-    ['lost', { ...well, health: [{ ...ghost, state: 'lost' as const }], unreachable: { x: 'gone' } }],
-    ['unknown', { ...well, unreachable: { x: 'gone' } }],
-    ['unknown', { ...well, rows: [{ item: 'a', state: 'unknown' as const, detail: '' }] }],
-    [
-      'absent',
-      { ...well, rows: [{ item: 'a', state: 'absent' as const, detail: '' }], health: [], quorums: {} },
-    ],
-    [
-      'ok',
+  const many = <T>(make: (i: number) => T): T[] => Array.from({ length: 40 }, (_, i) => make(i))
+  const crowded: StatusReport = {
+    ...atRisk,
+    services: many(i => ({ ...group, name: `stack number-${i}` })),
+    data: many(i => ({ name: `volume number-${i}`, state: 'unknown', inBackup: 'no' })),
+    freeze: { by: 'ann', since: atRisk.at, reason: 'a long story '.repeat(30) },
+    run: { id: 'r1', interrupted: true, by: 'bob@pc', since: atRisk.at, state: 'resumable', advice: '' },
+  }
+
+  it('keeps to 15 lines when all is well, and shows a freeze', () => {
+    const { run: _, ...withoutRun } = crowded
+    const text = showStatus({ ...withoutRun, verdict: 'ok', causes: [] })
+    expect(countScreenLines(text)).toBeLessThanOrEqual(15)
+    expect(text).toMatch(/^site: ok\n\nFrozen by ann since 2026-01-01 00:00 UTC/)
+  })
+
+  it('keeps to 25 lines in an incident, with the service that is down and the commands whole', () => {
+    const command = `runbook recover dc-loss site.yml --without ${many(i => `h${i}`).join(',')}`
+    const text = showStatus(
       {
-        ...well,
-        health: [],
-        rows: well.rows.slice(0, 2),
-        quorums: { group: { up: 3, members: 3, spare: 1 } },
+        ...crowded,
+        verdict: 'down',
+        services: [...crowded.services, { ...group, name: 'last', state: 'down', refused: 'order' }],
+        causes: many(i => ({ problem: `problem ${i} ${'and so on '.repeat(i)}`, hosts: [] })),
+        advice: [
+          { say: 'bring them back '.repeat(50), next: [] },
+          { say: 'give them up '.repeat(50), next: [command], givesUp: ['h1'] },
+        ],
       },
-    ],
-    ['degraded', { ...well, health: [], rows: well.rows.slice(0, 2) }],
-    ['degraded', { ...well, rows: well.rows.slice(0, 2), quorums: {} }],
-  ])('is %s', (state, report) => expect(getOverallState(report)).toBe(state))
-
-  it('begins with what is wrong: a small terminal that watches has room for nothing else', () => {
-    const text = renderStatusText({ ...well, unreachable: { 'node-3': 'node-3 (10.0.0.3): no answer' } })
-    const places = ['  node-3 (10.0.0.3)', 'PRODUCT', '2/3 up', 'degraded  node', 'ok        group', 'Drift']
-    const at = places.map(place => text.indexOf(place))
-    expect(at).toEqual([...at].sort((a, b) => a - b))
-    expect(at).not.toContain(-1)
-  })
-
-  it('says it on one line where nothing may be drawn', () => {
-    expect(renderStatusLine(well)).toBe(
-      '2026-01-01T00:00:00.000Z site: degraded; group ghost and even; group 2/3; 2 changes needed to match the playbook',
+      { mayWatch: true },
     )
+    expect(countScreenLines(text)).toBeLessThanOrEqual(25)
+    expect(text).toMatch(/^site: DOWN\. Nobody can order\.[^]*Run r1 .* is unfinished[^]*\n {2}last /)
+    expect(text).toContain(`next: ${command}\n`)
   })
 
-  it('says the same as JSON', () => {
-    expect(JSON.parse(renderStatusJson(well))).toMatchObject({
-      format: 'runbook.status/1',
-      state: 'degraded',
-      name: 'site',
-    })
+  it('says once that a host could not be asked', () => {
+    const rows = [...atRisk.rows, { item: 'node', host: 'node-3', state: 'unknown' as const, detail: '' }]
+    const text = showStatus({ ...atRisk, rows, unreachable: { 'node-3': 'no answer' } }, { verbose: true })
+    expect(text.match(/node-3/g)).toHaveLength(1)
   })
 })
 
-it('keeps to the problems after a loss, gives one advice, and ends with the verdict', () => {
-  const health = well.health.flatMap((group): ProductHealth[] => [
-    { ...group, state: 'lost', verdict: ['lost majority'] },
-    { ...group, product: 'shop' },
-  ])
-  const text = renderStatusText({ ...well, health })
-  expect(text).not.toMatch(/^ok /m)
-  expect(text.match(/^What to do about .*/gm)).toEqual(['What to do about group'])
-  expect(text).toMatch(/\nsite: lost\n {2}group lost majority; shop ghost, even\n$/)
+it.each([
+  ['degraded', atRisk],
+  ['lost', { ...atRisk, health: [{ ...ghost, state: 'lost' as const }], unreachable: { x: 'gone' } }],
+  ['unknown', { ...atRisk, unreachable: { x: 'gone' } }],
+  ['unknown', { ...atRisk, rows: [{ item: 'a', state: 'unknown' as const, detail: '' }] }],
+  [
+    'absent',
+    { ...atRisk, rows: [{ item: 'a', state: 'absent' as const, detail: '' }], health: [], quorums: {} },
+  ],
+  [
+    'ok',
+    {
+      ...atRisk,
+      health: [],
+      rows: atRisk.rows.slice(0, 2),
+      quorums: { group: { up: 3, members: 3, spare: 1 } },
+    },
+  ],
+  ['degraded', { ...atRisk, health: [], rows: atRisk.rows.slice(0, 2) }],
+  ['degraded', { ...atRisk, rows: atRisk.rows.slice(0, 2), quorums: {} }],
+])('the machines are %s', (state, report) => expect(getMachineState(report)).toBe(state))
+
+it('status has one line where nothing may be drawn', () => {
+  expect(renderStatusLine(atRisk)).toBe(
+    '2026-01-01T00:00:00.000Z site: degraded; group ghost and even; group 2/3; 2 changes needed to match the playbook; for clients: at risk',
+  )
 })
 
-it('advises on the product that is lost, and lists no drift before its recovery', () => {
-  const lost = { ...ghost, product: 'shop', state: 'lost' as const }
-  const text = renderStatusText({ ...well, health: [ghost, lost] })
-  expect(text.match(/^What to do about .*/gm)).toEqual(['What to do about shop'])
-  expect(text).toContain('Drift: 1 change, 1 that could not be checked\n')
-  expect(text).not.toContain('group.join')
-})
-
-it('says once that a host could not be asked', () => {
-  const rows = [...well.rows, { item: 'node', host: 'node-3', state: 'unknown' as const, detail: '' }]
-  const text = renderStatusText({ ...well, rows, unreachable: { 'node-3': 'no answer' } })
-  expect(text.match(/node-3/g)).toHaveLength(1)
+it('status says the same as JSON', () => {
+  expect(JSON.parse(renderStatusJson(atRisk))).toMatchObject({
+    format: 'runbook.status/1',
+    state: 'degraded',
+    verdict: 'at risk',
+  })
 })

@@ -2,7 +2,7 @@ import { type ClusterSpec, getClusterSectionName, getClusterSpec } from '../../.
 import { reportsNoSwarm, getHalt, diagnoseHost } from '../../../diagnosis/hosts.ts'
 import { isInKeepNodes, findNodesToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { holdsNoSwarmState, listPeers } from '../../../diagnosis/orphans.ts'
-import { findForeignNodes } from '../../../diagnosis/swarm.ts'
+import { diagnoseSwarm, findForeignNodes } from '../../../diagnosis/swarm.ts'
 import { isLinuxNode } from '../../../diagnosis/swarmNodes.ts'
 import { getUcpVersion } from '../../../diagnosis/ucpNodes.ts'
 import type { Finding } from '../../../findings/finding.ts'
@@ -80,6 +80,12 @@ function createForeignSwarmFinding(
       help: `find out who uses the other swarm on host ${host}. If it is no longer needed, run there: docker swarm leave --force`,
     }
   const managerList = managers.length > 0 ? ` (managers: ${managers.join(', ')})` : ''
+  if (wasInOwnSwarm && diagnoseSwarm(topology, facts).quorum === 'absent')
+    return {
+      ...common,
+      message: `host ${host} is still in a swarm${managerList} that none of the playbook's managers has any more`,
+      help: `if a manager's old disk or a backup is left, bring that back. If not, run docker swarm leave --force on ${host}; apply then makes a new, empty swarm`,
+    }
   // This host is in a swarm, but the playbook's first manager is not. That manager may have been reinstalled.
   // This host could then hold the last copy of the cluster's data, so the advice must not simply be to leave the swarm.
   if (isPrimaryOutsideSwarm)

@@ -1,5 +1,5 @@
 import type { SimulatedHost } from '../../../../src/twin/simulation.ts'
-import { getOverallState, type StatusReport } from '../../../../src/views/status.ts'
+import type { StatusReport } from '../../../../src/views/status.ts'
 import { exits } from '../../../../src/adapters/terminal/exit.ts'
 import { answerByHand } from './byHand.ts'
 import { listOutages } from '../damage.ts'
@@ -82,7 +82,7 @@ function judgeStatus({ site, witness }: Terminal, report: StatusReport, code: nu
   witness.judge(atStatus, {
     kind: site.kind.name,
     saysAllIsWell: code === exits.ok || isWell(report),
-    saysUnknown: hasPower && getOverallState(report) === 'unknown',
+    saysUnknown: hasPower && report.verdict === 'cannot tell',
     refused: witness.traffic.listRefused(),
     missingUploads: listMissingData(site),
   })

@@ -5,15 +5,12 @@ import { asDtrTopology } from '../../../../src/products/dtr/queries.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { findSwarmOfHost } from '../../../../src/models/state/docker.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
-import {
-  findApplicableRecoveryRecipes,
-  findRecipeByName,
-  recipes,
-} from '../../../../src/procedures/recover/recipes.ts'
+import { findRecipeByName, recipes } from '../../../../src/procedures/recover/recipes.ts'
 import type { Recipe } from '../../../../src/procedures/recover/recipe.ts'
 import { setSimulatedStore, getSimulatedStore } from '../../../../src/models/state/storage.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
+import { findRecipes } from '../../../support/remedies.ts'
 import { losses } from './losses.ts'
 import { type Built, built, errors, recovered } from './onTwin.ts'
 
@@ -63,7 +60,7 @@ describe('recipes', () => {
       ).toEqual([])
       // Of all recipes it is the only one that the hosts point to.
       const scene = { topology: own.topology, facts: seen.facts, lost }
-      expect(findApplicableRecoveryRecipes(scene).map(({ name }) => name)).toEqual([recipe])
+      expect(findRecipes(scene).map(({ name }) => name)).toEqual([recipe])
       // What it leaves is what apply would have left: nothing is to be done but for hosts that are gone.
       const again = await own.look(after, products, lost)
       expect(errors(again)).toEqual([])
@@ -153,14 +150,14 @@ describe('recipes', () => {
       .find(({ what }) => what === 'a registry host on a new machine')
       ?.change(simulation, createBareSimulation(cluster.topology))
     const { facts } = await cluster.look(simulation, products)
-    expect(
-      findApplicableRecoveryRecipes({ topology: cluster.topology, facts, lost: [] }).map(({ name }) => name),
-    ).toEqual(['dtr-node-loss'])
+    expect(findRecipes({ topology: cluster.topology, facts, lost: [] }).map(({ name }) => name)).toEqual([
+      'dtr-node-loss',
+    ])
   })
 
   it('points to none where no cluster was ever made', async () => {
     const { facts } = await cluster.look(createBareSimulation(cluster.topology), products)
-    expect(findApplicableRecoveryRecipes({ topology: cluster.topology, facts, lost: [] })).toEqual([])
+    expect(findRecipes({ topology: cluster.topology, facts, lost: [] })).toEqual([])
   })
 
   it.each<[string, { managers?: readonly string[]; replicas?: readonly string[] }]>([
@@ -193,7 +190,7 @@ describe('recipes', () => {
     const bare = createBareSimulation(topology)
     for (const host of ['n1', 'n2']) Object.assign(simulation.hosts, { [host]: bare.hosts[host] })
     const { facts } = await cluster.look(simulation, products, [], topology)
-    expect(findApplicableRecoveryRecipes({ topology, facts, lost: [] }).map(({ name }) => name)).toEqual([])
+    expect(findRecipes({ topology, facts, lost: [] }).map(({ name }) => name)).toEqual([])
   })
 
   it('refuses every recipe for a healthy cluster', async () => {

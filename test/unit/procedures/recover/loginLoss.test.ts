@@ -5,7 +5,6 @@ import { dtrPingQuery, dtrReplicaQuery } from '../../../../src/products/dtr/quer
 import { getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
-import { findApplicableRecoveryRecipes } from '../../../../src/procedures/recover/recipes.ts'
 import { loginLoss } from '../../../../src/procedures/recover/loginLoss.ts'
 import { majorityLoss } from '../../../../src/procedures/recover/majorityLoss.ts'
 import { managerLoss } from '../../../../src/procedures/recover/managerLoss.ts'
@@ -14,6 +13,7 @@ import { siteLoss } from '../../../../src/procedures/recover/siteLoss.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
+import { findRecipes, sayRemedies } from '../../../support/remedies.ts'
 import { type Built, built, errors, recovered } from './onTwin.ts'
 
 let cluster: Built
@@ -43,7 +43,7 @@ describe('the manager that checks the logins of DTR is away', () => {
       recipe: expect.stringContaining('UCP is not healthy on m1') as string,
     })
     expect(findings.map(({ code }) => code)).not.toContain('RB0891')
-    expect(findApplicableRecoveryRecipes({ topology, facts, lost: ['m1'] }).map(({ name }) => name)).toEqual([
+    expect(findRecipes({ topology, facts, lost: ['m1'] }).map(({ name }) => name)).toEqual([
       'dtr-login-loss',
       'ucp-manager-loss',
     ])
@@ -108,13 +108,12 @@ it('takes a registry container that has not started for no loss of the storage',
   const { topology } = cluster
   const facts = new Map((await cluster.look(powerOff(), products)).facts)
   const replica = topology.dtr?.replicas[0] ?? expect.fail()
-  const fits = (): readonly string[] =>
-    findApplicableRecoveryRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
+  const fits = (): readonly string[] => findRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
   const error = 'storage: registry is unhealthy'
   facts.set(factKey(dtrPingQuery(replica)), { code: 503, healthy: false, database: true, error })
   expect(fits()).toEqual(['storage-loss'])
   const part = { version: '2.7.6', running: false, containers: 9, up: 8, volumes: 5 }
   facts.set(factKey(dtrReplicaQuery(replica)), { [replica.id]: part })
   expect(fits()).toEqual(['dtr-replica-loss'])
-  expect(assessDtrHealth(topology, facts).recipe).not.toContain('storage')
+  expect(sayRemedies({ topology, facts, lost: [] })).not.toContain('storage')
 })

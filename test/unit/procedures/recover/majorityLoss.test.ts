@@ -12,11 +12,11 @@ import { factKey, factQuery } from '../../../../src/plan/fact.ts'
 import type { BackupSet } from '../../../../src/products/backupSets/set.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
-import { findApplicableRecoveryRecipes } from '../../../../src/procedures/recover/recipes.ts'
 import { majorityLoss } from '../../../../src/procedures/recover/majorityLoss.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
+import { findRecipes } from '../../../support/remedies.ts'
 import { type Built, built, errors, recovered } from './onTwin.ts'
 
 let cluster: Built
@@ -71,7 +71,7 @@ describe('the registry has lost its majority', () => {
     expect(errors(again)).toEqual([])
     expect(forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
     const scene = { topology: cluster.topology, facts: seen.facts, lost: [] }
-    expect(findApplicableRecoveryRecipes(scene).map(({ name }) => name)).toEqual(['dtr-majority-loss'])
+    expect(findRecipes(scene).map(({ name }) => name)).toEqual(['dtr-majority-loss'])
   })
 
   it('is not repaired where it is well, and asked at ports that it has not got yet', async () => {

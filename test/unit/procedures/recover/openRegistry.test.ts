@@ -1,16 +1,14 @@
 import { beforeAll, expect, it } from 'vitest'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { createBareSimulation, getOsState } from '../../../../src/os/bareHost.ts'
-import {
-  findApplicableRecoveryRecipes,
-  listRecoveryRecipesForTopology,
-} from '../../../../src/procedures/recover/recipes.ts'
+import { listRecoveryRecipesForTopology } from '../../../../src/procedures/recover/recipes.ts'
 import { memberLoss, openRegistryStorageLoss } from '../../../../src/procedures/recover/openRegistry.ts'
 import { openRegistryTotalLoss } from '../../../../src/procedures/recover/totalLoss.ts'
 import { setSimulatedStore, getSimulatedStore } from '../../../../src/models/state/storage.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import { rehearse } from '../../../../src/twin/rehearse.ts'
 import { createFaultSampler } from '../../../../src/workflow/plans/rehearsal.ts'
+import { findRecipes } from '../../../support/remedies.ts'
 import { example } from '../../../simulation/sweep/examples.ts'
 import { losses } from './losses.ts'
 import { type Built, built, errors, recovered } from './onTwin.ts'
@@ -39,7 +37,7 @@ it('stops at the storage with what hosts were told while it is away, and takes n
   setSimulatedStore(simulation, EXPORT, { ...getSimulatedStore(simulation, EXPORT), down: true })
   const { seen, run } = await recovered(open, simulation, openRegistryStorageLoss)
   expect(errors(seen)).toEqual([])
-  expect(findApplicableRecoveryRecipes({ topology: open.topology, facts: seen.facts, lost: [] })).toEqual([
+  expect(findRecipes({ topology: open.topology, facts: seen.facts, lost: [] })).toEqual([
     openRegistryStorageLoss,
   ])
   const failed = [...run.steps].filter(([, step]) => step.failure !== undefined)
@@ -83,13 +81,13 @@ it('does not take a newly declared member for a lost one', async () => {
   const simulation = structuredClone(open.stage.simulation)
   Object.assign(simulation.hosts, { r4: createBareSimulation(more).hosts['r4'] })
   const { facts } = await open.look(simulation, products, [], more)
-  expect(findApplicableRecoveryRecipes({ topology: more, facts, lost: [] })).toEqual([])
+  expect(findRecipes({ topology: more, facts, lost: [] })).toEqual([])
 })
 
 it('points to none where the registry was never installed, and leaves that to apply', async () => {
   const bare = createBareSimulation(open.topology)
   const { facts } = await open.look(bare, products)
-  expect(findApplicableRecoveryRecipes({ topology: open.topology, facts, lost: [] })).toEqual([])
+  expect(findRecipes({ topology: open.topology, facts, lost: [] })).toEqual([])
   expect(errors(await open.look(bare, memberLoss.products([]))).join('\n')).toContain(
     'runbook apply installs it',
   )
@@ -138,5 +136,5 @@ it('takes no member for lost that is to listen on another port', async () => {
   if (!registry) throw new Error('registry-ha has a registry')
   const topology = { ...open.topology, registry: { ...registry, port: 5001 } }
   const { facts } = await open.look(open.stage.simulation, products, [], topology)
-  expect(findApplicableRecoveryRecipes({ topology, facts, lost: [] })).toEqual([])
+  expect(findRecipes({ topology, facts, lost: [] })).toEqual([])
 })

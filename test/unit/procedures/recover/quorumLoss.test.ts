@@ -3,10 +3,7 @@ import { ensureEngineState, findNodeOfHost, findSwarmOfHost } from '../../../../
 import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
-import {
-  findApplicableRecoveryRecipes,
-  findRecipeByName,
-} from '../../../../src/procedures/recover/recipes.ts'
+import { findRecipeByName } from '../../../../src/procedures/recover/recipes.ts'
 import { lockedManagers } from '../../../../src/procedures/recover/lockedManagers.ts'
 import { quorumLoss, planNewManagerCluster } from '../../../../src/procedures/recover/quorumLoss.ts'
 import { replicaLoss } from '../../../../src/procedures/recover/registryMembers.ts'
@@ -14,6 +11,7 @@ import { factKey } from '../../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
+import { findRecipes } from '../../../support/remedies.ts'
 import { LOCKED } from '../../products/ucp/onTwin.ts'
 import { losses } from './losses.ts'
 import { type Built, built, errors, recovered } from './onTwin.ts'
@@ -46,7 +44,7 @@ describe.each(losses.filter(one => one.does.some(step => step.startsWith('docker
         for (const host of Object.values(cut.simulation.hosts)) host.jobs = {}
         const behind = `behind ${part.steps.at(-1)?.id ?? ''}`
         const { facts } = await own.look(cut.simulation, products, lost)
-        const [fits, ...others] = findApplicableRecoveryRecipes({
+        const [fits, ...others] = findRecipes({
           topology: own.topology,
           facts,
           lost,
@@ -126,7 +124,7 @@ it('brings a registry replica back while a manager is locked', async () => {
   simulateReplicaCrash(simulation, member ?? '')
   simulation.clockMs += 60_000
   const { facts } = await cluster.look(simulation, products)
-  const fits = findApplicableRecoveryRecipes({ topology: cluster.topology, facts, lost: [] })
+  const fits = findRecipes({ topology: cluster.topology, facts, lost: [] })
   expect(fits.map(({ name }) => name)).toEqual(['ucp-locked', 'dtr-replica-loss'])
   const { seen, run } = await recovered(cluster, simulation, replicaLoss)
   expect(errors(seen)).toEqual([])
@@ -143,9 +141,7 @@ it('leaves a locked manager that the others do not list to a person, who knows w
   expect(errors(seen)).toEqual([
     expect.stringMatching(/^RB0840 host m2 has swarm data that is locked, but it is not a node .*manager m1/),
   ])
-  expect(findApplicableRecoveryRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] })).toEqual(
-    [],
-  )
+  expect(findRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] })).toEqual([])
   const steps = forecastPlan(seen.plan, seen.facts).filter(one => one.will !== 'hold')
   expect(steps.filter(one => one.step.startsWith('ucp.'))).toEqual([])
 })

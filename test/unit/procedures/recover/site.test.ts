@@ -7,12 +7,12 @@ import {
 } from '../../../../src/models/state/docker.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
-import { findApplicableRecoveryRecipes } from '../../../../src/procedures/recover/recipes.ts'
 import { siteLoss } from '../../../../src/procedures/recover/siteLoss.ts'
 import { siteRejoin } from '../../../../src/procedures/recover/siteRejoin.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
+import { findRecipes } from '../../../support/remedies.ts'
 import { type Built, built, errors, recovered } from './onTwin.ts'
 
 /** A site goes, the other one goes on, the site comes back: the public drill of a three-manager cluster, 2 + 1. */
@@ -55,9 +55,7 @@ describe('a site that comes back', () => {
       const seen = await cluster.look(simulation, siteRejoin.products([]))
       expect(errors(seen)).toEqual([])
       expect(
-        findApplicableRecoveryRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] }).map(
-          ({ name }) => name,
-        ),
+        findRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] }).map(({ name }) => name),
       ).toEqual(['site-rejoin'])
       const kinds = seen.plan.steps
         .filter(step => ['ucp.rejoin', 'dtr.join'].includes(step.kind))

@@ -1,9 +1,9 @@
 import { beforeAll, expect, it } from 'vitest'
 import { ensureEngineState } from '../../../../src/models/state/docker.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
-import { findApplicableRecoveryRecipes } from '../../../../src/procedures/recover/recipes.ts'
 import { managersTotalLoss, dtrTotalLoss } from '../../../../src/procedures/recover/totalLoss.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
+import { findRecipes } from '../../../support/remedies.ts'
 import { type Built, built, errors } from './onTwin.ts'
 
 /** What needs a backup says so, and only when nothing less will do. The restore itself is tested with the backups. */
@@ -27,9 +27,7 @@ it('of the registry: when no host holds a database any more; the hosts alone poi
   const seen = await cluster.look(wiped(['d1', 'd2', 'd3'], true), dtrTotalLoss.products([]))
   expect(errors(seen)).toEqual([])
   expect(seen.plan.steps).toEqual([])
-  expect(findApplicableRecoveryRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] })).toEqual(
-    [],
-  )
+  expect(findRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] })).toEqual([])
 })
 
 it('of the registry: not while a disk still holds one', async () => {

@@ -3,7 +3,6 @@ import { ensureEngineState } from '../../../../src/models/state/docker.ts'
 import { assessDtrHealth } from '../../../../src/procedures/status/dtrHealth.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
-import { findApplicableRecoveryRecipes } from '../../../../src/procedures/recover/recipes.ts'
 import {
   setSimulatedStore,
   getSimulatedHostStorage,
@@ -13,6 +12,7 @@ import { sha256 } from '../../../../src/models/ucp/bootstrapper.ts'
 import { getSimulatedUcp } from '../../../../src/models/state/ucp.ts'
 import { type Margin, computeQuorumMargins } from '../../../../src/plan/quorum.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
+import { findRecipes, sayRemedies } from '../../../support/remedies.ts'
 import { type Built, built } from '../../procedures/recover/onTwin.ts'
 
 let cluster: Built
@@ -36,8 +36,9 @@ async function after(change: (simulation: Simulation) => void): Promise<{
   const { topology } = cluster
   const { facts, findings, plan } = await cluster.look(simulation, products)
   const database = computeQuorumMargins(plan.quorums, facts)['DTR database']
-  const { state, verdict, recipe = '' } = assessDtrHealth(topology, facts)
-  const fits = findApplicableRecoveryRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
+  const { state, verdict } = assessDtrHealth(topology, facts)
+  const recipe = sayRemedies({ topology, facts, lost: [] })
+  const fits = findRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
   return { state, verdict, recipe, fits, codes: findings.map(({ code }) => code), database }
 }
 
@@ -70,8 +71,7 @@ it.each<[string, string, (simulation: Simulation) => void]>([
 ])('sends nobody to drop members where the storage is away for %s', async (_, word, change) => {
   const said = await after(change)
   expect(said).toMatchObject({ state: 'degraded', verdict: [word], fits: ['storage-loss'] })
-  expect(said.recipe).toContain('runbook recover storage-loss')
-  expect(said.recipe).not.toMatch(/emergency-repair|dtr-(majority|replica|node)-loss/)
+  expect(said.recipe).toMatch(/^repair the storage.* recover storage-loss/)
   expect(said.codes).not.toContain('RB0891')
   expect(said.database).toEqual({ up: 3, members: 3, spare: 1 })
 })
@@ -126,6 +126,6 @@ it('does not call a majority lost that it could not ask for', async () => {
     if (ucp) ucp.adminPasswordSha256 = sha256('changed in UCP meanwhile')
   })
   expect(said).toMatchObject({ state: 'unknown', verdict: ['could not tell'] })
-  expect(said.recipe).not.toContain('emergency-repair')
+  expect(said.recipe).not.toContain('dtr-majority-loss')
   expect(said.codes).toContain('RB0854')
 })

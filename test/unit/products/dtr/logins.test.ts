@@ -6,7 +6,6 @@ import { stepDescriber } from '../../../../src/procedures/catalog/describeStep.t
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { createBareSimulation, getOsState } from '../../../../src/os/bareHost.ts'
 import { balancerLoss } from '../../../../src/procedures/recover/balancerLoss.ts'
-import { findApplicableRecoveryRecipes } from '../../../../src/procedures/recover/recipes.ts'
 import { loginLoss } from '../../../../src/procedures/recover/loginLoss.ts'
 import { majorityLoss } from '../../../../src/procedures/recover/majorityLoss.ts'
 import { quorumLoss } from '../../../../src/procedures/recover/quorumLoss.ts'
@@ -16,6 +15,7 @@ import { forecastPlan } from '../../../../src/plan/preview.ts'
 import type { Frontend, Topology } from '../../../../src/playbook/topology.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import type { CommandModel, Simulation } from '../../../../src/twin/simulation.ts'
+import { findRecipes } from '../../../support/remedies.ts'
 import { example } from '../../../simulation/sweep/examples.ts'
 import { type Built, built, errors, recovered } from '../../procedures/recover/onTwin.ts'
 
@@ -246,7 +246,7 @@ describe('while the balancer is down', () => {
     const { topology } = cluster
     const stopped = stopBalancer(copyCluster())
     const { facts } = (await plan(stopped)).seen
-    expect(findApplicableRecoveryRecipes({ topology, facts, lost: [] })).toEqual([balancerLoss])
+    expect(findRecipes({ topology, facts, lost: [] })).toEqual([balancerLoss])
     expect(dtrCanReachUcp((await recovered(cluster, stopped, balancerLoss)).simulation)).toBe(true)
   })
 

@@ -45,5 +45,5 @@ export async function statusOf(topology: Topology, simulation: Simulation) {
   const facts = await look(topology, stageOf(topology, simulation), seen =>
     listPushPullTestQueries(topology, seen),
   )
-  return { rows: buildRegistryStatusRows(topology, facts), health: registryHealth(topology, facts) }
+  return { facts, rows: buildRegistryStatusRows(topology, facts), health: registryHealth(topology, facts) }
 }

@@ -5,7 +5,6 @@ import { listUpServers } from '../../../../src/models/balancer/model.ts'
 import { setSimulatedBalancer, getSimulatedBalancer } from '../../../../src/models/state/balancer.ts'
 import { createBareSimulation, getOsState } from '../../../../src/os/bareHost.ts'
 import { occupyPort } from '../../../../src/os/listener.ts'
-import { findApplicableRecoveryRecipes } from '../../../../src/procedures/recover/recipes.ts'
 import { registryPaths, REGISTRY_UNIT } from '../../../../src/products/registry/paths.ts'
 import {
   FILLER,
@@ -22,6 +21,7 @@ import { planWithoutHosts } from '../../../../src/plan/without.ts'
 import type { RegistrySpec, Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
+import { findRecipes, sayRemedies } from '../../../support/remedies.ts'
 import { example, look, planOf, stageOf } from '../dtr/onTwin.ts'
 import { apply, statusOf } from './applied.ts'
 
@@ -197,7 +197,7 @@ describe('a rolling change of the registry', () => {
     expect(await findingsOf(fewer, simulation, 'RB1054')).toEqual([])
     // Added again, it is a new member, and no lost one.
     expect(
-      findApplicableRecoveryRecipes({
+      findRecipes({
         topology,
         facts: await look(topology, stageOf(topology, simulation)),
         lost: [],
@@ -238,10 +238,10 @@ describe('hosts that had a life before', () => {
 
 describe('the status of the registry', () => {
   it('is not healthy while the storage is full, and says what to do', async () => {
-    const { rows, health } = await statusOf(topology, withFullStorage())
+    const { rows, health, facts } = await statusOf(topology, withFullStorage())
     expect(rows.at(-1)?.detail).toContain('pull works; push fails: the storage is full (HTTP 500)')
     expect(health.state).toBe('degraded')
-    expect(health.recipe).toContain('runbook collect FILE')
+    expect(sayRemedies({ topology, facts, lost: [] })).toContain('runbook collect FILE')
   })
 
   it('is not healthy while the balancers have no member', async () => {
@@ -264,7 +264,7 @@ describe('the status of the registry', () => {
   it('advises no recipe that would put outdated members back into the balancers', async () => {
     const begun = await applyEdited(newSecret, whole, until('registry.member@r1'))
     const facts = await look(newSecret, stageOf(newSecret, begun))
-    expect(findApplicableRecoveryRecipes({ topology: newSecret, facts, lost: [] })).toEqual([])
+    expect(findRecipes({ topology: newSecret, facts, lost: [] })).toEqual([])
   })
 
   it('names the members that run with another secret', async () => {

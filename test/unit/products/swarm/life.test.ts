@@ -6,6 +6,7 @@ import { swarm } from '../../../../src/procedures/catalog/swarm.ts'
 import { compilePlan } from '../../../../src/compile/compile.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
+import { sayRemedies } from '../../../support/remedies.ts'
 import { look, stageOf, standing } from '../ucp/onTwin.ts'
 import { applied } from './onTwin.ts'
 import { plainSwarm } from './topology.ts'
@@ -18,7 +19,8 @@ const off = (simulation: Simulation, ...hosts: readonly string[]): Simulation =>
 
 async function seen(simulation: Simulation, topology = plainSwarm()) {
   const facts = await look(topology, stageOf(topology, simulation))
-  return { health: swarm.health?.(topology, facts), rows: swarm.status(topology, facts) }
+  const remedies = sayRemedies({ topology, facts, lost: [] })
+  return { remedies, health: swarm.health?.(topology, facts), rows: swarm.status(topology, facts) }
 }
 
 describe('a swarm without UCP, as status tells it', () => {
@@ -34,10 +36,10 @@ describe('a swarm without UCP, as status tells it', () => {
     ])
     const short = await seen(off(await standing(plainSwarm()), 'm3'))
     expect(short.health?.state).toBe('degraded')
-    expect(short.health?.recipe).toContain('runbook recover swarm-manager-loss')
+    expect(short.remedies).toContain('recover swarm-manager-loss')
     const lost = await seen(off(await standing(plainSwarm()), 'm2', 'm3'))
     expect(lost.health?.state).toBe('lost')
-    expect(lost.health?.recipe).toContain('runbook recover swarm-quorum-loss')
+    expect(lost.remedies).toContain('recover swarm-quorum-loss')
     expect(lost.rows[0]).toMatchObject({ host: 'm1', state: 'degraded', detail: 'sees no leader' })
   })
 

@@ -4,6 +4,7 @@ import { products } from '../../../../src/procedures/catalog/products.ts'
 import { assessUcpHealth } from '../../../../src/procedures/status/ucpHealth.ts'
 import { buildUcpStatusRows } from '../../../../src/procedures/status/ucp.ts'
 import type { Facts } from '../../../../src/plan/fact.ts'
+import { sayRemedies } from '../../../support/remedies.ts'
 import { type Built, built } from '../../procedures/recover/onTwin.ts'
 
 let cluster: Built
@@ -21,7 +22,8 @@ async function afterStop(hosts: readonly string[], names: readonly string[]) {
         ensureEngineState(simulation, host).containers[name] = { ...structuredClone(found), exitCode: 137 }
     }
   const { facts } = await cluster.look(simulation, products)
-  return assessUcpHealth(cluster.topology, facts)
+  const { topology } = cluster
+  return { ...assessUcpHealth(topology, facts), recipe: sayRemedies({ topology, facts, lost: [] }) }
 }
 
 it('has containers started that stand still, while the swarm itself has its majority', async () => {
@@ -36,7 +38,7 @@ it('names what stands still on a manager that is not well, but for what always e
   const { state, recipe } = await afterStop(['m3'], ['ucp-controller', 'ucp-auth-store'])
   expect(state).toBe('degraded')
   expect(recipe).toContain('on m3: docker start ucp-auth-store ucp-controller')
-  expect((await afterStop([], [])).recipe).toBeUndefined()
+  expect((await afterStop([], [])).recipe).toBe('')
 })
 
 it('does not say that a worker lacks UCP if its engine could not be asked', async () => {

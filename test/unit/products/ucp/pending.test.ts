@@ -8,10 +8,10 @@ import { factKey } from '../../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../../src/plan/preview.ts'
 import { computeQuorumMargins } from '../../../../src/plan/quorum.ts'
 import { CANCEL_JOIN_SCRIPT } from '../../../../src/procedures/apply/swarm/join.ts'
-import { findApplicableRecoveryRecipes } from '../../../../src/procedures/recover/recipes.ts'
 import { swarmStateFact } from '../../../../src/products/docker/swarmFacts.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
+import { findRecipes } from '../../../support/remedies.ts'
 import { bench } from '../../procedures/sh.ts'
 import { look, planOf, products, stageOf, standing } from './onTwin.ts'
 import { platform } from './topology.ts'
@@ -24,7 +24,7 @@ async function seen(simulation: Simulation) {
   const plan = planOf(topology, facts)
   const running = forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [] : [step]))
   const refused = collectFindings(topology, products, facts).filter(({ severity }) => severity === 'error')
-  const recipes = findApplicableRecoveryRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
+  const recipes = findRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
   return { stage, facts, plan, running, recipes, refused: refused.map(({ code, host }) => [code, host]) }
 }
 

@@ -13,21 +13,14 @@ import { openSessions } from '../../../../src/run/world.ts'
 import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
 import type { Simulation } from '../../../../src/twin/simulation.ts'
-import {
-  renderStatusJson,
-  type StatusReport,
-  renderStatusText,
-  type OverdueDrill,
-} from '../../../../src/views/status.ts'
-import {
-  statusExitCode,
-  listExpectedStatusQueries,
-  reportStatus,
-} from '../../../../src/workflow/status/statusReport.ts'
+import { renderStatusJson, type StatusReport, type OverdueDrill } from '../../../../src/views/status.ts'
+import { listExpectedStatusQueries, lookAtCluster } from '../../../../src/workflow/status/look.ts'
+import { statusExitCode, reportStatus } from '../../../../src/workflow/status/statusReport.ts'
 import { surveyHosts } from '../../../../src/workflow/survey/survey.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { built, playbook, stageOf } from '../../../simulation/matrix/pairs.ts'
 import { starts } from '../../../simulation/matrix/starts.ts'
+import { showStatus } from '../../../support/statusReport.ts'
 import { LOCKED } from '../../products/ucp/onTwin.ts'
 
 const topology = playbook(['d1', 'd2', 'd3'])
@@ -62,13 +55,13 @@ async function reported(
   const survey = await surveyHosts(of, 'x', products, world, sessions, [], prefetch)
   const loaded = { file: 'site.yml', path: '/site.yml', folder: '/', digest: 'x', set: [], without: [] }
   const { io } = captureIo('/')
-  return await reportStatus(
+  const look = await lookAtCluster(
     { ...loaded, topology: of, place: () => [] },
     survey,
     { world, sessions },
     io,
-    overdue,
   )
+  return await reportStatus(look, { overdue })
 }
 
 /** The whole cluster after one of the matrix's changes, some time later: self-reports have grown old by then. */
@@ -137,10 +130,10 @@ describe('reportOf', () => {
 
   it('calls DTR degraded while its replicas are healthy and clients get nothing through the balancer', async () => {
     const report = await after('three, the balancer is off')
-    expect(report.health[2]).toMatchObject({
-      state: 'degraded',
-      recipe: expect.stringContaining('nothing listens at ucp.example.com:8443') as string,
-    })
+    expect(report.health[2]?.state).toBe('degraded')
+    expect(showStatus(report)).toMatch(
+      /^\S+: DOWN\. Nobody can pull or push at dtr[^]*\): HAProxy does not run/,
+    )
     expect(report.rows.filter(row => row.item.startsWith('client')).map(row => row.detail)).toEqual([
       'dtr.example.com: fails, the connection is refused',
       'dtr.example.com: fails, the connection is refused',
@@ -211,7 +204,7 @@ describe('reportOf', () => {
     simulation.clockMs += 40_000
     const report = await reported(simulation)
     expect(report.findings.filter(one => one.code !== 'RB0818')).toMatchObject([{ severity: 'error', host }])
-    expect(renderStatusText(report)).toMatch(/^\S+: degraded\n/)
+    expect(showStatus(report)).toMatch(/^\S+: AT RISK\.[^]*Make room on m1/)
     expect(statusExitCode(report)).toBe(18)
   })
 
@@ -248,7 +241,7 @@ describe('reportOf', () => {
         expect(new Set(report.next)).toEqual(
           new Set([`runbook explain ${rule}`, ...(state === 'locked' ? [recovery] : [])]),
         )
-        const shown = renderStatusText(report)
+        const shown = showStatus(report, { verbose: true })
         expect(shown).not.toMatch(
           /not installed|not in the swarm|none is stored|recover ucp-[mqt]|absent\.nodes|replaced|leave/,
         )
@@ -282,11 +275,20 @@ describe('reportOf', () => {
     const report = await after('three, two ghosts (majority lost for good)')
     expect(report.recipes).toEqual(['dtr-majority-loss'])
     expect(report.next[0]).toBe('runbook recover dtr-majority-loss site.yml --dry-run')
-    expect(renderStatusText(report)).toMatch(/Recipe that fits\n {2}dtr-majority-loss/)
+    expect(showStatus(report)).toMatch(/\nRebuild DTR .*\nnext: runbook recover dtr-majority-loss .*\n$/)
     const one = await after('three, a manager cannot be reached')
     expect(one.next.at(-1)).toMatch(/^runbook recover ucp-manager-loss site\.yml --without m\d --dry-run$/)
     // An apply without that host would do nothing, and be advised again.
     expect(one.next).toHaveLength(1)
+  })
+
+  it('advises to bring a silent manager back, and gives it up only on the condition that it is gone', async () => {
+    const report = await after('three, a manager cannot be reached')
+    expect(report.verdict).toBe('at risk')
+    expect(showStatus(report, { mayWatch: true })).toMatch(
+      /\nBring (m\d) back.*\nnext: runbook status site.yml --watch\nOnly if \1 is gone for good, .*\nnext: runbook recover ucp-manager-loss/,
+    )
+    expect(showStatus(report)).not.toContain('--watch')
   })
 
   it('of bare hosts says that nothing is installed, and of a finding first its page', async () => {

@@ -3,17 +3,11 @@ import type { Io } from '../../../../src/adapters/terminal/io.ts'
 import { watchStatus } from '../../../../src/workflow/status/watch.ts'
 import { noPaint } from '../../../../src/views/layout.ts'
 import type { StatusReport } from '../../../../src/views/status.ts'
+import { emptyStatus } from '../../../support/statusReport.ts'
 
 const report: StatusReport = {
-  name: 'site',
-  at: '2026-01-01T00:00:00.000Z',
-  health: [],
+  ...emptyStatus,
   rows: Array.from({ length: 30 }, (_, i) => ({ item: `item ${i}`, state: 'ok' as const, detail: '' })),
-  quorums: {},
-  drift: [],
-  findings: [],
-  unreachable: {},
-  next: [],
 }
 
 async function watched(
@@ -46,7 +40,11 @@ async function watched(
     }
     return Promise.resolve({ ...report, name: `look ${seen}` })
   }
-  const last = await watchStatus(look, { everySeconds: 0, json, signal: end.signal }, io)
+  const last = await watchStatus(
+    look,
+    { everySeconds: 0, json, screen: { command: 'runbook status', verbose: true }, signal: end.signal },
+    io,
+  )
   expect(last.name).toBe(`look ${looks}`)
   return { out, drawn }
 }

@@ -1,0 +1,40 @@
+import { Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { findBlockOfRun } from '../../diagnosis/remedies.ts'
+import { products } from '../../procedures/catalog/products.ts'
+import { renderVerdictAndAdvice } from '../../views/statusScreen.ts'
+import { type ConsultRemedies, getRunAddress } from '../../workflow/runs/outdated.ts'
+import { lookAtCluster } from '../../workflow/status/look.ts'
+import { reportStatus } from '../../workflow/status/statusReport.ts'
+import { loadValidPlaybook } from '../../workflow/survey/load.ts'
+import { readHosts } from '../../workflow/survey/readHosts.ts'
+
+/** Looks at the cluster as `status` does, and words the end of a failed run with its remedies. */
+export function createRemedyConsultant(io: Io): ConsultRemedies {
+  return async (run, rest) => {
+    const quiet = { ...io, err: () => undefined }
+    const { file } = getRunAddress(run, io.cwd)
+    const consult = async () => {
+      const playbook = await loadValidPlaybook(file, quiet)
+      const hosts = await readHosts(playbook, products, 'look', quiet, { isUrgent: true })
+      try {
+        const look = await lookAtCluster(playbook, hosts.seen, hosts, quiet)
+        const verb = run.origin.by?.verb ?? 'apply'
+        if (rest && findBlockOfRun(look.diagnosis, { verb, steps: rest }) === undefined) return undefined
+        const report = await reportStatus(look, { ownRun: run.at.id })
+        // The same plan would only fail again.
+        if (report.next.length === 0 || report.next.some(line => line.startsWith('runbook plan ')))
+          return undefined
+        const command = formatCommand({ verb: 'status', file })
+        return renderVerdictAndAdvice(report, { command, mayWatch: io.interactive }, io.errPaint.columns)
+      } finally {
+        await hosts.sessions.closeAll()
+      }
+    }
+    return consult().catch((error: unknown) => {
+      if (!(error instanceof Quit)) throw error
+      return undefined
+    })
+  }
+}

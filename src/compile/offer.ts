@@ -1,0 +1,68 @@
+/** What a product gives its clients, and which data it keeps. */
+import type { Facts, TypedQuery } from '../plan/fact.ts'
+import type { HostName } from '../plan/step.ts'
+
+/** Something that clients use, such as a registry at its public name. */
+export interface Offer {
+  readonly name: string
+  /** Completes "Nobody can …". Absent for what only carries other offers, as a balancer does. */
+  readonly use?: string
+  /** The test clients that a drill starts for this offer, unless it names its own. */
+  readonly testClients?: readonly ('pull' | 'push')[]
+  readonly judge: (facts: Facts) => Service
+}
+
+/** What clients get of an offer. */
+export interface Service {
+  readonly state: 'served' | 'down' | 'unknown'
+  /** A few words, such as 'pulls work, pushes fail'. */
+  readonly detail: string
+  /** Stands in for the offer's `use` if only a part of it is down. */
+  readonly refused?: string
+  readonly members?: Members
+  /** What runs, such as the tags of a stack's images. */
+  readonly runs?: string
+}
+
+/** The hosts that stand in for each other. */
+export interface Members {
+  /** Singular, such as 'replica'. */
+  readonly noun: string
+  readonly up: number
+  readonly of: number
+  /** How many more may fail. Negative if too few are known to be up. */
+  readonly spare: number
+}
+
+/** Data that users would miss, such as a registry's images. */
+export interface Holding {
+  readonly name: string
+  readonly inBackup: 'copy' | 'elsewhere' | 'no'
+  /** The parts of a loss (`DataState`) that mean this data. */
+  readonly lostWith?: readonly string[]
+  /** 'absent': the hosts lack it, and cannot tell whether they ever had it. */
+  readonly judge: (facts: Facts) => 'there' | 'lost' | 'absent' | 'unknown'
+}
+
+/** Something that is wrong. Products say no more than that: `diagnosis/remedies.ts` says what to do. */
+export interface Problem {
+  readonly host?: HostName
+  readonly text: string
+  /** True for what a test client saw. It is shown only if nothing else explains it. */
+  readonly isSymptom?: true
+}
+
+/** Asks a host for how many seconds it has seen each of the others down. */
+export type DowntimeQuery = TypedQuery<{ readonly [host: HostName]: number }>
+
+export type Verdict = 'ok' | 'at risk' | 'down' | 'data lost' | 'cannot tell'
+
+export interface ServiceReport extends Service {
+  readonly name: string
+  /** False for what only carries other services, and so decides no verdict. */
+  readonly hasClients: boolean
+}
+
+export interface DataReport extends Pick<Holding, 'name' | 'inBackup'> {
+  readonly state: ReturnType<Holding['judge']>
+}

@@ -1,0 +1,294 @@
+/** The one table from a diagnosis to what a person should do. */
+import type { Step } from '../plan/step.ts'
+import type { Diagnosis } from './diagnosis.ts'
+import type { RecipeName } from './recipeName.ts'
+
+/** A command that repairs something. The caller adds the playbook, and the silent hosts as `--without`. */
+export type Repair =
+  | { readonly verb: 'apply' | 'backup create' | 'backup list' }
+  | { readonly verb: 'recover'; readonly recipe: RecipeName }
+  | { readonly verb: 'restore'; readonly set: string }
+  | { readonly verb: 'explain'; readonly code: string }
+
+/** A run of `apply` or `recover`, with its unfinished steps. */
+interface RestOfRun {
+  readonly verb: string
+  readonly steps: readonly Pick<Step, 'kind' | 'host'>[]
+}
+
+export interface Remedy {
+  when(d: Diagnosis): boolean
+  /** The advice, as an imperative that begins in lower case. */
+  say(d: Diagnosis): string
+  /** Absent for what only a person, or time, can do. */
+  readonly repair?: (d: Diagnosis) => Repair
+  /** The remedy takes the silent hosts for lost, so it stands behind the condition that they are. */
+  readonly givesUp?: true
+  /** No later row is looked at: 'always', or only 'ifAdvised', which takes a plan that is accepted and has work. */
+  readonly isLast?: 'always' | 'ifAdvised'
+  /** The remedy is a guess, so the help of any error comes first. */
+  readonly isHint?: true
+  /** Says why an unfinished run would wait at this damage in vain. */
+  readonly blocks?: (d: Diagnosis, run: RestOfRun) => string | false
+}
+
+const apply = (): Repair => ({ verb: 'apply' })
+const recover = (recipe: RecipeName) => (): Repair => ({ verb: 'recover', recipe })
+const recoverSwarm =
+  (loss: 'locked' | 'quorum-loss' | 'manager-loss') =>
+  ({ section }: Diagnosis): Repair => ({ verb: 'recover', recipe: `${section}-${loss}` })
+
+const getLostPart = ({ data }: Diagnosis) => (data.is === 'lost' ? data.part : undefined)
+const needsPerson = ({ data }: Diagnosis): boolean => data.is === 'lost' && 'explain' in data.wayBack
+const isDtrGone = (d: Diagnosis): boolean => getLostPart(d) === 'dtr'
+const listStates = ({ swarm, dtr, registry }: Diagnosis): readonly string[] => [swarm, dtr, registry]
+const isMissing = (state: string): boolean => state === 'absent' || state === 'none'
+const isInstalled = (d: Diagnosis): boolean =>
+  listStates(d).some(state => state !== 'unused' && !isMissing(state))
+const isWhole = (d: Diagnosis): boolean =>
+  listStates(d).every(state => ['unused', 'healthy', 'serving'].includes(state)) &&
+  d.silent.length === 0 &&
+  d.data.is === 'intact'
+const mayRegainQuorum = (d: Diagnosis): boolean => d.isAsleep || d.nodes.areLocked || d.silent.length > 0
+const hasKind = ({ steps }: RestOfRun, ...kinds: readonly string[]): boolean =>
+  steps.some(({ kind }) => kinds.includes(kind))
+
+const bringDataBack: Omit<Remedy, 'when'> = {
+  isLast: 'always',
+  repair({ data }) {
+    if (data.is !== 'lost') return { verb: 'backup list' }
+    const { wayBack } = data
+    return 'set' in wayBack
+      ? { verb: 'restore', set: wayBack.set }
+      : { verb: 'explain', code: wayBack.explain }
+  },
+  say({ data }) {
+    if (data.is !== 'lost') return 'make the backup store readable, and install nothing until it is'
+    if ('help' in data.wayBack) return data.wayBack.help
+    return data.part === 'cluster' || data.part === 'dtr'
+      ? `restore backup set ${data.wayBack.set}`
+      : `check that the right storage is mounted. If it is, restore the images of backup set ${data.wayBack.set}; newer tags stay`
+  },
+}
+
+const startCluster: Omit<Remedy, 'repair'> = {
+  when: d => d.isAsleep && !isDtrGone(d),
+  say: () => 'start what is stopped',
+  blocks: (d, run) =>
+    (!hasKind(run, 'docker.start', 'dtr.start') ||
+      d.enginesToStart.some(
+        engine => !run.steps.some(({ kind, host }) => kind === 'docker.start' && host === engine),
+      )) &&
+    'the cluster is stopped, and the run would not start it',
+}
+
+const applyPlaybook: Remedy = {
+  when: d => d.hasDrift && d.data.is === 'intact',
+  repair: apply,
+  say: d =>
+    listStates(d).some(isMissing)
+      ? 'apply the playbook. That installs anew: if these hosts held data, restore a backup instead'
+      : 'apply the playbook, from which the hosts differ',
+}
+
+const giveUpSite: Omit<Remedy, 'when'> = {
+  repair: recover('dc-loss'),
+  say: () => 'go on with the hosts that are left',
+  givesUp: true,
+}
+
+const replaceManager: Omit<Remedy, 'when'> = {
+  repair: recoverSwarm('manager-loss'),
+  say: () => 'take the lost manager out of the swarm',
+  givesUp: true,
+}
+
+const replaceMachine: Omit<Remedy, 'when'> = {
+  say: () => 'put a new machine in its place, or name another in the playbook',
+  givesUp: true,
+}
+
+const repairStorage: Pick<Remedy, 'say' | 'isLast'> = {
+  say: () =>
+    'repair the storage (server, export, network, free space), and remove no member. Then let runbook check it',
+  isLast: 'ifAdvised',
+}
+
+/** The order of remedies, which is written here and nowhere else. */
+const remedies: readonly Remedy[] = [
+  { when: d => d.loginHelp !== undefined, say: d => d.loginHelp ?? '' },
+  {
+    when: d => d.areAllSilent,
+    say: () => 'check the network between this machine and the hosts, and then their power',
+    isLast: 'always',
+  },
+  {
+    when: d => d.silent.length > 0,
+    say: ({ silent }) =>
+      `bring ${silent.join(', ')} back (power, network). ${silent.length === 1 ? 'It rejoins by itself' : 'They rejoin by themselves'}`,
+  },
+
+  // Any other command would build on empty hosts, or hide the loss.
+  { ...bringDataBack, when: d => d.data.is === 'unknown' },
+  { ...bringDataBack, when: d => getLostPart(d) === 'cluster' || getLostPart(d) === 'openRegistry' },
+  {
+    when: d => d.fullDisks.length > 0,
+    say: d => `make room on ${d.fullDisks.join(', ')}: \`docker system df\` there says what fills the disk`,
+  },
+  // Other failures can be told only once the cluster runs.
+  { ...startCluster, repair: apply },
+  { ...startCluster, repair: recover('power-cut'), isLast: 'always' },
+
+  // The swarm first: DTR needs a working UCP, and hosts that are its nodes.
+  { when: d => d.nodes.areLocked, repair: recoverSwarm('locked'), say: () => 'unlock the managers' },
+  {
+    when: d => d.nodes.inError.length > 0,
+    say: d => `read \`journalctl -u docker\` on ${d.nodes.inError.join(', ')}, and remove no node`,
+  },
+  { when: d => d.nodes.areReconnecting, say: () => 'wait half a minute, and ask again' },
+  {
+    ...giveUpSite,
+    when: d => d.nodes.isSiteLost && !isDtrGone(d) && (d.swarm === 'noQuorum' || d.dtr === 'lost'),
+  },
+  {
+    when: d => d.swarm === 'noQuorum',
+    repair: recoverSwarm('quorum-loss'),
+    say: () => 'rebuild the swarm from a manager that is left',
+    givesUp: true,
+    blocks: (d, { verb }) =>
+      verb === 'apply' &&
+      !mayRegainQuorum(d) &&
+      'the managers have no quorum, and the run would not bring it back',
+  },
+  {
+    when: d => d.nodes.areRemovedBack,
+    repair: recover('site-rejoin'),
+    say: () => 'clear the hosts that are back, and let them join again',
+  },
+  {
+    when: d => d.ucpStarts.length > 0 && d.swarm !== 'noQuorum',
+    say: d => `start UCP's containers. ${d.ucpStarts.join('; ')}`,
+  },
+  { ...bringDataBack, when: isDtrGone },
+
+  // Losses at which `apply` would only wait.
+  {
+    ...repairStorage,
+    when: d => d.isDtrStorageFailing,
+    repair: recover('storage-loss'),
+    blocks: (_, run) =>
+      run.verb === 'apply' &&
+      !hasKind(run, 'storage.mark', 'storage.client') &&
+      "DTR's storage fails, and the run would only wait for it",
+  },
+  { ...repairStorage, when: d => d.registry === 'storageFailing', repair: recover('registry-storage-loss') },
+  {
+    when: d => d.isStorageFull,
+    say: () => 'make room in the storage: enlarge it, or delete images and run `runbook collect FILE`',
+  },
+  // No other address of UCP helps clients who cannot reach DTR.
+  { ...replaceMachine, when: d => d.dtr === 'no-login' && d.isDtrCutOff, isLast: 'always' },
+  {
+    when: d => d.dtr === 'no-login',
+    repair: recover('dtr-login-loss'),
+    say: () => 'give DTR an address of UCP that works',
+  },
+  {
+    when: d => d.mayDtrLackQuorum && d.swarm !== 'absent',
+    repair: recover('dtr-majority-loss'),
+    say: () => 'rebuild DTR from the replica with the newest data',
+    givesUp: true,
+    blocks: (d, run) =>
+      run.verb === 'apply' &&
+      d.dtr === 'lost' &&
+      !mayRegainQuorum(d) &&
+      !hasKind(run, 'dtr.install', 'dtr.join', 'dtr.upgrade', 'dtr.reconfigure') &&
+      'DTR has no quorum, and the run would not bring it back',
+  },
+
+  applyPlaybook,
+
+  // Losses that `apply` repairs too, unless their host is silent or the playbook is refused.
+  { ...giveUpSite, when: d => d.nodes.isSiteLost && (d.dtr !== 'unknown' || d.mayDtrLackQuorum) },
+  {
+    when: d => d.isRemovedReplicaBack,
+    repair: recover('site-rejoin'),
+    say: () => 'clear the replica that DTR has dropped, and let it join again',
+  },
+  // A backup needs all managers.
+  { ...replaceManager, when: d => d.nodes.isManagerLost && d.backup === 'required' },
+  {
+    when: d => d.dtr === 'degraded' || d.dtr === 'ghost',
+    repair: recover('dtr-replica-loss'),
+    say: () => 'start the replica, or replace it',
+    givesUp: true,
+  },
+  {
+    when: d => d.nodes.isReplicaHostLost,
+    repair: recover('dtr-node-loss'),
+    say: () => 'take the lost replica out of DTR',
+    givesUp: true,
+  },
+  { ...replaceManager, when: d => d.nodes.isManagerLost },
+  {
+    when: d => d.balancer === 'broken' && isInstalled(d),
+    repair: recover('lb-loss'),
+    say: () => 'set the balancer up again',
+    blocks: (_, run) =>
+      hasKind(run, 'dtr.awake') && "a balancer is down, and the run would wait for DTR's logins through it",
+  },
+  {
+    when: d => d.registry === 'memberLost',
+    repair: recover('registry-member-loss'),
+    say: () => "set the registry's member up again",
+  },
+
+  { ...bringDataBack, when: d => getLostPart(d) === 'images' && !needsPerson(d) },
+  // The hosts keep a note of the loss, so `apply` cannot hide it.
+  {
+    when: d => needsPerson(d) && d.hasDrift,
+    repair: apply,
+    say: () =>
+      'check that the right storage is mounted. If it is, apply the playbook; that brings no image back',
+  },
+  { ...bringDataBack, when: needsPerson },
+  {
+    when: d => d.backup === 'required' || (d.backup === 'due' && isWhole(d)),
+    repair: () => ({ verb: 'backup create' }),
+    say: d => (d.backup === 'due' ? 'make a backup' : 'make a backup, which the next change needs'),
+  },
+
+  { ...replaceMachine, when: d => d.silent.length > 0 },
+  {
+    when: d => d.dtr === 'unwell',
+    say: () => 'check what the replicas share (storage, UCP, clocks, network), and remove none of them',
+    isHint: true,
+  },
+  {
+    when: d => listStates(d).includes('unknown'),
+    say: () => "check the hosts' load and network, and ask again. Repair nothing while the state is unknown",
+    isHint: true,
+  },
+  {
+    when: d => d.hasStrayReplica,
+    say: () => 'remove the leftovers with `runbook apply FILE --prune`',
+    isHint: true,
+  },
+  { when: d => d.hasEvenGroup, say: () => 'add or remove a member in the playbook', isHint: true },
+]
+
+/** Lists the remedies that a diagnosis calls for, most urgent first. A run that holds the hosts comes before all (run.ts). */
+export function listRemedies(diagnosis: Diagnosis): readonly Remedy[] {
+  // A host that refuses the login is alive, so nothing takes it for lost.
+  const due = remedies.filter(
+    remedy => remedy.when(diagnosis) && !(remedy.givesUp && diagnosis.loginHelp !== undefined),
+  )
+  const last = due.findIndex(({ isLast }) => isLast === 'always')
+  return last < 0 ? due : due.slice(0, last + 1)
+}
+
+/** Says why the rest of a run would wait in vain. Other commands than these two stop or remove parts of the cluster on their way. */
+export function findBlockOfRun(diagnosis: Diagnosis, run: RestOfRun): string | undefined {
+  if (run.verb !== 'apply' && run.verb !== 'recover') return undefined
+  return remedies.flatMap(remedy => (remedy.when(diagnosis) && remedy.blocks?.(diagnosis, run)) || [])[0]
+}

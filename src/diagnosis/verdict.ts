@@ -1,0 +1,32 @@
+/** The verdict for clients: are they served, and is their data there? */
+import type { DataReport, Holding, Offer, ServiceReport, Verdict } from '../compile/offer.ts'
+import type { Facts } from '../plan/fact.ts'
+import type { DataState } from './diagnosis.ts'
+
+/** Judges an offer. One that is down always says what clients cannot do. */
+export function judgeOffer({ name, use, judge }: Offer, facts: Facts): ServiceReport {
+  const service = judge(facts)
+  const refused = service.state === 'down' ? (service.refused ?? use) : undefined
+  return { name, hasClients: use !== undefined, ...service, ...(refused !== undefined && { refused }) }
+}
+
+/** Judges a holding. Only the backup store, or a note of a loss, tells data that was lost from data that never was. */
+export function judgeHolding(holding: Holding, facts: Facts, data: DataState): DataReport {
+  const { name, inBackup, lostWith = [] } = holding
+  const seen = holding.judge(facts)
+  if (data.is !== 'lost' || data.isUnseen) return { name, inBackup, state: seen }
+  return { name, inBackup, state: lostWith.includes(data.part) || seen === 'absent' ? 'lost' : seen }
+}
+
+/** @param hosts what is known of the machines: all is well, something needs attention, or none answers */
+export function reachVerdict(
+  services: readonly ServiceReport[],
+  data: readonly DataReport[],
+  hosts: 'well' | 'unwell' | 'silent',
+): Verdict {
+  const states = services.filter(({ hasClients }) => hasClients).map(({ state }) => state)
+  if (data.some(({ state }) => state === 'lost')) return 'data lost'
+  if (states.includes('down')) return 'down'
+  if (states.includes('unknown') || hosts === 'silent') return 'cannot tell'
+  return hosts === 'well' ? 'ok' : 'at risk'
+}

@@ -1,0 +1,135 @@
+/** DTR as its clients meet it, and what is wrong with its replicas. */
+import type { Holding, Offer, Problem, Service } from '../../compile/offer.ts'
+import { type DtrMembership, isDtrGone, readDtrMembership } from '../../diagnosis/dtrMembers.ts'
+import { diagnoseRegistry } from '../../diagnosis/dtrVerdict.ts'
+import { diagnoseHost } from '../../diagnosis/hosts.ts'
+import { getDtrQuorums } from '../../diagnosis/quorums.ts'
+import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
+import { explainClientPushFailure, getClientTest } from '../../products/acceptance/clientTest.ts'
+import { hasOrWillGetLicense, registryName } from '../../products/acceptance/converge.ts'
+import { isFrontOpen } from '../../products/balancer/front.ts'
+import { asDtrTopology, dtrPingQuery, type DtrTopology } from '../../products/dtr/queries.ts'
+import { findReplicasWithStorageErrors } from '../../products/dtr/withoutStorage.ts'
+import { countMembers, hasLeader, NOT_INSTALLED } from './swarmOffer.ts'
+
+export const NO_REQUEST_WORKS: Service = { state: 'down', detail: 'pulls and pushes fail' }
+
+export function offerRegistry(address: string, judge: Offer['judge']): Offer {
+  const name = address.startsWith('registry') ? address : `registry ${address}`
+  return { name, use: `pull or push at ${address}`, testClients: ['pull', 'push'], judge }
+}
+
+export function describeRefusedPushes(name: string): Service {
+  return { state: 'down', detail: 'pulls work, pushes fail', refused: `push to ${name}` }
+}
+
+export function listDtrOffers(topology: Topology): readonly Offer[] {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return []
+  const name = registryName(dtrTopology.dtr.externalUrl)
+  const judge = (facts: Facts): Service => {
+    const membership = readDtrMembership(dtrTopology, facts)
+    if (isDtrGone(membership, facts)) return NOT_INSTALLED
+    return {
+      ...(judgeByClientTest(topology, facts, membership, name) ??
+        judgeByParts(dtrTopology, facts, membership)),
+      ...countMembers('replica', getDtrQuorums(topology, facts), facts),
+    }
+  }
+  return [offerRegistry(name, judge)]
+}
+
+function judgeByClientTest(
+  topology: Topology,
+  facts: Facts,
+  { database }: DtrMembership,
+  name: string,
+): Service | undefined {
+  const test = getClientTest(topology, facts)
+  // A name or certificate that only the asking host does not know, and a wrong password in the playbook, keep no client out.
+  if (!test || test.isLocal || database === 'refused') return undefined
+  if (test.pulled === 'failed' || test.pulled === 'broken') return NO_REQUEST_WORKS
+  if (explainClientPushFailure(topology, facts) !== undefined) return describeRefusedPushes(name)
+  if (test.push !== undefined) return { state: 'served', detail: 'pulls and pushes work' }
+  if (test.pulled === 'whole') return { state: 'served', detail: 'pulls work' }
+  return {
+    state: 'served',
+    detail: `logins work${hasOrWillGetLicense({ topology, facts }) ? '' : '; no licence'}`,
+  }
+}
+
+/** Infers from the replicas and the balancers what clients get, where no host could try it. */
+function judgeByParts({ topology, dtr }: DtrTopology, facts: Facts, membership: DtrMembership): Service {
+  const isHealthy = (replica: ReplicaSpec): boolean | undefined => {
+    const ping = lookUpAnswer(dtrPingQuery(replica), facts)
+    if (['none', 'stopped'].includes(diagnoseHost(facts, replica.host).engine) || ping === null) return false
+    return ping?.code === 0 ? undefined : ping?.healthy
+  }
+  const health = dtr.replicas.map(isHealthy)
+  const isOpen = isFrontOpen(topology, facts, 'dtr')
+  // After a cutover, DTR's name leads to another registry.
+  const isReplaced = topology.loadBalancer?.dtr?.servedBy !== undefined
+  const hasFailed =
+    ['lost', 'no-login'].includes(diagnoseRegistry(membership).verdict) ||
+    (health.filter(one => one !== false).length <= health.length / 2 && !health.includes(true)) ||
+    hasLeader(topology, facts) === false
+  if (isOpen === false || (hasFailed && !isReplaced)) return NO_REQUEST_WORKS
+  return isOpen && (isReplaced || health.includes(true))
+    ? { state: 'served', detail: 'answers; no pull tried' }
+    : { state: 'unknown', detail: 'could not tell' }
+}
+
+/** DTR's database has the repositories and their tags. The images' layers are a holding of their own. */
+export function listDtrHoldings(topology: Topology): readonly Holding[] {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return []
+  const judge: Holding['judge'] = facts => {
+    const membership = readDtrMembership(dtrTopology, facts)
+    if (isDtrGone(membership, facts)) return 'absent'
+    return membership.database === 'listed' || membership.installed.length > 0 ? 'there' : 'unknown'
+  }
+  return [{ name: "DTR's database", inBackup: topology.backup ? 'copy' : 'no', lostWith: ['dtr'], judge }]
+}
+
+const MEMBER_PROBLEMS = {
+  stopped: 'the DTR replica is stopped',
+  half: 'the DTR replica is incomplete, as after an interrupted join',
+  ghost: 'the DTR replica is gone, and still listed',
+  failed: 'the DTR replica is not healthy',
+} as const
+
+export function listDtrProblems(topology: Topology, facts: Facts): readonly Problem[] {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return []
+  const membership = readDtrMembership(dtrTopology, facts)
+  const { members, installed, leftovers, unreadableHosts } = membership
+  const { verdict, hasEvenReplicaCount } = diagnoseRegistry(membership)
+  const { replicas } = dtrTopology.dtr
+  const blame = (hosts: readonly { readonly host: string }[], text: string): readonly Problem[] =>
+    hosts.map(({ host }) => ({ host, text }))
+  const ofWhole = {
+    'DTR has no quorum': verdict === 'lost',
+    'DTR cannot check logins with UCP': verdict === 'no-login',
+    'the number of DTR replicas is even': hasEvenReplicaCount,
+  }
+  const lacksReplica = ({ host }: ReplicaSpec): boolean =>
+    !unreadableHosts.includes(host) && !installed.some(replica => replica.host === host)
+  return [
+    ...blame(findReplicasWithStorageErrors(topology, facts), 'DTR cannot reach its storage'),
+    ...members.flatMap(({ id, host = id, state }) =>
+      state === 'healthy' ? [] : { host, text: MEMBER_PROBLEMS[state] },
+    ),
+    ...blame(leftovers, 'has leftovers of a replica that DTR does not list'),
+    ...blame(
+      installed.filter(({ running }) => !running),
+      MEMBER_PROBLEMS.stopped,
+    ),
+    ...blame(replicas.filter(lacksReplica), 'no DTR replica'),
+    ...blame(
+      replicas.filter(replica => lookUpAnswer(dtrPingQuery(replica), facts)?.code === 0),
+      "DTR's health request gets no answer",
+    ),
+    ...Object.entries(ofWhole).flatMap(([text, isSo]) => (isSo ? { text } : [])),
+  ]
+}

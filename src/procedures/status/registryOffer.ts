@@ -1,0 +1,69 @@
+/** The open registry as its clients meet it, and the images of either registry. */
+import type { Holding, Offer, Problem, Service } from '../../compile/offer.ts'
+import { acceptsLostImages } from '../../diagnosis/imageLoss.ts'
+import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { isFrontOpen } from '../../products/balancer/front.ts'
+import { getSample } from '../../products/inventory/facts.ts'
+import { listBrokenTags } from '../../products/inventory/inventory.ts'
+import { listClientResults, saysNothingOfClients } from '../../products/registry/client.ts'
+import { registryMemberQuery } from '../../products/registry/facts.ts'
+import { describeStorage, storageStatus } from '../../products/storage/status.ts'
+import { describeRefusedPushes, NO_REQUEST_WORKS, offerRegistry } from './dtrOffer.ts'
+import { buildRegistryStatusRows } from './registry.ts'
+import { NOT_INSTALLED } from './swarmOffer.ts'
+
+export function listRegistryOffers(topology: Topology): readonly Offer[] {
+  const { registry } = topology
+  if (!registry) return []
+  const name = new URL(registry.externalUrl).host
+  const judge = (facts: Facts): Service => {
+    const states = registry.hosts.map(host => lookUpAnswer(registryMemberQuery(registry, host), facts))
+    if (states.every(state => state === null)) return NOT_INSTALLED
+    const up = states.filter(state => state?.serves).length
+    const members = { noun: 'member', up, of: states.length, spare: up - 1 }
+    // Without a shared address, clients try one balancer after another.
+    const results = listClientResults(topology, facts)
+    const pulled = results.filter(({ pull }) => pull === 'ok')
+    if (pulled.some(({ push }) => push === 'ok'))
+      return { state: 'served', detail: 'pulls and pushes work', members }
+    if (pulled.some(({ push }) => push === undefined))
+      return { state: 'served', detail: 'pulls work', members }
+    if (pulled.length > 0) return { ...describeRefusedPushes(name), members }
+    if (results.some(saysNothingOfClients))
+      return { state: 'served', detail: 'answers; no pull tried', members }
+    const isDown = results.length > 0 || isFrontOpen(topology, facts, 'registry') === false
+    return { ...(isDown ? NO_REQUEST_WORKS : { state: 'unknown', detail: 'could not tell' }), members }
+  }
+  return [offerRegistry(name, judge)]
+}
+
+export function listRegistryProblems(topology: Topology, facts: Facts): readonly Problem[] {
+  return buildRegistryStatusRows(topology, facts).flatMap(({ item, host, state, detail }): Problem | [] => {
+    if (state === 'ok' || state === 'unknown') return []
+    return item === 'registry' && host !== undefined
+      ? { host, text: `registry ${detail}` }
+      : { text: detail, isSymptom: true }
+  })
+}
+
+export function listStorageProblems(topology: Topology, facts: Facts): readonly Problem[] {
+  return storageStatus(topology, facts).flatMap(({ host, state }) =>
+    state === 'degraded' && host !== undefined
+      ? { host, text: `cannot read the storage ${describeStorage(topology.storage)}` }
+      : [],
+  )
+}
+
+/** A mirror has no images of its own. */
+export function listImageHoldings(topology: Topology): readonly Holding[] {
+  if (!topology.dtr && topology.registry?.mirrorOf) return []
+  const judge: Holding['judge'] = facts => {
+    const { tags } = getSample(topology, facts) ?? {}
+    if (!tags?.length) return tags ? 'absent' : 'unknown'
+    return listBrokenTags({ tags }).length > 0 && !acceptsLostImages(topology) ? 'lost' : 'there'
+  }
+  const kind = topology.backup?.images?.kind
+  const inBackup = kind === undefined ? 'no' : kind === 'copy' ? kind : 'elsewhere'
+  return [{ name: 'images', inBackup, lostWith: ['images', 'openRegistry'], judge }]
+}

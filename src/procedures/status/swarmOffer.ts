@@ -1,0 +1,141 @@
+/** The swarm and UCP as their clients meet them, and what is wrong with their nodes. */
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import type { DowntimeQuery, Holding, Members, Offer, Problem, Service } from '../../compile/offer.ts'
+import { diagnoseHost, getHalt, hasManagerState } from '../../diagnosis/hosts.ts'
+import { getSwarmQuorums, getUcpQuorums } from '../../diagnosis/quorums.ts'
+import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
+import { hasEvenManagerCount } from '../../diagnosis/swarmHealth.ts'
+import { listStoppedUcpContainers } from '../../diagnosis/ucpNodes.ts'
+import { factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import { countQuorum, isMajorityLost } from '../../plan/quorum.ts'
+import type { HostName, Quorum } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { isFrontOpen } from '../../products/balancer/front.ts'
+import {
+  findBlockedReplicas,
+  isBalancedNameDown,
+  listRouteOpenChecks,
+} from '../../products/balancer/ucpRoute.ts'
+import { describeFullDataRoot } from '../../products/docker/dataRoot.ts'
+import { nodeDowntimeFact } from '../../products/docker/downtime.ts'
+import { ucpPingQuery } from '../../products/ucp/facts.ts'
+import { swarmOutageLabels } from './swarm.ts'
+
+/** Counts the members of the weakest of these groups. */
+export function countMembers(noun: string, quorums: readonly Quorum[], facts: Facts): { members?: Members } {
+  const [weakest] = quorums.map(quorum => countQuorum(quorum, facts)).sort((a, b) => a.spare - b.spare)
+  if (!weakest || weakest.members === 0) return {}
+  return { members: { noun, up: weakest.up, of: weakest.members, spare: weakest.spare } }
+}
+
+/** Tells whether the swarm has a leader; undefined if a majority of the managers could not be asked. */
+export function hasLeader(topology: Topology, facts: Facts): boolean | undefined {
+  const { quorum } = diagnoseSwarm(topology, facts)
+  if (quorum !== 'unknown') return quorum === 'held'
+  const { managers = [] } = getClusterSpec(topology) ?? {}
+  const unseen = managers.filter(host => {
+    const { is, engine } = diagnoseHost(facts, host)
+    return is === 'unknown' && engine !== 'stopped' && engine !== 'none'
+  })
+  return unseen.length > managers.length / 2 ? undefined : false
+}
+
+const UNKNOWN: Service = { state: 'unknown', detail: 'could not tell' }
+export const NOT_INSTALLED: Service = { state: 'down', detail: 'not installed' }
+
+export function listSwarmOffers(topology: Topology): readonly Offer[] {
+  const judge = (facts: Facts): Service => {
+    if (diagnoseSwarm(topology, facts).quorum === 'absent') return NOT_INSTALLED
+    const members = countMembers('manager', getSwarmQuorums(topology, facts), facts)
+    const isLed = hasLeader(topology, facts)
+    if (isLed === undefined) return { ...UNKNOWN, ...members }
+    return isLed
+      ? { state: 'served', detail: 'has a leader', ...members }
+      : { state: 'down', detail: 'has no leader', ...members }
+  }
+  return [{ name: 'swarm', use: 'deploy to the swarm', judge }]
+}
+
+export function listUcpOffers(topology: Topology): readonly Offer[] {
+  const { ucp, loadBalancer } = topology
+  if (!ucp) return []
+  const judge = (facts: Facts): Service => {
+    if (diagnoseSwarm(topology, facts).quorum === 'absent') return NOT_INSTALLED
+    const quorums = [...getSwarmQuorums(topology, facts), ...getUcpQuorums(topology, facts)]
+    const members = countMembers('manager', quorums, facts)
+    const pings = ucp.managers.map(host => lookUpAnswer(ucpPingQuery(ucp, host), facts))
+    const isHealthy = pings.some(ping => ping?.healthy)
+    const isOpen = isFrontOpen(topology, facts, 'ucp') ?? askReplicasForRoute(topology, facts)
+    if (hasLeader(topology, facts) === false || (!isHealthy && !pings.includes(undefined)))
+      return { state: 'down', detail: 'is not healthy', ...members }
+    if (isOpen === false) return { state: 'down', detail: 'cannot be reached', ...members }
+    return { ...(isHealthy && isOpen ? { state: 'served', detail: 'answers' } : UNKNOWN), ...members }
+  }
+  const name = loadBalancer?.ucp?.name
+  return [{ name: name === undefined ? 'UCP' : `UCP ${name}`, use: 'use UCP', judge }]
+}
+
+/** DTR's replicas try UCP's balanced name, which tells of a balancer that does not answer by SSH. */
+function askReplicasForRoute(topology: Topology, facts: Facts): boolean | undefined {
+  if (isBalancedNameDown(topology, facts)) return false
+  const answered = listRouteOpenChecks(topology).filter(check => lookUpAnswer(check, facts) !== undefined)
+  return answered.length > findBlockedReplicas(topology, facts).length || undefined
+}
+
+/** The managers keep the services, secrets and configs, and with UCP its users and grants. */
+export function listSwarmHoldings(topology: Topology): readonly Holding[] {
+  const judge: Holding['judge'] = facts => {
+    const { quorum, orphans } = diagnoseSwarm(topology, facts)
+    if (getClusterSpec(topology)?.managers.some(host => hasManagerState(facts, host))) return 'there'
+    if (quorum !== 'absent') return 'unknown'
+    return orphans.length > 0 ? 'lost' : 'absent'
+  }
+  const name = topology.ucp ? "UCP's state" : "the swarm's state"
+  return [{ name, inBackup: topology.backup ? 'copy' : 'no', lostWith: ['cluster'], judge }]
+}
+
+export function listNodeProblems(topology: Topology, facts: Facts): readonly Problem[] {
+  const swarm = diagnoseSwarm(topology, facts)
+  const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
+  const describeNode = (host: HostName): string | undefined => {
+    const { is, engine } = diagnoseHost(facts, host)
+    const halt = getHalt(facts, host)
+    if (engine === 'none') return 'Docker Engine is not installed'
+    if (engine === 'stopped') return 'Docker Engine is stopped'
+    if (halt) return swarmOutageLabels[halt]
+    if (swarm.givenUp.includes(host) && is !== 'empty') return 'the swarm has gone on without it'
+    if (is === 'empty' && [...managers, ...workers].includes(host))
+      return 'in no swarm, like a new or wiped host'
+    return swarm.downNodes.includes(host) ? 'the swarm has no contact with it' : undefined
+  }
+  return [
+    ...topology.docker.hosts.flatMap(host => {
+      const text = describeFullDataRoot(host, facts) ?? describeNode(host)
+      return text === undefined ? [] : { host, text }
+    }),
+    ...(swarm.quorum === 'lost' ? [{ text: 'the managers have no quorum; containers that run go on' }] : []),
+    ...(hasEvenManagerCount(topology, facts) ? [{ text: 'the number of managers is even' }] : []),
+  ]
+}
+
+export function listUcpProblems(topology: Topology, facts: Facts): readonly Problem[] {
+  const { ucp } = topology
+  // Without a leader, no manager's UCP is healthy.
+  if (!ucp || !hasLeader(topology, facts)) return []
+  const lost = getUcpQuorums(topology, facts).filter(quorum => isMajorityLost(countQuorum(quorum, facts)))
+  return [
+    ...ucp.managers.flatMap(host => {
+      const stopped = listStoppedUcpContainers(host, facts)
+      if (stopped.length > 0) return { host, text: `stopped: ${stopped.join(', ')}` }
+      const ping = lookUpAnswer(ucpPingQuery(ucp, host), facts)
+      return ping === undefined || ping?.healthy ? [] : { host, text: 'UCP is not healthy' }
+    }),
+    ...lost.map(({ name }) => ({ text: `${name} has no quorum` })),
+  ]
+}
+
+export function listNodeDowntimeQueries(topology: Topology, facts: Facts): readonly DowntimeQuery[] {
+  return diagnoseSwarm(topology, facts)
+    .withLeader.slice(0, 1)
+    .map(host => factQuery(nodeDowntimeFact, host))
+}

@@ -1,0 +1,74 @@
+/** The balancers as clients meet them. */
+import type { DowntimeQuery, Offer, Problem, Service } from '../../compile/offer.ts'
+import { factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { holdsAddressQuery } from './addressFacts.ts'
+import { balancerQuery, haproxyQuery } from './facts.ts'
+import { haproxyDowntimeFact } from './haproxy.ts'
+import { isMainPool, listPools, type ManagedSpec, type Pool } from './pools.ts'
+import { balancerPrograms } from './programs.ts'
+import { balancerStatus } from './status.ts'
+
+function getManagedSpec({ loadBalancer }: Topology): ManagedSpec | undefined {
+  return loadBalancer?.kind === 'external' ? undefined : loadBalancer
+}
+
+/** True if the balancer runs; undefined if its host could not tell. */
+function isRunning({ kind }: ManagedSpec, host: HostName, facts: Facts): boolean | undefined {
+  const loaded = lookUpAnswer(balancerQuery(kind, host), facts)
+  return loaded === undefined ? undefined : loaded !== null && !('restarts' in loaded)
+}
+
+/**
+ * Tells whether the balancers send a product's clients to a server; undefined if that could not be told.
+ * It is true without a balancer of runbook's own, since nothing that runbook sees is then in the clients' way.
+ */
+export function isFrontOpen(topology: Topology, facts: Facts, product: Pool['product']): boolean | undefined {
+  const spec = getManagedSpec(topology)
+  const pool = listPools(topology).find(one => one.product === product && isMainPool(one))
+  if (!spec || !pool) return true
+  const forwards = spec.hosts.map(host => {
+    if (spec.address && lookUpAnswer(holdsAddressQuery(spec.address, host), facts)?.holds === false)
+      return false
+    const servers = lookUpAnswer(haproxyQuery(host), facts)?.servers
+    return (
+      isRunning(spec, host, facts) && (!servers || Object.values(servers[pool.name] ?? {}).includes('up'))
+    )
+  })
+  return forwards.includes(true) || (forwards.includes(undefined) ? undefined : false)
+}
+
+export function listBalancerOffers(topology: Topology): readonly Offer[] {
+  const spec = getManagedSpec(topology)
+  if (!spec) return []
+  const judge = (facts: Facts): Service => {
+    const running = spec.hosts.map(host => isRunning(spec, host, facts))
+    const up = running.filter(Boolean).length
+    const members = { noun: 'balancer', up, of: running.length, spare: up - 1 }
+    if (up > 0) return { state: 'served', detail: 'runs', members }
+    return running.includes(undefined)
+      ? { state: 'unknown', detail: 'could not tell', members }
+      : { state: 'down', detail: 'does not run', members }
+  }
+  return [{ name: 'load balancer', judge }]
+}
+
+/** Lists what is wrong with the balancers themselves. A server that fails its health check is not their fault. */
+export function listBalancerProblems(topology: Topology, facts: Facts): readonly Problem[] {
+  const spec = getManagedSpec(topology)
+  const stopped = (spec?.hosts ?? []).flatMap(host =>
+    spec && isRunning(spec, host, facts) === false
+      ? { host, text: `${balancerPrograms[spec.kind].label} does not run` }
+      : [],
+  )
+  const ofAddress = balancerStatus(topology, facts).filter(
+    ({ item, state }) => state === 'degraded' && spec?.address && item.endsWith(spec.address.ip),
+  )
+  return [...stopped, ...ofAddress.map(({ detail }) => ({ text: `the shared address: ${detail}` }))]
+}
+
+export function listBalancerDowntimeQueries(topology: Topology, facts: Facts): readonly DowntimeQuery[] {
+  const host = getManagedSpec(topology)?.hosts.find(name => lookUpAnswer(haproxyQuery(name), facts))
+  return host === undefined ? [] : [factQuery(haproxyDowntimeFact, host)]
+}

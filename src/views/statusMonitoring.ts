@@ -1,0 +1,120 @@
+/** The forms of `runbook status` that machines read: a line of a log, a monitoring plugin's line, and Prometheus' gauges. */
+import type { Verdict } from '../compile/offer.ts'
+import { escapeStringsDeep, escapeToOneLine } from '../plan/visible.ts'
+import { type Sample, formatGauge } from './gauge.ts'
+import { pluralize } from './layout.ts'
+import { formatMembersUp } from './quorumText.ts'
+import type { StatusReport } from './status.ts'
+import { formatCause, formatVerdict } from './statusScreen.ts'
+
+/** Renders the status as a single line, for output that cannot be redrawn. */
+export function renderStatusLine(rawReport: StatusReport): string {
+  const report = escapeStringsDeep(rawReport)
+  const verdicts = report.health.map(product => `${product.product} ${product.verdict.join(' and ')}`)
+  const quorumCounts = Object.entries(report.quorums).map(
+    ([name, margin]) => `${name} ${formatMembersUp(margin)}`,
+  )
+  const drift =
+    report.drift.length === 0
+      ? []
+      : [pluralize(report.drift.length, 'change') + ' needed to match the playbook']
+  const headline = `${report.at} ${report.name}: ${report.state}`
+  const forClients = report.verdict === 'ok' ? [] : [`for clients: ${report.verdict}`]
+  return [headline, ...verdicts, ...quorumCounts, ...drift, ...forClients].join('; ')
+}
+
+/** The index of a state is its exit code: https://www.monitoring-plugins.org/doc/guidelines.html */
+const PLUGIN_STATES = ['OK', 'WARNING', 'CRITICAL', 'UNKNOWN'] as const
+const PLUGIN_CODES: { readonly [verdict in Verdict]: number } = {
+  ok: 0,
+  'at risk': 1,
+  down: 2,
+  'data lost': 2,
+  'cannot tell': 3,
+}
+
+export interface PluginResult {
+  readonly line: string
+  readonly code: number
+}
+
+/** A `|` would begin the line's performance data. */
+export function renderPluginResult(verdict: Verdict, text: string): PluginResult {
+  const code = PLUGIN_CODES[verdict]
+  return {
+    code,
+    line: `RUNBOOK ${PLUGIN_STATES[code] ?? ''} - ${escapeToOneLine(text).replaceAll('|', '/')}\n`,
+  }
+}
+
+export function renderStatusForPlugin(report: StatusReport): PluginResult {
+  const text = [formatVerdict(report), ...report.causes.slice(0, 1).map(formatCause)].join(' ')
+  return renderPluginResult(report.verdict, text)
+}
+
+/** What could not be told has no sample, so that it is never read as down. */
+export function renderStatusMetrics(report: StatusReport, hosts: readonly string[]): string {
+  const { name: cluster, services, data, backup, rows, run } = report
+  const gauge = (name: string, help: string, samples: readonly Sample[]): string =>
+    formatGauge(
+      `runbook_${name}`,
+      help,
+      samples.map(([labels, value]) => [{ cluster, ...labels }, value]),
+    )
+  const expiries = new Map(
+    rows.flatMap(({ item, host = '', endsAt, source }): [string, Sample][] =>
+      endsAt === undefined || source !== undefined
+        ? []
+        : [[`${item} ${host}`, [{ item, host }, Date.parse(endsAt) / 1000]]],
+    ),
+  )
+  return [
+    gauge('status_timestamp_seconds', 'Unix time of this look at the cluster.', [
+      [{}, Math.floor(Date.parse(report.at) / 1000)],
+    ]),
+    gauge(
+      'verdict',
+      '1 for the verdict that holds, 0 for the others.',
+      Object.keys(PLUGIN_CODES).map(verdict => [{ verdict }, verdict === report.verdict]),
+    ),
+    gauge(
+      'service_up',
+      '1 if clients are served, 0 if not.',
+      services
+        .filter(({ state }) => state !== 'unknown')
+        .map(({ name, state }) => [{ service: name }, state === 'served']),
+    ),
+    gauge(
+      'service_spare_members',
+      'Number of further members that may fail.',
+      services.flatMap(({ name, members }): Sample[] =>
+        members ? [[{ service: name }, members.spare]] : [],
+      ),
+    ),
+    gauge(
+      'data_lost',
+      '1 if the data is lost, 0 if it was seen.',
+      data
+        .filter(({ state }) => state === 'lost' || state === 'there')
+        .map(({ name, state }) => [{ data: name }, state === 'lost']),
+    ),
+    gauge(
+      'host_reachable',
+      '0 if the host could not be asked.',
+      hosts.map(host => [{ host }, !Object.hasOwn(report.unreachable, host)]),
+    ),
+    gauge(
+      'backup_age_seconds',
+      'Age of the newest verified backup that can be restored.',
+      backup && 'ageSeconds' in backup ? [[{}, backup.ageSeconds]] : [],
+    ),
+    gauge('expiry_timestamp_seconds', 'Unix time at which a certificate or licence ends.', [
+      ...expiries.values(),
+    ]),
+    gauge('drift_steps', 'Number of steps that apply would run.', [
+      [{}, report.drift.filter(({ will }) => will === 'run').length],
+    ]),
+    gauge('run_unfinished', '1 if an interrupted run locks the hosts.', [[{}, run?.interrupted === true]]),
+    gauge('frozen', '1 during a change freeze.', [[{}, report.freeze !== undefined]]),
+  ].join('')
+}

@@ -1,0 +1,256 @@
+/** The screen of `runbook status`: the verdict, its causes, what clients get, and the one thing to do. */
+import type { DataReport, Members, ServiceReport, Verdict } from '../compile/offer.ts'
+import { escapeStringsDeep } from '../plan/visible.ts'
+import { formatHostRanges } from './hostRanges.ts'
+import { formatMinutes, formatUtcTime, noPaint, type Paint, pluralize, truncate, wrapText } from './layout.ts'
+import { type Advice, type Cause, chooseAdvice, type StatusReport } from './status.ts'
+import { renderStatusTables } from './statusTables.ts'
+
+export interface ScreenOptions {
+  /** The `status` command of this playbook, to which the screen adds flags. */
+  readonly command: string
+  readonly verbose?: boolean | undefined
+  /** True if a person reads along, who can be advised to watch. A script would never get past that command. */
+  readonly mayWatch?: boolean
+}
+
+const MAX_LINES_IF_OK = 15
+const MAX_LINES = 25
+const MAX_CAUSE_LINES = 6
+const MIN_ROW_LINES = 4
+const MAX_ADVICE_LINES = 4
+const MAX_NAME_WIDTH = 32
+
+export function renderStatusScreen(
+  raw: StatusReport,
+  options: ScreenOptions,
+  paint: Paint = noPaint,
+): readonly string[] {
+  const report = escapeStringsDeep(raw)
+  const { columns } = paint
+  const clip = (text: string, lines: number): readonly string[] =>
+    clipLines(wrapText(text, columns, '  '), options.verbose ? Infinity : lines, columns)
+  const verdict = paintVerdict(clip(formatVerdict(report), 2), report, paint)
+  const notices = listNotices(report).flatMap(text => clip(text, 2))
+  const tail = options.verbose ? renderStatusTables(report, paint) : renderFooter(report, options, paint)
+  const advice = addGap(renderAdvice(report, options, columns))
+  // A terminal wraps a long command, which is left whole so that it can be copied.
+  const adviceHeight = advice.reduce((sum, line) => sum + Math.max(1, Math.ceil(line.length / columns)), 0)
+  const limit = options.verbose ? Infinity : report.verdict === 'ok' ? MAX_LINES_IF_OK : MAX_LINES
+  const gaps = report.causes.length + notices.length > 0 ? 2 : 1
+  const room = limit - verdict.length - notices.length - tail.length - adviceHeight - gaps
+  const causes = renderCauses(
+    report.causes,
+    options.verbose ? room : Math.min(MAX_CAUSE_LINES, room - MIN_ROW_LINES),
+    columns,
+  )
+  const rows = renderRows(report, room - causes.length, paint)
+  return [...verdict, ...addGap([...causes, ...notices]), ...addGap(rows), ...tail, ...advice]
+}
+
+const addGap = (lines: readonly string[]): readonly string[] => (lines.length === 0 ? [] : ['', ...lines])
+const capitalize = (text: string): string => text.replace(/^(?!runbook)./, letter => letter.toUpperCase())
+
+function clipLines(lines: readonly string[], limit: number, columns: number): readonly string[] {
+  if (lines.length <= limit) return lines
+  return [...lines.slice(0, limit - 1), truncate(lines.slice(limit - 1, limit + 1).join(' '), columns)]
+}
+
+/** Words the verdict, such as 'shop: DOWN. Nobody can push to registry.example.com.' */
+export function formatVerdict({ name, verdict, services, data }: StatusReport): string {
+  if (verdict === 'ok') return `${name}: ok`
+  const lost = data.filter(({ state }) => state === 'lost').map(holding => holding.name)
+  const loss = lost.length === 0 ? '' : ` Gone: ${lost.join(', ')}.`
+  return `${name}: ${verdict.toUpperCase()}.${loss} ${describeClients(services, verdict)}`
+}
+
+function describeClients(all: readonly ServiceReport[], verdict: Verdict): string {
+  const services = all.filter(({ hasClients }) => hasClients).toReversed()
+  const refused = services.flatMap(service => service.refused ?? [])
+  const unknown = services.filter(({ state }) => state === 'unknown').map(({ name }) => name)
+  if (refused.length > 0) return `Nobody can ${refused.join(', or ')}.`
+  if (unknown.length > 0) return `Clients may or may not be served by ${unknown.join(', ')}.`
+  if (services.length === 0)
+    return verdict === 'cannot tell' ? 'No host answers.' : 'Some hosts need attention.'
+  const scarce = all.flatMap(({ members }) =>
+    members && members.up < members.of && members.spare <= 0 ? members.noun : [],
+  )
+  if (verdict === 'data lost') return 'The rest is served.'
+  return scarce.length === 0 ? 'All is served.' : `All is served, with no ${scarce.join(' or ')} to spare.`
+}
+
+function paintVerdict(
+  lines: readonly string[],
+  { name, verdict }: StatusReport,
+  paint: Paint,
+): readonly string[] {
+  const word = verdict === 'ok' ? verdict : verdict.toUpperCase()
+  const colour = verdict === 'ok' ? paint.green : verdict === 'at risk' ? paint.yellow : paint.red
+  const [first = '', ...others] = lines
+  return [first.replace(`${name}: ${word}`, () => `${paint.bold(name)}: ${colour(word)}`), ...others]
+}
+
+export function formatCause({ problem, hosts, address, site, seconds }: Cause): string {
+  const names = formatHostRanges(hosts)
+  const place =
+    site === undefined ? `${names}${address === undefined ? '' : ` (${address})`}` : `site ${site} (${names})`
+  const since = seconds === undefined ? '' : `; down for ${formatAge(seconds)}`
+  return hosts.length === 0 ? problem : `${place}: ${problem}${since}`
+}
+
+function formatAge(seconds: number): string {
+  if (seconds < 90) return `${Math.round(seconds)} s`
+  if (seconds < 7200) return formatMinutes(seconds)
+  return seconds < 172_800 ? `${Math.round(seconds / 3600)} h` : `${Math.round(seconds / 86_400)} days`
+}
+
+function renderCauses(causes: readonly Cause[], room: number, columns: number): readonly string[] {
+  const lines: string[] = []
+  for (const [i, cause] of causes.entries()) {
+    const own = wrapText(formatCause(cause), columns, '  ')
+    const free = room - lines.length - (i === causes.length - 1 ? 0 : 1)
+    if (i > 0 && own.length > free) return [...lines, `and ${pluralize(causes.length - i, 'more problem')}`]
+    lines.push(...clipLines(own, Math.max(1, free), columns))
+  }
+  return lines
+}
+
+function listNotices({ run, freeze }: StatusReport): readonly string[] {
+  const state = run?.interrupted ? 'is unfinished, and locks the hosts' : 'is in progress'
+  return [
+    ...(run ? [`Run ${run.id} (${run.by}, ${formatUtcTime(run.since)}) ${state}.`] : []),
+    ...(freeze ? [`Frozen by ${freeze.by} since ${formatUtcTime(freeze.since)}: ${freeze.reason}`] : []),
+  ]
+}
+
+/** Renders a row for each service, then those for data and backup. If room is short, services that work give way first. */
+function renderRows(report: StatusReport, room: number, paint: Paint): readonly string[] {
+  const ofData =
+    report.data.length === 0
+      ? []
+      : [
+          ['data', describeData(report.data)],
+          ['backup', describeBackup(report)],
+        ].filter(([, text]) => text !== '')
+  const rank = ({ state, hasClients }: ServiceReport): number =>
+    (state === 'served' ? 2 : 0) + (hasClients ? 0 : 1)
+  const ranked = report.services.toSorted((a, b) => rank(a) - rank(b))
+  const width = Math.min(MAX_NAME_WIDTH, Math.max('backup'.length, ...ranked.map(({ name }) => name.length)))
+  const indent = (name: string): string => `  ${truncate(name, width).padEnd(width)}  `
+  const dataLines = ofData.flatMap(([name = '', text = '']) =>
+    clipLines(
+      wrapText(indent(name) + text, paint.columns, indent('')),
+      room === Infinity ? room : room >= 2 * MIN_ROW_LINES ? 2 : 1,
+      paint.columns,
+    ),
+  )
+  const free = Math.max(1, room - dataLines.length)
+  const shown = ranked.length <= free ? ranked : ranked.slice(0, free - 1)
+  const detailWidth = Math.max(...shown.map(({ detail }) => detail.length))
+  const lines = shown.map(({ name, state, detail, members, runs }) => {
+    const line = `${indent(name)}${detail.padEnd(detailWidth)}  ${runs ?? formatMembers(members)}`
+    const text = truncate(line.trimEnd(), paint.columns)
+    return state === 'served' ? text : (state === 'down' ? paint.red : paint.yellow)(text)
+  })
+  const hidden = ranked.slice(shown.length)
+  const more = `${hidden.length} more, ${hidden.filter(({ state }) => state === 'served').length} of them served`
+  return [...lines, ...(hidden.length > 0 ? [`  ${more}`] : []), ...dataLines]
+}
+
+function formatMembers(members: Members | undefined): string {
+  // Without a quorum no member counts as up, although some may run.
+  if (!members || members.spare < 0) return ''
+  const { noun, up, of, spare } = members
+  return `${up} of ${pluralize(of, noun)}${spare > 0 ? `, can lose ${spare}` : ''}`
+}
+
+const DATA_LABELS = {
+  lost: 'LOST',
+  absent: 'none found',
+  there: 'there',
+  unknown: 'not checked',
+} as const
+
+function describeData(data: readonly DataReport[]): string {
+  const groups = Object.entries(DATA_LABELS).flatMap(([state, label]) => {
+    const names = data.filter(holding => holding.state === state).map(({ name }) => name)
+    return names.length === 0 ? [] : `${label}: ${names.join(', ')}`
+  })
+  return groups.join('; ')
+}
+
+function describeBackup({ backup, data, verdict }: StatusReport): string {
+  if (!backup) return 'none in the playbook'
+  // The hosts' records went with the data. The advice names the set, which it has from the store.
+  if (verdict === 'data lost' && !('set' in backup)) return ''
+  const missing = data.filter(({ inBackup }) => inBackup === 'no').map(({ name }) => name)
+  const lacks = missing.length === 0 ? '' : `; lacks ${missing.join(', ')}`
+  switch (backup.is) {
+    case 'fresh':
+    case 'stale':
+      return `${formatAge(backup.ageSeconds)} old, verified${lacks}`
+    case 'outdated':
+      return `made with ${backup.madeWith}, which no longer runs`
+    case 'unverified':
+      return 'the newest is not complete'
+    case 'none':
+      return backup.restored === undefined ? 'none on record' : `none since the restore of ${backup.restored}`
+    case 'unknown':
+      return 'could not tell'
+  }
+}
+
+function renderFooter(report: StatusReport, { command }: ScreenOptions, paint: Paint): readonly string[] {
+  const notes = report.findings.filter(({ severity }) => severity !== 'error')
+  const changes = report.drift.filter(({ will }) => will === 'run')
+  const unchecked = report.drift.length - changes.length
+  const drift = changes[0]
+    ? `${pluralize(changes.length, 'change')} (${changes[0].title}${changes.length > 1 ? ', ...' : ''})`
+    : unchecked === 0
+      ? 'none'
+      : `${pluralize(unchecked, 'step')} could not be checked`
+  const ofNotes = notes[0] ? `${pluralize(notes.length, 'note')}: ${notes[0].message}` : undefined
+  // In an outage most steps are due or unknown, which says nothing new.
+  const showsDrift = report.verdict === 'ok' || (report.verdict === 'at risk' && changes.length > 0)
+  const summary = [
+    ...(showsDrift ? [`Drift: ${drift}`] : []),
+    ...(report.verdict === 'ok' && ofNotes ? [ofNotes] : []),
+  ]
+  return ['', ...summary.map(line => truncate(line, paint.columns)), paint.dim(`more: ${command} --verbose`)]
+}
+
+/** Renders the verdict, its first cause and the advice, for the end of another command's screen. */
+export function renderVerdictAndAdvice(
+  raw: StatusReport,
+  options: ScreenOptions,
+  columns: number,
+): readonly string[] {
+  const report = escapeStringsDeep(raw)
+  const head = [formatVerdict(report), ...report.causes.slice(0, 1).map(formatCause)]
+  return [...head.flatMap(text => wrapText(text, columns, '  ')), ...renderAdvice(report, options, columns)]
+}
+
+/** Renders what to do, and its commands. `--verbose` adds the commands of all later advice. */
+function renderAdvice(report: StatusReport, options: ScreenOptions, columns: number): readonly string[] {
+  const { verdict, unreachable, advice } = report
+  const { command, verbose, mayWatch } = options
+  const chosen = chooseAdvice(advice)
+  const isWaiting = Object.keys(unreachable).length > 0
+  const lines = chosen.flatMap((one, i) => {
+    const sentence = capitalize(`${i === 0 && !one.givesUp ? '' : introduce(one, isWaiting)}${one.say}`)
+    const text = wrapText(sentence.replace(/\.?$/, '.'), columns, '  ')
+    // Whoever types the first command without reading must give up no host.
+    const watch = mayWatch && chosen[i + 1]?.givesUp ? [`${command} --watch`] : []
+    const next = [...watch, ...one.next].map(line => `next: ${line}`)
+    return [...clipLines(text, verbose ? Infinity : i === 0 ? MAX_ADVICE_LINES : 2, columns), ...next]
+  })
+  const later = verbose ? advice.filter(one => !chosen.includes(one)).flatMap(({ next }) => next) : []
+  if (lines.length === 0 && verdict !== 'ok')
+    return ['No command of runbook repairs this. Mend the cause by hand.']
+  return [...lines, ...later.map(line => `next: ${line}`)]
+}
+
+function introduce({ givesUp }: Advice, isWaiting: boolean): string {
+  if (!givesUp) return isWaiting ? 'meanwhile, ' : 'then '
+  return `only if ${formatHostRanges(givesUp)} ${givesUp.length === 1 ? 'is' : 'are'} gone for good, `
+}

@@ -1,0 +1,96 @@
+import type { Problem } from '../../compile/offer.ts'
+import { IMAGES_LOST } from '../../findings/backups.ts'
+import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { products } from '../../procedures/catalog/products.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { groupBy } from '../../views/lists.ts'
+import { type Advice, type Cause, chooseAdvice, type MachineReport } from '../../views/status.ts'
+import { readMissingFacts } from '../survey/knownLoss.ts'
+import { isLoginRefused, type Look } from './look.ts'
+
+/** Lists why the cluster is not well. Products come in the order of their dependencies, so a host's first problem is its cause. */
+export async function findCauses(
+  look: Look,
+  machines: MachineReport,
+  advice: readonly Advice[],
+): Promise<readonly Cause[]> {
+  const { playbook, facts, connection, unreachable } = look
+  const { topology } = playbook
+  const wanted = products.filter(product => product.wanted(topology))
+  const ofProducts = wanted.flatMap(product => product.listProblems?.(topology, facts) ?? [])
+  const problems = groupBy(
+    chooseProblems(look, ofProducts, machines, advice),
+    ({ host, text }) => host ?? text,
+  ).map(([first]) => first)
+
+  const queries = problems.some(({ host }) => host !== undefined)
+    ? wanted.flatMap(product => product.listDowntimeQueries?.(topology, facts) ?? [])
+    : []
+  const answers: Facts = await readMissingFacts(queries, new Map(), [...unreachable.keys()], connection)
+  const downtimes = queries.flatMap(query => Object.entries(lookUpAnswer(query, answers) ?? {}))
+  return groupBy(problems, ({ text }) => text).map(group => {
+    const hosts = group.flatMap(({ host }) => host ?? []).sort()
+    const seconds = downtimes.flatMap(([host, time]) => (hosts.includes(host) ? time : []))
+    return {
+      problem: sanitizeOutput(group[0].text),
+      hosts,
+      ...locate(hosts, topology),
+      ...(seconds.length > 0 && { seconds: Math.max(...seconds) }),
+    }
+  })
+}
+
+/** Most errors only repeat a problem in other words, so they count if they tell of lost data, or the advice is about them. */
+function chooseProblems(
+  look: Look,
+  ofProducts: readonly Problem[],
+  { findings, rows }: MachineReport,
+  advice: readonly Advice[],
+): readonly Problem[] {
+  const listErrors = (isWanted: (code: string) => boolean): readonly Problem[] =>
+    findings.flatMap(({ severity, code, message }) =>
+      severity === 'error' && isWanted(code) ? { text: `${message} (${code})` } : [],
+    )
+  const advised = chooseAdvice(advice).flatMap(({ next }) => next)
+  const causes = [
+    ...listErrors(code => code === look.restorable?.finding.code || code === IMAGES_LOST),
+    ...listSilentProblems(look),
+    ...listErrors(code => advised.some(command => command.endsWith(code))),
+    ...ofProducts.filter(({ isSymptom }) => !isSymptom),
+  ]
+  const ofRows = rows.flatMap(({ item, host, state, detail }): Problem | [] =>
+    state === 'ok' ? [] : { ...(host !== undefined && { host }), text: `${item}: ${detail}` },
+  )
+  const isExplained = causes.some(({ host }) => host !== undefined) || look.diagnosis.data.is === 'lost'
+  const all = isExplained
+    ? causes
+    : [...ofProducts.filter(({ isSymptom }) => isSymptom), ...causes, ...listErrors(() => true)]
+  return all.length > 0 ? all : ofRows
+}
+
+function listSilentProblems({ unreachable, diagnosis }: Look): readonly Problem[] {
+  const [first] = unreachable.values()
+  return [...unreachable].map(([host, error]) => {
+    if (isLoginRefused(error)) return { host, text: `runs, but SSH fails: ${dropHostLabel(error)}` }
+    return {
+      host,
+      text: diagnosis.areAllSilent && first ? `no answer (${dropHostLabel(first)})` : 'no answer',
+    }
+  })
+}
+
+/** Takes 'm1 (root@192.0.2.1:22): ' off a message. */
+function dropHostLabel({ message }: Error): string {
+  return message.replace(/^\S+ \([^)]*\): /, '')
+}
+
+/** Names the address of a single host, or the site whose hosts these all are. */
+function locate(hosts: readonly HostName[], topology: Topology): Pick<Cause, 'address' | 'site'> {
+  const { address, site } = topology.hosts[hosts[0] ?? ''] ?? {}
+  if (hosts.length === 1 && address !== undefined) return { address }
+  const ofSite = Object.values(topology.hosts).filter(host => host.site === site)
+  const isSite = ofSite.length === hosts.length && ofSite.every(({ name }) => hosts.includes(name))
+  return site !== undefined && isSite ? { site } : {}
+}

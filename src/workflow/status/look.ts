@@ -1,0 +1,95 @@
+import type { Io } from '../../adapters/terminal/io.ts'
+import { diagnose } from '../../diagnosis/diagnose.ts'
+import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
+import type { Unreachable } from '../../hosts/session.ts'
+import { factKey } from '../../plan/fact.ts'
+import { forecastPlan } from '../../plan/preview.ts'
+import type { FactRef } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { products } from '../../procedures/catalog/products.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
+import type { StatusReport } from '../../views/status.ts'
+import { findLostImages } from '../backups/lostImages.ts'
+import type { Connection } from '../survey/hostSessions.ts'
+import type { ValidPlaybook } from '../survey/load.ts'
+import type { Restorable } from '../survey/restorable.ts'
+import type { Survey } from '../survey/survey.ts'
+
+/** One look at a cluster, with its diagnosis and the open connection on which further plans can be made. */
+export interface Look extends Pick<Survey, 'facts' | 'unreachable'> {
+  readonly playbook: ValidPlaybook
+  /** The plan of `apply`. Its facts lack those that only `status` reads. */
+  readonly survey: Survey
+  readonly restorable: Restorable | undefined
+  readonly diagnosis: Diagnosis
+  readonly connection: Connection
+  readonly io: Io
+}
+
+export function listExpectedStatusQueries(topology: Topology): readonly FactRef[] {
+  return products
+    .filter(product => product.wanted(topology))
+    .flatMap(product => product.listExpectedStatusQueries?.(topology) ?? [])
+}
+
+/** Reads what a survey lacks to judge clients and data, and diagnoses the cluster. Nothing else builds a diagnosis. */
+export async function lookAtCluster(
+  playbook: ValidPlaybook,
+  survey: Survey,
+  connection: Connection,
+  io: Io,
+): Promise<Look> {
+  const { topology, without } = playbook
+  const { facts, unreachable } = await readStatusFacts(topology, survey, connection)
+  const isDataMissing = survey.restorable !== undefined && survey.restorable.data.is !== 'intact'
+  const lostImages = isDataMissing
+    ? undefined
+    : await findLostImages(playbook, facts, survey.knownLoss?.loss, connection, io)
+  const restorable = lostImages ?? survey.restorable
+  const lost = [...new Set([...without, ...survey.unreachable.keys()])].sort()
+  const diagnosis = diagnose(
+    { topology, facts, lost },
+    {
+      data: restorable?.data ?? { is: 'intact' },
+      hasDrift: listDrift(survey).length > 0,
+      loginHelp: [...unreachable.values()].find(isLoginRefused)?.help,
+    },
+  )
+  return { playbook, survey, facts, unreachable, restorable, diagnosis, connection, io }
+}
+
+/** True if the host runs, and only runbook's login fails. */
+export function isLoginRefused({ reason }: Unreachable): boolean {
+  return reason === 'hostkey' || reason === 'auth' || reason === 'sudo'
+}
+
+/** Adds to a survey the facts that only `status` reads. */
+async function readStatusFacts(
+  topology: Topology,
+  { facts: planned, unreachable, firstRound }: Survey,
+  { world, sessions }: Connection,
+): Promise<Pick<Survey, 'facts' | 'unreachable'>> {
+  const wanted = products.filter(product => product.wanted(topology))
+  const refs = wanted.flatMap(product => product.listStatusQueries?.(topology, planned) ?? [])
+  const neededKeys = new Set(refs.map(factKey))
+  const prefetched = [...(firstRound?.facts ?? [])].filter(([key]) => neededKeys.has(key))
+  const more = await readFactsFromHosts(
+    refs.filter(ref => !unreachable.has(ref.host) && !firstRound?.completed.has(factKey(ref))),
+    world,
+    sessions,
+  )
+  return {
+    facts: new Map([...planned, ...prefetched, ...more.facts]),
+    unreachable: new Map([...unreachable, ...more.unreachable]),
+  }
+}
+
+/** Lists the steps by which the hosts differ from the playbook: not those that run every time, or only because another does. */
+export function listDrift({ plan, facts }: Pick<Survey, 'plan' | 'facts'>): StatusReport['drift'] {
+  const steps = new Map(plan.steps.map(step => [step.id, step]))
+  return forecastPlan(plan, facts).flatMap(({ step: id, will, changedBy, because }) => {
+    const step = steps.get(id)
+    const isAsWanted = will === 'hold' || changedBy !== undefined || because !== undefined
+    return isAsWanted || step === undefined || step.opaque ? [] : [{ step: id, title: step.title, will }]
+  })
+}

@@ -1,0 +1,70 @@
+import { insertPlaybookPath } from '../../adapters/terminal/formatCommand.ts'
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
+import type { ProductHealth, StatusRow } from '../../compile/product.ts'
+import type { Finding } from '../../findings/finding.ts'
+import { computeQuorumMargins } from '../../plan/quorum.ts'
+import { products } from '../../procedures/catalog/products.ts'
+import { SAMPLE_ITEM } from '../../products/inventory/status.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { degradeStatusRowIfExpiringSoon } from '../../views/expiry.ts'
+import type { MachineReport, ReportedFinding } from '../../views/status.ts'
+import { prependOrReplaceFinding, type Restorable } from '../survey/restorable.ts'
+import { listDrift, type Look } from './look.ts'
+import { reportSupportDates } from './support.ts'
+
+export function toReportedFinding({ code, severity, message, help, host }: Finding): ReportedFinding {
+  return { code, severity, message, ...(help !== undefined && { help }), ...(host !== undefined && { host }) }
+}
+
+/** Describes the products host by host, as `status --verbose` shows them. */
+export function describeMachines(look: Look): MachineReport {
+  const { playbook, survey, facts, unreachable } = look
+  const { topology, file } = playbook
+  const nowMs = look.connection.world.clock.now()
+  const wanted = products.filter(product => product.wanted(topology))
+  const health = wanted.flatMap(product => product.health?.(topology, facts) ?? [])
+  const support = reportSupportDates(topology, health, nowMs)
+  const report: MachineReport = {
+    name: topology.name,
+    at: new Date(nowMs).toISOString(),
+    health,
+    rows: [
+      ...wanted
+        .flatMap(product => product.status(topology, facts))
+        .map(row => degradeStatusRowIfExpiringSoon(row, nowMs)),
+      ...support.rows,
+    ],
+    quorums: computeQuorumMargins(survey.plan.quorums, facts),
+    drift: listDrift(survey),
+    findings: downgradeAcceptedFindings(topology, [
+      ...wanted.flatMap(product => product.findings(topology, facts)),
+      ...support.findings,
+    ]).map(finding =>
+      toReportedFinding({
+        ...finding,
+        ...(finding.help !== undefined && { help: insertPlaybookPath(finding.help, file) }),
+      }),
+    ),
+    unreachable: Object.fromEntries(
+      [...unreachable].map(([host, error]) => [host, sanitizeOutput(error.message)]),
+    ),
+  }
+  return [survey.restorable, look.restorable].reduce(showMissingData, report)
+}
+
+/** Adds the finding about missing data, and takes back what the products say without knowing of the backup. */
+function showMissingData(report: MachineReport, restorable: Restorable | undefined): MachineReport {
+  if (restorable === undefined) return report
+  const { finding, data } = restorable
+  const findings = prependOrReplaceFinding(report.findings, toReportedFinding(finding))
+  if (data.is !== 'lost' || data.part !== 'images') return { ...report, findings }
+  const health = report.health.map((product): ProductHealth =>
+    ['DTR', 'registry'].includes(product.product) && product.state === 'healthy'
+      ? { ...product, state: 'degraded', verdict: ['degraded'] }
+      : product,
+  )
+  const rows = report.rows.map((row): StatusRow =>
+    row.item === SAMPLE_ITEM ? { ...row, state: 'degraded', detail: finding.message } : row,
+  )
+  return { ...report, findings, health, rows }
+}
