@@ -16,7 +16,7 @@ export function simulateClient(
   [url = '', , manifest = '', , push]: readonly string[],
 ): Exit {
   const members = (
-    url.includes('//127.0.0.1:') ? [from] : listRegistryHostsReachableByClients(simulation)
+    url.includes('//127.0.0.1:') ? [from] : listRegistryHostsReachableByClients(simulation, url)
   ).flatMap(host => {
     const { [registryPaths.config]: config, [registryPaths.secrets]: secrets = '' } =
       getFilesLoadedByRegistry(simulation, host) ?? {}
@@ -39,7 +39,7 @@ export function simulateClient(
   return exit(0, `pull=ok\npush=${refusals.find(([applies]) => applies)?.[1] ?? 'ok'}\n`)
 }
 
-function listRegistryHostsReachableByClients(simulation: Simulation): readonly string[] {
+function listRegistryHostsReachableByClients(simulation: Simulation, url: string): readonly string[] {
   const hosts = Object.keys(simulation.hosts)
   const balancersWithHealthChecks = hosts.filter(
     host => listUpServers(simulation, host, 'registry') !== undefined,
@@ -53,7 +53,8 @@ function listRegistryHostsReachableByClients(simulation: Simulation): readonly s
   })
   const words = new Set(nginxConfigs.join(' ').split(/:\d+\s|[\s[\]]/))
   if (nginxConfigs.length > 0) return hosts.filter(host => words.has(getOsState(simulation, host).address))
-  if (balancersWithHealthChecks.length === 0) return hosts
+  // An external balancer is reached by its name, and runbook's own by an address.
+  if (balancersWithHealthChecks.length === 0) return /\/\/[\d[]/.test(url) ? [] : hosts
   return balancersWithHealthChecks
     .filter(balancer => simulation.hosts[balancer]?.up === true)
     .flatMap(balancer => listUpServers(simulation, balancer, 'registry') ?? [])
