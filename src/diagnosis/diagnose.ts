@@ -41,12 +41,16 @@ export function diagnose(look: RecoveryContext, surroundings: Surroundings): Dia
   const hasRebuiltManager = findNodesToRemove(topology, facts).some(
     ({ manager, why }) => manager && why === 'rebuilt',
   )
-  const { halted } = diagnoseSwarm(topology, facts)
+  const { halted, nodes } = diagnoseSwarm(topology, facts)
   const { loadBalancer: balancers } = topology
+  const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   const ofDtr = assessDtr(context)?.diagnosis
   return {
     ...surroundings,
     silent: lost,
+    unlisted: [...managers, ...workers].filter(
+      host => lost.includes(host) && nodes.length > 0 && !nodes.some(({ hostname }) => hostname === host),
+    ),
     areAllSilent: lost.length > 0 && usedHosts(look.topology).every(host => lost.includes(host)),
     fullDisks: topology.docker.hosts.filter(host => describeFullDataRoot(host, facts) !== undefined),
     section: getClusterSectionName(topology),

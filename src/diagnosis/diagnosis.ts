@@ -25,6 +25,8 @@ export type DataState =
 export interface Diagnosis {
   /** Hosts that do not answer or were declared lost. */
   readonly silent: readonly HostName[]
+  /** The silent hosts that the swarm does not list, so that they cannot simply come back. */
+  readonly unlisted: readonly HostName[]
   readonly areAllSilent: boolean
   /** What to do about a silent host that runs, and refuses only runbook's login. */
   readonly loginHelp: string | undefined

@@ -11,9 +11,11 @@ export type Repair =
   | { readonly verb: 'explain'; readonly code: string }
 
 /** A run of `apply` or `recover`, with its unfinished steps. */
-interface RestOfRun {
+export interface RestOfRun {
   readonly verb: string
   readonly steps: readonly Pick<Step, 'kind' | 'host'>[]
+  /** Those of the steps that were started. */
+  readonly begun: readonly Pick<Step, 'kind'>[]
 }
 
 export interface Remedy {
@@ -49,6 +51,7 @@ const isWhole = (d: Diagnosis): boolean =>
   listStates(d).every(state => ['unused', 'healthy', 'serving'].includes(state)) &&
   d.silent.length === 0 &&
   d.data.is === 'intact'
+const listAwaited = (d: Diagnosis) => d.silent.filter(host => !d.unlisted.includes(host))
 const mayRegainQuorum = (d: Diagnosis): boolean => d.isAsleep || d.nodes.areLocked || d.silent.length > 0
 const hasKind = ({ steps }: RestOfRun, ...kinds: readonly string[]): boolean =>
   steps.some(({ kind }) => kinds.includes(kind))
@@ -123,9 +126,16 @@ const remedies: readonly Remedy[] = [
     isLast: 'always',
   },
   {
-    when: d => d.silent.length > 0,
-    say: ({ silent }) =>
-      `bring ${silent.join(', ')} back (power, network). ${silent.length === 1 ? 'It rejoins by itself' : 'They rejoin by themselves'}`,
+    when: d => listAwaited(d).length > 0,
+    say(d) {
+      const hosts = listAwaited(d)
+      return `bring ${hosts.join(', ')} back (power, network). ${hosts.length === 1 ? 'It rejoins by itself' : 'They rejoin by themselves'}`
+    },
+  },
+  {
+    when: d => d.unlisted.length > 0,
+    say: d =>
+      `replace ${d.unlisted.join(', ')}, which the swarm does not list. If an old machine returns, keep Docker stopped there, and ask again`,
   },
 
   // Any other command would build on empty hosts, or hide the loss.
@@ -202,7 +212,10 @@ const remedies: readonly Remedy[] = [
       run.verb === 'apply' &&
       d.dtr === 'lost' &&
       !mayRegainQuorum(d) &&
-      !hasKind(run, 'dtr.install', 'dtr.join', 'dtr.upgrade', 'dtr.reconfigure') &&
+      // A step that is half done may be the reason, and finishes its work.
+      run.begun.every(
+        ({ kind }) => !kind.startsWith('dtr.') || kind === 'dtr.start' || kind === 'dtr.awake',
+      ) &&
       'DTR has no quorum, and the run would not bring it back',
   },
 
@@ -258,7 +271,7 @@ const remedies: readonly Remedy[] = [
     say: d => (d.backup === 'due' ? 'make a backup' : 'make a backup, which the next change needs'),
   },
 
-  { ...replaceMachine, when: d => d.silent.length > 0 },
+  { ...replaceMachine, when: d => listAwaited(d).length > 0 },
   {
     when: d => d.dtr === 'unwell',
     say: () => 'check what the replicas share (storage, UCP, clocks, network), and remove none of them',

@@ -20,8 +20,7 @@ export function createRemedyConsultant(io: Io): ConsultRemedies {
       const hosts = await readHosts(playbook, products, 'look', quiet, { isUrgent: true })
       try {
         const look = await lookAtCluster(playbook, hosts.seen, hosts, quiet)
-        const verb = run.origin.by?.verb ?? 'apply'
-        if (rest && findBlockOfRun(look.diagnosis, { verb, steps: rest }) === undefined) return undefined
+        if (rest && findBlockOfRun(look.diagnosis, rest) === undefined) return undefined
         const report = await reportStatus(look, { ownRun: run.at.id })
         // The same plan would only fail again.
         if (report.next.length === 0 || report.next.some(line => line.startsWith('runbook plan ')))

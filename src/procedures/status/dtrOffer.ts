@@ -49,7 +49,8 @@ function judgeByClientTest(
   const test = getClientTest(topology, facts)
   // A name or certificate that only the asking host does not know, and a wrong password in the playbook, keep no client out.
   if (!test || test.isLocal || database === 'refused') return undefined
-  if (test.pulled === 'failed' || test.pulled === 'broken') return NO_REQUEST_WORKS
+  if (test.pulled === 'failed') return NO_REQUEST_WORKS
+  if (test.pulled === 'broken') return { state: 'served', detail: 'test image is damaged' }
   if (explainClientPushFailure(topology, facts) !== undefined) return describeRefusedPushes(name)
   if (test.push !== undefined) return { state: 'served', detail: 'pulls and pushes work' }
   if (test.pulled === 'whole') return { state: 'served', detail: 'pulls work' }

@@ -1,6 +1,8 @@
 /** The open registry as its clients meet it, and the images of either registry. */
 import type { Holding, Offer, Problem, Service } from '../../compile/offer.ts'
 import { acceptsLostImages } from '../../diagnosis/imageLoss.ts'
+import { diagnoseOpenRegistry } from '../../diagnosis/registry.ts'
+import { isDtrStorageFailing } from '../../diagnosis/storage.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { isFrontOpen } from '../../products/balancer/front.ts'
@@ -48,7 +50,11 @@ export function listRegistryProblems(topology: Topology, facts: Facts): readonly
 }
 
 export function listStorageProblems(topology: Topology, facts: Facts): readonly Problem[] {
-  return storageStatus(topology, facts).flatMap(({ host, state }) =>
+  // A new host only lacks the storage's client.
+  const isInUse = topology.dtr
+    ? isDtrStorageFailing({ topology, facts, lost: [] })
+    : diagnoseOpenRegistry({ topology, facts, lost: [] }) === 'storageFailing'
+  return (isInUse ? storageStatus(topology, facts) : []).flatMap(({ host, state }) =>
     state === 'degraded' && host !== undefined
       ? { host, text: `cannot read the storage ${describeStorage(topology.storage)}` }
       : [],

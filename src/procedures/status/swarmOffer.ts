@@ -30,9 +30,15 @@ export function countMembers(noun: string, quorums: readonly Quorum[], facts: Fa
 
 /** Tells whether the swarm has a leader; undefined if a majority of the managers could not be asked. */
 export function hasLeader(topology: Topology, facts: Facts): boolean | undefined {
-  const { quorum } = diagnoseSwarm(topology, facts)
-  if (quorum !== 'unknown') return quorum === 'held'
+  const { quorum, givenUp } = diagnoseSwarm(topology, facts)
   const { managers = [] } = getClusterSpec(topology) ?? {}
+  // Managers that were given up know nothing of the swarm that has gone on without them.
+  if (
+    quorum === 'lost' &&
+    managers.some(host => diagnoseHost(facts, host).seesLeader && givenUp.includes(host))
+  )
+    return undefined
+  if (quorum !== 'unknown') return quorum === 'held'
   const unseen = managers.filter(host => {
     const { is, engine } = diagnoseHost(facts, host)
     return is === 'unknown' && engine !== 'stopped' && engine !== 'none'
@@ -103,17 +109,19 @@ export function listNodeProblems(topology: Topology, facts: Facts): readonly Pro
     if (engine === 'none') return 'Docker Engine is not installed'
     if (engine === 'stopped') return 'Docker Engine is stopped'
     if (halt) return swarmOutageLabels[halt]
-    if (swarm.givenUp.includes(host) && is !== 'empty') return 'the swarm has gone on without it'
+    if (swarm.givenUp.includes(host) && is !== 'empty') return 'given up by the swarm'
     if (is === 'empty' && [...managers, ...workers].includes(host))
       return 'in no swarm, like a new or wiped host'
-    return swarm.downNodes.includes(host) ? 'the swarm has no contact with it' : undefined
+    return swarm.downNodes.includes(host) ? 'no contact with the swarm' : undefined
   }
   return [
     ...topology.docker.hosts.flatMap(host => {
       const text = describeFullDataRoot(host, facts) ?? describeNode(host)
       return text === undefined ? [] : { host, text }
     }),
-    ...(swarm.quorum === 'lost' ? [{ text: 'the managers have no quorum; containers that run go on' }] : []),
+    ...(swarm.quorum === 'lost' && hasLeader(topology, facts) === false
+      ? [{ text: 'the managers have no quorum; containers that run go on' }]
+      : []),
     ...(hasEvenManagerCount(topology, facts) ? [{ text: 'the number of managers is even' }] : []),
   ]
 }

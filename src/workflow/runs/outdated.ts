@@ -4,12 +4,13 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { RUNS_DIR } from '../../adapters/terminal/options.ts'
 import { packageVersion } from '../../adapters/terminal/package.ts'
+import type { RestOfRun } from '../../diagnosis/remedies.ts'
 import type { RunAddress } from '../../diagnosis/run.ts'
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import { isPlaybookAction } from '../../plan/effects.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
 import { isUndo } from '../../plan/reversible.ts'
-import type { FactRef, Step } from '../../plan/step.ts'
+import type { FactRef } from '../../plan/step.ts'
 import { powerCut } from '../../procedures/recover/powerCut.ts'
 import type { Run } from '../../run/fold.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
@@ -80,10 +81,7 @@ export type TryNewPlan = (run: StartedRun) => Promise<boolean | undefined>
  * Returns the verdict on the cluster and the remedy for it, as lines; undefined if there is no better advice than the run's own.
  * @param rest the run's unfinished steps, if a resume is the alternative
  */
-export type ConsultRemedies = (
-  run: StartedRun,
-  rest?: readonly Step[],
-) => Promise<readonly string[] | undefined>
+export type ConsultRemedies = (run: StartedRun, rest?: RestOfRun) => Promise<readonly string[] | undefined>
 
 export function describeEdit({ origin, at }: StartedRun): string {
   return `${origin.named}, or a file that it names, has changed since run ${at.id} began`
@@ -186,7 +184,9 @@ export function createClusterAdviser(startedRun: StartedRun, consult: ConsultRem
       return undefined
     if (next.startsWith('runbook status ')) return consult?.(startedRun)
     const isQuorumInDoubt = Object.values(quorums).some(({ spare }) => spare < 0)
-    const rest = plan.steps.filter(({ id }) => run.steps.get(id)?.state !== 'done')
+    const steps = plan.steps.filter(({ id }) => run.steps.get(id)?.state !== 'done')
+    const begun = steps.filter(({ id }) => run.steps.get(id)?.touched)
+    const rest = { verb: startedRun.origin.by?.verb ?? 'apply', steps, begun }
     return isQuorumInDoubt && next.startsWith('runbook resume ') ? consult?.(startedRun, rest) : undefined
   }
 }

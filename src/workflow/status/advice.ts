@@ -58,7 +58,7 @@ export async function advise(look: Look, knownErrors: readonly ReportedFinding[]
   )
   // The errors of a cluster that is stopped or emptied say no more than that.
   const isCauseKnown = advised.length > 0 && (diagnosis.isAsleep || diagnosis.data.is !== 'intact')
-  const errors = isCauseKnown ? [] : [...knownErrors, ...refusals]
+  const errors = isCauseKnown ? [] : [...refusals, ...knownErrors]
   const toAdvice = (remedy: Remedy): Advice => describeRemedy(remedy, diagnosis, look)
   const context = { topology: playbook.topology, facts, lost: diagnosis.silent }
   const fitting = findApplicableRecoveryRecipes(context, diagnosis).map(({ name }) => name)
@@ -67,7 +67,12 @@ export async function advise(look: Look, knownErrors: readonly ReportedFinding[]
       ...kept.filter(({ isHint }) => !isHint).map(toAdvice),
       ...errors
         .filter(({ code }, i) => errors.findIndex(error => error.code === code) === i)
-        .map(error => describeError(error, knownErrors.includes(error))),
+        .map(error =>
+          describeError(
+            error,
+            knownErrors.some(({ message }) => message === error.message),
+          ),
+        ),
       ...kept.filter(({ isHint }) => isHint).map(toAdvice),
     ],
     isRecoveryDue: advised.some(({ verb }) => verb === 'recover'),

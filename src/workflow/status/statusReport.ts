@@ -43,10 +43,11 @@ export async function reportStatus(look: Look, options: ReportOptions = {}): Pro
   const machineState = getMachineState(machines)
   const services = listOffers(topology).map(offer => judgeOffer(offer, facts))
   const data = listHoldings(topology).map(holding => judgeHolding(holding, facts, diagnosis.data))
-  const hosts = diagnosis.areAllSilent ? 'silent' : machineState === 'ok' ? 'well' : 'unwell'
+  const counsel = await adviseOnRunOrCluster(look, machines, options)
+  const isWell = machineState === 'ok' && counsel.run?.interrupted !== true
+  const hosts = diagnosis.areAllSilent ? 'silent' : isWell ? 'well' : 'unwell'
   const verdict = reachVerdict(services, data, hosts)
   const backup = topology.backup && rateNewestBackup(topology, facts)
-  const counsel = await adviseOnRunOrCluster(look, machines, options)
   const advice = counsel.advice.length === 0 && verdict === 'ok' ? adviseDrill(overdue) : counsel.advice
   const recipe = chooseAdvice(advice).map(quoteAdvice).join('; ')
   return {
@@ -55,7 +56,7 @@ export async function reportStatus(look: Look, options: ReportOptions = {}): Pro
     health: machines.health.map(product =>
       product.state === 'healthy' || recipe === '' ? product : { ...product, recipe },
     ),
-    state: machineState === 'ok' && verdict !== 'ok' ? 'degraded' : machineState,
+    state: machineState === 'ok' && verdict !== 'ok' && verdict !== 'at risk' ? 'degraded' : machineState,
     verdict,
     services,
     data,

@@ -169,7 +169,7 @@ async function readSignsOfRun(run: StoredRun, look: RunLook, io: Io): Promise<Ru
   const begun = unfinished.filter(({ id }) => journal.steps.get(id)?.touched)
   const signs: RunSigns = {
     blocked:
-      findBlockOfRun(diagnosis, { verb: run.origin.by?.verb ?? 'apply', steps: unfinished }) ??
+      findBlockOfRun(diagnosis, { verb: run.origin.by?.verb ?? 'apply', steps: unfinished, begun }) ??
       (isComparable(run, survey) ? findMissingWork(survey, unfinished, begun) : undefined),
     ...hostSigns,
     ...readFolderSigns(run),

@@ -39,6 +39,7 @@ const env = {
   REGISTRY_SECRET: 'shared-by-members',
   ALICE_PASSWORD: 'alice-Pa55',
   CI_PASSWORD: 'ci-Pa55-word',
+  SHOP_API_TOKEN: 'shop-Pa55-token',
   S3_KEY: 'access',
   S3_SECRET: 'geheim/+=',
 }

@@ -546,3 +546,6 @@ a collect that fails on one member leaves the others taking pushes:
 the failback of a drill starts no majority of dropped replicas:
   - 'dtr-ha: drill dtr-majority-loss'
   - drill run 0 failback.docker.engine@d2
+no run is resumed that would wait for a quorum which DTR has lost:
+  - 'dtr-ha: next-run killed 1 1; stop-replica d3; apply; wipe-replica d2; wipe-replica d1'
+  - status next:abandon; recover dtr-majority-loss 0 dtr.repair@d3; never resume

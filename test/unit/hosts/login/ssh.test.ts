@@ -191,6 +191,17 @@ test('sessions of one host share a connection, and the last one drops it', async
   await c.close()
 })
 
+test('a shorter limit for the TCP connection ends the wait for a dead host, and not a login', async () => {
+  const served = await serve(toyHost())
+  const { Socket } = await import('node:net')
+  const hurried = { tcpTimeoutSeconds: 0.05, connectTimeoutSeconds: 20 }
+  const dead = connectSsh(
+    optionsFor(served, { ...hurried, dial: () => Object.assign(new Socket(), { connecting: true }) }),
+  )
+  expect((await failure(dead(served.at(toy)))).message).toMatch(/no TCP connection within 0.05 s$/)
+  await (await connectSsh(optionsFor(served, hurried))(served.at(toy))).close()
+})
+
 test('a read-only session lets questions through and nothing else', async () => {
   const host = toyHost()
   const look = await connectReadOnly(host.connect)(toy)

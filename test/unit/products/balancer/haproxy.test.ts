@@ -4,7 +4,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { haproxyFact, parseHaproxyState } from '../../../../src/products/balancer/haproxy.ts'
+import {
+  haproxyDowntimeFact,
+  haproxyFact,
+  parseHaproxyState,
+} from '../../../../src/products/balancer/haproxy.ts'
 import { renderHaproxyConfig } from '../../../../src/products/balancer/haproxyConfig.ts'
 import { findLineRejectedByHaproxy } from '../../../../src/products/balancer/haproxyReleases.ts'
 import { renderNginxConfig } from '../../../../src/products/balancer/nginxConfig.ts'
@@ -23,6 +27,12 @@ const recorded = readFileSync(
 const dtrHa = listPools(example('dtr-ha'))
 
 describe('what HAProxy 2.6 says on its socket', () => {
+  it('tells for how long a server has been down', () => {
+    expect(haproxyDowntimeFact.parse({ code: 0, stdout: recorded, stderr: '' }, undefined)).toEqual({
+      'dtr-2': 11,
+    })
+  })
+
   it('is read: description and the state of every server', () => {
     expect(parseHaproxyState(recorded)).toEqual({
       description: 'runbook 3121cc07b7ca2190',

@@ -1,0 +1,94 @@
+import { expect, it, onTestFinished } from 'vitest'
+import { type Connect, Unreachable } from '../../../src/hosts/session.ts'
+import { readEngineState } from '../../../src/models/state/docker.ts'
+import { getSimulatedDtr, simulateReplicaCrash } from '../../../src/models/state/dtr.ts'
+import { type Operated, operateInstalled } from './operated.ts'
+
+async function install(name: string, spoil?: (connect: Connect) => Connect): Promise<Operated> {
+  const site = await operateInstalled(name, '', spoil)
+  onTestFinished(site.close)
+  return site
+}
+
+it("advises no emergency repair while only DTR's health requests time out", async () => {
+  const timedOut = { code: 28, stdout: '', stderr: 'curl: (28) Operation timed out' }
+  const isHealthRequest = (argv: readonly string[] = []): boolean =>
+    argv.includes('runbook-dtr-cluster') || argv.at(-1)?.endsWith('/_ping') === true
+  const site = await install('dtr-ha', connect => async host => {
+    const session = await connect(host)
+    if (!host.name.startsWith('d')) return session
+    return {
+      ...session,
+      probe: async (lines, options) =>
+        (await session.probe(lines, options)).map((exit, i) =>
+          isHealthRequest(lines[i]?.argv) ? timedOut : exit,
+        ),
+    }
+  })
+  const { text } = await site.type('runbook status dtr-ha.yml --verbose')
+  expect(text).toMatch(/^dtr-ha: AT RISK\. All is served.* d1 to d3: DTR's health request gets no answer/)
+  expect(text).not.toMatch(/next: runbook recover/)
+}, 60_000)
+
+it('gives up no host that only refuses the login', async () => {
+  const site = await install(
+    'swarm-ha',
+    connect => host =>
+      host.name === 'm2'
+        ? Promise.reject(
+            new Unreachable('m2', 'auth', 'm2 (root@192.0.2.2:22): login refused', 'add your key'),
+          )
+        : connect(host),
+  )
+  const { text, next, code } = await site.type('runbook status swarm-ha.yml --verbose')
+  expect(text).toMatch(/m2 \(\S+\): runs, but SSH fails: login refused .* Add your key\./)
+  expect({ next, code }).toEqual({ next: [], code: 11 })
+})
+
+it('does not wait for hosts that the swarm has given up', async () => {
+  const site = await install('swarm-ha')
+  for (const host of ['m2', 'm3']) Object.assign(site.simulation.hosts[host] ?? {}, { up: false })
+  await site.type('runbook recover swarm-quorum-loss swarm-ha.yml --without m2,m3 --yes')
+  const { text } = await site.type('runbook status swarm-ha.yml')
+  expect(text).toContain(
+    'Replace m2, m3, which the swarm does not list. If an old machine returns, keep Docker stopped',
+  )
+})
+
+it('ends a run that has failed for want of a quorum with the remedy, and not with a resume', async () => {
+  const site: Operated = await install('dtr-ha', connect => async host => {
+    const session = await connect(host)
+    return {
+      ...session,
+      exec(line, options) {
+        for (const name of options.job.includes('dtr.start') ? ['d1', 'd2'] : []) {
+          const { containers, volumes } = readEngineState(site.simulation, name)
+          for (const objects of [containers, volumes])
+            for (const key of Object.keys(objects))
+              if (key.startsWith('dtr-')) Reflect.deleteProperty(objects, key)
+        }
+        return session.exec(line, options)
+      },
+    }
+  })
+  const [id = ''] =
+    Object.entries(getSimulatedDtr(site.simulation)?.members ?? {}).find(([, { host }]) => host === 'd3') ??
+    []
+  simulateReplicaCrash(site.simulation, id)
+  const { text, next, code } = await site.type('runbook apply dtr-ha.yml --yes')
+  expect(text).toMatch(
+    /dtr-ha: DOWN\. .* d1, d2: no DTR replica Rebuild DTR from the replica with the newest data\./,
+  )
+  expect({ next, code }).toEqual({
+    next: ['runbook recover dtr-majority-loss dtr-ha.yml --dry-run'],
+    code: 15,
+  })
+}, 60_000)
+
+it("names a stack's volume, which no backup has, in the backup, its check and status", async () => {
+  const site = await operateInstalled('stack', 'backup: { to: { directory: backups } }\n')
+  onTestFinished(site.close)
+  for (const command of ['backup create stack.yml --yes', 'backup verify stack.yml'])
+    expect((await site.type(`runbook ${command}`)).text).toContain('not in the backup: volume shop_cache')
+  expect((await site.type('runbook status stack.yml')).text).toMatch(/verified; lacks volume shop_cache/)
+})
