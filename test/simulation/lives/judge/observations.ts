@@ -1,3 +1,4 @@
+import type { StatusReport } from '../../../../src/views/status.ts'
 import type { Request } from './client.ts'
 import type { Majority } from './members.ts'
 import type { Cause } from './traffic.ts'
@@ -35,8 +36,15 @@ export interface Status {
   readonly kind: string
   /** True if `status` ends with 0, or reports no work. */
   readonly saysAllIsWell: boolean
-  /** True if the first line says "unknown", although a host of the cluster has power. */
-  readonly saysUnknown: boolean
+  readonly report: StatusReport
+  /** The screen at 80 columns. */
+  readonly screen: string
+  /** True if any host of the cluster has power. */
+  readonly hasPower: boolean
+  /** True if the playbook has changed since the cluster was last well, or UCP has another password, so that `status` tries what does not exist yet. */
+  readonly isEdited: boolean
+  /** Whether the disk of any host holds the swarm's state, and DTR's database. */
+  readonly isOnDisk: { readonly swarm: boolean; readonly dtr: boolean }
   readonly refused: readonly Request[]
   /** Acknowledged uploads that the client cannot get, although no event destroyed their last copy (copies.ts). */
   readonly missingUploads: readonly string[]

@@ -1,9 +1,12 @@
+import { readEngineState } from '../../../../src/models/state/docker.ts'
 import type { SimulatedHost } from '../../../../src/twin/simulation.ts'
 import type { StatusReport } from '../../../../src/views/status.ts'
 import { exits } from '../../../../src/adapters/terminal/exit.ts'
+import { showStatus } from '../../../support/statusReport.ts'
 import { answerByHand } from './byHand.ts'
 import { listOutages } from '../damage.ts'
 import { listMissingData } from './client.ts'
+import { listDataHosts } from './data.ts'
 import { listDifferences } from './declared.ts'
 import { answerPermittedRefusal } from './refusals.ts'
 import { atRefusal, atStatus, MOST_CHANGES } from './rules.ts'
@@ -79,10 +82,18 @@ export async function followAdvice(terminal: Terminal): Promise<Ending> {
 /** Holds an answer of `status` against what the client gets. */
 function judgeStatus({ site, witness }: Terminal, report: StatusReport, code: number): void {
   const hasPower = listUsedHosts(site.playbook).some(host => site.simulation.hosts[host]?.up)
+  const volumes = Object.keys(site.simulation.hosts).flatMap(host =>
+    Object.keys(readEngineState(site.simulation, host).volumes),
+  )
   witness.judge(atStatus, {
     kind: site.kind.name,
     saysAllIsWell: code === exits.ok || isWell(report),
-    saysUnknown: hasPower && report.verdict === 'cannot tell',
+    ...{ report, screen: showStatus(report, { mayWatch: true }), hasPower },
+    isEdited: site.playbook !== site.wellPlaybook || listDifferences(site, ['UCP_ADMIN_PASSWORD']).length > 0,
+    isOnDisk: {
+      swarm: listDataHosts(site).swarm.length > 0,
+      dtr: volumes.some(name => name.startsWith('dtr-rethink-')),
+    },
     refused: witness.traffic.listRefused(),
     missingUploads: listMissingData(site),
   })

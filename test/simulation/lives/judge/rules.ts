@@ -1,4 +1,6 @@
 import { exits } from '../../../../src/adapters/terminal/exit.ts'
+import { recipes } from '../../../../src/procedures/recover/recipes.ts'
+import { countScreenLines } from '../../../support/statusReport.ts'
 import type {
   Effect,
   HostCommand,
@@ -72,13 +74,43 @@ export const atInterruption: Rules<Interruption> = {
 
 /** Checked for each answer of `status`. */
 export const atStatus: Rules<Status> = {
-  status: ({ saysAllIsWell, saysUnknown, refused }) => {
-    if (saysAllIsWell)
-      return first(
-        refused.map(request => `a ${request} is refused`),
-        'status says that all is well, but ',
-      )
-    return saysUnknown && refused.includes('pull') && 'status says "unknown" while no image can be pulled'
+  status: ({ saysAllIsWell, report: { verdict }, hasPower, isEdited, refused }) => {
+    const refusals = refused.map(request => `a ${request} is refused`)
+    if (saysAllIsWell) return first(refusals, 'status says that all is well, but ')
+    if (verdict === 'at risk' && !isEdited) return first(refusals, 'status says that all is served, but ')
+    const isBlind = verdict === 'cannot tell' && hasPower && refused.includes('pull')
+    return isBlind && 'status says "cannot tell" while no image can be pulled'
+  },
+  'false alarm': ({ report: { services, data, findings }, isEdited, refused, isOnDisk }) => {
+    const isDown = (name: RegExp): boolean =>
+      services.some(one => name.test(one.name) && one.state === 'down')
+    // What is left on a disk may be older than a backup.
+    const isOutdated = findings.some(({ code }) => code === 'RB0541' || code === 'RB0550')
+    const misjudged = data.filter(({ name, state }) => {
+      const isHeld = name.endsWith('state')
+        ? isOnDisk.swarm
+        : name.startsWith('DTR')
+          ? isOnDisk.dtr
+          : undefined
+      return state === 'there' ? isHeld === false : state !== 'unknown' && isHeld === true && !isOutdated
+    })
+    if (isEdited) return false
+    if (isDown(/^(registry|swarm)/) && !refused.includes('push') && !refused.includes('pull'))
+      return 'status says "down" while the client is served'
+    return first(
+      misjudged.map(({ name, state }) => `${name} is ${state}, and the disks differ`),
+      'status says that ',
+    )
+  },
+  screen: ({ screen, report: { verdict, next } }) => {
+    if (countScreenLines(screen) > (verdict === 'ok' ? 15 : 25)) return 'the screen of status is too long'
+    const named = recipes.filter(
+      ({ name }) => new RegExp(`\\s${name}\\b`).test(screen) && !next.join().includes(name),
+    )
+    return first(
+      named.map(({ name }) => `${name}, which is not in next`),
+      'status names ',
+    )
   },
   data: ({ kind, saysAllIsWell, missingUploads }) =>
     saysAllIsWell &&
