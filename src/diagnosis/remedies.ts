@@ -69,7 +69,7 @@ const bringDataBack: Omit<Remedy, 'when'> = {
     if (data.is !== 'lost') return 'make the backup store readable, and install nothing until it is'
     if ('help' in data.wayBack) return data.wayBack.help
     return data.part === 'cluster' || data.part === 'dtr'
-      ? `restore backup set ${data.wayBack.set}`
+      ? `restore backup set ${data.wayBack.set}. Do not apply: that would install anew, without the data`
       : `check that the right storage is mounted. If it is, restore the images of backup set ${data.wayBack.set}; newer tags stay`
   },
 }
@@ -91,7 +91,7 @@ const applyPlaybook: Remedy = {
   say: d =>
     listStates(d).some(isMissing)
       ? 'apply the playbook. That installs anew: if these hosts held data, restore a backup instead'
-      : 'apply the playbook, from which the hosts differ',
+      : 'apply the playbook, to bring the hosts in line with it',
 }
 
 const giveUpSite: Omit<Remedy, 'when'> = {
@@ -107,13 +107,14 @@ const replaceManager: Omit<Remedy, 'when'> = {
 }
 
 const replaceMachine: Omit<Remedy, 'when'> = {
-  say: () => 'put a new machine in its place, or name another in the playbook',
+  say: () =>
+    'put a new machine in its place, or name another in the playbook. What lay only on its disk is lost then',
   givesUp: true,
 }
 
 const repairStorage: Pick<Remedy, 'say' | 'isLast'> = {
   say: () =>
-    'repair the storage (server, export, network, free space), and remove no member. Then let runbook check it',
+    'repair the storage (server, export, network, free space), and take no host out. This command then checks it, and restarts what needs that',
   isLast: 'ifAdvised',
 }
 

@@ -75,7 +75,7 @@ function describeClients(all: readonly ServiceReport[], verdict: Verdict): strin
   const scarce = all.flatMap(({ members }) =>
     members && members.up < members.of && members.spare <= 0 ? members.noun : [],
   )
-  if (verdict === 'data lost') return 'The rest is served.'
+  if (verdict === 'data lost') return 'Requests are still answered.'
   return scarce.length === 0 ? 'All is served.' : `All is served, with no ${scarce.join(' or ')} to spare.`
 }
 
@@ -125,30 +125,26 @@ function listNotices({ run, freeze }: StatusReport): readonly string[] {
 
 /** Renders a row for each service, then those for data and backup. If room is short, services that work give way first. */
 function renderRows(report: StatusReport, room: number, paint: Paint): readonly string[] {
-  const ofData =
-    report.data.length === 0
-      ? []
-      : [
-          ['data', describeData(report.data)],
-          ['backup', describeBackup(report)],
-        ].filter(([, text]) => text !== '')
   const rank = ({ state, hasClients }: ServiceReport): number =>
     (state === 'served' ? 2 : 0) + (hasClients ? 0 : 1)
   const ranked = report.services.toSorted((a, b) => rank(a) - rank(b))
   const width = Math.min(MAX_NAME_WIDTH, Math.max('backup'.length, ...ranked.map(({ name }) => name.length)))
   const indent = (name: string): string => `  ${truncate(name, width).padEnd(width)}  `
-  const dataLines = ofData.flatMap(([name = '', text = '']) =>
-    clipLines(
-      wrapText(indent(name) + text, paint.columns, indent('')),
-      room === Infinity ? room : room >= 2 * MIN_ROW_LINES ? 2 : 1,
-      paint.columns,
-    ),
-  )
+  const roomy = room >= 2 * MIN_ROW_LINES - 1
+  const renderRow = (name: string, parts: readonly string[]): readonly string[] =>
+    (roomy || parts.length === 0 ? parts : [parts.join('; ')]).map((text, i) => {
+      const line = indent(i === 0 ? name : '') + text
+      return room === Infinity ? line : truncate(line, paint.columns)
+    })
+  const dataLines =
+    report.data.length === 0
+      ? []
+      : [...renderRow('data', describeData(report.data)), ...renderRow('backup', describeBackup(report))]
   const free = Math.max(1, room - dataLines.length)
   const shown = ranked.length <= free ? ranked : ranked.slice(0, free - 1)
   const detailWidth = Math.max(...shown.map(({ detail }) => detail.length))
   const lines = shown.map(({ name, state, detail, members, runs }) => {
-    const line = `${indent(name)}${detail.padEnd(detailWidth)}  ${runs ?? formatMembers(members)}`
+    const line = `${indent(name)}${detail.padEnd(detailWidth)}  ${runs ?? formatMembers(members, state === 'served')}`
     const text = truncate(line.trimEnd(), paint.columns)
     return state === 'served' ? text : (state === 'down' ? paint.red : paint.yellow)(text)
   })
@@ -157,38 +153,43 @@ function renderRows(report: StatusReport, room: number, paint: Paint): readonly 
   return [...lines, ...(hidden.length > 0 ? [`  ${more}`] : []), ...dataLines]
 }
 
-function formatMembers(members: Members | undefined): string {
+function formatMembers(members: Members | undefined, isServed: boolean): string {
   // Without a quorum no member counts as up, although some may run.
   if (!members || members.spare < 0) return ''
   const { noun, up, of, spare } = members
-  return `${up} of ${pluralize(of, noun)}${spare > 0 ? `, can lose ${spare}` : ''}`
+  return `${up} of ${pluralize(of, noun)}${spare > 0 && isServed ? `, can lose ${spare}` : ''}`
 }
 
 const DATA_LABELS = {
   lost: 'LOST',
   absent: 'none found',
-  there: 'there',
+  there: 'present',
   unknown: 'not checked',
 } as const
 
-function describeData(data: readonly DataReport[]): string {
-  const groups = Object.entries(DATA_LABELS).flatMap(([state, label]) => {
+function describeData(data: readonly DataReport[]): readonly string[] {
+  return Object.entries(DATA_LABELS).flatMap(([state, label]) => {
     const names = data.filter(holding => holding.state === state).map(({ name }) => name)
     return names.length === 0 ? [] : `${label}: ${names.join(', ')}`
   })
-  return groups.join('; ')
 }
 
-function describeBackup({ backup, data, verdict }: StatusReport): string {
-  if (!backup) return 'none in the playbook'
+function describeBackup({ backup, data, verdict }: StatusReport): readonly string[] {
+  if (!backup) return ['none in the playbook']
   // The hosts' records went with the data. The advice names the set, which it has from the store.
-  if (verdict === 'data lost' && !('set' in backup)) return ''
+  if (verdict === 'data lost' && !('set' in backup)) return []
   const missing = data.filter(({ inBackup }) => inBackup === 'no').map(({ name }) => name)
-  const lacks = missing.length === 0 ? '' : `; lacks ${missing.join(', ')}`
+  return [
+    ...(missing.length === 0 ? [] : [`does NOT cover ${missing.join(', ')}`]),
+    describeNewestSet(backup),
+  ]
+}
+
+function describeNewestSet(backup: NonNullable<StatusReport['backup']>): string {
   switch (backup.is) {
     case 'fresh':
     case 'stale':
-      return `${formatAge(backup.ageSeconds)} old, verified${lacks}`
+      return `${formatAge(backup.ageSeconds)} old, verified`
     case 'outdated':
       return `made with ${backup.madeWith}, which no longer runs`
     case 'unverified':
@@ -211,7 +212,9 @@ function renderFooter(report: StatusReport, { command }: ScreenOptions, paint: P
       : `${pluralize(unchecked, 'step')} could not be checked`
   const ofNotes = notes[0] ? `${pluralize(notes.length, 'note')}: ${notes[0].message}` : undefined
   // In an outage most steps are due or unknown, which says nothing new.
-  const showsDrift = report.verdict === 'ok' || (report.verdict === 'at risk' && changes.length > 0)
+  const showsDrift =
+    report.verdict === 'ok' ||
+    (report.verdict === 'at risk' && changes.length > 0 && Object.keys(report.unreachable).length === 0)
   const summary = [
     ...(showsDrift ? [`Drift: ${drift}`] : []),
     ...(report.verdict === 'ok' && ofNotes ? [ofNotes] : []),

@@ -44,7 +44,7 @@ export function listStackOffers(topology: Topology): readonly Offer[] {
         }
         return topology.docker.hosts.some(mayRun)
           ? { state: 'unknown', detail: 'could not tell' }
-          : { state: 'down', detail: 'no node runs' }
+          : { state: 'down', detail: 'no engine runs' }
       }
       const down = services.filter(isDown).map(({ name }) => name)
       const tags = services.flatMap(({ name }) => {

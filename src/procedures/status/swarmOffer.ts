@@ -120,7 +120,7 @@ export function listNodeProblems(topology: Topology, facts: Facts): readonly Pro
       return text === undefined ? [] : { host, text }
     }),
     ...(swarm.quorum === 'lost' && hasLeader(topology, facts) === false
-      ? [{ text: 'the managers have no quorum; containers that run go on' }]
+      ? [{ text: 'the managers have no quorum; running containers are not affected' }]
       : []),
     ...(hasEvenManagerCount(topology, facts) ? [{ text: 'the number of managers is even' }] : []),
   ]

@@ -90,5 +90,7 @@ it("names a stack's volume, which no backup has, in the backup, its check and st
   onTestFinished(site.close)
   for (const command of ['backup create stack.yml --yes', 'backup verify stack.yml'])
     expect((await site.type(`runbook ${command}`)).text).toContain('not in the backup: volume shop_cache')
-  expect((await site.type('runbook status stack.yml')).text).toMatch(/verified; lacks volume shop_cache/)
+  expect((await site.type('runbook status stack.yml')).text).toMatch(
+    /backup does NOT cover volume shop_cache/,
+  )
 })
