@@ -43,6 +43,9 @@ fi
 [ -d "$dir" ] || exit 3
 ${LIST_MARKERS}`
 
+/** `pathScript`, given up after ten seconds. A mount whose server is dead does not fail, it hangs. */
+export const boundedPathScript = `exec timeout -s KILL 10 sh -c '${pathScript}' "$0" "$@"`
+
 /**
  * Script that lists or writes the small files with which hosts test that they share an NFS export.
  * It mounts the export in a private namespace, so the mount ends with the script. Exits with 32 if the mount fails.

@@ -2,7 +2,7 @@ import type { Command, HostName } from '../../plan/step.ts'
 import type { StorageSpec, Topology } from '../../playbook/topology.ts'
 import { buildAwsS3Endpoint } from './awsRegions.ts'
 import { markerText } from './markers.ts'
-import { nfsScript, pathScript, s3Script } from './scripts.ts'
+import { boundedPathScript, nfsScript, pathScript, s3Script } from './scripts.ts'
 
 /** Storage that a replica host can read and write directly, without a registry. */
 export type DirectStorage =
@@ -82,8 +82,10 @@ function buildMarkerFileCommand(
   target: DirectStorage,
   args: readonly string[],
 ): Command {
-  if (target.kind === 'path')
-    return { argv: ['sh', '-c', pathScript, 'runbook-storage-path', mode, target.path, ...args] }
+  if (target.kind === 'path') {
+    const script = mode === 'read' ? boundedPathScript : pathScript
+    return { argv: ['sh', '-c', script, 'runbook-storage-path', mode, target.path, ...args] }
+  }
   if (target.kind === 'nfs') {
     const nfsMount = [target.server, target.export, target.options]
     return { argv: ['sh', '-c', nfsScript, 'runbook-storage-nfs', mode, ...nfsMount, ...args] }

@@ -1,4 +1,4 @@
-import type { Session } from '../../hosts/session.ts'
+import { type Session, Unreachable } from '../../hosts/session.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Sessions } from '../../run/world.ts'
 
@@ -14,12 +14,16 @@ export async function reportSlowHostsDuring<T>(
   patienceMs = REPORT_AFTER_MS,
 ): Promise<T> {
   const pendingCalls = new Map<HostName, number>()
+  const unreachable = new Set<HostName>()
   const count = (host: HostName, by: number): void =>
     void pendingCalls.set(host, (pendingCalls.get(host) ?? 0) + by)
   const track = async <R>(host: HostName, answer: Promise<R>): Promise<R> => {
     count(host, 1)
     try {
       return await answer
+    } catch (error) {
+      if (error instanceof Unreachable) unreachable.add(host)
+      throw error
     } finally {
       count(host, -1)
     }
@@ -34,10 +38,13 @@ export async function reportSlowHostsDuring<T>(
   }
   let lastReported = ''
   const timer = setInterval(() => {
-    const slowHosts = [...pendingCalls].flatMap(([host, calls]) => (calls > 0 ? [host] : [])).sort()
-    const names = slowHosts.length > MAX_LISTED_HOSTS ? `${slowHosts.length} hosts` : slowHosts.join(', ')
-    if (names !== '' && names !== lastReported) print(`waiting for an answer from ${names}\n`)
-    lastReported = names
+    const slowHosts = [...pendingCalls].flatMap(([host, calls]) => (calls > 0 ? [host] : []))
+    if (slowHosts.length === 0) return
+    // A dead host is often the reason why the others are slow.
+    const cause = unreachable.size === 0 ? '' : `${nameHosts([...unreachable])} cannot be reached; `
+    const report = `${cause}waiting for an answer from ${nameHosts(slowHosts)}\n`
+    if (report !== lastReported) print(report)
+    lastReported = report
   }, patienceMs)
   try {
     const to = (host: HostName) => sessions.to(host).then(session => watched(host, session))
@@ -45,4 +52,8 @@ export async function reportSlowHostsDuring<T>(
   } finally {
     clearInterval(timer)
   }
+}
+
+function nameHosts(hosts: readonly HostName[]): string {
+  return hosts.length > MAX_LISTED_HOSTS ? `${hosts.length} hosts` : hosts.toSorted().join(', ')
 }

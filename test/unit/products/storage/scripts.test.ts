@@ -4,7 +4,12 @@ import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { markersFact } from '../../../../src/products/storage/facts.ts'
 import { parseOtherClusters, parseMarkerFileListing } from '../../../../src/products/storage/markers.ts'
-import { nfsScript, pathScript, s3Script } from '../../../../src/products/storage/scripts.ts'
+import {
+  boundedPathScript,
+  nfsScript,
+  pathScript,
+  s3Script,
+} from '../../../../src/products/storage/scripts.ts'
 import { bench } from '../../procedures/sh.ts'
 
 const KEY = 'account:user+/=&'
@@ -121,10 +126,10 @@ describe('the shared path', () => {
   it('tells a missing directory from an empty one, and keeps one file a host', async () => {
     const one = bench()
     const path = `${one.dir}/shared`
-    expect((await one.run(pathScript, ['read', path, 'site'])).code).toBe(3)
+    expect((await one.run(boundedPathScript, ['read', path, 'site'])).code).toBe(3)
     for (const host of ['d1', 'd2', 'd1'])
       await one.run(pathScript, ['write', path, 'site', host, `runbook site ${host}`])
-    const read = await one.run(pathScript, ['read', path, 'site'])
+    const read = await one.run(boundedPathScript, ['read', path, 'site'])
     expect(parseMarkerFileListing(read.stdout)).toEqual({ d1: 'runbook site d1', d2: 'runbook site d2' })
     one.done()
   })
@@ -142,7 +147,7 @@ describe('the shared path', () => {
     })
     expect((await one.run(pathScript, ['write', path, 'prod', 'd2', 'runbook prod d2'])).code).toBe(0)
     expect((await one.run(pathScript, [...put, 'yes'])).code).toBe(0)
-    const { stdout } = await one.run(pathScript, ['read', path, 'stage'])
+    const { stdout } = await one.run(boundedPathScript, ['read', path, 'stage'])
     expect([parseMarkerFileListing(stdout), parseOtherClusters(stdout)]).toEqual([
       { d1: 'runbook stage d1' },
       ['prod'],

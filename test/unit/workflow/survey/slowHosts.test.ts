@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { reportSlowHostsDuring } from '../../../../src/workflow/survey/slowHosts.ts'
-import type { Session } from '../../../../src/hosts/session.ts'
+import { type Session, Unreachable } from '../../../../src/hosts/session.ts'
 import type { Sessions } from '../../../../src/run/world.ts'
 
 const answers = { probe: () => Promise.resolve([]) } as unknown as Session
@@ -8,7 +8,10 @@ const silent = { probe: () => new Promise(() => undefined) } as unknown as Sessi
 
 it('names hosts that keep us waiting, and nobody when all answer', async () => {
   const sessions: Sessions = {
-    to: host => Promise.resolve(host === 'm2' ? silent : answers),
+    to: host =>
+      host === 'lb1'
+        ? Promise.reject(new Unreachable(host, 'timeout', 'no answer', ''))
+        : Promise.resolve(host === 'm2' ? silent : answers),
     closeAll: () => Promise.resolve(),
   }
   let said = ''
@@ -18,7 +21,7 @@ it('names hosts that keep us waiting, and nobody when all answer', async () => {
       text => void (said += text),
       watched =>
         Promise.race([
-          Promise.all(hosts.map(async host => (await watched.to(host)).probe([], { timeoutMs: 1 }))),
+          Promise.allSettled(hosts.map(async host => (await watched.to(host)).probe([], { timeoutMs: 1 }))),
           new Promise(resolve => setTimeout(resolve, 100)),
         ]),
       20,
@@ -27,4 +30,7 @@ it('names hosts that keep us waiting, and nobody when all answer', async () => {
   expect(said).toBe('')
   await ask(['m1', 'm2'])
   expect(said).toBe('waiting for an answer from m2\n')
+  said = ''
+  await ask(['lb1', 'm2'])
+  expect(said).toBe('lb1 cannot be reached; waiting for an answer from m2\n')
 })
