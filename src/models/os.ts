@@ -167,7 +167,12 @@ function simulateSystemctl(
     if (verb === 'reload' && !unit.active)
       return exit(1, '', `${name}.service is not active, cannot reload.\n`)
   }
-  return exit(0)
+  const printsState = /^(status|cat|is-.*|list-.*)?$/.test(verb)
+  return exit(
+    0,
+    '',
+    printsState ? `systemctl: not modelled: the output of systemctl ${args.join(' ')}\n` : '',
+  )
 }
 
 function simulatePackageManager(

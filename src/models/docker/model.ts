@@ -19,6 +19,7 @@ import { getSimulatedDtr } from '../state/dtr.ts'
 import { getLastDatabaseWriteSeconds } from '../state/dtrWrites.ts'
 import { daemonError, daemonUnreachable } from './errors.ts'
 import { simulateStopDockerScript, simulateSwarmRecoveryScript } from './forceNewCluster.ts'
+import { isOutputModelled, printRows, reportOutputNotModelled } from './output.ts'
 import {
   simulateCancelJoin,
   simulateSwarmNodeAddressListing,
@@ -47,6 +48,12 @@ export const dockerModel: CommandModel = (line, host, simulation, within) => {
     return simulateSwarmCommand(['api', new URL(args.at(-1) ?? '').pathname], line.stdin, host, simulation)
   }
   if (program !== 'docker') return undefined
+  const result = simulateDockerCli(line, host, simulation)
+  const hasSucceeded = result !== undefined && 'code' in result && result.code === 0
+  return hasSucceeded && !isOutputModelled(args) ? reportOutputNotModelled(args) : result
+}
+
+const simulateDockerCli: CommandModel = ({ argv: [, ...args], stdin }, host, simulation) => {
   const version = getEngineVersion(simulation, host)
   if (version === undefined) return commandNotFound('docker')
   const isUp = isEngineUp(simulation, host)
@@ -57,11 +64,11 @@ export const dockerModel: CommandModel = (line, host, simulation, within) => {
       ? exit(0, `${JSON.stringify(simulateSwarmInfo(simulation, host))}\n`)
       : daemonUnreachable(`${JSON.stringify(EMPTY_SWARM_INFO)}\n`)
   if (!isUp) return daemonUnreachable(command[0] === 'inspect' ? '[]\n' : '')
-  if (command[0] === 'ps') return simulateDockerPs(simulation, host, command)
+  if (command[0] === 'ps' || command[0] === 'ls') return simulateDockerPs(simulation, host, command)
   if (command[0] === 'inspect') return simulateDockerInspect(simulation, host, command)
   if (command[0] === 'rm') return simulateDockerRm(simulation, host, command)
   if (command[0] === 'volume') return simulateDockerVolume(simulation, host, command.slice(1))
-  return simulateSwarmCommand(command, line.stdin, host, simulation)
+  return simulateSwarmCommand(command, stdin, host, simulation)
 }
 
 const simulateDockerScript: CommandModel = ({ argv, env, stdin }, host, simulation, runNested) => {
@@ -189,19 +196,18 @@ export function formatContainerStatus(container: SimulatedContainer, clockMs: nu
 function simulateDockerPs(simulation: Simulation, host: string, args: readonly string[]): Exit {
   const includesStopped = args.includes('--all') || args.includes('-a')
   const filters = args.flatMap((arg, i) => (arg === '--filter' || arg === '-f' ? [args[i + 1] ?? ''] : []))
-  const format = args[args.indexOf('--format') + 1] ?? '{{.Names}}'
-  const lines = Object.entries(listContainersOnHost(simulation, host))
+  if (!filters.every(filter => /^(name|health|label)=/.test(filter))) return reportOutputNotModelled(args)
+  const rows = Object.entries(listContainersOnHost(simulation, host))
     .filter(([, container]) => includesStopped || container.exitCode === null)
     .filter(([name, container]) =>
       filters.every(filter => matchesPsFilter(filter, name, container, simulation.clockMs)),
     )
-    .map(([name, container]) =>
-      format
-        .replaceAll('{{.Names}}', name)
-        .replaceAll('{{.Image}}', container.image)
-        .replaceAll('{{.Status}}', formatContainerStatus(container, simulation.clockMs)),
-    )
-  return exitWithLines(lines)
+    .map(([name, container]) => ({
+      Image: container.image,
+      Status: formatContainerStatus(container, simulation.clockMs),
+      Names: name,
+    }))
+  return printRows(args, rows, ['Image', 'Status', 'Names'])
 }
 
 function matchesPsFilter(
@@ -214,17 +220,16 @@ function matchesPsFilter(
   // `docker ps --filter name=` matches a container's name both with and without its leading slash.
   if (key === 'name') return new RegExp(value).test(name) || new RegExp(value).test(`/${name}`)
   if (key === 'health') return formatContainerStatus(container, clockMs).includes(`(${value})`)
-  if (key === 'label')
-    return value.includes('=')
-      ? container.labels[value.split('=')[0] ?? ''] === value.slice(value.indexOf('=') + 1)
-      : value in container.labels
-  return true
+  return value.includes('=')
+    ? container.labels[value.split('=')[0] ?? ''] === value.slice(value.indexOf('=') + 1)
+    : value in container.labels
 }
 
 function simulateDockerInspect(simulation: Simulation, host: string, args: readonly string[]): Exit {
   const name = args.at(-1) ?? ''
   const container = listContainersOnHost(simulation, host)[name]
   if (!container) return exit(1, '\n', `Error: No such container: ${name}\n`)
+  if (!args.includes('--format')) return reportOutputNotModelled(args)
   const format = args[args.indexOf('--format') + 1] ?? ''
   const status =
     container.exitCode !== null ? 'exited' : container.startsMs > simulation.clockMs ? 'created' : 'running'
@@ -233,7 +238,7 @@ function simulateDockerInspect(simulation: Simulation, host: string, args: reado
     .replaceAll('{{json .Config.Image}}', JSON.stringify(container.image))
     .replaceAll('{{json .Config.Labels}}', JSON.stringify(container.labels))
     .replaceAll('{{.Config.Image}}', container.image)
-  return exit(0, `${text}\n`)
+  return /\{\{(json )?\s*\./.test(text) ? reportOutputNotModelled(args) : exit(0, `${text}\n`)
 }
 
 function simulateDockerRm(simulation: Simulation, host: string, args: readonly string[]): Exit {

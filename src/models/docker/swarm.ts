@@ -21,6 +21,7 @@ import {
   seesLeader,
 } from '../state/docker.ts'
 import { daemonError } from './errors.ts'
+import { printRows } from './output.ts'
 
 const NO_LEADER =
   "rpc error: code = Unknown desc = The swarm does not have a leader. It's possible that too few managers are online. Make sure more than half of the managers are online."
@@ -105,7 +106,13 @@ export function simulateSwarmCommand(
   if (noun === 'swarm' && verb === 'init') return simulateSwarmInit(args, host, simulation)
   if (noun === 'swarm' && verb === 'unlock') return simulateSwarmUnlock(stdin ?? '', host, simulation)
   const swarm = findSwarmOfHost(simulation, host)?.swarm
-  if (noun === 'network' && verb === 'ls') return exitWithLines(['bridge', ...(swarm?.networks ?? [])])
+  const printNames = (names: readonly string[]): Exit =>
+    printRows(
+      args,
+      names.map(Name => ({ Name })),
+      ['Name'],
+    )
+  if (noun === 'network' && verb === 'ls') return printNames(['bridge', ...(swarm?.networks ?? [])])
   if (!['swarm', 'node', 'config', 'service'].includes(noun ?? '')) return undefined
   const rejection = rejectUnlessActiveManager(host, simulation)
   if (rejection) return rejection
@@ -116,9 +123,10 @@ export function simulateSwarmCommand(
       : exit(0, `${swarm.unlockKey}\n`)
   if (noun === 'swarm' && verb === 'join-token')
     return exit(0, `${args.at(-1) === 'manager' ? swarm.tokens.manager : swarm.tokens.worker}\n`)
-  if (noun === 'config' && verb === 'ls') return exitWithLines(Object.keys(swarm.configs))
-  if (noun === 'service') return verb === 'ls' ? exitWithLines(listServiceNames(swarm)) : undefined
-  if (noun === 'node' && verb === 'ls') return exit(0, formatNodeList(simulation, swarm, host))
+  if (noun === 'config' && verb === 'ls') return printNames(Object.keys(swarm.configs))
+  if (noun === 'service') return verb === 'ls' ? printNames(listServiceNames(swarm)) : undefined
+  if (noun === 'node' && verb === 'ls')
+    return printRows(args, listNodeRows(simulation, swarm, host), NODE_COLUMNS)
   if (noun === 'node')
     return simulateNodeCommand(args, swarm, simulation, findNodeOfHost(simulation, host)?.id)
   return undefined
@@ -151,32 +159,31 @@ export function simulateSwarmNodeAddressListing(manager: string, simulation: Sim
   return exitWithLines([...lines, 'end'])
 }
 
-function formatNodeList(simulation: Simulation, swarm: SimulatedSwarm, host: string): string {
+const NODE_COLUMNS = ['ID', 'Hostname', 'Status', 'Availability', 'ManagerStatus']
+
+function listNodeRows(simulation: Simulation, swarm: SimulatedSwarm, host: string) {
   const ownId = findNodeOfHost(simulation, host)?.id
   const managers = Object.entries(swarm.nodes).filter(
     ([, node]) => node.role === 'manager' && isNodeReady(simulation, node),
   )
   const leader = managers.sort(([, a], [, b]) => a.joinedMs - b.joinedMs)[0]?.[0]
-  return Object.entries(swarm.nodes)
-    .map(([id, node]) => {
-      const ready = isNodeReady(simulation, node)
-      const hasMissedHeartbeats =
-        node.silentMs === undefined || simulation.clockMs >= node.silentMs + MISSED_AFTER_MS
-      const managerStatus =
-        id === leader ? 'Leader' : node.role === 'worker' ? '' : ready ? 'Reachable' : 'Unreachable'
-      const line = {
-        Availability: node.availability.replace(/^./, letter => letter.toUpperCase()),
-        EngineVersion: '19.03.15',
-        Hostname: node.hostname,
-        ID: id,
-        ManagerStatus: managerStatus,
-        Self: id === ownId,
-        Status: ready || !hasMissedHeartbeats ? 'Ready' : isNodeUp(simulation, node) ? 'Unknown' : 'Down',
-        TLSStatus: 'Ready',
-      }
-      return `${JSON.stringify(line)}\n`
-    })
-    .join('')
+  return Object.entries(swarm.nodes).map(([id, node]) => {
+    const ready = isNodeReady(simulation, node)
+    const hasMissedHeartbeats =
+      node.silentMs === undefined || simulation.clockMs >= node.silentMs + MISSED_AFTER_MS
+    const managerStatus =
+      id === leader ? 'Leader' : node.role === 'worker' ? '' : ready ? 'Reachable' : 'Unreachable'
+    return {
+      Availability: node.availability.replace(/^./, letter => letter.toUpperCase()),
+      EngineVersion: '19.03.15',
+      Hostname: node.hostname,
+      ID: id,
+      ManagerStatus: managerStatus,
+      Self: id === ownId,
+      Status: ready || !hasMissedHeartbeats ? 'Ready' : isNodeUp(simulation, node) ? 'Unknown' : 'Down',
+      TLSStatus: 'Ready',
+    }
+  })
 }
 
 function isNodeReady(simulation: Simulation, node: SimulatedNode): boolean {

@@ -42,6 +42,34 @@ describe('exec', () => {
     expect(cluster.simulation.hosts['m1']?.custody?.leases).toEqual([])
   })
 
+  it.each([
+    ['docker ps', /^m1 \| IMAGE +STATUS +NAMES\n(m1 \| \S+ +Up .* ucp-\S+\n)+$/],
+    ['docker container ls -a', /^m1 \| IMAGE +STATUS +NAMES\n/],
+    ['docker node ls', /^m1 \| ID +HOSTNAME +STATUS .*\n.* m1 +Ready +Active +Leader/],
+    ['docker network ls', /^m1 \| NAME\nm1 \| bridge\n/],
+  ])('prints a table for %s', async (line, table) => {
+    const said = await cluster.run(io => exec({ ...args, where: 'm1', '--': line.split(' ') }, io))
+    expect(said.out).toMatch(table)
+  })
+
+  it.each([
+    'docker ps -q',
+    'docker ps --format {{.Ports}}',
+    'docker ps --filter status=exited',
+    'docker inspect ucp-proxy',
+    'docker info',
+    'docker version',
+    'docker node inspect m1',
+    'docker node ps m1',
+    'docker swarm join-token worker',
+    'systemctl status docker',
+    'systemctl list-units',
+  ])('says that the output of %s is not modelled', async line => {
+    const { out, err } = await cluster.run(io => exec({ ...args, where: 'm1', '--': line.split(' ') }, io))
+    expect(out).toBe('')
+    expect(err).toContain('not modelled')
+  })
+
   it('takes roles and hosts, and ends with the worst exit code', async () => {
     const one = await cluster.run(io =>
       exec({ ...args, where: 'dtr', '--': ['docker', 'node', 'ls'], json: true }, io),
