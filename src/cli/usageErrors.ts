@@ -125,7 +125,9 @@ function findUnknownFlagError(argv: readonly string[], command: Command | undefi
     return new Quit(
       'usage',
       `${command?.name ?? 'runbook'} has no flag ${unknown}`,
-      `it belongs to ${commandsWithFlag.map(({ name }) => name).join(', ')}`,
+      ['--yes', '-y'].includes(unknown) && validFlags.includes('--yes-name')
+        ? "confirm in advance with the cluster's name: --yes-name NAME"
+        : `it belongs to ${commandsWithFlag.map(({ name }) => name).join(', ')}`,
     )
   const longFlags = validFlags.filter(flag => flag.startsWith('--'))
   const closestMatch = findClosestMatch(

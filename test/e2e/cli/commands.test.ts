@@ -16,6 +16,8 @@ const wrong: readonly (readonly [string, string, RegExp | undefined])[] = [
   ['apply --paralel=3 x.yml', 'unknown flag --paralel', /did you mean --parallel\?/],
   ['plan x.yml --qqqqqqqq', 'unknown flag --qqqqqqqq', /flags: --save-plan --out --format/],
   ['status x.yml --yes', 'status has no flag --yes', /it belongs to apply/],
+  ['restore x.yml --yes', 'restore has no flag --yes', /--yes-name NAME/],
+  ['reset x.yml -y', 'reset has no flag -y', /--yes-name NAME/],
   ['plan x.yml --format svg', 'format cannot be "svg"', /"text", "md", "json"/],
   ['plan x.yml y.yml', "plan takes no 'y.yml'", /runbook plan --help/],
   ['schema cluster', 'what cannot be "cluster"', /"playbook"/],
