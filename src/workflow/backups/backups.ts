@@ -56,21 +56,27 @@ export async function openBackups(file: string, io: Io): Promise<OpenBackups> {
 }
 
 export function requireBackupSpec({ topology, file }: Pick<ValidPlaybook, 'topology' | 'file'>): BackupSpec {
-  const { backup, registry } = topology
-  if (backup !== undefined && (getClusterSpec(topology) ?? registry) !== undefined) {
-    if (getClusterSpec(topology) !== undefined || registry?.mirrorOf === undefined) return backup
+  const { backup, registry, dtr, storage } = topology
+  const hasSwarm = getClusterSpec(topology) !== undefined
+  if (!hasSwarm && registry === undefined)
+    throw new Quit(
+      'usage',
+      `${basename(file)} declares neither UCP nor a swarm nor a registry: there is nothing to back up`,
+      "a backup has only the data of these products; back up the files of the playbook's own steps with another tool",
+    )
+  if (!hasSwarm && registry?.mirrorOf !== undefined)
     throw new Quit(
       'usage',
       `a registry mirror cannot be backed up: it only caches the images of ${registry.mirrorOf.url}`,
       'back up that registry',
     )
-  }
+  if (backup !== undefined) return backup
+  const how = ['local', 'nfs', 'path'].includes(storage.kind) ? 'copy: true' : 'elsewhere: WHERE'
+  const images = (dtr ?? registry) === undefined ? '' : `, images: { ${how} }`
   throw new Quit(
     'usage',
-    topology.backup === undefined
-      ? `${basename(file)} has no 'backup' section`
-      : `${basename(file)} declares neither UCP nor a swarm nor a registry: there is nothing to back up`,
-    "add a 'backup' section that says where to store backups and how to treat the images",
+    `${basename(file)} has no 'backup' section`,
+    `add a line such as:\n  backup: { to: { directory: backups }${images} }\n\`runbook explain backup\` shows other stores, and encryption`,
   )
 }
 
