@@ -32,14 +32,18 @@ export async function confirmPlan(report: PlanReport, io: Io): Promise<void> {
   return requireTypedPlanConfirmation(plan.name, question, report, io)
 }
 
-/** Throws unless the operator types the expected answer. If the plan is longer than the screen, repeats its summary first. */
+/**
+ * Throws unless the operator types the expected answer. If the plan is longer than the screen, repeats its summary first.
+ * @param brief true if only the summary was shown
+ */
 export async function requireTypedPlanConfirmation(
   expected: string,
   question: string,
   report: PlanReport,
   io: Io,
+  brief = false,
 ): Promise<void> {
-  if (renderPlanText(report).split('\n').length > (io.terminal?.stream.rows ?? 24)) {
+  if (!brief && renderPlanText(report).split('\n').length > (io.terminal?.stream.rows ?? 24)) {
     const warnings = report.findings.filter(({ finding }) => finding.severity === 'warning').length
     const warningNote = warnings === 0 ? '' : `${pluralize(warnings, 'warning')}: see the top of the plan\n`
     io.err(`\n${renderPlanSummary(report, io.errPaint)}\n${io.errPaint.yellow(warningNote)}`)
@@ -58,7 +62,11 @@ export async function requireTypedPlanConfirmation(
 export async function requireClusterName(
   report: PlanReport,
   consequence: string,
-  { yesName: givenName, continues }: { readonly yesName?: string; readonly continues?: readonly string[] },
+  {
+    yesName: givenName,
+    continues,
+    brief,
+  }: { readonly yesName?: string; readonly continues?: readonly string[]; readonly brief?: boolean },
   io: Io,
 ): Promise<void> {
   const { name } = report.plan
@@ -74,5 +82,5 @@ export async function requireClusterName(
       'the cluster name must be typed to confirm, but this session is not interactive; nothing was changed',
       `confirm in advance with ${continues === undefined ? `--yes-name ${name}` : '--yes'}`,
     )
-  await requireTypedPlanConfirmation(name, `\n${consequence}. Type ${name} to go on: `, report, io)
+  await requireTypedPlanConfirmation(name, `\n${consequence}. Type ${name} to go on: `, report, io, brief)
 }

@@ -3,6 +3,11 @@ import { exits } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { productsForRestore } from '../../procedures/restore/products.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
+import { summarizeRestore } from '../../procedures/restore/summary.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { formatUtcTime, wrapText } from '../../views/layout.ts'
+import { listPendingSteps } from '../../views/overview.ts'
+import type { PlanReport } from '../../views/text.ts'
 import {
   planAndRun,
   requireRunnable,
@@ -26,12 +31,16 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
   requireRunnable(args, io)
   const { playbook, restoreSource } = await openVerifiedBackupSet(args, io)
   const { set } = restoreSource.set
+  const brief = !args.dryRun && args.commands !== true && args.verbose !== true
+  const hint = brief ? ' (--dry-run lists every step)' : ''
   const request: PlanRequest = {
     playbook,
     products: productsForRestore(restoreSource),
     by: { verb: 'restore', set },
+    introduce: report => describeRestore(restoreSource, report, io),
+    brief,
     requireApproval: report =>
-      requireClusterName(report, `${playbook.topology.name} becomes what it was in set ${set}`, args, io),
+      requireClusterName(report, `This restores set ${set}${hint}`, { ...args, brief }, io),
   }
   const { code, steps } = await planAndRun(request, args, io)
   if (code === exits.ok && steps > 0 && !args.dryRun)
@@ -43,18 +52,21 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
   return code
 }
 
+function describeRestore({ set, keptAt }: RestoreSource, report: PlanReport, io: Io): string {
+  const lines = [
+    `Restore of set ${set.set}, made ${keptAt === undefined ? 'at an unknown time' : formatUtcTime(keptAt)}`,
+    ...summarizeRestore(set, listPendingSteps(report)).map(line => `  ${line}`),
+  ]
+  return `${lines.flatMap(line => wrapText(sanitizeOutput(line), io.outPaint.columns, '    ')).join('\n')}\n\n`
+}
+
 async function openVerifiedBackupSet(
   args: RestoreArgs,
   io: Io,
 ): Promise<{ readonly playbook: ValidPlaybook; readonly restoreSource: RestoreSource }> {
   const backups = await openBackups(args.file, io)
   try {
-    const restoreSource = await verifyBackupForRestore(
-      backups,
-      args.set,
-      line => io.err(`${line}\n`),
-      args.trustsArchives,
-    )
+    const restoreSource = await verifyBackupForRestore(backups, args.set, line => io.err(`${line}\n`), args)
     return { playbook: backups.playbook, restoreSource }
   } finally {
     await backups.sessions.closeAll()

@@ -42,6 +42,8 @@ import { ARCHIVE_TIMEOUT_SECONDS, buildBackupRecord } from '../backup/verify.ts'
 
 export interface RestoreSource {
   readonly set: BackupSet
+  /** Time at which the set was stored (RFC 3339, UTC). */
+  readonly keptAt?: string
   readonly store: StoreAddress
   /** The checksum that was recorded for each archive of the backup. */
   readonly sha256: { readonly [part in PartName]?: string }

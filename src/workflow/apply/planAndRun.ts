@@ -85,6 +85,8 @@ export interface PlanRequest {
   /** If true, unreachable hosts are skipped, provided that no step needs them. */
   readonly skipsUnneededHosts?: true
   readonly excludedHostsHelp?: Survey['excludedHostsHelp']
+  /** Returns text to print before the plan. */
+  readonly introduce?: (report: PlanReport) => string
   readonly brief?: boolean
   /** Treat an interrupted run as failed, so that `--on-failure rollback` applies to it too. */
   readonly rollsBackIfInterrupted?: true
@@ -124,6 +126,7 @@ export async function planAndRun(
   try {
     if (request.defer?.(hosts.seen) === true) return { code: exits.ok, steps: 0 }
     const { saved, report } = await buildLivePlan(request, hosts, args, io)
+    if (request.introduce) choosePlanStream(args, io)(request.introduce(report))
     if (args.dryRun && args.output === 'json') io.out(await renderPlan(saved, 'json', io.outPaint))
     else
       choosePlanStream(args, io)(renderPlanBeforeRun(report, { ...args, brief: request.brief === true }, io))

@@ -13,6 +13,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { Product } from '../../compile/product.ts'
 import { formatBackupLocation } from '../../plan/show.ts'
+import { formatBytes } from '../../plan/size.ts'
 import type { BackupSpec } from '../../playbook/topology.ts'
 import { productsForBackup } from '../../procedures/catalog/forBackup.ts'
 import { products } from '../../procedures/catalog/products.ts'
@@ -97,6 +98,7 @@ export async function findBackupProblems(
   { store, spec, secret }: Pick<OpenBackups, 'store' | 'spec' | 'secret'>,
   summary: SetSummary,
   log: (line: string) => void = () => undefined,
+  logsChecksums = true,
 ): Promise<readonly string[]> {
   const { name, set } = summary
   if (set === undefined || summary.missing.length > 0)
@@ -119,26 +121,33 @@ export async function findBackupProblems(
       problems.push(`${path} is not the file that SHA256SUMS names`)
     problems.push(...result.wrong)
     for (const warning of result.warnings) log(warning)
-    log(
-      `${path}: ${result.wrong.length === 0 ? `${String(result.entries)} entries, sha256 ${result.sha256}` : 'refused'}`,
-    )
+    if (result.wrong.length > 0) log(`${path}: refused`)
+    else if (logsChecksums) log(`${path}: ${String(result.entries)} entries, sha256 ${result.sha256}`)
   }
   return problems
 }
+
+/** Size from which reading a set takes long enough to be announced. */
+const LARGE_SET_BYTES = 100 * 1024 ** 2
 
 /** Verifies the named backup set, or else the newest complete one. Throws with the set's problems if it is unusable. */
 export async function verifyBackupForRestore(
   opened: Pick<OpenBackups, 'store' | 'spec' | 'secret' | 'playbook'>,
   name: string | undefined,
   log?: (line: string) => void,
-  trustsArchives = false,
+  {
+    trustsArchives = false,
+    verbose = false,
+  }: { readonly trustsArchives?: boolean; readonly verbose?: boolean } = {},
 ): Promise<RestoreSource> {
   const { spec } = opened
   const { file } = opened.playbook
   const summary = await quitOnStoreError(findNamedOrNewestBackupSet(opened, name, log))
+  if (!trustsArchives && summary.bytes >= LARGE_SET_BYTES)
+    log?.(`reading set ${summary.name} (${formatBytes(summary.bytes)}) to verify it`)
   const problems = trustsArchives
     ? summary.missing
-    : await quitOnStoreError(findBackupProblems(opened, summary, log))
+    : await quitOnStoreError(findBackupProblems(opened, summary, log, verbose))
   const { set, assessment } = summary
   if (assessment?.marked !== undefined)
     log?.(`set ${summary.name} is marked, because ${sanitizeOutput(assessment.marked)}`)
@@ -154,6 +163,7 @@ export async function verifyBackupForRestore(
 export function describeRestoreSource(spec: BackupSpec, summary: SetSummary, set: BackupSet): RestoreSource {
   return {
     set,
+    ...(summary.keptAt !== undefined && { keptAt: summary.keptAt }),
     store: spec.store,
     sha256: Object.fromEntries(
       summary.parts.flatMap(({ part, record }) => (record ? [[part, record.sha256]] : [])),

@@ -1,5 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { operate } from './operated.ts'
+import { replaceDisk, stopService } from '../../../src/models/faults/damage.ts'
+import { createBareSimulation } from '../../../src/os/bareHost.ts'
+import { operate, operateInstalled } from './operated.ts'
 
 const BACKUP = 'backup: { to: { directory: backups }, images: { elsewhere: snapshots of the filer } }\n'
 
@@ -24,5 +26,24 @@ describe('backup create', () => {
     const { text } = await site.type('runbook backup create web.yml')
     expect(text).toContain('there is nothing to back up')
     expect(text).not.toContain("add a 'backup' section")
+  })
+})
+
+describe('restore', () => {
+  it('opens with what comes back', async () => {
+    const site = await operateInstalled('dtr-ha', BACKUP)
+    onTestFinished(site.close)
+    await site.type('runbook backup create dtr-ha.yml --set good --yes')
+    for (const [host, bare] of Object.entries(createBareSimulation(site.topology).hosts))
+      if (host !== 'd3') replaceDisk(site.simulation, host, bare)
+    stopService(site.simulation, 'd3', 'docker')
+
+    const { text } = await site.type('runbook restore dtr-ha.yml')
+    const question = text.slice(0, text.search(/run \S+ begins/))
+    expect(text).toMatch(/^Restore of set good, .* comes back: the swarm .*; UCP's users/)
+    expect(text).toMatch(/is replaced: what is left of the lost UCP.* stays as it is: DTR's repositories/)
+    expect(text).toContain('is not in the set: the images (snapshots of the filer)')
+    expect(text).not.toContain('sha256')
+    expect(question).not.toContain('Checked on the way')
   })
 })
