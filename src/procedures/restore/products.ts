@@ -30,7 +30,7 @@ import {
   factsWithoutReplicas,
   leaveOutOutdatedManagers,
 } from './replaceOutdated.ts'
-import { hasUcpSurvived, mustPostponeDtr } from './scope.ts'
+import { describeCommandsAfterRestore, hasUcpSurvived, mustPostponeDtr } from './scope.ts'
 import {
   type RestoreSource,
   buildAttachNfsExportSteps,
@@ -140,14 +140,7 @@ function adaptDtrToRestore(product: Product, source: RestoreSource): Product {
     findings(topology, facts) {
       if (mustPostponeDtr(topology, facts, source.set)) {
         const message = 'replicas of DTR have outlived UCP: they are kept, and this plan does not change them'
-        return [
-          createFinding(
-            'RB0551',
-            ['dtr'],
-            message,
-            'after the restore, `runbook status FILE` says what DTR needs',
-          ),
-        ]
+        return [createFinding('RB0551', ['dtr'], message, describeCommandsAfterRestore(topology, facts))]
       }
       const outdated = findReplicasOlderThanBackup(topology, facts, source.set)
       return product

@@ -1,4 +1,4 @@
-import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
+import { mayHaveReplicaAtRest, readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { diagnoseHost } from '../../diagnosis/hosts.ts'
 import { findReplicasOlderThanBackup } from '../../diagnosis/outdatedReplicas.ts'
 import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
@@ -7,7 +7,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/set.ts'
 import { getSwarmField } from '../../products/docker/engineState.ts'
-import { asDtrTopology, interruptedRunQuery } from '../../products/dtr/queries.ts'
+import { asDtrTopology, dtrReplicaQuery, interruptedRunQuery } from '../../products/dtr/queries.ts'
 
 /** A restore brings back only the part that is lost. The other part may have changed in any way since the backup. */
 
@@ -52,4 +52,16 @@ export function mustPostponeDtr(topology: Topology, facts: Facts, set: BackupSet
       replicas.some(({ id, httpsPort }) => id === found.id && httpsPort === found.httpsPort),
   )
   return asDeclared.length !== replicas.length || asDeclared.length !== installed.length
+}
+
+/** Says which commands DTR needs after a restore that postpones it. */
+export function describeCommandsAfterRestore(topology: Topology, facts: Facts): string {
+  const replicas = topology.dtr?.replicas ?? []
+  const survivors = replicas.filter(
+    replica => !!lookUpAnswer(dtrReplicaQuery(replica), facts) || mayHaveReplicaAtRest(facts, replica.host),
+  )
+  const confirm = '`runbook status FILE` confirms that after the restore'
+  return survivors.length > 0 && survivors.length * 2 <= replicas.length
+    ? `DTR has only ${survivors.length} of ${replicas.length} replicas, so two commands follow before clients are served: \`runbook recover dtr-majority-loss FILE\`, then \`runbook apply FILE\`. ${confirm}`
+    : `one command follows: \`runbook apply FILE\`. ${confirm}`
 }

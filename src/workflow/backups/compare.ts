@@ -42,6 +42,7 @@ interface Expectation {
  * Pulls every tag of the registry, and compares the result with the inventory of a backup set. The hosts get a note of
  * tags that are missing, or of the end of a loss.
  * @param restoredSet the set that was restored. After a recovery, the newest set without a mark counts.
+ * @param isDtrPostponed true if the restore has left DTR to later commands
  * @returns the result, such as '4,812 of 4,812 tags can be pulled'
  * @throws Quit 'failed' if tags are missing, or if the registry does not list them
  */
@@ -49,12 +50,20 @@ export function compareRegistryWithBackup(
   playbook: ValidPlaybook,
   restoredSet: string | undefined,
   io: Io,
+  isDtrPostponed = false,
 ): Promise<string> {
-  const { topology, without } = playbook
+  const { topology, without, file } = playbook
   const accesses = listRegistryAccesses(topology, new Map()).filter(({ host }) => !without.includes(host))
-  return withHostsAfterRun(playbook, accesses, io, async connection =>
-    judgeRegistry(playbook, await listAllTags(accesses, connection), restoredSet, connection, io),
-  )
+  return withHostsAfterRun(playbook, accesses, io, async connection => {
+    const actual = await listAllTags(accesses, connection)
+    if (isDtrPostponed && actual.tags === undefined && !actual.isDenied)
+      throw new Quit(
+        'failed',
+        'the swarm and UCP are restored, but DTR does not serve yet, as the plan warned',
+        `its replicas were kept, and its images could not be checked. Go on with the repair that status names\nnext: ${formatCommand({ verb: 'status', file })}`,
+      )
+    return judgeRegistry(playbook, actual, restoredSet, connection, io)
+  })
 }
 
 async function judgeRegistry(

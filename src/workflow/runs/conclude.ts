@@ -42,7 +42,12 @@ export async function concludeRun(origin: RunOrigin, plan: Plan, io: Io): Promis
   )
   if (playbook && listRegistryAccesses(playbook.topology, new Map()).length > 0) {
     const { compareRegistryWithBackup } = await import('../backups/compare.ts')
-    io.err(`${await compareRegistryWithBackup(playbook, by?.verb === 'restore' ? by.set : undefined, io)}\n`)
+    const restoredSet = by?.verb === 'restore' ? by.set : undefined
+    const isDtrPostponed =
+      restoredSet !== undefined &&
+      !!playbook.topology.dtr &&
+      !plan.steps.some(({ kind }) => kind.startsWith('dtr.'))
+    io.err(`${await compareRegistryWithBackup(playbook, restoredSet, io, isDtrPostponed)}\n`)
   }
   io.err(`next: ${suggestCommandAfterRun(origin)}\n`)
 }

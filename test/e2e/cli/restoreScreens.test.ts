@@ -30,7 +30,7 @@ describe('backup create', () => {
 })
 
 describe('restore', () => {
-  it('opens with what comes back', async () => {
+  it('opens with what comes back, and names the commands that a surviving replica needs', async () => {
     const site = await operateInstalled('dtr-ha', BACKUP)
     onTestFinished(site.close)
     await site.type('runbook backup create dtr-ha.yml --set good --yes')
@@ -38,12 +38,16 @@ describe('restore', () => {
       if (host !== 'd3') replaceDisk(site.simulation, host, bare)
     stopService(site.simulation, 'd3', 'docker')
 
-    const { text } = await site.type('runbook restore dtr-ha.yml')
+    const { code, text, next } = await site.type('runbook restore dtr-ha.yml')
     const question = text.slice(0, text.search(/run \S+ begins/))
     expect(text).toMatch(/^Restore of set good, .* comes back: the swarm .*; UCP's users/)
     expect(text).toMatch(/is replaced: what is left of the lost UCP.* stays as it is: DTR's repositories/)
     expect(text).toContain('is not in the set: the images (snapshots of the filer)')
     expect(text).not.toContain('sha256')
     expect(question).not.toContain('Checked on the way')
+    expect(text).toMatch(/RB0551.*`runbook recover dtr-majority-loss dtr-ha.yml`.*`runbook apply dtr-ha.yml`/)
+    expect(text).toContain('the swarm and UCP are restored, but DTR does not serve yet')
+    expect(text).not.toContain('HTTP 500')
+    expect({ code, next }).toEqual({ code: 15, next: ['runbook status dtr-ha.yml'] })
   })
 })
