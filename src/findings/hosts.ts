@@ -175,6 +175,13 @@ export const hostsPages = {
     fix: 'Use engine 20.10 or later, or add `systemd.unified_cgroup_hierarchy=0` to the kernel command line and reboot. If steps of the playbook do that first, accept the finding.',
     sources: ['https://docs.docker.com/engine/containers/runmetrics/'],
   },
+  RB1148: {
+    title: 'The plan could not see the cluster',
+    severity: 'warning',
+    means: 'clusterUnseen',
+    why: 'The hosts accept logins, but the queries that tell whether the swarm, UCP, DTR or the registry is there timed out or failed. That happens when hosts are overloaded, or when Docker or a storage hangs. No plan can tell then what has to change. `plan` shows no steps except in its JSON, and `apply` ends with 11.',
+    fix: 'Look at the load, at Docker and at the storage on the named hosts, then plan again. `--without HOST` plans for the other hosts.',
+  },
   RB1230: {
     title: "A host's firewall closes ports that the playbook needs",
     severity: 'warning',

@@ -36,6 +36,8 @@ export type Meaning =
   | 'nodeOfOtherCluster'
   /** The host did not answer a query. */
   | 'unanswered'
+  /** The plan's steps rest on queries that got no answer, so no view offers them. */
+  | 'clusterUnseen'
   /** An expression failed with the values of one host, and may work on another. */
   | 'failsOnOneHost'
   /** The keys or values of a step's action are wrong. */

@@ -14,8 +14,13 @@ export interface FindingEntry extends Pick<StoredFinding, 'code' | 'severity' | 
  * Lists the plan's errors and warnings, most severe first. Warnings that the previous version of the playbook also had are
  * included only if `withInherited` is true.
  */
-export function listFindings({ findings }: PlanReport, withInherited: boolean): readonly FindingEntry[] {
-  const shown = findings.filter(placed => withInherited || !isPreexistingNonError(placed))
+export function listFindings(
+  { findings, unseen }: PlanReport,
+  withInherited: boolean,
+): readonly FindingEntry[] {
+  const shown = unseen
+    ? findings.filter(({ finding }) => finding.severity === 'error' || finding.code === unseen.code)
+    : findings.filter(placed => withInherited || !isPreexistingNonError(placed))
   return groupBy(shown, ({ finding: { code, severity, message, help, host } }) => {
     const text = `${message}\n${help ?? ''}`
     return `${code} ${severity} ${host === undefined ? text : text.replaceAll(host, '\0')}`

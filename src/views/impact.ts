@@ -28,6 +28,7 @@ export interface ImpactLine {
 
 /** Returns a line such as '8 changes and 5 checks on 4 hosts, about 5 min (slow: 29 min)'. */
 export function formatPlanHeadline(report: PlanReport): string {
+  if (report.unseen) return 'could not see the cluster'
   const pending = listPendingSteps(report)
   const noChangesOrRefusal = formatNoChangesOrRefusal(report)
   if (pending.length === 0) return `${noChangesOrRefusal}, ${describeSatisfiedSteps(report)}`
@@ -49,6 +50,7 @@ function countSteps(entries: readonly OutlineEntry[]): number {
 
 /** Summarizes a plan's impact: interrupted services, deleted data, irreversible steps, quorum changes and the result of a simulated run. */
 export function listPlanImpacts(report: PlanReport): readonly ImpactLine[] {
+  if (report.unseen) return []
   if (listPendingSteps(report).length === 0)
     return [...listQuorumChanges(report), ...listRehearsalResultLines(report)]
   const { changes } = getPlanOutline(report)

@@ -114,6 +114,7 @@ function hasErrors({ findings }: PlanReport): boolean {
 function getEmojiForWorstPlanSeverity(report: PlanReport): string {
   const severities = new Set(listPlanImpacts(report).map(({ severity }) => severity))
   if (hasErrors(report)) return '🔴'
+  if (report.unseen) return '🟠'
   if (overview.listPendingSteps(report).length === 0) return '⚪'
   return severities.has('error') ? '🔴' : severities.has('warning') ? '🟠' : '🟢'
 }
@@ -187,7 +188,7 @@ function renderFooter(report: PlanReport, options: MarkdownOptions): readonly st
       ? overview.describeCriticalPathAndEstimateSource(report)
       : summarizePreexistingFindings(report),
   ]
-  const hasChanges = overview.listPendingSteps(report).length > 0
+  const hasChanges = overview.listPendingSteps(report).length > 0 && !report.unseen
   const allCommands =
     saved === undefined
       ? '`runbook plan` with `--commands`'

@@ -30,6 +30,7 @@ export interface PlanOutline {
 const outlineCache = new WeakMap<PlanReport, PlanOutline>()
 
 export function getPlanOutline(report: PlanReport): PlanOutline {
+  if (report.unseen) return { changes: [], checks: [] }
   const outline = outlineCache.get(report) ?? {
     changes: buildOutlineEntries(
       report,

@@ -207,7 +207,7 @@ export function describeOmittedStepCounts(report: PlanReport): string {
   if (satisfiedCount > 0) parts.push(pluralize(satisfiedCount, 'step already holds', 'steps already hold'))
   if (skippedCount > 0 && excludedHosts !== '')
     parts.push(`${skippedCount} skipped (excluded: ${excludedHosts})`)
-  return pending.size === 0 || parts.length === 0 ? '' : `${parts.join(', ')}.`
+  return pending.size === 0 || parts.length === 0 || report.unseen ? '' : `${parts.join(', ')}.`
 }
 
 export function countQueriedHosts({ plan }: PlanReport): number {

@@ -53,6 +53,8 @@ export interface PlanReport {
   readonly present?: CurrentFiles
   readonly outlooks: readonly StepForecast[]
   readonly findings: readonly PlacedFinding[]
+  /** The warning that the steps rest on queries without an answer. Views for people then show it in place of the steps. */
+  readonly unseen?: StoredFinding
   readonly describer?: StepDescriber
   readonly overview?: ClusterOverview
 }

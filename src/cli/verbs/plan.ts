@@ -32,6 +32,7 @@ import { addPlaybookFindings } from '../../workflow/survey/playbookFindings.ts'
 import { addSafetyFindings } from '../../workflow/survey/quorumGuard.ts'
 import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/survey/readHosts.ts'
 import { compilePlanOffline, type Survey } from '../../workflow/survey/survey.ts'
+import { warnOfUnseenCluster } from '../../workflow/survey/unseen.ts'
 import { type PlanScopeFlags, mergeSelectionFlags, pickScopeFlags } from './nextFlags.ts'
 
 export interface PlanArgs extends PlanDetailFlags, PlanScopeFlags {
@@ -78,7 +79,8 @@ export async function plan(typed: PlanArgs, io: Io): Promise<number> {
     io.err(
       `this plan was made from a snapshot of the hosts, taken ${formatAge(saved.seen.at, io.clock.now())} ago\n`,
     )
-  if (args.format === 'text') io.err(describeDeclaredSupportEnds(playbook.topology, io.clock.now()))
+  if (args.format === 'text' && !report.unseen)
+    io.err(describeDeclaredSupportEnds(playbook.topology, io.clock.now()))
   requireNoErrorFindings(seen)
   if (saved.rehearsed !== undefined && !isRehearsalClean(saved.rehearsed))
     throw new Quit(
@@ -87,7 +89,10 @@ export async function plan(typed: PlanArgs, io: Io): Promise<number> {
       'nothing was changed; this is a fault of runbook itself, please report it with the playbook',
     )
   const { run, depend } = countStepsByForecast(report.outlooks)
-  const next = run + depend === 0 ? { verb: 'status', file: args.file } : suggestCommandAfterPlan(args, saved)
+  const next =
+    run + depend === 0 || report.unseen
+      ? { verb: 'status', file: args.file }
+      : suggestCommandAfterPlan(args, saved)
   io.err(`next: ${formatCommand(next)}\n`)
   return args.detailedExitcode && run + depend > 0 ? exits.changes : exits.ok
 }
@@ -130,8 +135,9 @@ async function buildPlan(
     const seen = addPlaybookFindings(excludeHosts(survey, playbook.without), playbook)
     return { seen, saved: buildSavedPlan(playbook, seen, 'offline') }
   }
-  const { seen, world, sessions, hostKeys } = await readHosts(playbook, products, 'look', io)
+  const { seen: survey, world, sessions, hostKeys } = await readHosts(playbook, products, 'look', io)
   try {
+    const seen = warnOfUnseenCluster(survey, playbook)
     requireReachable(seen, [...(playbook.topology.absent?.nodes ?? []), ...playbook.without], playbook)
     const present = await readCurrentFiles(seen, world, sessions)
     const at = new Date(io.clock.now()).toISOString()

@@ -3,6 +3,7 @@ import { fetchSecrets } from '../../adapters/secrets/secrets.ts'
 import { requireWorkingDecryptionKey } from '../../adapters/stores/tryIdentity.ts'
 import { countPendingSteps } from '../../adapters/terminal/consent.ts'
 import { exits, Quit, withPlaybookPath } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { OnFailure } from '../../adapters/terminal/options.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
@@ -52,6 +53,7 @@ import {
   type Purpose,
 } from '../survey/readHosts.ts'
 import type { Survey } from '../survey/survey.ts'
+import { warnOfUnseenCluster } from '../survey/unseen.ts'
 
 /** Options shared by all commands that show a plan and run it. */
 export interface RunArgs extends DisplayFlags {
@@ -133,6 +135,7 @@ export async function planAndRun(
     io.simulation?.onPlan(report)
     if (request.out !== undefined) savePlanOrSnapshot(request.out, serializeSavedPlan(saved), io)
     await requirePlanWithoutErrors(request, hosts, args)
+    if (!args.dryRun) requireClusterSeen(report, request.playbook.file)
     request.compare?.(saved, choosePlanStream(args, io))
     await requireReadableBackups(request.playbook, hosts, report, args, io)
     if (args.dryRun) return { code: exits.ok, steps: countPendingSteps(report) }
@@ -157,8 +160,9 @@ export async function planAndRun(
 /** Reads the hosts. Throws if a required host is unreachable or is still running a command of an interrupted run. */
 async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): Promise<HostsRead> {
   const { playbook, optionalHosts } = request
+  const purpose = request.purpose ?? request.by?.verb ?? 'apply'
   const hosts = await readHosts(playbook, request.products, args.dryRun ? 'look' : 'change', io, {
-    purpose: request.purpose ?? request.by?.verb ?? 'apply',
+    purpose,
     pins: request.pins,
     excludedHostsHelp: request.excludedHostsHelp,
   })
@@ -172,7 +176,7 @@ async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): P
       await requireNoRunningCommands(loadRun(resolve(io.cwd, args.runsDir), replacedId), hosts.sessions)
     if (optionalHosts) requireReachable(seen, [...optionalHosts, ...listSkippedUnreachable(seen)], playbook)
     else requireReachable(seen, seen.plan.without?.hosts, undefined, GONE_HOST_HELP)
-    return { ...hosts, seen }
+    return { ...hosts, seen: purpose === 'apply' ? warnOfUnseenCluster(seen, playbook) : seen }
   } catch (error) {
     await hosts.sessions.closeAll()
     throw error
@@ -216,6 +220,12 @@ async function requirePlanWithoutErrors(
       await requireUnlocked(listHostsToLock(survey.plan), sessions, args.continues, mayIgnoreFreeze)
     throw error
   }
+}
+
+function requireClusterSeen(report: PlanReport, file: string): void {
+  if (!report.unseen) return
+  const help = `nothing was changed\nnext: ${formatCommand({ verb: 'status', file })}`
+  throw new Quit('unreachable', 'no plan is run for a cluster that could not be seen', help)
 }
 
 /** Throws if the plan makes an encrypted backup that the playbook's decryption key could not decrypt. */

@@ -4,7 +4,7 @@ import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { describeVersion, packageVersion } from '../../adapters/terminal/package.ts'
 import { withoutVolatileOrSecretFacts } from '../../compile/compile.ts'
-import type { Finding } from '../../findings/finding.ts'
+import { type Finding, means } from '../../findings/finding.ts'
 import { decodeText } from '../../plan/encoding.ts'
 import type { Paces } from '../../plan/pace.ts'
 import { forecastPlan } from '../../plan/preview.ts'
@@ -85,6 +85,7 @@ export function getPlanReport(saved: SavedPlan): PlanReport {
 
 function buildPlanReport(saved: SavedPlan): PlanReport {
   const facts = new Map(Object.entries(saved.facts))
+  const unseen = saved.findings.find(({ finding }) => means(finding, 'clusterUnseen'))?.finding
   return {
     plan: saved.plan,
     digest: saved.digest,
@@ -98,6 +99,7 @@ function buildPlanReport(saved: SavedPlan): PlanReport {
     present: new Map(Object.entries(saved.present)),
     outlooks: forecastPlan(saved.plan, facts),
     findings: saved.findings,
+    ...(unseen && { unseen }),
     describer: stepDescriber,
   }
 }

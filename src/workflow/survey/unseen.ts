@@ -1,0 +1,20 @@
+import { findUnseenParts } from '../../diagnosis/unseen.ts'
+import { createFinding } from '../../findings/finding.ts'
+import { factKey } from '../../plan/fact.ts'
+import { formatHostRanges } from '../../views/hostRanges.ts'
+import type { ValidPlaybook } from './load.ts'
+import type { Survey } from './survey.ts'
+
+/** Adds the warning that the plan of `apply` could not see the cluster, if that is so. */
+export function warnOfUnseenCluster(survey: Survey, { topology, without }: ValidPlaybook): Survey {
+  const parts = findUnseenParts(topology, survey, [...without, ...survey.unreachable.keys()])
+  const queries = parts.flatMap(part => part.queries)
+  const [first] = queries
+  if (first === undefined) return survey
+  const hosts = [...new Set(queries.map(({ host }) => host))]
+  const reason = survey.firstRound?.failureReasons.get(factKey(first)) ?? 'its answer was not usable'
+  const names = parts.map(({ name }) => name).join(' and ')
+  const message = `the state of ${names} is unknown: ${formatHostRanges(hosts)} gave no usable answer. For ${first.fact} on ${first.host}, ${reason}`
+  const help = `look at the load, Docker and the storage there, then try again${hosts.length === 1 ? `; or plan the rest with --without ${first.host}` : ''}`
+  return { ...survey, findings: [createFinding('RB1148', [], message, help), ...survey.findings] }
+}
