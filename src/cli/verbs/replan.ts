@@ -3,15 +3,8 @@ import { Quit, exits } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { RunArgs } from '../../workflow/apply/planAndRun.ts'
-import { releaseRun } from '../../workflow/runs/lock.ts'
 import { getRunAddress, type TryNewPlan } from '../../workflow/runs/outdated.ts'
-import {
-  findReplacingRun,
-  formatRunArgument,
-  loadRun,
-  type StoredRun,
-} from '../../workflow/runs/runFolder.ts'
-import { listHostsToLock } from '../../workflow/runs/runLocked.ts'
+import { formatRunArgument, type StoredRun } from '../../workflow/runs/runFolder.ts'
 import { getWithoutAndOnlyFlagValues } from '../../workflow/survey/onlyFlag.ts'
 
 type ReplanArgs = Omit<RunArgs, 'dryRun'> & { readonly yes?: boolean; readonly replan?: boolean }
@@ -28,23 +21,13 @@ export async function replanRun(args: ReplanArgs, run: StoredRun, io: Io): Promi
       'cannot ask for confirmation without a terminal, or while CI is set',
       `runbook resume ${runArgument}${replan === true ? ' --replan' : ''} --yes`,
     )
-  const code = await repeatCommand({ ...flags, dryRun: false }, run, io).catch((error: unknown) => {
+  return repeatCommand({ ...flags, dryRun: false }, run, io).catch((error: unknown) => {
     // A migration has `--back` for giving up, and a reset is left to its own advice.
     const hasOwnAdvice = origin.by?.verb === 'migrate' || origin.by?.verb === 'reset'
     if (!(error instanceof Quit) || error.exit !== 'refused' || hasOwnAdvice) throw error
     const help = `nothing was changed. Give the run up, which frees its hosts for the repair:\nnext: runbook abandon ${runArgument}`
     throw new Quit('refused', error.message, help)
   })
-  await releaseHostsLeftBehind(run, io)
-  return code
-}
-
-/** A new plan takes over only the locks of its own hosts. Others, such as one that has left the playbook, would stay locked. */
-async function releaseHostsLeftBehind(run: StoredRun, io: Io): Promise<void> {
-  const successor = findReplacingRun(run.at)
-  if (successor === undefined) return
-  const takenOver = listHostsToLock(loadRun(dirname(run.at.folder), successor).plan)
-  if (listHostsToLock(run.plan).some(host => !takenOver.includes(host))) await releaseRun(run, 'replaced', io)
 }
 
 /** Returns a function that makes a run's plan again as a silent dry run. */

@@ -22,7 +22,12 @@ import { getPlanReport, renderPlan, savePlanOrSnapshot, buildSavedPlan } from '.
 import { concludeRun, suggestCommandInSummary } from '../runs/conclude.ts'
 import { type DisplayFlags, renderPlanBeforeRun } from '../runs/display.ts'
 import { readRecentDurations } from '../runs/durations.ts'
-import { createFreezeExemption, requireUnlocked, requireUnlockedInLeaseSnapshot } from '../runs/lock.ts'
+import {
+  createFreezeExemption,
+  releaseRun,
+  requireUnlocked,
+  requireUnlockedInLeaseSnapshot,
+} from '../runs/lock.ts'
 import {
   type ConsultRemedies,
   createClusterAdviser,
@@ -323,6 +328,23 @@ function createRun(
   return { at: runFolder, plan, origin }
 }
 
+/**
+ * Releases the hosts that the replaced run has locked and the new plan does not take over, such as one that has left the
+ * playbook. This comes before the new run, because `status` would not see such a lock after that run was killed.
+ */
+async function releaseHostsLeftBehind(
+  { plan }: PlanReport,
+  { continues, runsDir }: RunArgs,
+  io: Io,
+): Promise<void> {
+  const [replacedId] = continues ?? []
+  if (replacedId === undefined) return
+  const replaced = loadRun(resolve(io.cwd, runsDir), replacedId)
+  const takenOver = listHostsToLock(plan)
+  const leftBehind = listHostsToLock(replaced.plan).filter(host => !takenOver.includes(host))
+  if (leftBehind.length > 0) await releaseRun(replaced, 'replaced', io, leftBehind)
+}
+
 /** Creates the run, executes it under the lock, and rolls back after a failure if requested. Returns the exit code. */
 async function runPlan(
   request: PlanRequest,
@@ -334,6 +356,7 @@ async function runPlan(
   const { playbook, products, rollsBackIfInterrupted } = request
   const { seen, world, sessions } = hosts
   if (seen.knownLoss) await noteLossBeforeRun(playbook.topology, seen.knownLoss, hosts, io)
+  await releaseHostsLeftBehind(report, args, io)
   const { at, plan, origin } = createRun(request, hosts, report, args, io)
   const job = {
     plan,

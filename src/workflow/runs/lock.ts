@@ -235,14 +235,18 @@ export function formatLease({ host, state, holder, ageSeconds, leftSeconds }: Ho
   )
 }
 
-/** Releases the host locks that an interrupted run left behind, without undoing anything. Throws if the run is still active. */
+/**
+ * Releases the host locks that an interrupted run left behind, without undoing anything. Throws if the run is still active.
+ * @param hosts by default all hosts of the plan
+ */
 export async function releaseRun(
   { at, plan, origin }: Pick<StoredRun, 'at' | 'plan' | 'origin'>,
   result: string,
   io: Io,
+  hosts?: readonly HostName[],
 ): Promise<{ readonly freed: number; readonly untold: readonly Unreachable[] }> {
   const { sessions } = await connectToRunHosts(origin, plan, io)
-  return releaseLocks(at.id, plan, sessions, result, io).finally(() => sessions.closeAll())
+  return releaseLocks(at.id, plan, sessions, result, io, hosts).finally(() => sessions.closeAll())
 }
 
 /** Releases the locks that a run or drill still has on the hosts of the plan. Throws if it is still active. */
@@ -252,8 +256,9 @@ export async function releaseLocks(
   sessions: Sessions,
   result: string,
   io: Io,
+  hosts = listHostsExceptPureJumpHosts(plan),
 ): Promise<{ readonly freed: number; readonly untold: readonly Unreachable[] }> {
-  const { seen: leases, unreachable } = await readLeases(listHostsExceptPureJumpHosts(plan), sessions)
+  const { seen: leases, unreachable } = await readLeases(hosts, sessions)
   const runLeases = leases.filter(lease => lease.holder?.run === run && lease.state !== 'free')
   const alive = runLeases.find(
     lease => lease.state === 'held' && lease.holder !== undefined && !hasHolderExited(lease.holder),

@@ -549,3 +549,6 @@ the failback of a drill starts no majority of dropped replicas:
 no run is resumed that would wait for a quorum which DTR has lost:
   - 'dtr-ha: next-run killed 1 1; stop-replica d3; apply; wipe-replica d2; wipe-replica d1'
   - status next:abandon; recover dtr-majority-loss 0 dtr.repair@d3; never resume
+a new plan that is killed leaves no lock on a host that has left the playbook:
+  - 'registry-ha: set registry.port 5001; next-run host-dies 1 0; apply; set registry.hosts ["r2","r3","r4"]; power-on r1; next-run killed 1 0; follow-advice'
+  - resume --replan 137; apply --prune 0 registry.remove@r1
