@@ -552,3 +552,6 @@ no run is resumed that would wait for a quorum which DTR has lost:
 a new plan that is killed leaves no lock on a host that has left the playbook:
   - 'registry-ha: set registry.port 5001; next-run host-dies 1 0; apply; set registry.hosts ["r2","r3","r4"]; power-on r1; next-run killed 1 0; follow-advice'
   - resume --replan 137; apply --prune 0 registry.remove@r1
+logins leave the balancer before a manager with another CA joins:
+  - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.certificates null; set ucp.managers ["m1","m2","m3","m4","m5"]'
+  - apply 0 dtr.reconfigure@d1:before-joins ucp.join@m4; never dtr.login

@@ -19,14 +19,22 @@ import { buildEnginePackageOps } from '../../../products/docker/packages.ts'
 import { stoppedEngineQuery } from '../../../products/docker/stoppedEngine.ts'
 import { buildUpgradeEngineStep } from '../../upgrade/engine.ts'
 import { planInterleavedUpgrade } from '../../upgrade/interleaved.ts'
+import { planLoginsAheadOfJoins } from '../dtr/ucpTrustChange.ts'
 import { deleteDroppedReplicasAtStart, mayDeleteDroppedReplicas } from './droppedReplicas.ts'
 import { buildInterleavedUpgradeSteps } from './interleavedUpgrade.ts'
 
 const SECTION = 'Docker Engine'
 const UNIT = 'docker'
 
+/** Plans the engines, after the one step of DTR that must precede UCP's steps. */
+export const convergeEngines: StepPlanner = context => {
+  const logins = planLoginsAheadOfJoins(context)
+  const after = logins.length > 0 ? logins.map(({ id }) => id) : context.after
+  return [...logins, ...planEngines({ ...context, after })]
+}
+
 /** Installs, starts or upgrades Docker Engine on every host. Upgrades run one host at a time. */
-export const convergeEngines: StepPlanner = initial => {
+const planEngines: StepPlanner = initial => {
   // To stay compatible, Docker, UCP and DTR may have to be upgraded alternately. Those upgrades run before all other steps.
   const interleavedUpgrade = planInterleavedUpgrade(initial.topology, initial.facts)
   const combinedUpgradeSteps = interleavedUpgrade

@@ -1,3 +1,4 @@
+import type { StepPlanner } from '../../../compile/product.ts'
 import { checkHolds } from '../../../plan/check.ts'
 import type { Check, HostName } from '../../../plan/step.ts'
 import { buildReconfigureCommand } from '../../../products/dtr/commands.ts'
@@ -5,8 +6,10 @@ import {
   findDangerToLoginAddress,
   loginAddressQuery,
   readLoginAddress,
+  willCasDiffer,
 } from '../../../products/dtr/loginAddress.ts'
-import { queryUcpManagerUsedForDtrLogins } from '../../../products/dtr/queries.ts'
+import { asDtrTopology, queryUcpManagerUsedForDtrLogins } from '../../../products/dtr/queries.ts'
+import { buildUcpHealthyCheck } from '../../../products/ucp/cluster.ts'
 import { buildCertificateServedCheck } from '../../../products/ucp/ownCertificate.ts'
 import { buildReplaceCertificateStep } from '../ucp/recertify.ts'
 import { createDtrContext, type DtrContext, withTargetVersion } from './converge.ts'
@@ -17,11 +20,8 @@ import { reconfigureStepDefaults, buildRollingReconfigureOps, type StepFactory }
 /** Heading in the printed plan for the steps that move UCP to a new certificate authority. */
 const section = "Another authority for UCP's certificates"
 
-/** Plans the steps that keep DTR's logins working while the balanced address that it uses goes away. */
-export function planLeavingBalancer({ requested, facts, changes }: DtrContext): readonly StepFactory[] {
-  const danger = findDangerToLoginAddress(requested, facts)
-  if (danger === undefined) return []
-  // These steps precede all joins and port changes, so they address the replicas as they are now.
+/** Returns the context for steps that precede all joins and port changes, and so address the replicas as they are now. */
+function withReplicasAsTheyAre({ requested, facts, changes }: DtrContext): DtrContext | undefined {
   const { members, reportingReplica } = changes.membership
   const replicas = requested.dtr.replicas.flatMap(replica => {
     const member = members.find(({ id }) => id === replica.id)
@@ -29,14 +29,33 @@ export function planLeavingBalancer({ requested, facts, changes }: DtrContext): 
     return [{ ...replica, httpsPort: member.httpsPort ?? replica.httpsPort }]
   })
   const contactReplica = replicas.find(({ id }) => id === reportingReplica?.id)
-  if (!contactReplica) return []
+  if (!contactReplica) return undefined
   const whole = createDtrContext(requested, facts, contactReplica)
-  const context = { ...whole, dtr: { ...whole.dtr, replicas } }
+  return { ...whole, dtr: { ...whole.dtr, replicas } }
+}
+
+/** Plans pointing a healthy DTR at one manager, before a manager with another CA joins and answers at the balanced address. */
+export const planLoginsAheadOfJoins: StepPlanner = ({ topology, facts, after }) => {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology || !willCasDiffer(dtrTopology, facts)) return []
+  if (findDangerToLoginAddress(dtrTopology, facts) !== 'closes') return []
+  const context = withReplicasAsTheyAre(createDtrContext(dtrTopology, facts))
+  if (!context?.changes.membership.members.every(({ state }) => state === 'healthy')) return []
+  const step = switchUntilBalanced(context)(after)
+  if (!checkHolds(buildUcpHealthyCheck(context.ucp, context.installer.manager), facts)) return []
+  return [{ ...step, id: `dtr.reconfigure@${step.host}:before-joins`, section: 'Logins to the registry' }]
+}
+
+/** Plans the steps that keep DTR's logins working while the balanced address that it uses goes away. */
+export function planLeavingBalancer(whole: DtrContext): readonly StepFactory[] {
+  const danger = findDangerToLoginAddress(whole.requested, whole.facts)
+  const context = danger && withReplicasAsTheyAre(whole)
+  if (!context) return []
   // UCP's steps come earlier, and may already have replaced the certificate or reloaded the balancer.
   const mend: StepFactory = needs => buildMoveLoginsStep(context, needs)
   if (danger === 'renamed') return [mend]
   const buildSwitch = switchUntilBalanced(context)
-  const id = `dtr.reconfigure@${contactReplica.host}:no-balancer`
+  const id = `dtr.reconfigure@${context.contactReplica.host}:no-balancer`
   return [mend, needs => ({ ...buildSwitch(needs), id, section: DTR_SECTION })]
 }
 
