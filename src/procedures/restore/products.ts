@@ -58,7 +58,10 @@ function replaceInstallSteps(source: RestoreSource): readonly Product[] {
     }
     if (product.name === 'dtrLogins')
       return withPlanner(product, context =>
-        mustPostponeDtr(context.topology, context.facts, source.set) ? [] : converge(context),
+        // Unlike in a first installation, clients are waiting, and are served before this step.
+        mustPostponeDtr(context.topology, context.facts, source.set)
+          ? []
+          : converge(context).map(step => ({ ...step, risk: 'interrupts' })),
       )
     if (product.name === 'loadBalancer') return adaptBalancersToRestore(product, source)
     // Broken images are what a restore repairs, so they must not refuse it.

@@ -353,7 +353,7 @@ a locked manager that was removed does not block a quorum recovery:
   - recover swarm-quorum-loss 0 docker.refound@m3
 a forgotten balancer with the shared address does not block a restore:
   - 'registry-ha: storage-full; set loadBalancer.hosts ["lb1","lb3"]; set registry.certificates null; apply --prune; replace-disk lb1; pause-uploads; lose-storage'
-  - restore 0 RB0635 restore.images
+  - restore 0 RB0635 restore.images; never RB1122
 no UCP is installed on a removed manager while the last one is off:
   - 'dtr-ha: power-off m1; follow-advice; replace-disk m2; power-off m3; power-on m1; apply --without m3'
   - apply --without m3 12; never ucp.install
@@ -555,3 +555,9 @@ a new plan that is killed leaves no lock on a host that has left the playbook:
 logins leave the balancer before a manager with another CA joins:
   - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.certificates null; set ucp.managers ["m1","m2","m3","m4","m5"]'
   - apply 0 dtr.reconfigure@d1:before-joins ucp.join@m4; never dtr.login
+a restore says that the move of the logins interrupts clients:
+  - 'dtr-ha: lose-all-hosts'
+  - restore 0 restore.dtr dtr.balanceLogins
+an install after a reset says that the move of the logins interrupts clients:
+  - 'dtr-ha: reset'
+  - apply 0 dtr.install dtr.balanceLogins

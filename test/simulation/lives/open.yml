@@ -10,15 +10,6 @@
   - DTR is found again when its last listed replica is lost
 'served: restore ends with 0, and has not ended its interruption of the registry':
   - a forgotten balancer with the shared address does not block a restore
-'served: the plan did not say that dtr.balanceLogins interrupts the registry':
-  - 'dtr-ha: lose-all-hosts'
-  - a restore with the password of another day is not advised again
-  - DTR is not restored onto a storage without its images
-  - DTR is restored into a running swarm whose engine is newer than the backup
-  - DTR is restored into a UCP that has changed since the backup
-  - no empty DTR is installed because one of its hosts has Docker off
-  - no empty DTR is installed because a rebuilt host has Docker off
-  - the plan foresees that logins are balanced once NGINX has a manager again
 'served: the plan did not say that loadBalancer.configure interrupts the registry':
   - no emergency repair is advised beside replicas that have left the playbook
   - DTR is found again when its last listed replica is lost

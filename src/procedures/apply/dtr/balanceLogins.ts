@@ -3,6 +3,7 @@ import { usedHosts } from '../../../compile/usedHosts.ts'
 import { isEngineStopped } from '../../../diagnosis/hosts.ts'
 import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
 import type { Check, Step } from '../../../plan/step.ts'
+import { listServersInBalancers } from '../../../products/balancer/facts.ts'
 import {
   findBlockedReplicas,
   getBalancedAddress,
@@ -50,6 +51,10 @@ export const planBalancedLogins: StepPlanner = ({ topology, facts, after }) => {
   // DTR tells its address only while it runs and logins work.
   const isAddressHidden =
     lookUpAnswer(query, facts)?.works === false || isEngineStopped(facts, contactReplica.host)
+  // After a reset, the balancers still know DTR, and clients come back before this step.
+  const isFirstInstall =
+    changes.membership.installed.length === 0 &&
+    listServersInBalancers(topology, facts, 'dtr_https').length === 0
   const step: Step = {
     ...defaults,
     id: `dtr.balanceLogins@${contactReplica.host}`,
@@ -68,7 +73,7 @@ export const planBalancedLogins: StepPlanner = ({ topology, facts, after }) => {
       run: buildOps({ ...installer, manager: nextManager ?? installer.manager }),
       withinSeconds: defaults.withinSeconds,
     },
-    ...(changes.membership.installed.length === 0 && { risk: 'none' }),
+    ...(isFirstInstall && { risk: 'none' }),
     ...(isAddressHidden && { mayFollow: { checks: goal, hosts: usedHosts(topology).sort() } }),
   }
   return [step]
