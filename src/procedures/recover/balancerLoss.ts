@@ -1,4 +1,9 @@
 import { diagnoseBalancers } from '../../diagnosis/balancer.ts'
+import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { listServersLeftInCharge } from '../../products/balancer/facts.ts'
+import { listPools } from '../../products/balancer/pools.ts'
+import { registryMemberQuery } from '../../products/registry/facts.ts'
 import { listEarlierMembers } from '../../products/registry/newMembers.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
@@ -19,14 +24,8 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
   applies: ({ topology, facts, lost }) => {
     const state = diagnoseBalancers({ topology, facts, lost })
     if (state === 'unused') return refuseRecovery('lb-loss', 'the playbook has no balancer', ['loadBalancer'])
-    const { registry } = topology
-    const former = registry
-      ? listEarlierMembers(topology, registry, facts).filter(host => !registry.hosts.includes(host))
-      : []
-    if (former.length > 0) {
-      const reason = `no member in the playbook runs the registry, and clients would be cut off from ${former.join(', ')}`
-      return refuseRecovery('lb-loss', reason, ['registry', 'hosts'])
-    }
+    const cutOff = findWhyClientsWouldBeCutOff(topology, facts)
+    if (cutOff !== undefined) return refuseRecovery('lb-loss', cutOff, ['loadBalancer'])
     if (state === 'broken') return []
     const reason =
       state === 'working'
@@ -41,5 +40,29 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
         loadBalancer: ['install', 'configure', 'address', 'add'].map(kind => `loadBalancer.${kind}`),
       },
       lostHosts,
-    ),
+    ).map(part => ({
+      ...part,
+      listQueries: topology => [...(part.listQueries?.(topology) ?? []), ...listMemberQueries(topology)],
+    })),
 })
+
+function listMemberQueries({ registry }: Topology) {
+  return registry?.hosts.map(host => registryMemberQuery(registry, host)) ?? []
+}
+
+/** The recipe loads the playbook's servers. After an edit that no `apply` has carried out, none of them may serve. */
+function findWhyClientsWouldBeCutOff(topology: Topology, facts: Facts): string | undefined {
+  const { registry } = topology
+  const former = new Set([
+    ...(registry
+      ? listEarlierMembers(topology, registry, facts).filter(host => !registry.hosts.includes(host))
+      : []),
+    ...listPools(topology).flatMap(pool => listServersLeftInCharge(topology, facts, pool)),
+  ])
+  if (former.size > 0)
+    return `no member in the playbook serves clients, and they would be cut off from ${[...former].join(', ')}`
+  const members = listMemberQueries(topology).flatMap(query => lookUpAnswer(query, facts) ?? [])
+  return registry && members.some(({ loaded }) => loaded) && members.every(({ code }) => code === 0)
+    ? `no member answers on port ${registry.port}, to which the balancers would send clients`
+    : undefined
+}

@@ -61,6 +61,16 @@ export function listServersInBalancers(
   return [...new Set(servers)].sort()
 }
 
+/** Lists the servers to which the balancers send a pool's clients, if the playbook has none of them in that pool any more. */
+export function listServersLeftInCharge(topology: Topology, facts: Facts, pool: Pool): readonly string[] {
+  const views = readBalancerServerStates(topology.loadBalancer, facts).filter(view => !!view)
+  // NGINX tells no states, so all its servers count.
+  const serving = listServersInBalancers(topology, facts, pool.name).filter(
+    host => views.length === 0 || views.some(({ servers }) => servers[pool.name]?.[host] === 'up'),
+  )
+  return pool.servers.some(({ host }) => serving.includes(host)) ? [] : serving
+}
+
 /** Builds the query for the configuration that a balancer program has loaded. The answer is null if the program is not running. */
 export function balancerQuery(kind: ProgramName, host: HostName): TypedQuery<LoadedConfig> {
   return factQuery(balancerPrograms[kind].fact, host)

@@ -5,14 +5,8 @@
   - a second swarm on hosts without a role is reported
 'given up: apply leaves a dropped replica running':
   - a stopped host outside the swarm does not block the repair of DTR
-'served: recover lb-loss ends with 0, and has not ended its interruption of the registry':
-  - no emergency repair is advised beside replicas that have left the playbook
-  - DTR is found again when its last listed replica is lost
 'served: restore ends with 0, and has not ended its interruption of the registry':
   - a forgotten balancer with the shared address does not block a restore
-'served: the plan did not say that loadBalancer.configure interrupts the registry':
-  - no emergency repair is advised beside replicas that have left the playbook
-  - DTR is found again when its last listed replica is lost
 'served: the plan did not say that registry.member interrupts the registry':
   - 'registry-ha: replace-disk r3; set registry.hosts ["r3","r4"]'
   - no restore is advised while former members have the images
