@@ -73,7 +73,7 @@ export const openRegistryPages = {
   RB1058: {
     severity: 'warning',
     title: 'Applying this plan can make requests to the registry fail for a short time',
-    why: 'Requests to the registry can fail briefly while the plan is applied. runbook normally avoids that by restarting one host at a time behind the load balancer. This is impossible with a single host, without a load balancer, or when the secret, URL scheme, storage or its mount options change.',
+    why: 'Requests to the registry can fail briefly while the plan is applied. runbook normally avoids that by restarting one host at a time behind the load balancer. This is impossible with a single host, without a load balancer, when all members are replaced at once, or when the secret, URL scheme, storage or its mount options change.',
     fix: 'Choose a quiet time. A push that failed can be repeated. If the storage changes without `registry.moveImages`, images that are pushed after it was copied stay in the old storage; otherwise no acknowledged push is lost.',
     acceptable: true,
   },

@@ -3,7 +3,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { buildInServiceChecks } from '../balancer/drain.ts'
-import { readBalancerServerStates } from '../balancer/facts.ts'
+import { listServersLeftInCharge, readBalancerServerStates } from '../balancer/facts.ts'
 import { type Endpoint, registryPools } from '../balancer/registryPools.ts'
 import { type BalancerOps, planDrainAroundRestart, NO_OPS, type PoolState } from '../balancer/rolling.ts'
 import { renderRegistryConfig } from './config.ts'
@@ -143,6 +143,11 @@ export function balancerOpsFor(
   const turn = order.findIndex(member => member.host === host)
   const [before, after] = [poolAfter(Math.max(turn, 0)), poolAfter(turn + 1)]
   return before && after ? planDrainAroundRestart(topology, facts, { host, before, after }) : NO_OPS
+}
+
+/** Lists the former members that alone serve clients. The balancers drop them before the first new member gets clients. */
+export function listFormerMembersInCharge(topology: Topology, facts: Facts): readonly string[] {
+  return registryPools(topology).flatMap(pool => listServersLeftInCharge(topology, facts, pool))
 }
 
 /** Returns checks that another registry host serves clients while `host` restarts. Empty if no other host can. */

@@ -561,3 +561,9 @@ a restore says that the move of the logins interrupts clients:
 an install after a reset says that the move of the logins interrupts clients:
   - 'dtr-ha: reset'
   - apply 0 dtr.install dtr.balanceLogins
+no balancer is recovered for a port that no member has yet:
+  - 'registry-ha: set loadBalancer.hosts ["lb2"]; follow-advice; set registry.port 5001; replace-disk lb2'
+  - apply 0 registry.member loadBalancer.address@lb2; never recover lb-loss
+the plan says that clients are switched to all new members:
+  - 'registry-ha: replace-disk r3; set registry.hosts ["r3","r4"]'
+  - apply 0 RB1058 registry.member@r3

@@ -7,7 +7,3 @@
   - a stopped host outside the swarm does not block the repair of DTR
 'served: restore ends with 0, and has not ended its interruption of the registry':
   - a forgotten balancer with the shared address does not block a restore
-'served: the plan did not say that registry.member interrupts the registry':
-  - 'registry-ha: replace-disk r3; set registry.hosts ["r3","r4"]'
-  - no restore is advised while former members have the images
-  - a member that never started does not pin the registry to its export

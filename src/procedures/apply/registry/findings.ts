@@ -10,6 +10,7 @@ import { findImagesOnEarlierMembers } from '../../../products/registry/newMember
 import { registryPaths, REGISTRY_UNIT } from '../../../products/registry/paths.ts'
 import {
   hasIncompatibleSettings,
+  listFormerMembersInCharge,
   type MemberState,
   listRegistryHostsInRestartOrder,
 } from '../../../products/registry/rollout.ts'
@@ -96,6 +97,11 @@ function describeInterruptions(
 ): readonly string[] {
   const serving = order.filter(({ state }) => state === 'serving')
   const last = serving.at(-1)
+  const former = listFormerMembersInCharge(topology, facts)
+  if (last === undefined && former.length > 0)
+    return [
+      `clients are switched from ${former.join(', ')} to the new members: pushes and pulls may fail while the first one starts, about ${RESTART_SECONDS} s. To avoid that, keep ${former[0]} for one more apply`,
+    ]
   if (last === undefined) return []
   const duration = `about ${serving.length * RESTART_SECONDS} s`
   if (order.length === 1)

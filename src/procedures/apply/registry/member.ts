@@ -28,6 +28,7 @@ import {
   balancerOpsFor,
   buildOtherMemberServingChecks,
   hasIncompatibleSettings,
+  listFormerMembersInCharge,
   type MemberState,
 } from '../../../products/registry/rollout.ts'
 import {
@@ -71,9 +72,15 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
   const remount = findOutdatedNfsExport(topology, facts, host) && planNfsMount(topology, host)?.change
   const otherMemberChecks =
     current?.state === 'serving' ? buildOtherMemberServingChecks(topology, spec, facts, order, host) : []
+  // Without a balancer that runs, nothing leads clients to the new port.
+  const losesClients = current?.oldEndpoint !== undefined && balancers.putBack.length === 0
   const interruptsClients =
     current?.state === 'serving' &&
-    (otherMemberChecks.length === 0 || hasIncompatibleSettings(spec, current) || Boolean(remount))
+    (otherMemberChecks.length === 0 ||
+      hasIncompatibleSettings(spec, current) ||
+      Boolean(remount) ||
+      losesClients)
+  const takesOverClients = previous === undefined && listFormerMembersInCharge(topology, facts).length > 0
   return {
     ...stepDefaults,
     id: `registry.member@${host}`,
@@ -114,7 +121,7 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
         : balancers.inService),
     ],
     ...(current?.state !== 'done' && balancers.leaves.length > 0 && { leaves: balancers.leaves }),
-    ...(interruptsClients && { risk: 'interrupts' }),
+    ...((interruptsClients || takesOverClients) && { risk: 'interrupts' }),
     withinSeconds: 30,
     takes: { p50Seconds: RESTART_SECONDS, p90Seconds: 90 },
   }
