@@ -7,6 +7,7 @@ import { diagnoseRegistry } from '../../diagnosis/dtrVerdict.ts'
 import { findReplicasOlderThanBackup, listReplicaAgeQueries } from '../../diagnosis/outdatedReplicas.ts'
 import { withRunningUcpVersion } from '../../diagnosis/remainingTopology.ts'
 import { createFinding, type Finding, selectFindingsFor, means } from '../../findings/finding.ts'
+import { stepDefaults } from '../../os/steps.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
@@ -14,9 +15,12 @@ import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { substituteSetName } from '../../products/backupSets/set.ts'
 import { asDtrTopology, chooseContactReplica, getReplicaRunState } from '../../products/dtr/queries.ts'
 import { listSampleQueriesOfAllHosts } from '../../products/inventory/facts.ts'
+import { buildSeesTestImageCheck } from '../../products/registry/facts.ts'
+import { listRegistryHostsInRestartOrder } from '../../products/registry/rollout.ts'
 import { buildHostSeesMarkerFilesCheck } from '../../products/storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../../products/storage/target.ts'
 import { ucpNodeQuery } from '../../products/ucp/facts.ts'
+import { buildPushTestImageOp } from '../apply/registry/member.ts'
 import { surveyStacks } from '../apply/stacks/survey.ts'
 import { withoutMove } from '../apply/storage/move.ts'
 import { products } from '../catalog/products.ts'
@@ -54,7 +58,12 @@ function replaceInstallSteps(source: RestoreSource): readonly Product[] {
     if (product.name === 'dtr') return adaptDtrToRestore(product, source)
     if (product.name === 'registry') {
       const plan = source.set.registry ? withImageRestoreStep(source, converge) : converge
-      return withPlanner(product, context => plan({ ...context, topology: withoutMove(context.topology) }))
+      return withPlanner(product, context =>
+        keepMembersThatBalancersRelyOn(
+          context,
+          plan({ ...context, topology: withoutMove(context.topology) }),
+        ),
+      )
     }
     if (product.name === 'dtrLogins')
       return withPlanner(product, context =>
@@ -194,6 +203,27 @@ function mustPostponeBalancers({ topology, facts }: Context): boolean {
       product.wanted(topology) &&
       product.findings(topology, facts).some(finding => isAddressConflict(topology, finding)),
   )
+}
+
+/** While the balancers are left as they are, serving members keep their port and scheme, or no client would find them. */
+function keepMembersThatBalancersRelyOn(context: Context, steps: readonly Step[]): readonly Step[] {
+  const { topology, facts } = context
+  const spec = topology.registry
+  if (!spec || !mustPostponeBalancers(context)) return steps
+  const serving = listRegistryHostsInRestartOrder(topology, spec, facts).filter(
+    ({ state }) => state === 'serving',
+  )
+  if (!serving.some(({ oldEndpoint }) => oldEndpoint)) return steps
+  return steps.map(step => {
+    const member = step.kind === 'registry.member' && serving.find(({ host }) => host === step.host)
+    if (!member) return step
+    const { id, kind, section, host, needs, withinSeconds, takes } = step
+    // Without its test image, the restored storage would look wiped.
+    const run = [buildPushTestImageOp(topology, spec, host, member.oldEndpoint)]
+    const goal = [buildSeesTestImageCheck(topology, spec, host, host, member.oldEndpoint)]
+    const title = `Push a test image through ${host}, which keeps its settings for now`
+    return { ...stepDefaults, id, kind, title, section, host, needs, run, goal, withinSeconds, takes }
+  })
 }
 
 /** True if the balancers would wait for replicas that this restore does not start. */

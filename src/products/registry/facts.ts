@@ -184,8 +184,15 @@ export function buildSeesTestImageCheck(
   spec: RegistrySpec,
   host: HostName,
   pusher: HostName,
+  endpoint?: Endpoint,
 ): Check {
   const { digest, configDigest } = testImage(topology.name, pusher)
-  const args = { port: spec.port, scheme: getUrlScheme(spec), manifest: digest, config: configDigest }
+  const args = {
+    port: spec.port,
+    scheme: getUrlScheme(spec),
+    ...endpoint,
+    manifest: digest,
+    config: configDigest,
+  }
   return { ...factQuery(testImageFact, host, { ...args, ...buildTestLoginQueryArgs(spec) }), is: 'whole' }
 }

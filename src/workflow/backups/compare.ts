@@ -4,7 +4,11 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { acceptsLostImages, isProvedWhole } from '../../diagnosis/imageLoss.ts'
 import type { BackupSet } from '../../products/backupSets/set.ts'
-import { listRegistryAccesses, type RegistryAccess } from '../../products/inventory/facts.ts'
+import {
+  accessRegistryMember,
+  listRegistryAccesses,
+  type RegistryAccess,
+} from '../../products/inventory/facts.ts'
 import {
   compareInventories,
   type Comparison,
@@ -16,6 +20,8 @@ import {
   nameSomeTags,
   type Unlisted,
 } from '../../products/inventory/inventory.ts'
+import { runningQuery } from '../../products/registry/running.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
 import { StoreError } from '../../run/store.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import type { Connection } from '../survey/hostSessions.ts'
@@ -54,8 +60,15 @@ export function compareRegistryWithBackup(
 ): Promise<string> {
   const { topology, without, file } = playbook
   const accesses = listRegistryAccesses(topology, new Map()).filter(({ host }) => !without.includes(host))
-  return withHostsAfterRun(playbook, accesses, io, async connection => {
-    const actual = await listAllTags(accesses, connection)
+  // A restore may have left members at the port and scheme that they had.
+  const registry = restoredSet === undefined ? undefined : topology.registry
+  const queries = registry ? accesses.map(({ host }) => runningQuery(registry, host)) : []
+  return withHostsAfterRun(playbook, [accesses, queries], io, async connection => {
+    const { facts } = await readFactsFromHosts(queries, connection.world, connection.sessions)
+    const current = registry
+      ? accesses.map(({ host }) => accessRegistryMember(registry, host, facts))
+      : accesses
+    const actual = await listAllTags(current, connection)
     if (isDtrPostponed && actual.tags === undefined && !actual.isDenied)
       throw new Quit(
         'failed',

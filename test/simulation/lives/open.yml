@@ -5,5 +5,3 @@
   - a second swarm on hosts without a role is reported
 'given up: apply leaves a dropped replica running':
   - a stopped host outside the swarm does not block the repair of DTR
-'served: restore ends with 0, and has not ended its interruption of the registry':
-  - a forgotten balancer with the shared address does not block a restore

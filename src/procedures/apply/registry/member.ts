@@ -4,6 +4,7 @@ import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { Check, HostName, Op, Step } from '../../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../../playbook/topology.ts'
 import { buildInServiceChecks } from '../../../products/balancer/drain.ts'
+import type { Endpoint } from '../../../products/balancer/registryPools.ts'
 import type { BalancerOps } from '../../../products/balancer/rolling.ts'
 import { accountScript } from '../../../products/registry/account.ts'
 import { getStorageFolder } from '../../../products/registry/config.ts'
@@ -178,10 +179,17 @@ function buildInstallFilesOps(
   ]
 }
 
-function buildPushTestImageOp(topology: Topology, spec: RegistrySpec, host: HostName): Op {
+/** @param endpoint the port and scheme to push to, if not the playbook's */
+export function buildPushTestImageOp(
+  topology: Topology,
+  spec: RegistrySpec,
+  host: HostName,
+  endpoint?: Endpoint,
+): Op {
+  const { port = spec.port, scheme = getUrlScheme(spec) } = endpoint ?? {}
   const { tag, config, configDigest, manifest } = testImage(topology.name, host)
   const { tokenServer } = spec
-  const args = [String(spec.port), getUrlScheme(spec), tag, config, configDigest, manifest]
+  const args = [String(port), scheme, tag, config, configDigest, manifest]
   const options = { stdin: buildTestLoginCurlConfig(spec), timeoutSeconds: 120 }
   return tokenServer
     ? registryScriptOp(pushByTokenScript, 'push', [...args, tokenServer.realm, tokenServer.service], options)
