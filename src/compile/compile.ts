@@ -9,7 +9,7 @@ import { listPlanQueries, uniqueQueries } from '../plan/refs.ts'
 import { rateDeletions } from '../plan/reversible.ts'
 import type { Digest, FactRef, Plan, Step, StepId } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
-import { downgradeAcceptedFindings } from './accept.ts'
+import { downgradeAcceptedFindings, findAcceptance } from './accept.ts'
 import type { Product, ProductSteps } from './product.ts'
 
 /** Compiles a playbook and host facts into a plan. The same input always gives the same bytes. */
@@ -25,7 +25,7 @@ export function compilePlan(
   const steps =
     customStepsProduct?.place?.({ topology, facts, after: [] }, stepsByProduct) ??
     stepsByProduct.flatMap(product => product.steps)
-  const override = topology.accepts?.find(({ code }) => code === MAJORITY_LOSS_CODE)
+  const override = findAcceptance(topology, MAJORITY_LOSS_CODE)
   const quorums = activeProducts
     .flatMap(product => product.quorums(topology, facts))
     .map(quorum => (override === undefined ? quorum : { ...quorum, mayBreak: override.reason }))

@@ -1,3 +1,4 @@
+import { isAccepted } from '../compile/accept.ts'
 import { IMAGES_LOST } from '../findings/backups.ts'
 import { getProperty, objectOrEmpty } from '../os/text.ts'
 import { checkHolds } from '../plan/check.ts'
@@ -20,8 +21,8 @@ import { listStorageMarkerQueries } from './registry.ts'
 /** A loss of the users' images that the hosts show or remember. It needs no backup to be seen. */
 
 /** True if the playbook says that the registry is meant to be without its earlier images. */
-export function acceptsLostImages({ accepts = [] }: Topology): boolean {
-  return accepts.some(({ code }) => [IMAGES_LOST, 'RB1120'].includes(code))
+export function acceptsLostImages(topology: Topology): boolean {
+  return isAccepted(topology, IMAGES_LOST) || isAccepted(topology, 'RB1120')
 }
 
 export function findNewestLossNote(topology: Topology, facts: Facts): LossNote | undefined {

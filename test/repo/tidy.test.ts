@@ -243,14 +243,14 @@ describe('the shape of src', () => {
   it('decides on what a finding’s page says, never on its code', () => {
     const comparison =
       /[=!]== 'RB|'RB\d+' [=!]==|case 'RB|(?:With|includes|has)\('RB|\/\^?RB\d|[[,]\s*'RB\d+',?\s*\]|\[\s*'RB\d+',/
-    const decides = (statement: string) => comparison.test(statement) && !/\baccepts\b/.test(statement)
+    const decides = (statement: string) => comparison.test(statement)
     for (const text of [
       "code === 'RB0860'",
       "['RB0635', 'RB0639'].includes(code)",
       "code.startsWith('RB09')",
     ])
       expect(decides(text), text).toBe(true)
-    expect(decides("accepts.some(({ code }) => code === 'RB0872')")).toBe(false)
+    expect(decides("isAccepted(topology, 'RB0872')")).toBe(false)
     const mayCompare = [
       // The YAML reader and the importer choose among the reader's own diagnostics.
       'src/playbook/',

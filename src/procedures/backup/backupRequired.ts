@@ -1,3 +1,4 @@
+import { isAccepted } from '../../compile/accept.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import {
   listBackupRecordQueries,
@@ -96,11 +97,10 @@ export function adjustFindingToBackupState(finding: Finding, topology: Topology,
  * Returns undefined if the plan relies on no backup.
  */
 export function findBackupThatPlanReliesOn(
-  { accepts = [] }: Topology,
+  topology: Topology,
   findings: readonly Finding[],
 ): string | undefined {
-  const isAccepted = ({ code }: Finding): boolean => accepts.some(entry => entry.code === code)
-  return findings.find(finding => finding.reliesOnBackup !== undefined && !isAccepted(finding))
+  return findings.find(finding => finding.reliesOnBackup !== undefined && !isAccepted(topology, finding.code))
     ?.reliesOnBackup
 }
 

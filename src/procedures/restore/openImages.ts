@@ -1,3 +1,4 @@
+import { isAccepted } from '../../compile/accept.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { Context, StepPlanner } from '../../compile/product.ts'
 import { describeWipe, findNotedLoss, listImageLossQueries } from '../../diagnosis/imageLoss.ts'
@@ -42,7 +43,7 @@ function listEarlierExportGoneChecks(
   topology: Topology,
   { set: { registry } }: RestoreSource,
 ): readonly Check[] {
-  const isGivenUp = topology.accepts?.some(({ code }) => code === 'RB1057') === true
+  const isGivenUp = isAccepted(topology, 'RB1057')
   if (!registry || registry.storage === nameStorage(topology.storage) || isGivenUp) return []
   const query = earlierExportQuery(topology, registry.storage)
   return query ? [{ ...query, is: { showsMarkers: false } }] : []

@@ -1,3 +1,4 @@
+import { isAccepted } from '../../compile/accept.ts'
 import type { Context } from '../../compile/product.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
 import { fileDigestCheck, stepDefaults, serviceRunningCheck } from '../../os/steps.ts'
@@ -219,7 +220,7 @@ function buildConfigureKeepalivedStep(
   const isNew =
     keepalived === undefined ? !checkHolds(hasConfig, facts) : order.isFresh || keepalived === null
   const isJoining = host !== order.holder && isNew
-  const shouldTestDelivery = isJoining && !topology.accepts?.some(({ code }) => code === 'RB0638')
+  const shouldTestDelivery = isJoining && !isAccepted(topology, 'RB0638')
   return {
     ...stepDefaults,
     id: addressStepId(host),

@@ -1,3 +1,4 @@
+import { isAccepted } from '../../compile/accept.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import type { Code } from '../../findings/registry.ts'
 import { rangeContains, rangesOverlap, parseCidr, parseIpv4, formatCidr } from '../../plan/ip.ts'
@@ -77,10 +78,11 @@ function checkReplicaHosts({ ucp }: Topology, { replicas }: DtrSpec): readonly F
   })
 }
 
-function checkPortConflicts({ ucp, accepts }: Topology, { replicas }: DtrSpec): readonly Finding[] {
+function checkPortConflicts(topology: Topology, { replicas }: DtrSpec): readonly Finding[] {
+  const { ucp } = topology
   // A DTR replica on a UCP manager is already an error (RB0315).
   // So report port conflicts on managers only if the playbook has accepted that error.
-  const acceptsManagers = accepts?.some(({ code }) => code === 'RB0315') === true
+  const acceptsManagers = isAccepted(topology, 'RB0315')
   return replicas.flatMap(({ host, httpPort, httpsPort }, i) => {
     const ucpPorts =
       acceptsManagers && ucp?.managers.includes(host)

@@ -1,3 +1,4 @@
+import { isAccepted } from '../../compile/accept.ts'
 import type { Finding } from '../../findings/finding.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
@@ -41,8 +42,7 @@ export function buildSameStorageChecks(
 ): readonly Check[] {
   const target = toDirectlyAccessibleStorage(topology.storage)
   const writer = findMemberWithMarker(topology, spec, facts) ?? listEarlierMembers(topology, spec, facts)[0]
-  const isAccepted = topology.accepts?.some(({ code }) => code === 'RB1057') === true
-  if (!target || writer === undefined || isAccepted) return []
+  if (!target || writer === undefined || isAccepted(topology, 'RB1057')) return []
   return [buildHostSeesMarkerFilesCheck(topology, target, host, [writer])]
 }
 

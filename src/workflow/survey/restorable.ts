@@ -8,7 +8,7 @@ import {
 import { Quit } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { downgradeAcceptedFindings, isRefusal } from '../../compile/accept.ts'
+import { downgradeAcceptedFindings, isRefusal, isAccepted } from '../../compile/accept.ts'
 import type { DataState } from '../../diagnosis/diagnosis.ts'
 import { acceptsLostImages } from '../../diagnosis/imageLoss.ts'
 import { type Loss, listLossQueries, findLosses, wouldHideLoss } from '../../diagnosis/loss.ts'
@@ -143,7 +143,7 @@ function judgeLoss(
   if ('unreadable' in sets) {
     if (loss.is !== 'gone') return undefined
     // The playbook explicitly accepts starting with an empty cluster, so an unreadable backup store does not matter.
-    if (topology.accepts?.some(({ code }) => code === loss.code)) return undefined
+    if (isAccepted(topology, loss.code)) return undefined
     const list = formatCommand({ verb: 'backup list', file })
     return unlessAccepted({
       finding: reportUnreadableBackupStore(loss, sets.unreadable, list),

@@ -1,3 +1,4 @@
+import { isAccepted } from '../../../compile/accept.ts'
 import {
   type DtrMembership,
   readDtrMembership,
@@ -79,8 +80,8 @@ export interface DtrChanges {
  */
 export const STORAGE_DIFFERS = 'RB0858'
 
-export function isImageCopyConfirmed({ accepts }: Topology): boolean {
-  return accepts?.some(({ code }) => code === STORAGE_DIFFERS) === true
+export function isImageCopyConfirmed(topology: Topology): boolean {
+  return isAccepted(topology, STORAGE_DIFFERS)
 }
 
 export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrChanges {

@@ -1,3 +1,4 @@
+import { isAccepted } from '../../../compile/accept.ts'
 import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { checkHolds } from '../../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
@@ -23,7 +24,7 @@ export function buildSwitchChecks(
   { sources, hasSwitched }: StorageChange,
 ): readonly Check[] {
   const target = getNewStorage(topology)
-  if (!target || topology.accepts?.some(({ code }) => code === 'RB1057')) return []
+  if (!target || isAccepted(topology, 'RB1057')) return []
   return sources.map(({ host }) => buildCopiedCheck(target, host, hasSwitched))
 }
 

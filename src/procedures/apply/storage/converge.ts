@@ -1,3 +1,4 @@
+import { isAccepted } from '../../../compile/accept.ts'
 import type { Context, StepPlanner } from '../../../compile/product.ts'
 import { installByFamilyOp } from '../../../os/packages.ts'
 import { stepDefaults } from '../../../os/steps.ts'
@@ -69,8 +70,8 @@ function writeMarkerStep(
   host: HostName,
   needs: readonly string[],
 ): Step {
-  const { name, accepts } = context.topology
-  const isShared = accepts?.some(({ code }) => code === 'RB0872') === true
+  const { name } = context.topology
+  const isShared = isAccepted(context.topology, 'RB0872')
   return {
     ...stepDefaults,
     id: `storage.mark@${host}`,
