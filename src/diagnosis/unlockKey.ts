@@ -1,5 +1,5 @@
 import { getClusterSpec } from '../compile/clusterSpec.ts'
-import type { Facts } from '../plan/fact.ts'
+import { type Facts, isBeforeFirstQuery } from '../plan/fact.ts'
 import type { HostName, Value, Op } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { getSwarmField } from '../products/docker/engineState.ts'
@@ -21,8 +21,7 @@ export function findSwarmUnlockKey(topology: Topology, facts: Facts, host: HostN
   const managersWithKey = withQuorum.filter(manager => getSwarmField(facts, manager, 'autolock') === true)
   const keySource = managersWithKey.find(manager => manager !== host) ?? managersWithKey[0]
   if (keySource !== undefined) return buildUnlockKeyRef(keySource)
-  const wereHostsQueried = facts.size > 0
-  const isSwarmLeaderless = wereHostsQueried && withQuorum.length === 0
+  const isSwarmLeaderless = !isBeforeFirstQuery(facts) && withQuorum.length === 0
   return isSwarmLeaderless && cluster.unlockKey ? { join: [cluster.unlockKey, '\n'] } : undefined
 }
 

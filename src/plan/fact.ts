@@ -83,6 +83,14 @@ export interface Fact<Answer extends Json = Json> {
 export type Facts = ReadonlyMap<string, Json>
 
 /**
+ * True in the first pass of planning, which only finds out what to ask and which secrets are needed. A planner then assumes
+ * the case that needs the most.
+ */
+export function isBeforeFirstQuery(facts: Facts): boolean {
+  return facts.size === 0
+}
+
+/**
  * A host query that carries the TypeScript type of its answer. The field `answer` is never set at run time.
  * Declare `Answer` as a type alias, because an interface is not assignable to Json.
  * Make any new field of `Answer` optional, because snapshots saved by older versions lack it.

@@ -1,7 +1,7 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { checkHolds } from '../../plan/check.ts'
-import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts, isBeforeFirstQuery } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { BackupSpec, RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { type BackupSet, nameStorage } from '../../products/backupSets/set.ts'
@@ -60,7 +60,7 @@ export function planRegistryBackup(topology: Topology, facts: Facts): RegistryBa
 }
 
 export function listReachableRegistryHosts({ spec }: RegistryBackup, facts: Facts): readonly HostName[] {
-  const areHostsUnread = facts.size === 0
+  const areHostsUnread = isBeforeFirstQuery(facts)
   return spec.hosts.filter(
     host => areHostsUnread || lookUpAnswer(registryMemberQuery(spec, host), facts) !== undefined,
   )

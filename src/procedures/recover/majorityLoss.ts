@@ -10,7 +10,7 @@ import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import { type Finding, createFinding, selectFindingsFor } from '../../findings/finding.ts'
 import type { Work } from '../../findings/page.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
-import { lookUpAnswer } from '../../plan/fact.ts'
+import { lookUpAnswer, isBeforeFirstQuery } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { stoppedEngineQuery } from '../../products/docker/stoppedEngine.ts'
 import { lastWriteQuery, databaseWorksQuery } from '../../products/dtr/lossFacts.ts'
@@ -46,12 +46,9 @@ export function planDtrRepair(lostHosts: readonly HostName[]): StepPlanner {
   return ({ topology, facts, after }) => {
     const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
     if (!dtrTopology) return []
-    // runbook plans once before it queries any host, only to learn which secrets it will need.
-    // No facts are known in that pass, so assume that the first replica survived.
-    const survivor =
-      facts.size === 0
-        ? dtrTopology.dtr.replicas[0]
-        : rankSurvivorsByLastWrite(dtrTopology, facts)[0]?.replica
+    const survivor = isBeforeFirstQuery(facts)
+      ? dtrTopology.dtr.replicas[0]
+      : rankSurvivorsByLastWrite(dtrTopology, facts)[0]?.replica
     if (!survivor) return []
     // Skip the replicas on hosts that are stopped or not in the swarm, such as reinstalled hosts: they cannot join DTR yet.
     // The next `apply` adds these hosts to the swarm and then to DTR.

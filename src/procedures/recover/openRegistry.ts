@@ -7,7 +7,7 @@ import {
 } from '../../diagnosis/registry.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
-import type { Facts } from '../../plan/fact.ts'
+import { type Facts, isBeforeFirstQuery } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { hasIncompatibleSettings, listRegistryHostsInRestartOrder } from '../../products/registry/rollout.ts'
@@ -42,9 +42,7 @@ function repairUnhealthyMembers(
       const { topology, facts } = context
       const members = groupRegistryHostsByState({ topology, facts, lost })
       const steps = part.play(context)
-      // runbook plans once before it queries any host, only to learn which secrets it will need.
-      // No facts are known in that pass, so keep every step.
-      if (part.productName !== 'registry' || !members || facts.size === 0) return steps
+      if (part.productName !== 'registry' || !members || isBeforeFirstQuery(facts)) return steps
       const unhealthy = [...members.uninstalled, ...members.unresponsive, ...members.withoutStorage]
       const needed = [
         ...unhealthy,

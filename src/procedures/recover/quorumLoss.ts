@@ -22,7 +22,7 @@ import {
 import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
-import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts, isBeforeFirstQuery } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { containersQuery } from '../../products/docker/facts.ts'
@@ -56,12 +56,9 @@ function pickSurvivorToRebuildFrom(
   lost: readonly HostName[],
 ): SurvivingManager | undefined {
   const remainingTopology = withoutLostHosts(topology, lost)
-  // runbook plans once before it queries any host, only to learn which secrets it will need.
-  // No facts are known in that pass, so assume that the first manager survived.
-  const host =
-    facts.size === 0
-      ? getClusterSpec(remainingTopology)?.managers[0]
-      : chooseSurvivingManager({ topology, facts, lost })
+  const host = isBeforeFirstQuery(facts)
+    ? getClusterSpec(remainingTopology)?.managers[0]
+    : chooseSurvivingManager({ topology, facts, lost })
   return host === undefined ? undefined : { topology: remainingTopology, host }
 }
 

@@ -5,6 +5,7 @@ import { type RecoveryContext, isSiteLost } from '../../diagnosis/recoveryContex
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { isDtrStorageFailing } from '../../diagnosis/storage.ts'
 import { filterStepsByKind } from '../../plan/dependencies.ts'
+import { isBeforeFirstQuery } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
@@ -40,9 +41,7 @@ function withoutLostHostsLeavingWorkersInSwarm(topology: Topology, lostHosts: re
 function planManagerRecovery(lostHosts: readonly HostName[]): StepPlanner {
   return context => {
     const recovery = { topology: context.topology, facts: context.facts, lost: lostHosts }
-    // runbook plans once before it queries any host, only to learn which secrets it will need.
-    // No facts are known in that pass, so assume the worst case: a lost quorum.
-    if (context.facts.size === 0 || needsNewManagerCluster(recovery))
+    if (isBeforeFirstQuery(context.facts) || needsNewManagerCluster(recovery))
       return planNewManagerCluster(lostHosts)(context)
     const topology = withoutLostHostsLeavingWorkersInSwarm(context.topology, lostHosts)
     return filterStepsByKind(convergeUcp({ ...context, topology }), ['ucp.demote', 'ucp.strike'])
@@ -52,7 +51,8 @@ function planManagerRecovery(lostHosts: readonly HostName[]): StepPlanner {
 function planDtrRecovery(lostHosts: readonly HostName[]): StepPlanner {
   return context => {
     const recovery = { topology: context.topology, facts: context.facts, lost: lostHosts }
-    if (context.facts.size === 0 || mayDtrHaveLostQuorum(recovery)) return planDtrRepair(lostHosts)(context)
+    if (isBeforeFirstQuery(context.facts) || mayDtrHaveLostQuorum(recovery))
+      return planDtrRepair(lostHosts)(context)
     // A rebuilt host can take a replica only once `apply` has made it a node again.
     const replicaHosts = context.topology.dtr?.replicas.map(({ host }) => host) ?? []
     const rebuilt = replicaHosts.filter(host => reportsNoSwarm(context.facts, host))

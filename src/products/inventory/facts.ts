@@ -1,5 +1,12 @@
 import { getProperty, stringOrEmpty } from '../../os/text.ts'
-import { factQuery, lookUpAnswer, type Fact, type Facts, type TypedQuery } from '../../plan/fact.ts'
+import {
+  factQuery,
+  lookUpAnswer,
+  type Fact,
+  type Facts,
+  type TypedQuery,
+  isBeforeFirstQuery,
+} from '../../plan/fact.ts'
 import type { Command, HostName, Json } from '../../plan/step.ts'
 import type { RegistrySpec, ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { asDtrTopology, type DtrTopology, dtrPingQuery } from '../dtr/queries.ts'
@@ -40,7 +47,7 @@ export function accessRegistryMember(spec: RegistrySpec, host: HostName, facts: 
 /** Lists the hosts at which the registry can be asked, without those known to be down. A mirror has no images of its own. */
 export function listRegistryAccesses(topology: Topology, facts: Facts): readonly RegistryAccess[] {
   const [dtrTopology, { registry }] = [asDtrTopology(topology), topology]
-  const areHostsUnread = facts.size === 0
+  const areHostsUnread = isBeforeFirstQuery(facts)
   if (dtrTopology)
     return dtrTopology.dtr.replicas
       .filter(replica => areHostsUnread || lookUpAnswer(dtrPingQuery(replica), facts)?.healthy === true)

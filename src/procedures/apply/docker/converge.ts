@@ -10,7 +10,7 @@ import {
   execOp,
 } from '../../../os/steps.ts'
 import { buildStartOp } from '../../../os/unitScripts.ts'
-import { lookUpAnswer } from '../../../plan/fact.ts'
+import { lookUpAnswer, isBeforeFirstQuery } from '../../../plan/fact.ts'
 import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { DockerSpec, Topology } from '../../../playbook/topology.ts'
 import { engineRunningCheck } from '../../../products/docker/engine.ts'
@@ -84,7 +84,7 @@ export const ensureEnginesRunning: StepPlanner = ({ topology, facts, after }) =>
   return docker.hosts.map(host => {
     const engineState = lookUpAnswer(engineQuery(topology, host), facts)
     // A plan made offline knows nothing about the hosts, and assumes that no engine is installed.
-    const isMissing = engineState === null || facts.size === 0
+    const isMissing = engineState === null || isBeforeFirstQuery(facts)
     if (docker.install && isMissing) return buildInstallEngineStep(host, topology, docker.install, after)
     const withUnlock = createSwarmUnlockWrapperForOps(topology, facts, host)
     return buildStartEngineStep(host, docker, after, withUnlock, isEngineStopped(facts, host))
