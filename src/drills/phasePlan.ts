@@ -109,7 +109,7 @@ async function surveyAndPlan(
 ): Promise<PhasePlan> {
   const lost = phase.kind === 'recover' || phase.kind === 'failback' ? phase.hosts : []
   const runSurvey = async (): Promise<Survey> =>
-    excludeHosts(await surveyHosts(topology, digest, involved, world, sessions, lost), lost)
+    excludeHosts(await surveyHosts(topology, digest, involved, world, sessions, { without: lost }), lost)
   const isSettled = ({ findings }: Survey): boolean => !findings.some(finding => means(finding, 'mayBeStale'))
   let surveyed = await runSurvey()
   const untilMs = monotonicMs(world.clock) + STALE_STATE_TIMEOUT_MS

@@ -99,7 +99,7 @@ async function withCluster<T>(
     const survey =
       unusedFirstSurvey ??
       (await guardPlan(
-        await surveyHosts(topology, playbook.digest, products, world, sessions, [], prefetch),
+        await surveyHosts(topology, playbook.digest, products, world, sessions, { prefetch }),
         loaded,
         'apply',
         firstRead,

@@ -32,7 +32,7 @@ export async function planAfter(
   const { simulation, assumed = [] } = await createSimulatedHosts(playbook, earlier)
   const world = createSimulatedPlanningEnvironment(playbook, simulation)
   const sessions = openSessions(topology.hosts, world.connect)
-  const observed = await surveyHosts(topology, digest, products, world, sessions, without)
+  const observed = await surveyHosts(topology, digest, products, world, sessions, { without })
   const queriedKeys = new Set(observed.refs.map(factKey))
   const corrections = assumed.filter(check => queriedKeys.has(factKey(check)))
   const facts = new Map(observed.facts)

@@ -143,7 +143,7 @@ export async function planAgainstSimulatedHosts(
   const { topology, without } = playbook
   const world = createSimulatedPlanningEnvironment(playbook, simulation)
   const sessions = openSessions(topology.hosts, world.connect)
-  const survey = await surveyHosts(topology, playbook.digest, products, world, sessions, without)
+  const survey = await surveyHosts(topology, playbook.digest, products, world, sessions, { without })
   const findings = survey.findings.filter(finding => !means(finding, 'realHostsOnly'))
   return excludeHosts({ ...survey, findings }, without)
 }

@@ -76,16 +76,10 @@ async function planAgain(
 ): Promise<Survey> {
   const { topology, digest } = playbook
   const world = { ...connection.world, facts: indexFactDefinitions(involved) }
-  const planned = await surveyHosts(
-    topology,
-    digest,
-    involved,
-    world,
-    connection.sessions,
+  const planned = await surveyHosts(topology, digest, involved, world, connection.sessions, {
     without,
-    [],
-    survey,
-  )
+    earlier: survey,
+  })
   return guardPlan(planned, { ...playbook, without }, purpose, connection, io)
 }
 

@@ -82,7 +82,7 @@ export async function readHosts(
   for (const host of new Set(offlineSurvey.refs.map(ref => ref.host)))
     if (!without.includes(host)) sessions.to(host).catch(() => undefined)
   const seen = await reportSlowHostsDuring(sessions, io.err, watched =>
-    surveyHosts(topology, playbook.digest, products, world, watched, without, prefetch),
+    surveyHosts(topology, playbook.digest, products, world, watched, { without, prefetch }),
   )
   const connection = { world, sessions }
   const guarded = await guardPlan(

@@ -33,20 +33,23 @@ export interface Survey {
 /** Limit on the rounds of querying hosts and recompiling the plan. A plan that needs more rounds indicates a bug. */
 const MAX_ROUNDS = 4
 
-/**
- * Queries the hosts and compiles the plan, repeating until the plan needs no further information.
- * @param prefetch further queries for the first round. The plan does not see their answers.
- * @param earlier a look at the same hosts, whose queries are not sent again
- */
+interface SurveyOptions {
+  /** Hosts that are not asked. */
+  readonly without?: readonly HostName[] | undefined
+  /** Further queries for the first round. The plan does not see their answers. */
+  readonly prefetch?: readonly FactRef[] | undefined
+  /** A look at the same hosts, whose queries are not sent again. */
+  readonly earlier?: Pick<Survey, 'facts' | 'refs' | 'unreachable'>
+}
+
+/** Queries the hosts and compiles the plan, repeating until the plan needs no further information. */
 export async function surveyHosts(
   topology: Topology,
   playbook: Digest,
   products: readonly Product[],
   world: World,
   sessions: Sessions,
-  without: readonly HostName[] = [],
-  prefetch: readonly FactRef[] = [],
-  earlier?: Pick<Survey, 'facts' | 'refs' | 'unreachable'>,
+  { without = [], prefetch = [], earlier }: SurveyOptions = {},
 ): Promise<Survey> {
   let facts: Facts = new Map()
   let firstRound: Observed | undefined

@@ -259,7 +259,7 @@ export async function planned(
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const world = { ...stage, hosts, connect, clock, ask, redact: createRedact() }
   const sessions = openSessions(topology.hosts, connect)
-  const seen = await surveyHosts(topology, digest, of, world, sessions, without)
+  const seen = await surveyHosts(topology, digest, of, world, sessions, { without })
   const { plan, unreachable, findings } = excludeHosts(seen, without)
   if (unreachable.size > 0) throw new Error(`${name}: pretend hosts could not be asked`)
   const errors = findings.filter(({ severity }) => severity === 'error').map(({ code }) => code)

@@ -41,7 +41,7 @@ export async function built(name: string): Promise<Built> {
       const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
       const world = { ...stage, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
       const sessions = openSessions(topology.hosts, connect)
-      return excludeHosts(await surveyHosts(topology, digest, of, world, sessions, lost), lost)
+      return excludeHosts(await surveyHosts(topology, digest, of, world, sessions, { without: lost }), lost)
     },
   }
 }

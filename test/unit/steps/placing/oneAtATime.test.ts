@@ -53,14 +53,9 @@ async function planSteps(name: string, steps: readonly object[], options: Option
   const connect = connectTwin(structuredClone(simulation), base.models, clock, {})
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const world = { ...base, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
-  const seen = await surveyHosts(
-    topology,
-    '',
-    products,
-    world,
-    openSessions(topology.hosts, connect),
+  const seen = await surveyHosts(topology, '', products, world, openSessions(topology.hosts, connect), {
     without,
-  )
+  })
   const { plan, facts, findings } = addSafetyFindings(seen, without, topology, false)
   const { model } = simulateCustomCommands(plan, base.models, simulation)
   const stage = { ...base, simulation, models: [model, ...base.models] }

@@ -52,7 +52,7 @@ async function reported(
   const ask = (): Promise<never> => Promise.reject(new Error('status asks nobody'))
   const world = { ...stage, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
   const sessions = openSessions(of.hosts, connect)
-  const survey = await surveyHosts(of, 'x', products, world, sessions, [], prefetch)
+  const survey = await surveyHosts(of, 'x', products, world, sessions, { prefetch })
   const loaded = { file: 'site.yml', path: '/site.yml', folder: '/', digest: 'x', set: [], without: [] }
   const { io } = captureIo('/')
   const look = await lookAtCluster(

@@ -36,7 +36,9 @@ async function planned(of: Topology) {
   const connect = connectTwin(structuredClone(stage.simulation), stage.models, clock, { guardProbes: true })
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const world = { ...stage, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
-  const seen = await surveyHosts(of, 'playbook', products, world, openSessions(of.hosts, connect), ['m3'])
+  const seen = await surveyHosts(of, 'playbook', products, world, openSessions(of.hosts, connect), {
+    without: ['m3'],
+  })
   return addSafetyFindings(seen, ['m3'], of)
 }
 
