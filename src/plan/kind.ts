@@ -25,6 +25,7 @@ export interface KindPage {
 export interface StepDescriber {
   interruption(step: Step): string | undefined
   isPermanent(step: Step): boolean
+  isRemoval(step: Step): boolean
   playbookCommands(step: Step): readonly { readonly label: string; readonly command: Command }[]
   /** Lists the commands that the playbook's `facts:` section runs, each with its host. The list may contain duplicates. */
   factCommands(plan: Plan, facts: Facts): readonly { readonly host: HostName; readonly command: Command }[]

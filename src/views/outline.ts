@@ -92,7 +92,7 @@ function describePace(steps: number, turns: number): string {
 
 function chooseStepSymbol(report: PlanReport, [step]: StepGroup['steps']): OutlineEntry['marker'] {
   if (getForecast(report, step) === 'depend') return '?'
-  const isRemoval = !isPlaybookAction(step) && /^(Remove|Delete|Uninstall) /.test(step.title)
+  const isRemoval = report.describer?.isRemoval(step) === true
   if (isRemoval || classifyAsCreateUpdateOrDelete(step, report.facts) === 'delete') return '-'
   const editsFile = listFileChanges(step, report.present ?? new Map()).some(
     file => !file.isNew && file.diff !== '',

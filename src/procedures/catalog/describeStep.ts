@@ -4,6 +4,7 @@ import type { Command, Step } from '../../plan/step.ts'
 import { unwrapExternalBalancerCommand } from '../../products/balancer/facts.ts'
 import { listFactCommands } from '../../steps/language/factCommands.ts'
 import { describeGoal, listPlaybookStepCommands } from '../ownSteps/describe.ts'
+import { isRemoval } from '../removals.ts'
 import { products } from './products.ts'
 
 const pagesByKind = new Map(products.flatMap(product => product.kinds).map(page => [page.kind, page]))
@@ -21,6 +22,7 @@ export const stepDescriber: StepDescriber = {
     return page?.interrupts ?? (risk === 'none' ? undefined : page?.mayInterrupt)
   },
   isPermanent: ({ kind }) => pagesByKind.get(kind)?.permanent === true,
+  isRemoval,
   playbookCommands: step =>
     comesFromPlaybook(step)
       ? listPlaybookStepCommands(step)
