@@ -23,7 +23,17 @@ import { ucpNodeQuery } from '../../products/ucp/facts.ts'
 import { buildPushTestImageOp } from '../apply/registry/member.ts'
 import { surveyStacks } from '../apply/stacks/survey.ts'
 import { withoutMove } from '../apply/storage/move.ts'
+import { acceptance } from '../catalog/acceptance.ts'
+import { backup } from '../catalog/backup.ts'
+import { loadBalancer } from '../catalog/balancer.ts'
+import { dtr as dtrProduct } from '../catalog/dtr.ts'
+import { dtrLogins } from '../catalog/dtrLogins.ts'
+import { inventory } from '../catalog/inventory.ts'
 import { products } from '../catalog/products.ts'
+import { registry } from '../catalog/registry.ts'
+import { stacks } from '../catalog/stacks.ts'
+import { swarm as swarmProduct } from '../catalog/swarm.ts'
+import { ucp as ucpProduct } from '../catalog/ucp.ts'
 import { buildRestoreImageSteps } from './dtrImages.ts'
 import { checkSwarmRestore, listRestoreQueries } from './findings.ts'
 import { buildLeaveLostSwarmStep, findNodesToClear, isWorkerOfBackedUpManager } from './leaveLostSwarm.ts'
@@ -46,59 +56,66 @@ import {
 } from './steps.ts'
 import { checkRestoreStorage } from './storage.ts'
 
+/** How a restore changes the products of `apply`. The others stay as they are. */
+const ADAPTERS = new Map<string, (product: Product, source: RestoreSource) => Product>([
+  [ucpProduct.name, adaptClusterToRestore],
+  [swarmProduct.name, adaptClusterToRestore],
+  [dtrProduct.name, adaptDtrToRestore],
+  [registry.name, adaptRegistryToRestore],
+  [loadBalancer.name, adaptBalancersToRestore],
+  [dtrLogins.name, adaptLoginsToRestore],
+  [acceptance.name, adaptAcceptanceToRestore],
+  // Broken images are what a restore repairs, so they must not refuse it.
+  [inventory.name, disableProduct],
+  [stacks.name, adaptStacksToRestore],
+  [backup.name, adaptBackupToRestore],
+])
+
 /** Returns the product definitions for `runbook restore`: those of `apply`, with install steps replaced by restore steps. */
 export function productsForRestore(source: RestoreSource): readonly Product[] {
-  return replaceInstallSteps(source).map(product => leaveOutOutdatedManagers(product, source.set))
+  return products
+    .map(keepFindingsForRestore)
+    .map(product => ADAPTERS.get(product.name)?.(product, source) ?? product)
+    .map(product => leaveOutOutdatedManagers(product, source.set))
 }
 
-function replaceInstallSteps(source: RestoreSource): readonly Product[] {
-  return products.map(keepFindingsForRestore).map(product => {
-    const { converge } = product.plays
-    if (product.name === 'ucp' || product.name === 'swarm') return adaptClusterToRestore(product, source)
-    if (product.name === 'dtr') return adaptDtrToRestore(product, source)
-    if (product.name === 'registry') {
-      const plan = source.set.registry ? withImageRestoreStep(source, converge) : converge
-      return withPlanner(product, context =>
-        keepMembersThatBalancersRelyOn(
-          context,
-          plan({ ...context, topology: withoutMove(context.topology) }),
-        ),
-      )
-    }
-    if (product.name === 'dtrLogins')
-      return withPlanner(product, context =>
-        // Unlike in a first installation, clients are waiting, and are served before this step.
-        mustPostponeDtr(context.topology, context.facts, source.set)
-          ? []
-          : converge(context).map(step => ({ ...step, risk: 'interrupts' })),
-      )
-    if (product.name === 'loadBalancer') return adaptBalancersToRestore(product, source)
-    // Broken images are what a restore repairs, so they must not refuse it.
-    if (product.name === 'inventory') return disableProduct(product)
-    if (product.name === 'acceptance')
-      return withPlanner(product, markStepsAsPossiblyDoneByRestore(source, converge))
-    if (product.name === 'stacks') return withPlanner(product, adaptStacksToRestore(source, converge))
-    if (product.name !== 'backup') return product
-    return {
-      ...product,
-      wanted: () => true,
-      listPlanningQueries: topology => [
-        ...listRestoreQueries(topology),
-        ...listImageRestoreQueries(topology, source),
-        ...(topology.dtr ? listSampleQueriesOfAllHosts(topology) : []),
-        ...listReplicaAgeQueries(topology.dtr?.replicas ?? []),
-        ...(source.set.dtr && topology.hosts[source.set.dtr.host]
-          ? [buildSnapshotPendingCheck(source.set.dtr.host, source)]
-          : []),
-      ],
-      findings: (topology, facts) => [
-        ...(source.set.parts.includes('swarm') ? checkSwarmRestore(topology, source.set, facts) : []),
-        ...checkRestoreStorage(topology, source.set, facts),
-        ...checkRegistryRestore(topology, facts, source),
-        ...warnOfSkippedSnapshot(topology, facts, source),
-      ],
-    }
+function adaptRegistryToRestore(product: Product, source: RestoreSource): Product {
+  const { converge } = product.plays
+  const plan = source.set.registry ? withImageRestoreStep(source, converge) : converge
+  return withPlanner(product, context =>
+    keepMembersThatBalancersRelyOn(context, plan({ ...context, topology: withoutMove(context.topology) })),
+  )
+}
+
+function adaptLoginsToRestore(product: Product, { set }: RestoreSource): Product {
+  return withPlanner(product, context => {
+    if (mustPostponeDtr(context.topology, context.facts, set)) return []
+    // Unlike in a first installation, clients are waiting, and are served before this step.
+    return product.plays.converge(context).map(step => ({ ...step, risk: 'interrupts' }))
   })
+}
+
+/** Makes the backup's product check that the set fits the playbook and the hosts. */
+function adaptBackupToRestore(product: Product, source: RestoreSource): Product {
+  return {
+    ...product,
+    wanted: () => true,
+    listPlanningQueries: topology => [
+      ...listRestoreQueries(topology),
+      ...listImageRestoreQueries(topology, source),
+      ...(topology.dtr ? listSampleQueriesOfAllHosts(topology) : []),
+      ...listReplicaAgeQueries(topology.dtr?.replicas ?? []),
+      ...(source.set.dtr && topology.hosts[source.set.dtr.host]
+        ? [buildSnapshotPendingCheck(source.set.dtr.host, source)]
+        : []),
+    ],
+    findings: (topology, facts) => [
+      ...(source.set.parts.includes('swarm') ? checkSwarmRestore(topology, source.set, facts) : []),
+      ...checkRestoreStorage(topology, source.set, facts),
+      ...checkRegistryRestore(topology, facts, source),
+      ...warnOfSkippedSnapshot(topology, facts, source),
+    ],
+  }
 }
 
 /** The playbook's own steps run in a restore as they do in `apply`, so all their findings stay. */
@@ -197,11 +214,9 @@ const isAddressConflict = (topology: Topology, finding: Finding): boolean =>
 
 /** True if another host claims the balancers' shared address. `apply --prune` is refused until the restore is done. */
 function mustPostponeBalancers({ topology, facts }: Context): boolean {
-  return products.some(
-    product =>
-      product.name === 'loadBalancer' &&
-      product.wanted(topology) &&
-      product.findings(topology, facts).some(finding => isAddressConflict(topology, finding)),
+  return (
+    loadBalancer.wanted(topology) &&
+    loadBalancer.findings(topology, facts).some(finding => isAddressConflict(topology, finding))
   )
 }
 
@@ -304,27 +319,30 @@ const RESTORED_SETTING_KINDS = [
 ]
 
 /** Marks the steps that push a test image as possibly unnecessary, because the restored backup may already contain that image. */
-function markStepsAsPossiblyDoneByRestore({ set }: RestoreSource, planSteps: StepPlanner): StepPlanner {
-  return context =>
+function adaptAcceptanceToRestore(product: Product, { set }: RestoreSource): Product {
+  return withPlanner(product, context =>
     mustPostponeDtr(context.topology, context.facts, set) || mustPostponeBalancers(context)
       ? []
-      : planSteps(context).map(step => ({
+      : product.plays.converge(context).map(step => ({
           ...step,
           mayFollow: { checks: step.goal, hosts: [set.swarm.host] },
-        }))
+        })),
+  )
 }
 
 /** Stacks come last, when the registry serves their images again. Their services come back with the swarm. */
-function adaptStacksToRestore({ set }: RestoreSource, planSteps: StepPlanner): StepPlanner {
+function adaptStacksToRestore(product: Product, { set }: RestoreSource): Product {
   const notes = ['its services come back with the swarm; those that differ from the playbook are updated']
-  return context => {
+  return withPlanner(product, context => {
     const { topology, facts } = context
     if (mustPostponeDtr(topology, facts, set) || mustPostponeBalancers(context)) return []
     const isSwarmLost = set.parts.includes('swarm') && surveyStacks(topology, facts).some(({ live }) => !live)
-    return planSteps(context).map(step =>
-      isSwarmLost ? { ...step, notes, mayFollow: { checks: step.goal, hosts: [set.swarm.host] } } : step,
-    )
-  }
+    return product.plays
+      .converge(context)
+      .map(step =>
+        isSwarmLost ? { ...step, notes, mayFollow: { checks: step.goal, hosts: [set.swarm.host] } } : step,
+      )
+  })
 }
 
 type StepReplacer = (context: Context, source: RestoreSource, step: Step) => readonly Step[] | undefined
