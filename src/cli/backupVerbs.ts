@@ -1,9 +1,9 @@
-import { type FlagName, runFlags } from './flags.ts'
-import type { VerbEntry } from './verbEntry.ts'
+import { runFlags } from './flags.ts'
+import { defineVerb } from './verbEntry.ts'
 
-const planFlags: readonly FlagName[] = ['dry-run', 'commands', 'yes', ...runFlags]
+const planFlags = ['dry-run', 'commands', 'yes', ...runFlags] as const
 
-export const backupVerb: VerbEntry = {
+export const backupVerb = defineVerb({
   usage: 'backup <what> <file>',
   actions: {
     create: { description: 'Create a backup of the cluster', ignores: ['json'] },
@@ -28,9 +28,9 @@ export const backupVerb: VerbEntry = {
   },
   requiredArguments: 'create, verify or list, and a playbook',
   load: async () => (await import('./verbs/backup.ts')).backup,
-}
+})
 
-export const restoreVerb: VerbEntry = {
+export const restoreVerb = defineVerb({
   usage: 'restore <file>',
   description: "Rebuild the cluster from a backup. You must type the cluster's name to confirm",
   positionals: { file: { describe: 'The playbook' } },
@@ -45,4 +45,4 @@ export const restoreVerb: VerbEntry = {
   },
   requiredArguments: 'a playbook',
   load: async () => (await import('./verbs/restore.ts')).restore,
-}
+})

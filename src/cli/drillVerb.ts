@@ -1,9 +1,9 @@
-import type { VerbEntry } from './verbEntry.ts'
+import { defineVerb } from './verbEntry.ts'
 
 const drillId = { drill: { describe: 'The id of the drill; by default the newest' } }
 const drillFile = { file: { describe: 'The drill file' } }
 
-export const drillVerb: VerbEntry = {
+export const drillVerb = defineVerb({
   usage: 'drill [drill]',
   description:
     'Run disaster-recovery drills, which break something on purpose and measure the recovery. Without a subcommand, shows the status of a drill',
@@ -11,7 +11,7 @@ export const drillVerb: VerbEntry = {
   flags: ['json', 'drills-dir'],
   load: async () => (await import('./verbs/drillReports.ts')).drillStatus,
   subcommands: [
-    {
+    defineVerb({
       usage: 'plan <file>',
       description:
         'Show what a drill would do in each phase, and how many cluster members would stay up, without contacting any host',
@@ -19,8 +19,8 @@ export const drillVerb: VerbEntry = {
       flags: ['mode', 'json', 'set'],
       requiredArguments: 'a drill',
       load: async () => (await import('./verbs/drillPlan.ts')).drillPlan,
-    },
-    {
+    }),
+    defineVerb({
       usage: 'run <file>',
       description:
         'Run a drill and write its report. Exits with 18 if the drill missed an objective or ended early',
@@ -28,15 +28,15 @@ export const drillVerb: VerbEntry = {
       flags: ['mode', 'answers', 'yes', 'json', 'drills-dir', 'lock-timeout', 'set'],
       requiredArguments: 'a drill',
       load: async () => (await import('./verbs/drill.ts')).drillRun,
-    },
-    {
+    }),
+    defineVerb({
       usage: 'resume [drill]',
       description: 'Continue a drill that was stopped or killed',
       positionals: drillId,
       flags: ['answers', 'json', 'drills-dir', 'lock-timeout'],
       load: async () => (await import('./verbs/drill.ts')).drillResume,
-    },
-    {
+    }),
+    defineVerb({
       usage: 'stop <file>',
       description:
         'Emergency stop for a drill: undo every fault that it injected on the hosts, and change nothing else',
@@ -44,15 +44,15 @@ export const drillVerb: VerbEntry = {
       flags: ['set'],
       requiredArguments: 'a drill or a playbook',
       load: async () => (await import('./verbs/drillStop.ts')).drillStop,
-    },
-    {
+    }),
+    defineVerb({
       usage: 'status [drill]',
       description: "Show a drill's progress and its active faults. Exits with 18 if a fault is still active",
       positionals: drillId,
       flags: ['json', 'drills-dir'],
       load: async () => (await import('./verbs/drillReports.ts')).drillStatus,
-    },
-    {
+    }),
+    defineVerb({
       usage: 'report [drill]',
       description:
         "Print a drill's report. --sign signs the report, --verify checks its signature, and --format in-toto prints it as a signed attestation",
@@ -66,15 +66,15 @@ export const drillVerb: VerbEntry = {
         },
       },
       load: async () => (await import('./verbs/drillReports.ts')).drillReportVerb,
-    },
-    {
+    }),
+    defineVerb({
       usage: 'history [name]',
       description: 'List the drills that were run from this folder, with the trend of their results',
       positionals: { name: { describe: 'Only drills of this name' } },
       flags: ['json', 'drills-dir'],
       load: async () => (await import('./verbs/drillReports.ts')).drillHistory,
-    },
-    {
+    }),
+    defineVerb({
       usage: 'check <file>',
       description:
         'Check whether a recurring drill is overdue, for one drill file or a whole folder. Exits with 18 if one is',
@@ -82,6 +82,6 @@ export const drillVerb: VerbEntry = {
       flags: ['count', 'drills-dir', 'set'],
       requiredArguments: 'a drill, or a folder of them',
       load: async () => (await import('./verbs/drillReports.ts')).drillCheck,
-    },
+    }),
   ],
-}
+})

@@ -213,14 +213,14 @@ export const flags = {
 export type FlagName = keyof typeof flags
 
 /** The flags of every command that carries out a plan. */
-export const runFlags: readonly FlagName[] = [
+export const runFlags = [
   'output',
   'verbose',
   'parallel',
   'runs-dir',
   'lock-timeout',
   'despite-freeze',
-]
+] as const
 
 const LIST_FLAGS: readonly FlagName[] = [
   'without',

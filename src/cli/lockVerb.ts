@@ -1,6 +1,6 @@
-import type { VerbEntry } from './verbEntry.ts'
+import { defineVerb } from './verbEntry.ts'
 
-export const lockVerb: VerbEntry = {
+export const lockVerb = defineVerb({
   usage: 'lock <what> <file>',
   actions: {
     status: { description: 'Show who has locked or frozen the hosts', ignores: ['reason', 'ttl', 'allow'] },
@@ -23,4 +23,4 @@ export const lockVerb: VerbEntry = {
   flags: ['reason', 'ttl', 'allow', 'json', 'set'],
   requiredArguments: 'status, freeze, release or break, and a playbook',
   load: async () => (await import('./verbs/lock.ts')).lock,
-}
+})

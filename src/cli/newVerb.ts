@@ -1,6 +1,6 @@
-import type { VerbEntry } from './verbEntry.ts'
+import { defineVerb } from './verbEntry.ts'
 
-export const newVerb: VerbEntry = {
+export const newVerb = defineVerb({
   usage: 'new [kind]',
   description:
     'Write a first playbook or drill, and validate it. Asks for what the flags do not say; without a terminal it takes the defaults',
@@ -34,4 +34,4 @@ export const newVerb: VerbEntry = {
     yes: { describe: 'Ask nothing, and take the defaults' },
   },
   load: async () => (await import('./verbs/new.ts')).writeFirstFile,
-}
+})

@@ -1,16 +1,16 @@
-import type { VerbEntry } from './verbEntry.ts'
+import { defineVerb } from './verbEntry.ts'
 
 const load = () => import('./verbs/sandbox.ts')
 const image = { image: { describe: 'The image; by default team/app:latest' } }
 
-export const sandboxVerb: VerbEntry = {
+export const sandboxVerb = defineVerb({
   usage: 'sandbox',
   description:
     'Practise on simulated hosts, in a folder from which nothing real can be reached. Without a subcommand, shows what is broken there',
   flags: [],
   load: async () => (await load()).sandboxStatus,
   subcommands: [
-    {
+    defineVerb({
       usage: 'up [file]',
       description:
         'Make the folder sandbox/ with a copy of a playbook, and simulate its hosts; or start it again',
@@ -19,14 +19,14 @@ export const sandboxVerb: VerbEntry = {
       },
       flags: ['bare', 'set'],
       load: async () => (await load()).sandboxUp,
-    },
-    {
+    }),
+    defineVerb({
       usage: 'down',
       description: 'Stop the simulated hosts. They keep their state, and the folder stays a sandbox',
       flags: [],
       load: async () => (await load()).sandboxDown,
-    },
-    {
+    }),
+    defineVerb({
       usage: 'break <part> [names..]',
       description: 'Switch off a host, a site or the storage, stop an engine, or wipe a disk or the images',
       positionals: {
@@ -36,33 +36,33 @@ export const sandboxVerb: VerbEntry = {
       flags: [],
       requiredArguments: 'host, site, storage, engine, disk or images',
       load: async () => (await load()).sandboxBreak,
-    },
-    {
+    }),
+    defineVerb({
       usage: 'repair [names..]',
       description: 'Switch on what is off, and start stopped engines. What was wiped stays lost',
       positionals: { names: { describe: 'Hosts, sites or storage; by default all' } },
       flags: [],
       load: async () => (await load()).sandboxRepair,
-    },
-    {
+    }),
+    defineVerb({
       usage: 'push [image]',
       description: 'Push an image as a client does. Exits with 15 if that fails',
       positionals: image,
       flags: [],
       load: async () => (await load()).sandboxPush,
-    },
-    {
+    }),
+    defineVerb({
       usage: 'pull [image]',
       description: 'Pull an image as a client does. Exits with 15 if that fails',
       positionals: image,
       flags: [],
       load: async () => (await load()).sandboxPull,
-    },
-    {
+    }),
+    defineVerb({
       usage: 'serve',
       description: "Run the sandbox's server in the foreground. Other commands start it when they need it",
       flags: [],
       load: async () => (await load()).sandboxServe,
-    },
+    }),
   ],
-}
+})

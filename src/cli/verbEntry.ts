@@ -1,8 +1,8 @@
 import type { Io } from '../adapters/terminal/io.ts'
-import type { Flag, FlagName } from './flags.ts'
+import type { Flag, FlagName, flags } from './flags.ts'
 
-/** A command handler. Each handler declares its own argument type and receives the parsed arguments. */
-type Verb = (args: never, io: Io) => Promise<number> | number
+/** A command handler. `defineVerb` checks that the parser gives it the arguments that it declares. */
+type Verb<Args = never> = (args: Args, io: Io) => Promise<number> | number
 
 interface PositionalArgument {
   readonly describe: string
@@ -31,4 +31,50 @@ export interface VerbEntry {
   }
   /** True if the help shows only the subcommands, whose flags are the command's own in smaller groups. */
   readonly hidesFlags?: true
+}
+
+type CamelCase<Name> = Name extends `${infer Head}-${infer Tail}`
+  ? `${Head}${Capitalize<CamelCase<Tail> & string>}`
+  : Name
+
+type ValueOf<Definition> = Definition extends { choices: readonly (infer Choice)[] }
+  ? Choice
+  : Definition extends { type: 'boolean' }
+    ? boolean
+    : Definition extends { type: 'number' }
+      ? number
+      : string
+
+type FlagOf<Entry, Name extends FlagName> = Entry extends { flagOverrides: Record<Name, infer Override> }
+  ? Omit<(typeof flags)[Name], keyof Override> & Override
+  : (typeof flags)[Name]
+
+type PositionalOf<
+  Entry extends VerbEntry,
+  Name extends keyof Entry['positionals'] & string,
+> = Entry['usage'] extends `${string}[${Name}..]` ? readonly string[] : ValueOf<Entry['positionals'][Name]>
+
+/** The arguments that the parser makes of an entry. A flag with a default and a `<positional>` are always there. */
+type ArgsOf<Entry extends VerbEntry> = {
+  [Name in Entry['flags'][number] as CamelCase<Name>]?: ValueOf<FlagOf<Entry, Name>>
+} & {
+  [
+    Name in Entry['flags'][number] as FlagOf<Entry, Name> extends { default: unknown }
+      ? CamelCase<Name>
+      : never
+  ]: ValueOf<FlagOf<Entry, Name>>
+} & {
+  [Name in keyof Entry['positionals'] & string]?: PositionalOf<Entry, Name>
+} & {
+  [
+    Name in keyof Entry['positionals'] &
+      string as Entry['usage'] extends `${string}${`<${Name}>` | `[${Name}..]`}${string}` ? Name : never
+  ]: PositionalOf<Entry, Name>
+}
+
+/** Returns the entry. Does not compile unless its usage and flags give the handler its arguments, with their types. */
+export function defineVerb<const Entry extends VerbEntry>(
+  entry: Entry & { readonly load: () => Promise<Verb<ArgsOf<NoInfer<Entry>>>> },
+): VerbEntry {
+  return entry
 }

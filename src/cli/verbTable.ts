@@ -6,7 +6,7 @@ import { migrateVerb } from './migrateVerb.ts'
 import { newVerb } from './newVerb.ts'
 import { sandboxVerb } from './sandboxVerb.ts'
 import { teamVerb } from './teamVerb.ts'
-import type { VerbEntry } from './verbEntry.ts'
+import { defineVerb, type VerbEntry } from './verbEntry.ts'
 
 const schemaNames = [
   'playbook',
@@ -30,7 +30,7 @@ const savePlan = { preferred: 'save-plan' }
 
 /** All commands, in the order of the reference. `help.ts` puts them into groups. */
 export const verbTable: readonly VerbEntry[] = [
-  {
+  defineVerb({
     usage: 'validate <file> [more..]',
     description: 'Check playbooks and drills without contacting any host',
     positionals: {
@@ -40,8 +40,8 @@ export const verbTable: readonly VerbEntry[] = [
     flags: ['json', 'set'],
     requiredArguments: 'a playbook',
     load: async () => (await import('./verbs/validate.ts')).validate,
-  },
-  {
+  }),
+  defineVerb({
     usage: 'plan <file>',
     description: 'Show what apply would change, without changing any host',
     positionals: playbook,
@@ -71,7 +71,7 @@ export const verbTable: readonly VerbEntry[] = [
     requiredArguments: 'a playbook',
     load: async () => (await import('./verbs/plan.ts')).plan,
     subcommands: [
-      {
+      defineVerb({
         usage: 'diff <before> <after>',
         description: 'Compare two saved plans step by step',
         positionals: { before: savedPlan, after: { describe: 'Another' } },
@@ -79,10 +79,10 @@ export const verbTable: readonly VerbEntry[] = [
         flagOverrides: { format: { choices: ['text', 'md', 'json'] } },
         requiredArguments: 'two saved plans',
         load: async () => (await import('./verbs/planDiff.ts')).planDiff,
-      },
+      }),
     ],
-  },
-  {
+  }),
+  defineVerb({
     usage: 'rehearse <file>',
     description:
       'Test a plan or drill on simulated hosts while injecting failures. Exits with 12 if the plan cannot cope with a failure, or with 18 if a drill misses its objective',
@@ -95,8 +95,8 @@ export const verbTable: readonly VerbEntry[] = [
     },
     requiredArguments: 'a playbook or a drill',
     load: async () => (await import('./verbs/rehearse.ts')).rehearsePlaybookOrDrill,
-  },
-  {
+  }),
+  defineVerb({
     usage: 'show <plan>',
     description: 'Print a saved plan in the chosen format',
     positionals: { plan: savedPlan },
@@ -104,8 +104,8 @@ export const verbTable: readonly VerbEntry[] = [
     flagOverrides: { out: { describe: 'The file to write; by default stdout' } },
     requiredArguments: 'a saved plan',
     load: async () => (await import('./verbs/show.ts')).show,
-  },
-  {
+  }),
+  defineVerb({
     usage: 'graph <file>',
     description: 'Draw the cluster as Mermaid or SVG',
     positionals: { file: { describe: 'The playbook, or a saved plan, whose changes are marked' } },
@@ -115,16 +115,16 @@ export const verbTable: readonly VerbEntry[] = [
     },
     requiredArguments: 'a playbook or a saved plan',
     load: async () => (await import('./verbs/graph.ts')).graph,
-  },
-  {
+  }),
+  defineVerb({
     usage: 'approve <plan>',
     description: 'Approve a saved plan by signing it with your SSH key',
     positionals: { plan: savedPlan },
     flags: ['key', 'as'],
     requiredArguments: 'a saved plan',
     load: async () => (await import('./verbs/approve.ts')).approve,
-  },
-  {
+  }),
+  defineVerb({
     usage: 'ci <what> <plan>',
     actions: {
       comment: {
@@ -145,8 +145,8 @@ export const verbTable: readonly VerbEntry[] = [
     flags: ['previous', 'base', 'fail-on', 'link', 'forge', 'repo', 'pr', 'commit'],
     requiredArguments: 'comment, summary or check, and a saved plan',
     load: async () => (await import('./verbs/ci.ts')).ci,
-  },
-  {
+  }),
+  defineVerb({
     usage: 'init',
     description: 'Generate a playbook from a running cluster, without changing any host',
     flags: [
@@ -168,8 +168,8 @@ export const verbTable: readonly VerbEntry[] = [
       out: { describe: 'The playbook to write; by default runbook.yml' },
     },
     load: async () => (await import('./verbs/init.ts')).init,
-  },
-  {
+  }),
+  defineVerb({
     usage: 'import <file>',
     description:
       'Convert a file from another tool, and report how each line was converted. Ansible playbooks, Ansible inventories and launchpad.yaml (v1.1 to v1.6) become playbooks. Chaos Toolkit experiments become drills',
@@ -184,8 +184,8 @@ export const verbTable: readonly VerbEntry[] = [
     requiredArguments:
       'a launchpad.yaml, a playbook or an inventory of Ansible, or an experiment of Chaos Toolkit',
     load: async () => (await import('./verbs/import.ts')).importFile,
-  },
-  {
+  }),
+  defineVerb({
     usage: 'inspect <file>',
     alias: 'snapshot',
     description: "Save a snapshot of the hosts' current state, for planning offline later",
@@ -194,8 +194,8 @@ export const verbTable: readonly VerbEntry[] = [
     flagOverrides: { out: { describe: 'The file to write; by default stdout' } },
     requiredArguments: 'a playbook',
     load: async () => (await import('./verbs/inspect.ts')).inspect,
-  },
-  {
+  }),
+  defineVerb({
     usage: 'update [file]',
     alias: 'steps update',
     description:
@@ -206,8 +206,8 @@ export const verbTable: readonly VerbEntry[] = [
     flags: ['dry-run', 'locked', 'set'],
     flagOverrides: { 'dry-run': { describe: 'Show the changes, and leave runbook.lock as it is' } },
     load: async () => (await import('./verbs/update.ts')).update,
-  },
-  {
+  }),
+  defineVerb({
     usage: 'bundle <file>',
     description:
       'Download everything needed to install or upgrade hosts that have no internet access. Run it on a machine with internet access',
@@ -223,8 +223,8 @@ export const verbTable: readonly VerbEntry[] = [
     },
     requiredArguments: 'a playbook',
     load: async () => (await import('./verbs/bundle.ts')).bundle,
-  },
-  {
+  }),
+  defineVerb({
     usage: 'apply <file>',
     description: 'Apply a playbook to the hosts, or run a saved plan exactly as it was saved',
     positionals: { file: { describe: 'The playbook, or a saved plan' } },
@@ -254,8 +254,8 @@ export const verbTable: readonly VerbEntry[] = [
     },
     requiredArguments: 'a playbook or a saved plan',
     load: async () => (await import('./verbs/apply.ts')).apply,
-  },
-  {
+  }),
+  defineVerb({
     usage: 'resume [run] [step]',
     description: 'Continue a run that was stopped, failed or killed',
     positionals: { ...runId, step: { describe: 'With --assume: which step' } },
@@ -264,30 +264,30 @@ export const verbTable: readonly VerbEntry[] = [
       replan: { describe: 'Continue with a new plan, made from the current state of the hosts' },
     },
     load: async () => (await import('./verbs/resume.ts')).resume,
-  },
-  {
+  }),
+  defineVerb({
     usage: 'rollback [run]',
     description: 'Undo the changes of a run, back to its last irreversible step',
     positionals: runId,
     flags: ['yes', 'commands', ...runFlags],
     load: async () => (await import('./verbs/rollback.ts')).rollback,
-  },
-  {
+  }),
+  defineVerb({
     usage: 'abort [run] [step]',
     description:
       'Kill the commands that a run is executing on its hosts. Nothing is undone, so the interrupted steps may be half done (in doubt)',
     positionals: { ...runId, step: { describe: 'Only the command of this step; by default all' } },
     flags: ['runs-dir', 'reason', 'yes'],
     load: async () => (await import('./verbs/abort.ts')).abort,
-  },
-  {
+  }),
+  defineVerb({
     usage: 'abandon [run]',
     description: 'Abandon a stopped run and unlock its hosts, without undoing its changes',
     positionals: runId,
     flags: ['runs-dir', 'from-host', 'yes'],
     load: async () => (await import('./verbs/abandon.ts')).abandon,
-  },
-  {
+  }),
+  defineVerb({
     usage: 'recover <scenario> [file]',
     description:
       'Repair a broken cluster with a predefined recovery procedure (recipe). Without a recipe name, lists the recipes and shows which one applies',
@@ -318,17 +318,17 @@ export const verbTable: readonly VerbEntry[] = [
     },
     requiredArguments: 'a recipe and a playbook, or a playbook',
     load: async () => (await import('./verbs/recover.ts')).recover,
-  },
-  {
+  }),
+  defineVerb({
     usage: 'reset <file>',
     description: "Uninstall the registry, UCP and the swarm. You must type the cluster's name to confirm",
     positionals: playbook,
     flags: ['dry-run', 'commands', 'yes-name', ...runFlags, 'set'],
     requiredArguments: 'a playbook',
     load: async () => (await import('./verbs/reset.ts')).reset,
-  },
+  }),
   backupVerb,
-  {
+  defineVerb({
     usage: 'collect <file>',
     alias: 'gc',
     description: 'Delete unreferenced image layers from the open registry, without losing any pushed image',
@@ -336,11 +336,11 @@ export const verbTable: readonly VerbEntry[] = [
     flags: ['dry-run', 'commands', 'yes', ...runFlags, 'set'],
     requiredArguments: 'a playbook',
     load: async () => (await import('./verbs/collect.ts')).collect,
-  },
+  }),
   migrateVerb,
   restoreVerb,
   drillVerb,
-  {
+  defineVerb({
     usage: 'exec <where>',
     description:
       'Run a command on one host, on all hosts of a role, or on all hosts. Usage: exec ROLE|HOST|all -- CMD. Add --write if the command changes anything',
@@ -348,17 +348,17 @@ export const verbTable: readonly VerbEntry[] = [
     flags: ['playbook', 'write', 'yes', 'timeout', 'lock-timeout', 'json', 'set'],
     requiredArguments: 'a role or a host, and a command behind --',
     load: async () => (await import('./verbs/exec.ts')).exec,
-  },
+  }),
   lockVerb,
-  {
+  defineVerb({
     usage: 'history [file]',
     description: "List past runs, from this folder or from the audit logs on a playbook's hosts",
     positionals: { file: { describe: 'The playbook, to ask its hosts' } },
     flags: ['runs-dir', 'json', 'set'],
     flagOverrides: { json: { describe: 'Print each entry as a line of JSON' } },
     load: async () => (await import('./verbs/history.ts')).history,
-  },
-  {
+  }),
+  defineVerb({
     usage: 'status <file>',
     description:
       'Say whether clients are served, whether their data is there, and what to do. Exit codes: 0 healthy, 18 degraded, 20 quorum lost, 11 a host is unreachable',
@@ -373,9 +373,9 @@ export const verbTable: readonly VerbEntry[] = [
     },
     requiredArguments: 'a playbook',
     load: async () => (await import('./verbs/status.ts')).status,
-  },
+  }),
   teamVerb,
-  {
+  defineVerb({
     usage: 'explain <what>',
     description: 'Explain an error code, an exit code, a key, a kind of step or a fact',
     positionals: {
@@ -387,24 +387,24 @@ export const verbTable: readonly VerbEntry[] = [
     flags: [],
     requiredArguments: 'a code (RB0312 or 12), a key, a kind of step or a fact',
     load: async () => (await import('./verbs/explain.ts')).explain,
-  },
+  }),
   newVerb,
-  {
+  defineVerb({
     usage: 'examples [folder]',
     description: 'Write the example playbooks and the schemas into a folder',
     positionals: { folder: { describe: 'Gets playbooks/ and schemas/ (default: the current folder)' } },
     flags: [],
     load: async () => (await import('./verbs/examples.ts')).examples,
-  },
-  {
+  }),
+  defineVerb({
     usage: 'schema <what>',
     description: 'Print a JSON Schema',
     positionals: { what: { describe: 'Which one', choices: schemaNames } },
     flags: [],
     requiredArguments: `one of ${schemaNames.join(', ')}`,
     load: async () => (await import('./verbs/schema.ts')).schema,
-  },
-  {
+  }),
+  defineVerb({
     usage: 'mcp <file> [more..]',
     description:
       'Start a read-only Model Context Protocol server on stdin and stdout, so that an AI assistant can read playbooks, plans, status, runs and drills',
@@ -412,22 +412,22 @@ export const verbTable: readonly VerbEntry[] = [
     flags: ['set'],
     requiredArguments: 'a playbook',
     load: async () => (await import('./mcpCommand.ts')).mcp,
-  },
-  {
+  }),
+  defineVerb({
     usage: 'completion <shell>',
     description: 'Print a shell completion script for commands, options, playbooks and runs',
     positionals: { shell: { describe: 'Which shell', choices: ['bash', 'zsh', 'fish'] } },
     flags: [],
     requiredArguments: 'bash, zsh or fish',
     load: async () => (await import('./completionCommand.ts')).completion,
-  },
+  }),
   sandboxVerb,
-  {
+  defineVerb({
     usage: 'demo',
     description: 'Run a demonstration on a simulated cluster; needs neither root nor a network',
     flags: ['output', 'keep'],
     load: async () => (await import('./verbs/demo.ts')).demo,
-  },
+  }),
 ]
 
 /** Returns the command name from its usage string: 'plan' for 'plan <file>'. */

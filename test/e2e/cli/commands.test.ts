@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest'
 import { runCommand } from '../../../src/cli/commands.ts'
-import type { VerbEntry } from '../../../src/cli/verbEntry.ts'
+import { defineVerb, type VerbEntry } from '../../../src/cli/verbEntry.ts'
 import { verbTable } from '../../../src/cli/verbTable.ts'
 
 /** Each line is wrong in one way; none gets as far as a verb. */
@@ -72,4 +72,12 @@ describe('runCommand', () => {
       ...(help === undefined ? {} : { help: expect.stringMatching(help) as string }),
     })
   })
+})
+
+it('compiles a command only if its flags give the handler what it needs', () => {
+  const load = () => Promise.resolve((args: { readonly dryRun: boolean }) => Number(args.dryRun))
+  const entry = { usage: 'try', description: '', load }
+  // @ts-expect-error The handler's dryRun has no flag.
+  defineVerb({ ...entry, flags: ['yes'] })
+  expect(defineVerb({ ...entry, flags: ['dry-run'] }).flags).toEqual(['dry-run'])
 })
