@@ -2,6 +2,7 @@ import { getClusterSectionName, getClusterSpec } from '../compile/clusterSpec.ts
 import { objectOrEmpty } from '../os/text.ts'
 import { checkHolds } from '../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../plan/fact.ts'
+import type { KindName } from '../plan/names.gen.ts'
 import { forecastPlan } from '../plan/preview.ts'
 import type { FactRef, HostName, Plan } from '../plan/step.ts'
 import type { RegistrySpec, Topology } from '../playbook/topology.ts'
@@ -39,7 +40,7 @@ export interface Loss {
   /** The missing thing, such as 'no manager has UCP'. The error message starts with this text. */
   readonly symptom: string
   /** The kinds of steps that would hide the loss, by installing anew or by backing up what is left. */
-  readonly hiddenBy: readonly string[]
+  readonly hiddenBy: readonly KindName[]
   /** True if a host has seen that the registry's storage lacks its images. */
   readonly isStorageEmptied?: boolean
   readonly isRestorableFrom: (backupSet: BackupSet) => boolean
@@ -75,7 +76,7 @@ export function wouldHideLoss({ hiddenBy, part }: Loss, plan: Plan, facts: Facts
   const leftOut = part === 'openRegistry' ? (plan.without?.left ?? []) : []
   return (
     plan.steps.some(({ kind }, index) => hiddenBy.includes(kind) && forecasts[index]?.will !== 'hold') ||
-    leftOut.some(({ step }) => hiddenBy.includes(step.slice(0, step.indexOf('@'))))
+    leftOut.some(({ step }) => hiddenBy.some(kind => step.startsWith(`${kind}@`)))
   )
 }
 
@@ -117,7 +118,9 @@ function findOutdatedSwarm(topology: Topology, facts: Facts): Loss | undefined {
     hiddenBy: [
       'docker.refound',
       'backup.swarm',
-      ...['joinManager', 'joinWorker', 'rejoin', 'strike'].map(kind => `${section}.${kind}`),
+      ...(['joinManager', 'joinWorker', 'rejoin', 'strike'] as const).map(
+        kind => `${section}.${kind}` as const,
+      ),
     ],
     isRestorableFrom: backupSet => findManagersOlderThanBackup(topology, facts, backupSet).length > 0,
   }

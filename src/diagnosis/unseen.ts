@@ -1,5 +1,6 @@
 import { getClusterSpec } from '../compile/clusterSpec.ts'
 import { factKey, type Facts } from '../plan/fact.ts'
+import type { KindName } from '../plan/names.gen.ts'
 import { comesFromPlaybook } from '../plan/only.ts'
 import { forecastPlan } from '../plan/preview.ts'
 import type { FactRef, HostName, Plan } from '../plan/step.ts'
@@ -15,7 +16,7 @@ interface ClusterPart {
   /** The queries that tell whether the part exists. */
   readonly queries: readonly FactRef[]
   /** The kinds of steps that install the part. */
-  readonly kinds: readonly string[]
+  readonly kinds: readonly KindName[]
 }
 
 function listParts(topology: Topology, facts: Facts): readonly ClusterPart[] {

@@ -5,6 +5,7 @@ import { aptScript } from './apt.ts'
 import { RPM_INSTALL } from './rpm.ts'
 
 export interface StepPlacement {
+  readonly kind: Step['kind']
   readonly host: HostName
   readonly section: string
   readonly needs: readonly StepId[]
@@ -45,7 +46,6 @@ export function writeFileStep(
     ...stepDefaults,
     ...place,
     id: `os.file@${place.host}:${path}`,
-    kind: 'os.file',
     title: options.title,
     goal: [fileDigestCheck(place.host, path, sha256, mode)],
     run: [{ write: path, content, mode }],
@@ -73,7 +73,6 @@ export function startServiceStep(
     ...stepDefaults,
     ...place,
     id: `os.service@${host}:${options.name}`,
-    kind: 'os.service',
     title: options.title,
     requires: options.requires ?? [],
     goal: [serviceRunningCheck(host, options.name), ...(options.also ?? [])],

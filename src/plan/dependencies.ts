@@ -1,3 +1,4 @@
+import type { KindName } from './names.gen.ts'
 import type { Step, StepId } from './step.ts'
 
 export function chainSteps(needsOfFirstStep: readonly StepId[], steps: readonly Step[]): readonly Step[] {
@@ -21,6 +22,6 @@ export function filterStepsKeepingDependencies(
   })
 }
 
-export function filterStepsByKind(steps: readonly Step[], kinds: readonly string[]): readonly Step[] {
+export function filterStepsByKind(steps: readonly Step[], kinds: readonly KindName[]): readonly Step[] {
   return filterStepsKeepingDependencies(steps, ({ kind }) => kinds.includes(kind))
 }

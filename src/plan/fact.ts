@@ -1,3 +1,4 @@
+import type { FactName } from './names.gen.ts'
 import type { Check, Command, FactRef, HostName, Json } from './step.ts'
 import { canonicalJson } from './canonical.ts'
 import type { ShellCheck } from './shellCheck.ts'
@@ -103,6 +104,11 @@ export function factQuery<Answer extends Json>(
   args?: Json,
 ): TypedQuery<Answer> {
   return { fact: fact.name, host, ...(args !== undefined && { args }) }
+}
+
+/** Compares the name of a fact with names that the compiler checks. */
+export function isFact(name: string | undefined, ...names: readonly FactName[]): boolean {
+  return names.some(known => known === name)
 }
 
 /** Returns the answer to a query: null if the thing does not exist, undefined if the answer is unknown. */

@@ -1,9 +1,10 @@
 import type { Facts } from './fact.ts'
+import type { KindName } from './names.gen.ts'
 import type { Command, HostName, Plan, Step } from './step.ts'
 
 /** The help page of a step kind, shown by `explain` and in the reference. */
 export interface KindPage {
-  readonly kind: string
+  readonly kind: KindName
   readonly title: string
   readonly when: string
   readonly does: string

@@ -39,7 +39,7 @@ function percentile(sorted: readonly number[], fraction: number): number {
 
 /** Estimates a step's duration from earlier runs of its kind, and falls back to the catalog's estimate. */
 export function estimateStepDuration(
-  { kind, takes: defaultEstimate }: Pick<Step, 'kind' | 'takes'>,
+  { kind, takes: defaultEstimate }: { readonly kind: string } & Pick<Step, 'takes'>,
   historyByKind: Paces = {},
 ): Step['takes'] {
   const measuredRatio = Object.hasOwn(historyByKind, kind) ? historyByKind[kind] : undefined

@@ -196,7 +196,7 @@ function predictIfRunConditionMet(
   if (step.onlyFor === undefined) return 'run'
   // The step is skipped if all checks in `onlyFor` pass. To predict that, reuse the code that predicts a step's `goal` checks:
   // give it a copy of the step with `onlyFor` as the goal.
-  const conditionStep = { ...step, kind: 'step.', goal: step.onlyFor }
+  const conditionStep: Step = { ...step, kind: 'step.command', goal: step.onlyFor }
   const earlierStepMayChangeIt = effectTracker.applyEarlierEffects(conditionStep, expectedFacts).length > 0
   const { will } = predictIfStepHasWork(conditionStep, expectedFacts, predictedFactKeys)
   return will === 'hold' && earlierStepMayChangeIt ? 'depend' : will

@@ -1,5 +1,7 @@
 /** The data types of a plan. They depend on no other part of runbook and on no specific software such as Docker. */
 
+import type { KindName } from './names.gen.ts'
+
 export type HostName = string
 /** A stable, readable id such as 'web.join@web-2'. Never derived from the step's position. */
 export type StepId = string
@@ -241,7 +243,7 @@ export interface Touches {
 export interface Step extends Change {
   readonly id: StepId
   /** The type of step, such as 'web.join'. Used to look up its help page and its durations in earlier runs. */
-  readonly kind: string
+  readonly kind: KindName
   readonly title: string
   /** Lines that the plan shows below the title: what the step changes, where neither its title nor its files say so. */
   readonly notes?: readonly string[]

@@ -1,7 +1,8 @@
+import type { KindName } from '../plan/names.gen.ts'
 import type { Step } from '../plan/step.ts'
 
 /** The kinds of built-in steps whose purpose is to remove something, which their goals need not show. */
-const REMOVING_KINDS = [
+const REMOVING_KINDS: readonly KindName[] = [
   'swarm.forget',
   'swarm.strike',
   'swarm.strikeLeft',

@@ -1,5 +1,6 @@
 import { createTwoFilesPatch } from 'diff'
 import { isObject } from '../plan/check.ts'
+import { isFact } from '../plan/fact.ts'
 import { showValue } from '../plan/show.ts'
 import type { Check, Op, Step, Value } from '../plan/step.ts'
 import { escapeForDisplay } from '../plan/visible.ts'
@@ -39,7 +40,7 @@ export function listFileChanges(step: Step, currentFiles: CurrentFiles): readonl
 }
 
 export function findLineEditCheck({ goal }: Step): Check | undefined {
-  return goal.find(({ fact }) => fact === 'step.line')
+  return goal.find(({ fact }) => isFact(fact, 'step.line'))
 }
 
 function listFileChangesFromLineEdit(step: Step, currentFiles: CurrentFiles): readonly FileChange[] {
@@ -141,7 +142,7 @@ export function isOwnerOnlyMode(mode: string): boolean {
 
 export function hasSecret(value: Value): boolean {
   if (typeof value === 'string') return false
-  if ('secret' in value || ('fact' in value && value.fact.fact === 'step.secretAnswer')) return true
+  if ('secret' in value || ('fact' in value && isFact(value.fact.fact, 'step.secretAnswer'))) return true
   if ('join' in value) return value.join.some(hasSecret)
   return 'json' in value && hasSecret(value.json)
 }

@@ -1,4 +1,4 @@
-import type { Fact } from '../plan/fact.ts'
+import { type Fact, isFact } from '../plan/fact.ts'
 import { estimateStepDuration } from '../plan/pace.ts'
 import { showCheck, showCommand, showOp } from '../plan/show.ts'
 import { cannotBeUndone } from '../plan/reversible.ts'
@@ -43,7 +43,7 @@ export function renderPrintableRunbook(rawReport: PlanReport, facts: FactDefinit
 
 /** Returns the checks before and after a step, except for runbook's internal checks, which cannot be run by hand. */
 export function getManualChecks({ goal, requires }: Step): Pick<Step, 'goal' | 'requires'> {
-  const isKnown = ({ fact }: Check): boolean => fact !== 'step.decided'
+  const isKnown = ({ fact }: Check): boolean => !isFact(fact, 'step.decided')
   return { goal: goal.every(isKnown) ? goal : [], requires: requires.filter(isKnown) }
 }
 

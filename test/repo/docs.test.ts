@@ -2,6 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
+import { generateNames } from '../../scripts/names.ts'
 import { reference } from '../../scripts/reference.ts'
 
 const folder = new URL('../../docs/reference/', import.meta.url)
@@ -9,6 +10,10 @@ const made = reference()
 
 it.each(Object.keys(made))('docs/reference/%s is what the texts say: run `npm run generate`', file => {
   expect(readFileSync(new URL(file, folder), 'utf8') === made[file], `${file} is stale`).toBe(true)
+})
+
+it('src/plan/names.gen.ts has all kinds and facts: run `npm run generate`', () => {
+  expect(readFileSync(new URL('../../src/plan/names.gen.ts', import.meta.url), 'utf8')).toBe(generateNames())
 })
 
 it('has no page that nothing makes', () => {

@@ -10,6 +10,7 @@ import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import type { Finding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
+import type { KindName } from '../../plan/names.gen.ts'
 import { forecastPlan } from '../../plan/preview.ts'
 import type { FactRef, Plan } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -18,14 +19,19 @@ import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { planInterleavedUpgrade } from '../upgrade/interleaved.ts'
 
 /** The upgrade steps of UCP and DTR. They have their own check for a recent backup, so the general check skips them. */
-const UPGRADE_KINDS = ['ucp.upgrade', 'ucp.upgradeWorker', 'dtr.upgrade']
+const UPGRADE_KINDS: readonly KindName[] = ['ucp.upgrade', 'ucp.upgradeWorker', 'dtr.upgrade']
 /** These steps delete only configuration that a playbook can write again, so no backup would help. */
-const STATELESS_KINDS = ['registry.remove', 'loadBalancer.addressGone']
-const REMOVAL_KINDS = ['ucp.strike', 'swarm.strike', 'dtr.remove']
-const NODE_REMOVAL_KINDS = ['leave', 'strike', 'strikeLeft', 'sweep'].flatMap(name => [
-  `swarm.${name}`,
-  `ucp.${name}`,
-])
+const STATELESS_KINDS: readonly KindName[] = ['registry.remove', 'loadBalancer.addressGone']
+const REMOVAL_KINDS: readonly KindName[] = ['ucp.strike', 'swarm.strike', 'dtr.remove']
+const NODE_REMOVAL_KINDS: readonly KindName[] = [
+  'swarm.leave',
+  'swarm.strike',
+  'swarm.strikeLeft',
+  'ucp.leave',
+  'ucp.strike',
+  'ucp.strikeLeft',
+  'ucp.sweep',
+]
 /** Switching DTR's storage can lose all tags, so it needs a backup even without a `backup` section. */
 const STORAGE_SWITCH_KIND = 'dtr.migrate'
 

@@ -3,7 +3,7 @@ import type { KindPage } from '../../plan/kind.ts'
 const FAULT_WARNING =
   'Causes a failure on purpose. First, a timer is started on the host that undoes the fault after `undoAfter`; the timer needs neither runbook nor a network. To undo it at once, use `runbook drill stop FILE`, or on the host `sh /var/lib/runbook/faults/ID/undo.sh`.'
 
-const buildFaultPage = (kind: string, title: string, when: string, does: string): KindPage => ({
+const buildFaultPage = (kind: KindPage['kind'], title: string, when: string, does: string): KindPage => ({
   kind,
   title,
   when,

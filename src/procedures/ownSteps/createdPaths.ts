@@ -1,10 +1,12 @@
 import { getProperty } from '../../os/text.ts'
+import { isFact } from '../../plan/fact.ts'
+import type { FactName } from '../../plan/names.gen.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { CreatedPath } from '../../steps/kinds/createdPaths.ts'
 import type { ExpandedEntry } from './expand.ts'
 
 /** The names of the host queries used by steps that create a whole folder tree: archive extraction and git checkout. */
-const TREE_FACTS: ReadonlySet<string> = new Set(['step.unpacked', 'step.git'])
+const TREE_FACTS: ReadonlySet<string> = new Set<FactName>(['step.unpacked', 'step.git'])
 const ABSOLUTE_PATH = /(?<![\w.])\/[^\s'"`;|&<>()]+/g
 
 export function listPathsCreatedOnHost(
@@ -19,7 +21,7 @@ export function listPathsCreatedOnHost(
 
 function listPathsOfStep(step: Step, { spec }: ExpandedEntry): readonly CreatedPath[] | undefined {
   const stepName = spec.name
-  if (step.goal.some(({ fact }) => fact === 'step.decided')) {
+  if (step.goal.some(({ fact }) => isFact(fact, 'step.decided'))) {
     const [action] = spec.actions
     if (action === undefined) return undefined
     if (!('path' in action)) return []

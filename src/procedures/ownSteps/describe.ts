@@ -1,8 +1,9 @@
 import { formatJsonValue } from '../../os/text.ts'
 import { checkHolds, isObject, matchesSubset } from '../../plan/check.ts'
-import { factKey, type Facts } from '../../plan/fact.ts'
+import { factKey, type Facts, isFact } from '../../plan/fact.ts'
 import type { StepDescriber } from '../../plan/kind.ts'
 import { inferHandlerVerb, PENDING_MARKERS_FACT, stripHandlerBookkeeping } from '../../plan/markers.ts'
+import type { FactName } from '../../plan/names.gen.ts'
 import type { Check, Command, Json, Step } from '../../plan/step.ts'
 import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
 import { upgradesFact } from '../../steps/kinds/availableUpgrades.ts'
@@ -74,18 +75,18 @@ const UNDESCRIBED_FACTS = [
   conditionFact.name,
   commandFact.name,
 ]
-const PATH_FACTS = ['step.path', 'step.file', 'step.same', 'step.exists', 'step.line']
+const PATH_FACTS: readonly FactName[] = ['step.path', 'step.file', 'step.same', 'step.line']
 const CONTENT_FIELDS = ['sha256', 'same', 'content']
 
 /** Describes what a step still has to change on its host, as in 'user ann: shell sh -> bash'. */
 export function describeGoal(step: Step, facts: Facts, diffedPaths: ReadonlySet<string>): readonly string[] {
-  if (['step.command', 'step.pause', 'steps.drain'].includes(step.kind)) return []
+  if (step.kind === 'step.command' || step.kind === 'step.pause' || step.kind === 'steps.drain') return []
   const checks = step.goal.filter(({ fact }) => !UNDESCRIBED_FACTS.includes(fact))
   const unmet = checks.filter(check => !checkHolds(check, facts))
   const upgrades = describePackageUpgrades(step)
   const subjectsByState = new Map<string, Set<string>>()
   for (const check of unmet.length + upgrades.length > 0 || isTriggeredByChange(step) ? unmet : checks) {
-    const isShownAsDiff = PATH_FACTS.includes(check.fact) && diffedPaths.has(getSubjectName(check))
+    const isShownAsDiff = isFact(check.fact, ...PATH_FACTS) && diffedPaths.has(getSubjectName(check))
     const state = describeWantedState(check, facts.get(factKey(check)), isShownAsDiff)
     if (state === '') continue
     const key = `${getSubjectNoun(check)}\0${state}`
@@ -115,7 +116,7 @@ function listUrls({ run }: Step): readonly string[] {
 const SUBJECT_ARGUMENTS = ['name', 'path', 'url', 'port']
 
 function getSubjectNoun({ fact }: Check): string {
-  return PATH_FACTS.includes(fact) ? '' : fact.replace(/^\w+\./, '')
+  return isFact(fact, ...PATH_FACTS) ? '' : fact.replace(/^\w+\./, '')
 }
 
 function findSubjectArgument({ args }: Check): string | undefined {

@@ -1,5 +1,6 @@
 /** Readable descriptions for the checks whose raw arguments would be hard to understand in a plan. */
 import { formatJsonValue, getProperty } from '../../os/text.ts'
+import { isFact } from '../../plan/fact.ts'
 import type { Check, Json, Step } from '../../plan/step.ts'
 
 /** Describes the check of a line, git, firewall or permissions step in words. Returns undefined for other checks. */
@@ -8,16 +9,16 @@ export function describeKnownCheck(
   actual: Json | undefined,
 ): string | undefined {
   const getArgument = (name: string): string => formatJsonValue(getProperty(args, name) ?? '')
-  if (fact === 'step.line') return describeLineEdit(getArgument, getProperty(args, 'with') !== undefined)
-  if (fact === 'step.git')
+  if (isFact(fact, 'step.line')) return describeLineEdit(getArgument, getProperty(args, 'with') !== undefined)
+  if (isFact(fact, 'step.git'))
     return `${getArgument('version').replace(/^refs\/\w+\//, '')} of ${getArgument('url')}`
-  if (fact === 'step.firewall') {
+  if (isFact(fact, 'step.firewall')) {
     const source = getArgument('from') === '' ? '' : ` from ${getArgument('from')}`
     const isEnabling = getProperty(expected, 'active') === true && getProperty(actual, 'active') !== true
     if (getProperty(expected, 'open') !== true) return `no longer allowed${source}`
     return `allowed${source}${isEnabling ? '; the firewall is switched on, and blocks ports without a rule' : ''}`
   }
-  const recursivePermissions = fact === 'step.permissions' ? getProperty(args, 'tree') : undefined
+  const recursivePermissions = isFact(fact, 'step.permissions') ? getProperty(args, 'tree') : undefined
   if (recursivePermissions === undefined) return undefined
   const fields = Object.entries(recursivePermissions ?? {}).map(
     ([name, value]) => `${name} ${formatJsonValue(value as Json)}`,

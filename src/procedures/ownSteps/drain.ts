@@ -8,6 +8,7 @@ import {
   WRITE_MARKERS_SCRIPT,
   CLEAR_MARKERS_SCRIPT,
 } from '../../plan/markers.ts'
+import type { KindName } from '../../plan/names.gen.ts'
 import type { Check, Command, HostName, Op, Step } from '../../plan/step.ts'
 import type { CommandLine, DrainSpec, StepSpec } from '../../playbook/steps.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -45,7 +46,7 @@ export function listUserDrainCommands({ goal, run }: Step): readonly Command[] {
 }
 
 /** Step kinds that change nothing, so a host is not drained for them. */
-const PASSIVE_KINDS = ['step.waitFor', 'step.pause']
+const PASSIVE_KINDS: readonly KindName[] = ['step.waitFor', 'step.pause']
 
 interface DrainTarget {
   readonly host: HostName

@@ -2,6 +2,7 @@ import { type Finding, createFinding } from '../../findings/finding.ts'
 import { getProperty, formatJsonValue, requireStringArg } from '../../os/text.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import { groupByKey } from '../../plan/collections.ts'
+import { isFact } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import { applyEdit } from '../../steps/kinds/editFile.ts'
 import { compileLinePattern } from '../../steps/language/pattern.ts'
@@ -12,7 +13,7 @@ export function findLineConflicts(expanded: readonly ExpandedEntry[]): readonly 
   const edits = expanded.flatMap(entry =>
     entry.steps.flatMap(({ host, goal }) =>
       goal.flatMap(check =>
-        check.fact === 'step.line'
+        isFact(check.fact, 'step.line')
           ? [{ entry, check, place: `${host} ${requireStringArg(check.args, 'path')}` }]
           : [],
       ),

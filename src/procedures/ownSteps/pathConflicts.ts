@@ -3,6 +3,7 @@ import { getProperty, formatJsonValue } from '../../os/text.ts'
 import { isObject } from '../../plan/check.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import { isInFolder } from '../../plan/commandPaths.ts'
+import type { FactName } from '../../plan/names.gen.ts'
 import type { Check, Json } from '../../plan/step.ts'
 import type { ExpandedEntry } from './expand.ts'
 
@@ -15,7 +16,7 @@ interface PathGoal extends Pick<Check, 'host' | 'is'> {
 
 const PATH_ATTRIBUTES = ['kind', 'mode', 'owner', 'group', 'target', 'sha256'] as const
 
-const PATH_FACTS: ReadonlySet<string> = new Set([
+const PATH_FACTS: ReadonlySet<string> = new Set<FactName>([
   'step.path',
   'step.file',
   'step.same',

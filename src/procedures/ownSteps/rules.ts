@@ -3,7 +3,7 @@ import type { Code } from '../../findings/registry.ts'
 import { serviceFact } from '../../os/facts.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import { getOrCompute } from '../../plan/cached.ts'
-import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Facts, isFact } from '../../plan/fact.ts'
 import { isPlaceholderCommand } from '../../plan/placeholder.ts'
 import type { Check } from '../../plan/step.ts'
 import { listUrlPasswords } from '../../plan/urlPasswords.ts'
@@ -235,7 +235,7 @@ function warnOfNewStepConflicts(withoutFacts: Expansion, withFacts: Expansion): 
 }
 
 function checkUnitCanBeEnabled(check: Check, path: KeyPath, host: string, facts: Facts): readonly Finding[] {
-  if (check.fact !== 'os.service' || getProperty(check.is, 'enabled') !== true) return []
+  if (!isFact(check.fact, 'os.service') || getProperty(check.is, 'enabled') !== true) return []
   const unit = requireStringArg(check.args, 'name')
   const unitFileState = lookUpAnswer(factQuery(serviceFact, host, { name: unit }), facts)?.fixed
   if (unitFileState === undefined) return []

@@ -3,8 +3,9 @@ import { withRunningUcpVersion, withoutLostHosts } from '../../diagnosis/remaini
 import { type Finding, selectFindingsFor } from '../../findings/finding.ts'
 import type { Work } from '../../findings/page.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
-import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts, isFact } from '../../plan/fact.ts'
 import { parseFactKey } from '../../plan/factChanges.ts'
+import type { KindName } from '../../plan/names.gen.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { swarmNodesQuery } from '../../products/docker/swarmFacts.ts'
@@ -19,7 +20,7 @@ function markLostNodesDown(facts: Facts, lostHosts: readonly HostName[]): Facts 
   return new Map(
     [...facts].map(([key, value]) => {
       const { question: factName, host } = parseFactKey(key)
-      const nodes = factName === 'docker.nodes' && lookUpAnswer(swarmNodesQuery(host), facts)
+      const nodes = isFact(factName, 'docker.nodes') && lookUpAnswer(swarmNodesQuery(host), facts)
       if (!nodes) return [key, value]
       return [key, nodes.map(node => (lostHosts.includes(node.hostname) ? { ...node, state: 'down' } : node))]
     }),
@@ -36,7 +37,7 @@ function withoutDroppedReplicas(topology: Topology, facts: Facts): Topology {
 
 /** Reuses the steps of `runbook apply`, limited to the given step kinds and to the hosts that are neither lost nor given up. */
 export function reuseApplySteps(
-  kinds: { readonly [product: string]: readonly string[] },
+  kinds: { readonly [product: string]: readonly KindName[] },
   lostHosts: readonly HostName[],
   adjustTopology: (topology: Topology, facts: Facts) => Topology = topology => topology,
 ): readonly RecipePart[] {

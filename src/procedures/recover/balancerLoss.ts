@@ -37,7 +37,12 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
     reuseApplySteps(
       {
         os: [],
-        loadBalancer: ['install', 'configure', 'address', 'add'].map(kind => `loadBalancer.${kind}`),
+        loadBalancer: [
+          'loadBalancer.install',
+          'loadBalancer.configure',
+          'loadBalancer.address',
+          'loadBalancer.add',
+        ],
       },
       lostHosts,
     ).map(part => ({

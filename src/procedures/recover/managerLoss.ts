@@ -11,7 +11,7 @@ import { formatHostList, refuseRecovery, refuseRecoveryForOtherClusterKind } fro
 function managerLossRecipe(section: ClusterSection): Recipe {
   const name = `${section}-manager-loss` as const
   const path = [section, 'managers']
-  const stepKinds = ['demote', 'strike', 'joinManager'].map(kind => `${section}.${kind}`)
+  const stepKinds = [`${section}.demote`, `${section}.strike`, `${section}.joinManager`] as const
   const isUcp = section === 'ucp'
   return defineRecoveryRecipe({
     name,

@@ -8,6 +8,7 @@ import {
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { type Facts, isBeforeFirstQuery } from '../../plan/fact.ts'
+import type { KindName } from '../../plan/names.gen.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { hasIncompatibleSettings, listRegistryHostsInRestartOrder } from '../../products/registry/rollout.ts'
@@ -28,7 +29,7 @@ function refuseRecoveryWithoutRegistryHosts({ topology }: RecoveryContext, recip
 
 /** Reuses the given kinds of steps from `runbook apply`, limited to the registry hosts that need a repair. */
 function repairUnhealthyMembers(
-  kinds: { readonly storage: readonly string[]; readonly registry: readonly string[] },
+  kinds: { readonly storage: readonly KindName[]; readonly registry: readonly KindName[] },
   lost: readonly HostName[],
 ): readonly RecipePart[] {
   // Include the host setup steps, because a registry in containers needs Docker Engine.

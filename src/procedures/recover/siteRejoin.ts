@@ -17,6 +17,7 @@ import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import { createFinding } from '../../findings/finding.ts'
 import { chainSteps, filterStepsByKind, filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import type { Facts } from '../../plan/fact.ts'
+import type { KindName } from '../../plan/names.gen.ts'
 import type { Check, HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { buildStopEngineOp, swarmObjectsQuery } from '../../products/docker/forceNewCluster.ts'
@@ -90,7 +91,7 @@ function planNodeRejoin(lost: readonly HostName[]): StepPlanner {
     const listedHosts = listSwarmNodes(spec, facts).flatMap(({ hostname }) =>
       wasGivenUp(facts, hostname) ? [] : hostname,
     )
-    const joinKinds = [`${section}.joinManager`, `${section}.joinWorker`]
+    const joinKinds: readonly KindName[] = [`${section}.joinManager`, `${section}.joinWorker`]
     const waiting = findHostsThatWaitForDtr(topology, facts)
     const joinSteps = filterStepsKeepingDependencies(
       clusterSteps,

@@ -10,6 +10,7 @@ import { createFinding, type Finding, selectFindingsFor, means } from '../../fin
 import { stepDefaults } from '../../os/steps.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { KindName } from '../../plan/names.gen.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { substituteSetName } from '../../products/backupSets/set.ts'
@@ -313,9 +314,16 @@ function warnOfSkippedSnapshot(topology: Topology, facts: Facts, source: Restore
 }
 
 /** The kinds of steps that configure settings which a restored backup already contains. */
-const RESTORED_SETTING_KINDS = [
-  ...['ucp.license', 'ucp.scheduling', 'ucp.config', 'ucp.sans', 'swarm.node', 'swarm.nodesBack'],
-  ...['swarm.autolock', 'dtr.storage', 'dtr.reconfigure'],
+const RESTORED_SETTING_KINDS: readonly KindName[] = [
+  'ucp.license',
+  'ucp.scheduling',
+  'ucp.config',
+  'ucp.sans',
+  'swarm.node',
+  'swarm.nodesBack',
+  'swarm.autolock',
+  'dtr.storage',
+  'dtr.reconfigure',
 ]
 
 /** Marks the steps that push a test image as possibly unnecessary, because the restored backup may already contain that image. */

@@ -1,3 +1,4 @@
+import type { KindName } from '../../plan/names.gen.ts'
 import { listDeletions } from '../../plan/reversible.ts'
 import type { Step } from '../../plan/step.ts'
 import type { BackupSet, PartName } from '../../products/backupSets/set.ts'
@@ -6,7 +7,7 @@ import type { BackupSet, PartName } from '../../products/backupSets/set.ts'
 const PARTS: readonly {
   readonly part: PartName
   readonly data: string
-  readonly kinds: readonly string[]
+  readonly kinds: readonly KindName[]
 }[] = [
   { part: 'swarm', data: 'the swarm with its services, configs and secrets', kinds: ['restore.swarm'] },
   { part: 'ucp', data: "UCP's users and settings", kinds: ['restore.ucp'] },

@@ -89,9 +89,9 @@ export const playbookStepFacts: readonly Fact[] = [
 ]
 
 export const playbookStepKindPages: readonly KindPage[] = [
-  ...Object.entries(STEP_KINDS).map(([name, { title, does, care }]) => {
+  ...Object.entries(STEP_KINDS).map(([name, { title, does, care }]): KindPage => {
     const when = 'The playbook has such an entry under `steps:`.'
-    return { kind: `step.${name}`, title, when, does, care }
+    return { kind: `step.${name as ActionKind}`, title, when, does, care }
   }),
   {
     kind: 'steps.barrier',

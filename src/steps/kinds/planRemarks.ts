@@ -7,7 +7,7 @@ import {
   type CommandSimulator,
 } from '../../os/scriptCall.ts'
 import { formatJsonValue, getProperty, requireStringArg } from '../../os/text.ts'
-import type { Fact } from '../../plan/fact.ts'
+import { type Fact, isFact } from '../../plan/fact.ts'
 import type { FactRef, Json, Step } from '../../plan/step.ts'
 import { gitFact, RUN_AS_OWNER } from './git.ts'
 
@@ -81,7 +81,7 @@ export function findRemarkQuery({ kind, host, goal, run }: Step): NoteQuery | un
       ref: { fact: commitFact.name, host, args: { path: requireStringArg(checkout, 'path') } },
       describe: answer => describeGitCheckoutChange(answer, requireStringArg(checkout, 'version')),
     }
-  const packages = goal.filter(({ fact }) => kind === 'step.package' && fact === 'os.package')
+  const packages = goal.filter(({ fact }) => kind === 'step.package' && isFact(fact, 'os.package'))
   if (packages.every(({ is }) => is === null)) return undefined
   const names = packages.map(({ args }) => requireStringArg(args, 'name'))
   const words = packages.map(({ is }, i) => {

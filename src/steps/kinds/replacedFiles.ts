@@ -2,7 +2,7 @@
 import { exit } from '../../os/exit.ts'
 import { type CommandSimulator, parseScriptCall, scriptCommand } from '../../os/scriptCall.ts'
 import { getProperty, stringOrEmpty } from '../../os/text.ts'
-import { type Fact, factQuery, lookUpAnswer } from '../../plan/fact.ts'
+import { type Fact, factQuery, lookUpAnswer, isFact } from '../../plan/fact.ts'
 import { type Caveat, foreseeMissingFile, isPending, type Outlook } from './caveat.ts'
 
 const MOUNTED_SCRIPT_NAME = 'runbook-step-mounted'
@@ -44,7 +44,8 @@ function foreseeStaleMount(outlook: Outlook): readonly Caveat[] {
   const mounted = lookUpAnswer(factQuery(mountedFact, step.host), facts)?.paths ?? []
   const [check] = step.goal
   const path = stringOrEmpty(getProperty(check?.args, 'path'))
-  const isFile = check?.is === 'same' ? check.fact === 'step.line' : getProperty(check?.is, 'kind') === 'file'
+  const isFile =
+    check?.is === 'same' ? isFact(check.fact, 'step.line') : getProperty(check?.is, 'kind') === 'file'
   if (!isFile || !mounted.includes(path) || !isPending(outlook)) return []
   const message = `${path} is mounted by itself, as into a container, which keeps reading the old file`
   const help =

@@ -3,7 +3,7 @@ import { scriptCommand, parseScriptCall } from '../../os/scriptCall.ts'
 import { execOp } from '../../os/steps.ts'
 import { requireStringArg } from '../../os/text.ts'
 import { buildWatchedStartOp, STEADY_SECONDS } from '../../os/unitScripts.ts'
-import { lookUpAnswer } from '../../plan/fact.ts'
+import { lookUpAnswer, isFact } from '../../plan/fact.ts'
 import type { Op } from '../../plan/step.ts'
 import type { ServiceSpec } from '../../playbook/steps.ts'
 import type { CommandModel } from '../../twin/simulation.ts'
@@ -75,7 +75,7 @@ function draftServiceStep(spec: ServiceSpec, context: HostContext, keyPath: KeyP
 
 function foreseeMissingUnit(_: ServiceSpec, outlook: Outlook): readonly Caveat[] {
   const [check] = outlook.step.goal
-  if (check?.fact !== 'os.service' || lookUpAnswer(check, outlook.facts) !== null) return []
+  if (!check || !isFact(check.fact, 'os.service') || lookUpAnswer(check, outlook.facts) !== null) return []
   const writesUnits = (): boolean =>
     outlook
       .listPendingSteps()

@@ -8,7 +8,7 @@ import type { RestOfRun } from '../../diagnosis/remedies.ts'
 import type { RunAddress } from '../../diagnosis/run.ts'
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import { isPlaybookAction } from '../../plan/effects.ts'
-import { factKey, type Facts } from '../../plan/fact.ts'
+import { factKey, type Facts, isFact } from '../../plan/fact.ts'
 import { isUndo } from '../../plan/reversible.ts'
 import type { FactRef } from '../../plan/step.ts'
 import { powerCut } from '../../procedures/recover/powerCut.ts'
@@ -27,7 +27,7 @@ import { formatRunArgument, type StoredRun, type PlanInputs } from './runFolder.
 /** Lists the git branches that the plan uses, each with the commit that it pointed to at planning time. */
 export function listPinnedBranches(refs: readonly FactRef[], facts: Facts): PlanInputs['branches'] {
   return refs.flatMap(ref => {
-    const commit = ref.fact === 'step.branch' ? getBranchCommit(ref, facts) : undefined
+    const commit = isFact(ref.fact, 'step.branch') ? getBranchCommit(ref, facts) : undefined
     return commit === undefined ? [] : [{ ref, commit }]
   })
 }

@@ -73,7 +73,8 @@ function withoutJoiningManagers(topology: Topology, facts: Facts, steps: readonl
   const isJoining = (manager: string): boolean =>
     !joined.includes(manager) &&
     steps.some(
-      ({ id, kind }) => ['ucp.joinManager', 'swarm.promote'].includes(kind) && id.endsWith(`@${manager}`),
+      ({ id, kind }) =>
+        (kind === 'ucp.joinManager' || kind === 'swarm.promote') && id.endsWith(`@${manager}`),
     )
   return { ...topology, ucp: { ...ucp, managers: ucp.managers.filter(manager => !isJoining(manager)) } }
 }

@@ -36,8 +36,6 @@ const written = new Set(
       ]),
     ]),
 )
-/** Builders of others' steps, whose kind the caller replaces. */
-const replaced = ['os.file', 'os.service']
 
 function readPage(what: string): string {
   let text = ''
@@ -47,9 +45,9 @@ function readPage(what: string): string {
 }
 
 it('has a page for every kind of step that a play of the catalog writes', () => {
-  const paged = kindPages.map(page => page.kind)
+  const paged: readonly string[] = kindPages.map(page => page.kind)
   expect(written.size).toBeGreaterThan(30)
-  expect([...written].filter(kind => !replaced.includes(kind) && !paged.includes(kind))).toEqual([])
+  expect([...written].filter(kind => !paged.includes(kind))).toEqual([])
 })
 
 it('has a page for every action that a playbook may name in its own steps', () => {

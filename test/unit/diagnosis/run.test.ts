@@ -41,7 +41,15 @@ it.each([
   const check = { fact: 'os.service', host: 'd1', is: { active: true } }
   const due: Step = {
     ...stepDefaults,
-    ...{ id: 'due', kind, title: 'Due', section: 'Steps', host: 'd1', needs: [], goal: [check] },
+    ...{
+      id: 'due',
+      kind: kind as Step['kind'],
+      title: 'Due',
+      section: 'Steps',
+      host: 'd1',
+      needs: [],
+      goal: [check],
+    },
     run: [{ exec: { argv: ['true'] }, timeoutSeconds: 1 }],
     withinSeconds: 1,
     takes: { p50Seconds: 1, p90Seconds: 1 },

@@ -195,7 +195,7 @@ describe('what a step does to the answer of a later question', () => {
   })
 
   it('a step that does not say what it touches, to anything', () => {
-    const { touches: _, ...undeclared } = { ...made(file('/etc/a')), kind: 'step.future' }
+    const { touches: _, ...undeclared } = { ...made(file('/etc/a')), kind: 'step.future' as Step['kind'] }
     for (const later of [file('/srv/b'), unless('cat /etc/b'), service('b'), pkg('b'), port])
       expect(does(undeclared, later)).toBe('may')
   })

@@ -15,7 +15,7 @@ if (!sample) throw new Error('the sample has lost its steps')
 const step = (id: string, host: string, needs: readonly string[] = [], more: Partial<Step> = {}): Step => ({
   ...sample,
   id,
-  kind: id.split('@')[0] ?? id,
+  kind: (id.split('@')[0] ?? id) as Step['kind'],
   title: `Do ${id}`,
   host,
   needs,

@@ -115,7 +115,7 @@ function buildStartEngineStep(
   const isInstalled: Check = { ...engineQuery({ docker }, host), is: { asWanted: true } }
   const title = `Start Docker Engine on ${host}, also at boot`
   const step = startServiceStep(
-    { host, section: SECTION, needs },
+    { kind: 'docker.start', host, section: SECTION, needs },
     {
       name: UNIT,
       title,
@@ -127,7 +127,7 @@ function buildStartEngineStep(
     execOp(['systemctl', 'enable', UNIT], 120),
     ...withUnlock([buildStartOp(UNIT, START_TIMEOUT_SECONDS)]),
   ]
-  return { ...step, id: `docker.engine@${host}`, kind: 'docker.start', run }
+  return { ...step, id: `docker.engine@${host}`, run }
 }
 
 function buildInstallEngineStep(

@@ -7,7 +7,7 @@ import {
 } from '../../../diagnosis/dtrVerdict.ts'
 import { factsAfterChecksPass } from '../../../plan/assumeChecks.ts'
 import { checkHolds, isObject } from '../../../plan/check.ts'
-import type { Facts } from '../../../plan/fact.ts'
+import { type Facts, isFact } from '../../../plan/fact.ts'
 import type { Step } from '../../../plan/step.ts'
 import type { DtrChanges } from './changes.ts'
 
@@ -85,6 +85,6 @@ function getOperationOfStep({ kind }: Step, replicaState: MemberState | undefine
 function getReplicaIdOfStep({ kind, id, goal }: Step): string | undefined {
   if (kind === 'dtr.remove') return id.split(':').at(-1)
   if (kind === 'dtr.login') return undefined
-  const expectedReplicasById = goal.find(check => check.fact === 'dtr.replica')?.is
+  const expectedReplicasById = goal.find(check => isFact(check.fact, 'dtr.replica'))?.is
   return isObject(expectedReplicasById) ? Object.keys(expectedReplicasById)[0] : undefined
 }

@@ -17,7 +17,7 @@ export function markStepOptionalIfReplicaMayRecover(
   dtrTopology: DtrTopology,
   facts: Facts,
 ): Step {
-  if (!['dtr.install', 'dtr.join', 'dtr.start'].includes(step.kind)) return step
+  if (step.kind !== 'dtr.install' && step.kind !== 'dtr.join' && step.kind !== 'dtr.start') return step
   const isAlreadyUp = step.goal.every(check => checkHolds(check, facts))
   if (!isAlreadyUp && !hostsWithStoppedEngine(dtrTopology, facts).includes(step.host)) return step
   const replicaHosts = dtrTopology.dtr.replicas.map(replica => replica.host)

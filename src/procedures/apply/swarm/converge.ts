@@ -2,6 +2,7 @@ import type { StepPlanner } from '../../../compile/product.ts'
 import { diagnoseHost } from '../../../diagnosis/hosts.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
 import { stepDefaults, execOp } from '../../../os/steps.ts'
+import { isFact } from '../../../plan/fact.ts'
 import type { Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { NodeSpec, SwarmSpec, Topology } from '../../../playbook/topology.ts'
 import { postToEngineApi } from '../../../products/docker/api.ts'
@@ -161,12 +162,12 @@ function buildConfigureNodeSteps(
   return joinSteps.flatMap(joinStep => {
     // Find out which host this step joins or demotes: it is the one whose swarm state the step checks at the end.
     // `joinStep.host` is only where the commands run, which for a demotion is another manager.
-    const host = joinStep.goal.find(({ fact }) => fact === 'docker.swarm')?.host
+    const host = joinStep.goal.find(({ fact }) => isFact(fact, 'docker.swarm'))?.host
     if (host === undefined || !settingsByHost[host]) return []
     const step = buildConfigureNodeStep(settingsByHost[host], host, primaryManager, [joinStep.id])
     if (existingNodes.has(host)) return [step]
     // The join request already sets a new node's availability, so this step may turn out to be unnecessary.
-    const availabilityChecks = step.goal.filter(({ fact }) => fact === 'docker.node')
+    const availabilityChecks = step.goal.filter(({ fact }) => isFact(fact, 'docker.node'))
     return [{ ...step, mayFollow: { checks: availabilityChecks, hosts: [host] } }]
   })
 }

@@ -1,8 +1,9 @@
 import { type ClusterSpec, getClusterSectionName } from '../../../compile/clusterSpec.ts'
 import { findManagersWithQuorum, getHalt } from '../../../diagnosis/hosts.ts'
 import { stepDefaults, execOp } from '../../../os/steps.ts'
-import type { Facts } from '../../../plan/fact.ts'
+import { type Facts, isFact } from '../../../plan/fact.ts'
 import { isIpAddress } from '../../../plan/ip.ts'
+import type { KindName } from '../../../plan/names.gen.ts'
 import type { Change, HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { postToEngineApi, buildJsonBody } from '../../../products/docker/api.ts'
@@ -39,8 +40,8 @@ export function dropUnavailableNodesIfSafe<Spec extends ClusterSpec>(
   }
 }
 
-export const MANAGER_JOIN_KINDS = ['ucp.joinManager', 'swarm.joinManager']
-const JOIN_KINDS = [...MANAGER_JOIN_KINDS, 'ucp.joinWorker', 'swarm.joinWorker']
+export const MANAGER_JOIN_KINDS: readonly KindName[] = ['ucp.joinManager', 'swarm.joinManager']
+const JOIN_KINDS: readonly KindName[] = [...MANAGER_JOIN_KINDS, 'ucp.joinWorker', 'swarm.joinWorker']
 
 export function isJoinStep({ kind }: Pick<Step, 'kind'>): boolean {
   return JOIN_KINDS.includes(kind)
@@ -145,7 +146,9 @@ export function prependCancelOfStuckJoin(step: Step): Step {
     ...step,
     title: `${step.title}, after ending its last attempt, which never came through`,
     requires: step.requires.map(check =>
-      check.fact === 'docker.swarm' && check.host === step.host ? { ...check, is: { nodeId: null } } : check,
+      isFact(check.fact, 'docker.swarm') && check.host === step.host
+        ? { ...check, is: { nodeId: null } }
+        : check,
     ),
     run: [cancelJoinOp, ...step.run],
   }

@@ -1,14 +1,21 @@
 import type { ClusterSpec } from '../../../compile/clusterSpec.ts'
 import { diagnoseHost, getHalt, isActiveNode } from '../../../diagnosis/hosts.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
+import type { KindName } from '../../../plan/names.gen.ts'
 import type { HostName, Step } from '../../../plan/step.ts'
 import { getSwarmField } from '../../../products/docker/engineState.ts'
 import { swarmNodeFact } from '../../../products/docker/swarmFacts.ts'
 import { ucpNodeQuery } from '../../../products/ucp/facts.ts'
 import { isJoinStep } from './join.ts'
 
-const FOUNDING_STEP_KINDS = ['ucp.install', 'swarm.init']
-const SETTINGS_STEP_KINDS = ['ucp.scheduling', 'ucp.config', 'ucp.license', 'swarm.node', 'swarm.autolock']
+const FOUNDING_STEP_KINDS: readonly KindName[] = ['ucp.install', 'swarm.init']
+const SETTINGS_STEP_KINDS: readonly KindName[] = [
+  'ucp.scheduling',
+  'ucp.config',
+  'ucp.license',
+  'swarm.node',
+  'swarm.autolock',
+]
 
 /**
  * Marks a step as possibly unnecessary if its host may already be a swarm member. Such a host can rejoin by itself once

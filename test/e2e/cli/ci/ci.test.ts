@@ -290,7 +290,9 @@ describe('GitLab', () => {
     const [first] = plan.steps
     if (first === undefined) throw new Error('the sample has lost its steps')
     const content = 'a\n/merge\n/close now\n'
-    const steps = [{ ...first, kind: 'step.file', run: [{ write: '/close', content, mode: '0644' }] }]
+    const steps = [
+      { ...first, kind: 'step.file' as const, run: [{ write: '/close', content, mode: '0644' }] },
+    ]
     await run('comment', write('merge.json', bare, steps), env)
     expect(server.comments).toHaveLength(4)
     expect(server.comments[3]?.text).toContain('/merge')

@@ -6,7 +6,7 @@ import type { Plan, Step } from '../../../../src/plan/step.ts'
 import { simulateRun } from '../../../../src/twin/play.ts'
 
 const host = { name: 'h1', address: '10.0.0.1', port: 22, user: 'root', roles: [], sudo: 'no' } as const
-const place = { host: 'h1', section: 'Files', needs: [] }
+const place = { kind: 'web.setUp', host: 'h1', section: 'Files', needs: [] } as const
 
 function stage() {
   const services = { web: { active: false, enabled: false } }

@@ -8,7 +8,7 @@ import type { Step } from '../../../../src/plan/step.ts'
 function one(kind: string, host: string, needs: readonly string[]): Step {
   return {
     id: `${kind}@${host}`,
-    kind,
+    kind: kind as Step['kind'],
     title: kind,
     section: '',
     host,
