@@ -18,7 +18,7 @@ const slowFiles = {
   'e2e/defects': 'launchpad',
   'e2e/released': 'files plans records resume scripts team',
   'e2e/team': '*',
-  repo: 'contents growth',
+  repo: 'contents growth shellInStrings',
   'simulation/faults': '*',
   'simulation/fuzz': 'fuzz',
   'simulation/lives': 'judge',
