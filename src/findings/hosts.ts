@@ -179,7 +179,7 @@ export const hostsPages = {
     title: 'The plan could not see the cluster',
     severity: 'warning',
     means: 'clusterUnseen',
-    why: 'The hosts accept logins, but the queries that tell whether the swarm, UCP, DTR or the registry is there timed out or failed. That happens when hosts are overloaded, or when Docker or a storage hangs. No plan can tell then what has to change. `plan` shows no steps except in its JSON, and `apply` ends with 11.',
+    why: 'The hosts accept logins, but the queries that tell whether the swarm, UCP, DTR or the registry is there timed out or failed. That happens when hosts are overloaded, or when Docker or a storage hangs. No plan can tell then what has to change. `plan` shows no steps except in its JSON, and `apply` asks nobody to agree, and ends with 11. `apply --yes` goes on after this warning; a step whose goal cannot be checked fails without acting.',
     fix: 'Look at the load, at Docker and at the storage on the named hosts, then plan again. `--without HOST` plans for the other hosts.',
   },
   RB1230: {

@@ -1,4 +1,5 @@
 import type { StepDescriber } from '../../plan/kind.ts'
+import type { KindName } from '../../plan/names.gen.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import type { Command, Step } from '../../plan/step.ts'
 import { unwrapExternalBalancerCommand } from '../../products/balancer/facts.ts'
@@ -10,11 +11,11 @@ import { products } from './products.ts'
 const pagesByKind = new Map(products.flatMap(product => product.kinds).map(page => [page.kind, page]))
 
 /** Step kinds whose first command is the user's own snapshot command from the playbook. */
-const SNAPSHOT_KINDS = ['backup.snapshot', 'restore.snapshot']
+const SNAPSHOT_KINDS: readonly KindName[] = ['backup.snapshot', 'restore.snapshot']
 /**
  * Built-in step kinds for which the plan also prints the desired state, because their title omits details such as mount options.
  */
-const KINDS_WITH_VISIBLE_GOAL = ['registry.mount']
+const KINDS_WITH_VISIBLE_GOAL: readonly KindName[] = ['registry.mount']
 
 export const stepDescriber: StepDescriber = {
   interruption({ kind, risk }) {

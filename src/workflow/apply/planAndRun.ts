@@ -63,6 +63,7 @@ import { warnOfUnseenCluster } from '../survey/unseen.ts'
 /** Options shared by all commands that show a plan and run it. */
 export interface RunArgs extends DisplayFlags {
   readonly dryRun: boolean
+  readonly yes?: boolean
   readonly parallel: number
   /** Sends steps to a host one at a time instead of in batches. */
   readonly oneByOne?: boolean
@@ -140,7 +141,6 @@ export async function planAndRun(
     io.simulation?.onPlan(report)
     if (request.out !== undefined) savePlanOrSnapshot(request.out, serializeSavedPlan(saved), io)
     await requirePlanWithoutErrors(request, hosts, args)
-    if (!args.dryRun) requireClusterSeen(report, request.playbook.file)
     request.compare?.(saved, choosePlanStream(args, io))
     await requireReadableBackups(request.playbook, hosts, report, args, io)
     if (args.dryRun) return { code: exits.ok, steps: countPendingSteps(report) }
@@ -149,6 +149,7 @@ export async function planAndRun(
     if (request.playbook.topology.bundle)
       await (await import('../bundle/verify.ts')).verifyBundleFiles(request.playbook, report, io)
     await requireBackupThatPlanReliesOn(request.playbook, hosts.seen, io)
+    requireClusterSeen(report, request.playbook.file)
     await request.requireApproval(report, saved)
     const code = await runPlan(request, hosts, report, args, io)
     return {
@@ -188,7 +189,12 @@ async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): P
   }
 }
 
-async function buildLivePlan({ playbook }: PlanRequest, hosts: HostsRead, { runsDir }: RunArgs, io: Io) {
+async function buildLivePlan(
+  { playbook }: PlanRequest,
+  hosts: HostsRead,
+  { runsDir, dryRun, yes }: RunArgs,
+  io: Io,
+) {
   const { seen: survey, world, sessions, hostKeys } = hosts
   const currentFiles = await readCurrentFiles(survey, world, sessions)
   const now = new Date(io.clock.now()).toISOString()
@@ -199,7 +205,11 @@ async function buildLivePlan({ playbook }: PlanRequest, hosts: HostsRead, { runs
     hostKeys,
     paces: durations,
   })
-  return { saved, report: getPlanReport(saved) }
+  const report = getPlanReport(saved)
+  // A script is only warned of an unseen cluster, and gets the steps: each checks its goal again before it acts.
+  const { unseen: _, ...withSteps } = report
+  const isScripted = !dryRun && (yes === true || !io.interactive)
+  return { saved, report: isScripted ? withSteps : report }
 }
 
 /** Returns stderr if stdout is reserved for JSON, and stdout otherwise. */

@@ -1,3 +1,4 @@
+import { isAccepted } from '../../compile/accept.ts'
 import type { ProductHealth, StatusRow } from '../../compile/product.ts'
 import type { Finding } from '../../findings/finding.ts'
 import type { SupportedProduct, Topology } from '../../playbook/topology.ts'
@@ -53,7 +54,7 @@ export function describeDeclaredSupportEnds(topology: Topology, nowMs: number): 
   })
   const { findings } = reportSupportDates(topology, declared, nowMs)
   return findings
-    .filter(({ code }) => topology.accepts?.some(accepted => accepted.code === code) !== true)
+    .filter(({ code }) => !isAccepted(topology, code))
     .map(({ code, message }) => `${message} (${code})\n`)
     .join('')
 }

@@ -30,7 +30,7 @@ it.each([
   onTestFinished(site.close)
   const plan = await site.type(`runbook plan ${name}.yml`)
   const markdown = await site.type(`runbook plan ${name}.yml --format md`)
-  const apply = await site.type(`runbook apply ${name}.yml --yes`)
+  const apply = await site.type(`runbook apply ${name}.yml`)
   for (const { text } of [plan, markdown, apply]) {
     expect(text).toContain(`${name}: could not see the cluster`)
     expect(text).toContain(`the state of ${parts} is unknown`)
@@ -39,6 +39,17 @@ it.each([
   }
   expect(plan).toMatchObject({ code: 0, next: [`runbook status ${name}.yml`] })
   expect(apply.code).toBe(11)
+})
+
+it('only warns a script, whose apply installs nothing on a guess', async () => {
+  const site = await operateInstalled('minimal', '', timeOut(/^d1 .*runbook-dtr-replica/s))
+  onTestFinished(site.close)
+  const readHost = () => ({ ...structuredClone(site.simulation.hosts['d1']), custody: undefined })
+  const before = readHost()
+  const { code, text } = await site.type('runbook apply minimal.yml --yes')
+  expect(code).toBe(15)
+  expect(text).toContain('RB1148')
+  expect(readHost()).toEqual(before)
 })
 
 it('keeps the exit code and the JSON for scripts', async () => {
