@@ -1,5 +1,7 @@
 import type { Json } from '../../plan/step.ts'
+import { MAX_EXPRESSION_CHARS } from '../../steps/language/expression.ts'
 import {
+  anyOf,
   asOperand,
   type CelValue,
   createCall,
@@ -65,7 +67,13 @@ export function resolveBuiltin(name: string, scope: Scope): CelValue | undefined
   if (name === 'omit') return { cel: 'null', mayBeOmitted: true }
   if (/^(ansible_)?role_name$/.test(name) && role !== undefined) return createLiteral(role)
   if (name === 'groups')
-    return { cel: defineGroups(scope), kind: 'map', member: key => translateHostsOfGroup(key, scope) }
+    return {
+      get cel() {
+        return defineGroups(scope)
+      },
+      kind: 'map',
+      member: key => translateHostsOfGroup(key, scope),
+    }
   if (name === 'hostvars')
     return createFieldOnlyValue(host =>
       createFieldOnlyValue(key => translateHostvarsLookup(host, key, scope)),
@@ -127,6 +135,8 @@ function resolveFact(name: string, scope: Scope): CelValue {
     scope.warn(`'${name}' can have another order than in Ansible`)
     return createCall('lines', [store.facts.defineFixed(name, list)], 'list')
   }
+  if (name === 'ansible_service_mgr')
+    scope.warn(`'${name}' is always 'systemd' here, so tasks for other service managers are left out`)
   if (constant !== undefined) return createLiteral(constant)
   if (count !== undefined) return createCall('toInt', [store.facts.defineFixed(name, count)], 'number')
   if (same !== undefined) return scope.resolve(same)
@@ -165,6 +175,7 @@ function resolveFact(name: string, scope: Scope): CelValue {
     case 'ansible_selinux':
       return createFilledMap(key => scope.resolve(`${name}_${requireName(key)}`))
     case 'ansible_version':
+      scope.warn(`'${name}' is always 2.14 here`)
       return createLiteral({ full: '2.14.18', string: '2.14.18', major: 2, minor: 14, revision: 18 })
     case 'ansible_virtualization_type':
     case 'ansible_virtualization_role': {
@@ -239,8 +250,30 @@ function readCurrentName(key: CelValue, scope: Scope): string {
 }
 
 /** Returns the expression for all groups. Unlike `roles`, it has Ansible's names and order, and empty groups. */
-function defineGroups({ fields: { store } }: Scope): string {
-  return `vars.${store.define('groups', Object.fromEntries(store.groups))}`
+function defineGroups(scope: Scope): string {
+  const { store } = scope.fields
+  const groups = [...store.groups].map(([name, hosts]): readonly [string, Json] => {
+    const cel = buildGroupMembers(name, hosts, scope)
+    if (cel.length <= MAX_EXPRESSION_CHARS) return [name, `\${{ ${cel} }}`]
+    scope.warn(`'groups' has today's hosts of '${name}', and does not follow a change of them`, 'differs')
+    return [name, hosts]
+  })
+  return `vars.${store.define('groups', Object.fromEntries(groups))}`
+}
+
+/** Returns the expression for a group's hosts: those of the inventory in Ansible's order, then those added to the playbook. */
+function buildGroupMembers(name: string, imported: readonly string[], { fields: { store } }: Scope): string {
+  const members =
+    name === 'all'
+      ? 'hosts.map(h, h.name)'
+      : name === 'ungrouped'
+        ? 'hosts.filter(h, size(h.roles) == 0).map(h, h.name)'
+        : `dyn(roles)[?"${toRoleName(name)}"].orValue([])`
+  // Hosts that the import has left out, such as those without SSH, stay in their groups.
+  const leftOut = imported.filter(host => !store.inventory.has(host))
+  if (leftOut.length === 0 && imported.join() === imported.toSorted().join()) return members
+  const isLeftOut = leftOut.length === 0 ? 'false' : `one in ${createLiteral(leftOut).cel}`
+  return `unique(${createLiteral(imported).cel}.filter(one, ${anyOf([`one in ${members}`, isLeftOut])}) + ${members})`
 }
 
 function translateHostsOfGroup(groupName: CelValue, scope: Scope): CelValue {

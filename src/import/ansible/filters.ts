@@ -75,6 +75,7 @@ function translateOtherFilter(input: CelValue, name: string, call: CallArguments
     }
     case 'd':
     case 'default':
+      input.onUse?.('test')
       // Skip the `default` filter if its input is always defined, because Jinja never uses the fallback then.
       if (input.definedIf === undefined && call.given.length < 2 && call.named['boolean'] === undefined)
         return input

@@ -1,6 +1,7 @@
 import { isMap, LineCounter, parseDocument, visit } from 'yaml'
 import { means } from '../../findings/finding.ts'
 import type { LoadedPlaybook } from '../../playbook/read.ts'
+import { identifyLocation, type SourceLocation } from './source.ts'
 
 /**
  * Lists the tasks whose steps have an error in the written playbook, each with the error as its reason.
@@ -8,7 +9,7 @@ import type { LoadedPlaybook } from '../../playbook/read.ts'
  */
 export function listInvalidTasks(
   { source, file, diagnostics }: LoadedPlaybook,
-  origins: ReadonlyMap<string, string>,
+  origins: ReadonlyMap<string, SourceLocation>,
 ): readonly (readonly [task: string, why: string])[] {
   // An `assert` or `fail` that refuses today's values is converted rightly.
   const errors = diagnostics.filter(
@@ -26,7 +27,8 @@ export function listInvalidTasks(
           (at, i) => lineCounter.linePos(at - Math.sign(i)).line,
         )
         const error = errors.find(({ line }) => line >= first && line <= last)
-        if (task !== undefined && error !== undefined) found.push([task, `${error.message} (${error.code})`])
+        if (task !== undefined && error !== undefined)
+          found.push([identifyLocation(task), `${error.message} (${error.code})`])
       }
     },
   })

@@ -91,15 +91,23 @@ function translateRangeOrLookup(name: string, call: CallArguments, scope: Scope)
 }
 
 /**
- * Translates Ansible's `lookup('env', NAME)` to a playbook variable that the user must set.
+ * Translates Ansible's `lookup('env', NAME)` to a playbook variable. The user must set it, unless each use has a fallback.
  * The environment variable is not read, because a plan must be the same on whichever machine it is made.
  */
 function translateEnvLookup(name: string, scope: Scope): CelValue {
   if (isSecretName(name)) return createSecret(name)
   const variable = `env_${name.replaceAll(/\W/g, '_')}`
-  scope.fields.store.undefined.set(variable, 'needed')
+  const { store } = scope.fields
+  const isNeededElsewhere = store.undefined.get(variable) === 'needed'
+  store.undefined.set(variable, 'needed')
   scope.warn(`${name} is not read from the environment: its value is the variable '${variable}'`)
-  return { cel: `vars.${variable}`, kind: 'text' }
+  const onUse: CelValue['onUse'] = use => {
+    if (use !== 'test' || isNeededElsewhere) return
+    store.undefined.delete(variable)
+    // Ansible gives an empty text for a variable that is not in the environment.
+    store.all[variable] = ''
+  }
+  return { cel: `vars.${variable}`, kind: 'text', onUse }
 }
 
 function translateTemplateLookup(name: string, scope: Scope): CelValue {

@@ -34,6 +34,7 @@ function translateAndOr(
   rightNode: Expression,
   scope: Scope,
 ): CelValue {
+  if (operator === 'or' && left.definedIf === undefined) left.onUse?.('test')
   const leftCondition = toCelCondition(left, scope)
   const shortCircuits = leftCondition === (operator === 'or' ? 'true' : 'false')
   if (shortCircuits) return left

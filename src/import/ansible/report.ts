@@ -35,7 +35,7 @@ export class ImportReport {
   /** True if a placeholder keeps some host from being applied, whatever its system. */
   isUnfinished = false
   /** The task from which each step was made, by the step's name. */
-  readonly origins = new Map<string, string>()
+  readonly origins = new Map<string, SourceLocation>()
   readonly #said = new Set<string>()
   readonly #taken = new Set<string>()
 

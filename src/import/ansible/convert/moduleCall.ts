@@ -191,7 +191,7 @@ export function convertModuleCall(
   const common = { title, when: allOf([when, placement.guard]), loop, causes, keys }
   const steps = place(assembleSteps(checked, common, report), topics.length > 0)
   const names = steps.map(({ name = '' }) => name)
-  for (const step of names) report.origins.set(step, identifyLocation(location))
+  for (const step of names) report.origins.set(step, location)
   for (const step of names)
     conversion.handlers.pending.push(...topics.map(topic => ({ topic, step, location })))
   if (register !== undefined) {
@@ -212,7 +212,7 @@ export function convertModuleCall(
       another === undefined &&
       !(inherited.runsOnce && inherited.batches?.[1])
     const kept =
-      step && mayKeep ? keepCommandOutput(task, variants[0]?.steps[0], step, result, finish) : undefined
+      step && mayKeep ? keepCommandOutput(task, call, variants[0]?.steps[0], step, result, finish) : undefined
     const choose = (key: CelValue): CelValue | undefined => {
       const name = stringifyValue(key.constant)
       if (name.startsWith('stdout') && STARTS_SWARM.test(line))

@@ -16,6 +16,9 @@ import { convertVariants } from '../variants.ts'
 /** The highest exit code that a step can treat as success. Higher codes mean a timeout, a missing program or a signal. */
 const MAX_EXIT_CODE = 123
 
+/** The module `command` reports the error number ENOENT for a missing program, where a shell ends with 127. */
+const MISSING_PROGRAM_CODE = 2
+
 const FALSE = /^(false|no)$/i
 
 export function isCommandModule({ module }: ModuleCall): boolean {
@@ -56,7 +59,16 @@ export function readCommandOutput(
     context.scope.warn(
       'the command only reads and became a fact, so its failure does not stop the run by itself',
     )
-  return applyFailedWhen(defineCommandFacts(result, runAs(user, argv), mayFail), task, result)
+  const line = mayFail ? reportMissingProgram(call, argv) : argv
+  return applyFailedWhen(defineCommandFacts(result, runAs(user, line), mayFail), task, result)
+}
+
+/** Makes a command end with the exit code that the module `command` reports for a missing program. */
+function reportMissingProgram({ module }: ModuleCall, argv: readonly string[]): readonly string[] {
+  if (module !== 'command') return argv
+  const start = argv[0] === 'env' && argv[1]?.startsWith('--chdir=') ? 2 : 0
+  const script = `command -v "$1" >/dev/null || exit ${MISSING_PROGRAM_CODE}; "$@"`
+  return [...argv.slice(0, start), ...shellScript(script, ...argv.slice(start))]
 }
 
 function runAs(user: string | undefined, argv: readonly string[]): readonly string[] {
@@ -69,6 +81,7 @@ function runAs(user: string | undefined, argv: readonly string[]): readonly stri
  */
 export function keepCommandOutput(
   task: VariableMap,
+  call: ModuleCall,
   converted: ConvertedStep | undefined,
   step: OwnStep,
   result: ResultContext,
@@ -78,8 +91,10 @@ export function keepCommandOutput(
     return undefined
   const { shell = '', argv = shellScript(shell), user, ...rest } = converted.command
   if ((rest.creates ?? rest.unless) !== undefined || result.scope.fields.loopVars.size > 0) return undefined
+  const mayFail = result.afterFailure !== undefined || task['failed_when'] !== undefined
+  const line = mayFail ? reportMissingProgram(call, argv) : argv
   const wrap = (folder: string): void => {
-    const { command } = finish({ command: { argv: keepResult(runAs(user, argv), folder), ...rest } })
+    const { command } = finish({ command: { argv: keepResult(runAs(user, line), folder), ...rest } })
     Object.assign(step, { command })
   }
   return applyFailedWhen(defineKeptResultFacts(result, step.name ?? '', wrap), task, result)
@@ -126,7 +141,12 @@ export function applyFailureRules(
     scope.warn('Ansible ignores a failure of this task, and here it stops the run', 'differs')
     return step
   }
-  if (!neverFails) return { ...step, command: { ...command, exits: listSuccessExitCodes(task, scope) } }
+  if (!neverFails) {
+    const exits = listSuccessExitCodes(task, scope)
+    if (call.module === 'command' && exits.includes(MISSING_PROGRAM_CODE))
+      scope.warn("a missing program fails the step: in Ansible it gives 2, which 'failed_when' accepts")
+    return { ...step, command: { ...command, exits } }
+  }
   const { argv, shell = '', ...rest } = command
   return { ...step, command: { argv: shellScript('"$@" || :', ...(argv ?? ['sh', '-c', shell])), ...rest } }
 }

@@ -6,7 +6,6 @@ import type { ImportReportEntry } from '../../outcome.ts'
 import { translateCondition } from '../cel.ts'
 import { stringifyValue } from '../celValue.ts'
 import { completePlaybook } from '../completion.ts'
-import { replaceCreatesOfLaterFiles } from '../createdLater.ts'
 import { USER_VARIABLES, decidePlayKeyword, decideTaskKeyword } from '../decisions.ts'
 import type { NamedGroups } from '../exampleInventory.ts'
 import { Handlers } from '../handlers.ts'
@@ -14,6 +13,7 @@ import { buildHostCondition, RUNS_LOCALLY } from '../hostPatterns.ts'
 import { stripRoleOrPlaybookFolder, MAX_INCLUDE_DEPTH } from '../includes.ts'
 import { type Inventory, listGroups } from '../inventory.ts'
 import { type InheritedContext, inheritKeywords, noteKeywords } from '../keywords.ts'
+import { convertPathGuards } from '../pathGuards.ts'
 import { resolveVariablesByHost, type VarsFiles } from '../precedence.ts'
 import { ImportReport } from '../report.ts'
 import { convertRoleListToIncludeTasks, registerRoleHandlers } from '../roles.ts'
@@ -351,7 +351,7 @@ class PlayConverter {
   complete(steps: readonly OwnStep[]): ImportedPlays {
     const { hosts, head, settings = NO_SETTINGS } = this.#options
     const { report } = this.#conversion
-    replaceCreatesOfLaterFiles(steps, Scope.create(this.#store, this.#options.beside))
+    convertPathGuards(steps, Scope.create(this.#store, this.#options.beside), report)
     const { playbook, remarks } = completePlaybook(this.#playbook, steps, this.#store, report, [
       ...this.#templates.values(),
     ])

@@ -239,7 +239,7 @@ const convertApacheModule: ModuleConverter = (args, task) => {
   requireRootUser(task)
   const name = args.requireText('name')
   const isWanted = args.choice('state', ['present', 'absent']) !== 'absent'
-  const check = ['test', ...(isWanted ? [] : ['!']), '-e', `/etc/apache2/mods-enabled/${name}.load`]
+  const check = ['test', ...(isWanted ? [] : ['!']), '-f', `/etc/apache2/mods-enabled/${name}.load`]
   const forceOption = args.flag('force') === true && !isWanted ? ['-f'] : []
   return checkedCommand(task, [isWanted ? 'a2enmod' : 'a2dismod', '-q', ...forceOption, name], check)
 }

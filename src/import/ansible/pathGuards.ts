@@ -1,0 +1,86 @@
+import type { OwnStep } from '../../playbook/generated/schema.gen.ts'
+import { allOf, negate, usesLoopItem } from './celValue.ts'
+import type { ImportReport } from './report.ts'
+import { definePathExistsFact } from './results.ts'
+import type { Scope } from './scope.ts'
+import { listAllSteps } from './task.ts'
+import { fallBackIfUnsupported } from './unsupported.ts'
+
+/** The `creates` or `removes` of a task, as its step has it. */
+interface PathGuard {
+  readonly key: 'creates' | 'removes'
+  readonly path: string
+  /** True if the command visibly makes or removes the path. */
+  readonly isGoal: boolean
+}
+
+/** Stands for the path in a command line, so that its blanks do not split it. */
+const PATH_WORD = '\0'
+const REMOVING_PROGRAM = /^(\S*\/)?(mv|rm|rmdir|unlink)$/
+
+/**
+ * For Ansible, `creates` and `removes` only skip a command. A step also demands that its command makes or removes the path.
+ * So a guard becomes a condition if a later step is about the same path, and so does `removes` of a command that visibly removes
+ * nothing. Any other guard stays a goal, which a plan can foresee, with a remark unless the command visibly reaches it.
+ */
+export function convertPathGuards(steps: readonly OwnStep[], scope: Scope, report: ImportReport): void {
+  const all = listAllSteps(steps)
+  const leaves = all.filter(step => step.steps === undefined)
+  const inLoops = new Set(listAllSteps(all.filter(step => step.forEach !== undefined)))
+  for (const [i, step] of leaves.entries()) {
+    const guard = findPathGuard(step)
+    const location = report.origins.get(step.name ?? '')
+    if (guard === undefined || location === undefined || typeof step.command !== 'object') continue
+    const { key, path, isGoal } = guard
+    const paths = scope.listTextsOf(path)
+    const isSamePath = (other: string | undefined): boolean =>
+      other !== undefined && (other === path || scope.listTextsOf(other).some(text => paths.includes(text)))
+    const isShared = leaves.slice(i + 1).some(later => isSamePath(findWrittenPath(later)))
+    if (isGoal && !isShared && (!inLoops.has(step) || usesLoopItem(path))) continue
+    const remark = (text: string): void => report.addDifference(location, step.name ?? '', text)
+    const context = { name: 'path', scope, when: 'true', after: leaves[i - 1]?.name, remark }
+    const exists =
+      (isShared || key === 'removes') && !inLoops.has(step)
+        ? fallBackIfUnsupported(undefined, () => definePathExistsFact(context, path, true))
+        : undefined
+    if (exists === undefined) {
+      const verb = key === 'creates' ? 'make' : 'remove'
+      remark(
+        `the step fails if its command does not ${verb} the path under '${key}': if that is a mere guard, make it a 'when' on a fact`,
+      )
+      continue
+    }
+    const { creates, unless, ...command } = step.command
+    const when = allOf([step.when ?? 'true', key === 'creates' ? negate(exists) : exists])
+    Object.assign(step, { when, command })
+  }
+}
+
+function findPathGuard({ command }: OwnStep): PathGuard | undefined {
+  if (typeof command !== 'object') return undefined
+  const { shell = '', argv = ['sh', '-c', shell], creates, unless } = command
+  // No other argument than `removes` becomes this check.
+  const [, removes] = /^test\n!\n-e\n(.*)$/.exec(unless?.argv?.join('\n') ?? '') ?? []
+  const path = creates ?? removes
+  if (path === undefined) return undefined
+  const folder = /^--chdir=(.*)/.exec(String(argv[1]))?.[1]
+  const line = argv.map(String).join(' ').replaceAll(path, PATH_WORD)
+  const naming = splitIntoCommands(line).filter(words =>
+    words.some(word => word === PATH_WORD || (folder !== undefined && `${folder}/${word}` === path)),
+  )
+  return creates === undefined
+    ? { key: 'removes', path, isGoal: naming.some(words => words.some(word => REMOVING_PROGRAM.test(word))) }
+    : { key: 'creates', path, isGoal: naming.length > 0 }
+}
+
+function splitIntoCommands(line: string): readonly (readonly string[])[] {
+  return line.split(/[;&|\n]/).map(command => command.split(/[\s"'=<>]+/))
+}
+
+function findWrittenPath(step: OwnStep): string | undefined {
+  const { file, template, permissions } = step
+  if (typeof template === 'object') return template.path
+  if (typeof file === 'object') return (file.content ?? file.source) === undefined ? undefined : file.path
+  if (typeof permissions === 'object') return permissions.create === true ? permissions.path : undefined
+  return findPathGuard(step)?.path
+}
