@@ -162,7 +162,7 @@ export const textPages = {
     severity: 'error',
     title: 'Not a valid name',
     why: 'A name in the playbook contains characters that are not allowed. runbook passes names of hosts, users, labels and settings on to other programs, such as Docker, which would reject it.',
-    fix: "Use the characters that the message lists. For a host: letters, digits, '-' and '.', with a letter or digit at the beginning and the end.",
+    fix: "Use the characters that the message lists. For a host: letters, digits, '_', '-' and '.', with a letter or digit at the beginning and the end.",
   },
   RB0130: {
     severity: 'error',

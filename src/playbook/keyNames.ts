@@ -10,7 +10,7 @@ const MAPPINGS: readonly (KeyNames & { readonly at: RegExp })[] = [
   {
     at: /^hosts$/,
     of: 'a host',
-    form: "letters, digits, '-' and '.', beginning and ending with a letter or digit, as in 'm1'",
+    form: "letters, digits, '_', '-' and '.', beginning and ending with a letter or digit, as in 'm1'",
   },
   {
     at: /\.servedBy$/,

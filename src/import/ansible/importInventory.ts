@@ -29,6 +29,11 @@ import { VAULTED } from './yamlValues.ts'
 
 type VariableMap = { [name: string]: Json }
 
+/** The forms that the playbook's schema allows. */
+const HOST_NAME = /^[A-Za-z0-9]([\w.-]{0,251}[A-Za-z0-9])?$/
+const ADDRESS = /^[A-Za-z0-9]([\w.:-]*[A-Za-z0-9])?$/
+const MAX_PORT = 65_535
+
 interface InventoryImportOptions {
   readonly name: string
   readonly head: readonly string[]
@@ -123,6 +128,18 @@ export function importInventory(
       addToReport(`hosts.${host}`, at, reportDropped(reason))
       continue
     }
+    const login = convertConnection(
+      host,
+      { ...getDefaultLogin(settings), ...mergeLayers([effectiveVars]) },
+      remarks,
+    )
+    const fault = describeUnusableHost(host, login.address)
+    if (fault !== undefined) {
+      const text = `${fault} here, so ${host} is left out: change it in the inventory, and import again`
+      addToReport(`hosts.${host}`, at, reportDropped(text))
+      remarks.push({ path: ['hosts'], text, todo: true, isReported: true })
+      continue
+    }
     const groups = order.groupsOf(host).filter(group => group !== 'ungrouped')
     for (const group of groups) {
       const layers = [inventory.groups.get(group)?.vars, ...listVarsFilesOf(varsFiles, 'groups', group)]
@@ -138,8 +155,8 @@ export function importInventory(
     if (conflicts.length > 0) remarks.push({ path: ['hosts', host], text })
     const values = { ...hostVars, ...Object.fromEntries(conflicts) }
     hosts[host] = {
-      ...convertConnection(host, { ...getDefaultLogin(settings), ...mergeLayers([effectiveVars]) }, remarks),
-      ...(groups.length > 0 && { roles: groups.map(toRoleName) }),
+      ...login,
+      ...(groups.length > 0 && { roles: [...new Set(groups.map(toRoleName))] }),
       ...(Object.keys(values).length > 0 && { vars: values }),
     }
     addToReport(`hosts.${host}`, at, reportCopied(`hosts.${host}`))
@@ -151,6 +168,11 @@ export function importInventory(
     draft: { playbook: buildPlaybook(name, hosts, roles, vars), remarks: hideUrlPasswords(remarks), head },
     said: hideUrlPasswords(report),
   }
+}
+
+function describeUnusableHost(name: string, address: string): string | undefined {
+  if (!HOST_NAME.test(name)) return `'${name}' cannot be the name of a host`
+  return ADDRESS.test(address) ? undefined : `'${address}' cannot be the address of a host`
 }
 
 /**
@@ -269,7 +291,7 @@ export function toRoleName(group: string): string {
 function convertConnection(host: string, variables: VariableMap, remarks: Remark[]): HostSpec {
   const todo = (text: string): void => void remarks.push({ path: ['hosts', host], text, todo: true })
   const findName = (...names: readonly string[]): string | undefined =>
-    names.find(name => (variables[name] ?? null) !== null)
+    names.find(name => (variables[name] ?? '') !== '')
   const readText = (...names: readonly string[]): string | undefined => {
     const name = findName(...names)
     const text = toOptionalString(variables[name ?? ''])?.replaceAll(
@@ -285,6 +307,8 @@ function convertConnection(host: string, variables: VariableMap, remarks: Remark
   }
   const user = readText(...USER_VARIABLES.login)
   const port = Number(readText('ansible_ssh_port', 'ansible_port') ?? 22)
+  const isPort = Number.isInteger(port) && port > 0 && port <= MAX_PORT
+  if (!isPort) todo(`its port is no number from 1 to ${MAX_PORT}, and is left out: write it`)
   const key = readText('ansible_ssh_private_key_file', 'ansible_private_key_file')
   const isRoot = user === undefined || user === 'root'
   if (findName('ansible_password', 'ansible_ssh_pass', 'ansible_ssh_password') !== undefined)
@@ -296,7 +320,7 @@ function convertConnection(host: string, variables: VariableMap, remarks: Remark
     address: readText('ansible_ssh_host', 'ansible_host') ?? host,
     ...(!isRoot && { user, sudo: hasPassword ? ('password' as const) : ('nopasswd' as const) }),
     ...(!isRoot && hasPassword && { sudoPassword: 'env:SUDO_PASSWORD' }),
-    ...(port !== 22 && port > 0 && { port }),
+    ...(port !== 22 && isPort && { port }),
     ...(key !== undefined && { identityFile: key }),
   }
 }

@@ -75,7 +75,7 @@ function readVariable(names: readonly string[], host: SampleHost, scope: Scope):
     if (variable === undefined) continue
     const { cel } = createCelTernary(variable.definedIf ?? 'true', variable, createLiteral(null))
     const [value, ...others] = scope.with({ situations: [{ host, locals: {} }] }).listValues(cel)
-    if (value === null && others.length === 0) continue
+    if ((value === null || value === '') && others.length === 0) continue
     if (value === undefined || typeof value === 'object' || others.length > 0)
       throw new UnsupportedError(`'${name}' is not known yet, so neither is the user that runs the task`)
     return value

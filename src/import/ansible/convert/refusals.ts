@@ -29,12 +29,12 @@ export function refuseTask(
   const scope = withTaskVariables(task, inherited.scope)
   const trigger = splitChangeTrigger(task['when'], conversion)
   const early = (condition: string): string => (usesTaskResult(condition) ? 'true' : condition)
-  const when = allOf([
+  const when = [
     early(outerWhen),
     early(trigger.possible),
     translatePlanTimeConditions(trigger.rest, scope),
     buildNonEmptyLoopCondition(task, scope),
-  ])
+  ].reduce((kept, part) => (failsToEvaluate(allOf([kept, part]), scope) ? kept : allOf([kept, part])), 'true')
   if (when === 'false') {
     conversion.report.addUnneeded(location, title)
     return []
@@ -62,6 +62,16 @@ export function refuseTask(
   for (const variable of [...asList(register).map(stringifyValue), ...(step.when === undefined ? facts : [])])
     scope.fields.store.assigned.set(variable, `is set by '${name}', which is not translated`)
   return [step]
+}
+
+/** True if a condition fails with today's values, for example because only another placeholder would set its variable. */
+function failsToEvaluate(condition: string, scope: Scope): boolean {
+  const names = [...condition.matchAll(/\bvars\.(\w+)/g)].map(([, name = '']) => name)
+  const readsUnset = names.some(name => scope.fields.store.undefined.has(name))
+  // A sample that has a system may only lack what the real host will tell.
+  return scope
+    .sample(condition)
+    .some(({ situation, value }) => value === undefined && (situation.system === undefined || readsUnset))
 }
 
 /** Names what concerns a task whether or not it can be converted: a section that does its work, and connection variables. */

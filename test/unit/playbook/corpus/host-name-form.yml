@@ -3,7 +3,7 @@ name: broken
 hosts:
   m1: { address: 198.51.100.11 }
   d1: { address: 198.51.100.21 }
-  web_1: { address: 198.51.100.31, roles: [x] }  # ! RB0129 '-' and '.'
+  web+1: { address: 198.51.100.31, roles: [x] }  # ! RB0129 '-' and '.'
 docker:
   version: '19.03'
 ucp:
