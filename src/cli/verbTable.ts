@@ -176,8 +176,9 @@ export const verbTable: readonly VerbEntry[] = [
     positionals: {
       file: { describe: 'The file of Mirantis Launchpad, the playbook or inventory, or the experiment' },
     },
-    flags: ['out', 'force', 'inventory', 'vault-vars', 'playbook'],
+    flags: ['out', 'force', 'inventory', 'vault-vars', 'playbook', 'verbose'],
     flagOverrides: {
+      verbose: { describe: 'Also print the remarks that concern only unusual hosts' },
       out: { describe: 'The file to write; by default runbook.yml, or drill.yml for a drill' },
       playbook: { describe: 'The playbook that the drill is for' },
     },

@@ -13,9 +13,10 @@ export interface ImportReportEntry {
 
 /**
  * The weight of a remark on something that was converted. 'differs': it may change what runs where, as whom or with which values.
- * 'section': a section of the playbook does the same better. 'detail': a module differs in some cases. 'none': no host is affected.
+ * 'section': a section of the playbook does the same better. 'detail': a module differs in some cases.
+ * 'rare': it differs only on an unusual host. 'none': no host is affected.
  */
-export type Weight = 'differs' | 'section' | 'detail' | 'none'
+export type Weight = 'differs' | 'section' | 'detail' | 'rare' | 'none'
 
 export type Outcome = Pick<ImportReportEntry, 'became' | 'text' | 'weight'>
 

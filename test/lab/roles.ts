@@ -103,7 +103,11 @@ async function runAnsible(work: string, settings: Settings): Promise<HostState> 
 /** Applies the imported playbook, with only the lab's host keys and the steps of `settings` added. */
 async function runImported(work: string, settings: Settings): Promise<{ state: HostState; report: string }> {
   const { lab, host } = await raiseHost(work, settings)
-  const imported = await runIn(work, ['import', 'site.yml', '--inventory', 'hosts.ini', '--force'], {})
+  const imported = await runIn(
+    work,
+    ['import', 'site.yml', '--inventory', 'hosts.ini', '--force', '--verbose'],
+    {},
+  )
   const report = settings.steps === undefined ? outputOf(imported) : imported.out
   const playbook = parseDocument(readFileSync(join(work, 'runbook.yml'), 'utf8'))
   playbook.setIn(['ssh', 'knownHosts'], [lab.knownHostsPath])

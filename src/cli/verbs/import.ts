@@ -39,6 +39,7 @@ export interface ImportArgs {
   readonly playbook?: string
   readonly out?: string
   readonly force: boolean
+  readonly verbose?: boolean
 }
 
 /** Converts another tool's file into a playbook or drill, and reports what happened to each line. Contacts no host. */
@@ -110,7 +111,7 @@ async function importPlaysFile(text: string, options: PlaybookImportOptions, io:
       continue
     }
     io.out([...printed, ...[...plays.templates.keys()].map(name => `wrote template ${name}\n`)].join(''))
-    printWeightedReport(options.file, plays.said, io)
+    printWeightedReport(options, plays.said, io)
     const { translated, left, unreadFiles } = plays.tasks
     const unread = `; a role or file that could not be read counts as one task (${unreadFiles} here)`
     io.out(`${translated} of ${translated + left} tasks are translated${unreadFiles > 0 ? unread : ''}\n`)

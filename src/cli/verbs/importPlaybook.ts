@@ -36,6 +36,7 @@ export interface PlaybookImportOptions {
   readonly inventory?: string
   readonly vaultVars?: string
   readonly force: boolean
+  readonly verbose?: boolean
   readonly from: string
   readonly invalid?: PlayImportOptions['invalid']
 }

@@ -2,6 +2,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import type { ImportReportEntry } from '../../import/outcome.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
+import { pluralize } from '../../views/layout.ts'
 
 /** The parts of a report that is ordered by weight, heaviest first. */
 const HEADINGS = {
@@ -9,6 +10,7 @@ const HEADINGS = {
   left: 'Not converted',
   section: 'Better done by a section of the playbook',
   detail: 'Differs in some cases',
+  rare: 'Differs only on unusual hosts',
   none: 'Without effect on the hosts',
 }
 
@@ -18,15 +20,28 @@ export function printImportReport(file: string, entries: readonly ImportReportEn
   printCounts(entries, 'values', io)
 }
 
-/** Prints the entries in the order of their weight, and each text once, with all its places. */
-export function printWeightedReport(file: string, entries: readonly ImportReportEntry[], io: Io): void {
+/** Prints the entries in the order of their weight, and each text once, with all its places. Rare cases are only counted, unless `verbose`. */
+export function printWeightedReport(
+  { file, verbose }: { readonly file: string; readonly verbose?: boolean },
+  entries: readonly ImportReportEntry[],
+  io: Io,
+): void {
   const parts = groupByKey(
     entries.filter(({ became }) => became !== 'carried'),
     ({ became, weight }) => weight ?? (became === 'left' ? 'left' : 'none'),
   )
   for (const [key, heading] of Object.entries(HEADINGS)) {
-    if (parts.has(key)) io.out(`\n${heading}:\n`)
-    for (const [first, ...others] of groupByKey(parts.get(key) ?? [], ({ text }) => text).values()) {
+    const byText = groupByKey(parts.get(key) ?? [], ({ text }) => text)
+    if (byText.size === 0) continue
+    if (key === 'rare' && verbose !== true) {
+      const cases = 'such as files that are links or lack a line end'
+      io.out(
+        `\n${pluralize(byText.size, 'remark')} only about unusual hosts, ${cases}: see them with --verbose\n`,
+      )
+      continue
+    }
+    io.out(`\n${heading}:\n`)
+    for (const [first, ...others] of byText.values()) {
       if (first === undefined) continue
       io.out(formatEntry(file, first))
       const places = new Set(others.map(entry => formatPlace(file, entry)))

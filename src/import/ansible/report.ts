@@ -61,7 +61,7 @@ export class ImportReport {
   addDifference(location: SourceLocation, name: string, text: string, weight: Weight = 'detail'): void {
     if (this.#said.has(`${name}\n${text}`)) return
     this.#said.add(`${name}\n${text}`)
-    if (weight !== 'none') getOrCompute(this.differences, text, () => []).push(name)
+    if (weight !== 'none' && weight !== 'rare') getOrCompute(this.differences, text, () => []).push(name)
     this.add(location, name, reportWithWeight(weight, text))
   }
 

@@ -89,6 +89,11 @@ export class Scope {
     this.fields.store.differences.push({ text, weight })
   }
 
+  /** Notes a difference that no ordinary host shows, such as one for a file that is a link. */
+  warnOfRareCase(text: string): void {
+    this.warn(text, 'rare')
+  }
+
   sample(cel: string): readonly Sample[] {
     return this.fields.store.sampler.sample(cel, this.fields.situations)
   }

@@ -128,3 +128,21 @@ it('keeps templates that are there already, and takes an inventory only for a pl
     /is encrypted, and is not opened/,
   )
 })
+
+it('folds the remarks that concern no ordinary host into one line, unless --verbose is given', async () => {
+  const tasks = [
+    "{ lineinfile: { path: /etc/a, line: a, mode: '0644' } }",
+    '{ blockinfile: { path: /etc/b, block: b } }',
+    "{ copy: { dest: /etc/c, content: c, mode: '0644' } }",
+    '{ apt: { name: cron } }',
+  ]
+  mkdirSync(join(folder, 'folded'))
+  writeFileSync(join(folder, 'folded/site.yml'), `- { hosts: all, tasks: [${tasks.join(', ')}] }`)
+  writeFileSync(join(folder, 'folded/hosts.ini'), 'w1 ansible_user=root\n')
+  const { out } = await run('folded', { inventory: 'hosts.ini' })
+  expect(out).toMatch(/^6 remarks only about unusual hosts.* --verbose$/m)
+  expect(out).not.toContain('converted:')
+  expect(readFileSync(join(folder, 'folded/runbook.yml'), 'utf8')).not.toContain('# TODO')
+  const verbose = await run('folded', { inventory: 'hosts.ini', force: true, verbose: true })
+  expect(verbose.out).toContain('converted: a file whose last line has no line end')
+})

@@ -64,7 +64,7 @@ const convertUser: ModuleConverter = (args, task) => {
     comment: comment === '' ? undefined : comment,
   })
   if (comment === '') task.scope.warn('an existing account keeps its comment: Ansible clears it')
-  if (hasHome) task.scope.warn('an existing account whose home folder is missing does not get one')
+  if (hasHome) task.scope.warnOfRareCase('an existing account whose home folder is missing does not get one')
   if (group === undefined || group.includes('null'))
     task.scope.warn(
       "if a group has the name of a new account, it becomes the account's group: Ansible takes 'users'",
@@ -185,8 +185,10 @@ const convertAuthorizedKey: ModuleConverter = (args, task) => {
     const unless = { argv: shellScript(isFiltered, name, ...keys) }
     return { command: { argv: shellScript(filterKeys, name, ...keys), unless, user: name } }
   }
-  task.scope.warn('lines of keys stay as and where they are written: Ansible rewrites and reorders them')
-  task.scope.warn(
+  task.scope.warnOfRareCase(
+    'lines of keys stay as and where they are written: Ansible rewrites and reorders them',
+  )
+  task.scope.warnOfRareCase(
     'an existing .ssh folder keeps its mode, and a last line without a line end gets one: Ansible sets 0700, and joins a key to that line',
   )
   const isExclusive = args.flag('exclusive') === true

@@ -92,7 +92,7 @@ export function completeAttributes(
       `no mode is given, and Ansible keeps that of an existing ${kind}: here it becomes ${kind === 'file' ? '0644' : '0755'}`,
     )
   if (kind === 'file' && (attributes.owner === undefined || attributes.group === undefined))
-    task.scope.warn(
+    task.scope.warnOfRareCase(
       "a file that replaces a link keeps the owner and group of the link's target unless they are named",
     )
   if (task.user === undefined) return attributes

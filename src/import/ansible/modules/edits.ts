@@ -22,7 +22,7 @@ function readFileEditArguments(args: ModuleArgs, task: TaskContext) {
   const path = readAbsolutePathArgument(args, task, 'path', 'dest', 'destfile', 'name')
   const attributes = readAbsoluteModeAndOwnership(args, task)
   if (Object.keys(attributes).length > 0)
-    task.scope.warn(
+    task.scope.warnOfRareCase(
       'if the path is a link, its target gets the mode and owner, which Ansible may give to the link',
     )
   return { path, ...attributes, ...readValidateCommand(args) }
@@ -87,7 +87,9 @@ export function escapeRegexCharacters(text: string): string {
 }
 
 const convertLineInFile: ModuleConverter = (args, task) => {
-  task.scope.warn(`${FINAL_LINE_END}, and a line with a Windows line end is not taken for the wanted line`)
+  task.scope.warnOfRareCase(
+    `${FINAL_LINE_END}, and a line with a Windows line end is not taken for the wanted line`,
+  )
   const state = args.isStateAbsent() ? 'absent' : 'present'
   const target = readFileEditArguments(args, task)
   const search = args.text('search_string')
@@ -121,10 +123,12 @@ const convertLineInFile: ModuleConverter = (args, task) => {
 }
 
 const convertBlockInFile: ModuleConverter = (args, task) => {
-  task.scope.warn(`${FINAL_LINE_END}, and an end marker in that line counts, which Ansible overlooks`)
+  task.scope.warnOfRareCase(
+    `${FINAL_LINE_END}, and an end marker in that line counts, which Ansible overlooks`,
+  )
   const state = args.isStateAbsent() ? 'absent' : 'present'
   const target = readFileEditArguments(args, task)
-  task.scope.warn(
+  task.scope.warnOfRareCase(
     'if the file has several blocks with these markers, or a marker twice, the first counts: Ansible takes the last',
   )
   const content = args.text('block', 'content') ?? ''
@@ -136,7 +140,9 @@ const convertBlockInFile: ModuleConverter = (args, task) => {
   const create = args.flag('create') === true
   const mayBeEmpty = listPossibleTexts(content, task).includes('')
   if (state === 'absent' || mayBeEmpty)
-    task.scope.warn('after removing a block, Ansible adds a missing last line end only in its second run')
+    task.scope.warnOfRareCase(
+      'after removing a block, Ansible adds a missing last line end only in its second run',
+    )
   if (state !== 'absent' && mayBeEmpty && create)
     task.scope.warn('an empty block creates no file: Ansible creates an empty one')
   if (state === 'absent') return { block: { ...target, ...markers, state } }
@@ -171,9 +177,9 @@ const convertIniFile: ModuleConverter = (args, task) => {
   args.requireDefaults({ exclusive: true, allow_no_value: false })
   const state = args.isStateAbsent() ? 'absent' : 'present'
   const target = readFileEditArguments(args, task)
-  task.scope.warn(KEEPS_LINK)
-  task.scope.warn(FINAL_LINE_END)
-  task.scope.warn(
+  task.scope.warnOfRareCase(KEEPS_LINK)
+  task.scope.warnOfRareCase(FINAL_LINE_END)
+  task.scope.warnOfRareCase(
     'of a section whose header comes twice in a row, the first part is edited: Ansible edits the last',
   )
   const section = args.requireText('section')
@@ -196,8 +202,8 @@ const convertPamLimits: ModuleConverter = (args, task) => {
   requireRootUser(task)
   args.requireDefaults({ use_max: false, use_min: false })
   remarkOnBackup(args, task)
-  task.scope.warn(KEEPS_LINK)
-  task.scope.warn(`${FINAL_LINE_END}, where Ansible joins a new limit to that line`)
+  task.scope.warnOfRareCase(KEEPS_LINK)
+  task.scope.warnOfRareCase(`${FINAL_LINE_END}, where Ansible joins a new limit to that line`)
   const [comment, path = '/etc/security/limits.conf'] = [args.text('comment'), args.text('dest')]
   const fields = ['domain', 'limit_type', 'limit_item'].map(key => args.requireText(key))
   const line = [...fields, args.requireText('value'), ...(comment === undefined ? [] : [`#${comment}`])].join(

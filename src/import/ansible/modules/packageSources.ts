@@ -58,7 +58,7 @@ const convertAptRepository: ModuleConverter = (args, task) => {
   task.scope.warn('the source is looked for in its own file only, and not in the other files of apt')
   if (state === 'absent') task.scope.warn('a file without any source left stays: Ansible removes it')
   else task.scope.warn(`the file gets mode ${mode} also if it has the source already`)
-  task.scope.warn(
+  task.scope.warnOfRareCase(
     'the line of the source loses its comment, and other lines keep their blanks: Ansible tidies all files',
   )
   const edit =

@@ -79,9 +79,11 @@ const createPackageConverter =
         ? cleanUp
         : { unneeded: 'package sources are read where something is installed' }
     if (recommends === true && state !== 'absent')
-      task.scope.warn('recommended packages are not installed where apt on the host is set to leave them out')
+      task.scope.warnOfRareCase(
+        'recommended packages are not installed where apt on the host is set to leave them out',
+      )
     if (mayBeApt && state !== 'absent')
-      task.scope.warn(
+      task.scope.warnOfRareCase(
         "a package that came as a dependency of another stays marked so, and apt's autoremove may remove it",
       )
     const listed = task.scope.listValuesOf(names).flat(2).map(stringifyValue)

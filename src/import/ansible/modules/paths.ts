@@ -78,7 +78,7 @@ export const convertFile: ModuleConverter = (args, task) => {
       : checkedCommand(task, exists, exists)
   if (times.some(time => time !== 'preserve'))
     task.scope.warn('an existing file keeps its times, so the step changes nothing in a second run')
-  else task.scope.warn('the missing target of a link is created: Ansible leaves it missing')
+  else task.scope.warnOfRareCase('the missing target of a link is created: Ansible leaves it missing')
   if (task.user === undefined && !isRelativeMode(attributes.mode))
     return { permissions: { path, ...attributes, create: true } }
   return [checkedCommandAsUser(task, ['touch', '--', path], exists), ...permissions]

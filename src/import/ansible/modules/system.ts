@@ -39,7 +39,7 @@ const convertService: ModuleConverter = (args, task) => {
   }
   if (enabled !== undefined && (state === 'started' || state === 'stopped') && !task.isHandler) {
     if (enabled)
-      task.scope.warn(
+      task.scope.warnOfRareCase(
         "a unit that is enabled only until the next boot ('enabled-runtime') gets enabled for good",
       )
     const bootOverride = enabled !== (state === 'started') && { enabled }
@@ -148,13 +148,15 @@ const convertMount: ModuleConverter = (args, task) => {
   const [source, type, options] = [args.text('src'), args.text('fstype'), args.text('opts')]
   if (state === 'absent') {
     task.scope.warn('the empty folder stays after the file system is unmounted')
-    task.scope.warn('an entry with fewer than six fields is unmounted and removed too: Ansible overlooks it')
+    task.scope.warnOfRareCase(
+      'an entry with fewer than six fields is unmounted and removed too: Ansible overlooks it',
+    )
     return { mount: { path, state } }
   }
   if (state !== 'mounted' && state !== 'present') throw new UnsupportedError(`'state: ${state ?? ''}'`)
   if (source === undefined || type === undefined)
     throw new UnsupportedError("there is no 'src' or no 'fstype'")
-  task.scope.warn('an equal entry in /etc/fstab gets single blanks between its fields')
+  task.scope.warnOfRareCase('an equal entry in /etc/fstab gets single blanks between its fields')
   if (state === 'mounted') return { mount: { path, source, type, ...omitUndefined({ options }) } }
   if (
     [source, path, options ?? '']
