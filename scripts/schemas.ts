@@ -32,9 +32,16 @@ export async function generate(): Promise<{ readonly [path: string]: string }> {
   }
 }
 
-/** Removes the types that only short forms have. Editors need them; types and validator get the forms written out. */
+/** Removes what only short forms and `hostsFrom` allow. Editors need that; types and validator get a playbook written out. */
 function withoutShortForms(text: string): string {
-  const schema = JSON.parse(text) as { readonly $defs: { readonly [name: string]: JSONSchema } }
+  const {
+    if: _,
+    else: __,
+    ...schema
+  } = JSON.parse(text) as JSONSchema & {
+    readonly required: string[]
+    readonly $defs: { readonly [name: string]: JSONSchema }
+  }
   for (const place of [...Object.keys(SHORT_MAPS), ...SHORT_LISTS]) {
     const [name = '', key] = place.split('.')
     const node = key === undefined ? schema.$defs[name] : schema.$defs[name]?.properties?.[key]
@@ -42,7 +49,7 @@ function withoutShortForms(text: string): string {
     // An action may still be one expression.
     node.type = place.endsWith('Action') ? ['object', 'string'] : key === undefined ? 'object' : 'array'
   }
-  return JSON.stringify(schema)
+  return JSON.stringify({ ...schema, required: [...schema.required, 'hosts'] })
 }
 
 function declarationsOf(type: string, file: string): string {

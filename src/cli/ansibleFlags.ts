@@ -4,7 +4,7 @@ const ANSIBLE_FLAGS: readonly (readonly [spellings: string, help: string])[] = [
   ['-D --diff', '`runbook plan` always shows how files would change'],
   [
     '-i --inventory --inventory-file',
-    "hosts stand under 'hosts' in the playbook; `runbook import` converts an inventory",
+    "hosts stand under 'hosts' or 'hostsFrom' in the playbook; `runbook import` converts an inventory",
   ],
   ['-e --extra-vars', "write --set NAME=VALUE, or 'varsFiles' in the playbook"],
   ['-b --become --become-method', 'write `ssh: { sudo: nopasswd }` in the playbook'],

@@ -58,6 +58,13 @@ export const hostsPages = {
       'https://github.com/moby/moby/blob/033750cf80b3609c0f59d638df0fae25aa25e12f/image/tarexport/load.go',
     ],
   },
+  RB0247: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'A known host has a new address, and counts as a replaced machine',
+    why: 'The swarm or HAProxy knows a host of this name at another address. The plan sets up the machine at the new address in its place. The old machine is not contacted, and data on its disks is not copied.',
+    fix: 'If the machine was replaced, switch off the old one and apply. Otherwise correct the address, in the playbook or in the file of `hostsFrom`.',
+  },
   RB0801: {
     title: 'curl is missing on a host',
     severity: 'error',

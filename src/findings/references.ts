@@ -186,6 +186,12 @@ export const referencesPages = {
       'https://docs.mirantis.com/msr/2.10/cli-ref.html',
     ],
   },
+  RB0246: {
+    severity: 'error',
+    title: 'A name in the file with the hosts has two meanings',
+    why: 'A host is under `hosts` and in the file of `hostsFrom`, or two outputs give it different values, or a group has the name of a host. runbook does not guess which machine is meant.',
+    fix: 'Define each host in one place, and give each group a name that no host has.',
+  },
   RB0505: {
     severity: 'error',
     title: "Only one of the object store's access key and secret key is set",

@@ -176,4 +176,22 @@ export const textPages = {
     why: 'A secret must not be written directly in the playbook, because playbooks are kept in version control, reviewed and printed.',
     fix: 'Write `env:NAME` or `file:PATH` instead. If the secret was real, change it.',
   },
+  RB0132: {
+    severity: 'error',
+    title: 'The file with the hosts is empty, cut off or of another format',
+    why: 'A command that fails or is interrupted leaves an empty or half-written file behind. runbook does not take such a file for a shorter list of hosts.',
+    fix: 'Write the file again, with `tofu output -json`, `terraform output -json` or `ansible-inventory --list`.',
+  },
+  RB0133: {
+    severity: 'error',
+    title: 'An output, a group or a host of the file cannot be used',
+    why: 'Each output or group that `hostsFrom` names must have at least one host, and each host a valid name and address. A sensitive output is refused, because plans show addresses.',
+    fix: 'Correct the key that the message names in the Terraform configuration or the inventory, and write the file again.',
+  },
+  RB0134: {
+    severity: 'warning',
+    title: "Ansible's options for ssh are not used",
+    why: 'The inventory reaches a host through a proxy or with another configuration file. runbook does not read these options, so it may not reach the host.',
+    fix: 'Name a host of the playbook in the variable `runbook_jump`. Or move the options to `~/.ssh/config`, which both tools read.',
+  },
 } satisfies Pages

@@ -37,12 +37,7 @@ export function inspectLocalFile(
 ): { readonly pinned: LocalFile; readonly problem: UnlocatedProblem | undefined } {
   const content = read(file)
   if (typeof content === 'string') {
-    const why = {
-      missing: 'is not there',
-      unreadable: 'cannot be read',
-      'inside .git': 'is inside .git, where CI jobs keep their checkout token',
-      'too big': kind === 'text' ? 'is too big' : 'is bigger than 1 MiB',
-    }[content]
+    const why = content === 'too big' && kind === 'text' ? 'is too big' : describeReadFailure(content)
     const help = 'paths are relative to the playbook, not to where runbook is started'
     return {
       pinned: { file, sha256: '' },
@@ -59,6 +54,15 @@ export function inspectLocalFile(
     ...(signed !== undefined && { signed }),
   }
   return { pinned, problem: findContentProblem(text, file, kind) }
+}
+
+export function describeReadFailure(reason: Exclude<ReturnType<ReadLocal>, Uint8Array>): string {
+  return {
+    missing: 'is not there',
+    unreadable: 'cannot be read',
+    'inside .git': 'is inside .git, where CI jobs keep their checkout token',
+    'too big': 'is bigger than 1 MiB',
+  }[reason]
 }
 
 /** Older UCP licences are JSON with a signed `authorization` field. Newer ones consist of a single signed token. */

@@ -25,6 +25,7 @@ import {
   hasErrors,
   sortDiagnostics,
 } from './diagnostic.ts'
+import { addListedHosts, type WithListedHosts } from './hostsFrom.ts'
 import { findLineStarts } from './lines.ts'
 import type { ReadLocal, TreeEntry } from './localFile.ts'
 import { type LocatedNode, findHighlightRangeForKeyPath } from './placed.ts'
@@ -54,6 +55,7 @@ export interface LoadedPlaybook {
   readonly digest?: Digest
   /** Git repositories from which the playbook includes steps. Absent if the playbook has syntax or schema errors. */
   readonly gitSources?: readonly GitSource[]
+  readonly hostsFile?: WithListedHosts['hostsFile']
   /** Adds this playbook's line numbers to errors and warnings that are found later, such as during planning. */
   readonly locateFindings: (findings: readonly Finding[]) => readonly Diagnostic[]
   /** Checks the same playbook against different rules without parsing it again. */
@@ -91,7 +93,8 @@ export function readPlaybook(
   setOptions: readonly string[] = [],
 ): LoadedPlaybook {
   const origin = { file, source, lines: findLineStarts(source) }
-  const { root, problems } = parseYaml(source)
+  const { root: written, problems } = parseYaml(source)
+  const { root, hostsFile, problems: fromHostsFile } = addListedHosts(written, source, read)
   const shape = root === undefined ? { problems: [] } : validatePlaybookAgainstSchema(root, source)
   const schemaErrorOffsets = new Set(shape.problems.map(({ range }) => range.start))
   // Avoid double reports: drop the warning about an ambiguous value (an unquoted `no`) if it also has a schema error.
@@ -99,10 +102,10 @@ export function readPlaybook(
   const fromText = problems.filter(
     ({ code, range }) => !isAmbiguousScalar(code) || !schemaErrorOffsets.has(range.start),
   )
-  const placed = [...fromText, ...shape.problems].map(problem =>
+  const placed = [...fromText, ...fromHostsFile, ...shape.problems].map(problem =>
     createDiagnostic(origin, problem.range, { ...problem, severity: getPage(problem.code).severity }),
   )
-  const mainSource = { ...origin, root: root ?? EMPTY_NODE }
+  const mainSource = { ...origin, root: root ?? written ?? EMPTY_NODE }
   if (shape.playbook === undefined) {
     const locateFindings = (findings: readonly Finding[]) =>
       sortDiagnostics(findings.map(finding => locateFinding(finding, mainSource)))
@@ -149,6 +152,7 @@ export function readPlaybook(
       diagnostics,
       locateFindings,
       recheckWithRules,
+      ...(hostsFile && { hostsFile }),
       ...(isReadable && { gitSources: sources.gitSources }),
       ...resolved,
     }

@@ -35,10 +35,12 @@ function listHostReferences(playbook: Playbook): readonly HostReference[] {
 export function validateHostReferences(playbook: Playbook, report: ReportFinding): void {
   const references = listHostReferences(playbook)
   const hostNames = Object.keys(playbook.hosts)
+  const groupNames = playbook.hostsFrom?.outputs ?? playbook.hostsFrom?.groups ?? []
   for (const { host, path } of references) {
     if (Object.hasOwn(playbook.hosts, host)) continue
     const listed = references.filter(other => isSameList(other.path, path)).map(other => other.host)
-    report('RB0201', path, `no host '${host}' under 'hosts'`, suggestHost(host, hostNames, listed))
+    const names = listed.length > 0 ? [...hostNames, ...groupNames] : hostNames
+    report('RB0201', path, `no host '${host}' under 'hosts'`, suggestHost(host, names, listed))
   }
   reportDuplicateHosts(playbook, report)
   reportWorkerRoleConflicts(playbook, report)

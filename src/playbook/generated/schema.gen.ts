@@ -740,6 +740,7 @@ export interface Playbook {
   name: string
   ssh?: SshDefaults
   hosts: Hosts
+  hostsFrom?: HostsFrom
   roles?: Roles
   docker?: DockerSection
   ucp?: UcpSection
@@ -831,7 +832,7 @@ export interface SshDefaults {
   password?: string
 }
 /**
- * All machines by name. The name is the machine's host name, as `docker node ls` shows it.
+ * All machines by name. The name is the machine's host name, as `docker node ls` shows it. Required, unless `hostsFrom` is given.
  */
 export interface Hosts {
   [k: string]: HostSpec
@@ -896,6 +897,31 @@ export interface Values {
    * A string, number, boolean, list or map. May refer to others, as in `${{ vars.base }}/data`. Left empty, it must be given elsewhere, for example with `--set`.
    */
   [k: string]: string | number | boolean | unknown[] | {} | null
+}
+/**
+ * Hosts from a file that Terraform, OpenTofu or Ansible has written. Each output or group becomes a role of its hosts, and its name may stand for them in `managers`, `workers`, `dtr.replicas`, `registry.hosts` and `loadBalancer.hosts`.
+ */
+export interface HostsFrom {
+  /**
+   * What `tofu output -json`, `terraform output -json` or `ansible-inventory --list` has printed, relative to the playbook.
+   */
+  file: string
+  /**
+   * Outputs of Terraform or OpenTofu. Each maps the names of hosts to their addresses, or to objects with `address`, `user`, `port`, `identityFile`, `jump` and `site`.
+   *
+   * @minItems 1
+   *
+   * Items: Name of an output: a letter, then letters, digits, `_` and `-`.
+   */
+  outputs?: string[]
+  /**
+   * Groups of an Ansible inventory, in place of `outputs`.
+   *
+   * @minItems 1
+   *
+   * Items: Name of a group: a letter, then letters, digits, `_` and `-`.
+   */
+  groups?: string[]
 }
 /**
  * Values that all hosts of a role have.

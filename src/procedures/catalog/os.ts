@@ -7,6 +7,7 @@ import { firewallFact } from '../../products/firewall/fact.ts'
 import { cgroupsFact } from '../apply/os/cgroups.ts'
 import { listOsPreflightQueries, checkOperatingSystems } from '../apply/os/findings.ts'
 import { packagingFact } from '../apply/os/packaging.ts'
+import { reportReplacedMachines } from '../apply/os/replaced.ts'
 
 /** Operating system facts that all products use: machine, files, services and packages. Plans no steps. */
 export const os: Product = {
@@ -15,6 +16,9 @@ export const os: Product = {
   wanted: () => true,
   facts: [...osFacts, listenerFact, cgroupsFact, packagingFact, firewallFact],
   listPlanningQueries: listOsPreflightQueries,
-  findings: checkOperatingSystems,
+  findings: (topology, facts) => [
+    ...checkOperatingSystems(topology, facts),
+    ...reportReplacedMachines(topology, facts),
+  ],
   model: (...call) => listenerModel(...call) ?? osModel(...call),
 }

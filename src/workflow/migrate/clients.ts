@@ -34,7 +34,7 @@ export interface ClientsArgs {
 }
 
 /** Playbook sections with connection settings. They are copied into the generated playbook. */
-const HOST_SECTIONS = ['ssh', 'hosts']
+const HOST_SECTIONS = ['ssh', 'hosts', 'hostsFrom']
 
 /** Lists the clients that still use DTR's host name. With `--out`, writes a playbook that points them to the new registry. */
 export async function reportClients(

@@ -32,10 +32,13 @@ export async function copyPlaybook(
   while (files.some(file => relative(root, file).startsWith('../'))) root = dirname(root)
   mkdirSync(folder, { recursive: true })
   writeFileSync(join(folder, SANDBOX_NOTE), NOTE)
+  const { hostsFile } = loadPlaybook(path, undefined, set)
   for (const file of files) {
     const stat = statSync(file, { throwIfNoEntry: false })
     const copy = join(folder, relative(root, file))
     if (stat?.isDirectory()) mkdirSync(copy, { recursive: true })
+    else if (hostsFile && file === resolve(dirname(path), hostsFile.name))
+      writeFile(copy, hostsFile.withoutSecrets)
     // Write new files, because copies would inherit the permissions of a read-only installation.
     else if (stat?.isFile()) writeFile(copy, readFileSync(file), stat.mode | 0o200)
   }

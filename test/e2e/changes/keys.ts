@@ -374,6 +374,20 @@ export const clusters: {
       'backup.images.elsewhere': ['backup.images', { elsewhere: 'another array' }, backups],
     },
   },
+  listed: {
+    as: all(
+      smallest,
+      drop('hosts.w2'),
+      set('hostsFrom', { file: 'files/a.json', outputs: ['spare'] }),
+      set('hosts.w1.roles', ['apps']),
+      set('steps', [{ ...cleanup, hosts: ['apps'] }]),
+    ),
+    keys: {
+      'hostsFrom.file': ['hostsFrom.file', 'files/a.yml', 'RB0132'],
+      'hostsFrom.outputs': ['hostsFrom.outputs', ['apps'], 'step.file'],
+      'hostsFrom.groups': ['hostsFrom', { file: 'files/b.json', groups: ['apps'] }, 'step.file'],
+    },
+  },
   stepped: {
     as: all(
       smallest,

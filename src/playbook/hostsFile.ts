@@ -1,0 +1,238 @@
+import type { Code } from '../findings/registry.ts'
+import { isObject } from '../plan/check.ts'
+import { getOwn, mapValues } from '../plan/collections.ts'
+import { decodeText } from '../plan/encoding.ts'
+import { findClosestMatch, suggestName } from '../plan/nearest.ts'
+import type { HostName, Json } from '../plan/step.ts'
+import type { HostsFrom } from './generated/schema.gen.ts'
+import validate from './generated/validate.gen.js'
+import { findKeyNamingRule } from './keyNames.ts'
+import { describeReadFailure, type ReadLocal } from './localFile.ts'
+import type { UnlocatedProblem } from './problem.ts'
+import { playbookSchema } from './schemaAt.ts'
+import { firstSentence, MINIMAL_PLAYBOOK } from './shape.ts'
+
+type JsonMap = { readonly [key: string]: Json }
+
+/** Hosts by name, each with the keys that a host has in a playbook. */
+export type ListedHosts = { readonly [name: HostName]: JsonMap }
+
+/** The part of another tool's file that a playbook uses. The rest may hold secrets, so no message quotes the file. */
+export interface HostsFile {
+  readonly groups: { readonly [name: string]: ListedHosts }
+  readonly warnings: readonly UnlocatedProblem[]
+  /** A document in the file's format that has these hosts and nothing else. */
+  readonly withoutSecrets: Json
+}
+
+export class HostsFileError extends Error {
+  readonly problem: UnlocatedProblem
+
+  constructor(code: Code, message: string, help: string) {
+    super(message)
+    this.problem = { code, message, help }
+  }
+}
+
+/** The keys of a host that a file may set, each with the variables of Ansible that hold it, the strongest first. */
+const HOST_KEYS: { readonly [key: string]: readonly [string, ...string[]] } = {
+  address: ['ansible_ssh_host', 'ansible_host'],
+  user: ['ansible_ssh_user', 'ansible_user'],
+  port: ['ansible_ssh_port', 'ansible_port'],
+  identityFile: ['ansible_ssh_private_key_file', 'ansible_private_key_file'],
+  jump: ['runbook_jump'],
+  site: ['runbook_site'],
+}
+
+/** Reads what `tofu output -json` or `ansible-inventory --list` has printed. @throws HostsFileError */
+export function readHostsFile({ file, outputs, groups }: HostsFrom, read: ReadLocal): HostsFile {
+  if (outputs !== undefined && groups === undefined)
+    return readOutputs(parseDocument(file, 'tofu output -json', read), outputs, file)
+  if (groups !== undefined && outputs === undefined)
+    return readGroups(parseDocument(file, 'ansible-inventory --list', read), groups, file)
+  const help = "write 'outputs' for a file of Terraform or OpenTofu, or 'groups' for one of Ansible"
+  throw new HostsFileError('RB0123', "'hostsFrom' needs either 'outputs' or 'groups'", help)
+}
+
+function parseDocument(file: string, command: string, read: ReadLocal): JsonMap {
+  const help = `write it with \`${command} > ${file}\`, and check that this command succeeds`
+  const content = read(file)
+  if (typeof content === 'string')
+    throw new HostsFileError('RB0204', `file '${file}' ${describeReadFailure(content)}`, help)
+  const text = decodeText(content).trim()
+  const document = text === '' ? {} : tryParseJson(text)
+  if (!isObject(document))
+    throw new HostsFileError('RB0132', `file '${file}' is cut off, or is not a JSON object`, help)
+  if (Object.keys(document).length === 0) throw new HostsFileError('RB0132', `file '${file}' is empty`, help)
+  return document
+}
+
+function tryParseJson(text: string): Json | undefined {
+  try {
+    return JSON.parse(text) as Json
+  } catch {
+    // The parser's message is dropped, because it quotes the text.
+    return undefined
+  }
+}
+
+function createKeyError(file: string, key: string, fault: string, help: string): HostsFileError {
+  return new HostsFileError('RB0133', `in '${file}', '${key}' ${fault}`, help)
+}
+
+const NO_HOSTS_HELP = "write the file again, or delete the name from 'hostsFrom' if it is meant to be empty"
+
+function readOutputs(document: JsonMap, names: readonly string[], file: string): HostsFile {
+  const readOutput = (name: string): ListedHosts => {
+    const output = getOwn(document, name)
+    if (output === undefined)
+      throw createKeyError(file, name, 'is missing', suggestName(name, Object.keys(document), 'outputs'))
+    if (!isObject(output) || output['value'] === undefined)
+      throw createKeyError(file, name, 'is not an output', 'run `tofu output -json` without a name')
+    if (output['sensitive'] === true) {
+      const help = 'plans show addresses and users: put them into an output that is not sensitive'
+      throw createKeyError(file, name, 'is marked as sensitive', help)
+    }
+    const { value } = output
+    if (!isObject(value)) {
+      const help = 'write: value = { for h in MACHINES : h.NAME => h.ADDRESS }'
+      throw createKeyError(file, name, 'is not a map of hosts by their names', help)
+    }
+    if (Object.keys(value).length === 0) throw createKeyError(file, name, 'has no host', NO_HOSTS_HELP)
+    return mapValues(value, (entry, host) =>
+      checkHost(host, isObject(entry) ? entry : { address: entry }, file, key =>
+        [name, host, key ?? []].flat().join('.'),
+      ),
+    )
+  }
+  const groups = Object.fromEntries(names.map(name => [name, readOutput(name)]))
+  return { groups, warnings: [], withoutSecrets: mapValues(groups, value => ({ value })) }
+}
+
+function readGroups(document: JsonMap, names: readonly string[], file: string): HostsFile {
+  const hostvars = asMap(document['_meta'])['hostvars']
+  // With `--export`, variables stay with their groups, and Ansible's precedence would have to be worked out.
+  if (!isObject(hostvars) || Object.values(document).some(group => 'vars' in asMap(group))) {
+    const message = `file '${file}' does not have all variables under '_meta.hostvars'`
+    throw new HostsFileError('RB0132', message, 'write it with `ansible-inventory --list`, without --export')
+  }
+  const readGroup = (name: string): ListedHosts => {
+    const hosts = listHostsOfGroup(document, name)
+    if (hosts.length > 0)
+      return Object.fromEntries(
+        hosts.map(host => [host, readAnsibleHost(host, asMap(getOwn(hostvars, host)), file)]),
+      )
+    const known = Object.keys(document).filter(key => key !== '_meta' && key !== name)
+    const closest = findClosestMatch(name, known)
+    const help = closest ? `did you mean '${closest}'? If not, ${NO_HOSTS_HELP}` : NO_HOSTS_HELP
+    throw createKeyError(file, name, 'has no host', help)
+  }
+  const groups = Object.fromEntries(names.map(name => [name, readGroup(name)]))
+  const hosts = Object.fromEntries(Object.values(groups).flatMap(group => Object.entries(group)))
+  const toVariables = (host: JsonMap): JsonMap =>
+    Object.fromEntries(
+      Object.entries(host).map(([key, value]) => [
+        HOST_KEYS[key]?.at(-1) ?? key,
+        isTemplate(value) ? { __ansible_unsafe: value } : value,
+      ]),
+    )
+  return {
+    groups,
+    warnings: warnOfProxyOptions(hosts, hostvars, file),
+    withoutSecrets: {
+      _meta: { hostvars: mapValues(hosts, toVariables) },
+      ...mapValues(groups, group => ({ hosts: Object.keys(group) })),
+    },
+  }
+}
+
+function listHostsOfGroup(document: JsonMap, name: string): readonly HostName[] {
+  const list = (group: string, key: 'hosts' | 'children'): readonly string[] =>
+    [asMap(getOwn(document, group))[key]].flat().flatMap(item => unwrapText(item) ?? [])
+  const family = new Set([name])
+  for (const group of family) for (const child of list(group, 'children')) family.add(child)
+  return [...family].flatMap(group => list(group, 'hosts'))
+}
+
+function readAnsibleHost(name: HostName, variables: JsonMap, file: string): JsonMap {
+  const findVariable = (key: string): string | undefined =>
+    HOST_KEYS[key]?.find(variable => (variables[variable] ?? '') !== '')
+  const locate = (variable?: string): string => ['_meta.hostvars', name, variable ?? []].flat().join('.')
+  const connection = unwrapText(variables['ansible_connection']) ?? 'ssh'
+  if (!/^(ansible\.\w+\.)?(ssh|smart|paramiko(_ssh)?)$/.test(connection))
+    throw createKeyError(file, locate('ansible_connection'), 'is not ssh', 'name a group without this host')
+  const host: { [key: string]: Json } = { address: name }
+  for (const key of Object.keys(HOST_KEYS)) {
+    const variable = findVariable(key)
+    const value = variable === undefined ? undefined : variables[variable]
+    if (value === undefined) continue
+    if (isTemplate(value) || '__ansible_vault' in asMap(value)) {
+      const help = '`ansible-inventory` neither evaluates nor decrypts it: write the plain value'
+      throw createKeyError(file, locate(variable), 'is a template or is encrypted', help)
+    }
+    host[key] = unwrapText(value) ?? value
+  }
+  return checkHost(name, host, file, key => locate(key && findVariable(key)))
+}
+
+function isTemplate(value: Json): boolean {
+  return typeof value === 'string' && /\{[{%#]/.test(value)
+}
+
+/** Returns a text, also one that Ansible has marked as not to be evaluated. */
+function unwrapText(value: Json | undefined): string | undefined {
+  const text = isObject(value) ? value['__ansible_unsafe'] : value
+  return typeof text === 'string' ? text : undefined
+}
+
+function warnOfProxyOptions(
+  hosts: ListedHosts,
+  hostvars: JsonMap,
+  file: string,
+): readonly UnlocatedProblem[] {
+  const hasProxy = (name: HostName): boolean =>
+    Object.entries(asMap(getOwn(hostvars, name))).some(
+      ([variable, value]) =>
+        /^ansible_ssh_\w*args$/.test(variable) && /proxy|(^|\s)-[JF]/i.test(unwrapText(value) ?? ''),
+    )
+  const names = Object.keys(hosts).filter(name => hosts[name]?.['jump'] === undefined && hasProxy(name))
+  if (names.length === 0) return []
+  const message = `in '${file}', the options for ssh ('ansible_ssh_common_args') of ${names.join(', ')} are not used`
+  const help = "name the jump host in the variable 'runbook_jump', or move the options to ~/.ssh/config"
+  return [{ code: 'RB0134', message, help }]
+}
+
+/**
+ * Checks a host by the playbook's schema, and returns it without its null values.
+ * @param locate returns the place in the file of the host, or of one of its keys
+ */
+function checkHost(name: HostName, given: JsonMap, file: string, locate: (key?: string) => string): JsonMap {
+  const keys = Object.keys(HOST_KEYS)
+  const unknownKey = Object.keys(given).find(key => !keys.includes(key))
+  if (unknownKey !== undefined)
+    throw createKeyError(file, locate(unknownKey), 'is an unknown key', suggestName(unknownKey, keys, 'keys'))
+  // Both tools turn numbers into texts, and texts into numbers.
+  const entries = Object.entries(given).flatMap(([key, value]): readonly (readonly [string, Json])[] => {
+    if (typeof value !== 'string' && typeof value !== 'number') return value === null ? [] : [[key, value]]
+    return [[key, key === 'port' && /^\d+$/.test(String(value)) ? Number(value) : String(value)]]
+  })
+  const host = Object.fromEntries(entries)
+  const [error] = validate({ ...MINIMAL_PLAYBOOK, hosts: { [name]: host } }) ? [] : (validate.errors ?? [])
+  if (error === undefined) return host
+  if (error.propertyName !== undefined) {
+    const help = findKeyNamingRule(['hosts'])?.form ?? ''
+    throw createKeyError(file, locate(), 'is not a valid name for a host', help)
+  }
+  const [, , , key = 'address'] = error.instancePath.split('/')
+  const value = host[key]
+  const fault =
+    value === undefined
+      ? 'is missing'
+      : `cannot be ${typeof value === 'object' ? 'a list or a map' : `'${value}'`}`
+  const expected = firstSentence(playbookSchema.$defs['host']?.properties?.[key]?.description ?? '')
+  throw createKeyError(file, locate(key), fault, `expected: ${expected}`)
+}
+
+function asMap(value: Json | undefined): JsonMap {
+  return isObject(value) ? value : {}
+}

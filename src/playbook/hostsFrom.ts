@@ -1,0 +1,140 @@
+import { canonicalJson } from '../plan/canonical.ts'
+import { isObject } from '../plan/check.ts'
+import { getOwn, mapValues } from '../plan/collections.ts'
+import type { HostName, Json } from '../plan/step.ts'
+import validate from './generated/validate.gen.js'
+import { type HostsFile, HostsFileError, type ListedHosts, readHostsFile } from './hostsFile.ts'
+import type { ReadLocal } from './localFile.ts'
+import { findHighlightRangeForKeyPath, getNodeAt, type LocatedNode, type Range } from './placed.ts'
+import type { Problem } from './problem.ts'
+import { BUILT_IN_ROLES } from './references.ts'
+import { describeSchemaErrors, MINIMAL_PLAYBOOK } from './shape.ts'
+
+/** The lists of hosts in which a group of the file may stand for its hosts. */
+const MEMBER_LISTS = [
+  ['ucp', 'managers'],
+  ['ucp', 'workers'],
+  ['swarm', 'managers'],
+  ['swarm', 'workers'],
+  ['dtr', 'replicas'],
+  ['registry', 'hosts'],
+  ['loadBalancer', 'hosts'],
+] as const
+
+export interface WithListedHosts {
+  /** Absent if the playbook or the file cannot be read. */
+  readonly root?: LocatedNode
+  readonly problems: readonly Problem[]
+  /** The file's name, and a text for copies of it, which has the hosts and nothing else. */
+  readonly hostsFile?: { readonly name: string; readonly withoutSecrets: string }
+}
+
+/**
+ * Writes the hosts of `hostsFrom` into a playbook, and replaces groups by their hosts, so that nothing else has to know the file.
+ * What is added has the position of the file's name, or that of the group's name.
+ */
+export function addListedHosts(
+  root: LocatedNode | undefined,
+  source: string,
+  read: ReadLocal,
+): WithListedHosts {
+  if (root === undefined) return { problems: [] }
+  const section = getNodeAt(root, ['hostsFrom'])
+  if (section === undefined) return { root, problems: [] }
+  const playbook: unknown = { ...MINIMAL_PLAYBOOK, hostsFrom: section.value }
+  if (!validate(playbook) || playbook.hostsFrom === undefined)
+    return { problems: describeSchemaErrors(validate.errors ?? [], root, source).problems }
+  const { file } = playbook.hostsFrom
+  const range = findHighlightRangeForKeyPath(root, ['hostsFrom', 'file'])
+  try {
+    const { groups, warnings, withoutSecrets } = readHostsFile(playbook.hostsFrom, read)
+    const withHosts = addHosts(root, locate(mergeGroups(groups, root, file), range))
+    return {
+      root: MEMBER_LISTS.reduce((node, path) => expandGroups(node, path, groups), withHosts),
+      problems: warnings.map(warning => ({ ...warning, range })),
+      hostsFile: { name: file, withoutSecrets: `${JSON.stringify(withoutSecrets, undefined, 2)}\n` },
+    }
+  } catch (error) {
+    if (!(error instanceof HostsFileError)) throw error
+    return { problems: [{ ...error.problem, range }] }
+  }
+}
+
+/** Returns all hosts of the file, each with its groups as its roles. @throws HostsFileError if a name has two meanings */
+function mergeGroups(groups: HostsFile['groups'], root: LocatedNode, file: string): ListedHosts {
+  const isTyped = (name: string): boolean => getNodeAt(root, ['hosts', name]) !== undefined
+  const refuse = (fault: string, help: string): never => {
+    throw new HostsFileError('RB0246', `in '${file}', ${fault}`, help)
+  }
+  const hosts = new Map<HostName, ListedHosts[string]>()
+  for (const [group, members] of Object.entries(groups))
+    for (const [name, host] of Object.entries(members)) {
+      if (isTyped(name))
+        refuse(`'${group}' has the host '${name}', which is under 'hosts' too`, 'delete one of the two')
+      if (canonicalJson(hosts.get(name) ?? host) !== canonicalJson(host))
+        refuse(
+          `'${group}.${name}' differs from '${name}' in another output`,
+          'give it the same values in both',
+        )
+      hosts.set(name, host)
+    }
+  for (const [group, members] of Object.entries(groups))
+    if ((isTyped(group) || hosts.has(group)) && Object.keys(members).join() !== group)
+      refuse(`'${group}' has the name of a host`, 'rename one of the two')
+  const reserved = [...BUILT_IN_ROLES, 'all', ...(root.members?.has('registry') ? ['registry'] : [])]
+  const roles = Object.entries(groups).filter(([group]) => !reserved.includes(group))
+  return mapValues(Object.fromEntries(hosts), (host, name) => ({
+    ...host,
+    roles: roles.flatMap(([group, members]) => (Object.hasOwn(members, name) ? [group] : [])),
+  }))
+}
+
+function addHosts(root: LocatedNode, listed: LocatedNode): LocatedNode {
+  const typed = getNodeAt(root, ['hosts'])
+  if (typed === undefined || typed.value === null) return setMember(root, 'hosts', listed)
+  // The schema reports a section of another type.
+  if (typed.members === undefined) return root
+  return setMember(root, 'hosts', withMembers(typed, new Map([...typed.members, ...(listed.members ?? [])])))
+}
+
+function expandGroups(
+  root: LocatedNode,
+  [sectionName, key]: (typeof MEMBER_LISTS)[number],
+  groups: HostsFile['groups'],
+): LocatedNode {
+  const [section, list] = [getNodeAt(root, [sectionName]), getNodeAt(root, [sectionName, key])]
+  if (section === undefined || list?.items === undefined) return root
+  const items = list.items.flatMap(item => {
+    // A replica of DTR may be a map, whose other keys then hold for all hosts of the group.
+    const nameNode = getNodeAt(item, ['host']) ?? item
+    const members = typeof nameNode.value === 'string' ? getOwn(groups, nameNode.value) : undefined
+    if (members === undefined) return [item]
+    // Sort the names, because a dynamic inventory may list them in another order each time.
+    const hosts = Object.keys(members)
+      .sort()
+      .map(name => locate(name, nameNode.range))
+    return nameNode === item ? hosts : hosts.map(host => setMember(item, 'host', host))
+  })
+  const expanded = { ...list, items, value: items.map(({ value }) => value) }
+  return setMember(root, sectionName, setMember(section, key, expanded))
+}
+
+function setMember(map: LocatedNode, name: string, node: LocatedNode): LocatedNode {
+  const key = map.members?.get(name)?.key ?? node.range
+  return withMembers(map, new Map(map.members).set(name, { key, node }))
+}
+
+function withMembers(map: LocatedNode, members: NonNullable<LocatedNode['members']>): LocatedNode {
+  const value = Object.fromEntries([...members].map(([name, { node }]) => [name, node.value]))
+  return { ...map, members, value }
+}
+
+/** Gives a value, and all values within it, one position. */
+function locate(value: Json, range: Range): LocatedNode {
+  if (Array.isArray(value)) return { value, range, items: value.map(item => locate(item as Json, range)) }
+  if (!isObject(value)) return { value, range }
+  const members = Object.entries(value).map(
+    ([name, member]) => [name, { key: range, node: locate(member, range) }] as const,
+  )
+  return { value, range, members: new Map(members) }
+}

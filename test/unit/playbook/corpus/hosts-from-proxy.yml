@@ -1,0 +1,2 @@
+# with base
+hostsFrom: { file: ../../../support/fixtures/hostsFrom/ansible.json, groups: [proxied] }  # ! RB0134 runbook_jump

@@ -1,0 +1,180 @@
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { loadPlaybook, readPlaybook } from '../../../src/playbook/read.ts'
+import { copyPlaybook } from '../../../src/workflow/sandbox/create.ts'
+import { listPlaybookFiles } from '../../../src/workflow/survey/playbookFiles.ts'
+
+const readRecorded = (name: string): string =>
+  readFileSync(join(import.meta.dirname, '../../support/fixtures/hostsFrom', name), 'utf8')
+const [TOFU, ANSIBLE] = [readRecorded('tofu.json'), readRecorded('ansible.json')]
+const SECRET = 'made-up-secret'
+
+const toPlaybook = (names: string, more = ''): string =>
+  `runbook: 1\nname: shop\nhostsFrom: { file: hosts.json, ${names} }\ndocker: { version: '19.03' }\n${more}`
+
+function load(content: string | Uint8Array, names: string, more?: string) {
+  const read = (name: string) => (name === 'hosts.json' ? Buffer.from(content) : ('missing' as const))
+  const { topology, digest, diagnostics, findings } = readPlaybook(toPlaybook(names, more), 'site.yml', read)
+  expect(JSON.stringify([topology, diagnostics, findings])).not.toContain(SECRET)
+  return {
+    topology,
+    digest,
+    said: diagnostics.map(({ code, line, message }) => `${line} ${code} ${message}`),
+  }
+}
+
+const toOutputs = (outputs: { readonly [name: string]: unknown }): string =>
+  JSON.stringify(Object.fromEntries(Object.entries(outputs).map(([name, value]) => [name, { value }])))
+
+describe('the output of OpenTofu', () => {
+  it('gives hosts and roles, and fills the lists of members', () => {
+    const swarm =
+      'ssh: { user: deploy }\nswarm: { managers: [managers], workers: [w9, workers] }\nhosts: { w9: 198.51.100.39 }'
+    const { topology, said } = load(TOFU, 'outputs: [managers, workers, hidden]', swarm)
+    expect(said).toEqual([])
+    expect(topology?.swarm).toMatchObject({ managers: ['m1', 'm2', 'm3'], workers: ['w9', 'w1', 'w2'] })
+    expect(topology?.hosts).toMatchObject({
+      m2: { address: '198.51.100.12', site: 'b', user: 'deploy', roles: ['manager', 'managers'] },
+      w1: { address: '198.51.100.31', port: 22 },
+      h_1: { address: '10.0.0.5', port: 2222, user: 'ops', jump: 'm1', roles: ['hidden'] },
+    })
+  })
+
+  it.each([
+    ['workers', 443],
+    ['{ host: workers, httpsPort: 8443 }', 8443],
+  ])("fills DTR's replicas from %s", (replica, httpsPort) => {
+    const { topology } = load(
+      TOFU,
+      'outputs: [managers, workers]',
+      `ucp: { version: 3.2.6, managers: [managers], adminPassword: env:A }
+dtr: { version: 2.7.6, externalUrl: https://dtr.example.com, replicas: [${replica}] }`,
+    )
+    expect(topology?.dtr?.replicas).toMatchObject([
+      { host: 'w1', httpsPort },
+      { host: 'w2', httpsPort },
+    ])
+  })
+
+  it('is suggested for a misspelt member', () => {
+    const playbook = toPlaybook('outputs: [workers]', 'swarm: { managers: [wrokers] }')
+    const { diagnostics } = readPlaybook(playbook, 'site.yml', () => Buffer.from(TOFU))
+    expect(diagnostics[0]?.help).toContain("did you mean 'workers'?")
+  })
+
+  it('is read as PowerShell writes it', () => {
+    expect(load(Buffer.from(`\uFEFF${TOFU}`, 'utf16le'), 'outputs: [workers]').said).toEqual([])
+  })
+
+  it('changes the digest with an address, and not with a sensitive value or the order of hosts', () => {
+    const digestOf = (text: string) =>
+      load(text, 'outputs: [workers]', 'swarm: { managers: [workers] }').digest
+    expect(digestOf(TOFU.replace('100.32', '100.33'))).not.toBe(digestOf(TOFU))
+    expect(digestOf(TOFU.replaceAll(SECRET, 'other'))).toBe(digestOf(TOFU))
+    expect(digestOf(toOutputs({ workers: { w2: '198.51.100.32', w1: '198.51.100.31' } }))).toBe(
+      digestOf(TOFU),
+    )
+  })
+
+  it.each([
+    ['secret_hosts', "'secret_hosts' is marked as sensitive"],
+    ['addresses', "'addresses' is not a map of hosts by their names"],
+    ['none', "'none' has no host"],
+    ['constructor', "'constructor' is missing"],
+  ])('refuses the output %s', (name, message) => {
+    expect(load(TOFU, `outputs: [${name}]`).said).toEqual([`3 RB0133 in 'hosts.json', ${message}`])
+  })
+
+  it.each([
+    [{ w1: null }, "'a.w1.address' is missing"],
+    [{ w1: '' }, "'a.w1.address' cannot be ''"],
+    [{ w1: '-oProxyCommand=x' }, "'a.w1.address' cannot be '-oProxyCommand=x'"],
+    [{ w1: ['198.51.100.1'] }, "'a.w1.address' cannot be a list or a map"],
+    [{ w1: { address: 'w1', port: 0 } }, "'a.w1.port' cannot be '0'"],
+    [{ w1: { address: 'w1', password: SECRET } }, "'a.w1.password' is an unknown key"],
+    [{ 'w 1': 'w1' }, "'a.w 1' is not a valid name for a host"],
+  ])('names the key of the wrong host %j', (hosts, message) => {
+    expect(load(toOutputs({ a: hosts }), 'outputs: [a]').said).toEqual([
+      `3 RB0133 in 'hosts.json', ${message}`,
+    ])
+  })
+
+  it.each([
+    [{ a: { w1: 'x' }, b: { w1: 'y' } }, "'b.w1' differs from 'w1' in another output"],
+    [{ a: { w1: 'x' }, b: { a: 'y' } }, "'a' has the name of a host"],
+  ])('refuses two meanings of a name in %j', (outputs, message) => {
+    expect(load(toOutputs(outputs), 'outputs: [a, b]').said).toEqual([`3 RB0246 in 'hosts.json', ${message}`])
+  })
+
+  it('accepts a host in two outputs, and an output that is named after its only host', () => {
+    const { topology } = load(toOutputs({ a: { gate: 'x' }, gate: { gate: 'x' } }), 'outputs: [a, gate]')
+    expect(topology?.hosts['gate']?.roles).toEqual(['a', 'gate'])
+  })
+})
+
+describe('the list of ansible-inventory', () => {
+  it('gives the hosts of groups and their children, also of a group named like a built-in role', () => {
+    const { topology, said } = load(
+      ANSIBLE,
+      'groups: [manager, workers]',
+      'swarm: { managers: [manager], workers: [workers] }',
+    )
+    expect(said).toEqual([])
+    expect(topology?.hosts).toMatchObject({
+      m1: { address: '198.51.100.11', user: 'deploy', port: 22, site: '{{ a }}', roles: ['manager'] },
+      w1: { address: '10.0.0.5', user: 'ops', port: 2222, jump: 'm1', roles: ['worker', 'workers'] },
+      'w2.example.com': { address: 'w2.example.com', user: 'deploy', port: 2222 },
+    })
+    expect(Object.keys(topology?.hosts ?? {})).toHaveLength(3)
+  })
+
+  it.each([
+    ['computed', "'_meta.hostvars.c1.ansible_user' is a template or is encrypted"],
+    ['encrypted', "'_meta.hostvars.e1.ansible_user' is a template or is encrypted"],
+    ['local', "'_meta.hostvars.localhost.ansible_connection' is not ssh"],
+    ['none', "'none' has no host"],
+  ])('refuses the group %s', (name, message) => {
+    expect(load(ANSIBLE, `groups: [${name}]`).said).toEqual([`3 RB0133 in 'hosts.json', ${message}`])
+  })
+
+  it('refuses the form of --export, in which hosts lack the variables of their groups', () => {
+    const exported = { _meta: { hostvars: {} }, a: { hosts: ['w1'], vars: { ansible_user: 'ops' } } }
+    expect(load(JSON.stringify(exported), 'groups: [a]').said).toEqual([expect.stringContaining('RB0132')])
+  })
+})
+
+describe.each([
+  ['outputs: [managers, hidden]', TOFU],
+  ['groups: [manager, workers]', ANSIBLE],
+])('a file with %s', (names, text) => {
+  it('is refused wherever it is cut off', () => {
+    const cuts = Array.from({ length: Math.floor(text.length / 20) }, (_, i) => text.slice(0, i * 20))
+    for (const content of ['{}\n', 'null', '[]', `${SECRET}${text}`, ...cuts])
+      expect(load(content, names).said).toEqual([
+        expect.stringMatching(/^3 RB0132 file 'hosts.json' is (empty|cut off)/),
+      ])
+  })
+
+  it('is one of the files of a review, and reaches a sandbox without its secrets', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'runbook-hosts-from-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    const [path, sandbox] = [join(folder, 'site.yml'), join(folder, 'sandbox')]
+    writeFileSync(path, toPlaybook(names))
+    writeFileSync(join(folder, 'hosts.json'), text)
+    expect(await listPlaybookFiles(path)).toEqual(['site.yml', 'hosts.json'])
+    const copy = join(sandbox, await copyPlaybook(path, sandbox))
+    expect(loadPlaybook(copy).digest).toBe(loadPlaybook(path).digest ?? 'valid')
+    for (const name of readdirSync(sandbox))
+      expect(readFileSync(join(sandbox, name), 'utf8')).not.toContain(SECRET)
+  })
+})
+
+it.each([
+  ['outputs: [workers], groups: [workers]', 'RB0123'],
+  ['output: workers', 'RB0122'],
+  ['outputs: workers', 'RB0121'],
+])('reports only the mistake in the section with %s', (names, code) => {
+  expect(load(TOFU, names).said).toEqual([expect.stringContaining(`3 ${code}`)])
+})
