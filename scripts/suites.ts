@@ -21,6 +21,7 @@ const longLabFiles = {
   swarm: ['swarm'],
   stacks: ['stacks', 'stackReleases'],
   compose: ['composeEdits'],
+  terraform: ['terraform'],
   everyday: ['everyday'],
   library: ['library'],
   'own-steps': ['ownSteps'],
@@ -53,7 +54,7 @@ export const extendedIds: readonly string[] = Object.entries({
   sim: 'sweep-changes states memory team killed-drill',
   external: 'ansible ansible-projects',
   lab: `standins registry changes migrate compose library own-steps ansible families advice anyHost scale total-loss
-    autolock store releases paper drills faults life`,
+    autolock store releases paper drills faults life terraform`,
 }).flatMap(([group, names]) => names.split(/\s+/).map(name => `${group}/${name}`))
 
 const labTests = 'vitest run --config vitest.lab.config.ts'

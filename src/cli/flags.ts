@@ -88,6 +88,8 @@ export const flags = {
   'vault-vars': stringFlag(
     "The variables that Ansible's encrypted files set ('vault_*,db_password'); by default they may set any",
   ),
+  list: booleanFlag('Answer as an inventory script of Ansible: all groups and hosts'),
+  host: stringFlag('Answer as an inventory script of Ansible: the variables of this host'),
   yes: { describe: 'Do not ask for confirmation', type: 'boolean', alias: 'y', default: false },
   plan: stringFlag('Apply only if the plan is still this saved one'),
   output: {

@@ -1,6 +1,7 @@
 import { backupVerb, restoreVerb } from './backupVerbs.ts'
 import { drillVerb } from './drillVerb.ts'
 import { runFlags } from './flags.ts'
+import { inventoryVerb } from './inventoryVerb.ts'
 import { lockVerb } from './lockVerb.ts'
 import { migrateVerb } from './migrateVerb.ts'
 import { newVerb } from './newVerb.ts'
@@ -350,6 +351,7 @@ export const verbTable: readonly VerbEntry[] = [
     requiredArguments: 'a role or a host, and a command behind --',
     load: async () => (await import('./verbs/exec.ts')).exec,
   }),
+  inventoryVerb,
   lockVerb,
   defineVerb({
     usage: 'history [file]',

@@ -1,0 +1,13 @@
+import { defineVerb } from './verbEntry.ts'
+
+export const inventoryVerb = defineVerb({
+  usage: 'inventory <file>',
+  description: "Print a playbook's hosts, roles and sites for Ansible, as an ssh_config, or as JSON",
+  positionals: { file: { describe: 'The playbook' } },
+  flags: ['format', 'list', 'host', 'set'],
+  flagOverrides: {
+    format: { describe: 'The output format', choices: ['ansible', 'ssh', 'json'], default: 'ansible' },
+  },
+  requiredArguments: 'a playbook',
+  load: async () => (await import('./verbs/inventory.ts')).inventory,
+})
