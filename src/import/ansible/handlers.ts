@@ -32,6 +32,8 @@ const MAX_IMPORT_DEPTH = 10
 /** The handlers of an Ansible play, and the notifications that they have received since they last ran. */
 export class Handlers {
   pending: Notification[] = []
+  /** True if the play has come to a place where handlers may run. */
+  mayHaveRun = false
   /** Stub steps that stand in for Ansible handler files that could not be read. */
   #refused: OwnStep[] = []
   readonly #all: Handler[] = []
@@ -103,6 +105,7 @@ export class Handlers {
         'differs',
       )
     const refused = this.#refused
+    this.mayHaveRun ||= steps.length > 0
     this.pending = []
     this.#refused = []
     return [...refused, ...steps]

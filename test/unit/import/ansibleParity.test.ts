@@ -115,6 +115,17 @@ it('says that the service manager is taken to be systemd', () => {
   expect(todos).toContainEqual(expect.stringContaining("'ansible_service_mgr' is always"))
 })
 
+it("says that Ansible may repeat a 'run_once' that follows handlers", () => {
+  const hasRemark = (notify: string): boolean =>
+    importFiles({
+      'site.yml': `- hosts: all
+  pre_tasks: [{ command: a, when: size is defined, notify: [${notify}] }]
+  tasks: [{ command: b, run_once: true }]
+  handlers: [{ name: h, command: c }]`,
+    }).todos.some(text => text.includes('may run the task on several hosts'))
+  expect([hasRemark('h'), hasRemark('')]).toEqual([true, false])
+})
+
 describe("lookup('env')", () => {
   // An unset variable gives an empty text in Ansible, which `default` replaces only if told to.
   it.each([

@@ -133,6 +133,15 @@ export function convertModuleCall(
   const scope = (loop?.scope ?? taskScope).where(when)
   const inherited = inheritKeywords(task, { ...(loop ? enterLoop(outer, loop, outerWhen) : outer), scope })
   const placement = placeTask(call.module, inherited)
+  // In Ansible 2.14, hosts that run a handler fall out of step with those that do not, and then meet the task separately.
+  if (
+    inherited.runsOnce &&
+    conversion.handlers.mayHaveRun &&
+    inherited.batches?.some(batch => batch.length > 1)
+  )
+    scope.warn(
+      "despite 'run_once', Ansible 2.14 may run the task on several hosts if only some have run an earlier handler: the step runs once",
+    )
   if (isCommandModule(call) && PRINTS_SWARM_SECRET.test(JSON.stringify(call.args)))
     throw new UnsupportedError(`it prints ${SWARM_SECRET}`)
   if (isCommandModule(call) && !/\bchdir["=]/.test(JSON.stringify(call.args)))
