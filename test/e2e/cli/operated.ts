@@ -2,6 +2,7 @@ import { appendFileSync, chmodSync, cpSync, mkdtempSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { extractSetOptions } from '../../../src/cli/setOptions.ts'
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
@@ -95,7 +96,8 @@ async function openSite(
     simulation,
     async type(command) {
       said.clear()
-      const code = await typed(command.split(' ').slice(1), io).catch((error: unknown) => {
+      const { words, set } = extractSetOptions(command.split(' ').slice(1))
+      const code = await typed(words, { ...io, set }).catch((error: unknown) => {
         if (!(error instanceof Quit)) throw error
         said.err += `${error.message}\n${error.help ?? ''}\n`
         return exits[error.exit]
