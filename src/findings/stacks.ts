@@ -38,6 +38,12 @@ export const stackRulesPages = {
     why: 'Docker silently puts nothing in the place of a variable without a value. Values under `variables` are plain texts, also if they look like a reference.',
     fix: 'Give the value under `variables` or `secretVariables`, or a default in the file: `${NAME:-value}`.',
   },
+  RB1323: {
+    severity: 'error',
+    title: 'A service has more replicas than runbook can read',
+    why: "runbook reads all tasks of a stack to judge a release. A manager's answer may have 4 MiB, which is enough for about 1,000 tasks and never for 5,000.",
+    fix: 'Correct `replicas`.',
+  },
 } as const satisfies Pages
 
 /** The pages about the state of stacks. */

@@ -57,8 +57,14 @@ export function listTasks(
   simulation: Simulation,
 ): readonly Task[] {
   const { Placement: { Constraints, MaxReplicas = Infinity } = {}, RestartPolicy } = spec.TaskTemplate
+  // Hosts that stand for real ones may have labels that were set by hand, so a constraint that none meets is taken as met.
+  const constraints = Constraints?.filter(
+    one =>
+      simulation.shared['hasUnknownLabels'] !== true ||
+      Object.entries(swarm.nodes).some(([id, node]) => meetsConstraints({ ...node, id }, [one]) !== false),
+  )
   const nodes = Object.entries(swarm.nodes).flatMap(([id, node]) => {
-    const fits = meetsConstraints({ ...node, id }, Constraints) !== false
+    const fits = meetsConstraints({ ...node, id }, constraints) !== false
     return fits && node.availability === 'active' && isNodeUp(simulation, node) ? id : []
   })
   const { Replicated, ReplicatedJob, GlobalJob } = spec.Mode

@@ -35,3 +35,11 @@ export function decodeIfDigestMatches(content: Buffer, expectedSha256: Digest): 
     .find(bytes => createHash('sha256').update(bytes).digest('hex') === expectedSha256)
     ?.toString()
 }
+
+/** Says why a result of `toUtf8` is no text, in words that follow the file's name. */
+export function describeEncodingError(bytes: Buffer): string {
+  if (detectUtf16Order(bytes) !== undefined) return 'begins as UTF-16, but is cut off or damaged'
+  if (bytes.includes(0))
+    return 'is not UTF-8 text: it contains NUL bytes, so it may be UTF-16 without a byte order mark'
+  return `is not UTF-8: the first wrong byte is on line ${bytes.toString().split('\uFFFD')[0]?.split('\n').length ?? 1}`
+}

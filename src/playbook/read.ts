@@ -16,7 +16,7 @@ import { basename, dirname, isAbsolute, join, sep } from 'node:path'
 import type { Finding } from '../findings/finding.ts'
 import { getPage } from '../findings/registry.ts'
 import { digest } from '../plan/canonical.ts'
-import { toUtf8, detectUtf16Order } from '../plan/encoding.ts'
+import { describeEncodingError, toUtf8 } from '../plan/encoding.ts'
 import type { Digest } from '../plan/step.ts'
 import {
   type Diagnostic,
@@ -300,13 +300,6 @@ export function readFileKind(path: string): 'runbook' | 'drill' | undefined {
   return typeof text === 'string'
     ? kinds.find(key => new RegExp(`^\\uFEFF?["']?${key}["']?[ \\t]*:`, 'm').test(text))
     : undefined
-}
-
-function describeEncodingError(bytes: Buffer): string {
-  if (detectUtf16Order(bytes) !== undefined) return 'begins as UTF-16, but is cut off or damaged'
-  if (bytes.includes(0))
-    return 'is not UTF-8 text: it contains NUL bytes, so it may be UTF-16 without a byte order mark'
-  return `is not UTF-8: the first wrong byte is on line ${bytes.toString().split('\uFFFD')[0]?.split('\n').length ?? 1}`
 }
 
 function readFileBytes(

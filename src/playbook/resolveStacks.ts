@@ -3,12 +3,12 @@ import { dirname, isAbsolute, join } from 'node:path'
 import { parse } from 'yaml'
 import { isObject } from '../plan/check.ts'
 import { getOwn, mapValues } from '../plan/collections.ts'
-import { decodeText } from '../plan/encoding.ts'
+import { describeEncodingError, toUtf8 } from '../plan/encoding.ts'
 import type { NamedValues } from '../plan/valuesByFile.ts'
 import type { Playbook } from './generated/schema.gen.ts'
 import { inspectLocalFile, type ReadLocal } from './localFile.ts'
 import type { Path } from './placed.ts'
-import type { ReportFinding } from './problem.ts'
+import type { ReportFinding, UnlocatedProblem } from './problem.ts'
 import type { NamedFile, StackSpec } from './stacks.ts'
 
 /** Loads the stacks' Compose files and the files that they name. The product's rules say whether Docker takes them. */
@@ -24,9 +24,10 @@ export function resolveStacks(
       insertVars(text, vars, ['stacks', name, 'variables', key], report),
     )
     const loaded = stack.files.flatMap((path, i) => {
-      const { problem } = inspectLocalFile(path, 'text', read)
-      if (problem) report(problem.code, ['stacks', name, 'files', i], problem.message, problem.help)
-      return problem ? [] : { path, text: decodeText(read(path) as Uint8Array) }
+      const file = readTextFile(path, read, 'compose')
+      if ('text' in file) return { path, text: file.text.replace(/^\uFEFF/, '') }
+      report(file.code, ['stacks', name, 'files', i], file.message, file.help)
+      return []
     })
     const files = loaded.length === stack.files.length ? loaded : []
     const folder = dirname(stack.files[0] ?? '')
@@ -36,7 +37,11 @@ export function resolveStacks(
       name,
       files,
       namedFiles: Object.fromEntries(
-        named.flat(2).map(path => [path, loadNamedFile(isAbsolute(path) ? path : join(folder, path), read)]),
+        named.flat(2).map((path): [string, NamedFile] => {
+          const kind = envFiles.includes(path) ? 'env' : 'config'
+          const file = readTextFile(isAbsolute(path) ? path : join(folder, path), read, kind)
+          return [path, 'text' in file ? file : { unusable: file.message }]
+        }),
       ),
       envFiles,
       variables,
@@ -87,11 +92,24 @@ function listNamedPaths(text: string, variables: StackSpec['variables']): readon
   }
 }
 
-function loadNamedFile(file: string, read: ReadLocal): NamedFile {
+/** Reads UTF-8. UTF-16 is converted, except in a config, which a container must get byte for byte. */
+function readTextFile(
+  file: string,
+  read: ReadLocal,
+  kind: 'compose' | 'env' | 'config',
+): Extract<NamedFile, { text: string }> | UnlocatedProblem {
+  const content = read(file)
+  if (content === 'too big')
+    return { code: 'RB0204', message: `file '${file}' is bigger than the limit of 1 MiB`, help: 'split it' }
   const { pinned, problem } = inspectLocalFile(file, 'text', read)
-  if (problem) return { unusable: problem.message }
-  const content = read(file) as Uint8Array
-  return isUtf8(content)
-    ? { ...pinned, text: Buffer.from(content).toString() }
-    : { unusable: `file '${file}' is not UTF-8 text` }
+  if (problem) return problem
+  const raw = Buffer.from(content)
+  const bytes = kind === 'config' || isUtf8(raw) ? raw : toUtf8(raw)
+  const text = bytes.toString()
+  // A wrong letter in a comment changes no service.
+  const isReadable =
+    isUtf8(bytes) || (kind === 'compose' && !text.replace(/(^|\s)#.*/g, '').includes('\uFFFD'))
+  if (isReadable && (kind === 'config' || !bytes.includes(0))) return { ...pinned, text }
+  const fault = kind === 'config' ? 'is not UTF-8 text' : describeEncodingError(bytes)
+  return { code: 'RB0205', message: `file '${file}' ${fault}`, help: 'save it as UTF-8' }
 }

@@ -2,6 +2,7 @@ import { isUtf8 } from 'node:buffer'
 import { readFileSync, statSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { toUtf8 } from '../../plan/encoding.ts'
+import { BINARY_MARK, EXACT_FILE } from '../../plan/exactFile.ts'
 import { Quit } from '../terminal/exit.ts'
 import { requireSameSandbox } from '../terminal/sandbox.ts'
 import { readSecretAge } from './age.ts'
@@ -35,7 +36,7 @@ export async function fetchSecrets(
   sources: SecretSources,
 ): Promise<(reference: string) => string> {
   const sandbox = requireSameSandbox(sources.folder)
-  if (sandbox !== undefined) return reference => makeUpSecret(sandbox, reference)
+  if (sandbox !== undefined) return reference => makeUpSecret(sandbox, reference.replace(EXACT_FILE, 'file:'))
   const decrypted = new Map<string, SecretResult>()
   for (const reference of references) {
     const [, path] = /^age:(.+)$/s.exec(reference) ?? []
@@ -78,13 +79,17 @@ export function readSecrets(
 }
 
 function readSecret(reference: string, { env, folder }: SecretSources): SecretResult {
-  const [, kind, target = ''] = /^(env|file|cmd|prompt):(.+)$/s.exec(reference) ?? []
+  const [, kind, target = ''] = /^(env|file|bytes|cmd|prompt):(.+)$/s.exec(reference) ?? []
   if (kind === 'env') {
     const value = env[target]
     if (value === undefined) return { error: `the environment variable ${target} is not set` }
     return value === '' ? { error: `the environment variable ${target} is empty` } : { value }
   }
-  if (kind === 'file') return readSecretFile(isAbsolute(target) ? target : join(folder, target))
+  if (kind === 'file' || kind === 'bytes')
+    return readSecretFile(
+      isAbsolute(target) ? target : join(folder, target),
+      reference.startsWith(EXACT_FILE),
+    )
   if (kind === 'cmd') return readSecretCommand(target, { env, folder })
   if (kind === 'prompt') return promptForSecret(target, env)
   if (reference.startsWith('age:'))
@@ -92,16 +97,29 @@ function readSecret(reference: string, { env, folder }: SecretSources): SecretRe
   return { error: 'a secret reference must be env:NAME, file:PATH, age:PATH, cmd:COMMAND or prompt:QUESTION' }
 }
 
-function readSecretFile(path: string): SecretResult {
+/** A secret reaches a host in an environment variable, of which Linux takes 128 KiB. */
+const MAX_VALUE_BYTES = 127 * 1024
+
+function readSecretFile(path: string, isExact: boolean): SecretResult {
   try {
     const stat = statSync(path)
     if (!stat.isFile()) return { error: `${path} is not a regular file` }
     const modeError = findSecretFilePermissionProblem(path)
     if (modeError !== undefined) return { error: modeError }
-    const bytes = toUtf8(readFileSync(path))
-    const value = bytes.toString('utf8').replace(/\r?\n$/, '')
+    const raw = readFileSync(path)
+    const bytes = toUtf8(raw)
+    const text = bytes.toString('utf8')
+    const isText = isUtf8(bytes) && !/[\0\uFEFF]/.test(text)
+    if (isExact && text !== '') {
+      const value = isText ? text : BINARY_MARK + raw.toString('base64')
+      const limit = isText ? '127 KiB' : '95 KiB for a binary file'
+      return Buffer.byteLength(value) > MAX_VALUE_BYTES
+        ? { error: `${path} is bigger than ${limit}; create the secret by hand, and declare it as external` }
+        : { value }
+    }
+    const value = text.replace(/\r?\n$/, '')
     // Reject a file in another encoding, because misreading it would silently install a different password.
-    if (!isUtf8(bytes) || /[\0\uFEFF]/.test(value))
+    if (!isText)
       return { error: `${path} is neither UTF-8 nor UTF-16 with a byte order mark; save it as UTF-8` }
     return value === '' ? { error: `${path} is empty` } : { value }
   } catch (error) {

@@ -27,6 +27,7 @@ import { openDrillDisplay, wrapForTerminal } from '../../drills/report/display.t
 import { renderSavedDrill, writeDrillReports } from '../../drills/reports.ts'
 import { rehearseDrill } from '../../drills/runSegment.ts'
 import { runTabletopDrill } from '../../drills/tabletop.ts'
+import { escapeToOneLine } from '../../plan/visible.ts'
 import { buildClusterOverview } from '../../procedures/catalog/clusterOverview.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { startsNewCluster } from '../../procedures/faults/abandonedHosts.ts'
@@ -318,7 +319,7 @@ async function confirmDrill({ drill, path, playbook }: ValidDrill, io: Io): Prom
       'the drill needs confirmation, but there is no terminal to ask on',
       `${formatCommand({ verb: 'drill run', file: path })} --yes, or --mode rehearse`,
     )
-  const warning = `${drill.title}, on ${playbook.topology.name}, will inject these faults on ${io.simulation ? 'simulated' : 'real'} hosts:\n${faultList}\n${questionCount} questions will be asked\n`
+  const warning = `${escapeToOneLine(drill.title)}, on ${playbook.topology.name}, will inject these faults on ${io.simulation ? 'simulated' : 'real'} hosts:\n${faultList}\n${questionCount} questions will be asked\n`
   io.err(wrapForTerminal(warning, io))
   const answer = (await io.question(`Type ${playbook.topology.name} to begin: `)).trim()
   if (answer !== playbook.topology.name)

@@ -21,6 +21,7 @@ import {
 import { signDrillFiles, verifyReport } from '../../drills/sign.ts'
 import { signDsseEnvelope, buildInTotoStatement } from '../../drills/statement.ts'
 import { drillModes } from '../../plan/drill.ts'
+import { escapeToOneLine } from '../../plan/visible.ts'
 import { alignColumns } from '../../views/layout.ts'
 import { redirectResult } from '../../workflow/plans/planFile.ts'
 
@@ -51,7 +52,9 @@ export function drillStatus(
   }
   const lines = [
     `${status.id} (${status.mode}): ${status.outcome}`,
-    ...status.phases.map(({ id, title, done }) => `  ${done ? 'done' : 'open'}  ${id}: ${title}`),
+    ...status.phases.map(
+      ({ id, title, done }) => `  ${done ? 'done' : 'open'}  ${id}: ${escapeToOneLine(title)}`,
+    ),
     ...status.faults.map(({ fault, host }) => `  fault on: ${fault} on ${host}`),
     ...(isInFaultPhase ? [`  fault on: perhaps, ${last.phase} has not come to its end`] : []),
   ]

@@ -1,3 +1,4 @@
+import { escapeToOneLine } from '../../plan/visible.ts'
 import type { Event } from '../../run/event.ts'
 import { formatQuorumMemberCounts } from '../engine/context.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -11,7 +12,7 @@ export function createDrillLogger(write: (text: string) => void): (event: Event)
   let loggedCounts = ''
   let phaseStartedAt = ''
   return event => {
-    const log = (text: string): void => write(`${event.at.slice(11, 19)} ${text}\n`)
+    const log = (text: string): void => write(`${event.at.slice(11, 19)} ${escapeToOneLine(text)}\n`)
     switch (event.kind) {
       case 'drill-started':
         return log(`drill ${event.drill} ${event.resumed ? 'goes on' : 'begins'} (${event.mode})`)

@@ -3,11 +3,13 @@ import { dirname, isAbsolute, join } from 'node:path'
 import { getOrCompute } from '../../plan/cached.ts'
 import { digest } from '../../plan/canonical.ts'
 import { getOwn, mapValues } from '../../plan/collections.ts'
+import { EXACT_FILE } from '../../plan/exactFile.ts'
 import type { Value } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { changeContainer, type ComparableService, markValue, toComparableService } from './comparable.ts'
 import { readStack, type Stack, type StackObject, type StackService } from './compose/readStack.ts'
+import { refuse } from './compose/refusal.ts'
 import type { ServiceSpec } from './compose/spec.ts'
 
 /** A secret or config that runbook creates, since one that Docker's client has created can never change. */
@@ -58,7 +60,10 @@ export function readComposeFiles({ docker }: Topology, spec: StackSpec): ReturnT
         ...spec.variables,
         ...mapValues(spec.secretVariables, (_, key) => formatPlaceholder(key)),
       },
-      readFile: path => findNamedFile(spec, path)?.text,
+      readFile(path) {
+        const named = getOwn(spec.namedFiles, path)
+        return named && ('text' in named ? named.text : refuse(`env_file: ${named.unusable}`))
+      },
       directory: getComposeFolder(spec.name),
       client: docker.version,
     }),
@@ -134,7 +139,7 @@ function toManagedObject({ key, name, labels, templateDriver }: StackObject, con
 
 function referToFile({ files }: StackSpec, path: string | undefined): Value | undefined {
   if (path === undefined) return undefined
-  return { secret: `file:${isAbsolute(path) ? path : join(dirname(files[0]?.path ?? ''), path)}` }
+  return { secret: `${EXACT_FILE}${isAbsolute(path) ? path : join(dirname(files[0]?.path ?? ''), path)}` }
 }
 
 /** Returns the configs by the names that Docker would give them. */

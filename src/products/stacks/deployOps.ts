@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { isPair, isScalar, parseDocument, visit } from 'yaml'
 import { scriptCommand } from '../../os/scriptCall.ts'
+import { EXACT_FILE } from '../../plan/exactFile.ts'
 import type { Command, Op, Value } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import type { StackService } from './compose/readStack.ts'
@@ -70,10 +71,14 @@ export function buildDeployOps(
   const buildSecretOp = (secret: ManagedObject, file: string): Op => {
     const id = identifyObject(secret)
     const args = [spec.name, id, shortenName(secret.name), file, secret.key, ...listFlags(secret)]
-    return stackScriptOp(secretScript, 'secret', args, { env: { [`SECRET_${id}`]: secret.content } })
+    const { content } = secret
+    const isExact =
+      typeof content === 'object' && 'secret' in content && content.secret.startsWith(EXACT_FILE)
+    return stackScriptOp(secretScript, 'secret', args, {
+      env: { [`SECRET_${id}`]: content, EXACT: isExact ? 'x' : '' },
+    })
   }
   const variables = { ...spec.variables, ...spec.secretVariables }
-  const exports = Object.keys(variables).map(name => `export ${name}="$RUNBOOK_VAR_${name}"`)
   const flags = [
     ...composeFiles.map(file => `--compose-file=${file.write}`),
     ...(Object.keys(spec.logins).length > 0 ? ['--with-registry-auth'] : []),
@@ -93,13 +98,27 @@ export function buildDeployOps(
     stackScriptOp(
       deployScript,
       'deploy',
-      [getStackFolder(spec.name), exports.join('; '), ...flags, spec.name],
+      [getStackFolder(spec.name), renderClientCall(spec), ...flags, spec.name],
       {
         env: { LOGINS: listLogins(spec), ...toVariablesEnv(variables) },
       },
     ),
     buildSecretOp(declared.receipt, ''),
   ]
+}
+
+/**
+ * Renders the shell code that runs Docker's client, `"$@"`, with the variables. Plain ones go through `env`, since a shell keeps
+ * names such as UID for itself. Secret ones are exported, so that they stay out of argv.
+ */
+function renderClientCall({ variables, secretVariables }: StackSpec): string {
+  const assign = (name: string): string => `${name}="$RUNBOOK_VAR_${name}"`
+  const plain = Object.keys(variables).filter(name => !Object.hasOwn(secretVariables, name))
+  return [
+    ['set -- "$env"', ...plain.map(assign), '"$@"'].join(' '),
+    ...Object.keys(secretVariables).map(name => `export ${assign(name)}`),
+    'exec "$@"',
+  ].join('; ')
 }
 
 /**

@@ -28,6 +28,7 @@ export function checkStacks(topology: Topology): readonly Finding[] {
       ? [
           ...checkSecrets(spec, reading.stack),
           ...checkFiles(spec, reading.stack),
+          ...checkSize(spec, reading.stack),
           ...warnOfSurprises(spec, reading.stack),
         ]
       : reading.problems.map(problem => reportInFile('RB1302', spec, problem))
@@ -98,6 +99,18 @@ function checkFiles(spec: StackSpec, { configs }: Stack): readonly Finding[] {
       )
     }),
   ]
+}
+
+/** A manager's list of more tasks is surely longer than the 4 MiB that a query may answer. */
+const MAX_TASKS = 5_000
+
+function checkSize(spec: StackSpec, { services }: Stack): readonly Finding[] {
+  return services.flatMap(service => {
+    const { Replicated, ReplicatedJob } = service.spec.Mode
+    const count = Replicated?.Replicas ?? ReplicatedJob?.TotalCompletions ?? 0
+    const message = `service ${service.name} has ${count} replicas, and the limit is ${MAX_TASKS}`
+    return count > MAX_TASKS ? reportInFile('RB1323', spec, { ...service, message }) : []
+  })
 }
 
 function warnOfSurprises(spec: StackSpec, { ignored, services, unsetVariables }: Stack): readonly Finding[] {

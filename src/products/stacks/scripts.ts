@@ -1,4 +1,5 @@
 // The shell scripts that read and deploy stacks on a manager. Secrets come in the environment.
+import { BINARY_MARK } from '../../plan/exactFile.ts'
 import { UNDO_RECORD_FUNCTIONS } from '../../steps/kinds/undoRecord.ts'
 import { SOCKET_CURL } from '../docker/engineApi.ts'
 import { STACK_LABEL } from './compose/spec.ts'
@@ -14,13 +15,19 @@ filter() { printf 'filters=%%7B%%22label%%22%%3A%%5B%%22%s%%22%%5D%%7D' "$1"; }`
 /**
  * A swarm never gives a secret back. So each has a label with a random salt and the digest of salt and content, and the
  * manager compares it. `list_secrets STACK` prints `NAME ID same|other`, where the content is in `$SECRET_ID`.
+ * The salt of an exact copy of a file begins with `x`. Earlier versions dropped a file's final line break, and their secrets stay.
  */
 const SECRETS = `sign() { printf '%s:' "$1"; { printf %s "$1"; printenv "SECRET_$2"; } | sha256sum | cut -c -64; }
+sign_trimmed() (
+  text=$(printenv "SECRET_$2") && export "SECRET_$2=\${text%"$(printf '\\r')"}"
+  case $1 in x*) ;; *) sign "$@" ;; esac
+)
 list_secrets() {
   listed=$(docker secret ls --filter "label=${STACK_LABEL}=$1" --filter label=${OWNER_LABEL} \\
     --format '{{.Name}} {{.Label "runbook.id"}} {{.Label "runbook.check"}}') || return
   [ -z "$listed" ] || echo "$listed" | while read -r name id check; do
-    if [ "$check" = "$(sign "\${check%:*}" "$id")" ]; then echo "$name $id same"; else echo "$name $id other"; fi
+    if [ "$check" = "$(sign "\${check%:*}" "$id")" ] || [ "$check" = "$(sign_trimmed "\${check%:*}" "$id")" ]
+    then echo "$name $id same"; else echo "$name $id other"; fi
   done
 }`
 
@@ -222,6 +229,7 @@ rm -rf -- "\${note%/*}"`
  * Arguments: stack, id, name, the Compose file that gets the secret's present name, key, then flags. Creates the next generation
  * unless one has the content. Without a Compose file, nothing uses the secret, and its other generations are removed.
  * A text of several lines gets back the final line break that a reference drops, since keys in PEM form need it.
+ * `$EXACT` is `x` if the content is an exact copy of a file.
  */
 export const secretScript = `${SECRETS}
 stack=$1 id=$2 base=$3 file=$4 key=$5
@@ -231,13 +239,16 @@ current=$(echo "$generations" | sed -n "s/ $id same$//p" | head -n 1)
 if [ -z "$current" ]; then
   last=$(docker secret ls --format '{{.Name}}' | sed -n "s/^\${base}_v\\([1-9][0-9]*\\)$/\\1/p" | sort -n | tail -n 1)
   current=\${base}_v$((last + 1))
-  check=$(sign "$(od -An -N16 -tx1 /dev/urandom | tr -d ' \\n')" "$id")
+  check=$(sign "$EXACT$(od -An -N16 -tx1 /dev/urandom | tr -d ' \\n')" "$id")
   eval "content=\\$SECRET_$id"
-  case $content in *'
-') end= ;; *'
-'*) end='\\n' ;; *) end= ;; esac
-  printf "%s$end" "$content" |
-    docker secret create --label "runbook.id=$id" --label "runbook.check=$check" "$@" "$current" - >/dev/null || exit
+  case $EXACT:$content in
+  x:${BINARY_MARK}*) printf %s "\${content#*:}" | base64 -d ;;
+  x:* | *'
+') printf %s "$content" ;;
+  *'
+'*) printf '%s\\n' "$content" ;;
+  *) printf %s "$content" ;;
+  esac | docker secret create --label "runbook.id=$id" --label "runbook.check=$check" "$@" "$current" - >/dev/null || exit
   echo "Created secret $current"
 fi
 if [ -n "$file" ]; then
@@ -259,10 +270,10 @@ exit 0`
 export const removeStacksScript = 'docker stack rm "$@"'
 
 /**
- * Arguments: the stack's folder, shell code that exports the variables, then those of `docker stack deploy`. The client sees
+ * Arguments: the stack's folder, shell code that passes the variables on, then those of `docker stack deploy`. The client sees
  * no other variable, and has a configuration of its own with `$LOGINS`. The networks of a removed stack vanish only after a while.
  */
-export const deployScript = `client=$(command -v docker) || exit 127
+export const deployScript = `client=$(command -v docker) && env=$(command -v env) || exit 127
 config=$(mktemp -d /run/runbook-login.XXXXXX 2>/dev/null || mktemp -d) || exit
 trap 'rm -rf -- "$config"' EXIT
 printf %s "$LOGINS" | {
@@ -279,9 +290,7 @@ exports=$2
 shift 2
 deploy() {
   for name in $(env | sed -n '/^RUNBOOK_VAR_/!s/^\\([A-Za-z_][A-Za-z0-9_]*\\)=.*/\\1/p'); do command unset "$name"; done
-  eval "$1"
-  shift
-  exec "$@"
+  eval "shift; $1"
 }
 for try in $(seq 15); do
   said=$(deploy "$exports" "$client" --host unix:///var/run/docker.sock --config "$config" stack deploy "$@" 2>&1)

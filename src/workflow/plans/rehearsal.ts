@@ -70,6 +70,7 @@ export async function createSimulatedHosts(
   if (earlierPlaybook === undefined) return { from: 'bare hosts', simulation: bareSimulation }
   const earlierSimulation = { ...createBareSimulation(earlierPlaybook.topology), clockMs: SIMULATED_DATE_MS }
   const simulation = { ...earlierSimulation, hosts: { ...bareSimulation.hosts, ...earlierSimulation.hosts } }
+  if (earlierPlaybook.topology.stacks) simulation.shared['hasUnknownLabels'] = true
   const { plan } = await planAgainstSimulatedHosts(earlierPlaybook, simulation)
   return {
     from: `what ${earlierPlaybook.file} leaves`,

@@ -75,7 +75,7 @@ export function convertService(name: string, service: Service, scope: Scope): Se
       Networks: convertNetworks(name, service, scope),
       LogDriver: logging && { Name: logging.driver, Options: toTexts(logging.options) },
     },
-    Mode: within(['deploy'], () => convertMode(deploy)),
+    Mode: within(['deploy'], () => convertMode(deploy, scope.client)),
     UpdateConfig: within(['deploy', 'update_config'], () => convertUpdate(deploy.update_config)),
     RollbackConfig: within(['deploy', 'rollback_config'], () => convertUpdate(deploy.rollback_config)),
     EndpointSpec: convertEndpoint(service, scope.client),
@@ -270,7 +270,13 @@ function convertNetworks(name: string, { networks }: Service, scope: Scope) {
     .sort((a, b) => compareValues(a.Target, b.Target))
 }
 
-function convertMode({ mode, replicas, update_config }: Service['deploy']): ServiceSpec['Mode'] {
+function convertMode(
+  { mode, replicas, update_config }: Service['deploy'],
+  client: number,
+): ServiceSpec['Mode'] {
+  // The engine has jobs since 20.10, but only later clients deploy them: https://github.com/docker/cli/pull/2907
+  if (client < 23 && mode?.endsWith('-job'))
+    refuse(`Unknown mode: ${mode} (before Docker 23, use restart_policy: { condition: none })`, ['mode'])
   const chosen = choose(
     'Unknown mode',
     mode,

@@ -16,7 +16,7 @@ interface KeyPlace {
 }
 
 /** Limits against aliases that multiply or contain themselves. */
-const MAX_VALUES = 50_000
+const MAX_ALIASED_VALUES = 200_000
 const MAX_DEPTH = 100
 
 export function parseComposeYaml(text: string, client: number): ParsedYaml {
@@ -37,14 +37,21 @@ export function parseComposeYaml(text: string, client: number): ParsedYaml {
   })
 
   const places = new Map<string, KeyPlace>()
-  let count = 0
+  let [openAliases, aliasedValues] = [0, 0]
   function convert(node: unknown, path: Path, depth: number): unknown {
-    if (++count > MAX_VALUES || depth > MAX_DEPTH)
-      refuse('yaml: document contains excessive aliasing', lineOf(node))
+    if (openAliases > 0 && ++aliasedValues > MAX_ALIASED_VALUES)
+      refuse(`yaml: document contains excessive aliasing (over ${MAX_ALIASED_VALUES} values)`, lineOf(node))
+    if (depth > MAX_DEPTH) {
+      const cause = openAliases > 0 ? 'aliasing' : 'nesting'
+      refuse(`yaml: document contains excessive ${cause} (over ${MAX_DEPTH} levels)`, lineOf(node))
+    }
     if (isAlias(node)) {
       const target =
         targets.get(node) ?? refuse(`yaml: unknown anchor '${node.source}' referenced`, lineOf(node))
-      return convert(target, path, depth + 1)
+      openAliases += 1
+      const value = convert(target, path, depth + 1)
+      openAliases -= 1
+      return value
     }
     const convertChild = (child: unknown, key: string | number, place = child): unknown => {
       const [start = 0, end = 0] = getRange(isAlias(child) ? targets.get(child) : child)

@@ -121,6 +121,8 @@ export function normalizeImage(image: string): string {
 /** Lists the `NAME=value` and `NAME` lines of an env file. Quotes are part of a value. */
 export function parseEnvFile(text: string, path: string): string[] {
   return text.split(/\r?\n|\r$/).flatMap((whole, index) => {
+    if (Buffer.byteLength(whole) >= 64 * 1024)
+      refuse(`invalid env file (${path}): line ${index + 1} is longer than the 64 KiB that Docker reads`)
     const line = whole.trimStart()
     if (line === '' || line.startsWith('#')) return []
     // Docker's message quotes the line, which may hold a password.

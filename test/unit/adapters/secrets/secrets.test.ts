@@ -89,3 +89,11 @@ describe('readSecrets', () => {
     }
   })
 })
+
+it('reads the file of a Compose secret byte for byte', () => {
+  const secret = readSecrets([], { env: {}, folder })
+  expect(secret('bytes:good')).toBe('pass\nword\r\n')
+  expect(secret('bytes:latin1')).toBe(
+    `runbook-base64:${Buffer.from('pässword', 'latin1').toString('base64')}`,
+  )
+})

@@ -5,10 +5,16 @@ import { checkStacks } from '../../../../src/products/stacks/rules.ts'
 const SWARM = "docker: { version: '20.10' }\nswarm: { managers: [m1] }"
 
 function check(compose: string, keys = '', cluster = SWARM): string {
-  const files: { readonly [name: string]: Buffer } = {
-    'app/compose.yml': Buffer.from(`version: '3.8'\nservices:\n  web:\n    image: nginx\n${compose}`),
+  const files: { readonly [name: string]: Buffer | 'too big' } = {
+    'app/compose.yml': Buffer.from(
+      `version: '3.8'\nservices:\n  web:\n    image: nginx\n${compose}`,
+      'latin1',
+    ),
     'app/prod.env': Buffer.from('A=1\n'),
     'app/logo.png': Buffer.from([0xff, 0xd8, 0x00]),
+    'app/windows.env': Buffer.from('\uFEFFA=1\r\n', 'utf16le'),
+    'app/latin.env': Buffer.from('A=1\nB=Gr\xFC\xDF\n', 'latin1'),
+    'app/large.env': 'too big',
     '../far.env': Buffer.from(''),
   }
   const playbook = `runbook: 1\nname: a\nhosts: { m1: 192.0.2.1 }\n${cluster}\nvars: { stage: prod }\nstacks:\n  shop:\n    files: [app/compose.yml]\n    ${keys}\n`
@@ -36,12 +42,29 @@ it.each([
   ],
   ['configs: { a: { file: logo.png } }', '', "file 'app/logo.png' is not UTF-8 text"],
   ['    env_file: ../../far.env', '', "RB1303 env_file '../../far.env' is too far away"],
+  ['    user: Gr\xFC\xDF', '', "file 'app/compose.yml' is not UTF-8: the first wrong byte is on line 5"],
+  ['    env_file: latin.env', '', "file 'app/latin.env' is not UTF-8: the first wrong byte is on line 2"],
+  ['    env_file: large.env', '', "file 'app/large.env' is bigger than the limit of 1 MiB"],
+  ['    deploy: { mode: replicated-job }', '', 'RB1302 app/compose.yml:5: Unknown mode: replicated-job'],
+  [
+    '    deploy: { replicas: 1000000000 }',
+    '',
+    'RB1323 app/compose.yml:3: service web has 1000000000 replicas',
+  ],
 ])('reports %s %s', (compose, keys, said) => {
   expect(check(compose, keys)).toContain(said)
 })
 
 it('finds a file whose path has a variable', () => {
   expect(check('    env_file: ${STAGE:-test}.env', 'variables: { STAGE: "${{ vars.stage }}" }')).toBe('')
+})
+
+it('reads an env file in UTF-16, and a comment in Latin-1', () => {
+  expect(check('    env_file: windows.env # Gr\xFC\xDF')).toBe('')
+})
+
+it('reads a large file without aliases', () => {
+  expect(check(`x-values: [${'1,'.repeat(50_001)}]`)).toBe('')
 })
 
 it('wants a swarm', () => {
