@@ -66,6 +66,16 @@ function lookUpImage(simulation: Simulation, image: string): string {
   return known.includes(':') ? JSON.stringify({ Descriptor: { digest: known } }) : 'local'
 }
 
+function listNetworks({ stacks = {} }: SimulatedSwarm): string {
+  const networks = Object.values(stacks).flatMap(stack => Object.entries(stack.networks ?? {}))
+  return JSON.stringify(networks.map(([Name, network]) => ({ ...network, Id: Name, Name })))
+}
+
+const listServices = (stacks: readonly SimulatedStack[]): string =>
+  JSON.stringify(
+    stacks.flatMap(({ services }) => Object.values(services).map(({ spec }) => ({ Spec: spec }))),
+  )
+
 const scripts: { readonly [name: string]: (call: Call) => Exit } = {
   owned: ({ swarm, args: [playbook] }) => {
     const owned = Object.entries(swarm.stacks ?? {}).filter(([, { objects }]) =>
@@ -76,10 +86,10 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
     ])
   },
   services: ({ swarm, env, args: [stack, ...variables] }) => {
-    const { services, objects } = readStackState(swarm, stack)
+    const { objects } = readStackState(swarm, stack)
     return exitWithLines([
-      JSON.stringify(Object.values(services).map(({ spec }) => ({ Spec: spec }))),
-      ...['[]', '{}', '{}'],
+      listServices([readStackState(swarm, stack)]),
+      ...[listNetworks(swarm), '{}', '{}'],
       ...Object.entries(objects).map(([name, { id, content }]) =>
         id === undefined
           ? name
@@ -106,6 +116,7 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
       notes.some(([note, { unfinished }]) => unfinished && dirname(note) === records) ? 'unfinished' : '',
     ])
   },
+  all: ({ swarm }) => exitWithLines([listServices(Object.values(swarm.stacks ?? {})), listNetworks(swarm)]),
   nodes: ({ swarm }) => {
     const nodes = Object.entries(swarm.nodes).map(([ID, { hostname, role, availability, labels }]) => ({
       ID,
@@ -242,7 +253,10 @@ function deployStack({ swarm, env, files, args, host, simulation }: Call): Exit 
     const known = getImages(simulation)[Image]
     return known?.includes(':') ? changeContainer(spec, { Image: `${Image}@${known}` }) : spec
   })
-  updateServices(ensureStackState(swarm, name), specs, args.includes('--prune'), simulation)
+  const stack = ensureStackState(swarm, name)
+  for (const network of reading.stack.networks)
+    if (!network.external) (stack.networks ??= {})[network.name] ??= network.wanted
+  updateServices(stack, specs, args.includes('--prune'), simulation)
   return exit(0)
 }
 

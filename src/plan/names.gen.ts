@@ -274,6 +274,7 @@ export type FactName =
   | 'registry.used'
   | 'registry.users'
   | 'stack.absent'
+  | 'stack.allServices'
   | 'stack.former'
   | 'stack.images'
   | 'stack.nodes'

@@ -1,3 +1,4 @@
+import type { ApiNetwork } from '../../products/stacks/compose/network.ts'
 import type { ServiceSpec } from '../../products/stacks/compose/spec.ts'
 
 export interface SimulatedService {
@@ -14,6 +15,7 @@ export interface SimulatedService {
 
 export interface SimulatedStack {
   services: { [name: string]: SimulatedService }
+  networks?: { [name: string]: ApiNetwork }
   deployedMs?: number
   /** The secrets and configs that runbook has created, by `secret NAME` or `config NAME`. */
   objects: { [name: string]: { playbook: string; id?: string; content?: string } }

@@ -1,3 +1,4 @@
+import { groupByKey } from '../../plan/collections.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
@@ -5,6 +6,7 @@ import type { Draft } from '../../playbook/draft.ts'
 import type { DtrSection, Playbook, SshDefaults, UcpSection } from '../../playbook/generated/schema.gen.ts'
 import { engineFact } from '../../products/docker/facts.ts'
 import type { MemberNode } from '../../products/docker/swarmFacts.ts'
+import { allServicesQuery } from '../../products/stacks/allServices.ts'
 import { storedLicenseQuery } from '../../products/ucp/cluster.ts'
 import { ucpNodeQuery, certificateNamesFact } from '../../products/ucp/facts.ts'
 import { DEFAULT_POD_CIDR } from '../apply/ucp/drift.ts'
@@ -83,6 +85,7 @@ export function draftClusterPlaybook(cluster: DiscoveredCluster): Draft {
       ['loadBalancer'],
       'loadBalancer: load balancers cannot be discovered from the nodes. If one is in front of the managers or the registry, add it, so that runbook drains nodes before changing them. init --balancer NAME=ADDRESS reads a balancer that runbook configured.',
     )
+  remarkOnStacks(managers, facts, todo)
   const playbook: Playbook = {
     runbook: 1,
     name: cluster.name,
@@ -108,6 +111,19 @@ export function draftClusterPlaybook(cluster: DiscoveredCluster): Draft {
       `the password is not stored in this file: runbook reads it from ${admin.password.secret} on every run`,
     )
   return { playbook, remarks, head: cluster.head }
+}
+
+/** Names the stacks that run. A swarm does not keep their Compose files, so only their owner can add them. */
+function remarkOnStacks(managers: readonly HostName[], facts: Facts, todo: AddPlaybookComment): void {
+  const services = managers.map(host => lookUpAnswer(allServicesQuery(host), facts)).find(Boolean) ?? []
+  for (const [stack, own] of groupByKey(services, service => service.stack)) {
+    const names = own.map(({ name }) => name.replace(`${stack}_`, '')).join(', ')
+    if (stack !== '')
+      todo(
+        ['stacks'],
+        `stack ${stack} runs (${names}), and is left alone. To take it over, add its Compose file: stacks: { ${stack}: { files: [compose.yml] } }. The plan then shows which tasks would restart.`,
+      )
+  }
 }
 
 function chooseEngineVersion(names: readonly HostName[], facts: Facts, todo: AddPlaybookComment): string {

@@ -4,6 +4,7 @@ import type { FactRef, HostName } from '../../plan/step.ts'
 import { engineFact } from '../../products/docker/facts.ts'
 import { swarmQuery, type MemberNode, swarmMembersFact } from '../../products/docker/swarmFacts.ts'
 import { portsFact, replicaFact, settingsFact } from '../../products/dtr/facts.ts'
+import { allServicesQuery } from '../../products/stacks/allServices.ts'
 import { storedLicenseQuery } from '../../products/ucp/cluster.ts'
 import {
   ucpNodeQuery,
@@ -38,6 +39,7 @@ export function listNodeDiscoveryQueries(hosts: readonly HostName[]): readonly F
     factQuery(replicaFact, host),
     factQuery(portsFact, host),
     storedLicenseQuery(host),
+    allServicesQuery(host),
   ])
 }
 

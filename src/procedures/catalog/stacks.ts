@@ -2,6 +2,7 @@ import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { stacksModel } from '../../models/stacks.ts'
+import { allServicesFact, allServicesQuery } from '../../products/stacks/allServices.ts'
 import { absentFact, absentQuery } from '../../products/stacks/external.ts'
 import { imagesFact } from '../../products/stacks/images.ts'
 import { stackStepKinds } from '../../products/stacks/kinds.ts'
@@ -33,11 +34,13 @@ export const stacks: Product = {
     formerStacksFact,
     nodesFact,
     absentFact,
+    allServicesFact,
   ],
   listPlanningQueries: topology =>
     (getClusterSpec(topology)?.managers ?? []).flatMap(host => [
       formerStacksQuery(topology, host),
       nodesQuery(host),
+      allServicesQuery(host),
       ...[absentQuery(topology, host) ?? []].flat(),
     ]),
   plays: { converge: convergeStacks },

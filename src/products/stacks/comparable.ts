@@ -47,6 +47,16 @@ export function toComparableService(
   return { spec, fingerprint: digest(spec).slice(0, 12), digest: imageDigest }
 }
 
+/** Returns the mark of the driver and its options for each named volume that these services mount. */
+export function markVolumes(specs: readonly ServiceSpec[], mark: (value: unknown) => string): Texts {
+  const mounts = specs.flatMap(spec => normalizeSpec(spec).TaskTemplate.ContainerSpec.Mounts ?? [])
+  return Object.fromEntries(
+    mounts.flatMap(({ Type, Source, VolumeOptions }) =>
+      Type === 'volume' && Source ? [[Source, mark(VolumeOptions?.DriverConfig ?? {})]] : [],
+    ),
+  )
+}
+
 /** Docker sorts by the names in the swarm, which have generations. */
 function sortByName<Item>(items: readonly Item[] | undefined, getName: (item: Item) => string) {
   return items?.toSorted((a, b) => Number(getName(a) > getName(b)) - Number(getName(a) < getName(b)))

@@ -7,10 +7,16 @@ import { EXACT_FILE } from '../../plan/exactFile.ts'
 import type { Value } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { changeContainer, type ComparableService, markValue, toComparableService } from './comparable.ts'
+import {
+  changeContainer,
+  type ComparableService,
+  markValue,
+  markVolumes,
+  toComparableService,
+} from './comparable.ts'
 import { readStack, type Stack, type StackObject, type StackService } from './compose/readStack.ts'
 import { refuse } from './compose/refusal.ts'
-import type { ServiceSpec } from './compose/spec.ts'
+import type { ServiceSpec, Texts } from './compose/spec.ts'
 
 /** A secret or config that runbook creates, since one that Docker's client has created can never change. */
 export interface ManagedObject extends Pick<StackObject, 'key' | 'name' | 'labels' | 'templateDriver'> {
@@ -21,7 +27,11 @@ export interface DeclaredStack {
   readonly version: string | undefined
   /** The services as they shall be, except that a secret's name lacks its generation and a tag its digest. */
   readonly services: readonly (StackService & { readonly comparable: ComparableService })[]
-  /** The marks of all values in `comparable`. */
+  /** The networks that the stack creates. */
+  readonly networks: Stack['networks']
+  /** The marks of the volumes' drivers and options, by name. */
+  readonly volumes: Texts
+  /** The marks of all values in `comparable` and `volumes`. */
   readonly marks: readonly string[]
   readonly secrets: readonly ManagedObject[]
   /** Each name ends with a digest of the content. */
@@ -82,7 +92,7 @@ export function readDeclaredStack(topology: Topology, spec: StackSpec): Declared
   return getOrCompute(declared, spec, () => {
     const reading = readComposeFiles(topology, spec)
     if (!('stack' in reading)) throw new Error(`the Compose files of stack ${spec.name} are not valid`)
-    const { version, services, secrets } = reading.stack
+    const { version, services, secrets, networks } = reading.stack
     const configs = listManagedConfigs(spec, reading.stack)
     const marks = new Set<string>()
     const mark = (value: unknown): string => {
@@ -95,6 +105,11 @@ export function readDeclaredStack(topology: Topology, spec: StackSpec): Declared
         const renamed = renameConfigs(service.spec, configs)
         return { ...service, spec: renamed, comparable: toComparableService(renamed, mark) }
       }),
+      networks: networks.filter(({ external }) => !external),
+      volumes: markVolumes(
+        services.map(service => service.spec),
+        mark,
+      ),
       marks: [...marks].sort(),
       secrets: secrets.flatMap(secret => {
         const content = getOwn(spec.secrets, secret.key) ?? referToFile(spec, secret.source)

@@ -5,7 +5,15 @@ import { type Exit, type Fact, factQuery, type TypedQuery } from '../../plan/fac
 import type { HostName, Json, Value } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { changeContainer, type ComparableService, markValue, toComparableService } from './comparable.ts'
+import {
+  changeContainer,
+  type ComparableService,
+  markValue,
+  markVolumes,
+  toComparableService,
+} from './comparable.ts'
+import { type ApiNetwork, type NetworkSettings, readNetworkSettings } from './compose/network.ts'
+import { compareValues } from './compose/service.ts'
 import { type ServiceSpec, STACK_LABEL, type Texts } from './compose/spec.ts'
 import { formatPlaceholder, identifyObject, readDeclaredStack } from './declared.ts'
 import { ownedScript, servicesScript } from './scripts.ts'
@@ -21,6 +29,10 @@ export type LiveStack = Json & {
   readonly old: readonly string[]
   /** Those of `old` that no service of the stack uses. */
   readonly unused: readonly string[]
+  /** The networks that the stack has created. */
+  readonly networks?: { readonly [name: string]: NetworkSettings }
+  /** The marks of the drivers and options with which the services mount their volumes, by name. */
+  readonly volumes?: Texts
 }
 
 type ServicesArgs = {
@@ -53,7 +65,7 @@ export const servicesFact: Fact<LiveStack> = {
   name: 'stack.services',
   subject: args => `the services of stack ${requireStringArg(args, 'stack')}`,
   about:
-    "A stack's services, secrets and configs, read on a manager, args {stack} and what is wanted: null on a host that is no manager, or {services: {name: {spec, fingerprint, digest}}, extra, missing, old, unused}. In a spec, values that may be passwords are replaced by marks. extra: services that are not wanted. missing, old: secrets and configs that are wanted and not there, or the other way round. unused: the old ones that no service has.",
+    "A stack's services, secrets and configs, read on a manager, args {stack} and what is wanted: null on a host that is no manager, or {services: {name: {spec, fingerprint, digest}}, extra, missing, old, unused, networks, volumes}. In a spec, values that may be passwords are replaced by marks. extra: services that are not wanted. missing, old: secrets and configs that are wanted and not there, or the other way round. unused: the old ones that no service has.",
   scope: 'cluster',
   probe(args) {
     const { stack, secrets, variables } = args as ServicesArgs
@@ -129,6 +141,15 @@ function describeLiveStack(
     ],
     old,
     unused: old.filter(object => !used.includes(object)),
+    networks: Object.fromEntries(
+      (networks as unknown as readonly (ApiNetwork & { readonly Name: string })[])
+        .filter(({ Labels }) => Labels?.[STACK_LABEL] === args.stack)
+        .map(network => [network.Name, readNetworkSettings(network)]),
+    ),
+    volumes: markVolumes(
+      specs.toSorted((a, b) => compareValues(a.Name, b.Name)),
+      mark,
+    ),
   }
 }
 

@@ -56,6 +56,9 @@ set -- "$note"/*/unfinished
 if [ -e "$1" ]; then echo unfinished; else echo; fi
 case $answers in *'"Mode":{"Global'*) api http://localhost/nodes ;; esac`
 
+export const allServicesScript = `${API}
+api http://localhost/services http://localhost/networks`
+
 export const nodesScript = `${API}
 api http://localhost/nodes`
 

@@ -41,3 +41,76 @@ it('a label that was set by hand does not block the plan of a pull request', asy
     /web:1 → web:2.*RB1320|RB1320.*web:2/,
   )
 })
+
+it('names the settings that Docker does not change in an existing network', async () => {
+  const shop = (keys: string) => ({
+    shop: `{ db: { image: db, networks: [back] } }\nnetworks: { back: { ${keys} } }`,
+  })
+  expect(await planChange(shop(''), shop("internal: true, driver_opts: { encrypted: '' }"))).toContain(
+    'network shop_back differs in internal, driver_opts',
+  )
+  expect(await planChange(shop(''), shop('internal: true, name: closed'))).not.toContain('RB1324')
+})
+
+it("says that a volume's new options do not take effect", async () => {
+  const shop = (keys: string) => ({
+    shop: `{ db: { image: db, volumes: ['data:/data'] } }\nvolumes: { data: { ${keys} } }`,
+  })
+  const [before, after] = ['driver_opts: { device: /a }', 'driver_opts: { device: /b }'] as const
+  expect(await planChange(shop(before), shop(after))).toContain('volume shop_data gets another driver')
+  expect(await planChange(shop(before), shop(`${after}, name: other`))).not.toContain('RB1325')
+})
+
+const HOST_PORT = 'ports: [{ target: 80, published: 80, mode: host }]'
+
+it.each([
+  ['replicas: 2', true],
+  ['mode: global', true],
+  ['replicas: 1', false],
+])('start-first with a host port on two nodes, %s: warns %s', async (keys, isWarned) => {
+  const shop = (tag: number) => ({
+    shop: `{ web: { image: 'web:${tag}', ${HOST_PORT}, deploy: { ${keys}, update_config: { order: start-first } } } }`,
+  })
+  expect(
+    (await planChange(shop(1), shop(2))).includes(
+      'this update of service web of stack shop will find no place',
+    ),
+  ).toBe(isWarned)
+})
+
+it('names a port that another service has, until --prune removes that one', async () => {
+  const [old, renamed] = ['old', 'web'].map(name => `{ ${name}: { image: web, ports: ['80:80'] } }`) as [
+    string,
+    string,
+  ]
+  expect(await planChange({ shop: old }, { shop: old, blog: renamed })).toContain(
+    'service blog_web publishes port 80/tcp, which service shop_old has',
+  )
+  expect(await planChange({ shop: old }, { shop: renamed })).toContain('RB1327')
+  expect(await planChange({ shop: old }, { shop: renamed }, ' --prune')).not.toContain('RB1327')
+})
+
+it('names a host port for which the nodes do not suffice', async () => {
+  const shop = `{ a: { image: web, ${HOST_PORT} }, b: { image: web, ${HOST_PORT}, deploy: { mode: global } } }`
+  expect(await planChange({}, { shop })).toContain(
+    'services shop_a, shop_b need port 80/tcp of the host for 3 tasks',
+  )
+})
+
+const EDGE = '{ proxy: { image: proxy } }'
+const BEHIND_EDGE =
+  '{ web: { image: web, networks: [edge_default] } }\nnetworks: { edge_default: { external: true } }'
+
+it('names a network of a pruned stack that another stack uses', async () => {
+  expect(await planChange({ edge: EDGE, shop: BEHIND_EDGE }, { shop: BEHIND_EDGE }, ' --prune')).toContain(
+    'stack edge cannot be removed while service shop_web uses its network edge_default',
+  )
+})
+
+it('init names the stacks that run, and how to take them over', async () => {
+  writePlaybook('seen', { edge: EDGE })
+  expect((await site.type('runbook apply seen.yml --yes')).code).toBe(0)
+  expect((await site.type('runbook init --from ssh://root@m1 --out found.yml')).text).toMatch(
+    /stack edge runs \(proxy\).*stacks: \{ edge: \{ files/,
+  )
+})

@@ -1,8 +1,16 @@
 import { createFinding, type Finding } from '../../../findings/finding.ts'
 import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
 import type { Topology } from '../../../playbook/topology.ts'
+import { allServicesQuery } from '../../../products/stacks/allServices.ts'
 import { absentQuery } from '../../../products/stacks/external.ts'
 import { formerStacksQuery } from '../../../products/stacks/liveStack.ts'
+import {
+  checkHostPorts,
+  checkIgnoredChanges,
+  checkPorts,
+  checkRemovedNetworks,
+  checkSparePlaces,
+} from './obstacles.ts'
 import { checkPlacement } from './placement.ts'
 import { pickStackManager, surveyStacks } from './survey.ts'
 
@@ -13,10 +21,25 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
   const absent = (query && lookUpAnswer(query, facts)) ?? []
   const reportLeftover = (path: Finding['path'], message: string): readonly Finding[] =>
     topology.prune ? [] : [createFinding('RB1311', path, message, '`runbook apply FILE --prune` removes it')]
+  const stacks = surveyStacks(topology, facts)
+  const removedStacks = topology.prune ? former : []
+  const removedServices = stacks.flatMap(({ spec, live }) =>
+    topology.prune ? (live?.extra ?? []).map(name => `${spec.name}_${name}`) : [],
+  )
+  const others = (lookUpAnswer(allServicesQuery(manager), facts) ?? []).filter(
+    ({ stack }) => !removedStacks.includes(stack),
+  )
   return [
     ...former.flatMap(name => reportLeftover(['stacks'], `stack ${name} has left the playbook, and stays`)),
     ...checkPlacement(topology, facts, manager),
-    ...surveyStacks(topology, facts).flatMap(({ spec, declared, live, images, services }) => {
+    ...checkRemovedNetworks(removedStacks, others),
+    ...checkPorts(
+      stacks,
+      others.filter(({ name }) => !removedServices.includes(name)),
+    ),
+    ...checkHostPorts(stacks),
+    ...stacks.flatMap(stack => [...checkIgnoredChanges(stack), ...checkSparePlaces(stack)]),
+    ...stacks.flatMap(({ spec, declared, live, images, services }) => {
       const path = ['stacks', spec.name]
       return [
         ...(live?.extra ?? []).flatMap(name =>

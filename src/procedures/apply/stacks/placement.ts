@@ -11,7 +11,8 @@ import type { Topology } from '../../../playbook/topology.ts'
 import { getSwarmField } from '../../../products/docker/engineState.ts'
 import {
   countUnplacedTasks,
-  meetsConstraints,
+  getTasksPerNode,
+  listFittingNodes,
   type PlacementNode,
 } from '../../../products/stacks/compose/placement.ts'
 import type { ServiceSpec } from '../../../products/stacks/compose/spec.ts'
@@ -73,10 +74,9 @@ export function checkPlacement(topology: Topology, facts: Facts, manager: HostNa
         return `service ${name} of stack ${stack.name} has no place${count < wanted ? ` for ${count} of its ${wanted} tasks` : ''}`
       }
       if (unplaced > 0) {
-        const fitting = nodes.filter(
-          node => meetsConstraints(node, spec.TaskTemplate.Placement?.Constraints) !== false,
+        const causes = listFittingNodes(spec, nodes).flatMap(node =>
+          node.closed ? `${node.name} ${node.closed}` : [],
         )
-        const causes = fitting.flatMap(node => (node.closed ? `${node.name} ${node.closed}` : []))
         const message = `${describeLack(unplaced)}${causes.length > 0 ? `: ${causes.join(', ')}` : ''}`
         return createFinding('RB1320', path, message, describeNeeds(spec))
       }
@@ -92,9 +92,8 @@ export function checkPlacement(topology: Topology, facts: Facts, manager: HostNa
   )
 }
 
-function describeNeeds({
-  TaskTemplate: { Placement: { Constraints, MaxReplicas } = {} },
-}: ServiceSpec): string {
+function describeNeeds(spec: ServiceSpec): string {
+  const [Constraints, perNode] = [spec.TaskTemplate.Placement?.Constraints, getTasksPerNode(spec)]
   const constraints = Constraints ? ` with ${Constraints.join(' and ')}` : ''
-  return `it needs another active node${constraints}${MaxReplicas ? `, since each runs at most ${MaxReplicas} of its tasks` : ''}`
+  return `it needs another active node${constraints}${perNode ? `, since each runs at most ${perNode} of its tasks` : ''}`
 }

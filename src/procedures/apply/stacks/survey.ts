@@ -35,7 +35,7 @@ export function surveyStack(topology: Topology, facts: Facts, spec: StackSpec) {
   const tasks = lookUpAnswer(queries.tasks, facts)
   const images = queries.images && lookUpAnswer(queries.images, facts)
   const nodes = listPlannedNodes(topology, facts, manager) ?? []
-  const services = declared.services.map(({ name, imageAt, comparable }) => {
+  const services = declared.services.map(({ name, spec: declaredSpec, imageAt, comparable }) => {
     const before = getOwn(live?.services ?? {}, name)
     const progress = getOwn(tasks?.services ?? {}, name)
     const { Image: image } = comparable.spec.TaskTemplate.ContainerSpec
@@ -52,9 +52,9 @@ export function surveyStack(topology: Topology, facts: Facts, spec: StackSpec) {
     const difference = before && compareServices(withDigest(before), withDigest(wanted), running)
     const isAwayInUndo = !before || compareServices(withDigest(wanted), withDigest(before)).away
     const isUntold = comparable.digest === '' && (!images || Object.hasOwn(images.problems, image))
-    return { name, image, imageAt, wanted, difference, progress, isAwayInUndo, isUntold }
+    return { name, declaredSpec, image, imageAt, wanted, difference, progress, isAwayInUndo, isUntold }
   })
-  return { spec, manager, declared, queries, live, tasks, images, services }
+  return { spec, manager, declared, queries, live, tasks, images, nodes, services }
 }
 
 export function surveyStacks(topology: Topology, facts: Facts): readonly StackSurvey[] {

@@ -28,6 +28,9 @@ export interface Declared {
   readonly template_driver?: string
   readonly driver_opts?: Pairs
   readonly labels?: Pairs
+  readonly internal?: boolean
+  readonly attachable?: boolean
+  readonly ipam?: { readonly config?: readonly { readonly subnet?: string }[] }
 }
 export const SECTIONS = ['networks', 'volumes', 'secrets', 'configs'] as const
 export type Section = (typeof SECTIONS)[number]

@@ -40,14 +40,29 @@ export function meetsConstraints(
 }
 
 /** Counts the tasks of a service that surely fit on none of `nodes`. A global service wants at least one, and a job none. */
-export function countUnplacedTasks(
-  { Mode, TaskTemplate }: ServiceSpec,
-  nodes: readonly PlacementNode[],
-): number {
-  const { Constraints, MaxReplicas } = TaskTemplate.Placement ?? {}
-  const wanted = Mode.Replicated?.Replicas ?? (Mode.Global ? 1 : 0)
-  const fitting = nodes.filter(node => meetsConstraints(node, Constraints) !== false)
-  return Math.max(0, wanted - fitting.length * (MaxReplicas ?? wanted))
+export function countUnplacedTasks(spec: ServiceSpec, nodes: readonly PlacementNode[]): number {
+  const wanted = spec.Mode.Replicated?.Replicas ?? (spec.Mode.Global ? 1 : 0)
+  return Math.max(0, wanted - listFittingNodes(spec, nodes).length * (getTasksPerNode(spec) ?? wanted))
+}
+
+export function listFittingNodes<Node extends PlacementNode>(
+  spec: ServiceSpec,
+  nodes: readonly Node[],
+): Node[] {
+  return nodes.filter(node => meetsConstraints(node, spec.TaskTemplate.Placement?.Constraints) !== false)
+}
+
+/** Returns how many of a service's tasks one node takes, if there is a limit. Only one can have a port of the host. */
+export function getTasksPerNode({ EndpointSpec, TaskTemplate }: ServiceSpec): number | undefined {
+  const hasHostPort = EndpointSpec?.Ports?.some(port => port.PublishMode === 'host' && port.PublishedPort)
+  return hasHostPort ? 1 : TaskTemplate.Placement?.MaxReplicas
+}
+
+/** True if an update starts a new task before it stops an old one, and the old tasks fill every place. */
+export function lacksSparePlace(spec: ServiceSpec, nodes: readonly PlacementNode[]): boolean {
+  const [perNode, replicas] = [getTasksPerNode(spec), spec.Mode.Replicated?.Replicas]
+  if (spec.UpdateConfig?.Order !== 'start-first' || perNode === undefined || replicas === 0) return false
+  return replicas === undefined || replicas >= listFittingNodes(spec, nodes).length * perNode
 }
 
 /** Reads the attribute that a constraint names. Null for a key that a swarm does not know, which no node meets. */

@@ -2,6 +2,7 @@
 import { getOwn } from '../../../plan/collections.ts'
 import { convertService, type Declared, findDeclared, type Scope, type Section, SECTIONS } from './convert.ts'
 import { interpolate } from './interpolate.ts'
+import { type ApiNetwork, convertNetwork } from './network.ts'
 import { parseComposeYaml, type ParsedYaml } from './parseYaml.ts'
 import { isMapping, type Path, Refusal, refuse, within } from './refusal.ts'
 import { checkSchema } from './schema.ts'
@@ -58,7 +59,7 @@ export interface Stack {
   readonly secrets: readonly StackObject[]
   readonly configs: readonly StackObject[]
   /** The networks that a service uses. */
-  readonly networks: readonly StackObject[]
+  readonly networks: readonly (StackObject & { readonly wanted: ApiNetwork })[]
   /** The keys that have no effect in a swarm. */
   readonly ignored: readonly ComposeProblem[]
   /** Variables without a value or a default, which Docker silently replaces with nothing. */
@@ -203,7 +204,10 @@ function readAsClient(source: StackSource, client: number): Reading {
         services: converted,
         secrets: listObjects('secrets'),
         configs: listObjects('configs'),
-        networks: listObjects('networks', usedNetworks),
+        networks: listObjects('networks', usedNetworks).map(network => ({
+          ...network,
+          wanted: convertNetwork(findDeclared(scope, 'networks', network.key), source.name),
+        })),
         ignored,
         unsetVariables: [...unset].sort(),
       },

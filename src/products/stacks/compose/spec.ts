@@ -70,6 +70,7 @@ export interface Mount {
   readonly Source?: string
   readonly Target?: string
   readonly ReadOnly?: boolean
+  readonly VolumeOptions?: { readonly NoCopy?: boolean; readonly DriverConfig?: object }
 }
 
 interface FileTarget {

@@ -1,0 +1,109 @@
+// Foresees what Docker will refuse or ignore, although the Compose files are valid.
+import { createFinding, type Finding } from '../../../findings/finding.ts'
+import { getOwn, groupByKey } from '../../../plan/collections.ts'
+import { listPublishedPorts, type SwarmService } from '../../../products/stacks/allServices.ts'
+import { listNetworkDifferences, readNetworkSettings } from '../../../products/stacks/compose/network.ts'
+import { lacksSparePlace, listFittingNodes } from '../../../products/stacks/compose/placement.ts'
+import type { StackSurvey } from './survey.ts'
+
+const listOpenNodes = ({ nodes }: StackSurvey) => nodes.filter(({ closed }) => closed === undefined)
+
+/** Reports the changes of networks and volumes, which a deployment passes over. */
+export function checkIgnoredChanges({ spec, declared, live }: StackSurvey): readonly Finding[] {
+  const path = ['stacks', spec.name]
+  return [
+    ...declared.networks.flatMap(({ key, name, wanted }) => {
+      const existing = getOwn(live?.networks ?? {}, name)
+      const keys = existing ? listNetworkDifferences(existing, readNetworkSettings(wanted)) : []
+      const message = `network ${name} differs in ${keys.join(', ')}, and Docker changes no existing network`
+      const help = `give networks.${key} a new \`name\`; its services then restart in the new network`
+      return keys.length > 0 ? createFinding('RB1324', path, message, help) : []
+    }),
+    ...Object.entries(declared.volumes).flatMap(([name, mark]) => {
+      const message = `volume ${name} gets another driver or other driver_opts, but a node that has the volume keeps the old ones`
+      const help = 'give the volume a new `name`, and copy its data if the new one lies elsewhere'
+      return (getOwn(live?.volumes ?? {}, name) ?? mark) === mark
+        ? []
+        : createFinding('RB1325', path, message, help)
+    }),
+  ]
+}
+
+export function checkSparePlaces(stack: StackSurvey): readonly Finding[] {
+  const open = listOpenNodes(stack)
+  return stack.services.flatMap(({ name, declaredSpec, difference }) => {
+    if (open.length === 0 || difference?.restarts === false || !lacksSparePlace(declaredSpec, open)) return []
+    const message = `${difference ? 'this update' : 'the next update'} of service ${name} of stack ${stack.spec.name} will find no place: with start-first, the old tasks still hold their host port or max_replicas_per_node`
+    const help = `use \`order: stop-first\`${declaredSpec.Mode.Global ? '' : ', or add a node that fits'}`
+    return createFinding('RB1326', ['stacks', stack.spec.name], message, help)
+  })
+}
+
+/**
+ * Reports the ports that a service wants while another has them. The swarm refuses that, unless both are ports of the host.
+ * @param running the swarm's services that are not removed before the stacks are deployed
+ */
+export function checkPorts(
+  stacks: readonly StackSurvey[],
+  running: readonly SwarmService[],
+): readonly Finding[] {
+  const holders = new Map(running.map(({ name, ports }) => [name, ports]))
+  return stacks.flatMap(stack =>
+    stack.services.flatMap(({ declaredSpec }) => {
+      const [{ Name }, wanted] = [declaredSpec, listPublishedPorts(declaredSpec)]
+      holders.set(Name, wanted)
+      return wanted.flatMap(({ port, isOnHost }) => {
+        const [rival] =
+          [...holders].find(
+            ([name, ports]) =>
+              name !== Name && ports.some(one => one.port === port && !(one.isOnHost && isOnHost)),
+          ) ?? []
+        const message = `service ${Name} publishes port ${port}, which service ${rival} has`
+        const help = `choose another port, or free it first in a release of its own`
+        return rival === undefined ? [] : createFinding('RB1327', ['stacks', stack.spec.name], message, help)
+      })
+    }),
+  )
+}
+
+/** Reports the services that share a port of the host, and together have more tasks than there are nodes for them. */
+export function checkHostPorts(stacks: readonly StackSurvey[]): readonly Finding[] {
+  const users = stacks.flatMap(stack =>
+    stack.services.flatMap(({ declaredSpec }) => {
+      const nodes = listFittingNodes(declaredSpec, listOpenNodes(stack)).map(({ name }) => name)
+      const tasks = declaredSpec.Mode.Replicated?.Replicas ?? (declaredSpec.Mode.Global ? nodes.length : 0)
+      const user = { stack: stack.spec.name, name: declaredSpec.Name, nodes, tasks }
+      return listPublishedPorts(declaredSpec).flatMap(({ port, isOnHost }) =>
+        isOnHost ? { ...user, port } : [],
+      )
+    }),
+  )
+  return [...groupByKey(users, ({ port }) => port)].flatMap(([port, group]) => {
+    const nodes = new Set(group.flatMap(user => user.nodes))
+    const tasks = group.reduce((sum, user) => sum + user.tasks, 0)
+    if (group.length < 2 || nodes.size === 0 || tasks <= nodes.size) return []
+    const message = `services ${group.map(({ name }) => name).join(', ')} need port ${port} of the host for ${tasks} tasks, but fit only on ${[...nodes].join(', ')}`
+    return createFinding(
+      'RB1327',
+      ['stacks', group.at(-1)?.stack ?? ''],
+      message,
+      'choose another port for one of them',
+    )
+  })
+}
+
+/** Reports the networks that cannot be removed with their stacks. @param staying the services of all other stacks */
+export function checkRemovedNetworks(
+  removed: readonly string[],
+  staying: readonly SwarmService[],
+): readonly Finding[] {
+  return staying.flatMap(service =>
+    service.networks
+      .filter(({ stack }) => removed.includes(stack))
+      .map(({ name, stack }) => {
+        const message = `stack ${stack} cannot be removed while service ${service.name} uses its network ${name}`
+        const help = `move ${service.name} to another network first, in an apply without --prune`
+        return createFinding('RB1328', ['stacks'], message, help)
+      }),
+  )
+}

@@ -1,0 +1,48 @@
+import { scriptCommand } from '../../os/scriptCall.ts'
+import { type Fact, factQuery } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+import { compareValues } from './compose/service.ts'
+import { type ServiceSpec, STACK_LABEL, type Texts } from './compose/spec.ts'
+import { parseApiLines } from './liveStack.ts'
+import { allServicesScript } from './scripts.ts'
+
+type ApiNetworks = readonly { readonly Id: string; readonly Name: string; readonly Labels?: Texts | null }[]
+
+/** Lists the ports that a service publishes. `port` is such as `80/tcp`. */
+export function listPublishedPorts({ EndpointSpec }: ServiceSpec) {
+  return (EndpointSpec?.Ports ?? []).flatMap(({ PublishedPort, Protocol, PublishMode }) =>
+    PublishedPort ? { port: `${PublishedPort}/${Protocol}`, isOnHost: PublishMode === 'host' } : [],
+  )
+}
+
+const describeService = (spec: ServiceSpec, networks: ApiNetworks) => ({
+  name: spec.Name,
+  stack: spec.Labels?.[STACK_LABEL] ?? '',
+  ports: listPublishedPorts(spec),
+  networks: (spec.TaskTemplate.Networks ?? []).flatMap(({ Target }) => {
+    const network = networks.find(({ Id }) => Id === Target)
+    return network ? { name: network.Name, stack: network.Labels?.[STACK_LABEL] ?? '' } : []
+  }),
+})
+
+export type SwarmService = ReturnType<typeof describeService>
+
+export const allServicesFact: Fact<readonly SwarmService[]> = {
+  name: 'stack.allServices',
+  about:
+    'Every service of the swarm, read on a manager: [{name, stack, ports: [{port, isOnHost}], networks: [{name, stack}]}]; null on a host that is no manager.',
+  scope: 'cluster',
+  probe: () => scriptCommand(allServicesScript, 'runbook-stack-all', []),
+  parse(exit) {
+    const answers = parseApiLines(exit, 2)
+    if (!answers) return answers
+    const [services, networks] = answers as unknown as [readonly { Spec: ServiceSpec }[], ApiNetworks]
+    return services
+      .map(({ Spec }) => describeService(Spec, networks))
+      .sort((a, b) => compareValues(a.name, b.name))
+  },
+}
+
+export function allServicesQuery(manager: HostName) {
+  return factQuery(allServicesFact, manager)
+}
