@@ -105,8 +105,9 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
     const notes = Object.entries(readSimulatedHostState(simulation, host).undo ?? {})
     return exitWithLines([
       JSON.stringify(
-        Object.entries(services).map(([ID, { spec, update }]) => ({
+        Object.entries(services).map(([ID, { spec, update, createdMs }]) => ({
           ID,
+          ...(createdMs !== undefined && { CreatedAt: new Date(createdMs).toISOString() }),
           Spec: spec,
           ...(update && { UpdateStatus: { State: update, Message: 'early termination of a task' } }),
         })),
@@ -266,9 +267,11 @@ function updateServices(
   isPruning: boolean,
   simulation: Simulation,
 ): void {
-  const updated = specs.map(
-    spec => [spec.Name, updateService(stack.services[spec.Name], spec, simulation)] as const,
-  )
+  const updated = specs.map(spec => {
+    const old = stack.services[spec.Name]
+    const createdMs = old ? (old.createdMs ?? 0) : simulation.clockMs
+    return [spec.Name, { ...updateService(old, spec, simulation), createdMs }] as const
+  })
   stack.services = { ...(!isPruning && stack.services), ...Object.fromEntries(updated) }
   stack.deployedMs = simulation.clockMs
 }

@@ -3,6 +3,7 @@ import type { ServiceSpec } from '../../products/stacks/compose/spec.ts'
 
 export interface SimulatedService {
   spec: ServiceSpec
+  createdMs?: number
   changedMs?: number
   /** The tasks in the last slots that an update has not replaced, with their spec. */
   kept?: { spec: ServiceSpec; count: number }

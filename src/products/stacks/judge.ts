@@ -7,6 +7,7 @@ import type { ServiceSpec } from './compose/spec.ts'
 
 export interface Service {
   readonly ID: string
+  readonly CreatedAt?: string
   readonly Spec: ServiceSpec
   readonly UpdateStatus?: { readonly State?: string; readonly Message?: string }
   readonly JobStatus?: { readonly JobIteration?: { readonly Index?: number } }
@@ -72,13 +73,19 @@ interface Slot {
   readonly state: 'running' | 'finished' | 'starting' | 'abandoned' | 'outdated'
   readonly task: Task | undefined
   /** The crashes in a row that came last, the newest first. */
+  readonly allCrashes: readonly Task[]
+  /** Those of `allCrashes` whose tasks began after the last deployment. */
   readonly crashes: readonly Task[]
 }
 
 /** A swarm watches an updated task for as long. A container without a health check is `running` even if it is about to crash. */
 const WATCH_MS = 5_000
+/** A swarm does not watch a new service at all, and no earlier release has shown that it can run. */
+const NEW_SERVICE_WATCH_MS = 15_000
 /** A new service may crash a few times while it waits for another, since a swarm starts them in no order. */
 const MAX_CRASHES = 3
+/** Two crashes are a loop already if they have taken this long, since the third would keep a release waiting. */
+const SLOW_LOOP_MS = 20_000
 /** A task that lives longer has come up, so its successor need not outlive it to count as healthy. */
 const EARLY_CRASH_MS = 60_000
 /** Older crashes are no part of a crash loop. */
@@ -97,9 +104,7 @@ export function judgeService(service: Service, all: readonly Task[], circumstanc
     .toSorted((a, b) => Date.parse(b.CreatedAt) - Date.parse(a.CreatedAt))
   const isPaused = update.endsWith('paused')
   const isUpdating = update === 'updating' || update === 'rollback_started'
-  const slots = groupBySlot(spec, tasks, circumstances).map(slot =>
-    judgeSlot(spec, slot, isPaused, circumstances),
-  )
+  const slots = groupBySlot(spec, tasks, circumstances).map(slot => judgeSlot(spec, slot, circumstances))
   const listTasks = (state: Slot['state']) => slots.flatMap(slot => (slot.state === state && slot.task) || [])
   const [running, finished, abandoned] = [listTasks('running'), listTasks('finished'), listTasks('abandoned')]
   const ailing = slots.filter(({ state }) => state === 'starting' || state === 'abandoned')
@@ -121,7 +126,7 @@ export function judgeService(service: Service, all: readonly Task[], circumstanc
     const [crash] = [...crashes, ...abandoned]
     const unplaced = findUnplacedTask(spec, tasks, circumstances)
     const imageless = crashes.find(lacksImage)
-    const loop = ailing.find(slot => slot.crashes.length >= MAX_CRASHES)?.crashes[0]
+    const loop = ailing.find(slot => isCrashLoop(slot, circumstances))?.allCrashes[0]
     // The swarm may have begun to replace the next task before it paused. Until that has stopped, the damage is not known.
     if (isPaused && tasks.some(task => isStopping(spec, task, circumstances))) return { state: 'starting' }
     if (isPaused && crash) return fail('failing', 'has failed, and the swarm has paused its update', crash)
@@ -133,7 +138,7 @@ export function judgeService(service: Service, all: readonly Task[], circumstanc
     if (abandoned[0]) return fail('failing', 'has stopped, and the swarm does not restart it', abandoned[0])
     return { state: 'starting' }
   }
-  const undone = tasks.find(task => isCrash(spec, task, circumstances))
+  const undone = tasks.find(task => isOfRelease(task, circumstances) && isCrash(spec, task, circumstances))
   const [erring] = [...live.filter(task => task.Status.Err), ...crashes, ...abandoned]
   return {
     ...(isDone ? { state: running.length === 0 && wanted > 0 ? 'finished' : 'running' } : findTrouble()),
@@ -150,7 +155,7 @@ export function judgeService(service: Service, all: readonly Task[], circumstanc
     live,
     abandoned: isDone ? [] : abandoned,
     error: isDone ? undefined : erring && describeEnd(spec, erring),
-    isSteady: isDone && running.every(task => circumstances.nowMs - Date.parse(task.UpdatedAt) >= WATCH_MS),
+    isSteady: isDone && slots.every(slot => hasBeenWatched(service, slot, circumstances)),
     isTroubled: !isDone && (isPaused || crashes.length + abandoned.length > 0),
     isStalled: older.length > 0 && ailing.length > 0,
   }
@@ -170,25 +175,22 @@ function groupBySlot(spec: ServiceSpec, tasks: readonly Task[], { nodes }: Circu
 }
 
 /** @param tasks the newest first */
-function judgeSlot(
-  spec: ServiceSpec,
-  tasks: readonly Task[],
-  isPaused: boolean,
-  circumstances: Circumstances,
-): Slot {
+function judgeSlot(spec: ServiceSpec, tasks: readonly Task[], circumstances: Circumstances): Slot {
   const live = tasks.filter(isLive)
   const task = (live.length > 0 ? live : tasks.slice(0, 1)).find(one => hasTemplateOf(spec, one))
   const ended = tasks.filter(one => !isLive(one))
   const rowEnd = ended.findIndex(one => !hasTemplateOf(spec, one) || !isCrash(spec, one, circumstances))
-  const crashes = ended.slice(0, rowEnd < 0 ? undefined : rowEnd)
+  const allCrashes = ended.slice(0, rowEnd < 0 ? undefined : rowEnd)
+  const crashes = allCrashes.filter(one => isOfRelease(one, circumstances))
   const judge = (): Slot['state'] => {
     if (task === undefined) return crashes.length > 0 ? 'starting' : 'outdated'
     if (task.Status.State === 'complete' && mayFinish(spec)) return 'finished'
     if (!isLive(task)) return isAbandoned(spec, task) ? 'abandoned' : 'starting'
-    const isSuspect = isPaused || crashes.length > 1
-    return isUp(task) && (!isSuspect || hasOutlived(task, crashes, circumstances)) ? 'running' : 'starting'
+    return isUp(task) && getUptimeMs(task, circumstances) >= getLongestEarlyLifeMs(allCrashes)
+      ? 'running'
+      : 'starting'
   }
-  return { state: judge(), task, crashes }
+  return { state: judge(), task, allCrashes, crashes }
 }
 
 const ENDED_STATES = ['complete', 'failed', 'rejected', 'shutdown', 'orphaned']
@@ -220,7 +222,7 @@ function isAbandoned(spec: ServiceSpec, { DesiredState, Status }: Task): boolean
   return isFinal || (isLimited && DesiredState === 'shutdown')
 }
 
-function hasHealthCheck({ TaskTemplate: { ContainerSpec } }: ServiceSpec): boolean {
+export function hasHealthCheck({ TaskTemplate: { ContainerSpec } }: ServiceSpec): boolean {
   return ContainerSpec.Healthcheck !== undefined && ContainerSpec.Healthcheck.Test?.[0] !== 'NONE'
 }
 
@@ -230,20 +232,48 @@ export function mayFinish(spec: ServiceSpec): boolean {
   return isJob(spec) || (readRestartPolicy(spec).condition !== 'any' && !isServer)
 }
 
-function isCrash(spec: ServiceSpec, task: Task, { nowMs, deployedMs }: Circumstances): boolean {
+const isOfRelease = ({ CreatedAt }: Task, { deployedMs }: Circumstances): boolean =>
+  Date.parse(CreatedAt) >= deployedMs
+
+function isCrash(spec: ServiceSpec, task: Task, { nowMs }: Circumstances): boolean {
   const { State: state } = task.Status
-  const isRecent =
-    Date.parse(task.CreatedAt) >= deployedMs && nowMs - Date.parse(task.UpdatedAt) < CRASH_MEMORY_MS
+  const isRecent = nowMs - Date.parse(task.UpdatedAt) < CRASH_MEMORY_MS
   return (
     isRecent && (state === 'failed' || state === 'rejected' || (state === 'complete' && !mayFinish(spec)))
   )
 }
 
-/** Tells a task that has recovered from one that is between two crashes. */
-function hasOutlived(task: Task, crashes: readonly Task[], { nowMs }: Circumstances): boolean {
-  return crashes
+const getUptimeMs = ({ UpdatedAt }: Task, { nowMs }: Circumstances): number => nowMs - Date.parse(UpdatedAt)
+
+const listEarlyLivesMs = (crashes: readonly Task[]): readonly number[] =>
+  crashes
     .map(({ CreatedAt, UpdatedAt }) => Date.parse(UpdatedAt) - Date.parse(CreatedAt))
-    .every(lifeMs => lifeMs > EARLY_CRASH_MS || nowMs - Date.parse(task.UpdatedAt) > lifeMs)
+    .filter(lifeMs => lifeMs <= EARLY_CRASH_MS)
+
+/** A task that has run for less may be between two crashes. */
+const getLongestEarlyLifeMs = (crashes: readonly Task[]): number =>
+  Math.max(-Infinity, ...listEarlyLivesMs(crashes))
+
+/** A slow loop that a deployment of the same spec has not ended counts again from its first crash since. */
+function isCrashLoop({ allCrashes, crashes }: Slot, { deployedMs }: Circumstances): boolean {
+  const [lastMs = 0, earlierMs] = listEarlyLivesMs(allCrashes)
+  const isSlowLoop = earlierMs !== undefined && lastMs + earlierMs > SLOW_LOOP_MS
+  return (
+    crashes.length >= MAX_CRASHES || (isSlowLoop && Date.parse(allCrashes[0]?.UpdatedAt ?? '') >= deployedMs)
+  )
+}
+
+/** True if a slot's task has run for the service's `monitor` time, after it has outlived the crashes before it. */
+function hasBeenWatched(
+  { Spec, CreatedAt = '' }: Service,
+  slot: Slot,
+  circumstances: Circumstances,
+): boolean {
+  if (slot.state !== 'running' || slot.task === undefined) return true
+  const defaultMs = Date.parse(CreatedAt) >= circumstances.deployedMs ? NEW_SERVICE_WATCH_MS : WATCH_MS
+  const monitorMs = Math.min((Spec.UpdateConfig?.Monitor ?? 0) / 1e6 || defaultMs, EARLY_CRASH_MS)
+  const neededMs = Math.max(monitorMs, WATCH_MS + Math.max(0, getLongestEarlyLifeMs(slot.allCrashes)))
+  return getUptimeMs(slot.task, circumstances) >= neededMs
 }
 
 /** The engine stops a container whose health check fails. If that container then exits with 0, its task has no error. */

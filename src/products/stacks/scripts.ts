@@ -50,7 +50,7 @@ for name; do echo "variable $name $(printenv "RUNBOOK_VAR_$name" | base64 | tr -
 export const tasksScript = `${API}
 ${UNDO_RECORD_FUNCTIONS}
 answers=$(api "http://localhost/services?$(filter "${STACK_LABEL}=$1")" "http://localhost/tasks?$(filter "${STACK_LABEL}=$1")") || exit
-printf '%s\\n' "$answers" "$(date +%s) $(cat "$2/deployed" 2>/dev/null)"
+printf '%s\\n' "$answers" "$(date +%s.%N) $(cat "$2/deployed" 2>/dev/null)"
 open_note "$3"
 set -- "$note"/*/unfinished
 if [ -e "$1" ]; then echo unfinished; else echo; fi

@@ -79,7 +79,7 @@ export const tasksFact: Fact<StackTasks> = {
   name: 'stack.tasks',
   subject: describeSubject,
   about:
-    "How far a stack's tasks are, read on a manager, args {stack, services}: null on a host that is no manager, or {services: {name: {state, ready, wanted, running, finished, older, error, …}}, ready, settled, failure, …}. state: running, finished, starting, failing, crash-looping or unplaceable. ready: all tasks have their service's present spec, and are healthy or have finished. failure: why the last deployment has failed. settled: it has failed, or the tasks have run for 5 s.",
+    "How far a stack's tasks are, read on a manager, args {stack, services}: null on a host that is no manager, or {services: {name: {state, ready, wanted, running, finished, older, error, …}}, ready, settled, failure, …}. state: running, finished, starting, failing, crash-looping or unplaceable. ready: all tasks have their service's present spec, and are healthy or have finished. failure: why the last deployment has failed. settled: it has failed, or the tasks have run for their `monitor` time.",
   scope: 'cluster',
   volatile: true,
   probe(args) {
@@ -135,7 +135,7 @@ function parseStackTasks(exit: Exit, args: Json | undefined): Required<StackTask
   if (!answers) return answers
   const [services, tasks] = answers as unknown as [readonly Service[], readonly Task[]]
   const [, , times = '', mark, nodes = ''] = exit.stdout.split('\n')
-  const [nowMs = 0, deployedMs = 0] = times.split(' ').map(text => 1000 * +text)
+  const [nowMs = 0, deployedMs = 0] = times.split(' ').map(text => 1000 * (Number.parseFloat(text) || 0))
   const circumstances = { nowMs, deployedMs, nodes: listUsableNodes(parseJson(nodes)) }
   const byService = groupByKey(tasks, task => task.ServiceID)
   const prefix = `${requireStringArg(args, 'stack')}_`

@@ -14,7 +14,7 @@ function createSpec(Condition = 'any', more: Partial<ServiceSpec> = {}, containe
 /** A task as `DESIRED/STATE`, the seconds since it was created and since it last changed, and other members. */
 type Sketch = readonly [states: string, created: number, changed: number, more?: Partial<Task>]
 
-function judge(Spec: ServiceSpec, sketches: readonly Sketch[], more: Partial<Service> = {}) {
+function judge(Spec: ServiceSpec, sketches: readonly Sketch[], more: Partial<Service> = {}, deployedMs = 0) {
   const ago = (seconds: number): string => new Date(NOW_MS - seconds * 1000).toISOString()
   const tasks = sketches.map(([states, created, changed, members], index): Task => {
     const [DesiredState = '', State = ''] = states.split('/')
@@ -22,7 +22,7 @@ function judge(Spec: ServiceSpec, sketches: readonly Sketch[], more: Partial<Ser
     const times = { CreatedAt: ago(created), UpdatedAt: ago(changed) }
     return { ...place, ...times, DesiredState, Status: { State }, ...members }
   })
-  return judgeService({ ID: 's', Spec, ...more }, tasks, { nowMs: NOW_MS, deployedMs: 0, nodes: NODES })
+  return judgeService({ ID: 's', Spec, ...more }, tasks, { nowMs: NOW_MS, deployedMs, nodes: NODES })
 }
 
 const PAUSED = { UpdateStatus: { State: 'paused' } }
@@ -107,4 +107,33 @@ it.each([
   const spec = createSpec('any', { Mode: { Replicated: { Replicas: 2 } } })
   const older: Sketch = ['running/running', 90, 80, { Slot: 2, Spec: { ContainerSpec: { Image: 'old' } } }]
   expect(judge(spec, [task, older], update)).toMatchObject({ isStalled, older: [{ ID: '1' }] })
+})
+
+it('a server that crashes after 12 s is not healthy in between, and fails at its second crash', () => {
+  const first: Sketch = ['shutdown/failed', 40, 27]
+  expect(judge(createSpec(), [first, ['running/running', 27, 10]]).state).toBe('starting')
+  expect(judge(createSpec(), [first, ['running/running', 27, 14]])).toMatchObject({
+    state: 'running',
+    isSteady: false,
+  })
+  expect(judge(createSpec(), [first, ['shutdown/failed', 27, 9], ['ready/ready', 9, 9]]).state).toBe(
+    'crash-looping',
+  )
+})
+
+it.each([
+  ['an updated service', {}, {}, 5],
+  ['a new service', {}, { CreatedAt: new Date(1000).toISOString() }, 15],
+  ['a service with `monitor`', { UpdateConfig: { Monitor: 40e9 } }, {}, 40],
+])('%s is watched before it counts as steady', (_, spec, service, seconds) => {
+  const isSteadyAfter = (uptime: number) =>
+    judge(createSpec('any', spec), [['running/running', 90, uptime]], service).isSteady
+  expect([isSteadyAfter(seconds - 1), isSteadyAfter(seconds)]).toEqual([false, true])
+})
+
+it('deploying the same spec again does not make a server healthy that crashes after 12 s', () => {
+  const judgeRetry = (...sketches: Sketch[]) =>
+    judge(createSpec(), [['shutdown/failed', 60, 43], ...sketches], {}, NOW_MS - 30_000).state
+  expect(judgeRetry(['running/running', 43, 10])).toBe('starting')
+  expect(judgeRetry(['shutdown/failed', 43, 26], ['running/running', 26, 10])).toBe('crash-looping')
 })
