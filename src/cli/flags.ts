@@ -74,11 +74,12 @@ export const flags = {
   'detailed-exitcode': booleanFlag('Exit 2 when something would change'),
   prune: booleanFlag('Also remove what is no longer in the playbook'),
   without: stringFlag('Skip these hosts or sites (d3,w1), and the steps that need them'),
-  only: stringFlag('Limit the run to these hosts, roles or playbook steps (web,db1)'),
+  only: stringFlag('Limit the run to these hosts, roles, steps, stacks or services (web,db1)'),
   tags: { ...stringFlag("Only the playbook's steps that have one of these tags (web,config)"), alias: 't' },
   'skip-tags': stringFlag("Skip the playbook's steps that have one of these tags"),
   limit: { ...stringFlag("Only the hosts of this Ansible pattern (web,db1 or 'web*:!w3')"), alias: 'l' },
   'may-fail': numberFlag("Number of hosts on which the playbook's own steps may fail before the run stops"),
+  stack: stringFlag('The stack, as the playbook names it'),
   'dry-run': booleanFlag('Show the plan and stop'),
   locked: booleanFlag('Only fetch the commits that runbook.lock pins'),
   inventory: {

@@ -269,9 +269,16 @@ export const verbTable: readonly VerbEntry[] = [
   }),
   defineVerb({
     usage: 'rollback [run]',
-    description: 'Undo the changes of a run, back to its last irreversible step',
+    description:
+      'Undo the changes of a run, back to its last irreversible step, or return a stack to an earlier release',
     positionals: runId,
-    flags: ['yes', 'commands', ...runFlags],
+    flags: ['yes', 'commands', 'stack', 'to', 'playbook', 'dry-run', ...runFlags, 'set'],
+    flagOverrides: {
+      stack: { describe: 'Return this stack to a release that the swarm keeps; needs no run folder' },
+      to: { describe: "With --stack: the release's number; by default the one before the last" },
+      playbook: { describe: 'With --stack: the playbook' },
+      'dry-run': { describe: 'With --stack: show the plan and stop' },
+    },
     load: async () => (await import('./verbs/rollback.ts')).rollback,
   }),
   defineVerb({
@@ -357,8 +364,11 @@ export const verbTable: readonly VerbEntry[] = [
     usage: 'history [file]',
     description: "List past runs, from this folder or from the audit logs on a playbook's hosts",
     positionals: { file: { describe: 'The playbook, to ask its hosts' } },
-    flags: ['runs-dir', 'json', 'set'],
-    flagOverrides: { json: { describe: 'Print each entry as a line of JSON' } },
+    flags: ['runs-dir', 'stack', 'json', 'set'],
+    flagOverrides: {
+      stack: { describe: "List only this stack's releases" },
+      json: { describe: 'Print each entry as a line of JSON' },
+    },
     load: async () => (await import('./verbs/history.ts')).history,
   }),
   defineVerb({

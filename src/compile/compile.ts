@@ -19,7 +19,7 @@ export function compilePlan(
   products: readonly Product[],
   facts: Facts,
 ): Plan {
-  const activeProducts = products.filter(product => product.wanted(topology))
+  const activeProducts = selectProducts(topology, products)
   const stepsByProduct = buildProductSteps(topology, products, facts)
   const customStepsProduct = activeProducts.find(product => product.place)
   const steps =
@@ -48,6 +48,12 @@ export function compilePlan(
       },
     }),
   }
+}
+
+function selectProducts(topology: Topology, products: readonly Product[]): readonly Product[] {
+  return products.filter(
+    product => product.wanted(topology) && topology.only?.products?.includes(product.name) !== false,
+  )
 }
 
 /**
@@ -79,16 +85,14 @@ export function buildProductSteps(
 ): readonly ProductSteps[] {
   const allSteps: Step[] = []
   let after: readonly StepId[] = []
-  return products
-    .filter(product => product.wanted(topology))
-    .map(product => {
-      const productSteps = product.plays.converge({ topology, facts, after })
-      allSteps.push(...productSteps)
-      // Products run in sequence: the next product depends on the final steps of all earlier products.
-      const dependencyIds = new Set(allSteps.flatMap(step => step.needs))
-      after = allSteps.filter(step => !dependencyIds.has(step.id)).map(step => step.id)
-      return { name: product.name, steps: productSteps }
-    })
+  return selectProducts(topology, products).map(product => {
+    const productSteps = product.plays.converge({ topology, facts, after })
+    allSteps.push(...productSteps)
+    // Products run in sequence: the next product depends on the final steps of all earlier products.
+    const dependencyIds = new Set(allSteps.flatMap(step => step.needs))
+    after = allSteps.filter(step => !dependencyIds.has(step.id)).map(step => step.id)
+    return { name: product.name, steps: productSteps }
+  })
 }
 
 /** Lists all host facts that planning needs: those for building the steps, for the steps' checks and for the health checks. */
@@ -98,7 +102,7 @@ export function listRequiredFacts(
   plan: Pick<Plan, 'steps' | 'quorums'>,
   facts?: Facts,
 ): readonly FactRef[] {
-  const wantedProducts = products.filter(product => product.wanted(topology))
+  const wantedProducts = selectProducts(topology, products)
   const planningQueries = wantedProducts.flatMap(product => product.listPlanningQueries(topology, facts))
   const healthChecks = wantedProducts.flatMap(product => product.healthy(topology))
   return uniqueQueries([...planningQueries, ...listPlanQueries(plan), ...healthChecks])
@@ -109,8 +113,9 @@ export function collectFindings(
   products: readonly Product[],
   facts?: Facts,
 ): readonly Finding[] {
-  const findings = products
-    .filter(product => product.wanted(topology))
-    .flatMap(product => [...product.rules(topology), ...(facts ? product.findings(topology, facts) : [])])
+  const findings = selectProducts(topology, products).flatMap(product => [
+    ...product.rules(topology),
+    ...(facts ? product.findings(topology, facts) : []),
+  ])
   return downgradeAcceptedFindings(topology, findings)
 }

@@ -44,6 +44,12 @@ export const stackRulesPages = {
     why: "runbook reads all tasks of a stack to judge a release. A manager's answer may have 4 MiB, which is enough for about 1,000 tasks and never for 5,000.",
     fix: 'Correct `replicas`.',
   },
+  RB1333: {
+    severity: 'error',
+    title: '`keep` names something that the stack does not have',
+    why: "`keep.variables` takes keys of the stack's `variables`, and `keep.replicas` takes services in the mode `replicated`.",
+    fix: 'Correct the name.',
+  },
 } as const satisfies Pages
 
 /** The pages about the state of stacks. */
@@ -58,7 +64,7 @@ export const stackPages = {
   RB1312: {
     severity: 'warning',
     title: "An image's digest could not be looked up",
-    why: 'Without an answer from the registry, nobody can tell whether the tag has moved, or whether the nodes can pull it. The step asks again, and fails before it changes the stack if there is still no digest.',
+    why: 'Without an answer from the registry, nobody can tell whether the tag has moved, or whether the nodes can pull it. The step asks again, and fails before it changes the stack if there is still no digest. Only a change that restarts none of its tasks, such as scaling, goes on with the digest that runs.',
     fix: "Correct the image's name, push it, or add the registry to the stack's `logins`. An image with a digest in the Compose file is not looked up. An image that is in no registry must be loaded on the managers too.",
   },
   RB1313: {
@@ -130,5 +136,33 @@ export const stackPages = {
     title: 'A stack that is removed has a network that others use',
     why: '`docker stack rm` removes the services and then fails, because the network is in use.',
     fix: 'Move the other services to another network, apply, and then apply with `--prune`.',
+  },
+  RB1329: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'A plan takes back a value that came by `--set`',
+    why: "The present release got the variable from a command line, as a pipeline gives a tag. Without that `--set`, the playbook's own value is deployed.",
+    fix: 'Repeat the `--set`, write the value into the playbook, or list the variable under `keep.variables`.',
+  },
+  RB1330: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'A release with the same specs has failed before',
+    why: 'A swarm stops old tasks before it knows whether the new ones run, unless the service has `order: start-first` and a health check. It may stop the next ones before it sees the first fail.',
+    fix: 'Go on if the cause lay outside the stack and is mended. A `delay` in `update_config` keeps the swarm from stopping a second task.',
+  },
+  RB1331: {
+    severity: 'error',
+    blocks: ['apply'],
+    title: 'A stack cannot return to that release',
+    why: 'The swarm keeps the specs of those among the last ten releases that came up. `--prune` removes their old secrets and configs, and `docker stack rm` the releases too.',
+    fix: 'Choose another release, or apply a checkout that has the old values.',
+  },
+  RB1332: {
+    severity: 'error',
+    blocks: ['apply'],
+    title: 'No manager can deploy the stack',
+    why: '`--only` with a stack asks the managers alone. It neither builds nor repairs the swarm.',
+    fix: 'Run `runbook status FILE`, or `runbook apply FILE` without `--only`.',
   },
 } as const satisfies HostPages

@@ -6,7 +6,7 @@ import { parseScriptCall } from '../os/scriptCall.ts'
 import { canonicalJson, digest } from '../plan/canonical.ts'
 import { mapValues } from '../plan/collections.ts'
 import type { Exit } from '../plan/fact.ts'
-import { changeContainer } from '../products/stacks/comparable.ts'
+import { changeContainer, changeReplicas } from '../products/stacks/comparable.ts'
 import { readStack } from '../products/stacks/compose/readStack.ts'
 import { type ServiceSpec, STACK_LABEL } from '../products/stacks/compose/spec.ts'
 import { OWNER_LABEL } from '../products/stacks/scripts.ts'
@@ -15,6 +15,7 @@ import type { CommandModel, SimulatedHost, Simulation } from '../twin/simulation
 import { daemonUnreachable } from './docker/errors.ts'
 import { commandNotFound } from './docker/model.ts'
 import { rejectUnlessActiveManager } from './docker/swarm.ts'
+import { beginRelease, endRelease, listRecordConfigs, readKeptSpecs } from './stackReleases.ts'
 import { getImages, listTasks, updateService } from './stackTasks.ts'
 import {
   findSwarmOfHost,
@@ -138,7 +139,30 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
   },
   secret: createSecret,
   deploy: deployStack,
-  report: ({ stdin = '' }) => (stdin.trim() === '' ? exit(0) : exit(1, '', stdin.replace(/^\S+ /, ''))),
+  report: ({ swarm, simulation, stdin = '', args: [stack] }) => {
+    if (stdin.trim() === '') return exit(0)
+    const text = stdin.replace(/^\S+ /, '')
+    endRelease(readStackState(swarm, stack), 'failed', { text, run: '', createdMs: simulation.clockMs })
+    return exit(1, '', text)
+  },
+  releases: ({ swarm, args: [stack = ''] }) =>
+    exitWithLines([JSON.stringify(listRecordConfigs(stack, readStackState(swarm, stack)))]),
+  begin: ({ swarm, simulation, stdin = '', args: [stack, run = '', spared] }) => {
+    beginRelease(
+      ensureStackState(swarm, stack),
+      { text: stdin, run, createdMs: simulation.clockMs },
+      Number(spared),
+    )
+    return exit(0)
+  },
+  kept: describeKeptRelease,
+  return: ({ swarm, simulation, env, args: [name, , release, ...updated] }) => {
+    const stack = ensureStackState(swarm, name)
+    for (const service of env['REMOVED']?.split(' ') ?? []) Reflect.deleteProperty(stack.services, service)
+    const specs = readKeptSpecs(stack, release).filter(({ Name }) => updated.includes(Name))
+    updateServices(stack, keepReplicas(stack, specs, env), false, simulation)
+    return exit(0)
+  },
   remove: ({ swarm, args }) => {
     for (const { objects } of Object.values(swarm.stacks ?? {}))
       for (const name of args) Reflect.deleteProperty(objects, name)
@@ -149,10 +173,15 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
     return exit(0)
   },
   note: saveSpecs,
-  finish: ({ simulation, host, args: [note = ''] }) => {
+  finish: ({ swarm, simulation, host, args: [note = '', stackName, run = ''] }) => {
+    const stack = readStackState(swarm, stackName)
+    const text = Object.values(stack.services)
+      .map(({ spec }) => canonicalJson(spec))
+      .join('\n')
+    endRelease(stack, 'done', { text, run, createdMs: simulation.clockMs })
     const state = getMutableSimulatedHostState(simulation, host)
-    state.undo = mapValues(state.undo ?? {}, (record, name) =>
-      dirname(name) === dirname(note) ? { text: record.text ?? '{}' } : record,
+    state.undo = mapValues(state.undo ?? {}, ({ unfinished, ...record }, name) =>
+      dirname(name) === dirname(note) || !unfinished ? record : { ...record, unfinished },
     )
     return exit(0)
   },
@@ -170,16 +199,19 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
     }
     return exit(0)
   },
-  undo: ({ swarm, simulation, host, args: [note = '', stack = ''] }) => {
-    const saved = getMutableSimulatedHostState(simulation, host).undo?.[note]?.text
-    if (saved === '{}') Reflect.deleteProperty(swarm.stacks ?? {}, stack)
-    else if (saved !== undefined)
+  undo: ({ swarm, simulation, host, env, args: [note = '', name = ''] }) => {
+    const { text: saved, run = '' } = getMutableSimulatedHostState(simulation, host).undo?.[note] ?? {}
+    if (saved === '{}') Reflect.deleteProperty(swarm.stacks ?? {}, name)
+    else if (saved !== undefined) {
+      const stack = ensureStackState(swarm, name)
+      endRelease(stack, 'undone', { text: '', run, createdMs: simulation.clockMs })
       updateServices(
-        ensureStackState(swarm, stack),
-        Object.values(JSON.parse(saved) as ServiceSpec[]),
+        stack,
+        keepReplicas(stack, Object.values(JSON.parse(saved) as ServiceSpec[]), env),
         true,
         simulation,
       )
+    }
     return exit(0)
   },
   'drop-note': ({ simulation, host, args: [note = ''] }) => {
@@ -190,6 +222,38 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
   },
 }
 
+/** A simulated swarm has whatever a stack declares as external, so only runbook's own secrets and configs can be gone. */
+function describeKeptRelease({ swarm, args: [name = '', release = ''] }: Call): Exit {
+  const stack = readStackState(swarm, name)
+  const templates = readKeptSpecs(stack, release).map(spec => spec.TaskTemplate)
+  const networks = templates.flatMap(({ Networks = [] }) =>
+    Networks.map(({ Target }) => ({ Id: Target, Name: Target })),
+  )
+  const external = templates
+    .flatMap(({ ContainerSpec: { Secrets = [], Configs = [] } }) => [
+      ...Secrets.map(one => one.SecretName),
+      ...Configs.map(one => one.ConfigName),
+    ])
+    .filter(object => !/_(v\d+|[\da-f]{8})$/.test(object))
+  const record = listRecordConfigs(name, stack).find(({ Spec }) =>
+    Spec.Name.endsWith(`_release_${release}_done`),
+  )
+  return exitWithLines([
+    listServices([stack]),
+    ...[networks, {}, {}, record ?? { message: 'config not found' }].map(answer => JSON.stringify(answer)),
+    ...Object.keys(stack.objects),
+    ...external,
+  ])
+}
+
+function keepReplicas({ services }: SimulatedStack, specs: readonly ServiceSpec[], env: Call['env']) {
+  return specs.map(spec =>
+    env['SCALED']?.split(' ').includes(spec.Name)
+      ? changeReplicas(spec, services[spec.Name]?.spec.Mode.Replicated?.Replicas)
+      : spec,
+  )
+}
+
 /** Finds the services that a script's variable names, each with the services of its stack. */
 function findServices({ stacks = {} }: SimulatedSwarm, words = '') {
   const names = words.split(' ').map(word => word.split('=')[0])
@@ -198,7 +262,7 @@ function findServices({ stacks = {} }: SimulatedSwarm, words = '') {
   )
 }
 
-function saveSpecs({ swarm, simulation, host, env, args: [note = '', stack] }: Call): Exit {
+function saveSpecs({ swarm, simulation, host, env, args: [note = '', stack, run = ''] }: Call): Exit {
   const state = getMutableSimulatedHostState(simulation, host)
   const reverted = findServices(swarm, env['REVERTS']).map(([, name]) => name)
   const specs = mapValues(readStackState(swarm, stack).services, ({ spec, kept }, name) =>
@@ -210,7 +274,7 @@ function saveSpecs({ swarm, simulation, host, env, args: [note = '', stack] }: C
     notes.find(one => env['UNREADY'] && isOfStack(one) && one[1].unfinished && one[1].text !== '{}') ?? []
   state.undo = {
     ...Object.fromEntries(notes.filter(one => carried !== undefined || !isOfStack(one))),
-    [note]: { ...(carried ?? state.undo?.[note] ?? { text: canonicalJson(specs) }), unfinished: true },
+    [note]: { ...(carried ?? state.undo?.[note] ?? { text: canonicalJson(specs) }), run, unfinished: true },
   }
   return exit(0)
 }

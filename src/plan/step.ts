@@ -33,7 +33,7 @@ export interface Precondition extends Check {
  * - `file`: the content of a file next to the playbook, pinned by its digest.
  * - `join`: the concatenation of its parts.
  * - `json`: the value as a quoted JSON string, for putting a secret into a JSON body.
- * - `run`: the id of the current run.
+ * - `run`: the id of the current run, or who has started it.
  */
 export type Value =
   | string
@@ -42,7 +42,7 @@ export type Value =
   | { readonly file: string; readonly sha256: Digest }
   | { readonly join: readonly Value[] }
   | { readonly json: Value }
-  | { readonly run: 'id' }
+  | { readonly run: 'id' | 'operator' }
 
 /** A command as a list of arguments, never a shell line. Secrets are allowed in `stdin` and `env`, but not in `argv`. */
 export interface Command {
@@ -260,6 +260,8 @@ export interface Step extends Change {
   readonly interrupts?: readonly string[]
   /** The groups or services that the step's undo takes down, such as a service that the step creates. */
   readonly undoInterrupts?: readonly string[]
+  /** The `notes` of the step's undo. */
+  readonly undoNotes?: readonly string[]
   /** True if the step tries its change out, and a rollback is the way on when that trial fails. */
   readonly undoAdvised?: true
   /** True if the step is rated irreversible only because it deletes data. No backup is demanded for it. */

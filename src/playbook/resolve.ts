@@ -90,7 +90,7 @@ export function resolvePlaybook(
     // DTR's mount options are left alone, because changing them means reconfiguring every replica.
     storage: registry === undefined ? storage : withoutNfsNegativeCache(storage),
     ...(loadBalancer !== undefined && { loadBalancer }),
-    ...(stacks !== undefined && { stacks: resolveStacks(stacks, vars ?? {}, read, report) }),
+    ...(stacks !== undefined && { stacks: resolveStacks(stacks, vars ?? {}, given, read, report) }),
     ...(playbook.bundle !== undefined && {
       bundle: resolveBundle(
         playbook.bundle,

@@ -15,6 +15,7 @@ import type { NamedFile, StackSpec } from './stacks.ts'
 export function resolveStacks(
   stacks: NonNullable<Playbook['stacks']>,
   vars: NamedValues,
+  assignments: readonly string[],
   read: ReadLocal,
   report: ReportFinding,
 ): readonly StackSpec[] {
@@ -33,6 +34,11 @@ export function resolveStacks(
     const folder = dirname(stack.files[0] ?? '')
     const named = files.map(({ text }) => listNamedPaths(text, variables))
     const envFiles = [...new Set(named.flatMap(([paths = []]) => paths))]
+    const given = Object.entries(stack.variables ?? {}).flatMap(([key, text]) => {
+      const used = [...text.matchAll(/\$\{\{\s*vars\.(\w+)\s*\}\}/g)].map(([, one]) => one)
+      const own = assignments.filter(assignment => used.includes(assignment.split('=')[0]))
+      return own.length > 0 ? [[key, own] as const] : []
+    })
     return {
       name,
       files,
@@ -49,6 +55,8 @@ export function resolveStacks(
       secrets: mapValues(stack.secrets ?? {}, toReference),
       logins: mapValues(stack.logins ?? {}, login => ({ ...login, password: toReference(login.password) })),
       timeoutSeconds: stack.timeoutSeconds ?? 900,
+      ...(given.length > 0 && { given: Object.fromEntries(given) }),
+      ...(stack.keep && { keep: stack.keep }),
     }
   })
 }

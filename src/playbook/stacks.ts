@@ -17,6 +17,21 @@ export interface StackSpec {
   /** Logins by the registry's name. */
   readonly logins: ByName<{ readonly username: string; readonly password: SecretReference }>
   readonly timeoutSeconds: number
+  /** The variables that got their values by `--set`, each with those assignments, such as 'tag=1.4'. */
+  readonly given?: ByName<readonly string[]>
+  /** The variables, and the services' replicas, for which the swarm's value counts and not the playbook's. */
+  readonly keep?: { readonly variables?: readonly string[]; readonly replicas?: readonly string[] }
+  /** The services to deploy, if `--only` names some. */
+  readonly selected?: readonly string[]
+}
+
+/** A stack that `--only` names. */
+export interface StackSelection {
+  readonly name: string
+  /** The services to deploy; by default all. */
+  readonly services?: readonly string[]
+  /** The kept release to return to, in place of the playbook's. */
+  readonly release?: number | 'previous'
 }
 
 export type NamedFile =

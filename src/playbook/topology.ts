@@ -1,5 +1,5 @@
 import type { Host, HostName, Json, PlanSelection, StoreAddress } from '../plan/step.ts'
-import type { StackSpec } from './stacks.ts'
+import type { StackSelection, StackSpec } from './stacks.ts'
 import type { FactSpec, StepSpec } from './steps.ts'
 
 type SecretReference = { readonly secret: string }
@@ -55,6 +55,10 @@ export interface SelectedScope {
   readonly hosts: readonly HostName[]
   /** Names of the selected steps and groups. If absent, all steps run, including built-in ones. */
   readonly steps?: readonly string[]
+  /** The selected stacks. */
+  readonly stacks?: readonly StackSelection[]
+  /** Names of the only products that are planned. If present, any one of `hosts` suffices. */
+  readonly products?: readonly string[]
   /** The tags of `--tags`, of which a step needs one. Built-in steps count as untagged. */
   readonly tags?: readonly string[]
   /** The tags of `--skip-tags`. */

@@ -53,7 +53,7 @@ export async function bindValue(value: Value, world: World, readFact: LateFactRe
   if ('join' in value) {
     return (await Promise.all(value.join.map(part => bindValue(part, world, readFact)))).join('')
   }
-  if ('run' in value) return world.run ?? ''
+  if ('run' in value) return (value.run === 'id' ? world.run : world.operator) ?? ''
   const picked = pickByPath(await readFact(value.fact, value.pick), value.pick)
   if (typeof picked !== 'string' && typeof picked !== 'number')
     throw new UnboundValueError(value.fact, value.pick)

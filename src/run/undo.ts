@@ -45,6 +45,7 @@ export function planRollback(plan: Plan, run: Run, events: readonly Event[]): Ro
       id: getUndoId(step),
       kind: step.kind,
       title: `${isChangeHandler(step) ? 'Again' : 'Undo'}: ${step.title}`,
+      ...(step.undoNotes && { notes: step.undoNotes }),
       section: step.section,
       host: step.host,
       needs: [...before].flatMap(earlier => (earlier ? getUndoId(earlier) : [])),

@@ -31,6 +31,8 @@ export interface FileRange {
 export interface World {
   readonly hosts: { readonly [name: HostName]: Host }
   readonly run?: string
+  /** Who has started the run, as `USER@MACHINE`, followed by the URL of the CI job if there is one. */
+  readonly operator?: string
   readonly connect: Connect
   readonly facts: ReadonlyMap<string, Fact>
   /** Resolves a secret reference. @throws Error that names the reference if it cannot be resolved */

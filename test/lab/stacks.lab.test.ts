@@ -159,7 +159,7 @@ describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private i
     edit('files/shop/site.conf', 'shop', 'sale')
     await withClient('new config', () => change(['web']))
     expect(await ask()).toBe('200 sale\n')
-    expect(await listSecrets()).toBe('api_token_v2')
+    expect(await listSecrets()).toBe('api_token_v1 api_token_v2')
   })
 
   test('a rollback returns to the secret before', async () => {

@@ -6,6 +6,7 @@ export const COMMANDS_WITH_SET = [
   'inspect',
   'graph',
   'apply',
+  'rollback',
   'recover',
   'reset',
   'backup',

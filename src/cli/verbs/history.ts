@@ -2,26 +2,44 @@ import { existsSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { exits } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { DEFAULT_PLAYBOOK } from '../../adapters/terminal/options.ts'
 import { usedHosts } from '../../compile/usedHosts.ts'
 import { Unreachable } from '../../hosts/session.ts'
+import type { Topology } from '../../playbook/topology.ts'
 import type { Event } from '../../run/event.ts'
 import { readJournal } from '../../run/journal.ts'
+import type { Sessions } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { alignColumns } from '../../views/layout.ts'
-import { connectToPlaybookHosts } from '../../workflow/runs/fetchRun.ts'
 import { listRunIds } from '../../workflow/runs/runFolder.ts'
+import { openHostSessions } from '../../workflow/survey/hostSessions.ts'
+import { loadValidPlaybook } from '../../workflow/survey/load.ts'
+import { printReleases } from './historyReleases.ts'
 
 interface HistoryArgs {
   readonly file?: string
+  readonly stack?: string
   readonly runsDir: string
   readonly json: boolean
 }
 
-/** Lists past runs from the local journals or, if a playbook is given, from the audit logs on its hosts. */
+/** Lists past runs from the local journals or, if a playbook is given, from the audit logs on its hosts, and its stacks' releases. */
 export async function history(args: HistoryArgs, io: Io): Promise<number> {
-  return args.file === undefined
-    ? printLocalHistory(resolve(io.cwd, args.runsDir), args.json, io)
-    : printAuditHistory(args.file, args.json, io)
+  const { file, stack, json } = args
+  if (file === undefined && stack === undefined)
+    return printLocalHistory(resolve(io.cwd, args.runsDir), json, io)
+  const { topology, folder } = await loadValidPlaybook(file ?? DEFAULT_PLAYBOOK, io)
+  const connection = await openHostSessions(topology, folder, io)
+  try {
+    if (stack !== undefined) return await printReleases(topology, stack, json, connection, io)
+    const code = await printAuditHistory(topology, json, connection.sessions, io)
+    // Programs that read the lines of JSON expect only entries of the audit logs.
+    for (const { name } of json ? [] : (topology.stacks ?? []))
+      await printReleases(topology, name, json, connection, io)
+    return code
+  } finally {
+    await connection.sessions.closeAll()
+  }
 }
 
 function printLocalHistory(runsDir: string, json: boolean, io: Io): number {
@@ -82,24 +100,24 @@ function summarizeRun(id: string, path: string): RunSummary {
 const MAX_AUDIT_LINES = 200
 
 /** Prints the audit logs of all hosts, merging identical entries into one line. */
-async function printAuditHistory(file: string, json: boolean, io: Io): Promise<number> {
-  const { playbook, sessions } = await connectToPlaybookHosts(file, io)
+async function printAuditHistory(
+  topology: Topology,
+  json: boolean,
+  sessions: Sessions,
+  io: Io,
+): Promise<number> {
   const hostsByLine = new Map<string, string[]>()
   let unreachableCount = 0
-  try {
-    for (const host of usedHosts(playbook.topology)) {
-      try {
-        const text = await (await sessions.to(host)).audit?.(MAX_AUDIT_LINES)
-        for (const line of (text ?? '').split('\n').filter(entry => entry !== ''))
-          hostsByLine.set(line, [...(hostsByLine.get(line) ?? []), host])
-      } catch (error) {
-        if (!(error instanceof Unreachable)) throw error
-        unreachableCount += 1
-        io.err(`host ${host} could not be reached: ${sanitizeOutput(error.message)}\n`)
-      }
+  for (const host of usedHosts(topology)) {
+    try {
+      const text = await (await sessions.to(host)).audit?.(MAX_AUDIT_LINES)
+      for (const line of (text ?? '').split('\n').filter(entry => entry !== ''))
+        hostsByLine.set(line, [...(hostsByLine.get(line) ?? []), host])
+    } catch (error) {
+      if (!(error instanceof Unreachable)) throw error
+      unreachableCount += 1
+      io.err(`host ${host} could not be reached: ${sanitizeOutput(error.message)}\n`)
     }
-  } finally {
-    await sessions.closeAll()
   }
   const lines = [...hostsByLine].map(([line, hosts]) => ({ auditEntry: parseAuditLine(line), hosts }))
   lines.sort((a, b) => (a.auditEntry.at < b.auditEntry.at ? -1 : a.auditEntry.at > b.auditEntry.at ? 1 : 0))

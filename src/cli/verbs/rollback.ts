@@ -1,11 +1,40 @@
 import { resolve } from 'node:path'
+import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { DEFAULT_PLAYBOOK } from '../../adapters/terminal/options.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
 import { type RollbackArgs, undoRun } from '../../workflow/runs/rollback.ts'
 import { loadRun } from '../../workflow/runs/runFolder.ts'
 
-/** Undoes a run's changes in reverse order, back to its last irreversible step. */
-export async function rollback(args: RollbackArgs, io: Io): Promise<number> {
+interface StackFlags {
+  readonly stack?: string
+  /** The number of the release to return to. */
+  readonly to?: string
+  readonly playbook?: string
+  readonly dryRun?: boolean
+}
+
+/** Undoes a run's changes in reverse order, back to its last irreversible step. With `--stack`, applies an earlier release. */
+export async function rollback(args: RollbackArgs & StackFlags, io: Io): Promise<number> {
+  const { stack, to, playbook = DEFAULT_PLAYBOOK, dryRun = false, ...flags } = args
+  if (stack !== undefined) {
+    if (args.run !== undefined)
+      throw new Quit('usage', 'rollback takes a run or --stack, but not both', 'name the playbook with -f')
+    if (to !== undefined && !/^[1-9]\d*$/.test(to))
+      throw new Quit(
+        'usage',
+        `--to cannot be '${to}'`,
+        'it takes the number of a release, as history --stack lists them',
+      )
+    const { apply } = await import('./apply.ts')
+    return apply({ ...flags, file: playbook, dryRun, only: `${stack}@${to ?? 'previous'}` }, io)
+  }
+  if (to !== undefined || dryRun || playbook !== DEFAULT_PLAYBOOK || io.set?.length)
+    throw new Quit(
+      'usage',
+      '--to, --playbook, --set and --dry-run need --stack',
+      'a run is rolled back as it was planned',
+    )
   const { code, undone: undoneSteps } = await undoRun(args, io)
   // Release the run's host locks even if there was nothing to undo.
   if (undoneSteps === 0) await releaseRun(loadRun(resolve(io.cwd, args.runsDir), args.run), 'ok', io)

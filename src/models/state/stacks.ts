@@ -18,6 +18,8 @@ export interface SimulatedStack {
   services: { [name: string]: SimulatedService }
   networks?: { [name: string]: ApiNetwork }
   deployedMs?: number
+  /** The records of releases, by the number and the outcome that end their names, such as `7` and `7_done`. */
+  records?: { [suffix: string]: { text: string; run: string; createdMs?: number } }
   /** The secrets and configs that runbook has created, by `secret NAME` or `config NAME`. */
   objects: { [name: string]: { playbook: string; id?: string; content?: string } }
 }

@@ -1698,6 +1698,7 @@ export interface StackSection {
   logins?: {
     [k: string]: StackLogin
   }
+  keep?: StackKeep
   /**
    * How long all services may take until their new tasks run and are healthy.
    */
@@ -1715,6 +1716,23 @@ export interface StackLogin {
    * Password or access token there. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell) or `prompt:QUESTION` (asked at the terminal).
    */
   password: string
+}
+/**
+ * Values that somebody else changes, and that `apply` leaves as they are on the swarm.
+ */
+export interface StackKeep {
+  /**
+   * Variables that keep the value of the last release, unless `--set` gives one. The playbook's value is for the first release.
+   *
+   * Items: A key of `variables`.
+   */
+  variables?: string[]
+  /**
+   * Services whose number of replicas is left to an autoscaler. The Compose file's number is for a new service.
+   *
+   * Items: A service of the Compose files.
+   */
+  replicas?: string[]
 }
 /**
  * A bucket in Amazon S3 or a compatible store.

@@ -1,17 +1,19 @@
-import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { stacksModel } from '../../models/stacks.ts'
-import { allServicesFact, allServicesQuery } from '../../products/stacks/allServices.ts'
-import { absentFact, absentQuery } from '../../products/stacks/external.ts'
+import { allServicesFact } from '../../products/stacks/allServices.ts'
+import { absentFact } from '../../products/stacks/external.ts'
 import { imagesFact } from '../../products/stacks/images.ts'
+import { keptReleaseFact } from '../../products/stacks/keptRelease.ts'
 import { stackStepKinds } from '../../products/stacks/kinds.ts'
-import { nodesFact, nodesQuery } from '../../products/stacks/nodes.ts'
+import { nodesFact } from '../../products/stacks/nodes.ts'
+import { otherValuesFact, releasesFact } from '../../products/stacks/releases.ts'
 import { checkStacks } from '../../products/stacks/rules.ts'
-import { formerStacksFact, formerStacksQuery, servicesFact } from '../../products/stacks/liveStack.ts'
+import { formerStacksFact, servicesFact } from '../../products/stacks/liveStack.ts'
 import { tasksFact, readyFact, releaseFact, buildReadyCheck } from '../../products/stacks/tasks.ts'
 import { convergeStacks } from '../apply/stacks/converge.ts'
 import { listStackFindings } from '../apply/stacks/findings.ts'
+import { listStackQueries } from '../apply/stacks/queries.ts'
 import { surveyStacks } from '../apply/stacks/survey.ts'
 import {
   buildStackStatusRows,
@@ -35,14 +37,11 @@ export const stacks: Product = {
     nodesFact,
     absentFact,
     allServicesFact,
+    releasesFact,
+    otherValuesFact,
+    keptReleaseFact,
   ],
-  listPlanningQueries: topology =>
-    (getClusterSpec(topology)?.managers ?? []).flatMap(host => [
-      formerStacksQuery(topology, host),
-      nodesQuery(host),
-      allServicesQuery(host),
-      ...[absentQuery(topology, host) ?? []].flat(),
-    ]),
+  listPlanningQueries: listStackQueries,
   plays: { converge: convergeStacks },
   serves: listStackOffers,
   holds: listVolumeHoldings,

@@ -68,6 +68,13 @@ export function withDigest({ spec, digest: imageDigest }: ComparableService): Se
   return imageDigest === '' ? spec : changeContainer(spec, { Image: `${Image}@${imageDigest}` })
 }
 
+/** Returns the spec with another number of replicas. It stays as it is without a number, or in another mode. */
+export function changeReplicas(spec: ServiceSpec, Replicas: number | undefined): ServiceSpec {
+  return Replicas === undefined || !spec.Mode.Replicated
+    ? spec
+    : { ...spec, Mode: { Replicated: { Replicas } } }
+}
+
 export function changeContainer(spec: ServiceSpec, members: object): ServiceSpec {
   const ContainerSpec = { ...spec.TaskTemplate.ContainerSpec, ...members }
   return { ...spec, TaskTemplate: { ...spec.TaskTemplate, ContainerSpec } }

@@ -23,8 +23,15 @@ export interface ManagedObject extends Pick<StackObject, 'key' | 'name' | 'label
   readonly content: Value
 }
 
+/** A stack, or the part of it that `--only` selects. */
 export interface DeclaredStack {
   readonly version: string | undefined
+  readonly client: number
+  /** The keys of the Compose files that only unselected services need, by section. */
+  readonly omitted: { readonly [section: string]: readonly string[] }
+  /** The plain variables, without those that only unselected services name. */
+  readonly variables: Texts
+  readonly secretVariables: StackSpec['secretVariables']
   /** The services as they shall be, except that a secret's name lacks its generation and a tag its digest. */
   readonly services: readonly (StackService & { readonly comparable: ComparableService })[]
   /** The networks that the stack creates. */
@@ -38,8 +45,8 @@ export interface DeclaredStack {
   readonly configs: readonly ManagedObject[]
   /** The networks, secrets and configs that the swarm must have already, since no stack up to this one creates them: `network NAME`. */
   readonly external: readonly string[]
-  /** A secret that no service uses. It shows that the playbook has deployed the stack, and with which logins. */
-  readonly receipt: ManagedObject
+  /** A secret that no service uses. It shows that the playbook has deployed the stack, and with which logins. A part has none. */
+  readonly receipt: ManagedObject | undefined
 }
 
 /** A swarm allows 64 characters, and a generation or a digest follows. */
@@ -92,15 +99,18 @@ export function readDeclaredStack(topology: Topology, spec: StackSpec): Declared
   return getOrCompute(declared, spec, () => {
     const reading = readComposeFiles(topology, spec)
     if (!('stack' in reading)) throw new Error(`the Compose files of stack ${spec.name} are not valid`)
-    const { version, services, secrets, networks } = reading.stack
-    const configs = listManagedConfigs(spec, reading.stack)
+    const { stack, ...selection } = selectServices(spec, reading.stack)
+    const { version, client, services, secrets, networks } = stack
+    const configs = listManagedConfigs(spec, stack)
     const marks = new Set<string>()
     const mark = (value: unknown): string => {
       marks.add(markValue(value))
       return markValue(value)
     }
     return {
+      ...selection,
       version,
+      client,
       services: services.map(service => {
         const renamed = renameConfigs(service.spec, configs)
         return { ...service, spec: renamed, comparable: toComparableService(renamed, mark) }
@@ -116,23 +126,62 @@ export function readDeclaredStack(topology: Topology, spec: StackSpec): Declared
         return content ? toManagedObject(secret, content) : []
       }),
       configs: [...configs.values()],
-      external: listExternal(topology, spec, reading.stack),
-      receipt: {
-        key: '',
-        name: `${spec.name}_runbook`,
-        labels: {},
-        content: { join: ['logins\n', listLogins(spec)] },
-      },
+      external: listExternal(topology, spec, stack),
+      receipt: spec.selected
+        ? undefined
+        : {
+            key: '',
+            name: `${spec.name}_runbook`,
+            labels: {},
+            content: { join: ['logins\n', listLogins(spec)] },
+          },
     }
   })
 }
 
+/** Reduces a stack and its variables to what the selected services need. */
+function selectServices({ selected, variables, secretVariables }: StackSpec, whole: Stack) {
+  if (selected === undefined) return { stack: whole, omitted: {}, variables, secretVariables }
+  const services = whole.services.filter(({ name }) => selected.includes(name))
+  const containers = services.map(({ spec }) => spec.TaskTemplate.ContainerSpec)
+  const isUsed = (getNames: (container: (typeof containers)[number]) => readonly string[]) => {
+    const names = containers.flatMap(getNames)
+    return ({ name }: StackObject): boolean => names.includes(name)
+  }
+  const stack = {
+    ...whole,
+    services,
+    secrets: whole.secrets.filter(isUsed(({ Secrets = [] }) => Secrets.map(one => one.SecretName))),
+    configs: whole.configs.filter(isUsed(({ Configs = [] }) => Configs.map(one => one.ConfigName))),
+  }
+  const environment = containers.flatMap(({ Env = [] }) => Env).join('\n')
+  const isNamed = (name: string, by: Stack['services']): boolean =>
+    by.some(one => one.variables.includes(name))
+  const pick = <Item>(items: { readonly [name: string]: Item }, isPicked: (name: string) => boolean) =>
+    Object.fromEntries(Object.entries(items).filter(([name]) => isPicked(name)))
+  return {
+    stack,
+    omitted: {
+      services: whole.services.flatMap(one => (services.includes(one) ? [] : one.name)),
+      secrets: whole.secrets.flatMap(one => (stack.secrets.includes(one) ? [] : one.key)),
+      configs: whole.configs.flatMap(one => (stack.configs.includes(one) ? [] : one.key)),
+    },
+    variables: pick(variables, name => isNamed(name, services) || !isNamed(name, whole.services)),
+    secretVariables: pick(secretVariables, name => environment.includes(formatPlaceholder(name))),
+  }
+}
+
 function listExternal(topology: Topology, spec: StackSpec, stack: Stack): readonly string[] {
   const { stacks = [] } = topology
-  const earlier = stacks.slice(0, stacks.indexOf(spec)).flatMap(other => {
-    const reading = readComposeFiles(topology, other)
-    return 'stack' in reading ? reading.stack.networks.filter(({ external }) => !external) : []
-  })
+  const earlier = stacks
+    .slice(
+      0,
+      stacks.findIndex(({ name }) => name === spec.name),
+    )
+    .flatMap(other => {
+      const reading = readComposeFiles(topology, other)
+      return 'stack' in reading ? reading.stack.networks.filter(({ external }) => !external) : []
+    })
   const provided = ['host', 'bridge', 'none', ...earlier.map(({ name }) => name)]
   const containers = stack.services.map(service => service.spec.TaskTemplate.ContainerSpec)
   const [secrets, configs] = [

@@ -1,10 +1,13 @@
 import { join } from 'node:path'
 import { isPair, isScalar, parseDocument, visit } from 'yaml'
 import { scriptCommand } from '../../os/scriptCall.ts'
+import { mapValues } from '../../plan/collections.ts'
 import { EXACT_FILE } from '../../plan/exactFile.ts'
 import type { Command, Op, Value } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
+import { parseComposeYaml } from './compose/parseYaml.ts'
 import type { StackService } from './compose/readStack.ts'
+import { isMapping } from './compose/refusal.ts'
 import { STACK_LABEL } from './compose/spec.ts'
 import {
   type DeclaredStack,
@@ -25,8 +28,12 @@ type Pin = StackService['imageAt'] & { readonly image: string }
 interface Deployment {
   readonly pins: readonly Pin[]
   readonly isPruning: boolean
-  /** Old secrets and configs to remove first. Those that are still in use outlast the deployment, for its rollback. */
+  /** Old secrets and configs to remove first. Neither a service nor a kept release has them. */
   readonly unused: readonly string[]
+  /** Numbers of replicas that replace those of the Compose files, by service. */
+  readonly replicas?: { readonly [service: string]: Value }
+  /** True if a registry is down, so that Docker's client shall not ask it. */
+  readonly isOffline?: boolean
 }
 
 export function stackScriptOp(
@@ -43,7 +50,7 @@ export function buildDeployOps(
   playbook: string,
   spec: StackSpec,
   declared: DeclaredStack,
-  { pins, isPruning, unused }: Deployment,
+  { pins, isPruning, unused, replicas = {}, isOffline = false }: Deployment,
 ): readonly Op[] {
   const folder = getComposeFolder(spec.name)
   const namesFile = `${folder}/.names.yml`
@@ -52,9 +59,13 @@ export function buildDeployOps(
     ...spec.files.map(({ path, text }, i) =>
       write(
         `${folder}/.compose-${i + 1}.yml`,
-        pinImages(
-          text,
-          pins.filter(({ file }) => file === path),
+        editServices(
+          pinImages(
+            text,
+            pins.filter(({ file }) => file === path),
+          ),
+          declared,
+          Object.keys(replicas),
         ),
       ),
     ),
@@ -78,11 +89,13 @@ export function buildDeployOps(
       env: { [`SECRET_${id}`]: content, EXACT: isExact ? 'x' : '' },
     })
   }
-  const variables = { ...spec.variables, ...spec.secretVariables }
+  const counts = Object.values(replicas).map((count, i) => [nameReplicasVariable(i), count] as const)
+  const variables = { ...spec.variables, ...Object.fromEntries(counts), ...declared.secretVariables }
   const flags = [
     ...composeFiles.map(file => `--compose-file=${file.write}`),
     ...(Object.keys(spec.logins).length > 0 ? ['--with-registry-auth'] : []),
     ...(isPruning ? ['--prune'] : []),
+    ...(isOffline ? ['--resolve-image=never'] : []),
   ]
   return [
     ...composeFiles,
@@ -98,12 +111,12 @@ export function buildDeployOps(
     stackScriptOp(
       deployScript,
       'deploy',
-      [getStackFolder(spec.name), renderClientCall(spec), ...flags, spec.name],
+      [getStackFolder(spec.name), renderClientCall(Object.keys(variables), declared), ...flags, spec.name],
       {
         env: { LOGINS: listLogins(spec), ...toVariablesEnv(variables) },
       },
     ),
-    buildSecretOp(declared.receipt, ''),
+    ...(declared.receipt ? [buildSecretOp(declared.receipt, '')] : []),
   ]
 }
 
@@ -111,9 +124,9 @@ export function buildDeployOps(
  * Renders the shell code that runs Docker's client, `"$@"`, with the variables. Plain ones go through `env`, since a shell keeps
  * names such as UID for itself. Secret ones are exported, so that they stay out of argv.
  */
-function renderClientCall({ variables, secretVariables }: StackSpec): string {
+function renderClientCall(names: readonly string[], { secretVariables }: DeclaredStack): string {
   const assign = (name: string): string => `${name}="$RUNBOOK_VAR_${name}"`
-  const plain = Object.keys(variables).filter(name => !Object.hasOwn(secretVariables, name))
+  const plain = names.filter(name => !Object.hasOwn(secretVariables, name))
   return [
     ['set -- "$env"', ...plain.map(assign), '"$@"'].join(' '),
     ...Object.keys(secretVariables).map(name => `export ${assign(name)}`),
@@ -149,6 +162,30 @@ function pinImages(text: string, pins: readonly Pin[]): string {
       const afterBlockScalar = edited[end - 1] === '\n' ? '\n' : ''
       return edited.slice(0, start) + JSON.stringify(value) + afterBlockScalar + edited.slice(end)
     }, text)
+}
+
+const nameReplicasVariable = (index: number): string => `RUNBOOK_REPLICAS_${index}`
+
+/**
+ * Leaves the unselected services out of a Compose file, and lets the `scaled` ones take their replicas from variables.
+ * An edited file is JSON, since a service that is left out may have an anchor that others use.
+ */
+function editServices(text: string, { omitted, client }: DeclaredStack, scaled: readonly string[]): string {
+  if (Object.keys(omitted).length + scaled.length === 0) return text
+  const sections = Object.entries(parseComposeYaml(text, client).value).filter(
+    ([key]) => !key.startsWith('x-'),
+  )
+  const file = mapValues(Object.fromEntries(sections), (section, key) =>
+    isMapping(section)
+      ? Object.fromEntries(Object.entries(section).filter(([name]) => !omitted[key]?.includes(name)))
+      : section,
+  )
+  const services = mapValues(isMapping(file['services']) ? file['services'] : {}, (service, name) => {
+    if (!scaled.includes(name) || !isMapping(service)) return service
+    const replicas = `$${nameReplicasVariable(scaled.indexOf(name))}`
+    return { ...service, deploy: { ...(isMapping(service['deploy']) && service['deploy']), replicas } }
+  })
+  return `${JSON.stringify({ ...file, services }, null, 2)}\n`
 }
 
 /** Renders the Compose file that leads to runbook's configs and secrets. The manager appends the secrets, whose names it chooses. */

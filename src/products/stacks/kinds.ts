@@ -5,7 +5,7 @@ export const stackStepKinds: readonly KindPage[] = [
     kind: 'stack.deploy',
     title: 'Deploy a stack',
     when: 'A service differs from the Compose files, a tag has moved, a secret, config or login has changed, or a task has crashed or ended and no earlier release still serves.',
-    does: "Copies the Compose files to a manager, with the plan's digests in place of the tags. Creates new secrets and configs under new names, removes old ones that no service uses, and runs `docker stack deploy`. Starts the tasks that the swarm has given up, and waits until the new tasks run and are healthy. A service that is stuck in a broken release first returns to the release that last ran.",
+    does: "Copies the Compose files to a manager, with the plan's digests in place of the tags. Records the release in the swarm, creates new secrets and configs under new names, removes old ones that no kept release uses, and runs `docker stack deploy`. Starts the tasks that the swarm has given up, and waits until the new tasks run and are healthy. A service that is stuck in a broken release first returns to the release that last ran. For `rollback --stack`, the step deploys the specs of a kept release instead.",
     care: 'The plan says which tasks restart, and which services are away meanwhile. A rollback gives each service the spec of the release that last ran, and removes the new ones. Volumes stay.',
     sources: ['https://docs.docker.com/reference/cli/docker/stack/deploy/'],
   },
@@ -19,9 +19,9 @@ export const stackStepKinds: readonly KindPage[] = [
   {
     kind: 'stack.prune',
     title: 'Remove the old secrets and configs of a stack',
-    when: '`--prune` is given, and the stack has secrets or configs that its last deployment has replaced.',
-    does: 'Removes them. Without `--prune` they stay until the next deployment, for a rollback.',
-    care: 'Causes no downtime. The last deployment can no longer be rolled back.',
+    when: '`--prune` is given, and the stack has secrets or configs that a deployment has replaced.',
+    does: 'Removes them. Without `--prune` they stay as long as one of the last ten releases has them.',
+    care: 'Causes no downtime. The stack can no longer return to a release that had them.',
     permanent: true,
   },
   {

@@ -1,12 +1,14 @@
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { getProperty, isNotSwarmManager, parseJson, requireStringArg, stringOrEmpty } from '../../os/text.ts'
 import { getOrCompute } from '../../plan/cached.ts'
+import { getOwn } from '../../plan/collections.ts'
 import { type Exit, type Fact, factQuery, type TypedQuery } from '../../plan/fact.ts'
 import type { HostName, Json, Value } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import {
   changeContainer,
+  changeReplicas,
   type ComparableService,
   markValue,
   markVolumes,
@@ -38,7 +40,7 @@ export type LiveStack = Json & {
 type ServicesArgs = {
   readonly stack: string
   readonly services: readonly string[]
-  /** The wanted secrets by id. The first is the receipt. */
+  /** The wanted secrets by id. The first is the receipt, if the whole stack is wanted. */
   readonly secrets: readonly { readonly id: string; readonly name: string; readonly content: Value }[]
   readonly configs: readonly string[]
   /** The marks of all wanted values. */
@@ -46,6 +48,8 @@ type ServicesArgs = {
   readonly variables: StackSpec['secretVariables']
   /** The wanted entries of environments that have a secret variable. */
   readonly templates: readonly string[]
+  /** The numbers that stand for the replicas which are left to an autoscaler, by service. */
+  readonly replicas?: { readonly [name: string]: number }
 }
 
 export function toVariablesEnv(variables: { readonly [name: string]: Value }): { [name: string]: Value } {
@@ -86,6 +90,12 @@ export const servicesFact: Fact<LiveStack> = {
   },
 }
 
+/** Returns the networks' names by ID. The swarm's own `host` and `bridge` are in no list, but in the third and fourth line. */
+export function readNetworkNames(networks: readonly Json[], lines: readonly string[]): Texts {
+  const all = [...networks, ...lines.slice(2, 4).map(parseJson)]
+  return Object.fromEntries(all.map(one => [getProperty(one, 'Id'), getProperty(one, 'Name')])) as Texts
+}
+
 function describeLiveStack(
   [services = [], networks = []]: readonly (readonly Json[])[],
   lines: readonly string[],
@@ -93,13 +103,7 @@ function describeLiveStack(
 ) {
   const listRows = (kind: string): string[][] =>
     lines.filter(line => line.startsWith(`${kind} `)).map(line => line.split(' ').slice(1))
-  // The swarm's own `host` and `bridge` are in no list.
-  const networkNames = Object.fromEntries(
-    [...networks, ...lines.slice(2, 4).map(parseJson)].map(one => [
-      getProperty(one, 'Id'),
-      getProperty(one, 'Name'),
-    ]),
-  ) as Texts
+  const networkNames = readNetworkNames(networks, lines)
   const secrets = listRows('secret').map(([name = '', id, verdict]) => {
     const wanted = verdict === 'same' ? args.secrets.find(secret => secret.id === id) : undefined
     return { name, id, wanted: wanted?.name }
@@ -117,7 +121,8 @@ function describeLiveStack(
       SecretName: nameSecret(one.SecretName),
     }))
     const name = spec.Name.replace(`${args.stack}_`, '')
-    return [name, toComparableService(changeContainer(spec, { Secrets }), mark, networkNames)] as const
+    const renamed = changeReplicas(changeContainer(spec, { Secrets }), getOwn(args.replicas ?? {}, name))
+    return [name, toComparableService(renamed, mark, networkNames)] as const
   })
   const configs = listRows('config').map(([name = '']) => name)
   const old = [
@@ -169,19 +174,23 @@ const argsCache = new WeakMap<StackSpec, ServicesArgs>()
 
 export function servicesQuery(topology: Topology, spec: StackSpec, manager: HostName): TypedQuery<LiveStack> {
   const args = getOrCompute(argsCache, spec, () => {
-    const { services, secrets, configs, receipt, marks } = readDeclaredStack(topology, spec)
-    const placeholders = Object.keys(spec.secretVariables).map(formatPlaceholder)
+    const { services, secrets, configs, receipt, marks, secretVariables } = readDeclaredStack(topology, spec)
+    const placeholders = Object.keys(secretVariables).map(formatPlaceholder)
+    const scaled = services.filter(({ name }) => spec.keep?.replicas?.includes(name))
     return {
       stack: spec.name,
       services: services.map(({ name }) => name),
-      secrets: [receipt, ...secrets].map(one => ({
+      secrets: [...(receipt ? [receipt] : []), ...secrets].map(one => ({
         id: identifyObject(one),
         name: one.name,
         content: one.content,
       })),
       configs: configs.map(({ name }) => name),
       marks: marks.join(' '),
-      variables: spec.secretVariables,
+      variables: secretVariables,
+      ...(scaled.length > 0 && {
+        replicas: Object.fromEntries(scaled.map(one => [one.name, one.spec.Mode.Replicated?.Replicas ?? 1])),
+      }),
       templates: services
         .flatMap(service => service.spec.TaskTemplate.ContainerSpec.Env ?? [])
         .filter(entry => placeholders.some(placeholder => entry.includes(placeholder))),

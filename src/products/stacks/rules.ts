@@ -29,6 +29,7 @@ export function checkStacks(topology: Topology): readonly Finding[] {
           ...checkSecrets(spec, reading.stack),
           ...checkFiles(spec, reading.stack),
           ...checkSize(spec, reading.stack),
+          ...checkKeptNames(spec, reading.stack),
           ...warnOfSurprises(spec, reading.stack),
         ]
       : reading.problems.map(problem => reportInFile('RB1302', spec, problem))
@@ -111,6 +112,24 @@ function checkSize(spec: StackSpec, { services }: Stack): readonly Finding[] {
     const message = `service ${service.name} has ${count} replicas, and the limit is ${MAX_TASKS}`
     return count > MAX_TASKS ? reportInFile('RB1323', spec, { ...service, message }) : []
   })
+}
+
+function checkKeptNames(
+  { name: stack, keep = {}, variables }: StackSpec,
+  { services }: Stack,
+): readonly Finding[] {
+  const check = (key: 'variables' | 'replicas', known: readonly string[], what: string) =>
+    (keep[key] ?? []).flatMap((name, i) => {
+      const [path, help] = [['stacks', stack, 'keep', key, i], suggestName(name, known, `${what}s`)]
+      return known.includes(name)
+        ? []
+        : createFinding('RB1333', path, `the stack has no ${what} '${name}'`, help)
+    })
+  const replicated = services.flatMap(({ name, spec }) => (spec.Mode.Replicated ? name : []))
+  return [
+    ...check('variables', Object.keys(variables), 'variable'),
+    ...check('replicas', replicated, 'replicated service'),
+  ]
 }
 
 function warnOfSurprises(spec: StackSpec, { ignored, services, unsetVariables }: Stack): readonly Finding[] {

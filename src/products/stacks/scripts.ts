@@ -99,15 +99,19 @@ while [ $# -gt 0 ]; do
 done
 wait`
 
+/** The commands of `sed` that cut a service's spec out of its JSON. */
+const CUT_SPEC = 's/,"PreviousSpec":{.*//; s/,"Endpoint":{.*//; s/^.*"UpdatedAt":"[^"]*","Spec"://'
+
 /**
  * Shell functions for a service's spec as the swarm stores it. `read_service NAME` sets `$spec`, `$version` and `$update`.
  * `revert_spec TASK` then turns `$spec` into the spec that this task runs with. `post_spec PATH` sends `$spec`.
+ * `keep_number KEY` copies a number from `$spec` to `$saved`, and `keep_replicas` the replicas of a service in `$SCALED`.
  * Quotes within JSON strings are escaped, so no value can pass for one of the keys at which the texts are cut.
  */
 const SPECS = `cut_text() { printf '%s\\n' "$1" | sed "$2"; }
 read_service() {
   service=$(api --fail "http://localhost/services/$1") || return
-  spec=$(cut_text "$service" 's/,"PreviousSpec":{.*//; s/,"Endpoint":{.*//; s/^.*"UpdatedAt":"[^"]*","Spec"://')
+  spec=$(cut_text "$service" '${CUT_SPEC}')
   version=$(cut_text "$service" 's/},"CreatedAt":.*//; s/.*"Index"://')
   update=$(cut_text "$service" '/"UpdateStatus":{"State":"/!d; s/.*"UpdateStatus":{"State":"//; s/".*//')
 }
@@ -120,7 +124,76 @@ revert_spec() {
 post_spec() {
   answer=$(printf %s "$spec" | api --header 'Content-Type: application/json' --data-binary @- "http://localhost/services/$1") || return
   case $answer in '{"message"'*) echo "Error response from daemon: $name: $answer" >&2; return 1 ;; esac
-}`
+}
+keep_number() {
+  number=$(cut_text "$spec" "/$1/!d; s/.*$1\\([0-9]*\\).*/\\1/")
+  [ -z "$number" ] || saved=$(cut_text "$saved" "s/$1[0-9]*/$1$number/")
+}
+keep_replicas() { case " $SCALED " in *" $name "*) keep_number '"Replicated":{"Replicas":' ;; esac; }`
+
+/** The label of the configs in which a swarm keeps a stack's releases. Its value is the stack's name. */
+export const RELEASE_LABEL = 'runbook.release'
+export const RUN_LABEL = 'runbook.run'
+export const KEPT_RELEASES = 10
+
+/**
+ * Shell functions for the records of releases. Each is a config with gzipped text, so every manager and every backup has it.
+ * `STACK_release_7` is created when release 7 begins, and the same name with `_done`, `_failed` or `_undone` when it ends.
+ * - `list_records STACK` sets `$configs`, their `$titles` and the `$last` number.
+ * - `end_release STACK OUTCOME RUN` ends the last release, with standard input as the text. Only its own run undoes a done one.
+ */
+const RECORDS = `list_records() {
+  configs=$(api --fail "http://localhost/configs?$(filter "${RELEASE_LABEL}=$1")") || return
+  titles=$(printf %s "$configs" | grep -o '"Name":"[^"]*' | cut -d '"' -f 4)
+  last=$(echo "$titles" | sed 's/.*_release_//; s/_.*//' | sort -n | tail -n 1)
+}
+has_record_of_run() { case $configs in *"\\"${RUN_LABEL}\\":\\"$1\\""*) ;; *) return 1 ;; esac; }
+create_record() {
+  {
+    printf '{"Name":"%s","Labels":{"${STACK_LABEL}":"%s","${RELEASE_LABEL}":"%s","${RUN_LABEL}":"%s"},"Data":"' "$1_release_$2" "$1" "$1" "$3"
+    gzip | base64 | tr -d '\\n'
+    echo '"}'
+  } | api --fail --header 'Content-Type: application/json' --data-binary @- http://localhost/configs/create >/dev/null
+}
+end_release() (
+  list_records "$1" && [ -n "$last" ] || exit 0
+  case $2:$(echo "$titles" | sed -n "s/.*_release_\${last}_//p") in
+  *:*undone* | failed:?* | done:*done*) exit 0 ;;
+  undone:*done*) has_record_of_run "$3" || exit 0 ;;
+  esac
+  create_record "$1" "\${last}_$2" "$3" || echo "the swarm has not recorded that release $last is $2" >&2
+)`
+
+/** Argument: stack. */
+export const releasesScript = `${API}
+api "http://localhost/configs?$(filter "${RELEASE_LABEL}=$1")"`
+
+/**
+ * Arguments: stack, run, and the number of a release to keep however old it is. Standard input: the operator, and in a
+ * second line what is released. Records the next release, once in a run, and removes the oldest.
+ */
+export const beginScript = `${API}
+${RECORDS}
+list_records "$1" || exit
+! has_record_of_run "$2" || exit 0
+next=$((\${last:-0} + 1))
+create_record "$1" $next "$2" || exit
+echo "Release $next of stack $1"
+for title in $titles; do
+  number=\${title##*_release_}
+  number=\${number%_*}
+  [ $((next - number)) -lt ${KEPT_RELEASES} ] || [ "$number" = "$3" ] || api --request DELETE "http://localhost/configs/$title"
+done`
+
+/**
+ * Arguments: stack, release. Prints one line each: the services, the networks, the swarm's own two networks, and the record of
+ * the release's specs. Then `ID NAME` for each secret and config.
+ */
+export const keptScript = `${API}
+api "http://localhost/services?$(filter "${STACK_LABEL}=$1")" http://localhost/networks \\
+  'http://localhost/networks/host?scope=swarm' 'http://localhost/networks/bridge?scope=swarm' \\
+  "http://localhost/configs/$1_release_$2_done" || exit
+docker secret ls --format '{{.ID}} {{.Name}}' && docker config ls --format '{{.ID}} {{.Name}}'`
 
 /**
  * Arguments: undo record, stack, run. Saves the specs of the release that last ran, once in a run, and marks the new release as
@@ -152,8 +225,12 @@ fi
 echo "$run" >"$records.new/run" && : >"$records.new/unfinished" || exit
 rm -rf -- "$outdated" && mkdir -p -- "$records" && mv -- "$records.new" "$note"`
 
-/** Argument: undo record. Notes that the release has come up. */
-export const finishScript = `${UNDO_RECORD_FUNCTIONS}
+/** Arguments: undo record, stack, run. Notes that the release has come up, and records its specs, one in each line. */
+export const finishScript = `${API}
+${UNDO_RECORD_FUNCTIONS}
+${RECORDS}
+services=$(api --fail "http://localhost/services?$(filter "${STACK_LABEL}=$2")") || exit
+printf '%s\\n' "$services" | sed 's/{"ID":"[a-z0-9]*","Version":{/\\n/g' | sed '/"Spec":/!d; ${CUT_SPEC}' | end_release "$2" done "$3"
 open_note "$1"
 rm -f -- "\${note%/*}"/*/unfinished`
 
@@ -205,21 +282,49 @@ done`
 export const undoScript = `${API}
 ${UNDO_RECORD_FUNCTIONS}
 ${SPECS}
+${RECORDS}
 open_note "$1"
 [ -d "$note" ] || { echo "the undo record $note is gone" >&2; exit 1; }
 names=$(docker service ls --filter "label=${STACK_LABEL}=$2" --format '{{.Name}}') || exit
 mkdir -p -- "$3" && date +%s >"$3/deployed" || exit
+end_release "$2" undone "$(cat "$note/run")" </dev/null
 for name in $names; do [ -e "$note/$name.json" ] || docker service rm "$name" || exit; done
 for file in "$note"/*.json; do
   [ -e "$file" ] || exec docker stack rm "$2"
   name=$(basename "$file" .json)
+  saved=$(cat "$file") || exit
   path=create
   if echo "$names" | grep -qxF "$name"; then
     read_service "$name" || exit
-    [ "$update" != paused ] || [ "$spec" != "$(cat "$file")" ] || continue
+    keep_replicas
+    [ "$update" != paused ] || [ "$spec" != "$saved" ] || continue
     path=$name/update?version=$version
   fi
-  spec=$(cat "$file") && post_spec "$path" || exit
+  spec=$saved && post_spec "$path" || exit
+done
+${LET_UPDATE_BEGIN}`
+
+/**
+ * Arguments: stack, its folder, a kept release, then the services that get their specs of that release. Those in `$REMOVED` go
+ * first, which frees their ports. `ForceUpdate` stays, since another value would restart the tasks of an unchanged service.
+ */
+export const returnScript = `${API}
+${SPECS}
+specs=$(api --fail "http://localhost/configs/$1_release_$3_done" | sed 's/.*"Data":"//; s/".*//' | base64 -d | gzip -d) || exit
+names=$(docker service ls --filter "label=${STACK_LABEL}=$1" --format '{{.Name}}') || exit
+mkdir -p -- "$2" && date +%s >"$2/deployed" || exit
+shift 3
+for name in $REMOVED; do ! echo "$names" | grep -qxF "$name" || docker service rm "$name" || exit; done
+for name; do
+  saved=$(printf '%s\\n' "$specs" | grep "^{\\"Name\\":\\"$name\\",") || exit
+  path=create
+  if echo "$names" | grep -qxF "$name"; then
+    read_service "$name" || exit
+    keep_number '"ForceUpdate":'
+    keep_replicas
+    path=$name/update?version=$version
+  fi
+  spec=$saved && post_spec "$path" || exit
 done
 ${LET_UPDATE_BEGIN}`
 
@@ -276,7 +381,9 @@ export const removeStacksScript = 'docker stack rm "$@"'
  * Arguments: the stack's folder, shell code that passes the variables on, then those of `docker stack deploy`. The client sees
  * no other variable, and has a configuration of its own with `$LOGINS`. The networks of a removed stack vanish only after a while.
  */
-export const deployScript = `client=$(command -v docker) && env=$(command -v env) || exit 127
+export const deployScript = `${API}
+${RECORDS}
+client=$(command -v docker) && env=$(command -v env) || exit 127
 config=$(mktemp -d /run/runbook-login.XXXXXX 2>/dev/null || mktemp -d) || exit
 trap 'rm -rf -- "$config"' EXIT
 printf %s "$LOGINS" | {
@@ -302,13 +409,20 @@ for try in $(seq 15); do
   sleep 2
 done
 printf '%s\\n' "$said"
-[ $code = 0 ] || exit $code
+for stack; do :; done
+[ $code = 0 ] || { printf '%s\\n' "$said" | tail -n 1 | end_release "$stack" failed; exit $code; }
 ${LET_UPDATE_BEGIN}`
 
-/** Standard input: nothing, or a task's id and why its service has failed. Only a container's own host has its health checks' output. */
+/**
+ * Argument: stack. Standard input: nothing, or a task's id and why its service has failed. Only a container's own host has its
+ * health checks' output.
+ */
 export const reportScript = `read -r task reason
 [ -n "$task" ] || exit 0
+${API}
+${RECORDS}
 echo "$reason" >&2
+echo "$reason" | end_release "$1" failed
 [ "$task" != - ] || exit 1
 timeout 10 docker service logs --raw --tail 10 "$task" >&2
 for container in $(docker ps --all --quiet --filter "label=com.docker.swarm.task.id=$task"); do

@@ -24,9 +24,11 @@ export function buildWaitStep({ name, timeoutSeconds }: StackSpec, query: TasksQ
 }
 
 /** Waits until a release's tasks run or a service has failed, and then fails with that task's error and last lines. */
-export function buildReleaseWaitOps({ timeoutSeconds }: StackSpec, query: TasksQuery): readonly Op[] {
+export function buildReleaseWaitOps({ name, timeoutSeconds }: StackSpec, query: TasksQuery): readonly Op[] {
   return [
     { await: [{ ...query, is: { settled: true } }], withinSeconds: timeoutSeconds },
-    stackScriptOp(reportScript, 'report', [], { stdin: { join: [{ fact: query, pick: 'failure' }, '\n'] } }),
+    stackScriptOp(reportScript, 'report', [name], {
+      stdin: { join: [{ fact: query, pick: 'failure' }, '\n'] },
+    }),
   ]
 }

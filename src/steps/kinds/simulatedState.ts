@@ -35,6 +35,7 @@ export interface SimulatedStepState {
       readonly createdGroup?: string
       /** The state that a product's step has saved. */
       readonly text?: string
+      readonly run?: string
       readonly unfinished?: true
     }
   }

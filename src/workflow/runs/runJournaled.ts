@@ -35,6 +35,7 @@ import type { PlanReport } from '../../views/text.ts'
 import { describeCleanup } from './describeCleanup.ts'
 import { type Display, openDisplay } from './display.ts'
 import { formatInDoubtAdvice } from './inDoubt.ts'
+import { identifyLocalUserAndProcess } from './lock.ts'
 import { mayHaveStepsStillRunning } from './openCommands.ts'
 import { type RunFolder, formatRunArgument } from './runFolder.ts'
 
@@ -186,13 +187,14 @@ function startLockRenewal({ guard: leaseHooks }: JournaledRun, display: Display)
 }
 
 /**
- * Wraps a run's access to the outside world (`World`) to add three things:
+ * Wraps a run's access to the outside world (`World`) to add four things:
+ * - Commands can be told who has started the run.
  * - Uploads and image copies start only once the run's journal is on disk.
  * - Image copies keep their ledger beside the run.
  * - The progress display pauses while the user is prompted.
  */
 function wrapWorld(
-  { world, at }: JournaledRun,
+  { world, at, io }: JournaledRun,
   journal: Journal,
   display: Display,
   interrupt: Interrupt,
@@ -200,8 +202,10 @@ function wrapWorld(
   const syncJournal = (): Promise<void> => journal.settled()
   const { openStore, copyImages } = world
   const ledger = { runsDir: dirname(at.folder), verified: new Map<string, string>() }
+  const { who, from, ci = '' } = identifyLocalUserAndProcess(io.env)
   return {
     ...world,
+    operator: `${who}@${from} ${ci}`.trim(),
     ...(openStore && {
       openStore: (store, sessions) => syncJournalBeforeUploads(openStore(store, sessions), syncJournal),
     }),

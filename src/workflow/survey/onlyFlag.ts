@@ -3,11 +3,13 @@ import { listInvolvedHosts } from '../../plan/namedHosts.ts'
 import { findClosestMatch, suggestName } from '../../plan/nearest.ts'
 import { keepsProducts, listMissingHosts } from '../../plan/only.ts'
 import type { HostName, Plan } from '../../plan/step.ts'
+import type { StackSelection } from '../../playbook/stacks.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
 import type { SelectedScope, Topology } from '../../playbook/topology.ts'
 import { listStepEntries } from '../../steps/entries.ts'
 import { listTags, selectSteps, SPECIAL_TAGS } from '../../steps/selection.ts'
 import { resolveHostPattern } from './limitFlag.ts'
+import { listStackTerms, resolveStackTerm, selectStacks } from './onlyStacks.ts'
 
 /** The parsed `--only` flag: the selected hosts and steps, and the hosts that can be left out of the run. */
 export interface OnlySelection {
@@ -15,16 +17,17 @@ export interface OnlySelection {
   readonly out: readonly HostName[]
 }
 
-/** One term of `--only`, resolved to hosts or to a step. `--tags`, `--skip-tags` and `--limit` become terms too. */
+/** One term of `--only`, resolved to hosts, a step or a stack. `--tags`, `--skip-tags` and `--limit` become terms too. */
 type OnlyTerm = { readonly word: string } & (
   | { readonly hosts: readonly HostName[] }
   | { readonly step: string }
+  | { readonly stack: StackSelection }
   | { readonly flag: string; readonly value: string }
 )
 
 const FLAG_TERM = /^(tag|skip-tag|limit):(.*)$/
 
-/** Parses the `--only` flag, a comma-separated list of host, role and step names that limits a run. */
+/** Parses the `--only` flag, a comma-separated list of host, role, step and stack names that limits a run. */
 export async function parseOnlyFlag(text: string, topology: Topology): Promise<OnlySelection> {
   const terms = splitOnlyFlagIntoTerms(text, topology).map(word => resolveOnlyTerm(word, topology))
   if (terms.length === 0)
@@ -48,6 +51,18 @@ export async function parseOnlyFlag(text: string, topology: Topology): Promise<O
   const wanted = all.filter(
     host => (named.size === 0 || named.has(host)) && limits.every(list => list.includes(host)),
   )
+  const chosen = [...new Set(terms.map(({ word }) => word))].sort()
+  const stacks = terms.flatMap(term => ('stack' in term ? term.stack : []))
+  if (stacks.length > 0) {
+    if (Object.keys(selection).length > 0)
+      throw new Quit(
+        'usage',
+        '--only takes stacks, or steps and tags, but not both',
+        'apply one after the other',
+      )
+    const scope = { chosen, ...selectStacks(stacks, wanted, topology) }
+    return { only: scope, out: all.filter(host => !scope.hosts.includes(host)) }
+  }
   const hosts = wanted.filter(host => stepHosts.has(host))
   if (stepHosts.size === 0)
     throw new Quit(
@@ -71,7 +86,7 @@ export async function parseOnlyFlag(text: string, topology: Topology): Promise<O
     hosts: all.filter(host => !wanted.includes(host)),
   }
   const only: SelectedScope = {
-    chosen: [...new Set(terms.map(({ word }) => word))].sort(),
+    chosen,
     hosts,
     ...selection,
     ...(leftOut && { leftOut }),
@@ -205,7 +220,10 @@ function resolveOnlyTerm(word: string, topology: Topology): OnlyTerm {
   if (term !== undefined) return term
   const [, flag, value = ''] = FLAG_TERM.exec(word) ?? []
   if (flag !== undefined) return { word, flag, value }
-  const candidates = kind === 'host' ? hostNames : kind === 'step' ? [...names] : [...hostNames, ...names]
+  const stack = resolveStackTerm(word, topology)
+  if (stack !== undefined) return { word, stack }
+  const allNames = [...hostNames, ...names, ...listStackTerms(topology).keys()]
+  const candidates = kind === 'host' ? hostNames : kind === 'step' ? [...names] : allNames
   const subject =
     kind === 'host' ? 'no host and no role is' : kind === 'step' ? 'no step is' : 'nothing here is'
   const name = kind === undefined ? word : rest.trim()

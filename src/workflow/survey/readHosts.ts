@@ -107,15 +107,17 @@ export async function guardPlan(
 ): Promise<Survey> {
   const safe = addSafetyFindings(survey, playbook.without, playbook.topology, purpose === 'apply')
   const skipped = [...playbook.without, ...survey.unreachable.keys()]
+  const hasAllProducts = playbook.topology.only?.products === undefined
   // A migration's topology is made of two playbooks, and a cluster that has to be started has its own plan next.
   const knownLoss =
-    purpose === 'migrate' || purpose === 'start'
+    purpose === 'migrate' || purpose === 'start' || !hasAllProducts
       ? undefined
       : await readKnownLoss(playbook.topology, survey.facts, skipped, connection)
   const guarded = { ...addPlaybookFindings(safe, playbook, secret), ...(knownLoss && { knownLoss }) }
-  const checked = MAY_HIDE_LOSS.includes(purpose)
-    ? await addLostDataFinding(playbook, guarded, connection, io)
-    : guarded
+  const checked =
+    hasAllProducts && MAY_HIDE_LOSS.includes(purpose)
+      ? await addLostDataFinding(playbook, guarded, connection, io)
+      : guarded
   // Insert the playbook's path into the commands that the help texts suggest, so that they can be copied and run.
   const findings = checked.findings.map(finding =>
     finding.help === undefined
@@ -144,7 +146,10 @@ export function requireReachable(
   fallbackHelp = '',
 ): void {
   const errors = [...seen.unreachable.values()].filter(({ host }) => !tolerated.includes(host))
-  if (errors.length === 0) return
+  const only = playbook?.topology.only
+  const hasEnough =
+    only?.products && only.hosts.some(host => !seen.unreachable.has(host) && !tolerated.includes(host))
+  if (errors.length === 0 || hasEnough) return
   // Group identical errors, such as those of all hosts behind one failing jump host.
   const failures = [...seen.unreachable].flatMap(([host, error]) =>
     errors.includes(error) ? { host, error } : [],
@@ -159,7 +164,6 @@ export function requireReachable(
   const excluded = [...(playbook?.without ?? []), ...errors.map(error => error.host)]
   const hasHostsLeft =
     playbook !== undefined && Object.keys(playbook.topology.hosts).some(host => !excluded.includes(host))
-  const only = playbook?.topology.only
   // When suggesting a `--without` flag, leave out the hosts that the `--only` flag already excludes.
   const suggested =
     only === undefined

@@ -50,6 +50,16 @@ export const swarmWithStack: typeof plainSwarm = {
     'stacks.*.secrets.*': ['stacks.shop.secrets.api_token', 'env:D', 'stack.deploy'],
     'stacks.*.logins.*.username': ['stacks.shop.logins.hub.username', 'other', 'stack.deploy'],
     'stacks.*.logins.*.password': ['stacks.shop.logins.hub.password', 'env:D', 'stack.deploy'],
+    'stacks.*.keep.variables': [
+      'stacks.shop.keep.variables',
+      ['TAG'],
+      { silent: 'what a later plan leaves alone' },
+    ],
+    'stacks.*.keep.replicas': [
+      'stacks.shop.keep.replicas',
+      ['web'],
+      { silent: 'what a later plan leaves alone' },
+    ],
     'stacks.*.timeoutSeconds': ['stacks.shop.timeoutSeconds', 60, { silent: 'how long something may take' }],
   },
 }

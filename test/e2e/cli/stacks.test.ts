@@ -53,13 +53,13 @@ describe('the life of a stack', () => {
     expect(text).toContain('nginx:1.27-alpine cannot be looked up: manifest unknown')
   })
 
-  it('a secret rotates, the one before stays for a rollback, and --prune removes it', async () => {
+  it('a secret rotates, the ones before stay for the kept releases, and --prune removes them', async () => {
     write('token', TOKENS[1])
     expect(await plan()).toContain('secrets: adds api_token; removes api_token_v1 (old content)')
     await apply()
     write('token', TOKENS[2])
     await apply()
-    expect(listSecrets()).toEqual(['secret api_token_v2', 'secret api_token_v3'])
+    expect(listSecrets()).toEqual(['secret api_token_v1', 'secret api_token_v2', 'secret api_token_v3'])
     await apply(' --prune')
     expect(listSecrets()).toEqual(['secret api_token_v3'])
   })

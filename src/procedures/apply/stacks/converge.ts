@@ -1,149 +1,99 @@
 import type { StepPlanner } from '../../../compile/product.ts'
 import { matchesSubset } from '../../../plan/check.ts'
-import { mapValues } from '../../../plan/collections.ts'
 import { chainSteps } from '../../../plan/dependencies.ts'
-import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
-import type { Change, Step, Value } from '../../../plan/step.ts'
+import { type Facts, factQuery, lookUpAnswer } from '../../../plan/fact.ts'
+import type { Check, Step } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { getStackFolder } from '../../../products/stacks/declared.ts'
 import { buildDeployOps, stackScriptOp } from '../../../products/stacks/deployOps.ts'
-import {
-  dropNoteScript,
-  finishScript,
-  noteScript,
-  removeScript,
-  removeStacksScript,
-  revertScript,
-  reviveScript,
-  undoScript,
-} from '../../../products/stacks/scripts.ts'
 import { formerStacksQuery } from '../../../products/stacks/liveStack.ts'
-import { tasksQuery, buildReleaseCheck } from '../../../products/stacks/tasks.ts'
-import { nameUndoRecord, undoableFact } from '../../../steps/kinds/undoRecord.ts'
-import { describeDeployment, describeService, describeUnfinishedRelease } from './notes.ts'
-import { pickStackManager, type StackSurvey, surveyStacks } from './survey.ts'
-import {
-  buildReleaseWaitOps,
-  buildWaitStep,
-  stackStepDefaults as defaults,
-} from '../../../products/stacks/wait.ts'
-
-const MAX_NAMES_IN_TITLE = 3
+import { otherValuesFact } from '../../../products/stacks/releases.ts'
+import { KEPT_RELEASES, removeScript, removeStacksScript } from '../../../products/stacks/scripts.ts'
+import { stackStepDefaults as defaults } from '../../../products/stacks/wait.ts'
+import { listKeptVariables, mergeValues } from './keptValues.ts'
+import { describeDeployment, describeService } from './notes.ts'
+import { planReturn } from './returning.ts'
+import { buildRolloutSteps, identifySpecs, type Rollout } from './rollout.ts'
+import { listSelectedStacks, pickStackManager, type StackSurvey, surveyStack } from './survey.ts'
 
 /** Plans the stacks in the playbook's order, since one may use the network of another. Those that leave free their ports first. */
 export const convergeStacks: StepPlanner = ({ topology, facts, after }) =>
   chainSteps(after, [
-    ...(topology.prune ? buildRemoveStacksStep(topology, facts) : []),
-    ...surveyStacks(topology, facts).flatMap(stack => [
-      ...buildReleaseSteps(topology, stack),
-      ...(topology.prune ? buildPruneStep(stack) : []),
-    ]),
+    ...(topology.prune && !topology.only?.stacks ? buildRemoveStacksStep(topology, facts) : []),
+    ...listSelectedStacks(topology).flatMap(({ spec, release }) => {
+      if (release !== undefined) {
+        const rollout = planReturn(topology, facts, spec, release)
+        return rollout ? buildRolloutSteps(rollout) : []
+      }
+      const stack = surveyStack(topology, facts, spec)
+      return [
+        ...buildRolloutSteps(planDeployment(topology, stack)),
+        ...(topology.prune ? buildPruneStep(stack) : []),
+      ]
+    }),
   ])
 
-/**
- * Builds the step that gives the services their specs, and the step that sees their tasks run. The first watches its own release,
- * so the second has work only if the specs are there already: deploying them again would set a paused update going.
- */
-function buildReleaseSteps(topology: Topology, stack: StackSurvey): readonly Step[] {
-  const { spec, manager, declared, queries, live, tasks, images, services } = stack
+/** Plans the deployment of the playbook's Compose files. */
+function planDeployment(topology: Topology, stack: StackSurvey): Rollout {
+  const { spec, manager, declared, queries, live, tasks, images, releases, present, services } = stack
   const isPruning = topology.prune === true
-  const wanted = Object.fromEntries(
-    services.map(({ name, wanted: { fingerprint, digest } }) => [
-      name,
-      { fingerprint, ...(digest && { digest }) },
-    ]),
-  )
-  const before = mapValues(live?.services ?? {}, ({ fingerprint, digest }) => fingerprint + digest)
-  const undoRecord = nameUndoRecord('stack', spec.name, [before, wanted])
-  const imagesFound = queries.images ? [{ ...queries.images, is: { found: true } }] : []
-  const asWanted = { services: wanted, missing: [], ...(isPruning && { extra: [] }) }
-  const isDeploying =
-    !matchesSubset(asWanted, live) || tasks?.mayRetry === true || (queries.images && !images?.found) === true
-  const followsBrokenRelease = tasks?.isUnfinished === true || services.some(one => one.progress?.isStalled)
-  const removed = isPruning ? (live?.extra ?? []) : []
-  const changed = services.filter(service => live !== undefined && describeService(service).length > 0)
-  const away = [...services.filter(({ difference }) => difference?.away).map(({ name }) => name), ...removed]
-  const awayInUndo = [
-    ...services.filter(({ isAwayInUndo }) => isAwayInUndo).map(({ name }) => name),
-    ...(followsBrokenRelease ? ["the unfinished release's new or single-task services"] : []),
-  ]
-  const notes = describeDeployment(stack, isPruning)
+  const asWanted = { services: identifySpecs(services), missing: [], ...(isPruning && { extra: [] }) }
+  const isAsWanted = matchesSubset(asWanted, live)
+  // A service that keeps its tasks and its digest needs no registry, so it can be scaled while that is down.
+  const untold = services.filter(({ isUntold }) => isUntold)
+  const isOffline =
+    !isAsWanted &&
+    untold.length > 0 &&
+    untold.every(({ wanted, difference }) => wanted.digest !== '' && difference?.restarts === false)
+  const imagesFound = queries.images && !isOffline ? [{ ...queries.images, is: { found: true } }] : []
+  const imagesGoal = images?.found ? [] : imagesFound
   const pins = services.flatMap(({ imageAt, image, wanted: { digest } }) =>
     digest === '' ? [] : { ...imageAt, image: `${image}@${digest}` },
   )
-  // Until a release has come up, the one before it needs its secrets and configs.
-  const unused = tasks?.ready ? (live?.unused ?? []) : []
-  const pick = (member: 'unready' | 'reverts' | 'revivals'): Value => ({ fact: queries.tasks, pick: member })
-  const buildNoteOp = (UNREADY: Value) =>
-    stackScriptOp(noteScript, 'note', [undoRecord, spec.name, { run: 'id' }], {
-      env: { UNREADY, REVERTS: pick('reverts') },
-    })
-  const finishOps = [
-    ...buildReleaseWaitOps(spec, queries.tasks),
-    stackScriptOp(finishScript, 'finish', [undoRecord]),
-  ]
-  const finished = buildReleaseCheck(queries.tasks, { ready: true, isUnfinished: false })
-  const common = {
-    requires: [{ ...queries.tasks, is: {} }],
-    undo: buildUndo(stack, undoRecord),
-    ...(Object.keys(before).length > 0 && { undoAdvised: true as const }),
-    ...(awayInUndo.length > 0 && { undoInterrupts: [awayInUndo.join(', ')] }),
-  }
-  const deployStep: Step = {
-    ...defaults,
-    ...common,
-    id: `stack.deploy@${manager}:${spec.name}`,
-    kind: 'stack.deploy',
-    title: `Deploy stack ${spec.name}${listInTitle([...changed.map(({ name }) => name), ...removed])}`,
-    ...(notes.length > 0 && { notes }),
-    host: manager,
-    requires: [...common.requires, ...imagesFound],
-    run: [
-      buildNoteOp(pick('unready')),
-      stackScriptOp(revertScript, 'revert', [], { env: { REVERTS: pick('reverts') } }),
-      ...buildDeployOps(topology.name, spec, declared, { pins, isPruning, unused }),
-      stackScriptOp(reviveScript, 'revive', [], { env: { REVIVALS: pick('revivals') } }),
-      ...finishOps,
-    ],
-    goal: [
-      ...(images?.found ? [] : imagesFound),
-      { ...queries.services, is: asWanted },
-      // Without a deployment in the plan, tasks that an earlier step stops must not cause one.
-      ...(isDeploying ? [buildReleaseCheck(queries.tasks, { mayRetry: false })] : []),
-    ],
-    afterwards: [finished],
-    ...(away.length > 0 && { risk: 'interrupts', interrupts: [away.join(', ')] }),
-    takes: { p50Seconds: 15, p90Seconds: 180 },
-  }
-  const waitStep = buildWaitStep(spec, queries.tasks)
-  if (!isDeploying && !followsBrokenRelease) return [deployStep, waitStep]
-  const finishStep: Step = {
-    ...waitStep,
-    ...common,
-    title: `Wait for the release of stack ${spec.name}`,
-    ...(!isDeploying && { notes: describeUnfinishedRelease(stack) }),
-    run: [buildNoteOp('yes'), ...finishOps],
-    goal: [finished],
-  }
-  return [deployStep, finishStep]
-}
-
-function listInTitle(names: readonly string[]): string {
-  const more = names.length > MAX_NAMES_IN_TITLE ? ` and ${names.length - MAX_NAMES_IN_TITLE} more` : ''
-  return names.length === 0 ? '' : `: ${names.slice(0, MAX_NAMES_IN_TITLE).join(', ')}${more}`
-}
-
-function buildUndo(stack: StackSurvey, undoRecord: string): Change {
-  const { spec, manager } = stack
+  const scaled = services.filter(({ name, before }) => before && spec.keep?.replicas?.includes(name))
+  const replicas = Object.fromEntries(
+    scaled.map(({ name }) => [name, { fact: queries.tasks, pick: `services.${name}.wanted` }]),
+  )
   return {
-    run: [
-      stackScriptOp(undoScript, 'undo', [undoRecord, spec.name, getStackFolder(spec.name)]),
-      ...buildReleaseWaitOps(spec, tasksQuery(spec.name, manager)),
-      stackScriptOp(dropNoteScript, 'drop-note', [undoRecord]),
-    ],
-    goal: [{ fact: undoableFact.name, host: manager, args: { note: undoRecord }, is: false }],
-    withinSeconds: 5,
+    ...{ spec, manager, tasks, releases, services },
+    tasksQuery: queries.tasks,
+    before: live?.services ?? {},
+    removed: isPruning ? (live?.extra ?? []) : [],
+    title: `Deploy stack ${spec.name}`,
+    changed: services.flatMap(service =>
+      live !== undefined && describeService(service).length > 0 ? service.name : [],
+    ),
+    notes: describeDeployment(stack, isPruning),
+    requires: [...imagesFound, ...requireKeptValues(stack)],
+    goal: [...imagesGoal, { ...queries.services, is: asWanted }],
+    isGoalMet: isAsWanted && imagesGoal.length === 0,
+    ops: buildDeployOps(topology.name, spec, declared, {
+      pins,
+      isPruning,
+      unused: listRemovable(stack),
+      replicas,
+      isOffline,
+    }),
+    values: mergeValues(spec, declared, present),
   }
+}
+
+/** A plan that could not read the releases, as before a restore, must not deploy the playbook's value over a kept one. */
+function requireKeptValues({ spec, manager, releases }: StackSurvey): readonly Check[] {
+  const kept = Object.entries(spec.variables).filter(([name]) => listKeptVariables(spec).includes(name))
+  if (releases || kept.length === 0) return []
+  return [
+    {
+      ...factQuery(otherValuesFact, manager, { stack: spec.name, values: Object.fromEntries(kept) }),
+      is: [],
+    },
+  ]
+}
+
+/** Lists the old secrets and configs that no kept release has. Until a release has come up, the one before it needs its own. */
+function listRemovable({ spec, live, tasks, releases }: StackSurvey): readonly string[] {
+  if (!live || !releases || !tasks?.ready || spec.selected) return []
+  const needed = releases.slice(0, KEPT_RELEASES - 1).flatMap(({ objects = [] }) => objects)
+  return live.unused.filter(object => !needed.includes(object))
 }
 
 function buildPruneStep({ spec, manager, queries, live }: StackSurvey): readonly Step[] {

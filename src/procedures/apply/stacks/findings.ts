@@ -1,9 +1,11 @@
+import { findManagersWithQuorum } from '../../../diagnosis/hosts.ts'
 import { createFinding, type Finding } from '../../../findings/finding.ts'
 import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { allServicesQuery } from '../../../products/stacks/allServices.ts'
 import { absentQuery } from '../../../products/stacks/external.ts'
 import { formerStacksQuery } from '../../../products/stacks/liveStack.ts'
+import { checkStepsBack } from './keptValues.ts'
 import {
   checkHostPorts,
   checkIgnoredChanges,
@@ -12,11 +14,18 @@ import {
   checkSparePlaces,
 } from './obstacles.ts'
 import { checkPlacement } from './placement.ts'
-import { pickStackManager, surveyStacks } from './survey.ts'
+import { checkReturns } from './returning.ts'
+import { fingerprintSpecs } from './rollout.ts'
+import { pickStackManager, type StackSurvey, surveyStacks } from './survey.ts'
 
 export function listStackFindings(topology: Topology, facts: Facts): readonly Finding[] {
   const manager = pickStackManager(topology, facts)
-  const former = lookUpAnswer(formerStacksQuery(topology, manager), facts) ?? []
+  const { only } = topology
+  if (only?.stacks && findManagersWithQuorum(only.hosts, facts).length === 0) {
+    const message = `none of ${only.hosts.join(', ')} is a manager that sees a leader`
+    return [createFinding('RB1332', ['stacks'], message, '`runbook status FILE` says what to do')]
+  }
+  const former = only?.stacks ? [] : (lookUpAnswer(formerStacksQuery(topology, manager), facts) ?? [])
   const query = absentQuery(topology, manager)
   const absent = (query && lookUpAnswer(query, facts)) ?? []
   const reportLeftover = (path: Finding['path'], message: string): readonly Finding[] =>
@@ -31,18 +40,28 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
   )
   return [
     ...former.flatMap(name => reportLeftover(['stacks'], `stack ${name} has left the playbook, and stays`)),
-    ...checkPlacement(topology, facts, manager),
+    ...checkPlacement(
+      topology,
+      facts,
+      manager,
+      stacks.map(({ spec }) => spec),
+    ),
+    ...checkReturns(topology, facts),
     ...checkRemovedNetworks(removedStacks, others),
     ...checkPorts(
       stacks,
       others.filter(({ name }) => !removedServices.includes(name)),
     ),
     ...checkHostPorts(stacks),
-    ...stacks.flatMap(stack => [...checkIgnoredChanges(stack), ...checkSparePlaces(stack)]),
+    ...stacks.flatMap(stack => [
+      ...checkIgnoredChanges(stack),
+      ...checkSparePlaces(stack),
+      ...checkAgainstReleases(stack),
+    ]),
     ...stacks.flatMap(({ spec, declared, live, images, services }) => {
       const path = ['stacks', spec.name]
       return [
-        ...(live?.extra ?? []).flatMap(name =>
+        ...((!spec.selected && live?.extra) || []).flatMap(name =>
           reportLeftover(path, `service ${name} of stack ${spec.name} is in no Compose file, and stays`),
         ),
         ...Object.entries(images?.problems ?? {}).map(([image, why]) => {
@@ -61,6 +80,34 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
         }),
       ]
     }),
+  ]
+}
+
+/** Warns of a deployment that takes a pipeline's value back, or that repeats a release which did not come up. */
+function checkAgainstReleases({
+  spec,
+  declared,
+  live,
+  releases,
+  present,
+  services,
+}: StackSurvey): readonly Finding[] {
+  const changed = services.filter(({ difference }) => difference && difference.changes.length > 0)
+  if (changed.length === 0) return []
+  const stepsBack = checkStepsBack(spec, declared, present)
+  const same = releases?.find(({ fingerprint }) => fingerprint === fingerprintSpecs(services))
+  // A new content of a secret shows in no fingerprint.
+  if (!same || same.objects || live?.missing.length !== 0) return stepsBack
+  const dips = changed.flatMap(({ name, wanted, difference, progress }) => {
+    if (!difference?.restarts || !progress || wanted.spec.UpdateConfig?.Order === 'start-first') return []
+    const [healthy, atOnce] = [progress.running + (progress.older ?? 0), difference.atOnce || Infinity]
+    const [once, twice] = [1, 2].map(times => Math.max(0, healthy - times * atOnce))
+    return `; if it fails again, ${name} drops from ${healthy} healthy tasks to ${once ?? 0}${twice === once ? '' : ` or ${twice ?? 0}`}`
+  })
+  const message = `release ${same.number} of stack ${spec.name} had the same specs, and ${same.reason ? `failed (${same.reason})` : 'did not come up'}${dips.join('')}`
+  return [
+    ...stepsBack,
+    createFinding('RB1330', ['stacks', spec.name], message, 'go on only if the cause is mended'),
   ]
 }
 

@@ -1,42 +1,57 @@
 import { withDigest } from '../../../products/stacks/comparable.ts'
 import { describeRestart } from '../../../products/stacks/compose/compareServices.ts'
+import { hasHealthCheck, isJob } from '../../../products/stacks/judge.ts'
 import type { ServiceSurvey, StackSurvey } from './survey.ts'
 
 /** Returns the lines in which a plan says what a deployment changes. */
 export function describeDeployment(stack: StackSurvey, isPruning: boolean): readonly string[] {
   const { live, services, declared, spec } = stack
   if (live === undefined) return ['its services could not be read, so any of them may change']
-  const receipt = `secret ${declared.receipt.name}`
+  const receipt = `secret ${declared.receipt?.name ?? ''}`
   const hasLogins = Object.keys(spec.logins).length > 0
   const objects = live?.missing.filter(object => object !== receipt) ?? [
     ...declared.secrets.map(({ name }) => `secret ${name}`),
     ...declared.configs.map(({ name }) => `config ${name}`),
   ]
   const lines = [
-    ...services.flatMap(({ name, progress }) =>
-      progress?.needsRevert ? `${name}: first returns to the release that last ran` : [],
-    ),
-    ...services.flatMap(describeService),
-    ...(isPruning ? (live?.extra ?? []).map(name => `${name}: is removed; its volumes stay`) : []),
+    ...describeServices(services),
+    ...(isPruning ? (live?.extra ?? []).map(describeRemoval) : []),
     ...(objects.length > 0 ? [`creates ${objects.join(', ')}`] : []),
   ]
   if (live?.missing.includes(receipt) && (hasLogins || lines.length === 0))
     lines.push(
       hasLogins ? "gives the swarm the playbook's logins" : 'notes that this playbook deploys the stack',
     )
-  const jobs = services.filter(
-    ({ wanted, difference }) => difference && Object.keys(wanted.spec.Mode).join().endsWith('Job'),
-  )
+  const jobs = services.filter(({ wanted, difference }) => difference && isJob(wanted.spec))
   return lines.length === 0 ? [] : [...lines, ...jobs.map(({ name }) => `${name}: the job runs again`)]
 }
 
-export function describeService({
-  name,
-  wanted,
-  difference,
-  progress,
-  isUntold,
-}: ServiceSurvey): readonly string[] {
+export function describeServices(services: readonly ServiceSurvey[]): readonly string[] {
+  return [
+    ...services.flatMap(({ name, progress }) =>
+      progress?.needsRevert ? `${name}: first returns to the release that last ran` : [],
+    ),
+    ...services.flatMap(describeService),
+  ]
+}
+
+export const describeRemoval = (name: string): string => `${name}: is removed; its volumes stay`
+
+/** Says how an update lowers the number of healthy tasks. A swarm may stop the next ones before it sees the first fail. */
+function describeDip({ wanted: { spec }, difference }: ServiceSurvey): readonly string[] {
+  if (!difference || difference.restarts === false || difference.away || isJob(spec)) return []
+  const { atOnce } = difference
+  if (spec.UpdateConfig?.Order !== 'start-first')
+    return [
+      `  healthy tasks: ${atOnce} fewer meanwhile, and ${2 * atOnce} or more fewer if the new ones fail`,
+    ]
+  return hasHealthCheck(spec)
+    ? []
+    : ['  healthy tasks: fewer if the new ones fail, since no health check holds the old ones']
+}
+
+export function describeService(service: ServiceSurvey): readonly string[] {
+  const { name, wanted, difference, progress, isUntold } = service
   const { Mode: mode, TaskTemplate: task, EndpointSpec: endpoint } = withDigest(wanted)
   if (difference === undefined) {
     const count = mode.Replicated?.Replicas ?? mode.ReplicatedJob?.TotalCompletions
@@ -49,6 +64,7 @@ export function describeService({
     return [
       `${name}: ${describeRestart(difference)}`,
       ...difference.changes.map(change => `  ${change.name}: ${shortenOldDigest(change.text)}`),
+      ...describeDip(service),
     ]
   if (isUntold) return [`${name}: could not tell whether its tag has moved`]
   if (progress?.ready !== false) return []
@@ -59,7 +75,7 @@ export function describeService({
 }
 
 /** Returns the lines in which a plan says why it only waits for a release that was deployed before. */
-export function describeUnfinishedRelease({ services }: StackSurvey): readonly string[] {
+export function describeUnfinishedRelease(services: readonly ServiceSurvey[]): readonly string[] {
   const stalled = services.filter(({ progress }) => progress?.isStalled)
   return [
     ...stalled.map(

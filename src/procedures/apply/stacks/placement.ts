@@ -7,6 +7,7 @@ import { classifyNodeState } from '../../../products/docker/nodeState.ts'
 import { createFinding, type Finding } from '../../../findings/finding.ts'
 import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
+import type { StackSpec } from '../../../playbook/stacks.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { getSwarmField } from '../../../products/docker/engineState.ts'
 import {
@@ -34,11 +35,13 @@ export function listPlannedNodes(
 ): PlannedNode[] | undefined {
   const [cluster, live] = [getClusterSpec(topology), lookUpAnswer(nodesQuery(manager), facts)]
   if (!cluster || live === undefined) return undefined
-  const leaving = new Set(findNodesToRemove(topology, facts).map(({ id }) => id))
+  // A plan for stacks alone changes no node.
+  const changesNodes = topology.only?.stacks === undefined
+  const leaving = new Set(changesNodes ? findNodesToRemove(topology, facts).map(({ id }) => id) : [])
   const down = listSwarmNodes(cluster, facts).filter(node => classifyNodeState(node) === 'down')
   const describeClosed = (availability = 'active'): string | undefined =>
     availability === 'active' ? undefined : availability === 'drain' ? 'is drained' : 'is paused'
-  const members = [...cluster.managers, ...cluster.workers].map(name => {
+  const members = (changesNodes ? [...cluster.managers, ...cluster.workers] : []).map(name => {
     const id = getSwarmField(facts, name, 'nodeId')
     const node = live?.find(one => !leaving.has(one.id) && (id ? one.id === id : one.hostname === name))
     const { labels, availability = node?.availability } = topology.swarm?.nodes?.[name] ?? {}
@@ -61,12 +64,17 @@ export function listPlannedNodes(
   ]
 }
 
-export function checkPlacement(topology: Topology, facts: Facts, manager: HostName): readonly Finding[] {
+export function checkPlacement(
+  topology: Topology,
+  facts: Facts,
+  manager: HostName,
+  stacks: readonly StackSpec[],
+): readonly Finding[] {
   const nodes = listPlannedNodes(topology, facts, manager)
   if (nodes === undefined) return []
   const open = nodes.filter(({ closed }) => closed === undefined)
   const upgraded = topology.docker.install ? findOutdatedEngineHosts(topology, facts) : []
-  return (topology.stacks ?? []).flatMap(stack =>
+  return stacks.flatMap(stack =>
     readDeclaredStack(topology, stack).services.flatMap(({ name, spec }) => {
       const [path, unplaced] = [['stacks', stack.name], countUnplacedTasks(spec, open)]
       const describeLack = (count: number): string => {

@@ -6,24 +6,63 @@ import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { StackSpec } from '../../../playbook/stacks.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { withDigest } from '../../../products/stacks/comparable.ts'
+import { changeReplicas, type ComparableService, withDigest } from '../../../products/stacks/comparable.ts'
 import { compareServices } from '../../../products/stacks/compose/compareServices.ts'
+import type { PlacementNode } from '../../../products/stacks/compose/placement.ts'
 import { readDeclaredStack } from '../../../products/stacks/declared.ts'
 import { imagesQuery } from '../../../products/stacks/images.ts'
 import { servicesQuery } from '../../../products/stacks/liveStack.ts'
-import { tasksQuery } from '../../../products/stacks/tasks.ts'
+import { findPresentRelease, releasesQuery } from '../../../products/stacks/releases.ts'
+import { type Progress, tasksQuery } from '../../../products/stacks/tasks.ts'
+import { resolveStack } from './keptValues.ts'
 import { listPlannedNodes } from './placement.ts'
 
 export type StackSurvey = ReturnType<typeof surveyStack>
-export type ServiceSurvey = StackSurvey['services'][number]
+export type ServiceSurvey = ReturnType<typeof surveyService>
 
 export function pickStackManager(topology: Topology, facts: Facts): HostName {
   const cluster = getClusterSpec(topology)
-  return cluster ? pickPrimaryManager(cluster, facts) : ''
+  if (cluster === undefined) return ''
+  const { stacks, hosts = [] } = topology.only ?? {}
+  const managers = stacks ? cluster.managers.filter(host => hosts.includes(host)) : cluster.managers
+  return pickPrimaryManager({ ...cluster, managers }, facts)
 }
 
-export function surveyStack(topology: Topology, facts: Facts, spec: StackSpec) {
+/** Lists the stacks that `--only` selects, or else all, each with the kept release that it returns to. */
+export function listSelectedStacks({ stacks = [], only }: Topology) {
+  return stacks.flatMap(spec => {
+    const selection = only?.stacks?.find(({ name }) => name === spec.name)
+    return only?.stacks && !selection ? [] : { spec, release: selection?.release }
+  })
+}
+
+interface ServiceState {
+  readonly name: string
+  readonly before: ComparableService | undefined
+  readonly wanted: ComparableService
+  readonly progress: Progress | undefined
+  /** True if no registry has told which digest the tag has. */
+  readonly isUntold: boolean
+}
+
+export function surveyService(service: ServiceState, { keep }: StackSpec, nodes: readonly PlacementNode[]) {
+  const { name, before, wanted, progress } = service
+  const running = progress?.tasks?.map(({ node, placement }) => ({
+    placement,
+    node: nodes.find(({ id }) => id === node) ?? {},
+  }))
+  const replicas = keep?.replicas?.includes(name) ? progress?.wanted : undefined
+  const toSpec = (one: ComparableService) => changeReplicas(withDigest(one), replicas)
+  const difference = before && compareServices(toSpec(before), toSpec(wanted), running)
+  const isAwayInUndo = !before || compareServices(toSpec(wanted), toSpec(before)).away
+  return { ...service, difference, isAwayInUndo }
+}
+
+export function surveyStack(topology: Topology, facts: Facts, written: StackSpec) {
   const manager = pickStackManager(topology, facts)
+  const releases = lookUpAnswer(releasesQuery(written.name, manager), facts)
+  const present = findPresentRelease(releases)
+  const spec = resolveStack(topology, written, present)
   const declared = readDeclaredStack(topology, spec)
   const names = declared.services.map(({ name }) => name)
   const queries = {
@@ -45,18 +84,20 @@ export function surveyStack(topology: Topology, facts: Facts, spec: StackSpec) {
       ...comparable,
       digest: comparable.digest || (getOwn(images?.digests ?? {}, image) ?? kept),
     }
-    const running = progress?.tasks?.map(({ node, placement }) => ({
-      placement,
-      node: nodes.find(({ id }) => id === node) ?? {},
-    }))
-    const difference = before && compareServices(withDigest(before), withDigest(wanted), running)
-    const isAwayInUndo = !before || compareServices(withDigest(wanted), withDigest(before)).away
     const isUntold = comparable.digest === '' && (!images || Object.hasOwn(images.problems, image))
-    return { name, declaredSpec, image, imageAt, wanted, difference, progress, isAwayInUndo, isUntold }
+    return {
+      ...surveyService({ name, before, wanted, progress, isUntold }, spec, nodes),
+      declaredSpec,
+      image,
+      imageAt,
+    }
   })
-  return { spec, manager, declared, queries, live, tasks, images, nodes, services }
+  return { spec, manager, declared, queries, live, tasks, images, nodes, releases, present, services }
 }
 
+/** Surveys the stacks that get the playbook's release. */
 export function surveyStacks(topology: Topology, facts: Facts): readonly StackSurvey[] {
-  return (topology.stacks ?? []).map(spec => surveyStack(topology, facts, spec))
+  return listSelectedStacks(topology).flatMap(({ spec, release }) =>
+    release ? [] : surveyStack(topology, facts, spec),
+  )
 }

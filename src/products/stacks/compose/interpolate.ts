@@ -3,7 +3,7 @@ import { mapValues } from '../../../plan/collections.ts'
 import { isMapping, type Path, refuse } from './refusal.ts'
 
 /** Looks up a variable. `hasDefault` tells that the file provides for its absence. */
-export type Lookup = (name: string, hasDefault: boolean) => string | undefined
+export type Lookup = (name: string, hasDefault: boolean, path: Path) => string | undefined
 
 const NAME = '[_a-z][_a-z0-9]*(?::?[-?][^}]*)?'
 const VARIABLE = new RegExp(`\\$(?:(\\$)|(${NAME})|\\{(${NAME})\\}|)`, 'gi')
@@ -30,9 +30,9 @@ export function interpolate(value: unknown, lookup: Lookup, path: Path = []): un
     const expression = named ?? braced ?? refuseFormat(value)
     // Docker tries the operators in this order, wherever they stand.
     const operator = [':-', '-', ':?', '?'].find(one => expression.includes(one))
-    if (operator === undefined) return lookup(expression, false) ?? ''
+    if (operator === undefined) return lookup(expression, false, path) ?? ''
     const name = expression.slice(0, expression.indexOf(operator))
-    const [found, rest] = [lookup(name, true), expression.slice(name.length + operator.length)]
+    const [found, rest] = [lookup(name, true, path), expression.slice(name.length + operator.length)]
     if (found !== undefined && (found !== '' || !operator.startsWith(':'))) return found
     return operator.endsWith('-')
       ? rest

@@ -1,7 +1,8 @@
 // Reads a stack's Compose files as `docker stack deploy` does, to tell beforehand what it will do or why it will refuse.
+import { getOrCompute } from '../../../plan/cached.ts'
 import { getOwn } from '../../../plan/collections.ts'
 import { convertService, type Declared, findDeclared, type Scope, type Section, SECTIONS } from './convert.ts'
-import { interpolate } from './interpolate.ts'
+import { interpolate, type Lookup } from './interpolate.ts'
 import { type ApiNetwork, convertNetwork } from './network.ts'
 import { parseComposeYaml, type ParsedYaml } from './parseYaml.ts'
 import { isMapping, type Path, Refusal, refuse, within } from './refusal.ts'
@@ -48,6 +49,8 @@ export interface StackService extends Place {
   /** The name in the file, without the stack's. */
   readonly name: string
   readonly spec: ServiceSpec
+  /** The variables that its keys name. */
+  readonly variables: readonly string[]
   /** The file and the offsets of the value that names the image. */
   readonly imageAt: { readonly file: string; readonly start: number; readonly end: number }
 }
@@ -55,6 +58,8 @@ export interface StackService extends Place {
 export interface Stack {
   /** The files' `version`, which every further file must repeat. */
   readonly version?: string
+  /** The version of Docker's client that reads the files so, as a number. */
+  readonly client: number
   readonly services: readonly StackService[]
   readonly secrets: readonly StackObject[]
   readonly configs: readonly StackObject[]
@@ -118,7 +123,9 @@ function readAsClient(source: StackSource, client: number): Reading {
   const scope: Scope = { stack: source.name, client, networks: {}, volumes: {}, secrets: {}, configs: {} }
   const ignored: ComposeProblem[] = []
   const isIgnored = (key: string): boolean => IGNORED.has(key) || client < (getOwn(IGNORED_BEFORE, key) ?? 0)
-  const lookup = (name: string, hasDefault: boolean): string | undefined => {
+  const variablesByService = new Map<unknown, Set<string>>()
+  const lookup: Lookup = (name, hasDefault, [section, service]) => {
+    if (section === 'services') getOrCompute(variablesByService, service, () => new Set()).add(name)
     if (!hasDefault && !Object.hasOwn(source.variables, name)) unset.add(name)
     return getOwn(source.variables, name)
   }
@@ -192,7 +199,14 @@ function readAsClient(source: StackSource, client: number): Reading {
       const image = ['services', name, 'image']
       const last = parsed.findLast(({ value }) => getAt(value, image))
       const { start = 0, end = 0 } = last?.findKey(image) ?? {}
-      return { name, spec, imageAt: { file: last?.path ?? '', start, end }, ...locate(['services', name]) }
+      const variables = [...(variablesByService.get(name) ?? [])]
+      return {
+        name,
+        spec,
+        variables,
+        imageAt: { file: last?.path ?? '', start, end },
+        ...locate(['services', name]),
+      }
     })
     const usedNetworks = [...services.values()]
       .map(({ networks }) => Object.keys(networks))
@@ -201,6 +215,7 @@ function readAsClient(source: StackSource, client: number): Reading {
     return {
       stack: {
         ...(typeof version === 'string' && { version }),
+        client,
         services: converted,
         secrets: listObjects('secrets'),
         configs: listObjects('configs'),

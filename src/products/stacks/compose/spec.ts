@@ -24,8 +24,16 @@ interface TaskSpec {
     readonly Env?: readonly string[]
     readonly Labels?: Texts
     readonly Mounts?: readonly Mount[]
-    readonly Secrets?: readonly { readonly SecretName: string; readonly File?: FileTarget }[]
-    readonly Configs?: readonly { readonly ConfigName: string; readonly File?: FileTarget }[]
+    readonly Secrets?: readonly {
+      readonly SecretID?: string
+      readonly SecretName: string
+      readonly File?: FileTarget
+    }[]
+    readonly Configs?: readonly {
+      readonly ConfigID?: string
+      readonly ConfigName: string
+      readonly File?: FileTarget
+    }[]
     readonly Healthcheck?: { readonly Test?: readonly string[] }
     readonly [other: string]: unknown
   }

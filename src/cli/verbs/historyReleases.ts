@@ -1,0 +1,51 @@
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import { lookUpAnswer } from '../../plan/fact.ts'
+import { suggestName } from '../../plan/nearest.ts'
+import { escapeToOneLine } from '../../plan/visible.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { type Release, releasesQuery } from '../../products/stacks/releases.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
+import type { Connection } from '../../workflow/survey/hostSessions.ts'
+
+/** Prints the releases that the swarm keeps of a stack, the oldest first. */
+export async function printReleases(
+  topology: Topology,
+  stack: string,
+  json: boolean,
+  { world, sessions }: Connection,
+  io: Io,
+): Promise<number> {
+  const names = (topology.stacks ?? []).map(({ name }) => name)
+  if (!names.includes(stack))
+    throw new Quit('usage', `the playbook has no stack '${stack}'`, suggestName(stack, names, 'stacks'))
+  for (const manager of getClusterSpec(topology)?.managers ?? []) {
+    const query = releasesQuery(stack, manager)
+    const releases = lookUpAnswer(query, (await readFactsFromHosts([query], world, sessions)).facts)
+    if (!releases) continue
+    if (releases.length === 0) io.err(`the swarm keeps no release of stack ${stack}\n`)
+    for (const release of releases.toReversed())
+      io.out(json ? `${JSON.stringify({ stack, ...release })}\n` : formatRelease(stack, release))
+    return exits.ok
+  }
+  io.err(`the releases of stack ${stack} could not be read: no manager with a leader answered\n`)
+  return exits.unreachable
+}
+
+function formatRelease(stack: string, release: Release): string {
+  const { number, at, operator, run, outcome, reason, images, variables, given, returnsTo } = release
+  const values = Object.entries(variables).map(
+    ([name, value]) => `${name}=${value}${Object.hasOwn(given, name) ? ' (--set)' : ''}`,
+  )
+  const details = [
+    ...(returnsTo === undefined ? [] : [`returns to release ${returnsTo}`]),
+    ...Object.entries(images).map(
+      ([name, image]) => `${name}: ${image.replace(/(@\w+:[\da-f]{12})[\da-f]+$/, '$1')}`,
+    ),
+    ...(values.length > 0 ? [values.join(', ')] : []),
+    ...(reason === undefined ? [] : [reason]),
+  ]
+  const head = `${stack} release ${number}: ${outcome}, ${at} by ${operator}, run ${run}`
+  return [head, ...details.map(line => `  ${line}`)].map(line => `${escapeToOneLine(line)}\n`).join('')
+}

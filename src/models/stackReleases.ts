@@ -1,0 +1,49 @@
+// The records of a stack's releases, on simulated hosts.
+import { gzipSync } from 'node:zlib'
+import type { ServiceSpec } from '../products/stacks/compose/spec.ts'
+import { KEPT_RELEASES, RUN_LABEL } from '../products/stacks/scripts.ts'
+import type { SimulatedStack } from './state/stacks.ts'
+
+type Record = NonNullable<SimulatedStack['records']>[string]
+
+const findLastNumber = ({ records = {} }: SimulatedStack): number =>
+  Math.max(0, ...Object.keys(records).map(suffix => Number.parseInt(suffix, 10)))
+const hasRecordOfRun = ({ records = {} }: SimulatedStack, run: string): boolean =>
+  Object.values(records).some(record => record.run === run)
+
+export function beginRelease(stack: SimulatedStack, record: Record, spared: number): void {
+  if (hasRecordOfRun(stack, record.run)) return
+  const next = findLastNumber(stack) + 1
+  const kept = Object.entries(stack.records ?? {}).filter(([suffix]) => {
+    const number = Number.parseInt(suffix, 10)
+    return next - number < KEPT_RELEASES || number === spared
+  })
+  stack.records = { ...Object.fromEntries(kept), [next]: record }
+}
+
+export function endRelease(
+  stack: SimulatedStack,
+  outcome: 'done' | 'failed' | 'undone',
+  record: Record,
+): void {
+  const [{ records }, last] = [stack, findLastNumber(stack)]
+  if (!records || records[`${last}_undone`]) return
+  if (records[`${last}_done`] && !(outcome === 'undone' && hasRecordOfRun(stack, record.run))) return
+  records[`${last}_${outcome}`] ??= record
+}
+
+export function listRecordConfigs(name: string, { records = {} }: SimulatedStack) {
+  return Object.entries(records).map(([suffix, { text, run, createdMs = 0 }]) => ({
+    CreatedAt: new Date(createdMs).toISOString(),
+    Spec: {
+      Name: `${name}_release_${suffix}`,
+      Labels: { [RUN_LABEL]: run },
+      Data: gzipSync(text).toString('base64'),
+    },
+  }))
+}
+
+export function readKeptSpecs({ records }: SimulatedStack, release = ''): readonly ServiceSpec[] {
+  const lines = records?.[`${release}_done`]?.text.split('\n') ?? []
+  return lines.map(line => JSON.parse(line) as ServiceSpec)
+}

@@ -1,0 +1,34 @@
+import { getClusterSpec } from '../../../compile/clusterSpec.ts'
+import type { Facts } from '../../../plan/fact.ts'
+import type { FactRef } from '../../../plan/step.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import { swarmNodesQuery, swarmQuery } from '../../../products/docker/swarmFacts.ts'
+import { allServicesQuery } from '../../../products/stacks/allServices.ts'
+import { absentQuery } from '../../../products/stacks/external.ts'
+import { formerStacksQuery } from '../../../products/stacks/liveStack.ts'
+import { nodesQuery } from '../../../products/stacks/nodes.ts'
+import { releasesQuery } from '../../../products/stacks/releases.ts'
+import { listReturnQueries } from './returning.ts'
+import { listSelectedStacks, pickStackManager, surveyStacks } from './survey.ts'
+
+export function listStackQueries(topology: Topology, facts: Facts = new Map()): readonly FactRef[] {
+  const managers = getClusterSpec(topology)?.managers ?? []
+  const primary = pickStackManager(topology, facts)
+  return [
+    ...managers.flatMap(host => [
+      ...(topology.only?.stacks
+        ? [swarmQuery(host), swarmNodesQuery(host)]
+        : [formerStacksQuery(topology, host)]),
+      nodesQuery(host),
+      ...[absentQuery(topology, host) ?? []].flat(),
+    ]),
+    allServicesQuery(primary),
+    // Where further queries depend on the releases, every manager is asked, so that the choice of one costs no round.
+    ...listSelectedStacks(topology).flatMap(({ spec, release }) =>
+      (release || spec.keep?.variables ? managers : [primary]).map(host => releasesQuery(spec.name, host)),
+    ),
+    // A step that can do without the registries does not ask them, but its plan has.
+    ...surveyStacks(topology, facts).flatMap(({ queries }) => queries.images ?? []),
+    ...listReturnQueries(topology, facts),
+  ]
+}

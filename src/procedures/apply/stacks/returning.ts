@@ -1,0 +1,112 @@
+// Returns a stack to a release that the swarm keeps. It needs neither the Compose files of then, nor a secret, nor the registry.
+import { createFinding, type Finding } from '../../../findings/finding.ts'
+import { getOwn } from '../../../plan/collections.ts'
+import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
+import type { FactRef } from '../../../plan/step.ts'
+import type { StackSpec } from '../../../playbook/stacks.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import { getStackFolder } from '../../../products/stacks/declared.ts'
+import { stackScriptOp } from '../../../products/stacks/deployOps.ts'
+import { isJob } from '../../../products/stacks/judge.ts'
+import { keptReleaseQuery } from '../../../products/stacks/keptRelease.ts'
+import { findPreviousRelease, releasesQuery } from '../../../products/stacks/releases.ts'
+import { returnScript } from '../../../products/stacks/scripts.ts'
+import { tasksQuery } from '../../../products/stacks/tasks.ts'
+import { describeRemoval, describeService, describeServices } from './notes.ts'
+import { listPlannedNodes } from './placement.ts'
+import { listScaledServices, type Rollout } from './rollout.ts'
+import { listSelectedStacks, pickStackManager, surveyService } from './survey.ts'
+
+type Target = number | 'previous'
+
+function surveyReturn(topology: Topology, facts: Facts, spec: StackSpec, target: Target) {
+  const manager = pickStackManager(topology, facts)
+  const releases = lookUpAnswer(releasesQuery(spec.name, manager), facts)
+  const release =
+    target === 'previous'
+      ? findPreviousRelease(releases ?? [])
+      : releases?.find(({ number }) => number === target)
+  const query = release?.objects && keptReleaseQuery(spec, release.number, manager)
+  return { spec, target, manager, releases, release, query, answer: query && lookUpAnswer(query, facts) }
+}
+
+const surveyReturns = (topology: Topology, facts: Facts) =>
+  listSelectedStacks(topology).flatMap(({ spec, release }) =>
+    release ? surveyReturn(topology, facts, spec, release) : [],
+  )
+
+export function listReturnQueries(topology: Topology, facts: Facts): readonly FactRef[] {
+  return surveyReturns(topology, facts).flatMap(({ spec, manager, query }) =>
+    query ? [query, tasksQuery(spec.name, manager)] : [],
+  )
+}
+
+/** Plans the return, or nothing if the release is not there. `checkReturns` then says why. */
+export function planReturn(
+  topology: Topology,
+  facts: Facts,
+  spec: StackSpec,
+  target: Target,
+): Rollout | undefined {
+  const { manager, releases, release, query, answer } = surveyReturn(topology, facts, spec, target)
+  if (!release || !query || !answer) return undefined
+  const tasks = lookUpAnswer(tasksQuery(spec.name, manager), facts)
+  const nodes = listPlannedNodes(topology, facts, manager) ?? []
+  const services = Object.entries(answer.kept).map(([name, wanted]) => {
+    const [before, progress] = [getOwn(answer.live, name), getOwn(tasks?.services ?? {}, name)]
+    return surveyService({ name, before, wanted, progress, isUntold: false }, spec, nodes)
+  })
+  const removed = Object.keys(answer.live).filter(name => !Object.hasOwn(answer.kept, name))
+  // Any update runs a job again. The other services get one even if unchanged, which clears a pause or a rollback by the swarm.
+  const updated = services.filter(
+    service => !isJob(service.wanted.spec) || describeService(service).length > 0,
+  )
+  const toFullName = (name: string): string => `${spec.name}_${name}`
+  const args = [
+    spec.name,
+    getStackFolder(spec.name),
+    String(release.number),
+    ...updated.map(({ name }) => toFullName(name)),
+  ]
+  const env = { REMOVED: removed.map(toFullName).join(' '), SCALED: listScaledServices(spec) }
+  return {
+    ...{ spec, manager, tasks, releases, services, removed },
+    tasksQuery: tasksQuery(spec.name, manager),
+    before: answer.live,
+    title: `Return stack ${spec.name} to release ${release.number}`,
+    changed: services.flatMap(service => (describeService(service).length > 0 ? service.name : [])),
+    notes: [
+      `release ${release.number} was deployed ${release.at} by ${release.operator}`,
+      ...describeServices(services),
+      ...removed.map(describeRemoval),
+    ],
+    requires: [],
+    goal: [{ ...query, is: { isDeployed: true } }],
+    isGoalMet: answer.isDeployed,
+    ops: [stackScriptOp(returnScript, 'return', args, { env })],
+    values: { variables: release.variables, given: release.given, returnsTo: release.number },
+  }
+}
+
+export function checkReturns(topology: Topology, facts: Facts): readonly Finding[] {
+  return surveyReturns(topology, facts).flatMap(({ spec, target, releases, release, answer }) => {
+    const findObstacle = (): string | undefined => {
+      if (!releases) return 'its releases could not be read'
+      if (!release)
+        return `the swarm keeps no ${target === 'previous' ? 'earlier release that is done' : 'such release'}`
+      if (!release.objects) return 'that release has never come up'
+      if (!answer) return 'its specs could not be read'
+      const refused = planReturn(topology, facts, spec, target)?.services.find(
+        ({ difference }) => difference?.refusal,
+      )
+      if (refused)
+        return `service ${refused.name} had another mode; remove it first: docker service rm ${spec.name}_${refused.name}`
+      return answer.gone.length > 0 ? `the swarm no longer has ${answer.gone.join(', ')}` : undefined
+    }
+    const obstacle = findObstacle()
+    const number = release?.number ?? target
+    const message = `stack ${spec.name} cannot return to ${number === 'previous' ? 'an earlier release' : `release ${number}`}: ${obstacle ?? ''}`
+    const help = `\`runbook history FILE --stack ${spec.name}\` lists the releases; or apply a checkout with the old values`
+    return obstacle === undefined ? [] : createFinding('RB1331', ['stacks', spec.name], message, help)
+  })
+}

@@ -1,0 +1,167 @@
+// The steps that bring a stack's services to new specs, whether these come from the playbook or from a kept release.
+import { digest } from '../../../plan/canonical.ts'
+import { mapValues } from '../../../plan/collections.ts'
+import type { Change, Check, HostName, Op, Step, Value } from '../../../plan/step.ts'
+import type { StackSpec } from '../../../playbook/stacks.ts'
+import { type ComparableService, withDigest } from '../../../products/stacks/comparable.ts'
+import { getStackFolder } from '../../../products/stacks/declared.ts'
+import { stackScriptOp } from '../../../products/stacks/deployOps.ts'
+import { buildBeginOp, type Release, type ReleaseContent } from '../../../products/stacks/releases.ts'
+import {
+  dropNoteScript,
+  finishScript,
+  noteScript,
+  revertScript,
+  reviveScript,
+  undoScript,
+} from '../../../products/stacks/scripts.ts'
+import { buildReleaseCheck, tasksQuery } from '../../../products/stacks/tasks.ts'
+import { buildReleaseWaitOps, buildWaitStep, stackStepDefaults } from '../../../products/stacks/wait.ts'
+import { nameUndoRecord, undoableFact } from '../../../steps/kinds/undoRecord.ts'
+import { describeUnfinishedRelease } from './notes.ts'
+import type { ServiceSurvey, StackSurvey } from './survey.ts'
+
+export interface Rollout {
+  readonly spec: StackSpec
+  readonly manager: HostName
+  readonly tasksQuery: StackSurvey['queries']['tasks']
+  readonly tasks: StackSurvey['tasks']
+  readonly releases: readonly Release[] | null | undefined
+  /** All services that the stack has now. */
+  readonly before: { readonly [name: string]: ComparableService }
+  readonly services: readonly ServiceSurvey[]
+  readonly removed: readonly string[]
+  /** The step's title, without the services. */
+  readonly title: string
+  /** The services for the title. */
+  readonly changed: readonly string[]
+  readonly notes: readonly string[]
+  readonly requires: readonly Check[]
+  /** The checks that the services have the wanted specs. */
+  readonly goal: readonly Check[]
+  readonly isGoalMet: boolean
+  readonly ops: readonly Op[]
+  readonly values: Pick<ReleaseContent, 'variables' | 'given' | 'returnsTo'>
+}
+
+const MAX_NAMES_IN_TITLE = 3
+
+/** Returns what identifies the wanted spec of each service. */
+export function identifySpecs(services: readonly ServiceSurvey[]) {
+  return Object.fromEntries(
+    services.map(({ name, wanted }) => [
+      name,
+      { fingerprint: wanted.fingerprint, ...(wanted.digest && { digest: wanted.digest }) },
+    ]),
+  )
+}
+
+export const fingerprintSpecs = (services: readonly ServiceSurvey[]): string =>
+  digest(identifySpecs(services)).slice(0, 12)
+
+/** Lists the full names of the services whose replicas are left to an autoscaler, for scripts. */
+export function listScaledServices({ name, keep }: StackSpec): string {
+  return (keep?.replicas ?? []).map(service => `${name}_${service}`).join(' ')
+}
+
+/**
+ * Builds the step that gives the services their specs, and the step that sees their tasks run. The first watches its own release,
+ * so the second has work only if the specs are there already: deploying them again would set a paused update going.
+ */
+export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
+  const { spec, manager, tasksQuery: query, tasks, services, removed, notes } = rollout
+  const before = mapValues(rollout.before, service => service.fingerprint + service.digest)
+  const undoRecord = nameUndoRecord('stack', spec.name, [before, identifySpecs(services)])
+  const isDeploying = !rollout.isGoalMet || tasks?.mayRetry === true
+  const lastDeployed = Object.keys(rollout.releases?.[0]?.images ?? {})
+  const isUnfinished =
+    tasks?.isUnfinished === true && lastDeployed.every(name => spec.selected?.includes(name) !== false)
+  const followsBrokenRelease = isUnfinished || services.some(one => one.progress?.isStalled)
+  const away = [...services.filter(({ difference }) => difference?.away).map(({ name }) => name), ...removed]
+  const awayInUndo = [
+    ...services.filter(({ isAwayInUndo }) => isAwayInUndo).map(({ name }) => name),
+    ...(followsBrokenRelease ? ["the unfinished release's new or single-task services"] : []),
+  ]
+  const restartsInUndo =
+    followsBrokenRelease || services.some(({ difference }) => difference && difference.restarts !== false)
+  const images = services.map(
+    ({ name, wanted }) => [name, withDigest(wanted).TaskTemplate.ContainerSpec.Image] as const,
+  )
+  const pick = (member: 'unready' | 'reverts' | 'revivals'): Value => ({ fact: query, pick: member })
+  const recordArgs = [undoRecord, spec.name, { run: 'id' }] as const
+  const buildNoteOp = (UNREADY: Value) =>
+    stackScriptOp(noteScript, 'note', recordArgs, { env: { UNREADY, REVERTS: pick('reverts') } })
+  const finishOps = [...buildReleaseWaitOps(spec, query), stackScriptOp(finishScript, 'finish', recordArgs)]
+  const finished = buildReleaseCheck(query, { ready: true, isUnfinished: false })
+  const common = {
+    requires: [{ ...query, is: {} }],
+    undo: buildUndo(rollout, undoRecord),
+    ...(restartsInUndo && { undoNotes: ['healthy tasks: fewer while those of the release are replaced'] }),
+    ...(Object.keys(before).length > 0 && { undoAdvised: true as const }),
+    ...(awayInUndo.length > 0 && { undoInterrupts: [awayInUndo.join(', ')] }),
+  }
+  const deployStep: Step = {
+    ...stackStepDefaults,
+    ...common,
+    id: `stack.deploy@${manager}:${spec.name}`,
+    kind: 'stack.deploy',
+    title: `${rollout.title}${listInTitle([...rollout.changed, ...removed])}`,
+    ...(notes.length > 0 && { notes }),
+    host: manager,
+    requires: [...common.requires, ...rollout.requires],
+    run: [
+      buildNoteOp(pick('unready')),
+      buildBeginOp(spec.name, {
+        images: Object.fromEntries(images),
+        fingerprint: fingerprintSpecs(services),
+        ...rollout.values,
+      }),
+      stackScriptOp(revertScript, 'revert', [], { env: { REVERTS: pick('reverts') } }),
+      ...rollout.ops,
+      stackScriptOp(reviveScript, 'revive', [], { env: { REVIVALS: pick('revivals') } }),
+      ...finishOps,
+    ],
+    goal: [
+      ...rollout.goal,
+      // Without a deployment in the plan, tasks that an earlier step stops must not cause one.
+      ...(isDeploying ? [buildReleaseCheck(query, { mayRetry: false })] : []),
+    ],
+    // A resume passes over this step once the specs are there, and then the next step sees the release come up.
+    afterwards: [buildReleaseCheck(query, { isUnfinished: true })],
+    ...(away.length > 0 && { risk: 'interrupts', interrupts: [away.join(', ')] }),
+    takes: { p50Seconds: 15, p90Seconds: 180 },
+  }
+  const waitStep = buildWaitStep(spec, query)
+  if (!isDeploying && !followsBrokenRelease) return [deployStep, waitStep]
+  const finishStep: Step = {
+    ...waitStep,
+    ...common,
+    title: `Wait for the release of stack ${spec.name}`,
+    ...(isDeploying
+      ? { mayFollow: { checks: [finished], hosts: [manager] }, withinSeconds: 5 }
+      : { notes: describeUnfinishedRelease(services) }),
+    run: [buildNoteOp('yes'), ...finishOps],
+    goal: [finished],
+  }
+  return [deployStep, finishStep]
+}
+
+function listInTitle(names: readonly string[]): string {
+  const more = names.length > MAX_NAMES_IN_TITLE ? ` and ${names.length - MAX_NAMES_IN_TITLE} more` : ''
+  return names.length === 0 ? '' : `: ${names.slice(0, MAX_NAMES_IN_TITLE).join(', ')}${more}`
+}
+
+function buildUndo({ spec, manager, before }: Rollout, undoRecord: string): Change {
+  const awaited = spec.selected?.filter(name => Object.hasOwn(before, name))
+  return {
+    run: [
+      stackScriptOp(undoScript, 'undo', [undoRecord, spec.name, getStackFolder(spec.name)], {
+        env: { SCALED: listScaledServices(spec) },
+      }),
+      ...buildReleaseWaitOps(spec, tasksQuery(spec.name, manager, awaited)),
+      stackScriptOp(dropNoteScript, 'drop-note', [undoRecord]),
+    ],
+    goal: [{ fact: undoableFact.name, host: manager, args: { note: undoRecord }, is: false }],
+    withinSeconds: 5,
+  }
+}

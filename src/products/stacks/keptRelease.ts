@@ -1,0 +1,101 @@
+// Compares a stack's services with the specs of a release that the swarm keeps.
+import { scriptCommand } from '../../os/scriptCall.ts'
+import { getProperty, parseJson } from '../../os/text.ts'
+import { getOrCompute } from '../../plan/cached.ts'
+import { canonicalJson } from '../../plan/canonical.ts'
+import { type Fact, factQuery } from '../../plan/fact.ts'
+import type { HostName, Json } from '../../plan/step.ts'
+import type { StackSpec } from '../../playbook/stacks.ts'
+import { changeReplicas, type ComparableService, toComparableService } from './comparable.ts'
+import { compareValues } from './compose/service.ts'
+import type { ServiceSpec, Texts } from './compose/spec.ts'
+import { parseApiLines, readNetworkNames } from './liveStack.ts'
+import { type ApiConfig, readRecord } from './releases.ts'
+import { keptScript } from './scripts.ts'
+
+type Services = { readonly [name: string]: ComparableService }
+type KeptArgs = { readonly stack: string; readonly release: number; readonly scaled: readonly string[] }
+
+type KeptRelease = Json & {
+  readonly kept: Services
+  readonly live: Services
+  readonly isDeployed: boolean
+  /** The networks, secrets and configs that the kept specs need and the swarm no longer has, as `secret NAME`. */
+  readonly gone: readonly string[]
+}
+
+export const keptReleaseFact: Fact<KeptRelease> = {
+  name: 'stack.keptRelease',
+  about:
+    "The services of a kept release and those that run, read on a manager, args {stack, release, scaled}: null if the swarm does not keep the release's specs, or {kept, live, isDeployed, gone}. Values that may be passwords are replaced by numbers, and the replicas of the `scaled` services by 1. gone: the networks, secrets and configs that the swarm no longer has.",
+  scope: 'cluster',
+  probe(args) {
+    const { stack, release } = args as KeptArgs
+    return scriptCommand(keptScript, 'runbook-stack-kept', [stack, String(release)])
+  },
+  parse(exit, args) {
+    const answers = parseApiLines(exit, 2)
+    if (!answers) return answers
+    const [services = [], networks = []] = answers
+    const lines = exit.stdout.split('\n')
+    const record = parseJson(lines[4] ?? '')
+    if (getProperty(record, 'Spec') === undefined) return /not found/.test(lines[4] ?? '') ? null : undefined
+    const specs = readRecord(record as unknown as ApiConfig)
+      .split('\n')
+      .filter(Boolean)
+      .map(parseJson) as unknown as ServiceSpec[]
+    const networkNames = readNetworkNames(networks, lines)
+    const describe = createDescriber(args as KeptArgs, networkNames)
+    const kept = describe(specs)
+    const live = describe(services.map(one => getProperty(one, 'Spec') as unknown as ServiceSpec))
+    const present = new Set([
+      ...Object.keys(networkNames),
+      ...lines.slice(5).flatMap(line => line.split(' ')),
+    ])
+    const gone = specs.flatMap(listNeededObjects).flatMap(({ id, title }) => (present.has(id) ? [] : title))
+    const isDeployed = canonicalJson(kept) === canonicalJson(live)
+    return { kept, live, isDeployed, gone: [...new Set(gone)].sort() } as unknown as KeptRelease
+  },
+}
+
+/** Returns a function that makes services comparable. It numbers their values, since a digest could betray a weak password. */
+function createDescriber({ stack, scaled }: KeptArgs, networkNames: Texts) {
+  const numbers = new Map<string, string>()
+  const mark = (value: unknown): string =>
+    getOrCompute(numbers, canonicalJson([value]), () => `#${numbers.size}`)
+  return (specs: readonly ServiceSpec[]): Services =>
+    Object.fromEntries(
+      specs
+        .toSorted((a, b) => compareValues(a.Name, b.Name))
+        .map(spec => {
+          const name = spec.Name.replace(`${stack}_`, '')
+          return [
+            name,
+            toComparableService(
+              changeReplicas(spec, scaled.includes(name) ? 1 : undefined),
+              mark,
+              networkNames,
+            ),
+          ]
+        }),
+    )
+}
+
+function listNeededObjects({ Name, TaskTemplate: { ContainerSpec, Networks = [] } }: ServiceSpec) {
+  const { Secrets = [], Configs = [] } = ContainerSpec
+  return [
+    ...Secrets.map(({ SecretID, SecretName }) => ({
+      id: SecretID ?? SecretName,
+      title: `secret ${SecretName}`,
+    })),
+    ...Configs.map(({ ConfigID, ConfigName }) => ({
+      id: ConfigID ?? ConfigName,
+      title: `config ${ConfigName}`,
+    })),
+    ...Networks.map(({ Target }) => ({ id: Target, title: `a network of ${Name}` })),
+  ]
+}
+
+export function keptReleaseQuery({ name, keep }: StackSpec, release: number, manager: HostName) {
+  return factQuery(keptReleaseFact, manager, { stack: name, release, scaled: keep?.replicas ?? [] })
+}

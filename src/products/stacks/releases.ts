@@ -1,0 +1,125 @@
+// The releases that a swarm keeps of a stack. `scripts.ts` says how they are stored.
+import { gunzipSync } from 'node:zlib'
+import { scriptCommand } from '../../os/scriptCall.ts'
+import { getProperty, parseJson, requireStringArg } from '../../os/text.ts'
+import { getOwn } from '../../plan/collections.ts'
+import { type Exit, type Fact, factQuery } from '../../plan/fact.ts'
+import type { HostName, Json, Op } from '../../plan/step.ts'
+import type { Texts } from './compose/spec.ts'
+import { stackScriptOp } from './deployOps.ts'
+import { parseApiLines } from './liveStack.ts'
+import { beginScript, releasesScript, RUN_LABEL } from './scripts.ts'
+
+/** What a release deploys. */
+export type ReleaseContent = {
+  /** The image of each service that it deploys. */
+  readonly images: Texts
+  /** The values of the whole stack's plain variables. */
+  readonly variables: Texts
+  /** The variables whose values came by `--set`, each with those assignments. */
+  readonly given: { readonly [variable: string]: readonly string[] }
+  /** A digest of the deployed specs. */
+  readonly fingerprint: string
+  /** The earlier release whose specs it deploys again. */
+  readonly returnsTo?: number
+}
+
+export type Release = ReleaseContent & {
+  readonly number: number
+  readonly at: string
+  readonly operator: string
+  readonly run: string
+  readonly outcome: 'unfinished' | 'done' | 'failed' | 'undone'
+  /** Why it has failed, also if it was undone afterwards. */
+  readonly reason?: string
+  /** The secrets and configs that its services had, as `secret NAME` or `config NAME`. Absent unless it has come up. */
+  readonly objects?: readonly string[]
+}
+
+export interface ApiConfig {
+  readonly CreatedAt: string
+  readonly Spec: { readonly Name: string; readonly Labels?: Texts; readonly Data?: string }
+}
+
+export function readRecord({ Spec }: ApiConfig): string {
+  return gunzipSync(Buffer.from(Spec.Data ?? '', 'base64')).toString()
+}
+
+function parseReleases(exit: Exit): readonly Release[] | null | undefined {
+  const answers = parseApiLines(exit, 1)
+  if (!answers) return answers
+  const configs = new Map((answers.flat() as unknown as ApiConfig[]).map(one => [one.Spec.Name, one]))
+  const releases = [...configs].flatMap(([name, config]): Release | [] => {
+    const number = Number(/_release_(\d+)$/.exec(name)?.[1])
+    if (Number.isNaN(number)) return []
+    const [operator = '', content = ''] = readRecord(config).split('\n')
+    const ends = (['undone', 'done', 'failed'] as const).filter(end => configs.has(`${name}_${end}`))
+    const [specs, reason] = ['done', 'failed']
+      .map(end => configs.get(`${name}_${end}`))
+      .map(one => one && readRecord(one))
+    return {
+      number,
+      at: `${config.CreatedAt.slice(0, 19)}Z`,
+      operator,
+      run: config.Spec.Labels?.[RUN_LABEL] ?? '',
+      outcome: ends[0] ?? 'unfinished',
+      ...(parseJson(content) as ReleaseContent),
+      ...(specs === undefined ? reason && { reason: reason.trim() } : { objects: listObjects(specs) }),
+    }
+  })
+  return releases.sort((a, b) => b.number - a.number)
+}
+
+function listObjects(specs: string): readonly string[] {
+  const matches = [...specs.matchAll(/"(Secret|Config)Name":"([^"]+)"/g)]
+  return [...new Set(matches.map(([, kind = '', name = '']) => `${kind.toLowerCase()} ${name}`))].sort()
+}
+
+export const releasesFact: Fact<readonly Release[]> = {
+  name: 'stack.releases',
+  subject: args => `the releases of stack ${requireStringArg(args, 'stack')}`,
+  about:
+    'The releases that the swarm keeps of args {stack}, the newest first, read on a manager: [{number, at, operator, run, outcome, images, variables, given, …}]; null on a host that is no manager. outcome: unfinished, done, failed or undone.',
+  scope: 'cluster',
+  probe: args => scriptCommand(releasesScript, 'runbook-stack-releases', [requireStringArg(args, 'stack')]),
+  parse: parseReleases,
+}
+
+export function releasesQuery(stack: string, manager: HostName) {
+  return factQuery(releasesFact, manager, { stack })
+}
+
+export const otherValuesFact: Fact<readonly string[]> = {
+  name: 'stack.otherValues',
+  about: 'Those of the variables in args {stack, values} for which the present release has another value.',
+  scope: 'cluster',
+  probe: args => releasesFact.probe(args),
+  parse(exit, args) {
+    const releases = parseReleases(exit)
+    const deployed = findPresentRelease(releases)?.variables ?? {}
+    const values = Object.entries(getProperty(args, 'values') as Texts)
+    return (
+      releases && values.flatMap(([name, value]) => ((getOwn(deployed, name) ?? value) === value ? [] : name))
+    )
+  },
+  reason: names =>
+    `the swarm keeps another value of ${names?.join(', ') ?? 'a variable'} than the plan has; apply again`,
+}
+
+/** Returns the release whose values count: the newest that has neither failed nor been undone. */
+export function findPresentRelease(releases: readonly Release[] | null | undefined): Release | undefined {
+  return releases?.find(({ outcome }) => outcome === 'done' || outcome === 'unfinished')
+}
+
+/** Returns the newest release that is done, before the last one that was not undone. */
+export function findPreviousRelease(releases: readonly Release[]): Release | undefined {
+  return releases
+    .filter(({ outcome }) => outcome !== 'undone')
+    .find(({ outcome }, i) => i > 0 && outcome === 'done')
+}
+
+export function buildBeginOp(stack: string, content: ReleaseContent): Op {
+  return stackScriptOp(beginScript, 'begin', [stack, { run: 'id' }, String(content.returnsTo ?? '')], {
+    stdin: { join: [{ run: 'operator' }, `\n${JSON.stringify(content satisfies Json)}\n`] },
+  })
+}
