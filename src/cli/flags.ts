@@ -182,6 +182,8 @@ export const flags = {
   settings: { ...stringFlag('The file with the settings'), default: 'settings.yml' },
   clients: booleanFlag("Report who still uses DTR's name"),
   since: stringFlag('How far back to read logs; by default 7d'),
+  follow: booleanFlag('Print new lines until Ctrl-C'),
+  tail: numberFlag('The most lines of each container or unit; by default 100, with --since 10000'),
   'kubectl-on': stringFlag('The host where kubectl works; by default the first manager'),
   'yes-name': stringFlag('The name of the cluster to remove, instead of typing it'),
   check: booleanFlag(

@@ -22,7 +22,7 @@ const GROUPS = {
   Review: 'show graph approve ci rehearse inspect',
   Runs: 'resume rollback abort abandon history lock',
   Disasters: 'recover backup restore drill',
-  Maintain: 'exec inventory collect migrate bundle update reset',
+  Maintain: 'logs exec inventory collect migrate bundle update reset',
 }
 
 const FIRST_STEPS: readonly Row[] = [

@@ -3,8 +3,10 @@ import { drillVerb } from './drillVerb.ts'
 import { runFlags } from './flags.ts'
 import { inventoryVerb } from './inventoryVerb.ts'
 import { lockVerb } from './lockVerb.ts'
+import { logsVerb } from './logsVerb.ts'
 import { migrateVerb } from './migrateVerb.ts'
 import { newVerb } from './newVerb.ts'
+import { rollbackVerb } from './rollbackVerb.ts'
 import { sandboxVerb } from './sandboxVerb.ts'
 import { teamVerb } from './teamVerb.ts'
 import { defineVerb, type VerbEntry } from './verbEntry.ts'
@@ -267,20 +269,7 @@ export const verbTable: readonly VerbEntry[] = [
     },
     load: async () => (await import('./verbs/resume.ts')).resume,
   }),
-  defineVerb({
-    usage: 'rollback [run]',
-    description:
-      'Undo the changes of a run, back to its last irreversible step, or return a stack to an earlier release',
-    positionals: runId,
-    flags: ['yes', 'commands', 'stack', 'to', 'playbook', 'dry-run', ...runFlags, 'set'],
-    flagOverrides: {
-      stack: { describe: 'Return this stack to a release that the swarm keeps; needs no run folder' },
-      to: { describe: "With --stack: the release's number; by default the one before the last" },
-      playbook: { describe: 'With --stack: the playbook' },
-      'dry-run': { describe: 'With --stack: show the plan and stop' },
-    },
-    load: async () => (await import('./verbs/rollback.ts')).rollback,
-  }),
+  rollbackVerb,
   defineVerb({
     usage: 'abort [run] [step]',
     description:
@@ -359,6 +348,7 @@ export const verbTable: readonly VerbEntry[] = [
     load: async () => (await import('./verbs/exec.ts')).exec,
   }),
   inventoryVerb,
+  logsVerb,
   lockVerb,
   defineVerb({
     usage: 'history [file]',

@@ -17,6 +17,7 @@ import { openSessions, type Sessions, type World } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { lockHosts, identifyLocalUserAndProcess, unlockHosts } from '../../workflow/runs/lock.ts'
 import { connectWorld } from '../../workflow/survey/connect.ts'
+import { registerReadableSecrets } from '../../workflow/survey/hostSessions.ts'
 import { loadValidPlaybook } from '../../workflow/survey/load.ts'
 import { requireConfirmation } from './confirm.ts'
 
@@ -60,7 +61,7 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
   const { ssh } = topology
   const secret = await fetchSecrets(listSecretReferences([topology.hosts]), { env: io.env, folder })
   const world = connectWorld({ hosts: topology.hosts, ssh, folder, products, secret, may: 'change', io })
-  await registerSecretsForRedaction(topology, world, folder, io)
+  await registerReadableSecrets(topology, world, folder, io)
   const line = command.map(quote).join(' ')
   if (world.redact.text(line) !== line)
     throw new Quit(
@@ -113,23 +114,6 @@ function selectMatchingHosts(where: string, { hosts, roles }: Topology): readonl
   }
   if (selected.size === 0) throw new Quit('usage', 'no host was named', 'a role, a host, or all')
   return Object.keys(hosts).filter(host => selected.has(host))
-}
-
-/** Registers all secrets that can be read without prompting, so that they are redacted from the output. */
-async function registerSecretsForRedaction(
-  topology: Topology,
-  { redact }: World,
-  folder: string,
-  io: Io,
-): Promise<void> {
-  for (const reference of listSecretReferences([topology]).filter(name => /^(env|file|age):/.test(name))) {
-    try {
-      redact.add((await fetchSecrets([reference], { env: io.env, folder }))(reference))
-    } catch (error) {
-      // Ignore a secret that cannot be read. The secrets are only needed here to mask them in the command's output.
-      if (!(error instanceof Quit)) throw error
-    }
-  }
 }
 
 type Results = ReadonlyMap<HostName, HostResult>

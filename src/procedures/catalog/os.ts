@@ -1,5 +1,6 @@
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
+import { logsModel } from '../../models/logs.ts'
 import { osModel } from '../../models/os.ts'
 import { osFacts } from '../../os/facts.ts'
 import { listenerFact, listenerModel } from '../../os/listener.ts'
@@ -20,5 +21,5 @@ export const os: Product = {
     ...checkOperatingSystems(topology, facts),
     ...reportReplacedMachines(topology, facts),
   ],
-  model: (...call) => listenerModel(...call) ?? osModel(...call),
+  model: (...call) => listenerModel(...call) ?? logsModel(...call) ?? osModel(...call),
 }

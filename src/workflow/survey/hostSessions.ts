@@ -1,4 +1,5 @@
 import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
+import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { openSessions, type Sessions, type World } from '../../run/world.ts'
@@ -23,4 +24,24 @@ export async function openHostSessions(
   })
   const world = connectWorld({ hosts, without, ssh, folder, products, secret, may, io })
   return { world, sessions: openSessions(hosts, world.connect) }
+}
+
+/** Lets output mask the secrets in `holder` that can be read without a prompt or a command. Returns the references of the others. */
+export async function registerReadableSecrets(
+  holder: unknown,
+  { redact }: World,
+  folder: string,
+  io: Io,
+): Promise<readonly string[]> {
+  const unread: string[] = []
+  for (const reference of listSecretReferences(holder)) {
+    try {
+      if (/^(cmd|prompt):/.test(reference)) unread.push(reference)
+      else redact.add((await fetchSecrets([reference], { env: io.env, folder }))(reference))
+    } catch (error) {
+      if (!(error instanceof Quit)) throw error
+      unread.push(reference)
+    }
+  }
+  return unread
 }

@@ -46,7 +46,7 @@ const wrong: readonly (readonly [string, string, RegExp | undefined])[] = [
   ['apply x.yml --list-tasks', 'unknown flag --list-tasks', /`plan --offline`/],
   ['apply x.yml --start-at-task a', 'unknown flag --start-at-task', /`runbook resume`/],
   ['apply x.yml -l web -t a -vvv', 'unknown flag -v', /--verbose/],
-  ['status x.yml -l web', 'status has no flag -l', /it belongs to plan, apply$/],
+  ['status x.yml -l web', 'status has no flag -l', /it belongs to plan, apply, logs$/],
   ['status x.yml -t web', 'status has no flag -t', /it belongs to plan, apply$/],
   ['status x.yml -Z', 'unknown flag -Z', /^flags: /],
   ['plan x.yml -o', 'Not enough arguments following: o', undefined],

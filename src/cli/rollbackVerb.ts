@@ -1,0 +1,17 @@
+import { runFlags } from './flags.ts'
+import { defineVerb } from './verbEntry.ts'
+
+export const rollbackVerb = defineVerb({
+  usage: 'rollback [run]',
+  description:
+    'Undo the changes of a run, back to its last irreversible step, or return a stack to an earlier release',
+  positionals: { run: { describe: 'The id of the run; by default the newest' } },
+  flags: ['yes', 'commands', 'stack', 'to', 'playbook', 'dry-run', ...runFlags, 'set'],
+  flagOverrides: {
+    stack: { describe: 'Return this stack to a release that the swarm keeps; needs no run folder' },
+    to: { describe: "With --stack: the release's number; by default the one before the last" },
+    playbook: { describe: 'With --stack: the playbook' },
+    'dry-run': { describe: 'With --stack: show the plan and stop' },
+  },
+  load: async () => (await import('./verbs/rollback.ts')).rollback,
+})

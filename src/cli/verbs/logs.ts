@@ -1,0 +1,131 @@
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
+import { handleInterrupts } from '../../adapters/terminal/signals.ts'
+import { suggestName } from '../../plan/nearest.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { readDeclaredStack } from '../../products/stacks/declared.ts'
+import type { Redact } from '../../run/redact.ts'
+import { waitUnlessStopped } from '../../run/waitFor.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import {
+  createLogReader,
+  listLogTargets,
+  type LogBatch,
+  type LogTarget,
+  MOST_LINES,
+} from '../../workflow/logs/readLogs.ts'
+import { openHostSessions, registerReadableSecrets } from '../../workflow/survey/hostSessions.ts'
+import { resolveHostPattern } from '../../workflow/survey/limitFlag.ts'
+import { loadValidPlaybook } from '../../workflow/survey/load.ts'
+
+interface LogsArgs {
+  /** A service, stack or product. */
+  readonly what: string
+  readonly file: string
+  readonly follow: boolean
+  readonly since?: string
+  readonly tail?: number
+  readonly limit?: string
+  readonly json: boolean
+}
+
+const DEFAULT_LINES = 100
+const POLL_MS = 1_000
+/** The first lines of all hosts are sorted by time. A host that takes longer holds back no other's. */
+const MERGE_MS = 3_000
+
+/** Prints the logs of a service, stack or product from all its hosts. Exits with 11 if some could not be read. */
+export async function logs(args: LogsArgs, io: Io): Promise<number> {
+  const backSeconds = args.since === undefined ? 0 : parseDurationFlag(args.since, '--since')
+  const mostLines = args.tail ?? (args.since === undefined ? DEFAULT_LINES : MOST_LINES)
+  if (!Number.isInteger(mostLines) || mostLines < 1)
+    throw new Quit('usage', '--tail takes a whole number of 1 or more')
+  const { topology, folder } = await loadValidPlaybook(args.file, io)
+  const { source, hosts } = selectTarget(args, topology)
+  const { world, sessions } = await openHostSessions(topology, folder, io, undefined, 'look')
+  const stackSecrets = topology.stacks?.map(stack => readDeclaredStack(topology, stack).secrets)
+  const unread = await registerReadableSecrets([topology, stackSecrets], world, folder, io)
+  if (unread.length > 0) io.err(`not read, and so not masked: ${unread.join(', ')}\n`)
+
+  const stop = new AbortController()
+  const abort = (): void => stop.abort()
+  const interrupt = args.follow ? handleInterrupts(abort, abort) : undefined
+  process.stdout.once('error', abort)
+  const printer = createPrinter(args.json, world.redact, io)
+  const pause = (ms: number) => waitUnlessStopped(io.clock.sleep(ms, stop.signal), stop.signal)
+  try {
+    const readers = hosts.map(host => {
+      const read = createLogReader(host, source, { backSeconds, mostLines }, sessions)
+      const readOnce = async (): Promise<void> => printer.add(host, await read())
+      return { readOnce, first: readOnce() }
+    })
+    await Promise.race([Promise.all(readers.map(({ first }) => first)), pause(MERGE_MS)])
+    printer.flush()
+    const followed = readers.map(async ({ first, readOnce }) => {
+      await first
+      printer.flush()
+      while (args.follow && !stop.signal.aborted) {
+        await readOnce()
+        printer.flush()
+        await pause(POLL_MS)
+      }
+    })
+    await Promise.all(followed)
+    return printer.finish(args.what)
+  } finally {
+    abort()
+    interrupt?.release()
+    process.stdout.off('error', abort)
+    await sessions.closeAll()
+  }
+}
+
+function selectTarget({ what, limit }: LogsArgs, topology: Topology): LogTarget {
+  const targets = listLogTargets(topology)
+  const target = targets.get(what)
+  if (target === undefined)
+    throw new Quit(
+      'usage',
+      `the playbook has no service, stack or product '${what}'`,
+      suggestName(what, [...targets.keys()], 'logs'),
+    )
+  const allowed = limit === undefined ? target.hosts : resolveHostPattern(limit, topology)
+  const hosts = target.hosts.filter(host => allowed.includes(host))
+  if (hosts.length > 0) return { ...target, hosts }
+  throw new Quit('usage', `--limit leaves no host of ${what}`, `its hosts are ${target.hosts.join(', ')}`)
+}
+
+/** Collects lines until `flush` prints them by time. A host's problems are printed when they change. */
+function createPrinter(json: boolean, redact: Redact, io: Io) {
+  const toSafeText = (text: string): string => redact.text(sanitizeOutput(redact.text(text)))
+  const problemsByHost = new Map<HostName, string>()
+  let waiting: LogBatch['lines'] = []
+  let isEmpty = true
+  return {
+    add(host: HostName, { lines, problems }: LogBatch): void {
+      waiting = [...waiting, ...lines]
+      const text = problems.map(problem => `${host} ! ${toSafeText(problem)}\n`).join('')
+      if (text !== (problemsByHost.get(host) ?? '')) io.err(text || `${host} ! answers again\n`)
+      problemsByHost.set(host, text)
+    },
+    flush(): void {
+      const sorted = waiting.toSorted((a, b) => Number(a.at > b.at) - Number(a.at < b.at))
+      const rows = sorted.map(line => {
+        const [source, text] = [toSafeText(line.source), toSafeText(line.text)]
+        return json
+          ? JSON.stringify({ ...line, source, text })
+          : `${line.at.slice(0, 23)}Z ${line.host} ${source} | ${text}`
+      })
+      if (rows.length > 0) io.out(`${rows.join('\n')}\n`)
+      isEmpty &&= rows.length === 0
+      waiting = []
+    },
+    finish(what: string): number {
+      if ([...problemsByHost.values()].some(Boolean)) return exits.unreachable
+      if (isEmpty) io.err(`the hosts have no such lines of ${what}\n`)
+      return exits.ok
+    },
+  }
+}

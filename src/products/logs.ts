@@ -1,0 +1,57 @@
+// Reads the logs of containers and units on the host that has them. `docker service logs` would hang while a node is down.
+
+/** A systemd unit, or the containers that a filter of `docker ps` finds. */
+export type LogSource = { readonly unit: string } | { readonly filter: string }
+
+export interface LogLine {
+  /** The time in UTC as RFC 3339, with all digits that the host gives. */
+  readonly at: string
+  /** The task, container or unit. */
+  readonly source: string
+  readonly text: string
+}
+
+export const LOGS_SCRIPT_NAME = 'runbook-logs'
+
+/** Arguments: since, most lines, unit, filter. Prints the host's time, then `SOURCE TIME TEXT` for each line. */
+const SCRIPT = `now=$(date +%s) since=$1 most=$2 unit=$3
+[ "$since" -ge 0 ] || since=$((now + since))
+echo "$now"
+mark() { awk -v source="$1" '{ print source, $0 }'; }
+if [ -n "$unit" ]; then
+  if [ "$since" = 0 ]; then limit=--lines=$most; else limit=--since=@$since; fi
+  journalctl --quiet --no-pager --utc --output short-iso-precise "$limit" --unit "$unit" 2>&1 |
+    tail -n "$most" | sed 's/^\\([0-9][^ ]*\\) [^ ]*/\\1/' | mark "$unit"
+else
+  names=$(docker ps --all --filter "$4" --format '{{.Names}}') || exit
+  for name in $names; do docker logs --timestamps --since "$since" --tail "$most" "$name" 2>&1 | mark "$name"; done
+fi`
+
+/** @param since seconds since 1970, or if negative before the host's present time */
+export function buildLogsCommand(source: LogSource, since: number, mostLines: number) {
+  const args = [
+    String(since),
+    String(mostLines),
+    ...('unit' in source ? [source.unit, ''] : ['', source.filter]),
+  ]
+  return { argv: ['sh', '-c', SCRIPT, LOGS_SCRIPT_NAME, ...args], env: {} }
+}
+
+/** Parses the command's output. A line without a time continues the one before, or else is a problem, such as Docker's error. */
+export function parseLogs(stdout: string) {
+  // The lines beside a gap in a long output are cut, and half of a secret would not be masked.
+  const whole = stdout.replace(/.*\n\[runbook: \d+ bytes left out\]\n.*\n?/, '')
+  const [now = '', ...rows] = whole.split('\n').filter(Boolean)
+  const lines: LogLine[] = []
+  const problems = whole === stdout ? [] : ['the logs are longer than 4 MiB, so their middle is left out']
+  for (const row of rows) {
+    const [, name = '', time, text = ''] =
+      /^(\S+) (?:(\d{4}-\d\d-\d\dT[\d:.]+)(?:Z|\+00:?00) ?)?(.*)$/s.exec(row) ?? []
+    const source = name.replaceAll(/(\.[a-z\d]{12})[a-z\d]{13}\b/g, '$1')
+    const before = lines.at(-1)
+    const at = time ? `${time}Z` : before?.source === source && before.at
+    if (at) lines.push({ at, source, text })
+    else problems.push(`${source}: ${text}`)
+  }
+  return { nowSeconds: Number(now), lines, problems }
+}

@@ -1,0 +1,81 @@
+import { Unreachable } from '../../hosts/session.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { buildLogsCommand, type LogLine, type LogSource, parseLogs } from '../../products/logs.ts'
+import { REGISTRY_UNIT } from '../../products/registry/paths.ts'
+import { STACK_LABEL } from '../../products/stacks/compose/spec.ts'
+import type { Sessions } from '../../run/world.ts'
+import { listStackTerms } from '../survey/onlyStacks.ts'
+
+export interface LogTarget {
+  readonly source: LogSource
+  readonly hosts: readonly HostName[]
+}
+
+/** Maps the names of a playbook's services, stacks and products to their logs. */
+export function listLogTargets(topology: Topology): ReadonlyMap<string, LogTarget> {
+  const { docker, ucp, dtr, registry, loadBalancer } = topology
+  const balancer = loadBalancer?.kind === 'external' ? undefined : loadBalancer
+  const products: { readonly [name: string]: readonly [LogSource, readonly HostName[] | undefined] } = {
+    docker: [{ unit: 'docker' }, docker.hosts],
+    ucp: [{ filter: 'name=ucp-' }, ucp && docker.hosts],
+    dtr: [{ filter: 'name=dtr-' }, dtr?.replicas.map(({ host }) => host)],
+    registry: [{ unit: REGISTRY_UNIT }, registry?.hosts],
+    loadBalancer: [{ unit: balancer?.kind ?? '' }, balancer?.hosts],
+    keepalived: [{ unit: 'keepalived' }, balancer?.address && balancer.hosts],
+  }
+  return new Map([
+    ...Object.entries(products).flatMap(([name, [source, hosts = []]]) =>
+      hosts.length > 0 ? [[name, { source, hosts }] as const] : [],
+    ),
+    ...[...listStackTerms(topology)].map(([name, { services }]) => {
+      const filter = `label=${services ? 'com.docker.swarm.service.name' : STACK_LABEL}=${name}`
+      return [name, { source: { filter }, hosts: docker.hosts }] as const
+    }),
+  ])
+}
+
+export interface LogBatch {
+  readonly lines: readonly (LogLine & { readonly host: HostName })[]
+  readonly problems: readonly string[]
+}
+
+export const MOST_LINES = 10_000
+const TIMEOUT_MS = 15_000
+/** A line may reach its log a moment after its time, so each read overlaps the one before. */
+const OVERLAP_SECONDS = 5
+
+/**
+ * Returns a function that reads a host's logs, and at each further call the lines that are new.
+ * @param first how far back the first call reads, and how many lines of each source at most
+ */
+export function createLogReader(
+  host: HostName,
+  source: LogSource,
+  first: { readonly backSeconds: number; readonly mostLines: number },
+  sessions: Sessions,
+): () => Promise<LogBatch> {
+  let [since, mostLines] = [-first.backSeconds, first.mostLines]
+  const lastTimes = new Map<string, string>()
+  return async () => {
+    try {
+      const session = await sessions.to(host)
+      const [exit] = await session.probe([buildLogsCommand(source, since, mostLines)], {
+        timeoutMs: TIMEOUT_MS,
+      })
+      if (exit?.code !== 0)
+        return { lines: [], problems: [exit?.stderr.trim() || 'the logs could not be read in time'] }
+      const { nowSeconds, lines, problems } = parseLogs(exit.stdout)
+      const fresh = lines.filter(line => line.at > (lastTimes.get(line.source) ?? ''))
+      for (const line of fresh)
+        if (line.at > (lastTimes.get(line.source) ?? '')) lastTimes.set(line.source, line.at)
+      since = nowSeconds - OVERLAP_SECONDS
+      mostLines = MOST_LINES
+      return { lines: fresh.map(line => ({ ...line, host })), problems }
+    } catch (error) {
+      if (error instanceof Unreachable)
+        return { lines: [], problems: [`could not be reached: ${error.message}`] }
+      throw error
+    }
+  }
+}
