@@ -20,6 +20,8 @@ const longLabFiles = {
   migrate: ['migrateAnywhere'],
   swarm: ['swarm'],
   stacks: ['stacks', 'stackReleases'],
+  pipelines: ['stackPipelines'],
+  'release-day': ['releaseDay'],
   compose: ['composeEdits'],
   terraform: ['terraform'],
   everyday: ['everyday'],
@@ -54,7 +56,7 @@ export const extendedIds: readonly string[] = Object.entries({
   sim: 'sweep-changes states memory team killed-drill',
   external: 'ansible ansible-projects',
   lab: `standins registry changes migrate compose library own-steps ansible families advice anyHost scale total-loss
-    autolock store releases paper drills faults life terraform`,
+    autolock store releases paper drills faults life terraform pipelines release-day`,
 }).flatMap(([group, names]) => names.split(/\s+/).map(name => `${group}/${name}`))
 
 const labTests = 'vitest run --config vitest.lab.config.ts'

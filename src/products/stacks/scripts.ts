@@ -7,10 +7,21 @@ import { STACK_LABEL } from './compose/spec.ts'
 /** The label of the secrets and configs that runbook has created. Its value is the playbook's name. */
 export const OWNER_LABEL = 'runbook.playbook'
 
-/** Services are read from the Engine API, because `docker service inspect` adds defaults that the swarm does not store. */
+/** The commands of `sed` that cut a service's spec out of its JSON. */
+const CUT_SPEC = 's/,"PreviousSpec":{.*//; s/,"Endpoint":{.*//; s/^.*"UpdatedAt":"[^"]*","Spec"://'
+
+/**
+ * Services are read from the Engine API, because `docker service inspect` adds defaults that the swarm does not store.
+ * `list_specs KIND LABEL` prints the spec of each service, secret or config with that label in a line, faster than Docker's client starts.
+ */
 const API = `command -v docker >/dev/null || exit 127
 api() { ${SOCKET_CURL} --silent --show-error --globoff "$@"; }
-filter() { printf 'filters=%%7B%%22label%%22%%3A%%5B%%22%s%%22%%5D%%7D' "$1"; }`
+filter() { printf 'filters=%%7B%%22label%%22%%3A%%5B%%22%s%%22%%5D%%7D' "$1"; }
+list_specs() {
+  objects=$(api --fail "http://localhost/$1s?$(filter "$2")") || return
+  printf '%s\\n' "$objects" | sed 's/{"ID":"[a-z0-9]*","Version":{/\\n/g' | sed '/"Spec":/!d; ${CUT_SPEC}'
+}
+list_names() { specs=$(list_specs "$@") && printf %s "$specs" | cut -d '"' -f 4; }`
 
 /**
  * A swarm never gives a secret back. So each has a label with a random salt and the digest of salt and content, and the
@@ -23,9 +34,8 @@ sign_trimmed() (
   case $1 in x*) ;; *) sign "$@" ;; esac
 )
 list_secrets() {
-  listed=$(docker secret ls --filter "label=${STACK_LABEL}=$1" --filter label=${OWNER_LABEL} \\
-    --format '{{.Name}} {{.Label "runbook.id"}} {{.Label "runbook.check"}}') || return
-  [ -z "$listed" ] || echo "$listed" | while read -r name id check; do
+  listed=$(list_specs secret "${STACK_LABEL}=$1") || return
+  printf '%s\\n' "$listed" | sed -n 's/^{"Name":"\\([^"]*\\)".*"runbook.check":"\\([^"]*\\)".*"runbook.id":"\\([^"]*\\)".*/\\1 \\3 \\2/p' | while read -r name id check; do
     if [ "$check" = "$(sign "\${check%:*}" "$id")" ] || [ "$check" = "$(sign_trimmed "\${check%:*}" "$id")" ]
     then echo "$name $id same"; else echo "$name $id other"; fi
   done
@@ -34,10 +44,9 @@ list_secrets() {
 /** Arguments: stack, then its secret variables. Their values come back, since the services' environments have them anyway. */
 export const servicesScript = `${API}
 ${SECRETS}
-secrets=$(list_secrets "$1") || exit
-configs=$(docker config ls --filter "label=${STACK_LABEL}=$1" --filter label=${OWNER_LABEL} --format '{{.Name}}') || exit
 api "http://localhost/services?$(filter "${STACK_LABEL}=$1")" http://localhost/networks \\
   'http://localhost/networks/host?scope=swarm' 'http://localhost/networks/bridge?scope=swarm' || exit
+secrets=$(list_secrets "$1") && configs=$(list_names config "${STACK_LABEL}=$1%22%2C%22${OWNER_LABEL}") || exit
 echo "$secrets" | sed 's/^./secret &/'
 echo "$configs" | sed 's/^./config &/'
 shift
@@ -98,9 +107,6 @@ while [ $# -gt 0 ]; do
   shift 2
 done
 wait`
-
-/** The commands of `sed` that cut a service's spec out of its JSON. */
-const CUT_SPEC = 's/,"PreviousSpec":{.*//; s/,"Endpoint":{.*//; s/^.*"UpdatedAt":"[^"]*","Spec"://'
 
 /**
  * Shell functions for a service's spec as the swarm stores it. `read_service NAME` sets `$spec`, `$version` and `$update`.
@@ -205,7 +211,7 @@ ${UNDO_RECORD_FUNCTIONS}
 ${SPECS}
 open_note "$1"
 [ "$(cat "$note/run" 2>/dev/null)" != "$3" ] || exit 0
-names=$(docker service ls --filter "label=${STACK_LABEL}=$2" --format '{{.Name}}') || exit
+specs=$(list_specs service "${STACK_LABEL}=$2") || exit
 run=$3 records=\${note%/*}
 umask 077
 rm -rf -- "$records.new" && mkdir -p -- "$records.new" || exit
@@ -215,10 +221,10 @@ if [ -n "$UNREADY" ] && [ -e "$1" ] && [ -e "\${1%/*}/unfinished" ]; then
   cp -- "$@" "$records.new" || exit
   outdated=$note
 else
-  for name in $names; do
-    read_service "$name" || exit
-    for revert in $REVERTS; do [ "\${revert%=*}" != "$name" ] || revert_spec "\${revert#*=}" || exit; done
-    printf '%s\\n' "$spec" >"$records.new/$name.json" || exit
+  printf %s "$specs" | awk -F '"' -v folder="$records.new" '{ file = folder "/" $4 ".json"; print >file; close(file) }' || exit
+  for revert in $REVERTS; do
+    name=\${revert%=*}
+    read_service "$name" && revert_spec "\${revert#*=}" && printf '%s\\n' "$spec" >"$records.new/$name.json" || exit
   done
   outdated=$records
 fi
@@ -229,8 +235,8 @@ rm -rf -- "$outdated" && mkdir -p -- "$records" && mv -- "$records.new" "$note"`
 export const finishScript = `${API}
 ${UNDO_RECORD_FUNCTIONS}
 ${RECORDS}
-services=$(api --fail "http://localhost/services?$(filter "${STACK_LABEL}=$2")") || exit
-printf '%s\\n' "$services" | sed 's/{"ID":"[a-z0-9]*","Version":{/\\n/g' | sed '/"Spec":/!d; ${CUT_SPEC}' | end_release "$2" done "$3"
+specs=$(list_specs service "${STACK_LABEL}=$2") || exit
+printf '%s\\n' "$specs" | end_release "$2" done "$3"
 open_note "$1"
 rm -f -- "\${note%/*}"/*/unfinished`
 
@@ -285,7 +291,7 @@ ${SPECS}
 ${RECORDS}
 open_note "$1"
 [ -d "$note" ] || { echo "the undo record $note is gone" >&2; exit 1; }
-names=$(docker service ls --filter "label=${STACK_LABEL}=$2" --format '{{.Name}}') || exit
+names=$(list_names service "${STACK_LABEL}=$2") || exit
 mkdir -p -- "$3" && date +%s >"$3/deployed" || exit
 end_release "$2" undone "$(cat "$note/run")" </dev/null
 for name in $names; do [ -e "$note/$name.json" ] || docker service rm "$name" || exit; done
@@ -311,7 +317,7 @@ ${LET_UPDATE_BEGIN}`
 export const returnScript = `${API}
 ${SPECS}
 specs=$(api --fail "http://localhost/configs/$1_release_$3_done" | sed 's/.*"Data":"//; s/".*//' | base64 -d | gzip -d) || exit
-names=$(docker service ls --filter "label=${STACK_LABEL}=$1" --format '{{.Name}}') || exit
+names=$(list_names service "${STACK_LABEL}=$1") || exit
 mkdir -p -- "$2" && date +%s >"$2/deployed" || exit
 shift 3
 for name in $REMOVED; do ! echo "$names" | grep -qxF "$name" || docker service rm "$name" || exit; done
@@ -339,7 +345,8 @@ rm -rf -- "\${note%/*}"`
  * A text of several lines gets back the final line break that a reference drops, since keys in PEM form need it.
  * `$EXACT` is `x` if the content is an exact copy of a file.
  */
-export const secretScript = `${SECRETS}
+export const secretScript = `${API}
+${SECRETS}
 stack=$1 id=$2 base=$3 file=$4 key=$5
 shift 5
 generations=$(list_secrets "$stack") || exit
