@@ -163,9 +163,12 @@ class Pipeline {
         if (!CAUSES[kind].test(text)) wrong.push('does not name the cause')
         if (seconds > MAX_SECONDS_TO_CAUSE) wrong.push(`names the cause after ${seconds.toFixed(0)} s`)
       }
-      // A server that crashes late lowers the count by itself. A resume follows its run's plan only if it deploys again.
+      // A server that crashes late lowers the count by itself. The first plan counts for a resume that deploys again,
+      // and for a release without a place, whose old tasks the swarm stops at a time of its own.
       const lowest = Math.min(...answers.map(({ length }) => length))
-      const plan = verb === 'resume' && text.includes('Deploy stack') ? firstPlan : text
+      const isPlanned =
+        kind === 'placeless' || (verb === 'resume' && /Deploy stack \S+ [^[]*\[m\d\] (?!0s)/.test(text))
+      const plan = isPlanned ? firstPlan + text : text
       const isExcused =
         answers.flat().some(one => one.startsWith('late')) || /healthy tasks:|away meanwhile/.test(plan)
       if (lowest < (answers[0]?.length ?? 0) && !isExcused)
