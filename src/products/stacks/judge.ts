@@ -302,7 +302,10 @@ function isStopping(spec: ServiceSpec, task: Task, { nowMs }: Circumstances): bo
   return task.DesiredState === 'shutdown' && task.Status.State === 'running' && !isOverdue
 }
 
-/** A task that is stopping may still hold the port or the memory that its successor needs. */
+/**
+ * Finds a task of the present spec that has no node. Older ones are about to be replaced.
+ * A task that is stopping may still hold the port or the memory that its successor needs.
+ */
 function findUnplacedTask(
   spec: ServiceSpec,
   tasks: readonly Task[],
@@ -313,8 +316,7 @@ function findUnplacedTask(
     return Date.parse(task.UpdatedAt) + (task.Status.State === 'running' ? getStopMs(spec) : 0)
   })
   if (nowMs < Math.max(deployedMs, ...changes) + WATCH_MS) return undefined
-  return tasks.find(
-    task =>
-      isLive(task) && task.DesiredState !== 'ready' && task.Status.State === 'pending' && task.Status.Err,
-  )
+  return tasks
+    .filter(task => isLive(task) && hasTemplateOf(spec, task) && hasPlacementOf(spec, task))
+    .find(({ DesiredState, Status }) => DesiredState !== 'ready' && Status.State === 'pending' && Status.Err)
 }

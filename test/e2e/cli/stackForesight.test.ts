@@ -61,6 +61,16 @@ it("says that a volume's new options do not take effect", async () => {
   expect(await planChange(shop(before), shop(`${after}, name: other`))).not.toContain('RB1325')
 })
 
+it('says that a service is away if no node meets its new constraint, also with start-first', async () => {
+  const shop = (role: string) => ({
+    shop: `{ web: { image: web, deploy: { placement: { constraints: [node.role == ${role}] }, update_config: { order: start-first } } } }`,
+  })
+  expect(await planChange(shop('worker'), shop('manager'))).toContain(
+    'those on nodes that no longer fit may all stop at once',
+  )
+  expect(await planChange(shop('worker'), shop('none'))).toContain('the service is away meanwhile')
+})
+
 const HOST_PORT = 'ports: [{ target: 80, published: 80, mode: host }]'
 
 it.each([

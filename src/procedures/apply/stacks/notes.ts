@@ -38,8 +38,9 @@ export function describeServices(services: readonly ServiceSurvey[]): readonly s
 export const describeRemoval = (name: string): string => `${name}: is removed; its volumes stay`
 
 /** Says how an update lowers the number of healthy tasks. A swarm may stop the next ones before it sees the first fail. */
-function describeDip({ wanted: { spec }, difference }: ServiceSurvey): readonly string[] {
+function describeDip({ wanted: { spec }, difference, isEvicting }: ServiceSurvey): readonly string[] {
   if (!difference || difference.restarts === false || difference.away || isJob(spec)) return []
+  if (isEvicting) return ['  healthy tasks: those on nodes that no longer fit may all stop at once']
   const { atOnce } = difference
   if (spec.UpdateConfig?.Order !== 'start-first')
     return [

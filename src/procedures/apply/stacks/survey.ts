@@ -8,7 +8,11 @@ import type { StackSpec } from '../../../playbook/stacks.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { changeReplicas, type ComparableService, withDigest } from '../../../products/stacks/comparable.ts'
 import { compareServices } from '../../../products/stacks/compose/compareServices.ts'
-import type { PlacementNode } from '../../../products/stacks/compose/placement.ts'
+import {
+  listFittingNodes,
+  meetsConstraints,
+  type PlacementNode,
+} from '../../../products/stacks/compose/placement.ts'
 import { readDeclaredStack } from '../../../products/stacks/declared.ts'
 import { imagesQuery } from '../../../products/stacks/images.ts'
 import { servicesQuery } from '../../../products/stacks/liveStack.ts'
@@ -53,9 +57,14 @@ export function surveyService(service: ServiceState, { keep }: StackSpec, nodes:
   }))
   const replicas = keep?.replicas?.includes(name) ? progress?.wanted : undefined
   const toSpec = (one: ComparableService) => changeReplicas(withDigest(one), replicas)
-  const difference = before && compareServices(toSpec(before), toSpec(wanted), running)
+  const compared = before && compareServices(toSpec(before), toSpec(wanted), running)
+  // Whatever the update's pace, a swarm stops the tasks on a node that no longer meets the constraints (swarmkit's constraint enforcer).
+  const constraints = wanted.spec.TaskTemplate.Placement?.Constraints
+  const isEvicting = running?.some(({ node }) => meetsConstraints(node, constraints) === false) === true
+  const hasNoNode = isEvicting && listFittingNodes(wanted.spec, nodes).length === 0
+  const difference = compared && hasNoNode && compared.restarts ? { ...compared, away: true } : compared
   const isAwayInUndo = !before || compareServices(toSpec(wanted), toSpec(before)).away
-  return { ...service, difference, isAwayInUndo }
+  return { ...service, difference, isEvicting, isAwayInUndo }
 }
 
 export function surveyStack(topology: Topology, facts: Facts, written: StackSpec) {

@@ -137,3 +137,15 @@ it('deploying the same spec again does not make a server healthy that crashes af
   expect(judgeRetry(['running/running', 43, 10])).toBe('starting')
   expect(judgeRetry(['shutdown/failed', 43, 26], ['running/running', 26, 10])).toBe('crash-looping')
 })
+
+it('a release is not failed by a task of the release before that has no place', () => {
+  const Status = { State: 'pending', Err: 'no suitable node' }
+  const judgePending = (more: Partial<Task>) =>
+    judge(createSpec(), [['running/pending', 90, 90, { Status, ...more }]], {
+      UpdateStatus: { State: 'updating' },
+    }).state
+  expect(judgePending({})).toBe('unplaceable')
+  expect(
+    judgePending({ Spec: { ...createSpec().TaskTemplate, Placement: { Constraints: ['node.id == x'] } } }),
+  ).toBe('starting')
+})
