@@ -34,6 +34,8 @@ export type Meaning =
   | 'followsFromLostUcp'
   /** The node has the swarm or the UCP version of another installation. */
   | 'nodeOfOtherCluster'
+  /** A stack runs with a value that a plain `apply` would take back. */
+  | 'releasedValue'
   /** The host did not answer a query. */
   | 'unanswered'
   /** The plan's steps rest on queries that got no answer, so no view offers them. */

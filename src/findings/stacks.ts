@@ -165,4 +165,17 @@ export const stackPages = {
     why: '`--only` with a stack asks the managers alone. It neither builds nor repairs the swarm.',
     fix: 'Run `runbook status FILE`, or `runbook apply FILE` without `--only`.',
   },
+  RB1334: {
+    severity: 'note',
+    means: 'releasedValue',
+    title: "A stack runs with another value than the playbook's",
+    why: 'The value came by `--set`, or by a return to an earlier release. `status` does not count it as drift, and advises no `apply` that would take it back.',
+    fix: 'Write the value into the playbook, or list the variable under `keep.variables`.',
+  },
+  RB1335: {
+    severity: 'note',
+    title: "A stack's secrets were not read",
+    why: '`status` judges the services without them. It sees neither new contents nor a moved tag in a registry that needs a login.',
+    fix: 'Run `status` or `plan` where the secrets can be read.',
+  },
 } as const satisfies HostPages

@@ -23,6 +23,10 @@ export interface StackSpec {
   readonly keep?: { readonly variables?: readonly string[]; readonly replicas?: readonly string[] }
   /** The services to deploy, if `--only` names some. */
   readonly selected?: readonly string[]
+  /** Set by `status`: a value that came by `--set` or by a return to a release is no drift. */
+  readonly keepsReleasedValues?: true
+  /** Set by `status` if the stack's secrets cannot be read. Their contents then count as unchanged. */
+  readonly lacksSecrets?: true
 }
 
 /** A stack that `--only` names. */

@@ -13,6 +13,7 @@ import {
 } from '../../views/statusMonitoring.ts'
 import { renderStatusScreen } from '../../views/statusScreen.ts'
 import { listExpectedStatusQueries, lookAtCluster } from '../../workflow/status/look.ts'
+import { readForStatus } from '../../workflow/status/readForStatus.ts'
 import { reportStatus, statusExitCode } from '../../workflow/status/statusReport.ts'
 import { watchStatus } from '../../workflow/status/watch.ts'
 import { loadValidPlaybook } from '../../workflow/survey/load.ts'
@@ -87,12 +88,20 @@ async function withCluster<T>(
   io: Io,
   use: (collectReport: () => Promise<StatusReport>, hosts: readonly string[]) => Promise<T>,
 ): Promise<T> {
-  const loaded = await loadValidPlaybook(args.file, io)
-  const topology = { ...loaded.topology, ...(args.withoutPush && { withoutPush: true as const }) }
+  const written = await loadValidPlaybook(args.file, io)
+  const options = args.withoutPush && { withoutPush: true as const }
+  const overdue = findOverdueDrills(
+    written.path,
+    written.topology.hosts,
+    args.drillsDir ?? '.runbook/drills',
+    io,
+  )
+  const prefetch = listExpectedStatusQueries({ ...written.topology, ...options })
+  const { playbook: loaded, hosts: firstRead } = await readForStatus(written, one =>
+    readHosts(one, products, 'look', io, { prefetch, isUrgent: true }),
+  )
+  const topology = { ...loaded.topology, ...options }
   const playbook = { ...loaded, topology }
-  const overdue = findOverdueDrills(playbook.path, topology.hosts, args.drillsDir ?? '.runbook/drills', io)
-  const prefetch = listExpectedStatusQueries(topology)
-  const firstRead = await readHosts(loaded, products, 'look', io, { prefetch, isUrgent: true })
   const { world, sessions, seen } = firstRead
   let unusedFirstSurvey: Survey | undefined = seen
   const collectReport = async (): Promise<StatusReport> => {

@@ -66,6 +66,8 @@ export function formatPlaceholder(variable: string): string {
   return `‹secret:${variable}›`
 }
 
+export const splitAtPlaceholders = (text: string): readonly string[] => text.split(/‹secret:\w+›/)
+
 const readings = new WeakMap<StackSpec, ReturnType<typeof readStack>>()
 
 export function readComposeFiles({ docker }: Topology, spec: StackSpec): ReturnType<typeof readStack> {

@@ -66,11 +66,14 @@ export const imagesFact: Fact<Lookups> = {
 
 /** Returns the query for the images that have no digest in the Compose files, if there are any. */
 export function imagesQuery(
-  { logins }: StackSpec,
+  { logins, lacksSecrets }: StackSpec,
   { services }: DeclaredStack,
   manager: HostName,
 ): TypedQuery<Lookups> | undefined {
   const all = services.map(({ spec }) => spec.TaskTemplate.ContainerSpec.Image)
-  const images = [...new Set(all)].filter(image => !image.includes('@')).sort()
-  return images.length === 0 ? undefined : factQuery(imagesFact, manager, { images, logins })
+  const canAsk = (image: string): boolean => !lacksSecrets || !Object.hasOwn(logins, getRegistryName(image))
+  const images = [...new Set(all)].filter(image => !image.includes('@') && canAsk(image)).sort()
+  return images.length === 0
+    ? undefined
+    : factQuery(imagesFact, manager, { images, logins: lacksSecrets ? {} : logins })
 }

@@ -17,7 +17,7 @@ import {
 import { type ApiNetwork, type NetworkSettings, readNetworkSettings } from './compose/network.ts'
 import { compareValues } from './compose/service.ts'
 import { type ServiceSpec, STACK_LABEL, type Texts } from './compose/spec.ts'
-import { formatPlaceholder, identifyObject, readDeclaredStack } from './declared.ts'
+import { formatPlaceholder, identifyObject, readDeclaredStack, splitAtPlaceholders } from './declared.ts'
 import { ownedScript, servicesScript } from './scripts.ts'
 
 export type LiveStack = Json & {
@@ -48,6 +48,8 @@ type ServicesArgs = {
   readonly variables: StackSpec['secretVariables']
   /** The wanted entries of environments that have a secret variable. */
   readonly templates: readonly string[]
+  /** True if the secrets' contents and the secret variables are left out, so that any value passes. */
+  readonly lacksSecrets?: true
   /** The numbers that stand for the replicas which are left to an autoscaler, by service. */
   readonly replicas?: { readonly [name: string]: number }
 }
@@ -105,7 +107,8 @@ function describeLiveStack(
     lines.filter(line => line.startsWith(`${kind} `)).map(line => line.split(' ').slice(1))
   const networkNames = readNetworkNames(networks, lines)
   const secrets = listRows('secret').map(([name = '', id, verdict]) => {
-    const wanted = verdict === 'same' ? args.secrets.find(secret => secret.id === id) : undefined
+    const wanted =
+      verdict === 'same' || args.lacksSecrets ? args.secrets.find(secret => secret.id === id) : undefined
     return { name, id, wanted: wanted?.name }
   })
   const nameSecret = (name: string): string => {
@@ -159,15 +162,22 @@ function describeLiveStack(
 }
 
 /** Returns a function that marks a wanted value as the plan does, and all other values alike. */
-function createMarker({ marks, templates }: ServicesArgs, variables: readonly string[][]) {
+function createMarker({ marks, templates, lacksSecrets }: ServicesArgs, variables: readonly string[][]) {
   const insertSecret = (text: string, [name = '', encoded = '']: readonly string[]): string =>
     text.replaceAll(formatPlaceholder(name), () => Buffer.from(encoded, 'base64').toString().slice(0, -1))
   const known = new Set(marks.split(' '))
   const filled = new Map<unknown, string>(templates.map(text => [variables.reduce(insertSecret, text), text]))
   return (value: unknown): string => {
-    const mark = markValue(filled.get(value) ?? value)
+    const template = lacksSecrets ? templates.find(text => fitsTemplate(value, text)) : filled.get(value)
+    const mark = markValue(template ?? value)
     return known.has(mark) ? mark : 'other'
   }
+}
+
+/** True if a value has the template's text before its first secret variable and after its last. */
+function fitsTemplate(value: unknown, template: string): boolean {
+  const [start = '', ...rest] = splitAtPlaceholders(template)
+  return typeof value === 'string' && value.startsWith(start) && value.endsWith(rest.at(-1) ?? '')
 }
 
 const argsCache = new WeakMap<StackSpec, ServicesArgs>()
@@ -183,11 +193,12 @@ export function servicesQuery(topology: Topology, spec: StackSpec, manager: Host
       secrets: [...(receipt ? [receipt] : []), ...secrets].map(one => ({
         id: identifyObject(one),
         name: one.name,
-        content: one.content,
+        content: spec.lacksSecrets ? '' : one.content,
       })),
       configs: configs.map(({ name }) => name),
       marks: marks.join(' '),
-      variables: secretVariables,
+      variables: spec.lacksSecrets ? {} : secretVariables,
+      ...(spec.lacksSecrets && { lacksSecrets: true as const }),
       ...(scaled.length > 0 && {
         replicas: Object.fromEntries(scaled.map(one => [one.name, one.spec.Mode.Replicated?.Replicas ?? 1])),
       }),

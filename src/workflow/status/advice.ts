@@ -89,6 +89,11 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, look: Look): Advic
   const repair = remedy.repair?.(diagnosis)
   const rollback = repair?.verb === 'apply' ? adviseRollbackOfRelease(look) : undefined
   if (rollback) return { say: 'go back to the release before', next: [formatCommand(rollback)] }
+  if (repair?.verb === 'apply' && look.survey.findings.some(finding => means(finding, 'releasedValue')))
+    return {
+      say: 'see what differs, and how to keep the released values, which a plain apply would take back',
+      next: [formatCommand({ verb: 'plan', file, flags: { without: diagnosis.silent } })],
+    }
   // Hosts that were named with `--without` have been given up already.
   const doubtful = diagnosis.silent.filter(host => !without.includes(host))
   return {

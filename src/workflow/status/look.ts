@@ -87,9 +87,11 @@ async function readStatusFacts(
 /** Lists the steps by which the hosts differ from the playbook: not those that run every time, or only because another does. */
 export function listDrift({ plan, facts }: Pick<Survey, 'plan' | 'facts'>): StatusReport['drift'] {
   const steps = new Map(plan.steps.map(step => [step.id, step]))
-  return forecastPlan(plan, facts).flatMap(({ step: id, will, changedBy, because }) => {
+  return forecastPlan(plan, facts).flatMap(({ step: id, will, changedBy, because, after }) => {
     const step = steps.get(id)
-    const isAsWanted = will === 'hold' || changedBy !== undefined || because !== undefined
+    const followsDeployment = step?.kind === 'stack.wait' && after !== undefined
+    const isAsWanted =
+      will === 'hold' || followsDeployment || changedBy !== undefined || because !== undefined
     return isAsWanted || step === undefined || step.opaque ? [] : [{ step: id, title: step.title, will }]
   })
 }

@@ -188,3 +188,28 @@ it('the plan of a release that has failed before says how many healthy tasks it 
 it('the plan lists the wait that a resume may run in place of the deployment', async () => {
   expect(await succeed('plan pipe.yml --set web=2')).toContain('Wait for the release of stack shop')
 })
+
+it("status does not advise taking back a pipeline's tag, whatever else differs", async () => {
+  await apply('--only shop_web --set web=2')
+  const quiet = await type('status pipe.yml')
+  expect([quiet.code, quiet.next, quiet.text]).toEqual([0, [], expect.stringContaining('web 2')])
+  edit('blog.yml', 'blog:1', 'blog:2')
+  expect((await type('status pipe.yml')).next).toEqual(['runbook plan pipe.yml'])
+  await type('apply pipe.yml --yes --only shop_web --set web=bad')
+  expect((await type('status pipe.yml')).next).toEqual([expect.stringMatching(/^runbook rollback /)])
+})
+
+it("status needs none of the applications' secrets, and sees a new content if it has them", async () => {
+  const keys =
+    'secretVariables: { KEY: file:key }\n    logins: { docker.io: { username: ci, password: file:key } }'
+  write('pipe.yml', `${SWARM}${STACKS}    ${keys}\n`)
+  write('key', 'a-Key-value')
+  edit('shop.yml', 'secrets: [token]', "secrets: [token], environment: ['URL=db://${KEY}@db']")
+  await apply()
+  write('token', 'second-Token')
+  expect((await type('status pipe.yml')).next).toContain('runbook apply pipe.yml')
+  for (const name of ['token', 'key']) rmSync(join(site.folder, name))
+  const { code, text, next } = await type('status pipe.yml --verbose')
+  expect([code, next], text).toEqual([0, []])
+  expect(text).toContain('the secrets of stack shop could not be read')
+})

@@ -5,7 +5,7 @@ import type { Topology } from '../../../playbook/topology.ts'
 import { allServicesQuery } from '../../../products/stacks/allServices.ts'
 import { absentQuery } from '../../../products/stacks/external.ts'
 import { formerStacksQuery } from '../../../products/stacks/liveStack.ts'
-import { checkStepsBack } from './keptValues.ts'
+import { checkStepsBack, noteReleasedValues } from './keptValues.ts'
 import {
   checkHostPorts,
   checkIgnoredChanges,
@@ -57,6 +57,8 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
       ...checkIgnoredChanges(stack),
       ...checkSparePlaces(stack),
       ...checkAgainstReleases(stack),
+      ...noteReleasedValues(stack.written, stack.present),
+      ...noteUnreadSecrets(stack),
     ]),
     ...stacks.flatMap(({ spec, declared, live, images, services }) => {
       const path = ['stacks', spec.name]
@@ -109,6 +111,11 @@ function checkAgainstReleases({
     ...stepsBack,
     createFinding('RB1330', ['stacks', spec.name], message, 'go on only if the cause is mended'),
   ]
+}
+
+function noteUnreadSecrets({ spec: { name, lacksSecrets } }: StackSurvey): readonly Finding[] {
+  const message = `the secrets of stack ${name} could not be read, so a change of them is not seen`
+  return lacksSecrets ? [createFinding('RB1335', ['stacks', name], message)] : []
 }
 
 function reportAbsent(path: Finding['path'], object: string): Finding {

@@ -8,9 +8,22 @@ import type { Topology } from '../../../playbook/topology.ts'
 import { type DeclaredStack, readComposeFiles } from '../../../products/stacks/declared.ts'
 import type { Release, ReleaseContent } from '../../../products/stacks/releases.ts'
 
-/** Lists the variables under `keep` that `--set` gives no value. */
-export function listKeptVariables({ keep, given = {} }: StackSpec): readonly string[] {
-  return (keep?.variables ?? []).filter(name => !Object.hasOwn(given, name))
+/** Lists the variables for which the present release's value counts. A value from `--set` comes first. */
+export function listKeptVariables(spec: StackSpec, present?: Release): readonly string[] {
+  const { keep, given = {}, variables, keepsReleasedValues } = spec
+  const released = keepsReleasedValues && present && (present.returnsTo ? present.variables : present.given)
+  const names = [...(keep?.variables ?? []), ...Object.keys(released || {})]
+  return names.filter(name => Object.hasOwn(variables, name) && !Object.hasOwn(given, name))
+}
+
+/** Notes each value that `status` takes as it is, and that an `apply` would take back. */
+export function noteReleasedValues(spec: StackSpec, present: Release | undefined): readonly Finding[] {
+  return listKeptVariables(spec, present).flatMap(name => {
+    const [deployed, written] = [present?.variables[name], spec.variables[name]]
+    if (deployed === written || spec.keep?.variables?.includes(name)) return []
+    const message = `stack ${spec.name} runs with ${name}=${deployed ?? ''}, and the playbook has ${written ?? ''}`
+    return createFinding('RB1334', ['stacks', spec.name, 'variables', name], message)
+  })
 }
 
 /** The readings of Compose files are cached by a spec's identity, so equal variants are one object. */
@@ -20,7 +33,7 @@ const variants = new WeakMap<StackSpec, Map<string, StackSpec>>()
 export function resolveStack(topology: Topology, spec: StackSpec, present: Release | undefined): StackSpec {
   const selected = topology.only?.stacks?.find(({ name }) => name === spec.name)?.services
   const kept = Object.entries(present?.variables ?? {}).filter(
-    ([name, value]) => listKeptVariables(spec).includes(name) && value !== spec.variables[name],
+    ([name, value]) => listKeptVariables(spec, present).includes(name) && value !== spec.variables[name],
   )
   if (selected === undefined && kept.length === 0) return spec
   return getOrCompute(

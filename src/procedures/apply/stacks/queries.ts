@@ -25,7 +25,9 @@ export function listStackQueries(topology: Topology, facts: Facts = new Map()): 
     allServicesQuery(primary),
     // Where further queries depend on the releases, every manager is asked, so that the choice of one costs no round.
     ...listSelectedStacks(topology).flatMap(({ spec, release }) =>
-      (release || spec.keep?.variables ? managers : [primary]).map(host => releasesQuery(spec.name, host)),
+      (release || spec.keep?.variables || spec.keepsReleasedValues ? managers : [primary]).map(host =>
+        releasesQuery(spec.name, host),
+      ),
     ),
     // A step that can do without the registries does not ask them, but its plan has.
     ...surveyStacks(topology, facts).flatMap(({ queries }) => queries.images ?? []),

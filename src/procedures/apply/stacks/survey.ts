@@ -93,7 +93,8 @@ export function surveyStack(topology: Topology, facts: Facts, written: StackSpec
       ...comparable,
       digest: comparable.digest || (getOwn(images?.digests ?? {}, image) ?? kept),
     }
-    const isUntold = comparable.digest === '' && (!images || Object.hasOwn(images.problems, image))
+    const isAsked = comparable.digest === '' && queries.images !== undefined
+    const isUntold = isAsked && (!images || Object.hasOwn(images.problems, image))
     return {
       ...surveyService({ name, before, wanted, progress, isUntold }, spec, nodes),
       declaredSpec,
@@ -101,7 +102,20 @@ export function surveyStack(topology: Topology, facts: Facts, written: StackSpec
       imageAt,
     }
   })
-  return { spec, manager, declared, queries, live, tasks, images, nodes, releases, present, services }
+  return {
+    written,
+    spec,
+    manager,
+    declared,
+    queries,
+    live,
+    tasks,
+    images,
+    nodes,
+    releases,
+    present,
+    services,
+  }
 }
 
 /** Surveys the stacks that get the playbook's release. */
