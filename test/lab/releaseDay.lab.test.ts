@@ -128,13 +128,13 @@ class Pipeline {
     return { code, text: (out + err).replaceAll(/\s+/g, ' '), answers, startedMs, endedMs: Date.now() }
   }
 
-  /** Answers when the swarm first knew that a task of the release had failed or had no place. */
-  async findFirstTroubleMs(tag: string): Promise<number> {
+  /** Answers when the swarm first knew that a task of the release had failed or had no place, from `sinceMs` on. */
+  async findFirstTroubleMs(tag: string, sinceMs: number): Promise<number> {
     const tasks = await askEngine<readonly Task[]>(this.manager, '/tasks')
     const times = tasks
       .filter(({ Spec, Status }) => Spec.ContainerSpec.Env?.includes(`RELEASE=${tag}`) && Status.Err)
       .map(({ CreatedAt, Status }) => Date.parse(Status.State === 'pending' ? CreatedAt : Status.Timestamp))
-    return times.length > 0 ? Math.min(...times) : 0
+    return times.filter(ms => ms >= sinceMs).sort((a, b) => a - b)[0] ?? 0
   }
 
   /** Releases, types a further command, and answers what was wrong. */
@@ -159,7 +159,9 @@ class Pipeline {
         if (code === 0 && !isIdle) this.good = expected
       } else if (code === 0) wrong.push('is done with a bad release')
       else {
-        const seconds = (endedMs - Math.max(startedMs, await this.findFirstTroubleMs(tag))) / 1000
+        // A command that deploys again is a new attempt, whose own tasks count.
+        const knownMs = await this.findFirstTroubleMs(tag, /failed: Deploy stack/.test(text) ? startedMs : 0)
+        const seconds = (endedMs - Math.max(startedMs, knownMs)) / 1000
         if (!CAUSES[kind].test(text)) wrong.push('does not name the cause')
         if (seconds > MAX_SECONDS_TO_CAUSE) wrong.push(`names the cause after ${seconds.toFixed(0)} s`)
       }
