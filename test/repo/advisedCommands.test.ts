@@ -4,9 +4,12 @@ import { expect, it } from 'vitest'
 import { findPackageRoot } from '../../src/adapters/terminal/package.ts'
 import { COMMANDS_WITH_SET } from '../../src/adapters/terminal/setValues.ts'
 
+/** The operand of `rollback` is a run, whatever flags it takes. */
+const withPlaybook = COMMANDS_WITH_SET.filter(command => command !== 'rollback')
+
 /** A verb that takes a playbook, or a computed verb, followed by a computed operand. A recipe may precede FILE. */
 const handBuilt = new RegExp(
-  `runbook (?:(?:${COMMANDS_WITH_SET.join('|')})(?: [a-z-]+)? |\\$\\{[^}]*\\} )\\$\\{(?![^}]*\\}\\S* FILE)`,
+  `runbook (?:(?:${withPlaybook.join('|')})(?: [a-z-]+)? |\\$\\{[^}]*\\} )\\$\\{(?![^}]*\\}\\S* FILE)`,
 )
 
 /** Lines that look like such a command, but name no playbook. */
