@@ -179,3 +179,14 @@ it('a migration that ends with 0 is done, although the swarm pauses its update',
     'ok service shop_web 1 of 1 tasks have finished',
   )
 })
+
+it('a rollback passes over a release that failed in a service which has left since', async () => {
+  await deploy()
+  const compose = readFileSync(join(site.folder, 'compose.yml'), 'utf8')
+  write('compose.yml', `${compose}  migrate: { image: 'web:crash' }\n`)
+  expect((await apply('2')).code).toBe(exits.failed)
+  write('compose.yml', compose)
+  expect((await site.type(`${withTag('apply', '3')} --yes --prune`)).code).toBe(0)
+  expect((await site.type('runbook rollback --yes')).code).toBe(0)
+  expect(listRunning()).toBe('good good good')
+})

@@ -87,7 +87,7 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
   const images = services.map(
     ({ name, wanted }) => [name, withDigest(wanted).TaskTemplate.ContainerSpec.Image] as const,
   )
-  const pick = (member: 'unready' | 'reverts' | 'revivals'): Value => ({ fact: query, pick: member })
+  const pick = (member: 'reverts' | 'revivals'): Value => ({ fact: query, pick: member })
   const recordArgs = [undoRecord, spec.name, { run: 'id' }] as const
   const buildNoteOp = (UNREADY: Value) =>
     stackScriptOp(noteScript, 'note', recordArgs, { env: { UNREADY, REVERTS: pick('reverts') } })
@@ -110,7 +110,8 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
     host: manager,
     requires: [...common.requires, ...rollout.requires],
     run: [
-      buildNoteOp(pick('unready')),
+      // The release before may have failed in a service that this one no longer has.
+      buildNoteOp({ fact: spec.selected ? query : tasksQuery(spec.name, manager), pick: 'unready' }),
       buildBeginOp(spec.name, {
         images: Object.fromEntries(images),
         fingerprint: fingerprintSpecs(services),
