@@ -236,7 +236,7 @@ export const finishScript = `${API}
 ${UNDO_RECORD_FUNCTIONS}
 ${RECORDS}
 specs=$(list_specs service "${STACK_LABEL}=$2") || exit
-printf '%s\\n' "$specs" | end_release "$2" done "$3"
+printf '%s\\n' "$specs" | end_release "$2" 'done' "$3"
 open_note "$1"
 rm -f -- "\${note%/*}"/*/unfinished`
 
@@ -328,7 +328,7 @@ for name; do
     read_service "$name" || exit
     keep_number '"ForceUpdate":'
     keep_replicas
-    path=$name/update?version=$version
+    path="$name/update?version=$version"
   fi
   spec=$saved && post_spec "$path" || exit
 done
