@@ -133,7 +133,7 @@ describe('the life of a stack', () => {
     expect((await site.type('runbook backup create stack.yml --yes')).code).toBe(0)
     site.reinstall(['m1', 'w1'])
     write('token', TOKENS[0])
-    const { code, text } = await site.type('runbook restore stack.yml')
+    const { code, text } = await site.type('runbook restore stack.yml --verbose')
     expect(code, text).toBe(0)
     expect(text).toContain('its services come back with the swarm')
     expect(await plan()).toContain('no changes')
