@@ -228,6 +228,9 @@ it
     for (const folder of ['lib', 'log', 'tmp']) mkdirSync(join(root, folder))
     execFileSync('tar', ['-xzf', join(root, 'host-folder.tar.gz'), '-C', join(root, 'lib')])
     execFileSync('tar', ['-xzf', join(root, 'host-files.tar.gz'), '-C', root])
+    // A freeze of an earlier boot counts as old as this machine's uptime, which may be past its end.
+    const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8')
+    writeFileSync(join(root, 'lib/runbook/lease/2.beat'), `${Math.floor(uptime())} ${boot}`)
     const ownFiles = `mkdir /run/upper /run/work && mount --bind "$0/srv" /srv &&
     mount -t overlay -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work overlay /etc && groupadd released || exit`
     const { run, said } = await serveHost(root, ownFiles)
