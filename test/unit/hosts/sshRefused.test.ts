@@ -48,7 +48,9 @@ test('an encrypted key asks for its passphrase once; what cannot be read says wh
   const served = await serve(toyHost())
   const folder = mkdtempSync(join(tmpdir(), 'runbook-keys-'))
   open.push({ close: () => rm(folder, { recursive: true }) })
-  const encrypted = ssh2.utils.generateKeyPairSync('ed25519', {
+  // About one in 200 of ssh2's Ed25519 keys is malformed.
+  const encrypted = ssh2.utils.generateKeyPairSync('ecdsa', {
+    bits: 256,
     passphrase: 'open',
     cipher: 'aes256-ctr',
     rounds: 2,

@@ -10,6 +10,7 @@ import type { SshOptions } from '../../../../src/hosts/login/options.ts'
 import { resolveRoute } from '../../../../src/hosts/login/route.ts'
 import { connectSsh } from '../../../../src/hosts/login/ssh.ts'
 import type { Host } from '../../../../src/plan/step.ts'
+import { generateParsableSshKeyPair } from '../../../../src/twin/server.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-refusal-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -50,7 +51,7 @@ test('a server that keeps us out for a while is told as that, not only as MaxSta
 })
 
 test('a server whose algorithms this transport does not know: the other transport does', async () => {
-  const key = ssh2.utils.generateKeyPairSync('ed25519').private
+  const key = generateParsableSshKeyPair(ssh2).private
   const made = new ssh2.Server(
     { hostKeys: [key], algorithms: { kex: ['diffie-hellman-group1-sha1'] } },
     client => client.on('error', () => undefined),

@@ -265,7 +265,8 @@ describe('faults as shell', () => {
         }
       }).length
     expect(run(injectFaultScript, 'f3', '3', 'stop-engine')).toMatchObject({ code: 0 })
-    expect(timers()).toBe(1)
+    // A child of the timer has the same command line until it has become `sleep`.
+    await expect.poll(timers).toBe(1)
     rmSync(join(folder, 'faults'), { recursive: true })
     await expect.poll(timers, { timeout: 10_000 }).toBe(0)
   })
