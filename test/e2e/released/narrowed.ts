@@ -70,7 +70,7 @@ function takesMore(was: unknown, is: unknown): boolean {
   const more = [
     ...is.matchAll(/(?:[^()|\\]|\([^()]*\))[?*]/g),
     ...is.matchAll(/\|[^()|]*$/g),
-    ...is.matchAll(/(?<=\[[^^\]][^\]]*)[$+]+(?=-?\])/g),
+    ...is.matchAll(/(?<=\[[^^\]][^\]]*)[$+_]+(?=-?\])/g),
   ]
   return more.some(({ 0: { length }, index }) => is.slice(0, index) + is.slice(index + length) === was)
 }
@@ -93,6 +93,7 @@ function compared(
     if (limitedType !== undefined && old['type'] !== undefined && !takes(listOf(old['type']), limitedType))
       return []
     if (keyword === 'pattern' && takesMore(a, b)) return []
+    if ((keyword === 'if' || keyword === 'else') && waivesRequiredKey(old, now)) return []
     if (keyword === 'properties') {
       const [then, today] = [membersOf(a), membersOf(b)]
       return Object.keys({ ...then, ...today }).flatMap(key => {
@@ -123,6 +124,13 @@ function compared(
       (keyword === 'const' && hasAll(b, a ?? old['enum']))
     return isWider ? [] : changed
   })
+}
+
+/** True if the only condition is new, and asks in one case for keys that were always required. */
+function waivesRequiredKey(old: Schema, now: Schema): boolean {
+  const { required, ...others } = membersOf(now['else'])
+  const isOnlyElse = old['if'] === undefined && now['then'] === undefined && Object.keys(others).length === 0
+  return isOnlyElse && hasAll(old['required'], required)
 }
 
 /** What a new key needs beside it nobody has left out before. */

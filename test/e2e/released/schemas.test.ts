@@ -45,6 +45,11 @@ describe('narrowed', () => {
       { type: ['string', 'array'] },
       { type: ['string', 'array'], minItems: 1 },
     ],
+    [
+      'a key that must be there unless another is',
+      { required: ['a'] },
+      { if: { required: ['c'] }, else: { required: ['b'] } },
+    ],
     ['a higher minimum', { minimum: 1 }, { minimum: 2 }],
     ['a name that was free', { additionalProperties: text }, { properties: { a: { type: 'number' } } }],
     ['a pattern', text, { type: 'string', pattern: '^a' }],
@@ -74,6 +79,11 @@ describe('narrowed', () => {
       object({ a: text }, { type: ['string', 'object'], required: ['a'] }),
     ],
     ['a new value', { const: 'a' }, { enum: ['a', 'b'] }],
+    [
+      'a required key for which another may stand',
+      { required: ['a'] },
+      { if: { required: ['b'] }, else: { required: ['a'] } },
+    ],
     ['a lower minimum', { minimum: 2 }, { minimum: 1 }],
     ['an end that may be there', { type: 'string', pattern: '^a$' }, { type: 'string', pattern: '^a/?$' }],
     ['another way', { type: 'string', pattern: '[a]' }, { type: 'string', pattern: '[a]|[b]' }],
