@@ -109,9 +109,12 @@ export function listDtrProblems(topology: Topology, facts: Facts): readonly Prob
   const { replicas } = dtrTopology.dtr
   const blame = (hosts: readonly { readonly host: string }[], text: string): readonly Problem[] =>
     hosts.map(({ host }) => ({ host, text }))
+  const { failingManagers } = membership
+  const failing =
+    failingManagers.length === 0 ? '' : `, which is not healthy on ${failingManagers.join(', ')}`
   const ofWhole = {
     'DTR has no quorum': verdict === 'lost',
-    'DTR cannot check logins with UCP': verdict === 'no-login',
+    [`DTR cannot check logins with UCP${failing}`]: verdict === 'no-login',
     'the number of DTR replicas is even': hasEvenReplicaCount,
   }
   const lacksReplica = ({ host }: ReplicaSpec): boolean =>

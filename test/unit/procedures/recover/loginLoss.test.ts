@@ -1,5 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { assessDtrHealth } from '../../../../src/procedures/status/dtrHealth.ts'
+import { listDtrProblems } from '../../../../src/procedures/status/dtrOffer.ts'
 import { dtrCanReachUcp } from '../../../../src/models/dtr/trust.ts'
 import { dtrPingQuery, dtrReplicaQuery } from '../../../../src/products/dtr/queries.ts'
 import { getSimulatedDtr } from '../../../../src/models/state/dtr.ts'
@@ -40,7 +41,9 @@ describe('the manager that checks the logins of DTR is away', () => {
     expect(assessDtrHealth(topology, facts)).toMatchObject({
       state: 'degraded',
       verdict: ['logins fail'],
-      recipe: expect.stringContaining('UCP is not healthy on m1') as string,
+    })
+    expect(listDtrProblems(topology, facts)).toContainEqual({
+      text: 'DTR cannot check logins with UCP, which is not healthy on m1',
     })
     expect(findings.map(({ code }) => code)).not.toContain('RB0891')
     expect(findRecipes({ topology, facts, lost: ['m1'] }).map(({ name }) => name)).toEqual([
