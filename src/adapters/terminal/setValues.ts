@@ -16,6 +16,7 @@ export const COMMANDS_WITH_SET = [
   'migrate',
   'restore',
   'exec',
+  'inventory',
   'logs',
   'lock',
   'history',

@@ -34,7 +34,7 @@ describe('complete', () => {
     ['runbook steps ', ['update']],
     ['runbook gc -f ', ['*.yml', '*.yaml']],
     ['runbook apply --progress ', ['auto', 'tty', 'plain', 'json']],
-    ['runbook status --format ', ['text', 'json']],
+    ['runbook status --format ', ['text', 'json', 'prometheus']],
     ['runbook completion ', ['bash', 'zsh', 'fish']],
     ['runbook exec all -- ', []],
     ['runbook frobnicate ', []],
