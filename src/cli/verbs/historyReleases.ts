@@ -46,6 +46,6 @@ function formatRelease(stack: string, release: Release): string {
     ...(values.length > 0 ? [values.join(', ')] : []),
     ...(reason === undefined ? [] : [reason]),
   ]
-  const head = `${stack} release ${number}: ${outcome}, ${at} by ${operator}, run ${run}`
+  const head = `${stack} release ${number}: ${outcome}, ${at}${operator && ` by ${operator}`}, run ${run}`
   return [head, ...details.map(line => `  ${line}`)].map(line => `${escapeToOneLine(line)}\n`).join('')
 }
