@@ -1,4 +1,4 @@
-/** What a product gives its clients, and which data it keeps. */
+/** A product's offers to its clients, and the data that it holds. */
 import type { Facts, TypedQuery } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 
@@ -12,7 +12,7 @@ export interface Offer {
   readonly judge: (facts: Facts) => Service
 }
 
-/** What clients get of an offer. */
+/** The state of an offer, as its clients meet it. */
 export interface Service {
   readonly state: 'served' | 'down' | 'unknown'
   /** A few words, such as 'pulls work, pushes fail'. */
@@ -20,7 +20,7 @@ export interface Service {
   /** Stands in for the offer's `use` if only a part of it is down. */
   readonly refused?: string
   readonly members?: Members
-  /** What runs, such as the tags of a stack's images. */
+  /** The running versions, such as the tags of a stack's images. */
   readonly runs?: string
 }
 

@@ -57,7 +57,7 @@ export interface Product {
   readonly listRedundantGroups?: (topology: Topology) => readonly Quorum[]
   /** Lists what the product runs on each host, and the units and packages that it lives on. */
   readonly listMembers?: (topology: Topology, facts: Facts) => readonly Member[]
-  /** What clients get from the product. `status` and drills' default clients read it. */
+  /** The product's offers to clients. `status` and drills' default clients read them. */
   readonly serves?: (topology: Topology) => readonly Offer[]
   /** The data that the product keeps. `status` and backups read it. */
   readonly holds?: (topology: Topology) => readonly Holding[]

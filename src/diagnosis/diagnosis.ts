@@ -28,7 +28,7 @@ export interface Diagnosis {
   /** The silent hosts that the swarm does not list, so that they cannot simply come back. */
   readonly unlisted: readonly HostName[]
   readonly areAllSilent: boolean
-  /** What to do about a silent host that runs, and refuses only runbook's login. */
+  /** Advice for a silent host that runs, and refuses only runbook's login. */
   readonly loginHelp: string | undefined
   readonly fullDisks: readonly HostName[]
   readonly section: 'ucp' | 'swarm'

@@ -14,7 +14,7 @@ export type Repair =
 export interface RestOfRun {
   readonly verb: string
   readonly steps: readonly Pick<Step, 'kind' | 'host'>[]
-  /** Those of the steps that were started. */
+  /** The steps that were started. */
   readonly begun: readonly Pick<Step, 'kind'>[]
 }
 

@@ -31,7 +31,7 @@ export interface WithListedHosts {
 
 /**
  * Writes the hosts of `hostsFrom` into a playbook, and replaces groups by their hosts, so that nothing else has to know the file.
- * What is added has the position of the file's name, or that of the group's name.
+ * Added nodes get the position of the file's name, or that of the group's name.
  */
 export function addListedHosts(
   root: LocatedNode | undefined,

@@ -223,7 +223,7 @@ function renderFooter(report: StatusReport, { command }: ScreenOptions, paint: P
 }
 
 /** Renders the verdict, its first cause and the advice, for the end of another command's screen. */
-export function renderVerdictAndAdvice(
+export function renderShortStatus(
   raw: StatusReport,
   options: ScreenOptions,
   columns: number,

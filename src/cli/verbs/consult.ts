@@ -3,7 +3,7 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { findBlockOfRun } from '../../diagnosis/remedies.ts'
 import { products } from '../../procedures/catalog/products.ts'
-import { renderVerdictAndAdvice } from '../../views/statusScreen.ts'
+import { renderShortStatus } from '../../views/statusScreen.ts'
 import { type ConsultRemedies, getRunAddress } from '../../workflow/runs/outdated.ts'
 import { lookAtCluster } from '../../workflow/status/look.ts'
 import { reportStatus } from '../../workflow/status/statusReport.ts'
@@ -26,7 +26,7 @@ export function createRemedyConsultant(io: Io): ConsultRemedies {
         if (report.next.length === 0 || report.next.some(line => line.startsWith('runbook plan ')))
           return undefined
         const command = formatCommand({ verb: 'status', file })
-        return renderVerdictAndAdvice(report, { command, mayWatch: io.interactive }, io.errPaint.columns)
+        return renderShortStatus(report, { command, mayWatch: io.interactive }, io.errPaint.columns)
       } finally {
         await hosts.sessions.closeAll()
       }

@@ -16,7 +16,7 @@ import {
   listRecoveryRecipesForTopology,
 } from '../../procedures/recover/recipes.ts'
 import { renderRecipeList } from '../../views/recipes.ts'
-import { renderVerdictAndAdvice } from '../../views/statusScreen.ts'
+import { renderShortStatus } from '../../views/statusScreen.ts'
 import {
   planAndRun,
   requireRunnable,
@@ -127,7 +127,7 @@ async function listRecipes({ scenario: file, without, output }: RecoverArgs, io:
     io.out(`${JSON.stringify({ format: 'runbook.recipes/1', name, recipes: names, fits, unreachable })}\n`)
   else io.out(renderRecipeList(recipeList, io.outPaint))
   const command = formatCommand({ verb: 'status', file })
-  const lines = renderVerdictAndAdvice(
+  const lines = renderShortStatus(
     report,
     { command, verbose: true, mayWatch: io.interactive },
     io.errPaint.columns,
