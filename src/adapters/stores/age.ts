@@ -1,4 +1,6 @@
+import { createCipheriv, hkdfSync, randomBytes } from 'node:crypto'
 import { type Bytes, StoreError } from '../../run/store.ts'
+import { rechunk } from '../../run/transfer.ts'
 
 export interface StreamCipher {
   sealed(bytes: Bytes): Bytes
@@ -16,10 +18,10 @@ export function createAgeCipher(
 ): StreamCipher {
   return {
     async *sealed(bytes) {
-      const { Encrypter } = await import('age-encryption')
-      const encrypter = new Encrypter()
-      for (const recipient of recipients) encrypter.addRecipient(recipient)
-      yield* (await encrypter.encrypt(toReadableStream(bytes))) as unknown as Bytes
+      const { header, fileKey } = await createHeader(recipients)
+      const nonce = randomBytes(16)
+      yield Buffer.concat([header, nonce])
+      yield* encryptPayload(bytes, Buffer.from(hkdfSync('sha256', fileKey, nonce, 'payload', 32)))
     },
     async *opened(bytes) {
       const { Decrypter } = await import('age-encryption')
@@ -39,6 +41,50 @@ export function createAgeCipher(
       }
     },
   }
+}
+
+/** Lets the library make a file key and wrap it for the recipients. */
+async function createHeader(recipients: readonly string[]) {
+  const { Encrypter } = await import('age-encryption')
+  const encrypter = new Encrypter()
+  let fileKey: Uint8Array | undefined
+  for (const recipient of recipients) encrypter.addRecipient(recipient)
+  encrypter.addRecipient({
+    wrapFileKey(key) {
+      fileKey = key
+      return []
+    },
+  })
+  const emptyFile = await encrypter.encrypt('')
+  if (fileKey === undefined) throw new Error('age has made no file key')
+  // An empty file ends with a nonce and a tag of 16 bytes each.
+  return { header: emptyFile.subarray(0, -32), fileKey }
+}
+
+const CHUNK_BYTES = 64 * 1024
+const CHUNKS_PER_WRITE = 16
+
+/**
+ * Encrypts with Node's cipher, which is several times as fast as the library's: services may be stopped meanwhile.
+ * The library decrypts, so each backup is read back by another implementation.
+ */
+async function* encryptPayload(bytes: Bytes, key: Buffer): Bytes {
+  let index = 0
+  const encryptChunk = (chunk: Uint8Array, isLast: boolean): readonly Buffer[] => {
+    const nonce = Buffer.alloc(12)
+    nonce.writeUIntBE(index++, 5, 6)
+    nonce[11] = Number(isLast)
+    const cipher = createCipheriv('chacha20-poly1305', key, nonce, { authTagLength: 16 })
+    return [cipher.update(chunk), cipher.final(), cipher.getAuthTag()]
+  }
+  let previous: Uint8Array | undefined
+  const encrypted: Buffer[] = []
+  for await (const chunk of rechunk(bytes, CHUNK_BYTES)) {
+    if (previous) encrypted.push(...encryptChunk(previous, false))
+    if (previous && index % CHUNKS_PER_WRITE === 0) yield Buffer.concat(encrypted.splice(0))
+    previous = chunk
+  }
+  yield Buffer.concat([...encrypted, ...encryptChunk(previous ?? new Uint8Array(), true)])
 }
 
 function toReadableStream(bytes: Bytes): ReadableStream<Uint8Array> {

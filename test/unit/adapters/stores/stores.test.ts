@@ -123,6 +123,18 @@ describe('with age', () => {
     writeFileSync(path, stored.subarray(0, 100_000))
     await expect(all(store.get('set/ucp.tar'))).rejects.toThrow('could not be decrypted')
   })
+
+  it.each([0, 1, 65_535, 65_536, 65_537, 16 * 65_536, 17 * 65_536, 300 * 65_536 + 5])(
+    'the library opens a file of %i bytes',
+    async size => {
+      secrets['file:key'] = await generateIdentity()
+      const recipients = [await identityToRecipient(secrets['file:key'])]
+      const store = open({ directory: 'sizes', age: { recipients, identity: { secret: 'file:key' } } })
+      const plain = randomBytes(size)
+      await store.put('set/a.tar', of(plain))
+      expect((await all(store.get('set/a.tar'))).equals(plain)).toBe(true)
+    },
+  )
 })
 
 it.each([
