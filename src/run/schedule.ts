@@ -75,7 +75,7 @@ export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<St
         other === step || (other.host === step.host && (position.get(other) ?? 0) > stepPosition)
     const [first] = onHost.get(step.host) ?? []
     const areBehind = first !== undefined && comesAfter(first, step)
-    return other => areBehind && other.host === step.host
+    return other => (other.host === step.host ? areBehind : comesAfter(other, step))
   }
   /** True if `other` depends on `step`, directly or transitively. */
   const comesAfter = (other: Step, step: Step): boolean => {
