@@ -24,7 +24,8 @@ export function guardEffects(session: Session, { before, fence }: EffectGuard): 
   const fenceOption = fence && { fence }
   const sendBatch = session.batch?.bind(session)
   const writeChunk = session.take?.bind(session)
-  const { exec, write, batch, take } = {
+  const streamOutput = session.stream?.bind(session)
+  const { exec, write, batch, take, stream } = {
     exec: (line, options) => guarded(() => session.exec(line, { ...options, ...fenceOption })),
     write: (path, content, mode, callerFence) =>
       guarded(() => session.write(path, content, mode, fence ?? callerFence)),
@@ -33,6 +34,14 @@ export function guardEffects(session: Session, { before, fence }: EffectGuard): 
       writeChunk &&
       ((path, from, bytes, mode, callerFence) =>
         guarded(() => writeChunk(path, from, bytes, mode, fence ?? callerFence))),
+    stream: streamOutput && ((...call) => guarded(() => streamOutput(...call))),
   } satisfies GuardedMethods & { readonly [name in keyof GuardedMethods]: Session[name] | undefined }
-  return { ...session, exec, write, ...(batch && { batch }), ...(take && { take }) }
+  return {
+    ...session,
+    exec,
+    write,
+    ...(batch && { batch }),
+    ...(take && { take }),
+    ...(stream && { stream }),
+  }
 }

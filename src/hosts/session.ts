@@ -1,3 +1,4 @@
+import type { Writable } from 'node:stream'
 import type { Exit } from '../plan/fact.ts'
 import type { Shortcut } from '../plan/shortcut.ts'
 import type { Host } from '../plan/step.ts'
@@ -64,6 +65,11 @@ export interface Session {
   hostKey?(): Promise<string | undefined>
   /** Reads part of a file, measured in 64 KiB blocks. Returns undefined if the file is missing. */
   read?(path: string, from: number, blocks: number): Promise<FileChunk | undefined>
+  /**
+   * Runs a command and writes its standard output to `output`, no faster than that takes it. Destroying `output` ends the command.
+   * It is no job, so after a lost connection the result has `code: undefined`.
+   */
+  stream?(line: CommandLine, output: Writable, timeoutMs: number): Promise<Exit>
   /** Writes one chunk of a large file at block offset `from`, discarding anything after that offset. Safe to retry. */
   take?(
     path: string,

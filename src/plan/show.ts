@@ -51,6 +51,8 @@ export function showOp(op: Op): string {
     return escapeToOneLine(
       `send ${op.send} (${op.bytes} bytes, sha256 ${op.sha256.slice(0, 12)}) to ${op.to} (mode ${op.mode})`,
     )
+  if ('capture' in op)
+    return `${showCommand(op.capture)} > ${escapeToOneLine(`${op.as} in ${formatBackupLocation(op.store)}`)}`
   if ('copy' in op) return escapeToOneLine(describeImageCopy(op))
   return escapeToOneLine(describeBackupTransfer(op))
 }
@@ -81,7 +83,7 @@ function describeImageCopy({
   return `${precondition}copy every image that ${target.url} misses from ${source.url}${untagged}${exclusions}; ${details.join('; ')}`
 }
 
-function describeBackupTransfer(op: Transfer): string {
+function describeBackupTransfer(op: Exclude<Transfer, { capture: unknown }>): string {
   const location = formatBackupLocation(op.store)
   if ('keep' in op) return `keep ${op.keep} as ${op.as} in ${location}`
   if ('fetch' in op)

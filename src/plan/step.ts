@@ -80,10 +80,10 @@ export type StoreAddress = {
 /**
  * The criteria for a valid backup archive. Each regular expression in `entries` must match a file name in it,
  * a key of its JSON, or a line of its text.
- * An archive of a registry's storage (form 'images') must also have all layers of every tag.
+ * An archive of a registry's storage (form 'images') must also have all layers of every tag. Of 'bytes', only the digest counts.
  */
 export interface ArchiveCriteria {
-  readonly form: 'tar' | 'json' | 'text' | 'images'
+  readonly form: 'tar' | 'json' | 'text' | 'images' | 'bytes'
   readonly entries: readonly string[]
   readonly atLeast: number
   readonly passphrase?: { readonly secret: string }
@@ -92,6 +92,8 @@ export interface ArchiveCriteria {
 /**
  * Streams large files between a host and a backup store, through the machine that runs runbook.
  * - keep: uploads the host's file under the name `as`, and records its size and digest.
+ * - capture: does the same with a command's output, which needs no room on the host. Nothing is kept unless the command ends
+ *   with 0. If its last line on standard error is `count N`, that number is recorded too.
  * - fetch: downloads a file to the host's path `to`, verifies it, and decrypts it with `passphrase`.
  * - prove: reads the stored files back to verify them, then writes the checksum list `manifest`, which marks the backup as
  * complete.
@@ -102,6 +104,7 @@ export type Transfer = {
   readonly timeoutSeconds: number
 } & (
   | { readonly keep: string; readonly as: string }
+  | { readonly capture: Command; readonly as: string }
   | {
       readonly fetch: string
       readonly to: string

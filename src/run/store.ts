@@ -42,6 +42,17 @@ export interface StoredRecord extends StoredFile {
   readonly host: string
   /** Time of the upload, in RFC 3339. */
   readonly keptAt: string
+  /** The amount of data, such as files or rows, that the command which printed the file has counted. */
+  readonly count?: number
+}
+
+export async function writeRecord(
+  store: Store,
+  name: string,
+  record: Omit<StoredRecord, 'format'>,
+): Promise<void> {
+  const text = JSON.stringify({ format: 'runbook.kept/1', ...record }, null, 2)
+  await store.put(recordFileName(name), streamText(`${text}\n`))
 }
 
 /** Reads a file's metadata record. Returns undefined if the record is missing or incomplete. */

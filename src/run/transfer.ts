@@ -3,17 +3,10 @@ import type { Session } from '../hosts/session.ts'
 import { BLOCK_BYTES } from '../hosts/protocol/calls.ts'
 import { showOp } from '../plan/show.ts'
 import type { FileUpload, HostName, Step, Transfer } from '../plan/step.ts'
-import {
-  type Bytes,
-  readRecord,
-  recordFileName,
-  type Store,
-  type StoredRecord,
-  StoreError,
-  streamText,
-} from './store.ts'
+import { captureOutput, CommandFailed } from './captureOutput.ts'
+import { type Bytes, readRecord, type Store, StoreError, streamText, writeRecord } from './store.ts'
 import { type Meter, createMeter } from './meter.ts'
-import { verifyArchive } from './verifyArchive.ts'
+import { describeVerifiedArchive, verifyArchive } from './verifyArchive.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
 import { monotonicMs, type World } from './world.ts'
 
@@ -75,6 +68,11 @@ export async function runTransferOp(
   try {
     await context.unlessBroken(runTransfer(startMeter, log))
   } catch (error) {
+    if (error instanceof CommandFailed) {
+      const { code, lastLines } = error
+      record({ kind: 'op-ended', step: step.id, op: index, code })
+      throw new StepFailed({ why: 'exit', host, op: index, shown, code, lastLines })
+    }
     if (!(error instanceof StoreError)) throw error
     throw interrupted(error)
   }
@@ -110,13 +108,18 @@ async function runStoreTransfer(
   const { world } = context
   if ('prove' in op) return verifyStoredFiles(op, store, context, startMeter, log)
   const session = await context.sessions.to(host)
-  if ('keep' in op) {
+  if ('as' in op) {
     let size: number | undefined
     const meterOf = (bytes: number | undefined): Meter => startMeter((size = bytes))
-    const storedFile = await store.put(op.as, streamFromHost(session, host, op.keep, meterOf), () => size)
-    const keptAt = new Date(world.clock.now()).toISOString()
-    const entry: StoredRecord = { format: 'runbook.kept/1', ...storedFile, host, keptAt }
-    await store.put(recordFileName(op.as), streamText(`${JSON.stringify(entry, null, 2)}\n`))
+    const storedFile =
+      'keep' in op
+        ? await store.put(op.as, streamFromHost(session, host, op.keep, meterOf), () => size)
+        : await captureOutput(op, { session, store, meter: startMeter(undefined), log }, context)
+    await writeRecord(store, op.as, {
+      ...storedFile,
+      host,
+      keptAt: new Date(world.clock.now()).toISOString(),
+    })
     log(`${op.as}: ${storedFile.bytes} bytes, sha256 ${storedFile.sha256}`)
     return
   }
@@ -156,7 +159,7 @@ async function verifyStoredFiles(
     const result = await verifyArchive(store, request, startMeter(storedRecord?.bytes))
     if (result.wrong.length > 0)
       throw new ArchiveError(result.wrong.join('; '), result.isUnread ? 'unread' : 'corrupt')
-    log(`${name}: ${result.entries} entries, sha256 ${result.sha256}`)
+    log(describeVerifiedArchive(name, result))
     for (const warning of result.warnings) log(warning)
     sums.push(`${result.sha256}  ${name.slice(name.lastIndexOf('/') + 1)}\n`)
   }
@@ -264,7 +267,7 @@ export async function* rechunk(bytes: Bytes, size: number | (() => number)): Byt
     let rest = part
     for (let wanted = sizeOf(); bufferedBytes + rest.length >= wanted; wanted = sizeOf()) {
       const fits = wanted - bufferedBytes
-      yield Buffer.concat([...parts, rest.subarray(0, fits)])
+      yield parts.length === 0 ? rest.subarray(0, fits) : Buffer.concat([...parts, rest.subarray(0, fits)])
       rest = rest.subarray(fits)
       parts = []
       bufferedBytes = 0

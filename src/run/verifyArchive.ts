@@ -56,7 +56,8 @@ export async function verifyArchive(
       files = images.files
       wrong.push(...images.wrong.map(problem => `${name}: ${problem}`))
       warnings.push(...images.warnings.map(warning => `warning: ${name}: ${warning}`))
-    } else names = await { tar: listTarFiles, json: listJsonKeys, text: listLines }[proof.form](decrypted)
+    } else if (proof.form === 'bytes') for await (const _ of decrypted);
+    else names = await { tar: listTarFiles, json: listJsonKeys, text: listLines }[proof.form](decrypted)
   } catch (error) {
     if (error instanceof StoreError) {
       const problem = `${name} could not be read back: ${error.message}`
@@ -84,6 +85,10 @@ export async function verifyArchive(
     }
   }
   return { bytes: size, sha256, entries, wrong, warnings }
+}
+
+export function describeVerifiedArchive(name: string, { entries, bytes, sha256 }: VerifiedArchive): string {
+  return `${name}: ${entries > 0 ? `${entries} entries` : `${bytes} bytes`}, sha256 ${sha256}`
 }
 
 /** Maximum number of file names kept in memory. Real archives have far fewer. */

@@ -149,6 +149,13 @@ export function connectTwin(
         const at = from * BLOCK_BYTES
         return { bytes: whole.subarray(at, at + blocks * BLOCK_BYTES), size: whole.length }
       },
+      async stream(line, output, timeoutMs) {
+        hostOf(name)
+        options.heard?.(name, line, 'exec')
+        const exit = await run(line, name, timeoutMs)
+        output.write(exit.stdout)
+        return { ...exit, stdout: '' }
+      },
       async take(path, from, bytes, mode, fence) {
         const host = hostOf(name)
         const parts: Uint8Array[] = []

@@ -80,6 +80,9 @@ export function injectFault(connect: Connect, calls: CallCounter, fault?: Fault)
       ...(session.read && {
         read: (...range) => inject(async () => session.read?.(...range), undefined, isOutsideBatch),
       }),
+      ...(session.stream && {
+        stream: (...call) => inject(async () => (await session.stream?.(...call)) ?? failed, failed),
+      }),
       ...(session.take && {
         take: (path, from, bytes, mode) =>
           inject(async () => (await session.take?.(path, from, bytes, mode)) ?? failed, failed),

@@ -44,6 +44,10 @@ export function injectTimeout(connect: Connect, calls: CallCounter, fault: Timeo
           return session.read?.(...piece) ?? Promise.resolve(undefined)
         },
       }),
+      ...(session.stream && {
+        stream: async (...call: Parameters<NonNullable<Session['stream']>>) =>
+          (isDue() ? undefined : await session.stream?.(...call)) ?? TIMEOUT_RESULT,
+      }),
       ...(session.take && {
         take(...piece: Parameters<NonNullable<Session['take']>>) {
           calls.count += 1

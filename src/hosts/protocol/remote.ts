@@ -8,6 +8,7 @@ import { runLongPollIfEnoughShells, runProbes } from './probes.ts'
 import { sendAndAwaitResponse, RESPONSE_GRACE_MS } from './request.ts'
 import { runJob } from './runJob.ts'
 import { sendBatch } from './sendBatch.ts'
+import { streamOutput } from './streamOutput.ts'
 
 /** A file transfer times out after one minute, plus one second per 100 kB. */
 const transferTimeoutMs = (bytes: number): number => 60_000 + bytes / 100
@@ -49,6 +50,7 @@ export function createRemoteSession(
         const [code = '1', size = '0'] = status
         return code === '0' ? { bytes: out, size: Number(size) } : undefined
       }),
+    stream: (line, output, timeoutMs) => streamOutput(link, line, output, timeoutMs),
     take: (path, from, bytes, mode, fence) =>
       link.use(async shell => {
         const calls: AgentCall[] = [...fenceCalls(fence), { call: 'take', id: 1, path, from, bytes, mode }]

@@ -56,6 +56,9 @@ export interface Shell {
   /** True once the remote shell has answered the `hello` call. */
   readonly greeted: () => boolean
   readonly closed: () => boolean
+  /** Stops reading the shell's standard output until `resume`, so that its command has to wait. */
+  pause(): void
+  resume(): void
   close(): void
 }
 
@@ -208,6 +211,8 @@ export function openShell(
     },
     greeted: () => greeted,
     closed: () => isClosed,
+    pause: () => void channel.pause(),
+    resume: () => void channel.resume(),
     close() {
       isClosed = true
       channel.destroy()

@@ -1,7 +1,11 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { once } from 'node:events'
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { PassThrough } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, describe, expect, test } from 'vitest'
 import { createRemoteSession } from '../../../../src/hosts/protocol/remote.ts'
 import { BLOCK_BYTES } from '../../../../src/hosts/protocol/calls.ts'
@@ -26,6 +30,27 @@ describe.each(SHELLS)('big files under %s', (name, command) => {
     expect(first?.size).toBe(whole.length)
     expect(Buffer.concat([first?.bytes ?? [], last?.bytes ?? []] as Uint8Array[]).equals(whole)).toBe(true)
     expect(await session.read?.(join(folder, 'nothing'), 0, 1)).toBeUndefined()
+  })
+
+  test("a command's output comes raw, and waits for a slow reader", async () => {
+    const done = join(folder, `${name}.done`)
+    const script = 'cat "$1"; head -c 8000000 /dev/zero; : >"$2"; echo said >&2; exit 5'
+    const output = new PassThrough()
+    const ended = session.stream?.({ argv: ['sh', '-c', script, 'sh', file, done], env: {} }, output, 20_000)
+    await once(output, 'readable')
+    await sleep(200)
+    expect(existsSync(done)).toBe(false)
+    const [all] = await Promise.all([buffer(output), ended?.finally(() => output.end())])
+    expect([all.length, sha256(all.subarray(0, whole.length))]).toEqual([whole.length + 8e6, sha256(whole)])
+    expect(await ended).toEqual({ code: 5, stdout: '', stderr: 'said\n' })
+  })
+
+  test('a stream that is cut off has no exit code, and is not begun again', async () => {
+    const output = new PassThrough()
+    const ended = session.stream?.({ argv: ['yes'], env: {} }, output, 20_000)
+    await once(output, 'readable')
+    output.destroy()
+    expect(await ended).toMatchObject({ code: undefined })
   })
 
   test('bytes go there as they are, whatever they are, and a piece sent twice is there once', async () => {

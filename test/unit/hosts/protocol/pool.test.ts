@@ -8,6 +8,8 @@ function fakeShell(): Shell & { end(): void } {
     ask: () => Promise.resolve('done'),
     tell: () => Promise.resolve('done'),
     greeted: () => true,
+    pause: () => undefined,
+    resume: () => undefined,
     closed: () => closed,
     close: () => (closed = true),
     end: () => (closed = true),

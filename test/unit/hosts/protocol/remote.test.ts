@@ -36,6 +36,8 @@ function scripted(
     },
     tell: () => Promise.reject(new Error('no window was expected')),
     greeted: () => greeted,
+    pause: () => undefined,
+    resume: () => undefined,
     closed: () => false,
     close: () => undefined,
   }
@@ -78,6 +80,8 @@ test('questions are divided among shells that have nothing to do, and answered i
     },
     tell: () => Promise.reject(new Error('no window was expected')),
     greeted: () => true,
+    pause: () => undefined,
+    resume: () => undefined,
     closed: () => false,
     close: () => undefined,
   }

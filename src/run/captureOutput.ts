@@ -1,0 +1,76 @@
+import { PassThrough } from 'node:stream'
+import { toError } from '../hosts/errors.ts'
+import type { Session } from '../hosts/session.ts'
+import type { Transfer } from '../plan/step.ts'
+import { resolveCommandPlaceholders } from './bind.ts'
+import type { Meter } from './meter.ts'
+import { LAST_LINES, maskAndSplitLine } from './outputLines.ts'
+import type { StepContext } from './stepContext.ts'
+import { type Bytes, type Store, type StoredRecord, StoreError } from './store.ts'
+
+/** The host waits while this much of its output is not yet stored. */
+const BUFFER_BYTES = 1024 * 1024
+const MAX_LOGGED_LINES = 100
+
+export class CommandFailed extends Error {
+  readonly code: number
+  readonly lastLines: readonly string[]
+  constructor(code: number, lastLines: readonly string[]) {
+    super(`exit ${code}`)
+    this.code = code
+    this.lastLines = lastLines
+  }
+}
+
+interface Capture {
+  readonly session: Session
+  readonly store: Store
+  readonly meter: Meter
+  readonly log: (line: string) => void
+}
+
+/** Streams a command's output into a store. A stop request ends it at once, since services may be waiting for its end. */
+export async function captureOutput(
+  { capture: command, as: name, timeoutSeconds }: Extract<Transfer, { capture: unknown }>,
+  { session, store, meter, log }: Capture,
+  { world, stop }: StepContext,
+): Promise<Pick<StoredRecord, 'bytes' | 'sha256' | 'count'>> {
+  const line = await resolveCommandPlaceholders(command, world, () => Promise.resolve(undefined))
+  const output = new PassThrough({ highWaterMark: BUFFER_BYTES }).on('error', () => undefined)
+  const cutOff = (why: string) =>
+    new StoreError(`${name} was cut off: ${why}`, 'resume, which begins it anew')
+  const cancel = () => output.destroy(cutOff('the run was stopped'))
+  let count: number | undefined
+  const runCommand = async (): Promise<void> => {
+    const exit = await session.stream?.(line, output, timeoutSeconds * 1000)
+    if (exit?.code === undefined) throw cutOff(exit?.stderr ?? 'this way to the host cannot stream')
+    const lines = exit.stderr.split('\n').filter(text => text !== '')
+    if (/^count \d+$/.test(lines.at(-1) ?? '')) count = Number(lines.pop()?.split(' ')[1])
+    const masked = lines.slice(-MAX_LOGGED_LINES).flatMap(text => maskAndSplitLine(text, world.redact))
+    for (const text of masked) log(text)
+    if (exit.code !== 0) throw new CommandFailed(exit.code, masked.slice(-LAST_LINES))
+    output.end()
+  }
+  async function* readOutput(): Bytes {
+    let isEmpty = true
+    for await (const piece of output as Bytes) {
+      isEmpty = false
+      meter.add(piece.length)
+      yield piece
+    }
+    if (isEmpty)
+      throw new StoreError(`the command for ${name} has printed nothing`, 'let it write to standard output')
+    meter.end()
+  }
+  stop.addEventListener('abort', cancel)
+  if (stop.aborted) cancel()
+  const ended = runCommand().catch((error: unknown) => output.destroy(toError(error)))
+  try {
+    const stored = await store.put(name, readOutput())
+    return { ...stored, ...(count !== undefined && { count }) }
+  } finally {
+    stop.removeEventListener('abort', cancel)
+    output.destroy()
+    await ended
+  }
+}
