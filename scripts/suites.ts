@@ -21,6 +21,7 @@ const longLabFiles = {
   swarm: ['swarm'],
   stacks: ['stacks', 'stackReleases'],
   pipelines: ['stackPipelines'],
+  volumes: ['volumes'],
   'release-day': ['releaseDay'],
   compose: ['composeEdits'],
   terraform: ['terraform'],

@@ -32,15 +32,17 @@ export const backupVerb = defineVerb({
 
 export const restoreVerb = defineVerb({
   usage: 'restore <file>',
-  description: "Rebuild the cluster from a backup. You must type the cluster's name to confirm",
+  description:
+    "Bring back what is lost, or one volume, from a backup. You must type the cluster's name to confirm",
   positionals: { file: { describe: 'The playbook' } },
-  flags: ['set', 'dry-run', 'commands', 'yes-name', ...runFlags],
+  flags: ['set', 'volume', 'to', 'dry-run', 'commands', 'yes-name', ...runFlags],
   flagOverrides: {
     set: {
       preferred: 'backup',
       describe:
         'Name of the backup; by default the newest complete one. --set NAME=VALUE overrides a variable',
     },
+    to: { describe: 'With --volume: the host that gets it; by default its own, or else one that fits' },
     'yes-name': { describe: 'The name of the cluster to rebuild, instead of typing it' },
   },
   requiredArguments: 'a playbook',

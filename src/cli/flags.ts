@@ -154,6 +154,7 @@ export const flags = {
   to: stringFlag(
     'The new registry: a URL, whose path is put before every repository, or the playbook of the open registry',
   ),
+  volume: stringFlag('Restore only this volume, or several separated by commas, even if it is not lost'),
   cutover: booleanFlag('Copy the last images, then switch the clients to the new registry'),
   back: booleanFlag('Switch the clients back to the old registry, with what was pushed since'),
   except: stringFlag("Skip these repositories and tags (team/old,team/app:1.0,'tmp/*')"),

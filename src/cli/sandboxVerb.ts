@@ -59,6 +59,18 @@ export const sandboxVerb = defineVerb({
       load: async () => (await load()).sandboxPull,
     }),
     defineVerb({
+      usage: 'data <volume> [rows..]',
+      description:
+        'Add rows to a volume through its service, as a client does, and list all. Exits with 15 if no task serves it',
+      positionals: {
+        volume: { describe: 'The volume, such as shop_orders' },
+        rows: { describe: 'The rows to add' },
+      },
+      flags: [],
+      requiredArguments: 'a volume',
+      load: async () => (await load()).sandboxData,
+    }),
+    defineVerb({
       usage: 'serve',
       description: "Run the sandbox's server in the foreground. Other commands start it when they need it",
       flags: [],

@@ -37,7 +37,11 @@ export interface Members {
 /** Data that users would miss, such as a registry's images. */
 export interface Holding {
   readonly name: string
-  readonly inBackup: 'copy' | 'elsewhere' | 'no'
+  readonly inBackup: 'copy' | 'elsewhere' | 'disposable' | 'no'
+  /** True if each backup set lists this data by its name, so that an older set may lack it. */
+  readonly isDataPart?: true
+  /** The playbook's reason why no backup has it. */
+  readonly excuse?: string
   /** The parts of a loss (`DataState`) that mean this data. */
   readonly lostWith?: readonly string[]
   /** 'absent': the hosts lack it, and cannot tell whether they ever had it. */

@@ -53,6 +53,12 @@ function listBackupRecords(topology: Topology, facts: Facts): readonly BackupRec
   return records.sort((a, b) => a.ageSeconds - b.ageSeconds)
 }
 
+/** Returns the names of the applications' data in the newest backup; undefined if there is none, or no manager answered. */
+export function listDataOfNewestBackup(topology: Topology, facts: Facts): readonly string[] | undefined {
+  const newest = listBackupRecords(topology, facts)?.find(({ verified }) => verified)
+  return newest && (newest.data ?? [])
+}
+
 function includesDtr({ parts }: BackupRecord): boolean {
   return parts?.includes('dtr') === true
 }

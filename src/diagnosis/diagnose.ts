@@ -29,6 +29,7 @@ import { isDtrStorageFailing } from './storage.ts'
 import { diagnoseSwarm } from './swarm.ts'
 import { hasEvenManagerCount } from './swarmHealth.ts'
 import { listStoppedUcpContainers } from './ucpNodes.ts'
+import { locateVolumes } from './volumes.ts'
 
 /** The states that need more than the hosts' facts: the plan of `apply`, the backup store and the connections. */
 type Surroundings = Pick<Diagnosis, 'data' | 'hasDrift' | 'loginHelp'>
@@ -45,6 +46,7 @@ export function diagnose(look: RecoveryContext, surroundings: Surroundings): Dia
   const { loadBalancer: balancers } = topology
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   const ofDtr = assessDtr(context)?.diagnosis
+  const volumes = locateVolumes(look.topology, facts)
   return {
     ...surroundings,
     silent: lost,
@@ -88,6 +90,10 @@ export function diagnose(look: RecoveryContext, surroundings: Surroundings): Dia
       balancers?.kind !== 'external' &&
       !!balancers?.dtr &&
       balancers.hosts.every(host => lost.includes(host)),
+    strandedVolume: volumes.flatMap(one =>
+      one.is === 'stranded' ? { name: one.volume.name, host: one.host } : [],
+    )[0],
+    isVolumeLost: volumes.some(({ is }) => is === 'lost'),
     backup: diagnoseBackup(context),
   }
 }

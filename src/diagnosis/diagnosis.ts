@@ -13,12 +13,14 @@ export type DataState =
   | {
       readonly is: 'lost'
       /** 'images': the registry runs, but its users' images cannot be pulled. */
-      readonly part: 'cluster' | 'dtr' | 'openRegistry' | 'images'
+      readonly part: 'cluster' | 'dtr' | 'openRegistry' | 'images' | 'volume'
       readonly recipe?: RecipeName
       /** True if nobody has seen the storage, which may still have the images. */
       readonly isUnseen?: true
       /** The set that has the data, or what a person must do first, with the code of its page. */
-      readonly wayBack: { readonly set: string } | { readonly explain: string; readonly help: string }
+      readonly wayBack:
+        | { readonly set: string; readonly volumes?: readonly string[] }
+        | { readonly explain: string; readonly help: string }
     }
 
 /** The state of a cluster, derived from one survey of its hosts. A member that has never joined is not lost. */
@@ -65,6 +67,9 @@ export interface Diagnosis {
   /** True if all balancers in front of DTR are silent. */
   readonly isDtrCutOff: boolean
   readonly data: DataState
+  /** A volume whose service runs on another node than its data. */
+  readonly strandedVolume: { readonly name: string; readonly host: HostName } | undefined
+  readonly isVolumeLost: boolean
   /** 'required': `apply` is refused without a new backup. */
   readonly backup: 'unused' | 'fresh' | 'due' | 'required' | 'unknown'
   /** True if the hosts differ from the playbook. */

@@ -19,5 +19,6 @@ export type RecipeName =
   | 'registry-member-loss'
   | 'registry-storage-loss'
   | 'registry-total-loss'
+  | 'volume-loss'
   | 'dc-loss'
   | 'site-rejoin'

@@ -1,4 +1,5 @@
 /** The one table from a diagnosis to what a person should do. */
+import { DATA_LOST } from '../findings/volumes.ts'
 import type { Step } from '../plan/step.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import type { RecipeName } from './recipeName.ts'
@@ -7,7 +8,7 @@ import type { RecipeName } from './recipeName.ts'
 export type Repair =
   | { readonly verb: 'apply' | 'backup create' | 'backup list' }
   | { readonly verb: 'recover'; readonly recipe: RecipeName }
-  | { readonly verb: 'restore'; readonly set: string }
+  | { readonly verb: 'restore'; readonly set: string; readonly volumes?: readonly string[] }
   | { readonly verb: 'explain'; readonly code: string }
 
 /** A run of `apply` or `recover`, with its unfinished steps. */
@@ -42,6 +43,8 @@ const recoverSwarm =
 
 const getLostPart = ({ data }: Diagnosis) => (data.is === 'lost' ? data.part : undefined)
 const needsPerson = ({ data }: Diagnosis): boolean => data.is === 'lost' && 'explain' in data.wayBack
+const isVolumeUnseen = ({ data }: Diagnosis): boolean =>
+  data.is === 'lost' && data.part === 'volume' && !!data.isUnseen
 const isDtrGone = (d: Diagnosis): boolean => getLostPart(d) === 'dtr'
 const listStates = ({ swarm, dtr, registry }: Diagnosis): readonly string[] => [swarm, dtr, registry]
 const isMissing = (state: string): boolean => state === 'absent' || state === 'none'
@@ -61,13 +64,13 @@ const bringDataBack: Omit<Remedy, 'when'> = {
   repair({ data }) {
     if (data.is !== 'lost') return { verb: 'backup list' }
     const { wayBack } = data
-    return 'set' in wayBack
-      ? { verb: 'restore', set: wayBack.set }
-      : { verb: 'explain', code: wayBack.explain }
+    return 'set' in wayBack ? { verb: 'restore', ...wayBack } : { verb: 'explain', code: wayBack.explain }
   },
   say({ data }) {
     if (data.is !== 'lost') return 'make the backup store readable, and install nothing until it is'
     if ('help' in data.wayBack) return data.wayBack.help
+    if (data.part === 'volume')
+      return `restore the volume from backup set ${data.wayBack.set}. What was written since is lost`
     return data.part === 'cluster' || data.part === 'dtr'
       ? `restore backup set ${data.wayBack.set}. Do not apply: that would install anew, without the data`
       : `check that the right storage is mounted. If it is, restore the images of backup set ${data.wayBack.set}; newer tags stay`
@@ -220,6 +223,19 @@ const remedies: readonly Remedy[] = [
       'DTR has no quorum, and the run would not bring it back',
   },
 
+  // `apply` would let a service go on without its data.
+  { ...bringDataBack, when: d => getLostPart(d) === 'volume' && !isVolumeUnseen(d), isLast: 'ifAdvised' },
+  {
+    when: d => d.isVolumeLost && d.data.is === 'intact',
+    repair: () => ({ verb: 'explain', code: DATA_LOST }),
+    say: () => 'look for the old disk, since no backup set has the volume; or go on without its data',
+  },
+  {
+    when: d => d.strandedVolume !== undefined,
+    say: ({ strandedVolume: { name, host } = { name: '', host: '' } }) =>
+      `lead the service back to volume ${name}: give it the constraint \`node.hostname == ${host}\`, then \`runbook apply FILE\``,
+  },
+
   applyPlaybook,
 
   // Losses that `apply` repairs too, unless their host is silent or the playbook is refused.
@@ -257,6 +273,7 @@ const remedies: readonly Remedy[] = [
     say: () => "set the registry's member up again",
   },
 
+  { ...bringDataBack, when: isVolumeUnseen, givesUp: true, isLast: 'ifAdvised' },
   { ...bringDataBack, when: d => getLostPart(d) === 'images' && !needsPerson(d) },
   // The hosts keep a note of the loss, so `apply` cannot hide it.
   {

@@ -18,6 +18,7 @@ import { restorePages } from './restore.ts'
 import { stackPages, stackRulesPages } from './stacks.ts'
 import { storageRulesPages } from './storageRules.ts'
 import { textPages } from './text.ts'
+import { volumePages, volumeRulesPages } from './volumes.ts'
 
 /** The pages of the findings that the playbook's reader reports. */
 export const readerPages = { ...textPages, ...referencesPages }
@@ -28,6 +29,7 @@ export const rulePages = {
   ...storageRulesPages,
   ...balancerRulesPages,
   ...stackRulesPages,
+  ...volumeRulesPages,
 }
 /** The pages of the findings that depend on the state of the hosts, which offline validation cannot predict. */
 export const hostPages = {
@@ -40,6 +42,7 @@ export const hostPages = {
   ...caveatPages,
   ...recoveryPages,
   ...stackPages,
+  ...volumePages,
 }
 
 const pages = {

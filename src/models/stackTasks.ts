@@ -52,7 +52,7 @@ export function updateService(
 }
 
 export function listTasks(
-  { spec, changedMs = 0, kept, undone, endedOn = [] }: SimulatedService,
+  { spec, changedMs = 0, kept, undone, endedOn = [], firstOn }: SimulatedService,
   swarm: SimulatedSwarm,
   simulation: Simulation,
 ): readonly Task[] {
@@ -67,6 +67,9 @@ export function listTasks(
     const fits = meetsConstraints({ ...node, id }, constraints) !== false
     return fits && node.availability === 'active' && isNodeUp(simulation, node) ? id : []
   })
+  nodes.sort(
+    (a, b) => Number(swarm.nodes[b]?.hostname === firstOn) - Number(swarm.nodes[a]?.hostname === firstOn),
+  )
   const { Replicated, ReplicatedJob, GlobalJob } = spec.Mode
   const isJob = (ReplicatedJob ?? GlobalJob) !== undefined
   const count = Replicated?.Replicas ?? ReplicatedJob?.TotalCompletions ?? nodes.length

@@ -9,6 +9,7 @@ import type { Exit } from '../plan/fact.ts'
 import { changeContainer, changeReplicas } from '../products/stacks/comparable.ts'
 import { readStack } from '../products/stacks/compose/readStack.ts'
 import { type ServiceSpec, STACK_LABEL } from '../products/stacks/compose/spec.ts'
+import { mayFinish } from '../products/stacks/judge.ts'
 import { OWNER_LABEL } from '../products/stacks/scripts.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from '../steps/kinds/simulatedState.ts'
 import type { CommandModel, SimulatedHost, Simulation } from '../twin/simulation.ts'
@@ -25,7 +26,7 @@ import {
   isNodeUp,
   type SimulatedSwarm,
 } from './state/docker.ts'
-import type { SimulatedStack } from './state/stacks.ts'
+import type { SimulatedService, SimulatedStack } from './state/stacks.ts'
 
 interface Call extends Pick<CommandLine, 'stdin' | 'env'> {
   readonly args: readonly string[]
@@ -334,26 +335,38 @@ function updateServices(
   const updated = specs.map(spec => {
     const old = stack.services[spec.Name]
     const createdMs = old ? (old.createdMs ?? 0) : simulation.clockMs
-    return [spec.Name, { ...updateService(old, spec, simulation), createdMs }] as const
+    return [
+      spec.Name,
+      { ...updateService(old, spec, simulation), createdMs, ...(old?.firstOn && { firstOn: old.firstOn }) },
+    ] as const
   })
   stack.services = { ...(!isPruning && stack.services), ...Object.fromEntries(updated) }
   stack.deployedMs = simulation.clockMs
 }
 
 /**
- * Answers a drill's request to a URL: every service that publishes its port must have a running task. If none publishes it,
- * something stands in front, and all services that publish a port count.
+ * Answers a drill's request to a URL: every service that publishes its port must have a running task, and so must those that keep
+ * its stack's data. If none publishes it, something stands in front, and all services that publish a port count.
  */
 export function simulateUrlCanary(simulation: Simulation, url: string): Exit {
   const { hostname, port, protocol } = new URL(url)
   const swarms = Object.values(getSwarms(simulation))
   const services = swarms.flatMap(swarm =>
-    Object.values(swarm.stacks ?? {})
-      .flatMap(stack => Object.values(stack.services))
-      .map(service => ({
+    Object.values(swarm.stacks ?? {}).flatMap(stack => {
+      const runs = (service: SimulatedService): boolean =>
+        listTasks(service, swarm, simulation).some(task => task.Status.State === 'running')
+      const hasData = Object.values(stack.services)
+        .filter(
+          ({ spec }) =>
+            !mayFinish(spec) &&
+            spec.TaskTemplate.ContainerSpec.Mounts?.some(({ Source = '' }) => stack.homes?.[Source]),
+        )
+        .every(runs)
+      return Object.values(stack.services).map(service => ({
         ports: service.spec.EndpointSpec?.Ports?.map(({ PublishedPort }) => PublishedPort) ?? [],
-        runs: listTasks(service, swarm, simulation).some(task => task.Status.State === 'running'),
-      })),
+        runs: hasData && runs(service),
+      }))
+    }),
   )
   const exact = services.filter(({ ports }) =>
     ports.includes(Number(port || (protocol === 'https:' ? 443 : 80))),

@@ -157,7 +157,7 @@ export interface Drill extends DrillRecords {
   readonly objectives: {
     readonly rtoSeconds: { readonly [service: string]: number }
     readonly redundancySeconds?: number
-    readonly rpoSeconds: { readonly images?: number; readonly metadata?: number }
+    readonly rpoSeconds: { readonly images?: number; readonly metadata?: number; readonly data?: number }
     readonly detectSeconds?: number
   }
   readonly roles: { readonly [role: string]: string }

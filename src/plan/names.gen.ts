@@ -7,6 +7,7 @@ export interface KindNames {
   'acceptance.pull': true
   'acceptance.push': true
   'acceptance.trust': true
+  'backup.data': true
   'backup.dtr': true
   'backup.images': true
   'backup.inventory': true
@@ -160,6 +161,11 @@ export interface KindNames {
   'ucp.uninstall': true
   'ucp.upgrade': true
   'ucp.upgradeWorker': true
+  'volume.check': true
+  'volume.forget': true
+  'volume.restore': true
+  'volume.start': true
+  'volume.stop': true
 }
 
 export type FactName =
@@ -348,3 +354,7 @@ export type FactName =
   | 'ucp.remains'
   | 'ucp.webcertificate'
   | 'ucp.webnames'
+  | 'volume.copies'
+  | 'volume.held'
+  | 'volume.strays'
+  | 'volume.uses'

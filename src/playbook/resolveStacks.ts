@@ -56,6 +56,7 @@ export function resolveStacks(
       logins: mapValues(stack.logins ?? {}, login => ({ ...login, password: toReference(login.password) })),
       timeoutSeconds: stack.timeoutSeconds ?? 900,
       ...(given.length > 0 && { given: Object.fromEntries(given) }),
+      ...(stack.volumes && { volumes: stack.volumes }),
       ...(stack.keep && { keep: stack.keep }),
     }
   })

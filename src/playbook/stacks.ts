@@ -21,12 +21,26 @@ export interface StackSpec {
   readonly given?: ByName<readonly string[]>
   /** The variables, and the services' replicas, for which the swarm's value counts and not the playbook's. */
   readonly keep?: { readonly variables?: readonly string[]; readonly replicas?: readonly string[] }
+  /** What becomes of each volume's data, by its key in the Compose files. */
+  readonly volumes?: ByName<VolumeDecision>
   /** The services to deploy, if `--only` names some. */
   readonly selected?: readonly string[]
   /** Set by `status`: a value that came by `--set` or by a return to a release is no drift. */
   readonly keepsReleasedValues?: true
   /** Set by `status` if the stack's secrets cannot be read. Their contents then count as unchanged. */
   readonly lacksSecrets?: true
+}
+
+/** The rules allow exactly one of `copy`, `dump`, `elsewhere` and `disposable`. Commands are shell lines. */
+export interface VolumeDecision {
+  readonly copy?: true
+  readonly stop?: boolean
+  readonly dump?: string
+  readonly load?: string
+  readonly count?: string
+  readonly service?: string
+  readonly elsewhere?: string
+  readonly disposable?: true
 }
 
 /** A stack that `--only` names. */

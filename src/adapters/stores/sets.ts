@@ -6,6 +6,7 @@ import {
   nameStorage,
   type PartName,
   parseBackupSet,
+  type StoredDataPart,
 } from '../../products/backupSets/set.ts'
 import { readRecord, type Store, type StoredRecord } from '../../run/store.ts'
 
@@ -20,6 +21,7 @@ export interface SetSummary {
   /** Contents of set.json. Absent if that file is missing or invalid. */
   readonly set?: BackupSet
   readonly parts: readonly SetPart[]
+  readonly data: readonly StoredDataPart[]
   readonly keptAt?: string
   readonly bytes: number
   /** Reasons why the backup set is incomplete. Empty for a complete backup. */
@@ -43,19 +45,32 @@ export async function readBackupSummary(store: Store, name: string): Promise<Set
   // The backup's folder may have been renamed, so the folder name overrides the name in set.json.
   const set = parsed && { ...parsed, set: name }
   const setRecord = await readRecord(store, `${name}/set.json`)
-  const parts: SetPart[] = []
   const missing: string[] = []
   if (text === undefined) missing.push('its document set.json is not there')
   else if (set === undefined) missing.push('its document set.json is not one of a set')
-  for (const part of set?.parts ?? []) {
-    const record = await readRecord(store, `${name}/${archiveFileName(part)}`)
-    parts.push({ part, ...(record && { record }) })
-    if (record === undefined) missing.push(`${archiveFileName(part)} was not kept whole`)
+  const records = new Map<string, StoredRecord>()
+  for (const file of [
+    ...(set?.parts ?? []).map(archiveFileName),
+    ...(set?.data ?? []).map(part => part.file),
+  ]) {
+    const record = await readRecord(store, `${name}/${file}`)
+    if (record) records.set(file, record)
+    else missing.push(`${file} was not kept whole`)
   }
+  const parts = (set?.parts ?? []).map((part): SetPart => {
+    const record = records.get(archiveFileName(part))
+    return { part, ...(record && { record }) }
+  })
+  const data = (set?.data ?? []).flatMap(part => {
+    const record = records.get(part.file)
+    return record
+      ? { ...part, sha256: record.sha256, bytes: record.bytes, count: record.count ?? record.bytes }
+      : []
+  })
   const sums = await store.text(`${name}/SHA256SUMS`)
   const listed = parseChecksumFile(sums ?? '')
   if (sums === undefined) missing.push('it was never read back whole: no SHA256SUMS')
-  else if (parts.some(({ part, record }) => record && listed.get(archiveFileName(part)) !== record.sha256))
+  else if ([...records].some(([file, { sha256 }]) => listed.get(file) !== sha256))
     missing.push('it was never read back whole: SHA256SUMS names other files')
   const assessment = set && parseAssessment(await store.text(`${name}/${ASSESSMENT_FILE}`))
   return {
@@ -63,8 +78,9 @@ export async function readBackupSummary(store: Store, name: string): Promise<Set
     ...(assessment && { assessment }),
     ...(set && { set }),
     parts,
+    data,
     ...(setRecord && { keptAt: setRecord.keptAt }),
-    bytes: parts.reduce((sum, entry) => sum + (entry.record?.bytes ?? 0), 0),
+    bytes: [...records.values()].reduce((sum, { bytes }) => sum + bytes, 0),
     missing,
   }
 }

@@ -7,7 +7,8 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { formatBackupLocation } from '../../plan/show.ts'
 import { formatBytes } from '../../plan/size.ts'
-import { describeDataOutsideBackups } from '../../procedures/catalog/offers.ts'
+import { describeDataOutsideBackups, listDataOutsideBackups } from '../../procedures/catalog/offers.ts'
+import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import { formatCount } from '../../products/inventory/inventory.ts'
 import { chooseTestAccount } from '../../products/registry/facts.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -129,7 +130,7 @@ async function listBackupSets(args: BackupArgs, io: Io): Promise<number> {
   try {
     const backupSets = await quitOnStoreError(listBackupSummaries(opened.store))
     if (args.json) {
-      const sets = backupSets.map(({ name, keptAt: storedAt, bytes, missing, parts, assessment }) => ({
+      const sets = backupSets.map(({ name, keptAt: storedAt, bytes, missing, parts, data, assessment }) => ({
         set: name,
         complete: missing.length === 0,
         missing,
@@ -141,6 +142,7 @@ async function listBackupSets(args: BackupArgs, io: Io): Promise<number> {
           part,
           ...(record && { bytes: record.bytes, sha256: record.sha256 }),
         })),
+        ...(data.length > 0 && { data }),
       }))
       io.out(
         `${JSON.stringify({ format: 'runbook.backups/1', store: formatBackupLocation(opened.spec.store), sets })}\n`,
@@ -158,7 +160,7 @@ async function listBackupSets(args: BackupArgs, io: Io): Promise<number> {
 }
 
 function formatBackupSet(
-  { name, keptAt: storedAt, bytes, missing, set: manifest, assessment }: SetSummary,
+  { name, keptAt: storedAt, bytes, missing, set: manifest, data, assessment }: SetSummary,
   cluster: string,
   maxAgeSeconds: number,
   io: Io,
@@ -172,8 +174,9 @@ function formatBackupSet(
     manifest === undefined || manifest.cluster === cluster ? '' : `, of ${sanitizeOutput(manifest.cluster)}`
   const contents = manifest === undefined ? '' : ` ${manifest.parts.join(' ')}${clusterNote}`
   const tags = assessment?.tags === undefined ? '' : `; tags: ${formatCount(assessment.tags)}`
+  const ofData = data.length === 0 ? '' : `\n  ${sanitizeOutput(data.map(describeDataPart).join(', '))}`
   const mark = assessment?.marked === undefined ? '' : `\n  marked: ${sanitizeOutput(assessment.marked)}`
-  return `${name}  ${age}  ${formatBytes(bytes)} ${contents}\n  ${state}${tags}${mark}\n`
+  return `${name}  ${age}  ${formatBytes(bytes)} ${contents}\n  ${state}${tags}${ofData}${mark}\n`
 }
 
 function formatBackupAge(seconds: number): string {
@@ -188,13 +191,14 @@ async function verifyBackupSet(args: BackupArgs, io: Io): Promise<number> {
     const log = (text: string): void => io.err(`${text}\n`)
     const backupSet = await quitOnStoreError(findNamedOrNewestBackupSet(opened, args.set, log))
     const problems = await quitOnStoreError(findBackupProblems(opened, backupSet, log))
+    const without = listDataOutsideBackups(opened.playbook.topology, backupSet.set)
     if (args.json)
       io.out(
-        `${JSON.stringify({ format: 'runbook.backup-verify/1', set: backupSet.name, good: problems.length === 0, wrong: problems })}\n`,
+        `${JSON.stringify({ format: 'runbook.backup-verify/1', set: backupSet.name, good: problems.length === 0, wrong: problems, ...(without.length > 0 && { without }) })}\n`,
       )
     else if (problems.length === 0)
       io.out(
-        `set ${backupSet.name} is complete, and what must be in it is in it\n${describeDataOutsideBackups(opened.playbook.topology)}`,
+        `set ${backupSet.name} is complete, and what must be in it is in it\n${describeDataOutsideBackups(opened.playbook.topology, backupSet.set)}`,
       )
     if (problems.length === 0) return exits.ok
     throw new Quit(

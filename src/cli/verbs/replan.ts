@@ -99,7 +99,13 @@ async function repeatCommand(
       )
     case 'restore':
       return (await import('./restore.ts')).restore(
-        { ...common, set: by.set, trustsArchives: common.dryRun, ...confirmation },
+        {
+          ...common,
+          set: by.set,
+          trustsArchives: common.dryRun,
+          ...confirmation,
+          ...(by.only && { ...by.only, volume: by.only.volumes.join() }),
+        },
         io,
       )
     case 'backup':

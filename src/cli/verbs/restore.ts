@@ -1,9 +1,11 @@
 import { requireClusterName } from '../../adapters/terminal/consent.ts'
-import { exits } from '../../adapters/terminal/exit.ts'
+import { exits, Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { suggestName } from '../../plan/nearest.ts'
 import { productsForRestore } from '../../procedures/restore/products.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
 import { summarizeRestore } from '../../procedures/restore/summary.ts'
+import { listTrackedVolumes } from '../../products/volumes/declared.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { formatUtcTime, wrapText } from '../../views/layout.ts'
 import { listPendingSteps } from '../../views/overview.ts'
@@ -20,6 +22,9 @@ import type { ValidPlaybook } from '../../workflow/survey/load.ts'
 export interface RestoreArgs extends RunArgs {
   readonly file: string
   readonly set?: string
+  /** The volumes to restore alone, separated by commas. */
+  readonly volume?: string
+  readonly to?: string
   /** The cluster's name, given to confirm without a prompt. */
   readonly yesName?: string
   /** Skips reading the archives, for a dry run that only asks whether the plan is accepted. */
@@ -31,13 +36,15 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
   requireRunnable(args, io)
   const { playbook, restoreSource } = await openVerifiedBackupSet(args, io)
   const { set } = restoreSource.set
+  const { only } = restoreSource
   const brief = !args.dryRun && args.commands !== true && args.verbose !== true
   const hint = brief ? ' (--dry-run lists every step)' : ''
   const request: PlanRequest = {
     playbook,
     products: productsForRestore(restoreSource),
-    by: { verb: 'restore', set },
-    introduce: report => describeRestore(restoreSource, report, io),
+    by: { verb: 'restore', set, ...(only && { only }) },
+    ...(only && { skipsUnneededHosts: true, excludedHostsHelp: 'this restore does not need them' }),
+    introduce: report => describeRestore(playbook, restoreSource, report, io),
     brief,
     requireApproval: report =>
       requireClusterName(report, `This restores set ${set}${hint}`, { ...args, brief }, io),
@@ -45,17 +52,23 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
   const { code, steps } = await planAndRun(request, args, io)
   if (code === exits.ok && steps > 0 && !args.dryRun)
     io.err(
-      playbook.topology.ucp || playbook.topology.swarm
+      playbook.topology.ucp && !only
         ? 'If UCP was restored, every user must download a new client bundle. If DTR was restored, download its vulnerability database again. Watch the cluster for 15 minutes, then make a new backup.\n'
         : 'Now make a new backup.\n',
     )
   return code
 }
 
-function describeRestore({ set, keptAt }: RestoreSource, report: PlanReport, io: Io): string {
+function describeRestore(
+  { topology }: ValidPlaybook,
+  source: RestoreSource,
+  report: PlanReport,
+  io: Io,
+): string {
+  const { set, keptAt } = source
   const lines = [
     `Restore of set ${set.set}, made ${keptAt === undefined ? 'at an unknown time' : formatUtcTime(keptAt)}`,
-    ...summarizeRestore(set, listPendingSteps(report)).map(line => `  ${line}`),
+    ...summarizeRestore(topology, source, listPendingSteps(report)).map(line => `  ${line}`),
   ]
   return `${lines.flatMap(line => wrapText(sanitizeOutput(line), io.outPaint.columns, '    ')).join('\n')}\n\n`
 }
@@ -66,9 +79,30 @@ async function openVerifiedBackupSet(
 ): Promise<{ readonly playbook: ValidPlaybook; readonly restoreSource: RestoreSource }> {
   const backups = await openBackups(args.file, io)
   try {
-    const restoreSource = await verifyBackupForRestore(backups, args.set, line => io.err(`${line}\n`), args)
-    return { playbook: backups.playbook, restoreSource }
+    const only = parseVolumeFlags(args, backups.playbook)
+    const source = await verifyBackupForRestore(backups, args.set, line => io.err(`${line}\n`), args)
+    return { playbook: backups.playbook, restoreSource: { ...source, ...(only && { only }) } }
   } finally {
     await backups.sessions.closeAll()
   }
+}
+
+/** Resolves `--volume`, which takes Docker's names or the keys of the Compose files, and `--to`. */
+function parseVolumeFlags({ volume, to }: RestoreArgs, { topology }: ValidPlaybook): RestoreSource['only'] {
+  if (volume === undefined && to !== undefined)
+    throw new Quit('usage', '--to says where a volume goes', 'name the volume with --volume')
+  if (volume === undefined) return undefined
+  const known = listTrackedVolumes(topology)
+  const volumes = volume.split(',').map(wanted => {
+    const byKey = known.filter(({ key }) => key === wanted)
+    const found = known.find(({ name }) => name === wanted) ?? (byKey.length === 1 ? byKey[0] : undefined)
+    if (found) return found.name
+    const names = known.map(({ name }) => name)
+    throw new Quit(
+      'usage',
+      `--volume: the stacks keep no volume '${wanted}'`,
+      suggestName(wanted, names, 'volumes'),
+    )
+  })
+  return { volumes, ...(to !== undefined && { to }) }
 }

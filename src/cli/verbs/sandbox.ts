@@ -1,3 +1,4 @@
+import { sanitizeOutput } from '../../views/clean.ts'
 import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
@@ -123,6 +124,15 @@ async function requestImage(verb: 'push' | 'pull', image: string, io: Io): Promi
 type ImageArgs = { readonly image?: string }
 export const sandboxPush = ({ image = DEFAULT_IMAGE }: ImageArgs, io: Io) => requestImage('push', image, io)
 export const sandboxPull = ({ image = DEFAULT_IMAGE }: ImageArgs, io: Io) => requestImage('pull', image, io)
+
+export async function sandboxData(
+  { volume, rows = [] }: { readonly volume: string; readonly rows?: readonly string[] },
+  io: Io,
+): Promise<number> {
+  const all = await openSandbox(io).callServer('data', { volume, rows: rows.map(String) })
+  io.out(`${sanitizeOutput(`${volume}: ${all.join(', ') || 'no rows'}`)}\n`)
+  return exits.ok
+}
 
 export async function sandboxServe(_: object, io: Io): Promise<number> {
   const { folder } = openSandbox(io)

@@ -44,6 +44,8 @@ export interface DrillMetrics {
   readonly failbackAt?: string
   readonly services: readonly ServiceMetrics[]
   readonly losses: readonly DataLossMetrics[]
+  /** Seconds from the backup of an application's data until the fault. Absent unless the drill has made and restored that backup. */
+  readonly dataRpoSeconds?: number
   /** Seconds from the fault until it was detected. Null if there was no fault, or it was never detected. */
   readonly detectionSeconds: number | null
   readonly decisionSeconds: number | null
@@ -80,6 +82,7 @@ export function computeDrillMetrics(events: readonly Event[], drill: Drill): Dri
     recoveryTimes.length === 0
       ? undefined
       : recoveryTimes.reduce((a, b) => (Date.parse(a) > Date.parse(b) ? a : b))
+  const dataRpoSeconds = secondsBetweenIfOrdered(findTimeOfRestoredData(events), faultAt)
   const hasBroken = services.some(metrics => metrics.firstFailedAt !== undefined)
   return {
     ...(faultAt !== undefined && { faultAt }),
@@ -93,6 +96,7 @@ export function computeDrillMetrics(events: readonly Event[], drill: Drill): Dri
       computeDataLoss(events, 'push', 'images', faultAt),
       computeDataLoss(events, 'metadata', 'metadata', faultAt),
     ].filter(loss => loss.before + loss.after > 0),
+    ...(dataRpoSeconds !== null && { dataRpoSeconds }),
     detectionSeconds: secondsBetween(faultAt, detectedAt),
     decisionSeconds: secondsBetween(detectedAt, declaredAt),
     workSeconds: secondsBetweenIfOrdered(recoveryAt, hasBroken ? lastRecoveredAt : fullAt),
@@ -112,6 +116,16 @@ function findFaultStartTime(
     if (isInFaultPhase && event.kind === 'op-started') return event.at
   }
   return undefined
+}
+
+/** Returns when the drill began to back up applications' data, if it has restored such data since. Steps' ids are KIND@HOST. */
+function findTimeOfRestoredData(events: readonly Event[]): string | undefined {
+  const isRestored = events.some(
+    event => event.kind === 'step-done' && event.how === 'changed' && event.step.includes('volume.restore@'),
+  )
+  return events.find(
+    event => isRestored && event.kind === 'step-started' && event.step.includes('backup.data@'),
+  )?.at
 }
 
 interface CanaryAttempt {
@@ -311,7 +325,8 @@ export function getRtoSeconds({ services }: DrillMetrics, service: string): numb
   return services.find(metrics => metrics.service === service)?.rtoSeconds ?? null
 }
 
-export function getRpoSeconds({ losses }: DrillMetrics, dataKind: string): number | null {
+export function getRpoSeconds({ losses, dataRpoSeconds }: DrillMetrics, dataKind: string): number | null {
+  if (dataKind === 'data') return dataRpoSeconds ?? null
   return losses.find(loss => loss.of === dataKind)?.rpoSeconds ?? null
 }
 

@@ -120,6 +120,15 @@ export function buildMetricRows({ figures }: DrillReport): readonly (readonly [s
       const counts = `${loss.before} written before the fault, ${loss.after} after it; ${loss.lost.length} lost${loss.unknown > 0 ? `, ${loss.unknown} unknown` : ''}`
       return [`RPO ${loss.of}`, value, counts] as const
     }),
+    ...(figures.dataRpoSeconds === undefined
+      ? []
+      : [
+          [
+            'RPO data',
+            formatSeconds(figures.dataRpoSeconds),
+            'from the backup to the fault; what was written between is lost',
+          ] as const,
+        ]),
     ['detection', formatSeconds(figures.detectionSeconds), 'T2 - T0'],
     ['decision', formatSeconds(figures.decisionSeconds), 'T3 - T2'],
     ['work', formatSeconds(figures.workSeconds), 'T5 (or T6, when nothing was out) - T4'],

@@ -29,7 +29,12 @@ export interface EngineState {
   /** Images on the host, keyed by the UCP or DTR installer image whose release they belong to. */
   images?: { [bootstrapper: string]: string[] }
   volumes: {
-    [name: string]: { driver: string; options: { [name: string]: string }; files: { [path: string]: string } }
+    [name: string]: {
+      driver: string
+      options: { [name: string]: string }
+      files: { [path: string]: string }
+      bornMs?: number
+    }
   }
 }
 

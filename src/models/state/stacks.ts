@@ -12,12 +12,16 @@ export interface SimulatedService {
   undone?: ServiceSpec
   /** The nodes on which the tasks have ended with their engine, and were not restarted. */
   endedOn?: string[]
+  /** The hostname of the node that gets the first task, as long as it fits. */
+  firstOn?: string
 }
 
 export interface SimulatedStack {
   services: { [name: string]: SimulatedService }
   networks?: { [name: string]: ApiNetwork }
   deployedMs?: number
+  /** The records of where its volumes lie. `rest` is what follows the birth time. */
+  homes?: { [volume: string]: { host: string; bornMs?: number; rest: string; createdMs?: number } }
   /** The records of releases, by the number and the outcome that end their names, such as `7` and `7_done`. */
   records?: { [suffix: string]: { text: string; run: string; createdMs?: number } }
   /** The secrets and configs that runbook has created, by `secret NAME` or `config NAME`. */

@@ -102,6 +102,10 @@ export interface DrillFile {
        * For repositories.
        */
       metadata?: string
+      /**
+       * For an application's data that is restored from the drill's own backup.
+       */
+      data?: string
     }
     /**
      * Longest time until somebody notices.

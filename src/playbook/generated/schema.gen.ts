@@ -1698,6 +1698,12 @@ export interface StackSection {
   logins?: {
     [k: string]: StackLogin
   }
+  /**
+   * What becomes of the data in each volume, by its key in the Compose files. Backups lack a volume that is not listed, and say so.
+   */
+  volumes?: {
+    [k: string]: StackVolume
+  }
   keep?: StackKeep
   /**
    * How long all services may take until their new tasks run and are healthy.
@@ -1716,6 +1722,43 @@ export interface StackLogin {
    * Password or access token there. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell) or `prompt:QUESTION` (asked at the terminal).
    */
   password: string
+}
+/**
+ * Exactly one of `copy`, `dump`, `elsewhere` and `disposable`.
+ */
+export interface StackVolume {
+  /**
+   * Stream the volume's files into each backup set. Without `stop`, a file that changes meanwhile may be torn.
+   */
+  copy?: true
+  /**
+   * With `copy`: stop the volume's services during the copy.
+   */
+  stop?: boolean
+  /**
+   * A shell command that runs in the service's container, and prints the data on standard output.
+   */
+  dump?: string
+  /**
+   * With `dump`: a shell command that reads the dump on standard input. It runs in a copy of the service with an empty volume.
+   */
+  load?: string
+  /**
+   * With `dump`: a shell command that prints one number, such as the rows of the main table. Backups and restores compare it. Default: the dump's size.
+   */
+  count?: string
+  /**
+   * With `dump`: the service in which the commands run, if several mount the volume.
+   */
+  service?: string
+  /**
+   * The data outlives the cluster by other means. Say which: backups quote it.
+   */
+  elsewhere?: string
+  /**
+   * The data is not worth keeping, as in a cache. Its service may move to any node.
+   */
+  disposable?: true
 }
 /**
  * Values that somebody else changes, and that `apply` leaves as they are on the swarm.

@@ -49,7 +49,8 @@ import { listPassingHealthChecks } from '../upgrade/voters.ts'
 import { buildInventoryStep } from './inventory.ts'
 import type { RegistryBackup } from './openRegistry.ts'
 import type { BackupContext } from './plan.ts'
-import { ARCHIVE_TIMEOUT_SECONDS, buildVerifyBackupStep } from './verify.ts'
+import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
+import { buildVerifyBackupStep } from './verify.ts'
 
 export interface CreateBackupArgs {
   readonly playbook: { readonly file: string; readonly sha256: string }
@@ -62,7 +63,8 @@ export function buildBackupSteps(
   after: readonly StepId[],
 ): readonly Step[] {
   const { ucp, dtrSource, openRegistry, swarmHost, spec } = backup
-  const steps = [buildBackUpConfigStep(backup, args)]
+  // The data comes before the swarm, whose archive then says where that data lay.
+  const steps = [buildBackUpConfigStep(backup, args), ...(backup.data ?? []).flatMap(data => data.steps)]
   if (swarmHost !== undefined) steps.push(buildBackUpSwarmStep(backup, swarmHost))
   if (ucp) steps.push(buildBackUpUcpStep(backup, ucp))
   if (backup.registryAccess) steps.push(buildInventoryStep(backup, backup.registryAccess))

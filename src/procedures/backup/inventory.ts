@@ -6,7 +6,7 @@ import { buildArchiveUploadedCheck } from '../../products/backupSets/facts.ts'
 import { MARK_UPLOADED } from '../../products/backupSets/scripts.ts'
 import { buildInventoryCommand, type RegistryAccess } from '../../products/inventory/facts.ts'
 import type { BackupContext } from './plan.ts'
-import { ARCHIVE_TIMEOUT_SECONDS } from './verify.ts'
+import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 
 /** Builds the step that lists the registry's tags. It runs before they are archived, so that the set has all that it lists. */
 export function buildInventoryStep(

@@ -10,6 +10,13 @@ export const backupStepKinds: readonly KindPage[] = [
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/backup/back-up-swarm.md'],
   },
   {
+    kind: 'backup.data',
+    title: "Copy or dump an application's data",
+    when: 'The playbook says `copy` or `dump` for it.',
+    does: 'Streams the files as a tar archive, or the output of the dump command, into the store, and records their count. It needs no room on the host.',
+    care: 'A dump that fails or is cut off leaves the set incomplete. Ctrl-C ends the stream at once, and `resume` begins it anew.',
+  },
+  {
     kind: 'backup.swarm',
     title: 'Back up the swarm state from one manager',
     when: '`runbook backup create FILE`.',

@@ -23,6 +23,9 @@ import {
   accessRegistryMember,
   type RegistryAccess,
 } from '../../products/inventory/facts.ts'
+import { allServicesQuery } from '../../products/stacks/allServices.ts'
+import type { DataBackup } from './data.ts'
+import { planVolumeBackup } from './volumes.ts'
 import { type RegistryBackup, planRegistryBackup, listReachableRegistryHosts } from './openRegistry.ts'
 
 /** Inputs for planning one backup: the hosts to read from, and the manifest of the backup. */
@@ -42,6 +45,8 @@ export interface BackupContext {
   readonly swarmHost?: HostName
   /** The host that lists the registry's tags; absent if the set gets no inventory. */
   readonly registryAccess?: RegistryAccess
+  /** What the products add of their applications' data. */
+  readonly data?: readonly DataBackup[]
   readonly set: BackupSet
   /** Folder on each host in which archives wait until they are uploaded. */
   readonly folder: string
@@ -54,13 +59,29 @@ export function createBackupContext(
   name: string,
   hasLogin = true,
 ): BackupContext | undefined {
-  const backup = chooseBackupSources(topology, facts, name)
+  const sources = chooseBackupSources(topology, facts, name)
+  const backup = sources && addApplications(sources)
   const { dtrSource, openRegistry } = backup ?? {}
   const registryAccess = dtrSource
     ? accessDtrReplica(dtrSource, dtrSource.replica)
     : openRegistry && accessRegistryMember(openRegistry.spec, openRegistry.host, facts)
   if (!backup || !registryAccess || !hasLogin) return backup
   return { ...backup, registryAccess, set: { ...backup.set, inventory: true } }
+}
+
+/** Adds the applications' data to a backup, and the images that they run with. */
+function addApplications(backup: BackupContext): BackupContext {
+  const { topology, facts, spec, folder, set, manager } = backup
+  const data = [planVolumeBackup].map(plan => plan(topology, facts, { spec, name: set.set, folder, manager }))
+  const parts = data.flatMap(({ parts }) => parts)
+  const images = (lookUpAnswer(allServicesQuery(manager), facts) ?? []).flatMap(({ name, stack, image }) =>
+    topology.stacks?.some(declared => declared.name === stack) ? [[name, image] as const] : [],
+  )
+  const additions = {
+    ...(parts.length > 0 && { data: parts }),
+    ...(images.length > 0 && { services: Object.fromEntries(images) }),
+  }
+  return { ...backup, data, set: { ...set, ...additions } }
 }
 
 function chooseBackupSources(topology: Topology, facts: Facts, name: string): BackupContext | undefined {

@@ -1,6 +1,7 @@
 import { stepDefaults } from '../../os/steps.ts'
 import type { HostName, Json, Op, Step } from '../../plan/step.ts'
 import { buildArchiveUploadedCheck, BACKUP_RECORDS_DIR } from '../../products/backupSets/facts.ts'
+import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import {
   type BackupSet,
   archiveFileName,
@@ -8,9 +9,6 @@ import {
   listSetFiles,
 } from '../../products/backupSets/set.ts'
 import type { BackupContext } from './plan.ts'
-
-/** Timeout for operations on archives, which can be many gigabytes. */
-export const ARCHIVE_TIMEOUT_SECONDS = 12 * 3600
 
 /**
  * Builds the JSON record of a backup that each manager keeps.
@@ -26,6 +24,7 @@ export function buildBackupRecord(set: BackupSet, restored?: true): { readonly [
     versions: set.versions,
     ...(set.swarm.host !== '' && { manager: set.swarm.host }),
     ...(set.dtr && { replica: set.dtr.replicaId }),
+    ...(set.data && { data: set.data.map(({ name }) => name) }),
     ...(restored && { restored }),
   }
 }
@@ -50,7 +49,10 @@ export function buildVerifyBackupStep(backup: BackupContext): Step {
     section: 'Backup',
     host: manager,
     needs: [],
-    requires: set.parts.map(part => buildArchiveUploadedCheck(hosts[part], folder, archiveFileName(part))),
+    requires: [
+      ...set.parts.map(part => buildArchiveUploadedCheck(hosts[part], folder, archiveFileName(part))),
+      ...(set.data ?? []).map(({ host, file }) => buildArchiveUploadedCheck(host, folder, file)),
+    ],
     run: [
       {
         prove: listSetFiles(set, spec.passphrase).map(({ file, proof }) => ({

@@ -10,7 +10,10 @@ import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { buildArchiveUploadedCheck } from '../../products/backupSets/facts.ts'
 import { archiveFileName } from '../../products/backupSets/set.ts'
 import { dtrPingQuery, getReplicaRunState } from '../../products/dtr/queries.ts'
+import { allServicesQuery } from '../../products/stacks/allServices.ts'
 import { ucpPingQuery } from '../../products/ucp/facts.ts'
+import { pickStackManager } from '../apply/stacks/survey.ts'
+import { listVolumeQueries } from '../apply/volumes/converge.ts'
 import { listEngineStopQueries, planEngineStop } from '../backup/stackServices.ts'
 import { type CreateBackupArgs, buildBackupSteps } from '../backup/create.ts'
 import { checkRegistryBackup, planRegistryBackup } from '../backup/openRegistry.ts'
@@ -49,7 +52,11 @@ export function productsForBackup(
       return {
         ...disableProduct(product),
         wanted,
-        listPlanningQueries: listEngineStopQueries,
+        listPlanningQueries: (topology, facts = new Map()) => [
+          ...listEngineStopQueries(topology),
+          ...listVolumeQueries(topology, facts),
+          allServicesQuery(pickStackManager(topology, facts)),
+        ],
         findings(topology, facts) {
           const host = createBackupContext(topology, facts, backupName)?.swarmHost
           return host === undefined ? [] : planEngineStop(topology, facts, host).findings
@@ -62,6 +69,7 @@ export function productsForBackup(
       findings: (topology, facts) => [
         ...checkRegistryBackup(topology, facts),
         ...checkSwarmExists(topology, facts),
+        ...(createBackupContext(topology, facts, backupName)?.data ?? []).flatMap(data => data.findings),
         ...checkManagersCanBeBackedUp(topology, facts, backupName),
         ...checkDtrReplicaCanBeBackedUp(topology, facts, backupName),
       ],

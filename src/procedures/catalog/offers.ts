@@ -1,5 +1,6 @@
 import type { Holding, Offer } from '../../compile/offer.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import type { BackupSet } from '../../products/backupSets/set.ts'
 import { products } from './products.ts'
 
 const listWanted = (topology: Topology) => products.filter(product => product.wanted(topology))
@@ -13,8 +14,15 @@ export function listHoldings(topology: Topology): readonly Holding[] {
   return listWanted(topology).flatMap(product => product.holds?.(topology) ?? [])
 }
 
-/** Says which of the playbook's data no backup set has; '' if there is none. */
-export function describeDataOutsideBackups(topology: Topology): string {
-  const names = listHoldings(topology).flatMap(({ name, inBackup }) => (inBackup === 'no' ? name : []))
+/** Names the playbook's data that a set lacks, each with the playbook's reason if it gives one. */
+export function listDataOutsideBackups(topology: Topology, set: BackupSet | undefined): readonly string[] {
+  return listHoldings(topology).flatMap(({ name, inBackup, isDataPart, excuse }) => {
+    if (isDataPart ? set?.data?.some(part => part.name === name) : inBackup !== 'no' && !excuse) return []
+    return excuse ? `${name} (${excuse})` : name
+  })
+}
+
+export function describeDataOutsideBackups(topology: Topology, set: BackupSet | undefined): string {
+  const names = listDataOutsideBackups(topology, set)
   return names.length === 0 ? '' : `not in the backup: ${names.join(', ')}\n`
 }

@@ -17,6 +17,7 @@ import { stacks } from './stacks.ts'
 import { storage } from './storage.ts'
 import { swarm } from './swarm.ts'
 import { ucp } from './ucp.ts'
+import { volumes } from './volumes.ts'
 
 const builtInProducts: readonly Product[] = [
   drillProduct,
@@ -35,6 +36,7 @@ const builtInProducts: readonly Product[] = [
   acceptance,
   inventory,
   stacks,
+  volumes,
   backup,
   migration,
 ]

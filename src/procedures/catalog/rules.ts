@@ -12,6 +12,7 @@ import { checkStacks } from '../../products/stacks/rules.ts'
 import { listStorageRuleFindings } from '../../products/storage/rules.ts'
 import { checkSwarmSpec } from '../../products/swarm/rules.ts'
 import { checkUcpSpec } from '../../products/ucp/rules.ts'
+import { checkVolumeDecisions } from '../../products/volumes/rules.ts'
 import { checkBackupSpec } from '../backup/rules.ts'
 
 const productRules = [
@@ -24,6 +25,7 @@ const productRules = [
   listStorageRuleFindings,
   checkBalancerSpec,
   checkStacks,
+  checkVolumeDecisions,
   checkBackupSpec,
 ]
 

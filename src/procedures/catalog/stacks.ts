@@ -15,12 +15,8 @@ import { convergeStacks } from '../apply/stacks/converge.ts'
 import { listStackFindings } from '../apply/stacks/findings.ts'
 import { listStackQueries } from '../apply/stacks/queries.ts'
 import { surveyStacks } from '../apply/stacks/survey.ts'
-import {
-  buildStackStatusRows,
-  listStackOffers,
-  listStackProblems,
-  listVolumeHoldings,
-} from '../status/stacks.ts'
+import { withRecordOfVolumes } from '../apply/volumes/converge.ts'
+import { buildStackStatusRows, listStackOffers, listStackProblems } from '../status/stacks.ts'
 
 /** The applications on a swarm, which Docker's own client deploys from the user's Compose files. */
 export const stacks: Product = {
@@ -42,9 +38,8 @@ export const stacks: Product = {
     keptReleaseFact,
   ],
   listPlanningQueries: listStackQueries,
-  plays: { converge: convergeStacks },
+  plays: { converge: withRecordOfVolumes(convergeStacks) },
   serves: listStackOffers,
-  holds: listVolumeHoldings,
   listProblems: listStackProblems,
   healthy: topology => surveyStacks(topology, new Map()).map(({ queries }) => buildReadyCheck(queries.tasks)),
   status: buildStackStatusRows,

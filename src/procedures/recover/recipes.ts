@@ -18,6 +18,7 @@ import { siteLoss } from './siteLoss.ts'
 import { siteRejoin } from './siteRejoin.ts'
 import { storageLoss } from './storageLoss.ts'
 import { managersTotalLoss, openRegistryTotalLoss, dtrTotalLoss, swarmTotalLoss } from './totalLoss.ts'
+import { volumeLoss } from './volumeLoss.ts'
 
 /** All recovery procedures, ordered from the smallest loss to the largest. */
 export const recipes: readonly Recipe[] = [
@@ -42,6 +43,7 @@ export const recipes: readonly Recipe[] = [
   memberLoss,
   openRegistryStorageLoss,
   openRegistryTotalLoss,
+  volumeLoss,
 ]
 
 export function findRecipeByName(name: string): Recipe | undefined {
@@ -52,9 +54,18 @@ const ucpRecipes = [lockedManagers, managerLoss, quorumLoss, managersTotalLoss]
 const plainSwarmRecipes = [lockedSwarm, swarmManagerLoss, swarmQuorumLoss, swarmTotalLoss]
 const openRegistryRecipes = [memberLoss, openRegistryStorageLoss, openRegistryTotalLoss]
 
-export function listRecoveryRecipesForTopology({ swarm, ucp, registry }: Topology): readonly Recipe[] {
+export function listRecoveryRecipesForTopology({
+  swarm,
+  ucp,
+  registry,
+  stacks,
+}: Topology): readonly Recipe[] {
   if (registry && !swarm && !ucp) return [balancerLoss, ...openRegistryRecipes]
-  const unfit = [...(swarm ? ucpRecipes : plainSwarmRecipes), ...(registry ? [] : openRegistryRecipes)]
+  const unfit = [
+    ...(swarm ? ucpRecipes : plainSwarmRecipes),
+    ...(registry ? [] : openRegistryRecipes),
+    ...(stacks ? [] : [volumeLoss]),
+  ]
   return recipes.filter(recipe => !unfit.includes(recipe))
 }
 

@@ -6,7 +6,7 @@ import type { ReplicaSpec } from '../../playbook/topology.ts'
 import { MARK_IMAGES_RESTORED, RESTORE_IMAGES } from '../../products/backupSets/scripts.ts'
 import { getSample } from '../../products/inventory/facts.ts'
 import { listBrokenTags } from '../../products/inventory/inventory.ts'
-import { ARCHIVE_TIMEOUT_SECONDS } from '../backup/verify.ts'
+import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import {
   buildFetchArchiveOp,
   buildRequireDiskSpaceOp,

@@ -17,7 +17,7 @@ import { registryMemberQuery } from '../../products/registry/facts.ts'
 import { findOutdatedNfsExport, planNfsMount } from '../../products/registry/mount.ts'
 import { folderScript, registryScriptOp, unmountScript } from '../../products/registry/scripts.ts'
 import { earlierExportQuery } from '../../products/storage/facts.ts'
-import { ARCHIVE_TIMEOUT_SECONDS } from '../backup/verify.ts'
+import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import { buildSnapshotSteps, inspectSnapshotTarget, listSnapshotTargetQueries } from './openSnapshot.ts'
 import {
   buildFetchArchiveOp,

@@ -9,6 +9,7 @@ import { withRunningUcpVersion } from '../../diagnosis/remainingTopology.ts'
 import { createFinding, type Finding, selectFindingsFor, means } from '../../findings/finding.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { checkHolds } from '../../plan/check.ts'
+import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { KindName } from '../../plan/names.gen.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
@@ -35,6 +36,7 @@ import { registry } from '../catalog/registry.ts'
 import { stacks } from '../catalog/stacks.ts'
 import { swarm as swarmProduct } from '../catalog/swarm.ts'
 import { ucp as ucpProduct } from '../catalog/ucp.ts'
+import { volumes } from '../catalog/volumes.ts'
 import { buildRestoreImageSteps } from './dtrImages.ts'
 import { checkSwarmRestore, listRestoreQueries } from './findings.ts'
 import { buildLeaveLostSwarmStep, findNodesToClear, isWorkerOfBackedUpManager } from './leaveLostSwarm.ts'
@@ -56,6 +58,7 @@ import {
   buildLoginStep,
 } from './steps.ts'
 import { checkRestoreStorage } from './storage.ts'
+import { adaptVolumesToRestore, listStacksKeepingRelease, stopServicesFirst } from './volumes.ts'
 
 /** How a restore changes the products of `apply`. The others stay as they are. */
 const ADAPTERS = new Map<string, (product: Product, source: RestoreSource) => Product>([
@@ -69,11 +72,16 @@ const ADAPTERS = new Map<string, (product: Product, source: RestoreSource) => Pr
   // Broken images are what a restore repairs, so they must not refuse it.
   [inventory.name, disableProduct],
   [stacks.name, adaptStacksToRestore],
+  [volumes.name, adaptVolumesToRestore],
   [backup.name, adaptBackupToRestore],
 ])
 
 /** Returns the product definitions for `runbook restore`: those of `apply`, with install steps replaced by restore steps. */
 export function productsForRestore(source: RestoreSource): readonly Product[] {
+  if (source.only)
+    return products.map(product =>
+      product === volumes ? adaptVolumesToRestore(product, source) : disableProduct(product),
+    )
   return products
     .map(keepFindingsForRestore)
     .map(product => ADAPTERS.get(product.name)?.(product, source) ?? product)
@@ -138,9 +146,13 @@ function adaptClusterToRestore(product: Product, source: RestoreSource): Product
   const restore = replaceSteps(source, converge, replaceClusterInstall)
   return {
     ...withPlanner(product, context =>
-      hasUcpSurvived(context.topology, context.facts, source.set)
-        ? converge({ ...context, topology: withRunningUcpVersion(context.topology, context.facts) })
-        : putManagersFirst(context, restore),
+      stopServicesFirst(
+        context,
+        source,
+        hasUcpSurvived(context.topology, context.facts, source.set)
+          ? converge({ ...context, topology: withRunningUcpVersion(context.topology, context.facts) })
+          : putManagersFirst(context, restore),
+      ),
     ),
     findings(topology, facts) {
       const adapted = hasUcpSurvived(topology, facts, source.set)
@@ -339,17 +351,18 @@ function adaptAcceptanceToRestore(product: Product, { set }: RestoreSource): Pro
 }
 
 /** Stacks come last, when the registry serves their images again. Their services come back with the swarm. */
-function adaptStacksToRestore(product: Product, { set }: RestoreSource): Product {
+function adaptStacksToRestore(product: Product, source: RestoreSource): Product {
+  const { set } = source
   const notes = ['its services come back with the swarm; those that differ from the playbook are updated']
   return withPlanner(product, context => {
     const { topology, facts } = context
     if (mustPostponeDtr(topology, facts, set) || mustPostponeBalancers(context)) return []
     const isSwarmLost = set.parts.includes('swarm') && surveyStacks(topology, facts).some(({ live }) => !live)
-    return product.plays
-      .converge(context)
-      .map(step =>
-        isSwarmLost ? { ...step, notes, mayFollow: { checks: step.goal, hosts: [set.swarm.host] } } : step,
-      )
+    const kept = listStacksKeepingRelease(topology, facts, source)
+    const isDeployed = ({ id }: Step): boolean => !kept.some(({ name }) => id.endsWith(`:${name}`))
+    return filterStepsKeepingDependencies(product.plays.converge(context), isDeployed).map(step =>
+      isSwarmLost ? { ...step, notes, mayFollow: { checks: step.goal, hosts: [set.swarm.host] } } : step,
+    )
   })
 }
 

@@ -20,6 +20,7 @@ import {
   type BackupSet,
   archiveFileName,
   type PartName,
+  type StoredDataPart,
   substituteSetName,
 } from '../../products/backupSets/set.ts'
 import { FATAL_LINE } from '../../products/docker/api.ts'
@@ -38,7 +39,8 @@ import { publicStorageSettings } from '../../products/dtr/storageLocation.ts'
 import { buildUcpManagerChecks } from '../../products/ucp/cluster.ts'
 import { bootstrapperQuery, pickExtraFlags, buildInstallerRunArgs } from '../../products/ucp/commands.ts'
 import { ucpConfigQuery } from '../../products/ucp/facts.ts'
-import { ARCHIVE_TIMEOUT_SECONDS, buildBackupRecord } from '../backup/verify.ts'
+import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
+import { buildBackupRecord } from '../backup/verify.ts'
 
 export interface RestoreSource {
   readonly set: BackupSet
@@ -47,11 +49,17 @@ export interface RestoreSource {
   readonly store: StoreAddress
   /** The checksum that was recorded for each archive of the backup. */
   readonly sha256: { readonly [part in PartName]?: string }
+  readonly data?: readonly StoredDataPart[]
+  /** The volumes to restore alone, whether they are lost or not, and the host that gets them. */
+  readonly only?: { readonly volumes: readonly string[]; readonly to?: HostName }
   readonly imagesMb?: number
   readonly passphrase?: { readonly secret: string }
   /** Folder on the hosts that holds the backup's archives during the restore. */
   readonly spool: string
 }
+
+/** The words by which a step's note tells of data that it replaces, and keeps. The summary of a restore repeats that note. */
+export const SET_ASIDE = 'is set aside as'
 
 export function restoreFolderOf({ spool, set }: RestoreSource): string {
   return `${spool}/restore-${set.set}`

@@ -1,7 +1,11 @@
 import type { KindName } from '../../plan/names.gen.ts'
 import { listDeletions } from '../../plan/reversible.ts'
 import type { Step } from '../../plan/step.ts'
-import type { BackupSet, PartName } from '../../products/backupSets/set.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { describeDataPart } from '../../products/backupSets/assessment.ts'
+import type { PartName } from '../../products/backupSets/set.ts'
+import { listDataOutsideBackups } from '../catalog/offers.ts'
+import { type RestoreSource, SET_ASIDE } from './steps.ts'
 
 /** The parts of a set that users know, each with the steps that restore it. */
 const PARTS: readonly {
@@ -16,17 +20,37 @@ const PARTS: readonly {
 ]
 
 /** Says what the pending steps of a restore do to the users' data, in at most four lines. */
-export function summarizeRestore({ parts, images }: BackupSet, pending: readonly Step[]): readonly string[] {
-  const inSet = PARTS.filter(
-    ({ part }) => parts.includes(part) || (part === 'images' && images?.kind === 'snapshot'),
-  )
-  const restored = inSet.filter(({ kinds }) => pending.some(({ kind }) => kinds.includes(kind)))
-  const kept = inSet.filter(part => !restored.includes(part))
+export function summarizeRestore(
+  topology: Topology,
+  { set, data = [], only }: RestoreSource,
+  pending: readonly Step[],
+): readonly string[] {
+  const { parts, images } = set
+  const fetched = pending.flatMap(({ run }) => run.flatMap(op => ('fetch' in op ? op.fetch : [])))
+  const inSet = [
+    ...PARTS.filter(
+      ({ part }) => parts.includes(part) || (part === 'images' && images?.kind === 'snapshot'),
+    ).map(({ data, kinds }) => ({
+      name: data,
+      isRestored: pending.some(({ kind }) => kinds.includes(kind)),
+    })),
+    ...data.map(part => {
+      const isRestored = fetched.includes(`${set.set}/${part.file}`)
+      return { name: isRestored ? describeDataPart(part) : part.name, isRestored }
+    }),
+  ]
+  const list = (isListed: boolean) =>
+    inSet.flatMap(({ name, isRestored }) => (isRestored === isListed ? name : [])).join('; ')
   const deletions = pending.flatMap(step => listDeletions(step).map(data => `${data} (${step.host})`))
+  const setAside = pending.flatMap(({ notes = [] }) => notes.filter(note => note.includes(SET_ASIDE)))
+  const missing = [
+    ...(images?.kind === 'elsewhere' ? [`the images (${images.where})`] : []),
+    ...listDataOutsideBackups(topology, set),
+  ]
   return [
-    `comes back: ${restored.map(({ data }) => data).join('; ') || 'nothing'}`,
-    `is replaced: ${deletions.join('; ') || 'no data that the hosts still have'}`,
-    ...(kept.length === 0 ? [] : [`stays as it is: ${kept.map(({ data }) => data).join('; ')}`]),
-    ...(images?.kind === 'elsewhere' ? [`is not in the set: the images (${images.where})`] : []),
+    `comes back: ${list(true) || 'nothing'}`,
+    `is replaced: ${[...deletions, ...setAside].join('; ') || 'no data that the hosts still have'}`,
+    ...(list(false) === '' ? [] : [`stays as it is: ${list(false)}`]),
+    ...(missing.length === 0 || only ? [] : [`is not in the set: ${missing.join('; ')}`]),
   ]
 }

@@ -1,11 +1,10 @@
-import type { Holding, Offer, Problem, Service } from '../../compile/offer.ts'
+import type { Offer, Problem, Service } from '../../compile/offer.ts'
 import type { StatusRow } from '../../compile/product.ts'
 import { diagnoseHost } from '../../diagnosis/hosts.ts'
 import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
 import { getOwn } from '../../plan/collections.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { readDeclaredStack } from '../../products/stacks/declared.ts'
 import { mayFinish } from '../../products/stacks/judge.ts'
 import { describeProgress } from '../../products/stacks/tasks.ts'
 import { type ServiceSurvey, surveyStack, surveyStacks } from '../apply/stacks/survey.ts'
@@ -28,7 +27,10 @@ export function buildStackStatusRows(topology: Topology, facts: Facts): readonly
 /** True if a service should answer clients, and has no healthy task. */
 function isDown({ wanted, progress, difference }: ServiceSurvey): boolean {
   if (mayFinish(wanted.spec)) return false
-  return !difference || (!!progress?.wanted && progress.running + (progress.older ?? 0) === 0)
+  // A service that was scaled to 0 differs from the playbook, unless an autoscaler may do that.
+  const isWanted =
+    !!progress?.wanted || (!!wanted.spec.Mode.Replicated?.Replicas && !!difference?.changes.length)
+  return !difference || (!!progress && isWanted && progress.running + (progress.older ?? 0) === 0)
 }
 
 export function listStackOffers(topology: Topology): readonly Offer[] {
@@ -57,15 +59,6 @@ export function listStackOffers(topology: Topology): readonly Offer[] {
       return { ...seen, state: 'down', refused: `use ${down.join(', ')} of stack ${spec.name}` }
     },
   }))
-}
-
-/** Lists the named volumes. No backup has them, and nothing looks into them. */
-export function listVolumeHoldings(topology: Topology): readonly Holding[] {
-  const mounts = (topology.stacks ?? [])
-    .flatMap(spec => readDeclaredStack(topology, spec).services)
-    .flatMap(({ spec }) => spec.TaskTemplate.ContainerSpec.Mounts ?? [])
-  const names = new Set(mounts.flatMap(({ Type, Source }) => (Type === 'volume' && Source) || []))
-  return [...names].map(name => ({ name: `volume ${name}`, inBackup: 'no', judge: () => 'unknown' }))
 }
 
 export function listStackProblems(topology: Topology, facts: Facts): readonly Problem[] {

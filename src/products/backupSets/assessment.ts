@@ -2,12 +2,14 @@ import { parseJson, getProperty } from '../../os/text.ts'
 import {
   compareInventories,
   formatTagShare,
+  formatCount,
   type Inventory,
   listBrokenTags,
   listUncheckedTags,
   nameSomeTags,
   type Unlisted,
 } from '../inventory/inventory.ts'
+import type { StoredDataPart } from './set.ts'
 
 /** The tags of a backup set. In an encrypted store the file is encrypted, because it names images. */
 export const INVENTORY_FILE = 'inventory.txt'
@@ -57,6 +59,27 @@ export function assessInventory(
   const marked = `${formatTagShare(missing.length, expected.length)} of set ${earlier.name} are gone`
   const examples = nameSomeTags(missing.map(({ tag, digest }) => ({ tag, digest })))
   return { assessment: { ...counts, marked }, examples }
+}
+
+export function describeDataPart({ name, count, unit }: StoredDataPart): string {
+  return `${name} (${formatCount(count)} ${count === 1 ? unit.slice(0, -1) : unit})`
+}
+
+/**
+ * Says why a set's data looks lost, if it does: nine tenths of a part are gone, or it is not what earlier sets had.
+ * @param earlier the sets without a mark, newest first
+ */
+export function assessData(
+  data: readonly StoredDataPart[],
+  earlier: readonly { readonly name: string; readonly data: readonly StoredDataPart[] }[],
+): string | undefined {
+  return data.flatMap(part => {
+    const isSame = ({ name, unit }: StoredDataPart): boolean => name === part.name && unit === part.unit
+    const last = earlier.find(set => set.data.some(isSame))
+    const before = last?.data.find(isSame)?.count ?? 0
+    if (!last || part.count * 10 >= before) return part.doubt ?? []
+    return `${part.name} has ${formatCount(part.count)} ${part.unit}, and had ${formatCount(before)} in set ${last.name}`
+  })[0]
 }
 
 export function parseAssessment(text: string | undefined): Assessment | undefined {

@@ -67,6 +67,8 @@ export type BackupRecord = {
   /** True if `runbook reset` has removed the cluster since the backup. */
   readonly reset?: boolean
   readonly parts?: readonly string[]
+  /** The names of its `DataPart`s. */
+  readonly data?: readonly string[]
   readonly versions?: { readonly [product: string]: string }
   /** The id of the swarm that was backed up. */
   readonly swarm?: string

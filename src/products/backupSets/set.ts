@@ -7,6 +7,22 @@ import type { BackupSpec, StorageSpec } from '../../playbook/topology.ts'
 const partNames = ['papers', 'swarm', 'ucp', 'dtr', 'images'] as const
 export type PartName = (typeof partNames)[number]
 
+/** A file of a set with the data of an application, such as a volume. */
+export interface DataPart {
+  /** The name of its `Holding`, such as 'volume shop_orders'. */
+  readonly name: string
+  readonly file: string
+  readonly how: 'copy' | 'dump'
+  /** The host that it was read on. */
+  readonly host: string
+  /** What the `count` in the file's record counts, as a plural such as 'files'. Without a count, its bytes stand in. */
+  readonly unit: string
+  /** Tells the copy on that host from a later one with the same name. */
+  readonly born?: number
+  /** Why this is not the data of earlier sets, as after a loss. It marks the set. */
+  readonly doubt?: string
+}
+
 /** A backup's manifest, stored as `set.json`: the archives that belong to the backup, and what a restore needs to know. */
 export interface BackupSet {
   readonly format: 'runbook.backup/1'
@@ -44,6 +60,16 @@ export interface BackupSet {
   readonly inventory?: true
   /** How the images are backed up; absent without a registry or without `backup.images`. */
   readonly images?: NonNullable<BackupSpec['images']>
+  readonly data?: readonly DataPart[]
+  /** The images that the stacks ran with, by service. */
+  readonly services?: { readonly [service: string]: string }
+}
+
+/** A part with what its record says. */
+export interface StoredDataPart extends DataPart {
+  readonly sha256: string
+  readonly bytes: number
+  readonly count: number
 }
 
 /** Returns an id of the cluster that was backed up, or '' if the backup has none. Two clusters may have the same name. */
@@ -124,9 +150,12 @@ export function listSetFiles(
       file: archiveFileName(part),
       proof: expectedArchiveContents(part, set, passphrase),
     })),
+    ...(set.data ?? []).map(({ file }) => ({ file, proof: anyBytes })),
     ...(set.inventory ? [{ file: INVENTORY_FILE, proof: expectedInventoryLines }] : []),
   ]
 }
+
+const anyBytes: ArchiveCriteria = { form: 'bytes', entries: [], atLeast: 0 }
 
 const expectedInventoryLines: ArchiveCriteria = { form: 'text', entries: ['^(end|unlisted.*)$'], atLeast: 2 }
 
@@ -145,6 +174,7 @@ export function parseBackupSet(text: string): BackupSet | undefined {
       typeof value.cluster === 'string' &&
       Array.isArray(value.parts) &&
       value.parts.every((part: unknown) => (partNames as readonly unknown[]).includes(part)) &&
+      (value.data ?? []).every(({ file }) => /^\w[\w.-]*$/.test(file)) &&
       typeof value.versions?.ucp === 'string' &&
       typeof value.swarm?.host === 'string'
     return isValid ? (value as BackupSet) : undefined

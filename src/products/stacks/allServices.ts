@@ -18,6 +18,7 @@ export function listPublishedPorts({ EndpointSpec }: ServiceSpec) {
 const describeService = (spec: ServiceSpec, networks: ApiNetworks) => ({
   name: spec.Name,
   stack: spec.Labels?.[STACK_LABEL] ?? '',
+  image: spec.TaskTemplate.ContainerSpec.Image,
   ports: listPublishedPorts(spec),
   networks: (spec.TaskTemplate.Networks ?? []).flatMap(({ Target }) => {
     const network = networks.find(({ Id }) => Id === Target)
@@ -30,7 +31,7 @@ export type SwarmService = ReturnType<typeof describeService>
 export const allServicesFact: Fact<readonly SwarmService[]> = {
   name: 'stack.allServices',
   about:
-    'Every service of the swarm, read on a manager: [{name, stack, ports: [{port, isOnHost}], networks: [{name, stack}]}]; null on a host that is no manager.',
+    'Every service of the swarm, read on a manager: [{name, stack, image, ports: [{port, isOnHost}], networks: [{name, stack}]}]; null on a host that is no manager.',
   scope: 'cluster',
   probe: () => scriptCommand(allServicesScript, 'runbook-stack-all', []),
   parse(exit) {

@@ -22,7 +22,7 @@ type ImagesArgs = { readonly images: readonly string[]; readonly logins: StackSp
 /** The lookups that run at once with one login. The images of a batch share one `curl`. */
 const MAX_BATCHES = 8
 
-function getRegistryName(image: string): string {
+export function getRegistryName(image: string): string {
   return /^([^/]*[.:][^/]*|localhost)\//.exec(image)?.[1] ?? 'docker.io'
 }
 

@@ -14,7 +14,7 @@ const CUT_SPEC = 's/,"PreviousSpec":{.*//; s/,"Endpoint":{.*//; s/^.*"UpdatedAt"
  * Services are read from the Engine API, because `docker service inspect` adds defaults that the swarm does not store.
  * `list_specs KIND LABEL` prints the spec of each service, secret or config with that label in a line, faster than Docker's client starts.
  */
-const API = `command -v docker >/dev/null || exit 127
+export const API = `command -v docker >/dev/null || exit 127
 api() { ${SOCKET_CURL} --silent --show-error --globoff "$@"; }
 filter() { printf 'filters=%%7B%%22label%%22%%3A%%5B%%22%s%%22%%5D%%7D' "$1"; }
 list_specs() {
@@ -114,7 +114,7 @@ wait`
  * `keep_number KEY` copies a number from `$spec` to `$saved`, and `keep_replicas` the replicas of a service in `$SCALED`.
  * Quotes within JSON strings are escaped, so no value can pass for one of the keys at which the texts are cut.
  */
-const SPECS = `cut_text() { printf '%s\\n' "$1" | sed "$2"; }
+export const SPECS = `cut_text() { printf '%s\\n' "$1" | sed "$2"; }
 read_service() {
   service=$(api --fail "http://localhost/services/$1") || return
   spec=$(cut_text "$service" '${CUT_SPEC}')

@@ -2,8 +2,10 @@ import type { SetSummary } from '../../adapters/stores/sets.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { IMAGES_LOST } from '../../findings/backups.ts'
+import { DATA_LOST } from '../../findings/volumes.ts'
 import type { HostName } from '../../plan/step.ts'
 import { describeDataOutsideBackups } from '../../procedures/catalog/offers.ts'
+import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import { clusterIdentityOf } from '../../products/backupSets/set.ts'
 import {
   formatCount,
@@ -40,7 +42,8 @@ export async function concludeBackup(
     if (!created) return
     const isSound = await quitOnStoreError(reportInventory(store, created, io))
     if (isSound && spec.keep !== undefined) await pruneOlderSets(store, sets, created, spec.keep, io)
-    io.err(describeDataOutsideBackups(playbook.topology))
+    if (created.data.length > 0) io.err(`in the backup: ${created.data.map(describeDataPart).join(', ')}\n`)
+    io.err(describeDataOutsideBackups(playbook.topology, created.set))
     const isMarked = created.assessment?.marked !== undefined
     io.err(`next: ${formatCommand({ verb: isMarked ? 'status' : 'backup list', file })}\n`)
   } finally {
@@ -63,27 +66,29 @@ async function assessNewSets(
     )
     return []
   })
-  for (const { name, assessment, isNewlyAssessed, examples } of sets.toReversed()) {
+  for (const { name, assessment, isNewlyAssessed, examples, isMarkedForData } of sets.toReversed()) {
     if (!assessment || !isNewlyAssessed) continue
     const { marked, tags } = assessment
     const reason = examples === undefined || marked === undefined ? marked : `${marked}: ${examples}`
     const isNewest = name === sets.find(({ set }) => set?.cluster === topology.name)?.name
+    const imageLoss = isMarkedForData ? undefined : reason
     // Only a set that was judged against the loss can end it.
     const endsLoss = known.loss !== undefined && tags !== undefined
     // `status` does not ask the store, so it learns of the mark from the hosts.
-    if (isNewest && (reason !== undefined || endsLoss)) {
+    if (isNewest && (imageLoss !== undefined || endsLoss)) {
       const loss =
-        reason === undefined
+        imageLoss === undefined
           ? undefined
-          : { ...(known.loss ?? createLoss(topology, known, reason, connection)), markedSet: name }
+          : { ...(known.loss ?? createLoss(topology, known, imageLoss, connection)), markedSet: name }
       await writeLossNote(topology, known.facts, loss, connection, io)
     }
     await saveAssessment(store, name, assessment)
+    const [code, subject] = isMarkedForData ? [DATA_LOST, 'data'] : [IMAGES_LOST, 'images']
     if (reason !== undefined)
       io.err(
-        `warning[${IMAGES_LOST}] set ${name} is marked, because ${sanitizeOutput(reason)}\n` +
+        `warning[${code}] set ${name} is marked, because ${sanitizeOutput(reason)}\n` +
           `  \`restore\` takes it only with --set, and it replaces no older set\n` +
-          `  = help: \`runbook explain ${IMAGES_LOST}\` shows how to bring the images back, or to accept that they are gone\n`,
+          `  = help: \`runbook explain ${code}\` shows how to bring the ${subject} back, or to accept ${isMarkedForData ? 'the loss' : 'that they are gone'}\n`,
       )
   }
   return sets

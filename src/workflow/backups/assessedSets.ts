@@ -1,9 +1,12 @@
 import { text as readText } from 'node:stream/consumers'
 import { areOfSameRegistry, listBackupSummaries, type SetSummary } from '../../adapters/stores/sets.ts'
+import { isAccepted } from '../../compile/accept.ts'
 import { acceptsLostImages, isProvedWhole } from '../../diagnosis/imageLoss.ts'
+import { DATA_LOST } from '../../findings/volumes.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import {
   ASSESSMENT_FILE,
+  assessData,
   assessInventory,
   type Assessment,
   INVENTORY_FILE,
@@ -32,6 +35,8 @@ export async function readInventory(
 interface AssessedSet extends SetSummary {
   readonly isNewlyAssessed?: true
   readonly examples?: string
+  /** True if the mark is for an application's data, and the images show no loss. */
+  readonly isMarkedForData?: true
 }
 
 /**
@@ -56,9 +61,28 @@ export async function listAssessedSets(
           ignoreStoreError,
         )
       : undefined
-    sets.unshift(assessed ?? summary)
+    sets.unshift(isDue ? markLostData(assessed ?? summary, sets, topology) : summary)
   }
   return sets
+}
+
+function markLostData(
+  summary: AssessedSet,
+  olderSets: readonly SetSummary[],
+  topology: Topology,
+): AssessedSet {
+  const { set, data, assessment } = summary
+  if (data.length === 0 || assessment?.marked !== undefined) return summary
+  const sound = olderSets.filter(
+    older => older.set?.cluster === set?.cluster && older.missing.length === 0 && !older.assessment?.marked,
+  )
+  const marked = isAccepted(topology, DATA_LOST) ? undefined : assessData(data, sound)
+  return {
+    ...summary,
+    assessment: { format: 'runbook.assessment/1', ...assessment, ...(marked !== undefined && { marked }) },
+    isNewlyAssessed: true,
+    ...(marked !== undefined && { isMarkedForData: true }),
+  }
 }
 
 function ignoreStoreError(error: unknown): undefined {

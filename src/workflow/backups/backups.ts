@@ -20,7 +20,7 @@ import { products } from '../../procedures/catalog/products.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
 import { listSetFiles, type BackupSet } from '../../products/backupSets/set.ts'
 import { readRecord, type Store, StoreError } from '../../run/store.ts'
-import { verifyArchive } from '../../run/verifyArchive.ts'
+import { describeVerifiedArchive, verifyArchive } from '../../run/verifyArchive.ts'
 import { openSessions, type Sessions } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { connectWorld } from '../survey/connect.ts'
@@ -122,7 +122,7 @@ export async function findBackupProblems(
     problems.push(...result.wrong)
     for (const warning of result.warnings) log(warning)
     if (result.wrong.length > 0) log(`${path}: refused`)
-    else if (logsChecksums) log(`${path}: ${String(result.entries)} entries, sha256 ${result.sha256}`)
+    else if (logsChecksums) log(describeVerifiedArchive(path, result))
   }
   return problems
 }
@@ -168,6 +168,7 @@ export function describeRestoreSource(spec: BackupSpec, summary: SetSummary, set
     sha256: Object.fromEntries(
       summary.parts.flatMap(({ part, record }) => (record ? [[part, record.sha256]] : [])),
     ),
+    data: summary.data,
     imagesMb: Math.ceil(
       (summary.parts.find(entry => entry.part === 'images')?.record?.bytes ?? 0) / 1024 ** 2,
     ),

@@ -10,7 +10,8 @@ import { type RunOrigin, suggestCommandAfterRun } from './runFolder.ts'
 
 function mayLoseImages({ by }: RunOrigin): boolean {
   return (
-    by?.verb === 'restore' || (by?.verb === 'recover' && findRecipeByName(by.recipe)?.mayLoseImages === true)
+    (by?.verb === 'restore' && !by.only) ||
+    (by?.verb === 'recover' && findRecipeByName(by.recipe)?.mayLoseImages === true)
   )
 }
 

@@ -59,7 +59,12 @@ export interface PlanInputs {
 export type PlanCommand =
   | { readonly verb: 'reset' | 'collect' }
   | { readonly verb: 'recover'; readonly recipe: string }
-  | { readonly verb: 'backup' | 'restore'; readonly set: string }
+  | { readonly verb: 'backup'; readonly set: string }
+  | {
+      readonly verb: 'restore'
+      readonly set: string
+      readonly only?: { readonly volumes: readonly string[]; readonly to?: string }
+    }
   | {
       readonly verb: 'migrate'
       readonly way: 'cutover' | 'back'

@@ -130,7 +130,7 @@ function toCommands(
     case 'recover':
       return [{ verb, subject: repair.recipe, file, flags: { without, 'dry-run': true } }]
     case 'restore':
-      return [{ verb, file, flags: { set: repair.set } }]
+      return [{ verb, file, flags: { set: repair.set, volume: repair.volumes } }]
     case 'explain':
       return [{ verb, subject: repair.code }]
     default:

@@ -58,7 +58,9 @@ function chooseProblems(
     ...listErrors(code => code === look.restorable?.finding.code || code === IMAGES_LOST),
     ...listSilentProblems(look),
     ...listErrors(code => advised.some(command => command.endsWith(code))),
-    ...ofProducts.filter(({ isSymptom }) => !isSymptom),
+    ...ofProducts.filter(
+      ({ text, isSymptom }) => !isSymptom && !look.restorable?.finding.message.startsWith(text),
+    ),
   ]
   const ofRows = rows.flatMap(({ item, host, state, detail }): Problem | [] =>
     state === 'ok' ? [] : { ...(host !== undefined && { host }), text: `${item}: ${detail}` },

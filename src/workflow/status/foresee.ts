@@ -50,8 +50,13 @@ export async function foreseeRepair(repair: Repair, look: Look): Promise<Prospec
     case 'restore': {
       const { source } = restorable ?? {}
       if (!topology.backup || !source?.set) return IDLE
-      const restoring = productsForRestore(describeRestoreSource(topology.backup, source, source.set))
-      return judgePlan(await planAgain(look, restoring, 'restore'))
+      const only = repair.volumes && { volumes: repair.volumes }
+      const restoring = productsForRestore({
+        ...describeRestoreSource(topology.backup, source, source.set),
+        ...(only && { only }),
+      })
+      const planned = await planAgain(look, restoring, 'restore')
+      return judgePlan(only ? excludeUnneededUnreachable(planned) : planned)
     }
     case 'backup create': {
       const backingUp = productsForBackup(

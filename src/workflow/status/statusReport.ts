@@ -1,6 +1,6 @@
 import { exits } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
-import { rateNewestBackup } from '../../diagnosis/backupFreshness.ts'
+import { listDataOfNewestBackup, rateNewestBackup } from '../../diagnosis/backupFreshness.ts'
 import { judgeHolding, judgeOffer, reachVerdict } from '../../diagnosis/verdict.ts'
 import { listHoldings, listOffers } from '../../procedures/catalog/offers.ts'
 import { deriveLeaseStateFromStatus } from '../../run/leaseState.ts'
@@ -42,7 +42,11 @@ export async function reportStatus(look: Look, options: ReportOptions = {}): Pro
   const machines = describeMachines(look)
   const machineState = getMachineState(machines)
   const services = listOffers(topology).map(offer => judgeOffer(offer, facts))
-  const data = listHoldings(topology).map(holding => judgeHolding(holding, facts, diagnosis.data))
+  const backedUp = listDataOfNewestBackup(topology, facts)
+  const data = listHoldings(topology).map(holding => {
+    const isLacking = holding.isDataPart && backedUp?.includes(holding.name) === false
+    return judgeHolding(isLacking ? { ...holding, inBackup: 'no' } : holding, facts, diagnosis.data)
+  })
   const counsel = await adviseOnRunOrCluster(look, machines, options)
   const isWell = machineState === 'ok' && counsel.run?.interrupted !== true
   const hosts = diagnosis.areAllSilent ? 'silent' : isWell ? 'well' : 'unwell'

@@ -56,5 +56,5 @@ export function selectStacks(
       throw new Quit('usage', '--prune needs a whole stack', `write --only ${name}, or leave --prune out`)
     return whole ?? { name, services: [...new Set(own.flatMap(({ services = [] }) => services))].sort() }
   })
-  return { hosts, stacks, products: ['stacks'] }
+  return { hosts, stacks, products: ['stacks', 'volumes'] }
 }

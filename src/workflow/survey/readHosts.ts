@@ -14,6 +14,7 @@ import { connectWorld, indexFactDefinitions } from './connect.ts'
 import { excludeHosts } from './excludeHosts.ts'
 import type { Connection } from './hostSessions.ts'
 import { readKnownLoss } from './knownLoss.ts'
+import { addLostVolumeFinding } from './lostVolumes.ts'
 import type { ValidPlaybook } from './load.ts'
 import { addPlaybookFindings } from './playbookFindings.ts'
 import { addSafetyFindings } from './quorumGuard.ts'
@@ -114,10 +115,14 @@ export async function guardPlan(
       ? undefined
       : await readKnownLoss(playbook.topology, survey.facts, skipped, connection)
   const guarded = { ...addPlaybookFindings(safe, playbook, secret), ...(knownLoss && { knownLoss }) }
-  const checked =
+  const withLoss =
     hasAllProducts && MAY_HIDE_LOSS.includes(purpose)
       ? await addLostDataFinding(playbook, guarded, connection, io)
       : guarded
+  const checked =
+    hasAllProducts && purpose === 'apply'
+      ? await addLostVolumeFinding(playbook, withLoss, connection, io)
+      : withLoss
   // Insert the playbook's path into the commands that the help texts suggest, so that they can be copied and run.
   const findings = checked.findings.map(finding =>
     finding.help === undefined

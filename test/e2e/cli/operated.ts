@@ -41,6 +41,7 @@ const env = {
   ALICE_PASSWORD: 'alice-Pa55',
   CI_PASSWORD: 'ci-Pa55-word',
   SHOP_API_TOKEN: 'shop-Pa55-token',
+  SHOP_DB_PASSWORD: 'shop-Pa55-db',
   S3_KEY: 'access',
   S3_SECRET: 'geheim/+=',
 }

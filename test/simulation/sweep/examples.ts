@@ -69,7 +69,7 @@ export function migrateNames(): readonly string[] {
 }
 
 /** Clusters of which a set of backups is made, and that come back from one when nothing else is left. */
-const kept = ['minimal', 'dtr-ha', 'swarm-ha', 'registry-ha', 'stack']
+const kept = ['minimal', 'dtr-ha', 'swarm-ha', 'registry-ha', 'stack', 'volumes']
 
 export function backupNames(): readonly string[] {
   return kept.flatMap(from => [`backup ${from}`, `restore ${from}`])

@@ -61,6 +61,7 @@ export interface Stack {
   /** The version of Docker's client that reads the files so, as a number. */
   readonly client: number
   readonly services: readonly StackService[]
+  readonly volumes: readonly StackObject[]
   readonly secrets: readonly StackObject[]
   readonly configs: readonly StackObject[]
   /** The networks that a service uses. */
@@ -217,6 +218,7 @@ function readAsClient(source: StackSource, client: number): Reading {
         ...(typeof version === 'string' && { version }),
         client,
         services: converted,
+        volumes: listObjects('volumes'),
         secrets: listObjects('secrets'),
         configs: listObjects('configs'),
         networks: listObjects('networks', usedNetworks).map(network => ({

@@ -78,7 +78,10 @@ export interface Mount {
   readonly Source?: string
   readonly Target?: string
   readonly ReadOnly?: boolean
-  readonly VolumeOptions?: { readonly NoCopy?: boolean; readonly DriverConfig?: object }
+  readonly VolumeOptions?: {
+    readonly NoCopy?: boolean
+    readonly DriverConfig?: { readonly Name?: string; readonly Options?: Texts }
+  }
 }
 
 interface FileTarget {

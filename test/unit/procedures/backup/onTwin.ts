@@ -11,6 +11,7 @@ import { type Survey, surveyHosts } from '../../../../src/workflow/survey/survey
 import type { StoreAddress } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
+import type { StoredRecord } from '../../../../src/run/store.ts'
 import { openSessions } from '../../../../src/run/world.ts'
 import { createVirtualClock } from '../../../../src/twin/clock.ts'
 import { connectTwin } from '../../../../src/twin/connect.ts'
@@ -69,18 +70,20 @@ export function wiped(topology: Topology, simulation: Simulation): Simulation {
 }
 
 /** The products that restore what a simulation's store holds. */
-export function restoring(simulation: Simulation): readonly Product[] {
+export function restoring(simulation: Simulation, only?: RestoreSource['only']): readonly Product[] {
   const kept = simulation.shared['store'] as { readonly [name: string]: string }
   const set = parseBackupSet(kept[`${SET}/set.json`] ?? '')
   if (set === undefined) throw new Error('the store holds no set')
-  const sha256 = Object.fromEntries(
-    set.parts.map(part => {
-      const record = JSON.parse(kept[`${SET}/${archiveFileName(part)}.record.json`] ?? '{}') as {
-        sha256: string
-      }
-      return [part, record.sha256]
-    }),
-  )
-  const found: RestoreSource = { set, store, sha256, spool: '/var/lib/runbook/backup' }
-  return productsForRestore(found)
+  const readRecord = (file: string) =>
+    JSON.parse(kept[`${SET}/${file}.record.json`] ?? '{}') as Required<StoredRecord>
+  const sha256 = Object.fromEntries(set.parts.map(part => [part, readRecord(archiveFileName(part)).sha256]))
+  const data = (set.data ?? []).map(part => ({ ...readRecord(part.file), ...part }))
+  return productsForRestore({
+    set,
+    store,
+    sha256,
+    data,
+    spool: '/var/lib/runbook/backup',
+    ...(only && { only }),
+  })
 }

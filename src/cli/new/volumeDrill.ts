@@ -1,0 +1,71 @@
+// The drill in which a node is lost together with the volume of an application.
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { fitsNode } from '../../procedures/apply/volumes/placement.ts'
+import { listPublishedPorts } from '../../products/stacks/allServices.ts'
+import { readDeclaredStack } from '../../products/stacks/declared.ts'
+import { isBackedUp, listVolumes } from '../../products/volumes/declared.ts'
+
+/** Finds a backed-up volume that the playbook ties to one worker, a dumped one first, and guesses its application's address. */
+export function findVolumeToLose(topology: Topology) {
+  const { managers: [manager = ''] = [], workers = [] } = (topology.backup && getClusterSpec(topology)) ?? {}
+  const volumes = listVolumes(topology).filter(({ decision }) => isBackedUp(decision))
+  return volumes
+    .toSorted((a, b) => Number(!a.decision?.dump) - Number(!b.decision?.dump))
+    .flatMap(({ name, stack, users }) => {
+      const [host, ...others] = workers.filter(worker =>
+        users.every(user =>
+          fitsNode(user, {
+            name: worker,
+            role: 'worker',
+            labels: topology.swarm?.nodes?.[worker]?.labels ?? {},
+          }),
+        ),
+      )
+      if (host === undefined || others.length > 0) return []
+      const [published] = readDeclaredStack(topology, stack).services.flatMap(({ spec }) =>
+        listPublishedPorts(spec),
+      )
+      const url = `http://${topology.hosts[manager]?.address ?? ''}:${Number.parseInt(published?.port ?? '80', 10)}/`
+      return { title: `${host} is lost, and volume ${name} with it`, host, manager, url }
+    })[0]
+}
+
+export function writeVolumeDrill(
+  { title, host, manager, url }: NonNullable<ReturnType<typeof findVolumeToLose>>,
+  name: string,
+  cluster: string,
+): string {
+  return `drill: 1
+name: ${formatInlineYaml(name)}
+title: ${formatInlineYaml(title)}
+cluster: ${formatInlineYaml(cluster)}
+
+# TODO set your own limits for downtime (rto) and lost data (rpo)
+objectives:
+  rto: { url: 30m }
+  rpo: { data: 1h }
+
+guards:
+  require: [quorums-full, canaries-good]
+  maxDuration: 4h
+
+# TODO name an address that answers only if the application has its data
+canaries: ${formatInlineYaml({ from: manager, url })}
+
+phases:
+  - backup: {}
+  # The node's containers and volumes are moved aside on its disk. What is written from the backup until now is only there.
+  - fault:
+      faults:
+        - ${formatInlineYaml({ do: 'lose-data', on: { host }, undoAfter: '3h' })}
+  - detect: { by: monitor, timeout: 5m }
+  - declare:
+      prompt: May the application go back to its backup?
+      approve: [lead]
+      pointOfNoReturn: true
+  - recover: { recipe: volume-loss }
+  - verify: { within: 20m, soak: 1m }
+`
+}

@@ -1,0 +1,80 @@
+/** Where the data of a volume lies, from the swarm's record and from what the nodes have. */
+import { getClusterSpec } from '../compile/clusterSpec.ts'
+import { type Facts, lookUpAnswer } from '../plan/fact.ts'
+import type { HostName } from '../plan/step.ts'
+import type { Topology } from '../playbook/topology.ts'
+import { isBackedUp, listTrackedVolumes, type Volume } from '../products/volumes/declared.ts'
+import { copiesQuery, type Copy, type Home, usesQuery } from '../products/volumes/facts.ts'
+
+export type Whereabouts = {
+  /** The hosts on which a task has the volume. */
+  readonly runsOn: readonly HostName[]
+  readonly record?: Home
+} & (
+  | /** No manager answers. */ { readonly is: 'unknown' }
+  /** There is no swarm, or the volume was never used. */
+  | { readonly is: 'none' }
+  /** Several nodes have a copy, and none counts more than another. */
+  | { readonly is: 'spread' }
+  /** 'stranded': its service runs elsewhere. `copy` is undefined if the host was not asked, or does not answer. */
+  | { readonly is: 'home' | 'stranded'; readonly host: HostName; readonly copy: Copy | undefined }
+  /** `why` completes 'volume NAME …'. */
+  | { readonly is: 'lost'; readonly host: HostName; readonly why: string }
+)
+
+/** A record without a birth time is compared with the clock of another host. */
+const CLOCK_SKEW_SECONDS = 60
+
+export function listNodeHosts(topology: Topology): readonly HostName[] {
+  const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
+  return [...new Set([...managers, ...workers])]
+}
+
+/** Returns a host's copy of a volume: null if it has none, undefined if it could not tell. */
+export function findCopy(topology: Topology, facts: Facts, { name }: Volume, host: HostName) {
+  const copies = lookUpAnswer(copiesQuery(topology, host), facts)
+  return copies === undefined ? undefined : (copies?.find(copy => copy.name === name) ?? null)
+}
+
+export function listHostsWithData(topology: Topology, facts: Facts, volume: Volume): readonly HostName[] {
+  return listNodeHosts(topology).filter(host => findCopy(topology, facts, volume, host)?.isFilled)
+}
+
+/** Returns the answer of whichever manager was asked. */
+export function readVolumeUses(topology: Topology, facts: Facts) {
+  const answers = (getClusterSpec(topology)?.managers ?? []).map(host =>
+    lookUpAnswer(usesQuery(topology, host), facts),
+  )
+  return answers.find(Boolean) ?? (answers.includes(null) ? null : undefined)
+}
+
+export function locateVolume(topology: Topology, facts: Facts, volume: Volume): Whereabouts {
+  const uses = readVolumeUses(topology, facts)
+  if (!uses) return { is: uses === null ? 'none' : 'unknown', runsOn: [] }
+  const { home: record, runsOn = [] } = uses.volumes[volume.name] ?? {}
+  if (!record) {
+    const [host, ...others] = runsOn.length > 0 ? runsOn : listHostsWithData(topology, facts, volume)
+    if (host === undefined || others.length > 0) return { is: host === undefined ? 'none' : 'spread', runsOn }
+    return { is: 'home', host, copy: findCopy(topology, facts, volume, host) ?? undefined, runsOn }
+  }
+  const { host } = record
+  const copy = findCopy(topology, facts, volume, host)
+  const hasLeft = !Object.hasOwn(topology.hosts, host) && !runsOn.includes(host)
+  const why = hasLeft ? `lay on ${host}, which has left the playbook` : describeLoss(volume, record, copy)
+  if (why !== undefined) return { is: 'lost', host, why, runsOn, record }
+  if (runsOn.length > 1 && runsOn.includes(host)) return { is: 'spread', runsOn, record }
+  const is = runsOn.length === 0 || runsOn.includes(host) ? 'home' : 'stranded'
+  return { is, host, copy: copy ?? undefined, runsOn, record }
+}
+
+function describeLoss({ decision }: Volume, record: Home, copy: Copy | null | undefined): string | undefined {
+  const { host, born, since, wasFilled } = record
+  if (!copy) return copy === null ? `is gone from ${host}` : undefined
+  if (born === undefined ? copy.born > since + CLOCK_SKEW_SECONDS : copy.born !== born)
+    return `was created anew on ${host}`
+  return isBackedUp(decision) && wasFilled && !copy.isFilled ? `has become empty on ${host}` : undefined
+}
+
+export function locateVolumes(topology: Topology, facts: Facts) {
+  return listTrackedVolumes(topology).map(volume => ({ volume, ...locateVolume(topology, facts, volume) }))
+}

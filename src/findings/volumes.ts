@@ -1,0 +1,68 @@
+import type { HostPages, Pages } from './page.ts'
+
+export const DATA_LOST = 'RB1443'
+
+export const volumeRulesPages = {
+  RB1440: {
+    severity: 'error',
+    title: "A volume's decision cannot be carried out",
+    why: "Each entry under a stack's `volumes` names a volume that a service mounts, and has exactly one of `copy`, `dump`, `elsewhere` and `disposable`. Only a local volume that lies on one node can be copied or dumped.",
+    fix: 'Correct the entry. For a volume with a driver, or with a copy on each node, write `elsewhere` or `disposable`.',
+  },
+} as const satisfies Pages
+
+export const volumePages = {
+  RB1441: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'A service may start on a node without its data',
+    why: 'A local volume lies on one node, and the swarm does not know which. After a release, a crash or a reboot it may start the service on any node that fits, and Docker creates an empty volume there.',
+    fix: "Add the constraint that the warning names, which restarts nothing. If the data is not worth keeping, write `disposable: true` under the stack's `volumes`.",
+    sources: ['https://docs.docker.com/engine/swarm/services/#data-volumes'],
+  },
+  RB1442: {
+    severity: 'error',
+    blocks: ['apply'],
+    acceptable: true,
+    title: 'The plan would part a service from its data',
+    why: "The node with the volume is drained or removed, or no longer meets the service's constraints. The service would start with an empty volume on another node.",
+    fix: 'To move the data along, make a backup and restore the volume onto the new node with `runbook restore FILE --volume NAME --to HOST`. To let the service wait during maintenance, tie it to its node by a constraint. To go on without the data, accept this code for one `apply`.',
+  },
+  RB1443: {
+    severity: 'error',
+    blocks: ['apply'],
+    acceptable: true,
+    title: "An application's data is lost",
+    why: 'The swarm records where each volume lies. It is gone from that node, or was created anew or emptied there. A backup set is marked if it has such a volume, or less than a tenth of the data that the last set had. `apply` is refused while a set has the data, since the service would go on with an empty volume.',
+    fix: 'Run `runbook status FILE`, which names the set to restore. For data that shrank, restore the last set without a mark: `runbook restore FILE --volume NAME`. To go on with what is there, accept this code for one `apply` and one `backup create`.',
+  },
+  RB1444: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'A service runs on another node than its data',
+    why: 'The swarm has moved the service, and Docker has given it a volume with the same name on its new node. The data is still on the old node. What clients have written since is only in the new copy.',
+    fix: 'Add the constraint for the copy that counts, and apply. If that is the new copy, also accept this code for one `apply`. Nothing deletes the other copy.',
+  },
+  RB1445: {
+    severity: 'error',
+    blocks: ['apply'],
+    acceptable: true,
+    title: 'A volume cannot be backed up',
+    why: 'Its node does not answer, its service does not run there, or several nodes use a copy. Only `backup create` reports this.',
+    fix: 'Run `runbook status FILE`. To make sets without the volume meanwhile, accept this code.',
+  },
+  RB1446: {
+    severity: 'error',
+    blocks: ['restore'],
+    title: 'A volume cannot be restored',
+    why: "The set must have the volume, and a node that answers must meet the constraints of the volume's services. A dump is loaded by the playbook's `load` command.",
+    fix: '`runbook backup list FILE` shows the volumes of each set. Change the constraints in the Compose file, or bring a node that meets them.',
+  },
+  RB1447: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'A backup was made with another release',
+    why: "A stack whose volume is restored keeps its release: the backup's if the swarm is restored too, and otherwise the one that runs. The data may be of an older schema. Other stacks get the playbook's release.",
+    fix: 'If the running release cannot read the data, return to the older one with `runbook rollback --stack NAME --to NUMBER`. `runbook history` lists the releases.',
+  },
+} as const satisfies HostPages

@@ -1,0 +1,65 @@
+// The volumes that simulated tasks use. Tasks follow from the services, so a volume is stored only once something acts on it.
+import type { Simulation } from '../twin/simulation.ts'
+import { listTasks } from './stackTasks.ts'
+import {
+  type EngineState,
+  ensureEngineState,
+  findHostByHostname,
+  getSwarms,
+  readEngineState,
+} from './state/docker.ts'
+
+type SimulatedVolume = EngineState['volumes'][string]
+
+/** A service sets an empty volume up, as a database does. */
+export const newVolume = (bornMs: number): SimulatedVolume => ({
+  driver: 'local',
+  options: {},
+  files: { setup: '' },
+  bornMs,
+})
+
+export function listVolumeUses(simulation: Simulation) {
+  return Object.values(getSwarms(simulation)).flatMap(swarm =>
+    Object.values(swarm.stacks ?? {})
+      .flatMap(({ services }) => Object.values(services))
+      .filter(({ spec }) => spec.TaskTemplate.ContainerSpec.Mounts)
+      .flatMap(service =>
+        listTasks(service, swarm, simulation).flatMap(({ NodeID = '', Status: { State }, Spec }) => {
+          const node = swarm.nodes[NodeID]
+          const host =
+            node && ['starting', 'running'].includes(State) && findHostByHostname(simulation, node.hostname)
+          if (!host) return []
+          const bornMs = Math.max(service.createdMs ?? 0, node.joinedMs)
+          return (Spec.ContainerSpec.Mounts ?? []).flatMap(({ Type, Source: name }) =>
+            Type === 'volume' && name ? { name, host, bornMs, service, isServing: State === 'running' } : [],
+          )
+        }),
+      ),
+  )
+}
+
+export function findVolume(simulation: Simulation, host: string, name: string): SimulatedVolume | undefined {
+  const stored = readEngineState(simulation, host).volumes[name]
+  const use = stored
+    ? undefined
+    : listVolumeUses(simulation).find(one => one.host === host && one.name === name)
+  return use ? newVolume(use.bornMs) : stored
+}
+
+export function createUsedVolumes(simulation: Simulation): void {
+  for (const { host, name, bornMs } of listVolumeUses(simulation))
+    ensureEngineState(simulation, host).volumes[name] ??= newVolume(bornMs)
+}
+
+/** Returns the files of a volume as its service sees them, or undefined if no task serves with it. The task then stays on its node. */
+export function openVolumeAsClient(
+  simulation: Simulation,
+  name: string,
+): { [path: string]: string } | undefined {
+  const use = listVolumeUses(simulation).find(one => one.name === name && one.isServing)
+  if (!use) return undefined
+  createUsedVolumes(simulation)
+  use.service.firstOn = use.host
+  return findVolume(simulation, use.host, name)?.files
+}

@@ -1,0 +1,204 @@
+// The scripts for volumes, on simulated hosts. A volume's data is its files, and a dump lists them as JSON.
+import type { CommandLine } from '../hosts/session.ts'
+import { exit, exitWithLines } from '../os/exit.ts'
+import { parseScriptCall } from '../os/scriptCall.ts'
+import type { Exit } from '../plan/fact.ts'
+import { changeReplicas } from '../products/stacks/comparable.ts'
+import type { ServiceSpec } from '../products/stacks/compose/spec.ts'
+import { HELD_LABEL, HOME_LABEL } from '../products/volumes/scripts.ts'
+import type { CommandModel, Simulation } from '../twin/simulation.ts'
+import { daemonUnreachable } from './docker/errors.ts'
+import { commandNotFound } from './docker/model.ts'
+import { rejectUnlessActiveManager } from './docker/swarm.ts'
+import { listTasks } from './stackTasks.ts'
+import {
+  ensureEngineState,
+  findSwarmOfHost,
+  getEngineVersion,
+  isEngineUp,
+  isNodeUp,
+  readEngineState,
+  type SimulatedSwarm,
+} from './state/docker.ts'
+import type { SimulatedService } from './state/stacks.ts'
+import { packTextTar, unpackTextTar } from './state/textTar.ts'
+import { createUsedVolumes, findVolume, listVolumeUses, newVolume } from './volumeUses.ts'
+
+interface Call extends Pick<CommandLine, 'stdin'> {
+  readonly args: readonly string[]
+  readonly host: string
+  readonly simulation: Simulation
+}
+
+export const volumesModel: CommandModel = (line, host, simulation) => {
+  const { name = '', args = [] } = parseScriptCall(line) ?? {}
+  if (!name.startsWith('runbook-volume-')) return undefined
+  if (getEngineVersion(simulation, host) === undefined) return commandNotFound('docker')
+  if (!isEngineUp(simulation, host)) return daemonUnreachable()
+  const [script, call] = [name.replace('runbook-volume-', ''), { ...line, args, host, simulation }]
+  const onNode = nodeScripts[script]
+  if (onNode) return onNode(call)
+  const swarm = findSwarmOfHost(simulation, host)?.swarm
+  return rejectUnlessActiveManager(host, simulation) ?? (swarm && managerScripts[script]?.(call, swarm))
+}
+
+const fail = (text: string): Exit => exit(3, '', `runbook: ${text}\n`)
+const isInUse = ({ simulation, host }: Call, name: string): boolean =>
+  listVolumeUses(simulation).some(use => use.host === host && use.name === name)
+
+/** Puts the files of a fetched archive into the staging volume. */
+function fillVolume({ simulation, host, args }: Call, unpack: (text: string) => unknown, unit: string): Exit {
+  const [staging = '', archive = '', , name] = args
+  const hostFiles = simulation.hosts[host]?.files ?? {}
+  const content = hostFiles[archive]?.content
+  if (content === undefined) return fail(`${archive} is gone`)
+  const files = unpack(content) as { [path: string]: string }
+  ensureEngineState(simulation, host).volumes[staging] = { ...newVolume(simulation.clockMs), files }
+  Reflect.deleteProperty(hostFiles, archive)
+  return exit(0, `${name ?? ''}: ${Object.keys(files).length} ${unit}, as in the backup\n`)
+}
+
+const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
+  copies: ({ simulation, host, args }) =>
+    exitWithLines(
+      args.flatMap(name => {
+        const { files, bornMs = 0 } = findVolume(simulation, host, name) ?? {}
+        return files
+          ? `${name} ${Math.floor(bornMs / 1000)} ${Object.keys(files).length > 0 ? 'filled' : 'empty'}`
+          : []
+      }),
+    ),
+  copy: call => {
+    const [name = '', stopped] = call.args
+    const { files } = findVolume(call.simulation, call.host, name) ?? {}
+    if (!files) return fail(`there is no volume ${name} on this host`)
+    if (stopped && isInUse(call, name)) return fail(`volume ${name} is still in use`)
+    return exit(0, packTextTar(files), `count ${Object.keys(files).length}\n`)
+  },
+  dump: call => {
+    const [name = '', service, , count] = call.args
+    const { files } = (isInUse(call, name) && findVolume(call.simulation, call.host, name)) || {}
+    if (!files) return fail(`no task of service ${service ?? ''} runs with volume ${name} on this host`)
+    return exit(0, `${JSON.stringify(files)}\n`, count ? `count ${Object.keys(files).length}\n` : '')
+  },
+  bar: () => exit(0),
+  prepare: ({ simulation, host, args: [staging = ''] }) => {
+    Reflect.deleteProperty(ensureEngineState(simulation, host).volumes, staging)
+    return exit(0)
+  },
+  unpack: call => fillVolume(call, unpackTextTar, 'files'),
+  load: call => fillVolume(call, text => JSON.parse(text), 'rows'),
+  swap: call => {
+    const { simulation, host } = call
+    const [name = '', staging = ''] = call.args
+    const { volumes } = readEngineState(simulation, host)
+    const [live, staged] = [volumes[name], volumes[staging]]
+    if (isInUse(call, name)) return fail(`volume ${name} is still in use`)
+    if (!staged) return fail(`volume ${staging} is gone`)
+    const aside = `${name}.before-${Object.keys(volumes).filter(one => one.startsWith(`${name}.before-`)).length + 1}`
+    if (live) volumes[aside] = live
+    volumes[name] = { ...staged, bornMs: simulation.clockMs }
+    Reflect.deleteProperty(volumes, staging)
+    return exit(0, live ? `what it replaces is now volume ${aside}\n` : '')
+  },
+}
+
+function findService({ stacks = {} }: SimulatedSwarm, name = ''): SimulatedService | undefined {
+  return Object.values(stacks).find(({ services }) => name in services)?.services[name]
+}
+
+function changeConstraints(spec: ServiceSpec, constraints: readonly string[]): ServiceSpec {
+  const { Constraints: _, ...placement } = spec.TaskTemplate.Placement ?? {}
+  const Placement = { ...placement, ...(constraints.length > 0 && { Constraints: constraints }) }
+  return { ...spec, TaskTemplate: { ...spec.TaskTemplate, Placement } }
+}
+
+/** Changes the named services that runbook has stopped. */
+function changeHeldServices(
+  { args }: Call,
+  swarm: SimulatedSwarm,
+  change: (service: SimulatedService, replicas: number, host: string) => void,
+): Exit {
+  for (const service of args.flatMap(name => findService(swarm, name) ?? [])) {
+    const [replicas, host] = service.spec.Labels?.[HELD_LABEL]?.split(' ') ?? []
+    if (host !== undefined) change(service, Number(replicas), host)
+  }
+  return exit(0)
+}
+
+const managerScripts: { readonly [name: string]: (call: Call, swarm: SimulatedSwarm) => Exit } = {
+  uses: ({ simulation, args }, swarm) => {
+    const nodes = Object.entries(swarm.nodes).map(([ID, node]) => ({
+      ID,
+      Status: { State: isNodeUp(simulation, node) ? 'ready' : 'down' },
+      Description: { Hostname: node.hostname },
+    }))
+    const configs = Object.values(swarm.stacks ?? {}).flatMap(({ homes = {} }) =>
+      Object.entries(homes).map(([name, { host, bornMs, rest, createdMs }]) => ({
+        Version: { Index: 1 },
+        CreatedAt: new Date(createdMs ?? simulation.clockMs).toISOString(),
+        Spec: {
+          Labels: { [HOME_LABEL]: name },
+          Data: btoa(bornMs === undefined ? host : `${host} ${bornMs / 1000} ${rest}`),
+        },
+      })),
+    )
+    const ofStacks = args.flatMap(stack => {
+      const services = Object.values(swarm.stacks?.[stack]?.services ?? {})
+      return [
+        services.map(({ spec }) => ({ ID: spec.Name, Spec: spec })),
+        services.flatMap(service => listTasks(service, swarm, simulation)),
+      ]
+    })
+    return exitWithLines([nodes, configs, ...ofStacks].map(answer => JSON.stringify(answer)))
+  },
+  record: ({ simulation, stdin = '' }, { stacks = {} }) => {
+    createUsedVolumes(simulation)
+    for (const [name = '', stackName = '', host = '', born, ...rest] of stdin
+      .split('\n')
+      .map(line => line.split(' '))) {
+      for (const { homes = {} } of Object.values(stacks)) Reflect.deleteProperty(homes, name)
+      const stack = stacks[stackName]
+      const home = {
+        host,
+        rest: rest.join(' '),
+        createdMs: simulation.clockMs,
+        ...(born && { bornMs: Number(born) * 1000 }),
+      }
+      if (stack) (stack.homes ??= {})[name] = home
+    }
+    return exit(0)
+  },
+  hold: ({ simulation, args }, swarm) => {
+    createUsedVolumes(simulation)
+    for (let i = 0; i < args.length; i += 3) {
+      const [service, host = '', constraints] = [findService(swarm, args[i]), args[i + 1], args[i + 2]]
+      if (!service) continue
+      const { Labels, Mode } = service.spec
+      const replicas = Labels?.[HELD_LABEL]?.split(' ')[0] ?? Mode.Replicated?.Replicas ?? 1
+      const spec = {
+        ...changeReplicas(service.spec, 0),
+        Labels: { ...Labels, [HELD_LABEL]: `${replicas} ${host}` },
+      }
+      service.spec = constraints ? changeConstraints(spec, JSON.parse(constraints) as string[]) : spec
+      delete service.kept
+      delete service.endedOn
+    }
+    return exit(0)
+  },
+  rehome: (call, swarm) =>
+    (managerScripts['hold']?.(call, swarm) && managerScripts['record']?.(call, swarm)) ?? exit(1),
+  start: (call, swarm) =>
+    changeHeldServices(call, swarm, (service, replicas, host) => {
+      if (!service.spec.Mode.Replicated?.Replicas) service.changedMs = call.simulation.clockMs
+      service.spec = changeReplicas(service.spec, replicas)
+      service.firstOn = host
+    }),
+  release: (call, swarm) =>
+    changeHeldServices(call, swarm, service => {
+      const { [HELD_LABEL]: _, ...Labels } = service.spec.Labels ?? {}
+      service.spec = { ...service.spec, Labels }
+    }),
+  loader: ({ args: [name] }, swarm) =>
+    findService(swarm, name) ? exit(0) : exit(22, '', 'curl: (22) 404\n'),
+}

@@ -1,0 +1,72 @@
+import type { StepPlanner } from '../../../compile/product.ts'
+import { listNodeHosts } from '../../../diagnosis/volumes.ts'
+import { chainSteps } from '../../../plan/dependencies.ts'
+import type { Facts } from '../../../plan/fact.ts'
+import type { FactRef, Step } from '../../../plan/step.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import { stackStepDefaults } from '../../../products/stacks/wait.ts'
+import { listTrackedVolumes } from '../../../products/volumes/declared.ts'
+import { copiesQuery, straysQuery, usesQuery } from '../../../products/volumes/facts.ts'
+import { buildRecordOp } from '../../../products/volumes/ops.ts'
+import { pickStackManager } from '../stacks/survey.ts'
+import { foreseeVolumes } from './placement.ts'
+
+/** A plan for stacks alone asks no worker, and goes by the tasks. */
+export function listVolumeQueries(topology: Topology, facts: Facts = new Map()): readonly FactRef[] {
+  if (listTrackedVolumes(topology).length === 0) return []
+  const nodes = topology.only?.stacks ? [] : listNodeHosts(topology)
+  return [
+    usesQuery(topology, pickStackManager(topology, facts)),
+    ...nodes.map(host => copiesQuery(topology, host)),
+  ]
+}
+
+/** Plans the end of a run: no service has left its data behind, unless the playbook accepts that. */
+export const convergeVolumes: StepPlanner = ({ topology, facts, after }) => {
+  const outlooks = foreseeVolumes(topology, facts)
+  const host = pickStackManager(topology, facts)
+  const common = { ...stackStepDefaults, host, takes: { p50Seconds: 1, p90Seconds: 5 } }
+  const givenUp = outlooks.flatMap(({ located, isGivenUp }) => (isGivenUp ? located.volume.name : []))
+  const homes = outlooks.flatMap(({ located, staysOn }) =>
+    staysOn ? [[located.volume.name, staysOn] as const] : [],
+  )
+  const forget: Step = {
+    ...common,
+    id: `volume.forget@${host}`,
+    kind: 'volume.forget',
+    title: `Go on without the data of volume ${givenUp.join(', ')}`,
+    run: [buildRecordOp(host, givenUp.map(name => `${name}\n`).join(''))],
+    goal: [
+      {
+        ...usesQuery(topology, host),
+        is: { volumes: Object.fromEntries(givenUp.map(name => [name, { home: null }])) },
+      },
+    ],
+  }
+  const atHome = { ...straysQuery(topology, host, Object.fromEntries(homes)), is: [] }
+  const check: Step = {
+    ...common,
+    id: `volume.check@${host}`,
+    kind: 'volume.check',
+    title: 'Check that the services run where their data lies',
+    run: [{ await: [atHome], withinSeconds: 30 }],
+    goal: [atHome],
+  }
+  return chainSteps(after, [...(givenUp.length > 0 ? [forget] : []), ...(homes.length > 0 ? [check] : [])])
+}
+
+/** Lets each deployment record where the volumes lie that have no record yet: before it may move them, and when they are new. */
+export function withRecordOfVolumes(planStacks: StepPlanner): StepPlanner {
+  return context => {
+    const { topology, facts } = context
+    const outlooks = foreseeVolumes(topology, facts)
+    const isDue =
+      outlooks.some(({ located }) => !located.record) && !outlooks.some(({ isGivenUp }) => isGivenUp)
+    return planStacks(context).map(step => {
+      if (!isDue || step.kind !== 'stack.deploy') return step
+      const record = buildRecordOp(step.host, { fact: usesQuery(topology, step.host), pick: 'unrecorded' })
+      // The first op saves what a rollback needs.
+      return { ...step, run: [...step.run.toSpliced(1, 0, record), record] }
+    })
+  }
+}

@@ -1,0 +1,133 @@
+// Tells whether a plan may part, or surely parts, a service from the data in its volume.
+import { isAccepted } from '../../../compile/accept.ts'
+import { findOutdatedEngineHosts } from '../../../diagnosis/outdatedEngines.ts'
+import { listHostsWithData, locateVolumes } from '../../../diagnosis/volumes.ts'
+import { createFinding, type Finding } from '../../../findings/finding.ts'
+import { DATA_LOST } from '../../../findings/volumes.ts'
+import type { Facts } from '../../../plan/fact.ts'
+import type { HostName } from '../../../plan/step.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import { meetsConstraints, type PlacementNode } from '../../../products/stacks/compose/placement.ts'
+import { getVolumePath, isBackedUp, type VolumeUser } from '../../../products/volumes/declared.ts'
+import { listPlannedNodes } from '../stacks/placement.ts'
+import { pickStackManager } from '../stacks/survey.ts'
+
+type Located = ReturnType<typeof locateVolumes>[number]
+type PlannedNode = NonNullable<ReturnType<typeof listPlannedNodes>>[number]
+
+interface VolumeOutlook {
+  readonly located: Located
+  readonly finding: Finding | undefined
+  /** The host on which the volume's services must run after the plan. */
+  readonly staysOn: HostName | undefined
+  /** True if the playbook accepts going on without the data. */
+  readonly isGivenUp: boolean
+}
+
+export function fitsNode({ spec }: VolumeUser, node: PlacementNode & { readonly name: string }): boolean {
+  return (
+    meetsConstraints({ hostname: node.name, ...node }, spec.TaskTemplate.Placement?.Constraints) !== false
+  )
+}
+
+export function foreseeVolumes(topology: Topology, facts: Facts): readonly VolumeOutlook[] {
+  const volumes = locateVolumes(topology, facts)
+  if (volumes.length === 0) return []
+  const nodes = listPlannedNodes(topology, facts, pickStackManager(topology, facts)) ?? []
+  const upgraded =
+    topology.docker.install && !topology.only?.stacks ? findOutdatedEngineHosts(topology, facts) : []
+  return volumes.map(located => {
+    const { volume } = located
+    const home = 'copy' in located ? located.host : undefined
+    const listPlaces = (user: VolumeUser) => nodes.filter(node => !node.closed && fitsNode(user, node))
+    const roamer = volume.users.find(
+      user => listPlaces(user).filter(({ name }) => name !== home).length > (home ? 0 : 1),
+    )
+    const places = roamer ? listPlaces(roamer).map(({ name }) => name) : []
+    const loss =
+      reportTrouble(located, roamer !== undefined) ?? reportParting(located, roamer, nodes, upgraded)
+    const finding =
+      loss ?? (roamer && warnOfMove(located, roamer, places, listHostsWithData(topology, facts, volume)))
+    const isGivenUp = loss !== undefined && isAccepted(topology, loss.code)
+    const staysOn = isGivenUp || (located.is === 'stranded' && roamer) ? undefined : home
+    return { located, finding, staysOn, isGivenUp }
+  })
+}
+
+const adviseConstraint = (host: HostName): string =>
+  `add \`node.hostname == ${host}\` to its deploy.placement.constraints`
+
+/** Reports data that is lost, or that its service has left behind and that the plan does not lead it back to. */
+function reportTrouble(located: Located, mayRoam: boolean): Finding | undefined {
+  const { volume, runsOn } = located
+  const path = getVolumePath(volume)
+  // Only the backup store tells whether refusing the plan would help.
+  if (located.is === 'lost')
+    return {
+      ...createFinding(
+        DATA_LOST,
+        path,
+        `volume ${volume.name} ${located.why}`,
+        '`runbook status FILE` says whether a backup has it',
+      ),
+      severity: 'warning',
+    }
+  if (located.is !== 'stranded' || !mayRoam) return undefined
+  const message = `the data of volume ${volume.name} lies on ${located.host}, but its service runs on ${runsOn.join(', ')}`
+  return createFinding('RB1444', path, message, adviseConstraint(located.host))
+}
+
+/** @param roamer a service of the volume that another node can take */
+function reportParting(
+  located: Located,
+  roamer: VolumeUser | undefined,
+  nodes: readonly PlannedNode[],
+  upgraded: readonly HostName[],
+): Finding | undefined {
+  if (located.is !== 'home' || located.copy?.isFilled === false) return undefined
+  const { volume, host, runsOn, copy } = located
+  const node = nodes.find(({ name }) => name === host)
+  const user = roamer ?? volume.users[0]
+  // A host that neither answers nor runs the service has taken its data along already.
+  if (!node || !user || (!copy && runsOn.length === 0)) return undefined
+  const isLeaving = node.closed === 'is removed'
+  const cause = !fitsNode(user, node)
+    ? 'no longer meets its constraints'
+    : upgraded.includes(host)
+      ? 'is drained for its upgrade'
+      : node.closed !== 'is paused' && node.closed
+  if (!isLeaving && !(roamer && cause)) return undefined
+  const target = nodes.find(other => other !== node && !other.closed && fitsNode(user, other))?.name ?? 'HOST'
+  const move = isBackedUp(volume.decision)
+    ? `move the data first: \`runbook backup create FILE\`, then \`runbook restore FILE --volume ${volume.name} --to ${target}\``
+    : `give the volume a decision under stacks.${volume.stack.name}.volumes: with \`copy\` or \`dump\` it can be moved, with \`disposable\` it is left behind`
+  return createFinding(
+    'RB1442',
+    getVolumePath(volume),
+    `service ${user.key} would lose the data of volume ${volume.name}, which lies on ${host}: that node ${isLeaving ? 'is removed' : cause || ''}`,
+    isLeaving || !fitsNode(user, node)
+      ? move
+      : `to let the service wait for ${host}, ${adviseConstraint(host)}; or ${move}`,
+  )
+}
+
+function warnOfMove(
+  located: Located,
+  { key }: VolumeUser,
+  places: readonly HostName[],
+  hostsWithData: readonly HostName[],
+): Finding | undefined {
+  if (located.is === 'spread' || located.is === 'unknown') return undefined
+  const { volume, record } = located
+  const home = 'host' in located ? located.host : undefined
+  const others = record ? [] : hostsWithData.filter(host => host !== home)
+  const place = home
+    ? `lies on ${home}${others.length > 0 ? `, with another copy on ${others.join(', ')}` : ''}`
+    : 'will lie on one node'
+  return createFinding(
+    'RB1441',
+    getVolumePath(volume),
+    `volume ${volume.name} ${place}, and any restart may put service ${key} on a node without its data`,
+    `${adviseConstraint(home ?? places[0] ?? '')}, or declare the volume \`disposable\``,
+  )
+}

@@ -1,0 +1,47 @@
+// The applications' data in a backup set.
+import type { Finding } from '../../findings/finding.ts'
+import { scriptOp } from '../../os/scriptCall.ts'
+import { stepDefaults } from '../../os/steps.ts'
+import type { Command, HostName, Step } from '../../plan/step.ts'
+import type { BackupSpec } from '../../playbook/topology.ts'
+import { buildArchiveUploadedCheck } from '../../products/backupSets/facts.ts'
+import { MARK_UPLOADED } from '../../products/backupSets/scripts.ts'
+import type { DataPart } from '../../products/backupSets/set.ts'
+import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
+
+/** What a product adds to a set. Its steps run one after another. */
+export interface DataBackup {
+  readonly parts: readonly DataPart[]
+  readonly steps: readonly Step[]
+  readonly findings: readonly Finding[]
+}
+
+/** The set that is being made. `folder` is where hosts note what they have uploaded. */
+export interface SetTarget {
+  readonly spec: BackupSpec
+  readonly name: string
+  readonly folder: string
+  /** The host that leads the backup: with a swarm, a manager. */
+  readonly manager: HostName
+}
+
+/** Builds the step that streams a command's output into the set. The command may end with `count N` on standard error. */
+export function buildCaptureStep({ spec, name, folder }: SetTarget, part: DataPart, command: Command): Step {
+  const { host, file, how } = part
+  return {
+    ...stepDefaults,
+    id: `backup.data@${host}:${file}`,
+    kind: 'backup.data',
+    title: `${how === 'copy' ? 'Copy' : 'Dump'} ${part.name} on ${host}`,
+    section: 'Backup',
+    host,
+    needs: [],
+    run: [
+      { capture: command, as: `${name}/${file}`, store: spec.store, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS },
+      scriptOp(`mkdir -p "$1" && ${MARK_UPLOADED}`, 'runbook-backup-kept', [folder, file], 60),
+    ],
+    goal: [buildArchiveUploadedCheck(host, folder, file)],
+    withinSeconds: 10,
+    takes: { p50Seconds: 30, p90Seconds: 1800 },
+  }
+}

@@ -1,0 +1,130 @@
+import { isAccepted } from '../../compile/accept.ts'
+import { findCopy, locateVolumes } from '../../diagnosis/volumes.ts'
+import { createFinding } from '../../findings/finding.ts'
+import { DATA_LOST } from '../../findings/volumes.ts'
+import { scriptCommand } from '../../os/scriptCall.ts'
+import { groupByKey } from '../../plan/collections.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { HostName, Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import type { DataPart } from '../../products/backupSets/set.ts'
+import {
+  findDumpingUser,
+  getVolumePath,
+  isBackedUp,
+  nameHolding,
+  type Volume,
+} from '../../products/volumes/declared.ts'
+import type { Copy, Home } from '../../products/volumes/facts.ts'
+import {
+  buildRecordOp,
+  listReadyChecks,
+  listServicesToHold,
+  pauseServices,
+} from '../../products/volumes/ops.ts'
+import { copyScript, dumpScript } from '../../products/volumes/scripts.ts'
+import { buildCaptureStep, type DataBackup, type SetTarget } from './data.ts'
+
+type Located = ReturnType<typeof locateVolumes>[number]
+
+/** The copy of a volume that goes into the set. */
+interface Source {
+  readonly volume: Volume
+  readonly host: HostName
+  readonly copy: Copy
+  readonly record: Home | undefined
+  readonly doubt?: string
+}
+
+/** Plans the copies and dumps of the volumes. Those of a stack that need its services stopped share one stop. */
+export function planVolumeBackup(topology: Topology, facts: Facts, target: SetTarget): DataBackup {
+  const { manager } = target
+  const choices = locateVolumes(topology, facts)
+    .filter(({ volume, is }) => isBackedUp(volume.decision) && is !== 'none')
+    .map(located => chooseSource(topology, facts, located))
+  const sources = choices.flatMap(choice => ('obstacle' in choice ? [] : choice))
+  const buildStep = (source: Source): Step => buildVolumeStep(target, source)
+  const stopped = groupByKey(
+    sources.filter(({ volume }) => volume.decision?.stop),
+    ({ volume }) => volume.stack.name,
+  )
+  const pauses = [...stopped].flatMap(([name, own]) => {
+    const services = listServicesToHold(own)
+    const pause = { manager, section: 'Backup', name, services, steps: own.map(buildStep) }
+    // Stopping a service would end the healthy tasks of an unfinished release for good.
+    return pauseServices(topology, { ...pause, group: `backup ${target.name} ${name}` }).map(step =>
+      step.kind === 'volume.stop' ? { ...step, requires: listReadyChecks(manager, services) } : step,
+    )
+  })
+  return {
+    parts: sources.map(describePart),
+    steps: [...sources.filter(({ volume }) => !volume.decision?.stop).map(buildStep), ...pauses],
+    findings: choices.flatMap(choice => {
+      if (!('obstacle' in choice)) return []
+      const message = `volume ${choice.volume.name} cannot be backed up: ${choice.obstacle}`
+      return createFinding(
+        'RB1445',
+        getVolumePath(choice.volume),
+        message,
+        '`runbook status FILE` says what to do',
+      )
+    }),
+  }
+}
+
+function chooseSource(
+  topology: Topology,
+  facts: Facts,
+  located: Located,
+): Source | { readonly volume: Volume; readonly obstacle: string } {
+  const { volume, runsOn, record } = located
+  const refuse = (obstacle: string) => ({ volume, obstacle })
+  const isDump = volume.decision?.dump !== undefined
+  if (located.is === 'unknown') return refuse('no manager says where it lies')
+  if (located.is === 'stranded')
+    return refuse(`it lies on ${located.host}, but its service runs on ${runsOn.join(', ')}`)
+  if (located.is === 'spread' && !isDump) return refuse('several nodes have a copy of their own')
+  const host = runsOn[0] ?? ('host' in located ? located.host : undefined)
+  const copy = host === undefined ? null : findCopy(topology, facts, volume, host)
+  if (copy === undefined) return refuse(`${host ?? ''} does not answer`)
+  if (host === undefined || !copy || (isDump && runsOn.length === 0))
+    return refuse(located.is === 'lost' ? `it ${located.why}` : 'its service does not run')
+  const isDoubtful = located.is === 'lost' && !isAccepted(topology, DATA_LOST)
+  return { volume, host, copy, record, ...(isDoubtful && { doubt: `volume ${volume.name} ${located.why}` }) }
+}
+
+function describePart({ volume, host, copy: { born }, doubt }: Source): DataPart {
+  const { dump, count } = volume.decision ?? {}
+  const [how, extension, unit] =
+    dump === undefined
+      ? (['copy', 'tar', 'files'] as const)
+      : (['dump', 'dump', count ? 'rows' : 'bytes'] as const)
+  return {
+    name: nameHolding(volume),
+    file: `volume-${volume.name}.${extension}`,
+    how,
+    host,
+    unit,
+    born,
+    ...(doubt && { doubt }),
+  }
+}
+
+function buildVolumeStep(target: SetTarget, source: Source): Step {
+  const { volume, host, copy, record, doubt } = source
+  const { name, stack, decision: { dump, count = '', stop } = {} } = volume
+  const service = findDumpingUser(volume)?.spec.Name ?? ''
+  const command =
+    dump === undefined
+      ? scriptCommand(copyScript, 'runbook-volume-copy', [name, stop ? 'stopped' : ''])
+      : scriptCommand(dumpScript, 'runbook-volume-dump', [name, service, dump, count])
+  const step = buildCaptureStep(target, describePart(source), command)
+  const isRecorded = record?.host === host && record.born === copy.born && record.wasFilled === copy.isFilled
+  const home = `${name} ${stack.name} ${host} ${copy.born} ${copy.isFilled ? 'filled' : 'empty'}\n`
+  return {
+    ...step,
+    ...(dump !== undefined && { notes: [`in ${service}: ${dump}`] }),
+    // The record of a lost volume stays, so that `status` goes on reporting the loss.
+    run: [...(isRecorded || doubt ? [] : [buildRecordOp(target.manager, home)]), ...step.run],
+  }
+}

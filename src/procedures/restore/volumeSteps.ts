@@ -1,0 +1,172 @@
+// The steps that bring volumes back. Their services stay stopped from before the cluster is repaired until the data is in place.
+import { findCopy, locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
+import { stepDefaults } from '../../os/steps.ts'
+import { digest } from '../../plan/canonical.ts'
+import { getOwn } from '../../plan/collections.ts'
+import { type Facts, factQuery } from '../../plan/fact.ts'
+import type { HostName, Op, Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { describeDataPart } from '../../products/backupSets/assessment.ts'
+import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
+import { buildJsonBody } from '../../products/docker/api.ts'
+import { getRegistryName } from '../../products/stacks/images.ts'
+import { findDumpingUser } from '../../products/volumes/declared.ts'
+import { copiesFact, usesQuery } from '../../products/volumes/facts.ts'
+import {
+  buildHoldOp,
+  buildRehomeOp,
+  type Held,
+  listServicesToHold,
+  pauseServices,
+  volumeScriptOp,
+} from '../../products/volumes/ops.ts'
+import {
+  loadScript,
+  prepareScript,
+  startLoaderScript,
+  swapScript,
+  unpackScript,
+} from '../../products/volumes/scripts.ts'
+import { pickStackManager } from '../apply/stacks/survey.ts'
+import { restoreFolderOf, type RestoreSource, SET_ASIDE } from './steps.ts'
+import { chooseVolumeTargets, type VolumeTarget } from './volumeTargets.ts'
+
+/** Returns the manager through which the volumes are restored. A restored swarm has only one at first. */
+export function pickRestoreManager(topology: Topology, facts: Facts, { set }: RestoreSource): HostName {
+  const isSwarmLost =
+    readVolumeUses(topology, facts) === null && topology.docker.hosts.includes(set.swarm.host)
+  return isSwarmLost ? set.swarm.host : pickStackManager(topology, facts)
+}
+
+/** Builds the steps that stop the services, restore the volumes and start the services, without their order. */
+export function buildVolumeRestoreSteps(
+  topology: Topology,
+  facts: Facts,
+  source: RestoreSource,
+): readonly Step[] {
+  const { targets } = chooseVolumeTargets(topology, facts, source)
+  const manager = pickRestoreManager(topology, facts, source)
+  // An interrupted restore may have left services stopped whose data is back.
+  const held = readVolumeUses(topology, facts)?.held ?? []
+  const leftStopped = listServicesToHold(
+    locateVolumes(topology, facts).flatMap(one => (one.is === 'home' && !source.only ? one : [])),
+  ).filter(({ spec }) => held.includes(spec.Name))
+  const services = [...listStoppedServices(targets), ...leftStopped]
+  // Without its data, a service had better stay stopped after a failure.
+  const hasData = targets.every(({ located }) => located.is === 'home')
+  return pauseServices(topology, {
+    manager,
+    section: 'Restore',
+    name: 'restore',
+    services: [...new Map(services.map(one => [one.spec.Name, one])).values()],
+    steps: targets.map(target => buildRestoreStep(topology, facts, source, manager, target)),
+    group: hasData && targets.length > 0 ? 'restore volumes' : undefined,
+  })
+}
+
+/** Until its volume is replaced, a service starts again where the old data lies. */
+function listStoppedServices(targets: readonly VolumeTarget[]): readonly Held[] {
+  return listServicesToHold(
+    targets.map(({ located, volume, host }) => ({
+      volume,
+      host: located.is === 'home' ? located.host : host,
+    })),
+  )
+}
+
+function buildRestoreStep(
+  topology: Topology,
+  facts: Facts,
+  source: RestoreSource,
+  manager: HostName,
+  target: VolumeTarget,
+): Step {
+  const { located, volume, part, host } = target
+  const { name, stack } = volume
+  const [staging, archive] = [`${name}.restoring`, `${restoreFolderOf(source)}/${part.file}`]
+  const hold = buildHoldOp(manager, listStoppedServices([target]))
+  // The same set may be restored again, so the record before this restore is part of its id.
+  const restore = digest([source.set.set, host, located.record?.restore ?? '']).slice(0, 12)
+  const born = { fact: factQuery(copiesFact, host, [name]), pick: '0.born' }
+  const state = part.how === 'copy' && part.count === 0 ? 'empty' : 'filled'
+  const isReplacing = findCopy(topology, facts, volume, host)?.isFilled === true
+  return {
+    ...stepDefaults,
+    id: `volume.restore@${host}:${name}`,
+    kind: 'volume.restore',
+    title: `Restore ${describeDataPart(part)} on ${host}`,
+    notes: [
+      ...(part.how === 'dump' ? [`loaded by: ${volume.decision?.load ?? ''}`] : []),
+      ...(isReplacing ? [`what ${host} has now ${SET_ASIDE} volume ${name}.before-TIME`] : []),
+      ...('copy' in located && located.host !== host
+        ? [`what was written since the backup stays on ${located.host}, unused`]
+        : []),
+    ],
+    section: 'Restore',
+    host,
+    needs: [],
+    run: [
+      hold,
+      volumeScriptOp(host, prepareScript, 'prepare', [
+        staging,
+        archive,
+        String(Math.ceil(part.bytes / 1024 ** 2)),
+      ]),
+      {
+        fetch: `${source.set.set}/${part.file}`,
+        to: archive,
+        mode: '0600',
+        sha256: part.sha256,
+        store: source.store,
+        timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
+      },
+      ...buildFillOps(manager, target, staging, archive),
+      // Holding the services again removes the copy of the service that has loaded a dump.
+      hold,
+      volumeScriptOp(host, swapScript, 'swap', [name, staging, stack.name], { timeoutSeconds: 3600 }),
+      buildRehomeOp(manager, listServicesToHold([target]), {
+        join: [`${name} ${stack.name} ${host} `, born, ` ${state} ${restore}\n`],
+      }),
+    ],
+    goal: [{ ...usesQuery(topology, manager), is: { volumes: { [name]: { home: { restore } } } } }],
+    withinSeconds: 10,
+    takes: { p50Seconds: 60, p90Seconds: 1800 },
+  }
+}
+
+function buildFillOps(
+  manager: HostName,
+  { volume, part, host }: VolumeTarget,
+  staging: string,
+  archive: string,
+): readonly Op[] {
+  const args = [staging, archive, String(part.count), part.name]
+  const long = { timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }
+  const user = findDumpingUser(volume)
+  if (part.how === 'copy' || !user) return [volumeScriptOp(host, unpackScript, 'unpack', args, long)]
+  const { dump = '', load = '', count = '' } = volume.decision ?? {}
+  const { logins, timeoutSeconds } = user.stack
+  const login = getOwn(logins, getRegistryName(user.spec.TaskTemplate.ContainerSpec.Image))
+  // A set is counted as it was when it was made. Rows cannot be counted without the command.
+  const counting =
+    part.unit !== 'rows' ? [part.count, ''] : count === '' ? [part.bytes, ''] : [part.count, count]
+  return [
+    volumeScriptOp(
+      manager,
+      startLoaderScript,
+      'loader',
+      [user.spec.Name, volume.name, staging, host, String(timeoutSeconds)],
+      {
+        env: { LOGIN: login ? buildJsonBody(login) : '{}' },
+        timeoutSeconds: timeoutSeconds + 60,
+      },
+    ),
+    volumeScriptOp(
+      host,
+      loadScript,
+      'load',
+      [staging, archive, String(counting[0]), part.name, dump, load, String(counting[1])],
+      long,
+    ),
+  ]
+}

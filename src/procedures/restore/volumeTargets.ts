@@ -1,0 +1,99 @@
+// Decides which volumes a restore brings back, and onto which nodes.
+import { isActiveNode } from '../../diagnosis/hosts.ts'
+import { findCopy, locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import type { StoredDataPart } from '../../products/backupSets/set.ts'
+import { nodesQuery } from '../../products/stacks/nodes.ts'
+import { findDumpingUser, getVolumePath, nameHolding } from '../../products/volumes/declared.ts'
+import { listPlannedNodes } from '../apply/stacks/placement.ts'
+import { pickStackManager } from '../apply/stacks/survey.ts'
+import { fitsNode } from '../apply/volumes/placement.ts'
+import type { RestoreSource } from './steps.ts'
+
+type Located = ReturnType<typeof locateVolumes>[number]
+
+export interface VolumeTarget {
+  readonly located: Located
+  readonly volume: Located['volume']
+  readonly part: StoredDataPart
+  readonly host: HostName
+}
+
+/** Chooses the volumes that `--volume` names, or else those that are lost. */
+export function chooseVolumeTargets(topology: Topology, facts: Facts, source: RestoreSource) {
+  const { set, data = [], only } = source
+  const targets: VolumeTarget[] = []
+  const findings: Finding[] = []
+  for (const located of locateVolumes(topology, facts)) {
+    const { volume } = located
+    const part = data.find(({ name }) => name === nameHolding(volume))
+    if (only ? !only.volumes.includes(volume.name) : !part || !isMissing(topology, facts, located, part))
+      continue
+    const refuse = (why: string, help: string) =>
+      findings.push(
+        createFinding(
+          'RB1446',
+          getVolumePath(volume),
+          `volume ${volume.name} cannot be restored: ${why}`,
+          help,
+        ),
+      )
+    const places = listPlaces(topology, facts, located, only !== undefined)
+    const preferred = only?.to
+      ? [only.to]
+      : ['host' in located ? located.host : '', ...located.runsOn, part?.host, ...places]
+    const host =
+      preferred.find(name => places.includes(name ?? '')) ??
+      (isBeforeFirstQuery(facts) ? topology.docker.hosts[0] : undefined)
+    if (!part) refuse(`set ${set.set} does not have it`, '`runbook backup list FILE` shows the sets that do')
+    else if (part.how === 'dump' && (!volume.decision?.load || !findDumpingUser(volume)))
+      refuse(
+        'the set has a dump of it',
+        "write 'dump' and 'load' for it, as the playbook in the set's papers.tar has them",
+      )
+    else if (host === undefined)
+      refuse(
+        `${only?.to ? `${only.to} is not an` : 'there is no'} active node that answers and meets the constraints of its services`,
+        places.length > 0
+          ? `choose one of ${places.join(', ')}, or change the constraints in the Compose file`
+          : 'change the constraints in the Compose file, or bring a node that meets them',
+      )
+    else targets.push({ located, volume, part, host })
+  }
+  return { targets, findings }
+}
+
+function isMissing(
+  topology: Topology,
+  facts: Facts,
+  located: Located,
+  { host, born }: StoredDataPart,
+): boolean {
+  if (located.is !== 'none') return located.is === 'lost' || isBeforeFirstQuery(facts)
+  // A worker may outlive its managers, and its data is newer than the backup's.
+  const copy = readVolumeUses(topology, facts) === null && findCopy(topology, facts, located.volume, host)
+  return !copy || !copy.isFilled || copy.born !== born
+}
+
+/** Lists the hosts that can take the volume. A restore of volumes alone changes no node, so there the present ones count. */
+function listPlaces(
+  topology: Topology,
+  facts: Facts,
+  { volume }: Located,
+  isAlone: boolean,
+): readonly HostName[] {
+  const manager = pickStackManager(topology, facts)
+  const nodes = isAlone
+    ? (lookUpAnswer(nodesQuery(manager), facts) ?? [])
+        .filter(({ hostname, availability }) => availability === 'active' && isActiveNode(facts, hostname))
+        .map(node => ({ ...node, name: node.hostname }))
+    : (listPlannedNodes(topology, facts, manager) ?? []).filter(({ closed }) => !closed)
+  return nodes.flatMap(node =>
+    topology.docker.hosts.includes(node.name) && volume.users.every(user => fitsNode(user, node))
+      ? node.name
+      : [],
+  )
+}

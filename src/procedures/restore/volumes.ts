@@ -1,0 +1,137 @@
+// How volumes change the products of a restore.
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import type { Context, Product } from '../../compile/product.ts'
+import { locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { getOwn } from '../../plan/collections.ts'
+import { chainSteps } from '../../plan/dependencies.ts'
+import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
+import type { Step } from '../../plan/step.ts'
+import type { StackSpec } from '../../playbook/stacks.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { swarmNodesQuery } from '../../products/docker/swarmFacts.ts'
+import { allServicesQuery } from '../../products/stacks/allServices.ts'
+import { nodesQuery } from '../../products/stacks/nodes.ts'
+import { tasksQuery } from '../../products/stacks/tasks.ts'
+import { buildWaitStep } from '../../products/stacks/wait.ts'
+import { volumeScriptOp } from '../../products/volumes/ops.ts'
+import { barScript } from '../../products/volumes/scripts.ts'
+import { pickStackManager, surveyStacks } from '../apply/stacks/survey.ts'
+import { listVolumeQueries } from '../apply/volumes/converge.ts'
+import { fitsNode } from '../apply/volumes/placement.ts'
+import { listRestoreQueries } from './findings.ts'
+import type { RestoreSource } from './steps.ts'
+import { buildVolumeRestoreSteps, pickRestoreManager } from './volumeSteps.ts'
+import { chooseVolumeTargets } from './volumeTargets.ts'
+
+const isStop = ({ kind }: Step): boolean => kind === 'volume.stop'
+
+/** Lets the volumes' product restore them, after the stacks. With `--volume` it is the only product of the plan. */
+export function adaptVolumesToRestore(product: Product, source: RestoreSource): Product {
+  return {
+    ...product,
+    listPlanningQueries(topology, facts = new Map()) {
+      const manager = pickStackManager(topology, facts)
+      const managers = getClusterSpec(topology)?.managers ?? []
+      return [
+        ...listVolumeQueries(topology, facts),
+        ...[nodesQuery(manager), allServicesQuery(manager)],
+        ...(source.only ? [...listRestoreQueries(topology), ...managers.map(swarmNodesQuery)] : []),
+      ]
+    },
+    plays: {
+      converge({ topology, facts, after }) {
+        const steps = buildVolumeRestoreSteps(topology, facts, source).filter(
+          step => source.only ?? !isStop(step),
+        )
+        const manager = pickRestoreManager(topology, facts, source)
+        const waits = (source.only ? [] : listStacksKeepingRelease(topology, facts, source)).map(stack =>
+          buildWaitStep(stack, tasksQuery(stack.name, manager)),
+        )
+        return chainSteps(after, [...steps, ...waits])
+      },
+    },
+    findings: (topology, facts) => [
+      ...chooseVolumeTargets(topology, facts, source).findings,
+      ...(source.only ? [] : locateVolumes(topology, facts)).flatMap(({ volume, is }) =>
+        is === 'unknown' && source.data?.length
+          ? createFinding(
+              'RB1446',
+              ['stacks'],
+              `no manager says whether volume ${volume.name} is lost`,
+              '`runbook status FILE` says what to do',
+            )
+          : [],
+      ),
+      ...warnOfOtherRelease(topology, facts, source),
+    ],
+  }
+}
+
+/** Stops the services of lost volumes as soon as there is a swarm, before a node joins on which they could start. */
+export function stopServicesFirst(
+  context: Context,
+  source: RestoreSource,
+  steps: readonly Step[],
+): readonly Step[] {
+  const { topology, facts, after } = context
+  const stop = buildVolumeRestoreSteps(topology, facts, source).find(isStop)
+  if (!stop) return steps
+  const swarm = steps.find(({ kind }) => kind === 'restore.swarm')
+  const mustWait = ({ needs }: Step): boolean => !swarm || needs.includes(swarm.id)
+  // The restored manager starts its tasks at once.
+  const manager = { name: source.set.swarm.host, role: 'manager' }
+  const barred = chooseVolumeTargets(topology, facts, source).targets.flatMap(({ volume }) =>
+    volume.users.some(user => fitsNode(user, manager)) ? volume.name : [],
+  )
+  const bar = barred.length > 0 ? [volumeScriptOp(manager.name, barScript, 'bar', barred)] : []
+  const rest = steps.map(step => {
+    if (step === swarm) return { ...step, run: [...bar, ...step.run] }
+    return mustWait(step) ? { ...step, needs: [...step.needs, stop.id] } : step
+  })
+  return [{ ...stop, needs: swarm ? [swarm.id] : after }, ...rest]
+}
+
+/** Lists the stacks that a restore does not deploy: their data fits the release that they have, and a deployment would start them. */
+export function listStacksKeepingRelease(
+  topology: Topology,
+  facts: Facts,
+  source: RestoreSource,
+): readonly StackSpec[] {
+  if (isBeforeFirstQuery(facts)) return []
+  const running = lookUpAnswer(allServicesQuery(pickStackManager(topology, facts)), facts)
+  const users = chooseVolumeTargets(topology, facts, source).targets.flatMap(({ volume }) => volume.users)
+  return (topology.stacks ?? []).filter(
+    ({ name }) =>
+      users.some(({ stack }) => stack.name === name) &&
+      running?.some(({ stack }) => stack === name) !== false,
+  )
+}
+
+/** Names the services that end up with another image than the backup had, or than the playbook has. */
+function warnOfOtherRelease(topology: Topology, facts: Facts, source: RestoreSource): readonly Finding[] {
+  const { set, services: backedUp = {} } = source.set
+  const running = lookUpAnswer(allServicesQuery(pickStackManager(topology, facts)), facts)
+  const keeping = listStacksKeepingRelease(topology, facts, source).map(({ name }) => name)
+  const isSwarmLost = running === null || readVolumeUses(topology, facts) === null
+  return surveyStacks(topology, facts).flatMap(({ spec: { name: stack }, services }) => {
+    const isKept = keeping.includes(stack)
+    const differences = services.flatMap(({ name, image: declared }) => {
+      const [before] = getOwn(backedUp, `${stack}_${name}`)?.split('@') ?? []
+      const [other] =
+        (isSwarmLost ? declared : running?.find(one => one.name === `${stack}_${name}`)?.image)?.split('@') ??
+        []
+      return before && other && before !== other
+        ? `${name} had ${before}, ${isSwarmLost ? 'the playbook has' : 'and now has'} ${other}`
+        : []
+    })
+    if (differences.length === 0 || !(isKept || isSwarmLost)) return []
+    const outcome = !isSwarmLost
+      ? 'it keeps the release that runs; `runbook rollback --stack` returns to an earlier one'
+      : isKept
+        ? "it comes back with the backup's release; `runbook apply FILE` then deploys the playbook's"
+        : "the restore deploys the playbook's release"
+    const message = `set ${set} has another release of stack ${stack}: ${differences.join('; ')}`
+    return createFinding('RB1447', ['stacks', stack], message, outcome)
+  })
+}

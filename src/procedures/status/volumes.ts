@@ -1,0 +1,43 @@
+import type { Holding, Problem } from '../../compile/offer.ts'
+import { listHostsWithData, locateVolume, locateVolumes } from '../../diagnosis/volumes.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { isBackedUp, listVolumes, nameHolding, type Volume } from '../../products/volumes/declared.ts'
+
+export function listVolumeHoldings(topology: Topology): readonly Holding[] {
+  return listVolumes(topology).map(volume => ({
+    name: nameHolding(volume),
+    ...describeBackup(topology, volume),
+    judge: facts => (volume.isTracked ? judgeVolume(topology, facts, volume) : 'unknown'),
+  }))
+}
+
+function describeBackup(
+  { backup }: Topology,
+  { decision }: Volume,
+): Pick<Holding, 'inBackup' | 'isDataPart' | 'excuse'> {
+  if (decision?.disposable) return { inBackup: 'disposable', excuse: 'disposable' }
+  if (decision?.elsewhere !== undefined)
+    return { inBackup: 'elsewhere', excuse: `elsewhere: ${decision.elsewhere}` }
+  return backup && isBackedUp(decision) ? { inBackup: 'copy', isDataPart: true } : { inBackup: 'no' }
+}
+
+function judgeVolume(topology: Topology, facts: Facts, volume: Volume): ReturnType<Holding['judge']> {
+  const located = locateVolume(topology, facts, volume)
+  const copies = listHostsWithData(topology, facts, volume).length
+  if (located.is === 'lost' || located.is === 'stranded') return 'lost'
+  if (located.is === 'none' && copies === 0) return 'absent'
+  // Without a record, nothing tells which of two copies is the real one.
+  return located.is === 'home' && located.copy && (located.record ?? copies <= 1) ? 'there' : 'unknown'
+}
+
+export function listVolumeProblems(topology: Topology, facts: Facts): readonly Problem[] {
+  return locateVolumes(topology, facts).flatMap(located => {
+    const { volume, runsOn } = located
+    if (located.is === 'lost') return { text: `volume ${volume.name} ${located.why}` }
+    if (located.is !== 'stranded') return []
+    return {
+      text: `volume ${volume.name} lies on ${located.host}, but its service runs on ${runsOn.join(', ')}`,
+    }
+  })
+}

@@ -1,0 +1,97 @@
+// The named volumes of the stacks, with the playbook's decision on each.
+import { getOrCompute } from '../../plan/cached.ts'
+import { getOwn, groupByKey } from '../../plan/collections.ts'
+import type { StackSpec, VolumeDecision } from '../../playbook/stacks.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import type { ServiceSpec } from '../stacks/compose/spec.ts'
+import { readComposeFiles } from '../stacks/declared.ts'
+
+/** A service that mounts a volume. */
+export interface VolumeUser {
+  readonly stack: StackSpec
+  /** The service's key in the Compose files. */
+  readonly key: string
+  readonly spec: ServiceSpec
+}
+
+export interface Volume {
+  /** Docker's name, such as 'shop_orders'. */
+  readonly name: string
+  /** The stack that decides on it, or else the first that mounts it, and its key in that stack's Compose files. */
+  readonly stack: StackSpec
+  readonly key: string
+  readonly decision: VolumeDecision | undefined
+  readonly users: readonly VolumeUser[]
+  /** Says why its data is not a folder on one node, such as 'has a driver'. */
+  readonly whyNotLocal: string | undefined
+  /** True if runbook records on which node it lies. */
+  readonly isTracked: boolean
+}
+
+const volumesByStacks = new WeakMap<readonly StackSpec[], readonly Volume[]>()
+
+export function listVolumes(topology: Topology): readonly Volume[] {
+  const { stacks = [] } = topology
+  return getOrCompute(volumesByStacks, stacks, () => {
+    const mounts = stacks.flatMap(stack => listMounts(topology, stack))
+    return [...groupByKey(mounts, ({ name }) => name).values()].flatMap(same => {
+      const { name, stack, key, decision, external } = same.find(one => one.decision) ?? same[0] ?? {}
+      if (name === undefined || key === undefined || !stack) return []
+      const users = [...new Map(same.map(({ user }) => [user.spec.Name, user])).values()]
+      const whyNotLocal = same.some(({ hasDriver }) => hasDriver)
+        ? 'has a driver or its options'
+        : name.includes('{{') || users.some(({ spec }) => spec.Mode.Global)
+          ? 'has a copy for each task'
+          : undefined
+      // Without a decision, an external volume may have any driver, and replicas may each want their own copy.
+      const isSingle = !external && users.every(({ spec }) => (spec.Mode.Replicated?.Replicas ?? 1) <= 1)
+      const isTracked = !whyNotLocal && !decision?.disposable && (isSingle || isBackedUp(decision))
+      return { name, stack, key, decision, users, whyNotLocal, isTracked }
+    })
+  })
+}
+
+function listMounts(topology: Topology, stack: StackSpec) {
+  const reading = stack.files.length > 0 && readComposeFiles(topology, stack)
+  if (!reading || !('stack' in reading)) return []
+  return reading.stack.services.flatMap(({ name: service, spec }) =>
+    (spec.TaskTemplate.ContainerSpec.Mounts ?? []).flatMap(({ Type, Source, VolumeOptions }) => {
+      const volume = reading.stack.volumes.find(({ name }) => Type === 'volume' && name === Source)
+      if (!volume) return []
+      const { Name: driver = 'local', Options: options } = VolumeOptions?.DriverConfig ?? {}
+      return {
+        ...volume,
+        stack,
+        decision: getOwn(stack.volumes ?? {}, volume.key),
+        hasDriver: driver !== 'local' || options !== undefined,
+        user: { stack, key: service, spec },
+      }
+    }),
+  )
+}
+
+export const isBackedUp = (decision: VolumeDecision | undefined): boolean =>
+  decision?.copy === true || decision?.dump !== undefined
+
+/** Lists the tracked volumes of the services that the plan is for. */
+export function listTrackedVolumes(topology: Topology): readonly Volume[] {
+  const isSelected = ({ stack, key }: VolumeUser): boolean =>
+    topology.only?.stacks?.some(
+      ({ name, services }) => name === stack.name && services?.includes(key) !== false,
+    ) ?? true
+  return listVolumes(topology).filter(({ isTracked, users }) => isTracked && users.some(isSelected))
+}
+
+/** Returns the service in whose container the volume is dumped and loaded. */
+export function findDumpingUser({ users, decision, stack }: Volume): VolumeUser | undefined {
+  const named = users.filter(
+    user => user.stack === stack && user.spec.Mode.Replicated && user.key === (decision?.service ?? user.key),
+  )
+  return named.length === 1 ? named[0] : undefined
+}
+
+/** Returns the name by which `status` and backup sets know the volume's data. */
+export const nameHolding = ({ name }: Volume): string => `volume ${name}`
+
+export const getVolumePath = ({ stack, key, decision }: Volume): readonly string[] =>
+  decision ? ['stacks', stack.name, 'volumes', key] : ['stacks', stack.name]

@@ -1,0 +1,193 @@
+// The facts about volumes: the copies that a node has, and what the swarm does with them.
+import { scriptCommand } from '../../os/scriptCall.ts'
+import { isProgramMissing } from '../../os/text.ts'
+import { type Exit, type Fact, factKey, factQuery } from '../../plan/fact.ts'
+import type { HostName, Json } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import type { ServiceSpec, Texts } from '../stacks/compose/spec.ts'
+import type { Service, Task } from '../stacks/judge.ts'
+import { parseApiLines } from '../stacks/liveStack.ts'
+import { listTrackedVolumes } from './declared.ts'
+import { copiesScript, HELD_LABEL, HOME_LABEL, usesScript } from './scripts.ts'
+
+/** A volume on one node. `born`: when it was created or replaced there, in Unix seconds. */
+export type Copy = { readonly name: string; readonly born: number; readonly isFilled: boolean }
+
+export const copiesFact: Fact<readonly Copy[]> = {
+  name: 'volume.copies',
+  about:
+    'Those of the named volumes that a host has, args [names]: null without Docker, or [{name, born, isFilled}].',
+  scope: 'cluster',
+  probe: args => scriptCommand(copiesScript, 'runbook-volume-copies', args as readonly string[]),
+  parse(exit) {
+    if (isProgramMissing(exit, 'docker')) return null
+    if (exit.code !== 0) return undefined
+    return [...exit.stdout.matchAll(/^(\S+) (\d+) (filled|empty)$/gm)].map(([, name = '', born, state]) => ({
+      name,
+      born: Number(born),
+      isFilled: state === 'filled',
+    }))
+  },
+}
+
+export function copiesQuery(topology: Topology, host: HostName) {
+  const names = listTrackedVolumes(topology).map(({ name }) => name)
+  return factQuery(copiesFact, host, names)
+}
+
+/** The swarm's record of where a volume lies. A deployment knows only the host; a backup or restore has seen the copy. */
+export type Home = {
+  readonly host: HostName
+  /** The time of the record, in Unix seconds. */
+  readonly since: number
+  readonly born?: number
+  readonly wasFilled?: boolean
+  /** Identifies the restore that has put the data there. */
+  readonly restore?: string
+}
+
+type Uses = {
+  /** `runsOn`: the hosts on which a task runs or starts with the volume. */
+  readonly volumes: {
+    readonly [name: string]: { readonly home: Home | null; readonly runsOn: readonly HostName[] }
+  }
+  /** The services that runbook has stopped, and not yet released. */
+  readonly held: readonly string[]
+  /** For the script: the homes of the volumes that are in use on one node, and have no record. */
+  readonly unrecorded: string
+}
+
+type UsesArgs = {
+  /** The stack that keeps its record, by volume. */
+  readonly volumes: Texts
+  readonly stacks: readonly string[]
+}
+
+interface ApiNode {
+  readonly ID: string
+  readonly Status?: { readonly State?: string }
+  readonly Description?: { readonly Hostname?: string }
+}
+
+interface ApiConfig {
+  readonly CreatedAt: string
+  readonly Version: { readonly Index: number }
+  readonly Spec: { readonly Labels: Texts; readonly Data: string }
+}
+
+function parseSwarm(exit: Exit, args: Json | undefined) {
+  const answers = parseApiLines(exit, 2 + 2 * (args as UsesArgs).stacks.length)
+  if (!answers) return answers
+  const [nodes = [], configs = [], ...ofStacks] = answers
+  const readyNodes = (nodes as unknown as ApiNode[]).filter(({ Status }) => Status?.State === 'ready')
+  const tasks = ofStacks.filter((_, i) => i % 2 === 1).flat() as unknown as Task[]
+  return {
+    configs: (configs as unknown as ApiConfig[]).toSorted((a, b) => b.Version.Index - a.Version.Index),
+    services: ofStacks.filter((_, i) => i % 2 === 0).flat() as unknown as Service[],
+    /** The tasks that have, or are about to have, a container on a node that answers. */
+    tasks: tasks.flatMap(task => {
+      const host = readyNodes.find(({ ID }) => ID === task.NodeID)?.Description?.Hostname
+      return host && ['preparing', 'starting', 'running'].includes(task.Status.State) ? { ...task, host } : []
+    }),
+  }
+}
+
+function parseHome({ CreatedAt, Spec }: ApiConfig): Home {
+  const [host = '', born, state, restore] = Buffer.from(Spec.Data, 'base64').toString().trim().split(' ')
+  return {
+    host,
+    since: Math.floor(Date.parse(CreatedAt) / 1000),
+    ...(born !== undefined && { born: Number(born), wasFilled: state === 'filled' }),
+    ...(restore !== undefined && { restore }),
+  }
+}
+
+const isHeld = ({ Labels }: ServiceSpec): boolean => Labels?.[HELD_LABEL] !== undefined
+
+export const usesFact: Fact<Uses> = {
+  name: 'volume.uses',
+  subject: () => "the swarm's record of the volumes",
+  about:
+    "Where the stacks' volumes lie and are used, read on a manager, args {volumes, stacks}: null on a host that is no manager, or {volumes: {name: {home, runsOn}}, held, unrecorded}. home: the swarm's record, as null or {host, since, born, wasFilled, restore}. held: the services that runbook has stopped.",
+  scope: 'cluster',
+  probe: args => scriptCommand(usesScript, 'runbook-volume-uses', (args as UsesArgs).stacks),
+  parse(exit, args) {
+    const swarm = parseSwarm(exit, args)
+    if (!swarm) return swarm
+    const volumes = Object.entries((args as UsesArgs).volumes).map(([name, stack]) => {
+      const record = swarm.configs.find(({ Spec }) => Spec.Labels[HOME_LABEL] === name)
+      const users = swarm.tasks.filter(({ Spec }) =>
+        Spec.ContainerSpec.Mounts?.some(({ Source }) => Source === name),
+      )
+      const runsOn = [...new Set(users.map(({ host }) => host))].sort()
+      return { name, stack, home: record ? parseHome(record) : null, runsOn }
+    })
+    return {
+      volumes: Object.fromEntries(volumes.map(({ name, home, runsOn }) => [name, { home, runsOn }])),
+      held: swarm.services.flatMap(({ Spec }) => (isHeld(Spec) ? Spec.Name : [])).sort(),
+      unrecorded: volumes
+        .map(({ name, stack, home, runsOn }) =>
+          !home && runsOn.length === 1 ? `${name} ${stack} ${runsOn.join()}\n` : '',
+        )
+        .join(''),
+    }
+  },
+}
+
+function listUsesArgs(topology: Topology): UsesArgs {
+  const volumes = listTrackedVolumes(topology)
+  return {
+    volumes: Object.fromEntries(volumes.map(({ name, stack }) => [name, stack.name])),
+    stacks: [...new Set(volumes.flatMap(({ users }) => users.map(({ stack }) => stack.name)))],
+  }
+}
+
+export function usesQuery(topology: Topology, manager: HostName) {
+  return factQuery(usesFact, manager, listUsesArgs(topology))
+}
+
+export const straysFact: Fact<readonly string[]> = {
+  name: 'volume.strays',
+  subject: () => 'the nodes of the services with volumes',
+  about:
+    'A sentence for each volume that is in use, but not on its node, with the args of `volume.uses` and {homes: {name: host}}; null on a host that is no manager.',
+  scope: 'cluster',
+  probe: args => usesFact.probe(args),
+  parse(exit, args) {
+    const uses = usesFact.parse(exit, args)
+    if (!uses) return uses
+    return Object.entries((args as { readonly homes: Texts }).homes).flatMap(([name, home]) => {
+      const { runsOn = [] } = uses.volumes[name] ?? {}
+      if (runsOn.length === 0 || runsOn.includes(home)) return []
+      return `the data of volume ${name} lies on ${home}, but its service now runs on ${runsOn.join(', ')}. Give it the constraint node.hostname == ${home}, and apply`
+    })
+  },
+  reason: answer => answer?.[0],
+  findDeadEnd: (check, facts) => (facts.get(factKey(check)) as readonly string[] | null | undefined)?.[0],
+}
+
+export function straysQuery(topology: Topology, manager: HostName, homes: Texts) {
+  return factQuery(straysFact, manager, { ...listUsesArgs(topology), homes })
+}
+
+export const heldFact: Fact<{ readonly isStopped: boolean; readonly isReleased: boolean }> = {
+  name: 'volume.held',
+  subject: args => (args as { readonly services: readonly string[] }).services.join(', '),
+  about:
+    'Whether runbook has stopped these services, with the args of `volume.uses` and {services}: null on a host that is no manager, or {isStopped, isReleased}. A service that does not exist is both.',
+  scope: 'cluster',
+  probe: args => usesFact.probe(args),
+  parse(exit, args) {
+    const swarm = parseSwarm(exit, args)
+    if (!swarm) return swarm
+    const { services: names } = args as { readonly services: readonly string[] }
+    const services = swarm.services.filter(({ Spec }) => names.includes(Spec.Name))
+    const isStopped = ({ ID, Spec }: Service): boolean =>
+      isHeld(Spec) && !Spec.Mode.Replicated?.Replicas && !swarm.tasks.some(task => task.ServiceID === ID)
+    return { isStopped: services.every(isStopped), isReleased: !services.some(({ Spec }) => isHeld(Spec)) }
+  },
+}
+
+export function heldQuery(topology: Topology, manager: HostName, services: readonly string[]) {
+  return factQuery(heldFact, manager, { ...listUsesArgs(topology), services })
+}

@@ -1,0 +1,123 @@
+// The ops and steps that backup and restore share: recording a volume's home, and stopping its services for a while.
+import { scriptCommand } from '../../os/scriptCall.ts'
+import { NO_UNDO, stepDefaults } from '../../os/steps.ts'
+import { groupByKey } from '../../plan/collections.ts'
+import type { Check, Command, HostName, Op, Step, Value } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { mayFinish } from '../stacks/judge.ts'
+import { tasksQuery } from '../stacks/tasks.ts'
+import type { Volume, VolumeUser } from './declared.ts'
+import { heldQuery } from './facts.ts'
+import { holdScript, recordScript, rehomeScript, releaseScript, startScript } from './scripts.ts'
+
+export function volumeScriptOp(
+  on: HostName,
+  script: string,
+  name: string,
+  args: readonly Value[],
+  { timeoutSeconds = 300, ...input }: Omit<Command, 'argv'> & { readonly timeoutSeconds?: number } = {},
+): Op {
+  return { exec: { ...scriptCommand(script, `runbook-volume-${name}`, args), ...input }, on, timeoutSeconds }
+}
+
+export function buildRecordOp(manager: HostName, lines: Value): Op {
+  return volumeScriptOp(manager, recordScript, 'record', [], { stdin: lines })
+}
+
+/** A service to stop, and the host on which it starts again. */
+export type Held = VolumeUser & { readonly host: HostName }
+
+/** Lists the services that run with these volumes. Jobs are left alone, since they would run once more. */
+export function listServicesToHold(
+  volumes: readonly { readonly volume: Volume; readonly host: HostName }[],
+): readonly Held[] {
+  const all = volumes.flatMap(({ volume, host }) => volume.users.map(user => ({ ...user, host })))
+  return [...new Map(all.filter(({ spec }) => !mayFinish(spec)).map(one => [one.spec.Name, one])).values()]
+}
+
+export function buildHoldOp(manager: HostName, services: readonly Held[]): Op {
+  return volumeScriptOp(
+    manager,
+    holdScript,
+    'hold',
+    services.flatMap(({ spec, host }) => [spec.Name, host, '']),
+  )
+}
+
+/** Records a volume's new home, and leads its stopped services there, with the constraints of the Compose files. */
+export function buildRehomeOp(manager: HostName, services: readonly Held[], record: Value): Op {
+  const args = services.flatMap(({ spec, host }) => [
+    spec.Name,
+    host,
+    JSON.stringify(spec.TaskTemplate.Placement?.Constraints ?? []),
+  ])
+  return volumeScriptOp(manager, rehomeScript, 'rehome', args, { stdin: record })
+}
+
+export function listReadyChecks(manager: HostName, services: readonly VolumeUser[]): readonly Check[] {
+  return [...groupByKey(services, ({ stack }) => stack.name)].map(([stack, own]) => ({
+    ...tasksQuery(
+      stack,
+      manager,
+      own.map(({ key }) => key),
+    ),
+    is: { ready: true },
+  }))
+}
+
+interface Pause {
+  readonly manager: HostName
+  readonly section: string
+  /** Sets the steps' ids apart from those of another pause. */
+  readonly name: string
+  readonly services: readonly Held[]
+  /** The steps that run while the services are stopped. */
+  readonly steps: readonly Step[]
+  /** The group of steps, if the services shall start again after a failure too. */
+  readonly group: string | undefined
+}
+
+/** Puts steps between one that stops their services and one that starts them. */
+export function pauseServices(topology: Topology, pause: Pause): readonly Step[] {
+  const { manager, section, name, services, steps, group } = pause
+  if (services.length === 0) return steps
+  const names = services.map(({ spec }) => spec.Name)
+  const query = heldQuery(topology, manager, names)
+  const common = {
+    ...stepDefaults,
+    section,
+    host: manager,
+    needs: [],
+    takes: { p50Seconds: 10, p90Seconds: 60 },
+  }
+  const stop: Step = {
+    ...common,
+    id: `volume.stop@${manager}:${name}`,
+    kind: 'volume.stop',
+    title: `Stop ${names.join(', ')}`,
+    run: [buildHoldOp(manager, services)],
+    goal: [{ ...query, is: { isStopped: true } }],
+    afterwards: [{ ...query, is: { isReleased: false } }],
+    onlyFor: steps.flatMap(({ goal }) => goal),
+    withinSeconds: 600,
+    risk: 'interrupts',
+    undo: NO_UNDO,
+  }
+  const timeoutSeconds = Math.max(...services.map(({ stack }) => stack.timeoutSeconds))
+  const start: Step = {
+    ...common,
+    id: `volume.start@${manager}:${name}`,
+    kind: 'volume.start',
+    title: `Start ${names.join(', ')}`,
+    run: [
+      volumeScriptOp(manager, startScript, 'start', names),
+      { await: listReadyChecks(manager, services), withinSeconds: timeoutSeconds },
+      volumeScriptOp(manager, releaseScript, 'release', names),
+    ],
+    goal: [{ ...query, is: { isReleased: true } }],
+    withinSeconds: 10,
+    ...(group === undefined ? { undo: NO_UNDO } : { cleanup: { group, part: 'always' } }),
+  }
+  const body = steps.length === 0 ? [] : [stop, ...steps]
+  return [...body.map(step => (group === undefined ? step : { ...step, within: [group] })), start]
+}

@@ -1,0 +1,275 @@
+// The shell scripts that find, copy and replace volumes on their nodes, and stop and start their services on a manager.
+import { SPARE_MB } from '../backupSets/scripts.ts'
+import { STACK_LABEL } from '../stacks/compose/spec.ts'
+import { API, SPECS } from '../stacks/scripts.ts'
+
+/** The label of the configs in which a swarm records where a volume lies. Its value is the volume's name. */
+export const HOME_LABEL = 'runbook.volume'
+/** The label of a service that runbook has stopped. Its value is `REPLICAS HOST`: how it starts again. */
+export const HELD_LABEL = 'runbook.held'
+
+/**
+ * - `find_volume NAME` sets `$data` to the volume's folder, or returns 1 if there is none.
+ * - `await_unused NAME` waits until no container runs with the volume.
+ */
+const VOLUMES = `${API}
+fail() { echo "runbook: $*" >&2; exit 3; }
+find_volume() {
+  answer=$(api --write-out ' %{http_code}' "http://localhost/volumes/$1") || exit
+  case $answer in
+  *' 404') return 1 ;;
+  *'"Options":{"'*) fail "volume $1 has driver options, so its data is no folder on this host" ;;
+  *'"Driver":"local"'*' 200') data=$(printf %s "$answer" | sed -n 's/.*"Mountpoint":"\\([^"]*\\)".*/\\1/p') ;;
+  *) fail "volume $1 is no local volume: $answer" ;;
+  esac
+}
+is_filled() { [ -n "$(find "$data" -mindepth 1 -print -quit 2>/dev/null)" ]; }
+await_unused() {
+  for _ in $(seq 120); do
+    users=$(docker ps --format '{{.Names}}' --filter "volume=$1") || exit
+    [ -n "$users" ] || return 0
+    sleep 1
+  done
+  fail "volume $1 is still in use by $users"
+}
+remove_volume() {
+  await_unused "$1"
+  docker ps --all --quiet --filter "volume=$1" | xargs -r docker rm >/dev/null 2>&1
+  ! find_volume "$1" || docker volume rm "$1" >/dev/null
+}`
+
+/**
+ * Arguments: the volumes. Prints `NAME BORN filled|empty` for each that this host has. The folder around the data changes only when
+ * the volume is created or replaced, so its time tells one copy from another.
+ */
+export const copiesScript = `${VOLUMES}
+for name; do
+  find_volume "$name" && [ -d "$data" ] || continue
+  born=$(stat -c %Y "\${data%/*}") || exit
+  if is_filled; then echo "$name $born filled"; else echo "$name $born empty"; fi
+done`
+
+/** Arguments: the stacks. Prints one line each: the nodes, the records of the volumes, and the services and tasks of each stack. */
+export const usesScript = `${API}
+for stack; do
+  shift
+  set -- "$@" "http://localhost/services?$(filter "${STACK_LABEL}=$stack")" "http://localhost/tasks?$(filter "${STACK_LABEL}=$stack")"
+done
+api http://localhost/nodes "http://localhost/configs?$(filter ${HOME_LABEL})" "$@"`
+
+/**
+ * Standard input: a line `VOLUME STACK HOST [BORN filled|empty [RESTORE]]` for each volume whose home to record, or `VOLUME` alone to
+ * forget it. A config cannot change, so the newest counts. One that was barred on this host is opened again.
+ */
+export const recordScript = `${VOLUMES}
+while read -r name stack home; do
+  [ -n "$name" ] || continue
+  older=$(docker config ls --quiet --filter "label=${HOME_LABEL}=$name") || exit
+  [ -z "$stack" ] || echo "$home" | docker config create --label "${HOME_LABEL}=$name" --label "${STACK_LABEL}=$stack" \\
+    "runbook_volume_$(date +%s%N)" - >/dev/null || exit
+  echo "$older" | xargs -r docker config rm >/dev/null || exit
+  ! find_volume "$name" || mkdir -p "$data" || exit
+done`
+
+/** Arguments: `VOLUME` for each. Leaves a volume that is missing here without its folder, so that no task can start with it. */
+export const barScript = `${VOLUMES}
+for name; do
+  find_volume "$name" || { docker volume create "$name" >/dev/null && find_volume "$name" && rmdir "$data"; } || exit
+done`
+
+/**
+ * Shell functions that change a service's spec. Docker's client would sort its constraints, and so make it differ from the Compose file.
+ * - `add_members JSON` appends members to `$spec`. Go's decoder merges a repeated key into the earlier one (encoding/json).
+ * - `change_service FUNCTION` lets the function change `$spec` of the service `$name`, if there is one. `$held` is its label.
+ * The constraint that pins a service is in capitals, which a swarm allows, so that it differs from the user's own.
+ */
+const CHANGES = `${API}
+${SPECS}
+add_members() { spec="\${spec%?},$1}"; }
+add_constraints() { add_members '"TaskTemplate":{"Placement":{"Constraints":'"$1"'}}'; }
+name_loader() { echo "runbook-loader-$(echo "$name" | cksum | cut -d ' ' -f 1)"; }
+change_service() {
+  api --output /dev/null --request DELETE "http://localhost/services/$(name_loader)" || exit
+  status=$(api --output /dev/null --write-out '%{http_code}' "http://localhost/services/$name") || exit
+  [ "$status" != 404 ] || return 0
+  for _ in 1 2 3 4 5; do
+    read_service "$name" || exit
+    spec=$(cut_text "$spec" 's/"NODE.HOSTNAME==[^"]*",\\{0,1\\}//')
+    held=$(cut_text "$spec" '/"${HELD_LABEL}":"/!d; s/.*"${HELD_LABEL}":"//; s/".*//')
+    "$1" || return 0
+    ! post_spec "$name/update?version=$version" || return 0
+    sleep 1
+  done
+  exit 1
+}`
+
+/** Arguments: `SERVICE HOST CONSTRAINTS` for each service to stop: where it shall start again, and as JSON its new constraints, or ''. */
+export const holdScript = `${CHANGES}
+hold() {
+  replicas=\${held%% *}
+  [ -n "$held" ] || replicas=$(cut_text "$spec" 's/.*"Replicated":{"Replicas":\\([0-9]*\\).*/\\1/')
+  add_members '"Mode":{"Replicated":{"Replicas":0}},"Labels":{"${HELD_LABEL}":"'"$replicas $host"'"}'
+  [ -z "$constraints" ] || add_constraints "$constraints"
+}
+while [ $# -gt 0 ]; do
+  name=$1 host=$2 constraints=$3
+  shift 3
+  change_service hold
+done`
+
+/** Takes the arguments of `holdScript` and the input of `recordScript`. As one job, no interruption comes between the two. */
+export const rehomeScript = `(
+${holdScript}
+) </dev/null || exit
+${recordScript}`
+
+/** Arguments: the stopped services. Starts each, pinned to the host with its data. */
+export const startScript = `${CHANGES}
+start() {
+  [ -n "$held" ] || return 1
+  pin="\\"NODE.HOSTNAME==\${held#* }\\""
+  case $spec in
+  *'"Constraints":["'*) spec=$(cut_text "$spec" "s/\\"Constraints\\":\\\\[/&$pin,/") ;;
+  *) add_constraints "[$pin]" ;;
+  esac
+  add_members '"Mode":{"Replicated":{"Replicas":'"\${held%% *}"'}}'
+}
+for name; do change_service start; done`
+
+/** Arguments: the started services. Takes pin and label off, which restarts no task whose node fits (swarmkit's `IsTaskDirty`). */
+export const releaseScript = `${CHANGES}
+release() { [ -n "$held" ] && spec=$(cut_text "$spec" 's/,"${HELD_LABEL}":"[^"]*"//'); }
+for name; do change_service release; done`
+
+/**
+ * Arguments: service, volume, the volume that takes its place, host, seconds. `$LOGIN` is the registry's. Starts a copy of the service
+ * that has no port and no network, so no client reaches it, and waits until it runs.
+ */
+export const startLoaderScript = `${CHANGES}
+name=$1
+loader=$(name_loader)
+read_service "$name" || exit
+spec=$(cut_text "$spec" "s/\\"Source\\":\\"$2\\"/\\"Source\\":\\"$3\\"/g")
+add_constraints "[\\"node.hostname==$4\\"]"
+add_members '"Name":"'"$loader"'","Labels":null,"EndpointSpec":null,"Mode":{"Replicated":{"Replicas":1}}'
+add_members '"TaskTemplate":{"Networks":null,"RestartPolicy":{"Condition":"none"}}'
+answer=$(printf %s "$spec" | { printf 'header = "X-Registry-Auth: %s"\\n' "$(printenv LOGIN | base64 | tr -d '\\n' | tr +/ -_)" |
+  api --config - --header 'Content-Type: application/json' --data-binary @/dev/fd/3 http://localhost/services/create; } 3<&0) || exit
+case $answer in '{"message"'*) echo "Error response from daemon: $answer" >&2; exit 1 ;; esac
+deadline=$(($(date +%s) + $5))
+while state=$(docker service ps --no-trunc --format '{{.CurrentState}} {{.Error}}' "$loader") && [ "$(date +%s)" -lt $deadline ]; do
+  case $state in Running*) exit 0 ;; Failed* | Rejected* | Complete*) break ;; esac
+  sleep 1
+done
+timeout 10 docker service logs --raw --tail 10 "$loader" >&2
+echo "runbook: a copy of service $name does not come up with an empty volume on $4: $state" >&2
+exit 1`
+
+/**
+ * Arguments: volume, and 'stopped' if nothing may use it. Prints it as a tar archive, and counts what is no folder.
+ * tar ends with 1 if a file has changed meanwhile, and says which.
+ */
+export const copyScript = `${VOLUMES}
+find_volume "$1" || fail "there is no volume $1 on this host"
+[ -z "$2" ] || await_unused "$1"
+{
+  tally=$({
+    tar --create --format=posix --pax-option=delete=atime,delete=ctime --numeric-owner --sparse --xattrs --xattrs-include='*' \\
+      --verbose --index-file=/dev/fd/4 --directory "$data" . 4>&1 >&3
+    echo "$?/"
+  } | awk '!/\\/$/ { files++ } { last = $0 } END { print last files + 0 }')
+} 3>&1
+case $tally in [01]/*) echo "count \${tally#*/}" >&2 ;; *) exit 2 ;; esac`
+
+const DUMP_END = 'runbook-dump-ends-here-5b1f0c7e'
+
+/**
+ * Shell functions that run the user's commands in `$container`. A pipeline fails with any of its parts, where the image has bash.
+ * `print_dump COMMAND` fails unless the command has ended well and all its output has come. Docker drops the last bytes of an
+ * `exec` whose reader is slow, and still reports success, so a mark and padding follow the output.
+ */
+const IN_CONTAINER = `${VOLUMES}
+run_user='if command -v bash >/dev/null; then bash -o pipefail -c "$1"; else sh -c "$1"; fi'
+find_container() {
+  container=$(docker ps --quiet --filter "volume=$1" --filter "label=com.docker.swarm.service.name\${2:+=$2}" | head -n 1)
+  [ -n "$container" ] || fail "no task\${2:+ of service $2} runs with volume $1 on this host"
+}
+run_inside() { docker exec --interactive "$container" sh -c "$run_user" sh "$1"; }
+print_dump() {
+  {
+    seen=$({
+      docker exec "$container" sh -c "$run_user"' && printf "\\n%s\\n%1048576s" "$2" "" || echo "the dump command ended with $?" >&2' sh "$1" ${DUMP_END} |
+        { sed '/^${DUMP_END}$/Q7'; echo $? >&4; cat >/dev/null; } | head -c -1 >&3
+    } 4>&1)
+  } 3>&1
+  [ "$seen" = 7 ]
+}
+count_rows() {
+  rows=$(run_inside "$1" </dev/null | tr -d ' \\t\\r\\n')
+  case $rows in '' | *[!0-9]*) echo "runbook: the count command has printed no number, which counts as 0" >&2; rows=0 ;; esac
+}`
+
+/** Arguments: volume, service, the dump command, and the count command or ''. */
+export const dumpScript = `${IN_CONTAINER}
+find_container "$1" "$2"
+[ -z "$4" ] || count_rows "$4"
+print_dump "$3" || fail "the dump of volume $1 has failed, or was cut off"
+[ -z "$4" ] || echo "count $rows" >&2`
+
+/** Arguments: the staging volume, the archive's path, its megabytes. Clears what an earlier attempt has left, and checks the room. */
+export const prepareScript = `${VOLUMES}
+remove_volume "$1" && rm -f "$2" && (umask 077 && mkdir -p "\${2%/*}") || exit
+root=$(docker info --format '{{.DockerRootDir}}') || exit
+df -Pm "\${2%/*}" "$root" | awk -v size="$3" 'NR > 1 { need[$6] += size; free[$6] = $4 } END {
+  for (disk in need) if (free[disk] < need[disk] + ${SPARE_MB}) {
+    print "runbook: the restore needs " need[disk] " MB on " disk ", and ${SPARE_MB} MB to spare, but " free[disk] " MB are free" >"/dev/stderr"
+    exit 3
+  }
+}'`
+
+/** Arguments: the staging volume, the archive, the number of its files, and the name to print. */
+export const unpackScript = `${VOLUMES}
+docker volume create "$1" >/dev/null && find_volume "$1" || exit
+tar --extract --file "$2" --directory "$data" --numeric-owner --same-owner --same-permissions --xattrs --xattrs-include='*' || exit
+rm -f "$2"
+files=$(find "$data" ! -type d -printf . | wc -c)
+[ "$files" = "$3" ] || fail "$4 has $files files, and the backup had $3"
+echo "$4: $files files, as in the backup"`
+
+/**
+ * Arguments: the staging volume, the dump, its count, the name to print, then the commands: dump, load, and count or ''.
+ * A server without a health check is ready when it can be dumped twice in a row, since it may restart while it sets itself up.
+ * A busy database changes between its count and its dump, so only a loss of half fails.
+ */
+export const loadScript = `${IN_CONTAINER}
+find_container "$1"
+if [ -z "$(docker inspect --format '{{with index .State "Health"}}{{.Status}}{{end}}' "$container")" ]; then
+  good=0
+  for _ in $(seq 30); do
+    if print_dump "$5" >/dev/null 2>&1; then good=$((good + 1)); else good=0; fi
+    [ $good -lt 2 ] || break
+    sleep 2
+  done
+fi
+run_inside "$6" <"$2" >/dev/null || fail "the load command of $4 has failed"
+rm -f "$2"
+if [ -n "$7" ]; then count_rows "$7" && unit=rows; else rows=$(print_dump "$5" | wc -c) unit='bytes when dumped'; fi
+[ $((rows * 2)) -ge "$3" ] || fail "$4 has $rows $unit after the load, and the backup had $3"
+echo "$4: $rows $unit; the backup had $3"`
+
+/** Arguments: volume, the staging volume, the stack. Renames folders only, so the volume is never half restored. */
+export const swapScript = `${VOLUMES}
+await_unused "$2"
+find_volume "$2" && [ -d "$data" ] || fail "volume $2 is gone"
+staged=$data
+sync -f "$staged" || exit
+await_unused "$1"
+find_volume "$1" || { docker volume create --label "${STACK_LABEL}=$3" "$1" >/dev/null && find_volume "$1"; } || exit
+live=$data
+if is_filled; then
+  aside=$1.before-$(date -u +%Y%m%dT%H%M%SZ)
+  docker volume create "$aside" >/dev/null && find_volume "$aside" && mv -T "$live" "$data" || exit
+  echo "what it replaces is now volume $aside"
+fi
+mv -T "$staged" "$live" && sync -f "$live" || exit
+remove_volume "$2"`

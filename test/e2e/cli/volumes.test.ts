@@ -1,0 +1,254 @@
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterEach, describe, expect, it } from 'vitest'
+import * as damage from '../../../src/models/faults/damage.ts'
+import { getSwarms, readEngineState } from '../../../src/models/state/docker.ts'
+import { openVolumeAsClient } from '../../../src/models/volumeUses.ts'
+import { exit } from '../../../src/os/exit.ts'
+import { addAndListRows } from '../../../src/workflow/sandbox/dataClient.ts'
+import type { SimulationOptions } from '../../support/simulatedCluster.ts'
+import { type Operated, operateInstalled } from './operated.ts'
+
+const COMPOSE = 'files/orders/compose.yml'
+const ROWS = Array.from({ length: 20 }, (_, i) => `order ${i}`)
+
+let site: Operated
+afterEach(() => site.close())
+
+function edit(file: string, before: string | RegExp, after: string): void {
+  const path = join(site.folder, file)
+  const text = readFileSync(path, 'utf8')
+  expect(text).toMatch(before)
+  writeFileSync(path, text.replace(before, after))
+}
+const addToPlaybook = (text: string) => appendFileSync(join(site.folder, 'volumes.yml'), text)
+const run = (command: string) => site.type(`runbook ${command.replace('FILE', 'volumes.yml')}`)
+async function succeed(command: string): Promise<string> {
+  const { code, text } = await run(command)
+  expect(code, text).toBe(0)
+  return text
+}
+const listOrders = (...added: string[]) => addAndListRows(site.simulation, 'shop_orders', added)
+const getService = (name: string) =>
+  Object.values(getSwarms(site.simulation))[0]?.stacks?.['shop']?.services[name]
+const untieDatabase = () => edit(COMPOSE, 'node.hostname == w1', 'node.role == worker')
+
+async function openShop(spoil?: SimulationOptions['spoil']): Promise<void> {
+  site = await operateInstalled('volumes', '', spoil)
+  listOrders(...ROWS)
+  addAndListRows(site.simulation, 'shop_uploads', ['photo'])
+}
+
+/** Types the last command that `status` advises. */
+async function followStatus(): Promise<string> {
+  const { next, text } = await run('status FILE')
+  expect(next, text).not.toEqual([])
+  return succeed(next.at(-1)?.replace('runbook ', '') ?? '')
+}
+
+describe('a plan', () => {
+  it('warns with the constraint if a restart may move a service, and the run fails if it does', async () => {
+    await openShop(connect => async host => {
+      const session = await connect(host)
+      return {
+        ...session,
+        exec(line, options) {
+          if (line.argv[3] === 'runbook-stack-deploy')
+            Object.assign(getService('shop_db') ?? {}, { firstOn: 'w2' })
+          return session.exec(line, options)
+        },
+      }
+    })
+    untieDatabase()
+    const moved = await run('apply FILE --yes --only shop')
+    expect(moved.code, moved.text).toBe(15)
+    expect(moved.text).toMatch(/RB1441.*shop_orders lies on w1.*node\.hostname == w1/)
+    expect(moved.text).toContain('lies on w1, but its service now runs on w2')
+    expect(listOrders()).toEqual([])
+    expect((await run('status FILE')).text).toMatch(/DATA LOST.*constraint `node\.hostname == w1`/)
+    expect((await run('backup create FILE --yes')).text).toContain('RB1445')
+    edit(COMPOSE, 'node.role == worker', 'node.hostname == w1')
+    await succeed('apply FILE --yes')
+    expect(listOrders()).toEqual(ROWS)
+  })
+
+  it.each([
+    ['a new constraint', () => edit(COMPOSE, 'node.hostname == w1', 'node.hostname == w2'), ''],
+    [
+      'a drain',
+      () => {
+        untieDatabase()
+        edit('volumes.yml', 'swarm:\n', 'swarm:\n  nodes: { w1: { availability: drain } }\n')
+      },
+      '',
+    ],
+    ['a removal', () => edit('volumes.yml', 'workers: [w1, w2]', 'workers: [w2]'), ' --prune'],
+  ])('refuses %s that parts a service from its data, unless that is disposable', async (_, change, flags) => {
+    await openShop()
+    await succeed('backup create FILE --yes')
+    change()
+    const refused = await run(`apply FILE --yes${flags}`)
+    expect([refused.code, refused.text]).toEqual([12, expect.stringContaining('RB1442')])
+    expect(listOrders()).toEqual(ROWS)
+    edit('volumes.yml', /orders:\n( {8}.*\n)+/, 'orders: { disposable: true }\n')
+    expect((await run(`plan FILE${flags}`)).text).not.toMatch(/RB144\d/)
+  })
+
+  it('lets a service wait for its drained node, and forgets data whose loss is accepted', async () => {
+    await openShop()
+    edit('volumes.yml', 'swarm:\n', 'swarm:\n  nodes: { w1: { availability: drain } }\n')
+    expect(await succeed('plan FILE')).not.toContain('RB1442')
+    untieDatabase()
+    addToPlaybook('accept: [{ code: RB1442, reason: test data }]\n')
+    await succeed('apply FILE --yes')
+    expect((await run('status FILE')).text).not.toContain('LOST')
+  })
+
+  it.each([
+    ['uploads: { copy: true }', 'upload: { copy: true }', "did you mean 'uploads'"],
+    ['uploads: { copy: true }', 'uploads: { copy: true, disposable: true }', 'has copy and disposable'],
+    ['uploads: { copy: true }', 'uploads: { dump: cat x }', "has 'dump' without 'load'"],
+    ['uploads: { copy: true }', 'uploads: { dump: a, load: b, service: db }', "under 'service': web"],
+  ])('of %s as %s is invalid', async (before, after, message) => {
+    await openShop()
+    edit('volumes.yml', before, after)
+    const { code, text } = await run('validate FILE')
+    expect([code, text]).toEqual([10, expect.stringContaining(message)])
+  })
+})
+
+describe('a backup', () => {
+  it('names each volume that it lacks, in every command', async () => {
+    await openShop()
+    edit('volumes.yml', '      uploads: { copy: true }\n', '')
+    expect(await succeed('backup create FILE --yes')).toContain(
+      'in the backup: volume shop_orders (21 rows) not in the backup: volume shop_uploads',
+    )
+    addToPlaybook('      uploads: { copy: true }\n')
+    expect(await succeed('backup verify FILE')).toContain('not in the backup: volume shop_uploads')
+    expect(await succeed('restore FILE --dry-run')).toContain('is not in the set: volume shop_uploads')
+    expect(await succeed('status FILE')).toContain('does NOT cover volume shop_uploads')
+    expect((await run('restore FILE --volume uploads')).text).toContain('does not have it')
+  })
+
+  it('whose copy fails is incomplete, and starts its services again', async () => {
+    let isFailing = true
+    await openShop(connect => async host => {
+      const session = await connect(host)
+      return {
+        ...session,
+        async stream(line, output, timeoutMs) {
+          if (!isFailing || line.argv[3] !== 'runbook-volume-copy')
+            return (await session.stream?.(line, output, timeoutMs)) ?? exit(1)
+          expect(openVolumeAsClient(site.simulation, 'shop_uploads')).toBeUndefined()
+          output.write('half')
+          return exit(2, '', 'tar: Input/output error\n')
+        },
+      }
+    })
+    edit('volumes.yml', '{ copy: true }', '{ copy: true, stop: true }')
+    const failed = await run('backup create FILE --yes')
+    expect([failed.code, failed.text]).toEqual([
+      15,
+      expect.stringMatching(/interrupts: Stop shop_web.*Input\/output error/),
+    ])
+    expect(addAndListRows(site.simulation, 'shop_uploads', [])).toEqual(['photo'])
+    expect(await succeed('backup list FILE')).toContain(
+      'incomplete: swarm.tar was not kept whole; volume-shop_uploads.tar',
+    )
+    isFailing = false
+    await succeed('resume')
+    await succeed('backup verify FILE')
+    expect(await succeed('plan FILE')).toContain('no changes')
+  })
+
+  it('of data that has shrunk is marked and prunes nothing, and the set before brings the data back', async () => {
+    await openShop()
+    edit('volumes.yml', 'backup:\n', 'backup:\n  keep: 1\n')
+    await succeed('backup create FILE --yes --set good')
+    Object.assign(readEngineState(site.simulation, 'w1').volumes['shop_orders'] ?? {}, {
+      files: { setup: '' },
+    })
+    const marked = await succeed('backup create FILE --yes --set bad')
+    expect(marked).toContain(
+      'set bad is marked, because volume shop_orders has 1 rows, and had 21 in set good',
+    )
+    expect(marked).not.toContain('removed')
+    expect(await succeed('restore FILE --volume orders')).toMatch(
+      /Restore of set good.*is set aside as volume/,
+    )
+    expect(listOrders()).toEqual(ROWS)
+    expect(await succeed('status FILE')).toContain('volumes: ok')
+  })
+})
+
+describe('a restore', () => {
+  it.each([['w1'], ['m1 w1 w2']])(
+    'after the loss of %s has the data in place before the service serves',
+    async hosts => {
+      const seen = new Set<number>()
+      let isWatching = false
+      await openShop(connect => async host => {
+        const session = await connect(host)
+        return {
+          ...session,
+          probe(lines, options) {
+            const files = isWatching && openVolumeAsClient(structuredClone(site.simulation), 'shop_orders')
+            if (files) seen.add(Object.keys(files).length)
+            return session.probe(lines, options)
+          },
+        }
+      })
+      await succeed('backup create FILE --yes')
+      edit(COMPOSE, 'postgres:17', 'postgres:18')
+      site.reinstall(hosts.split(' '))
+      expect((await run('apply FILE --yes')).code).toBe(12)
+      isWatching = true
+      const text = await followStatus()
+      expect([...seen]).toEqual([ROWS.length + 1])
+      expect(addAndListRows(site.simulation, 'shop_uploads', [])).toEqual(['photo'])
+      expect(getService('shop_db')?.spec.TaskTemplate.ContainerSpec.Image).toContain('postgres:17')
+      expect(text.includes("comes back with the backup's release")).toBe(hosts !== 'w1')
+    },
+  )
+
+  it('keeps the newer data of workers that outlive the managers', async () => {
+    await openShop()
+    await succeed('backup create FILE --yes')
+    listOrders('late')
+    site.reinstall(['m1'])
+    expect(await followStatus()).toContain('stays as it is: volume shop_orders')
+    expect(listOrders()).toEqual([...ROWS, 'late'])
+  })
+
+  it('onto another node is advised only if the silent one will not come back', async () => {
+    await openShop()
+    untieDatabase()
+    await succeed('apply FILE --yes')
+    await succeed('backup create FILE --yes')
+    damage.powerOff(site.simulation, 'w1')
+    expect((await run('status FILE')).text).toMatch(
+      /Bring w1 back.*Only if w1 is gone for good.*--volume shop_orders/,
+    )
+    await followStatus()
+    expect(listOrders()).toEqual(ROWS)
+  })
+
+  it('moves a database as the refusal of its new constraint says', async () => {
+    await openShop()
+    edit(COMPOSE, 'node.hostname == w1', 'node.hostname == w2')
+    const { text } = await run('apply FILE --yes')
+    for (const [, command = ''] of [...text.matchAll(/`runbook ((?:backup|restore)[^`]*)`/g)].slice(0, 2))
+      await succeed(command)
+    expect(listOrders()).toEqual(ROWS)
+    expect(readEngineState(site.simulation, 'w2').volumes).toHaveProperty('shop_orders')
+    expect(await succeed('plan FILE')).toContain('no changes')
+  })
+})
+
+it('the drill that `new` writes loses a node with its volume, and reports RTO and RPO', async () => {
+  await openShop()
+  await succeed('new drill --playbook volumes.yml --yes')
+  const text = await succeed('drill run drill.yml --yes')
+  expect(text).toMatch(/RTO url +\d.*RPO data +\d/)
+})

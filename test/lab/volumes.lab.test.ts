@@ -1,0 +1,203 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { generateIdentity, identityToRecipient } from 'age-encryption'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { command, until } from './command.ts'
+import { labDown, labUp } from './harness.ts'
+import { hostDirectory, spelled } from './layout.ts'
+import { whyNoLab } from './machine.ts'
+import { type Minio, startMinio } from './minio.ts'
+import { editCompose, loadShopImages } from './orderShop.ts'
+import { removeTree } from './root.ts'
+import { raiseExample, type Site } from './shipped.ts'
+
+const reason = await whyNoLab()
+if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
+
+const UPLOADS = "cd $(docker volume inspect --format '{{.Mountpoint}}' shop_uploads)"
+const FILL_UPLOADS = `${UPLOADS} && mkdir -p 'a b/empty' && head -c 3000000 /dev/urandom >'a b/photo.jpg' && echo hello >index.html
+printf x >"$(printf 'line\\nbreak \\377-*')" && printf x >./-rf && printf x >$(printf 'n%.0s' $(seq 200))
+ln 'a b/photo.jpg' hard && ln -s /nowhere soft && mkfifo pipe && truncate -s 1G sparse && echo end >>sparse
+chown 1234:5678 hard 'a b' && chmod 4750 hard && chown 33:33 . && chmod 2775 . && touch -d '2001-02-03 04:05:06.789' index.html
+python3 -c 'import os; os.setxattr("hard", "user.note", b"kept"); os.setxattr("hard", "trusted.x", b"\\0\\1")'`
+/** Prints all that an exact copy keeps. */
+const DESCRIBE_UPLOADS = `${UPLOADS} && python3 -c '
+import hashlib, os, stat
+for path in sorted([b"."] + [os.path.join(top, name) for top, folders, files in os.walk(b".") for name in folders + files]):
+    s = os.lstat(path)
+    content = hashlib.sha256(open(path, "rb").read(4000000)).hexdigest() if stat.S_ISREG(s.st_mode) else stat.S_ISLNK(s.st_mode) and os.readlink(path)
+    attributes = sorted((name, os.getxattr(path, name)) for name in os.listxattr(path, follow_symlinks=False))
+    print(path, oct(s.st_mode), s.st_uid, s.st_gid, s.st_nlink, s.st_mtime_ns, stat.S_ISREG(s.st_mode) and (s.st_size, s.st_blocks < 9999), content, attributes)'`
+
+describe.skipIf(reason !== undefined)("an application's data on a real swarm", () => {
+  let site: Site
+  let minio: Minio
+  let uploads: string
+  /** The last row that the database had acknowledged when the last backup began, and a checksum up to it. */
+  let backedUp: { readonly last: number; readonly sum: string }
+  let acknowledged = 0
+
+  const ask = async (sql: string): Promise<string | undefined> => {
+    const address = site.lab.host('m1').address
+    const { code, out } = await command([
+      'psql',
+      `postgres://shop@${address}/shop?connect_timeout=2`,
+      '-qAtc',
+      sql,
+    ])
+    return code === 0 ? out.trim() : undefined
+  }
+  const sumUpTo = (last: number) =>
+    until('the database', 60_000, () =>
+      ask(`select count(*), md5(string_agg(n || note, '' order by n)) from orders where n <= ${last}`),
+    )
+  const type = async (...words: string[]): Promise<string> => {
+    const { code, out, err } = await site.run(words)
+    console.info(`$ runbook ${words.join(' ')}\n${out}${err}`)
+    expect(code, out + err).toBe(0)
+    return (out + err).replaceAll(/\s+/g, ' ')
+  }
+
+  /** Runs something while a client tries again and again. */
+  async function beside<Result>(tryOnce: () => Promise<void>, work: Promise<Result>): Promise<Result> {
+    const state = { isOver: false }
+    const tries = (async () => {
+      while (!state.isOver) await tryOnce().then(() => sleep(300))
+    })()
+    return work.finally(() => {
+      state.isOver = true
+      return tries
+    })
+  }
+
+  async function insertRow(): Promise<void> {
+    const row = await ask('insert into orders (note) values (md5(random()::text)) returning n')
+    if (row !== undefined) acknowledged = Number(row)
+  }
+
+  async function backUp(): Promise<void> {
+    await insertRow()
+    backedUp = { last: acknowledged, sum: await sumUpTo(acknowledged) }
+    expect(await beside(insertRow, type('backup', 'create', site.file, '--yes'))).toMatch(
+      /in the backup: volume shop_uploads \(9 files\), volume shop_orders \([\d,]+ rows\)/,
+    )
+  }
+
+  /** Restores, while a client sees to it that the database never answers without its rows. */
+  async function restore(...words: string[]): Promise<string> {
+    const early: string[] = []
+    const look = async (): Promise<void> => {
+      const rows = await ask("select coalesce(to_regclass('orders')::text, 'no table')")
+      if (rows === 'no table') early.push(rows)
+    }
+    const said = await beside(look, type(...words, '--yes-name', 'volumes'))
+    expect([early, await sumUpTo(backedUp.last)]).toEqual([[], backedUp.sum])
+    expect(await type('plan', site.file)).toContain('no changes')
+    return said
+  }
+
+  async function followStatus(): Promise<string> {
+    const { out } = await site.run(['status', site.file])
+    console.info(out)
+    expect(out).toContain('DATA LOST')
+    return restore(...(/^next: runbook (restore .*)$/m.exec(out)?.[1] ?? '').split(' '))
+  }
+
+  async function replaceMachines(...names: string[]): Promise<void> {
+    const { layout } = site.lab
+    await Promise.all(names.map(name => site.lab.host(name).kill()))
+    for (const name of names) await removeTree(hostDirectory(layout, name))
+    await labUp({ hosts: layout.hosts.map(spelled), images: false })
+    await loadShopImages(site, names)
+  }
+
+  beforeAll(async () => {
+    site = await raiseExample('volumes.yml', { unused: true })
+    minio = await startMinio('127.0.0.1', ['backups'])
+    const identity = await generateIdentity()
+    writeFileSync(join(site.directory, 'key'), identity, { mode: 0o600 })
+    Object.assign(site.env, {
+      SHOP_DB_PASSWORD: 'a-Password-of-the-lab',
+      S3_KEY: minio.accessKey,
+      S3_SECRET: minio.secretKey,
+    })
+    site.set('backup.encrypt', { recipients: [await identityToRecipient(identity)], identity: 'file:key' })
+    editCompose(site, '    secrets: [db_password]', "    ports: ['5432:5432']\n    secrets: [db_password]")
+    await loadShopImages(site)
+    await type('apply', site.file, '--yes')
+    const create =
+      'create table orders (n serial primary key, note text); insert into orders (note) select md5(g::text) from generate_series(1, 50000) g'
+    await until('the database', 60_000, () => ask(create))
+    await site.lab.host('w2').must(FILL_UPLOADS)
+    uploads = await site.lab.host('w2').must(DESCRIBE_UPLOADS)
+  })
+  afterAll(async () => {
+    minio.stop()
+    if (process.env['KEEP']) return console.info(site.directory)
+    await labDown()
+    site.discard()
+  })
+
+  test("the database's node is lost", async () => {
+    await backUp()
+    await replaceMachines('w1')
+    expect(await followStatus()).toMatch(/volume shop_orders: \d+ rows; the backup had \d+/)
+  })
+
+  test('a table is dropped: the next set is marked, and the one before brings it back', async () => {
+    await ask('drop table orders')
+    expect(await type('backup', 'create', site.file, '--yes')).toContain(
+      'is marked, because volume shop_orders has 0 rows',
+    )
+    expect(await type('restore', site.file, '--volume', 'orders', '--yes-name', 'volumes')).toMatch(
+      /is now volume shop_orders\.before-\d/,
+    )
+    expect(await sumUpTo(backedUp.last)).toBe(backedUp.sum)
+  })
+
+  test('a dump that fails half way makes no set, and a killed copy is resumed with its service', async () => {
+    site.set('stacks.shop.volumes.orders.dump', 'pg_dump -U shop shop | head -n 100; exit 3')
+    const failed = await site.run(['backup', 'create', site.file, '--yes'])
+    expect([failed.code, failed.err]).toEqual([15, expect.stringContaining('the dump command ended with 3')])
+    site.set('stacks.shop.volumes.orders.dump', 'pg_dump -U shop shop')
+    site.set('stacks.shop.volumes.uploads.stop', true)
+    expect(
+      (
+        await site.run(['backup', 'create', site.file, '--yes'], {
+          killAt: /runbook-volume-copy|Copy volume.*begins/,
+        })
+      ).code,
+    ).toBeUndefined()
+    expect((await site.run(['status', site.file])).out).toContain('Nobody can use web')
+    await type('resume', '--yes')
+    expect(await site.lab.host('w2').must('curl -s 127.0.0.1:8000')).toBe('hello')
+    expect(await type('plan', site.file)).toContain('no changes')
+  })
+
+  test('everything is lost, and comes back from MinIO', async () => {
+    site.set('backup.to', {
+      s3: {
+        endpoint: minio.endpoint,
+        region: 'us-east-1',
+        bucket: 'backups',
+        accessKey: 'env:S3_KEY',
+        secretKey: 'env:S3_SECRET',
+      },
+    })
+    await backUp()
+    await replaceMachines('m1', 'w1', 'w2')
+    await followStatus()
+    expect(await site.lab.host('w2').must(DESCRIBE_UPLOADS)).toBe(uploads)
+  })
+
+  test('the database moves to the manager, and is restored there with the swarm', async () => {
+    editCompose(site, 'node.hostname == w1', 'node.hostname == m1')
+    expect((await site.run(['apply', site.file, '--yes'])).code).toBe(12)
+    await backUp()
+    await restore('restore', site.file, '--volume', 'shop_orders', '--to', 'm1')
+    await backUp()
+    await replaceMachines('m1')
+    expect(await followStatus()).toContain('stays as it is: volume shop_uploads')
+  })
+})

@@ -1,0 +1,76 @@
+import { describe, expect, it } from 'vitest'
+import { getSwarms } from '../../../../src/models/state/docker.ts'
+import { findVolume, openVolumeAsClient } from '../../../../src/models/volumeUses.ts'
+import type { Product } from '../../../../src/compile/product.ts'
+import { filterStepsByKind } from '../../../../src/plan/dependencies.ts'
+import type { Topology } from '../../../../src/playbook/topology.ts'
+import { faultKinds } from '../../../../src/twin/faults.ts'
+import { simulateRun, type SimulationSetup } from '../../../../src/twin/play.ts'
+import { addAndListRows } from '../../../../src/workflow/sandbox/dataClient.ts'
+import { checkPlaybook } from '../../../../src/workflow/survey/load.ts'
+import { example, installExample } from '../../../simulation/sweep/examples.ts'
+import { creating, planned, restoring } from './onTwin.ts'
+
+async function openShop() {
+  const { topology: written } = await checkPlaybook(
+    `${import.meta.dirname}/../../../../playbooks/volumes.yml`,
+  )
+  const stacks = (written?.stacks ?? []).map(stack => ({
+    ...stack,
+    volumes: { ...stack.volumes, uploads: { copy: true, stop: true } as const },
+  }))
+  const simulation = structuredClone(await installExample('volumes'))
+  addAndListRows(simulation, 'shop_orders', ['kept'])
+  return {
+    topology: { ...written, stacks } as Topology,
+    stage: { ...(await example('volumes')).stage, simulation },
+  }
+}
+
+/** Kills the volumes' steps at each call, and lets each effect fail in each way. Then resumes, and returns what clients then get. */
+async function listOutcomes(topology: Topology, stage: SimulationSetup, products: readonly Product[]) {
+  const { plan: whole } = await planned(topology, stage, products)
+  const steps = filterStepsByKind(whole.steps, [
+    'backup.data',
+    'volume.stop',
+    'volume.restore',
+    'volume.start',
+  ])
+  const plan = { ...whole, steps }
+  const { calls } = await simulateRun(plan, stage, {})
+  const outcomes = new Set<string>()
+  for (let at = 0; at < calls.count; at++)
+    for (const kind of calls.probes.has(at) ? (['killed-before'] as const) : faultKinds) {
+      const { simulation, run } = await simulateRun(plan, stage, {}, { at, kind })
+      const services = Object.values(
+        Object.values(getSwarms(simulation))[0]?.stacks?.['shop']?.services ?? {},
+      )
+      const isHeld = services.some(({ spec }) => spec.Labels?.['runbook.held'])
+      const isServing = openVolumeAsClient(simulation, 'shop_uploads') !== undefined
+      const staging = findVolume(simulation, 'w1', 'shop_orders.restoring')
+      outcomes.add(
+        [run.outcome, isHeld, isServing, !!staging, ...addAndListRows(simulation, 'shop_orders', [])].join(
+          ' ',
+        ),
+      )
+    }
+  return [...outcomes]
+}
+
+describe('after a fault at any call and a resume, no service stays stopped and the data is whole', () => {
+  it('in a backup that stops a service', async () => {
+    const { topology, stage } = await openShop()
+    expect(await listOutcomes(topology, stage, creating('volumes'))).toEqual(['done false true false kept'])
+  })
+
+  it('in the restore of a volume that is in use', async () => {
+    const { topology, stage } = await openShop()
+    const { plan } = await planned(topology, stage, creating('volumes'))
+    const { simulation } = await simulateRun(plan, stage, {})
+    addAndListRows(simulation, 'shop_orders', ['late'])
+    const products = restoring(simulation, { volumes: ['shop_orders'] })
+    expect(await listOutcomes(topology, { ...stage, simulation }, products)).toEqual([
+      'done false true false kept',
+    ])
+  })
+})
