@@ -134,7 +134,6 @@ describe.skipIf(reason !== undefined)("an application's data on a real swarm", (
   })
   afterAll(async () => {
     minio.stop()
-    if (process.env['KEEP']) return console.info(site.directory)
     await labDown()
     site.discard()
   })
