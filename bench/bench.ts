@@ -15,11 +15,12 @@ import { describeMachine, findMissingRequirement, root, say } from './machine.ts
 import { benchMigrate } from './migrate/migrate.ts'
 import { renderSection, type Section, writeSection } from './results.ts'
 import { benchSteps } from './steps.ts'
+import { benchVolumes } from './volumes.ts'
 
 const USAGE = `usage: npm run bench -- quick|full [--only W1,W4,alone] [--tools runbook,ssh-batch] [--builds MAIN.cjs,…] [--profile]
        npm run bench -- cluster [--only there,pulled] [--tools runbook,script]
        npm run bench -- look [--only lab,fleet] [--keep-lab]
-       npm run bench -- stack
+       npm run bench -- stack|volumes
        npm run bench -- migrate [--only small,large,distant,cutover] [--tools crane,runbook,skopeo] [--scale 0.1] [--profile]
 All take --rounds N and --out FILE.`
 
@@ -39,12 +40,14 @@ const { values, positionals } = parseArgs({
 const [kind = ''] = positionals
 const [only, tools] = [values.only?.split(','), values.tools?.split(',')]
 const rounds = Number(values.rounds ?? (['cluster', 'migrate'].includes(kind) ? 1 : 5))
-const usesLab = kind === 'cluster' || kind === 'stack' || (kind === 'look' && only?.includes('lab') !== false)
+const usesLab =
+  ['cluster', 'stack', 'volumes'].includes(kind) || (kind === 'look' && only?.includes('lab') !== false)
 
 function measure(directory: string, save: (section: Section) => void): Promise<Section> {
   if (kind === 'cluster') return benchCluster(directory, { rounds, only, sides: tools })
   if (kind === 'look') return benchLook(directory, { rounds, only, keepLab: values['keep-lab'] })
   if (kind === 'stack') return benchStack(directory, rounds)
+  if (kind === 'volumes') return benchVolumes(directory, rounds)
   if (kind === 'migrate')
     return benchMigrate(directory, {
       rounds,
@@ -84,7 +87,7 @@ async function run(): Promise<number> {
 }
 
 async function main(): Promise<number> {
-  if (!['quick', 'full', 'cluster', 'look', 'stack', 'migrate'].includes(kind)) {
+  if (!['quick', 'full', 'cluster', 'look', 'stack', 'volumes', 'migrate'].includes(kind)) {
     say(USAGE)
     return 2
   }

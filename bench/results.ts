@@ -16,6 +16,7 @@ const HEADINGS = [
   'A whole cluster',
   'A cluster with nothing to do',
   'A stack',
+  'A volume',
   'Moving images',
 ] as const
 

@@ -1,0 +1,116 @@
+// The copy of a volume into an encrypted store, beside `ssh HOST tar | age`.
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { generateIdentity, identityToRecipient } from 'age-encryption'
+import { quote } from '../src/plan/quote.ts'
+import type { Event } from '../src/run/event.ts'
+import { sshArgv } from '../test/lab/access.ts'
+import { labDown } from '../test/lab/harness.ts'
+import { hostNamed } from '../test/lab/layout.ts'
+import { loadShopImages } from '../test/lab/orderShop.ts'
+import { raiseExample, type Site } from '../test/lab/shipped.ts'
+import { bundle, say } from './machine.ts'
+import type { Row, Section } from './results.ts'
+import { measureCommand } from './runs.ts'
+
+const DATA = '/var/lib/docker/volumes/shop_uploads/_data'
+const fillWithLargeFiles = (count: number): string =>
+  `for n in $(seq ${count}); do head -c 100M /dev/urandom >$n; done`
+const FILL_WITH_SMALL_FILES = `python3 -c '
+import os
+for n in range(200000):
+    os.makedirs(str(n // 1000), exist_ok=True)
+    open(f"{n // 1000}/{n}", "wb").write(os.urandom(1000))'`
+
+export async function benchVolumes(directory: string, rounds: number): Promise<Section> {
+  const site = await raiseExample('volumes.yml', { unused: true })
+  try {
+    const identity = await generateIdentity()
+    const recipient = await identityToRecipient(identity)
+    writeFileSync(join(site.directory, 'key'), identity, { mode: 0o600 })
+    site.set('backup.encrypt', { recipients: [recipient], identity: 'file:key' })
+    site.set('stacks.shop.volumes.orders', { disposable: true })
+    site.env['SHOP_DB_PASSWORD'] = 'only-for-the-bench'
+    await loadShopImages(site)
+    await site.done('apply', site.file, '--yes')
+    const measure = async (title: string, fill: string) => {
+      await site.lab.host('w2').must(`cd ${DATA} && find . -mindepth 1 -delete && ${fill} && sync`)
+      const results = []
+      for (let round = 0; round < rounds; round++)
+        results.push(await copyBothWays(site, recipient, directory))
+      say(`${title}: ${JSON.stringify(results)}`)
+      return results
+    }
+    const tenth = await measure('200 MB', fillWithLargeFiles(2))
+    const large = await measure('2 GB', fillWithLargeFiles(20))
+    const small = await measure('200,000 files', FILL_WITH_SMALL_FILES)
+    const compare = (title: string, results: typeof large): Row => ({
+      title: `${title} ÷ \`ssh HOST tar \\| age\``,
+      values: results.map(({ copySeconds, peerSeconds }) => copySeconds / peerSeconds),
+      most: 1.5,
+      beside: [
+        ['reading it back', results.map(({ checkSeconds, peerSeconds }) => checkSeconds / peerSeconds)],
+      ],
+    })
+    const listGrowth = (key: 'copySeconds' | 'peakMb') =>
+      large.map((one, i) => one[key] / (tenth[i]?.[key] ?? Number.NaN))
+    return {
+      heading: 'A volume',
+      about:
+        'The step of `backup create` that copies a volume into a folder, encrypted. Both ways end with the file on disk.',
+      rows: [
+        compare('2 GB', large),
+        compare('200,000 files of 1 kB', small),
+        { title: '2 GB ÷ 200 MB, time', values: listGrowth('copySeconds'), most: 11 },
+        {
+          title: '2 GB ÷ 200 MB, memory',
+          values: listGrowth('peakMb'),
+          most: 1.1,
+          beside: [['MB', large.map(one => one.peakMb)]],
+        },
+      ],
+      invalid: [],
+    }
+  } finally {
+    await labDown()
+    site.discard()
+  }
+}
+
+async function copyBothWays({ lab, directory: folder, file }: Site, recipient: string, directory: string) {
+  const [output, archive] = [join(directory, 'output'), join(folder, 'peer.age')]
+  const ssh = sshArgv(lab.layout, hostNamed(lab.layout, 'w2')).map(quote).join(' ')
+  const pipeline = `${ssh} tar -c -C ${DATA} . | age -r ${recipient} >${archive} && sync ${archive}`
+  const peer = await measureCommand(['bash', '-o', 'pipefail', '-c', pipeline], output)
+  rmSync(archive)
+  const backup = [
+    'env',
+    '-C',
+    folder,
+    process.execPath,
+    bundle,
+    'backup',
+    'create',
+    file,
+    '--yes',
+    '--output',
+    'json',
+  ]
+  const own = await measureCommand(backup, output)
+  const text = readFileSync(output, 'utf8')
+  if (peer.code !== 0 || own.code !== 0) throw new Error(`a copy has failed: ${text.slice(-1000)}`)
+  rmSync(join(folder, 'backups'), { recursive: true })
+  const events = text.split('\n').flatMap(line => (line.startsWith('{') ? (JSON.parse(line) as Event) : []))
+  const timeStep = (kind: string): number => {
+    const times = events.flatMap(event =>
+      'step' in event && event.step?.startsWith(kind) ? Date.parse(event.at) : [],
+    )
+    return (Math.max(...times) - Math.min(...times)) / 1000
+  }
+  return {
+    peerSeconds: peer.seconds,
+    copySeconds: timeStep('backup.data'),
+    checkSeconds: timeStep('backup.verify'),
+    peakMb: own.largestMiB,
+  }
+}
