@@ -7,7 +7,7 @@ import type { Site } from './shipped.ts'
 /** Does what the official image's entrypoint does: sets an empty volume up without listening on an address, then serves. */
 const ENTRYPOINT = `set -e
 export PATH=$(echo /usr/lib/postgresql/*/bin):$PATH PGDATA=/var/lib/postgresql/data
-if [ "$(id -u)" = 0 ]; then chown postgres "$PGDATA" && chmod 700 "$PGDATA" && exec su postgres -s /bin/sh -c 'exec sh /entrypoint'; fi
+if [ "$(id -u)" = 0 ]; then chown postgres "$PGDATA" && chmod 700 "$PGDATA" && exec /usr/bin/setpriv --reuid 999 --regid 999 --clear-groups sh /entrypoint; fi
 if [ ! -s "$PGDATA/PG_VERSION" ]; then
   initdb --username "$POSTGRES_USER" --pwfile "$POSTGRES_PASSWORD_FILE" --auth trust --no-sync --no-locale >/dev/null
   echo 'host all all all trust' >>"$PGDATA/pg_hba.conf"
@@ -17,7 +17,7 @@ exec postgres -c listen_addresses='*'`
 
 const PACK = `set -e
 root=$1 bin=$(ls -d /usr/lib/postgresql/*/bin | tail -n 1)
-programs="$bin/postgres $bin/initdb $bin/pg_ctl $bin/createdb $bin/psql $bin/pg_dump $bin/pg_isready"
+programs="$bin/postgres $bin/initdb $bin/pg_ctl $bin/createdb $bin/psql $bin/pg_dump $bin/pg_isready /usr/bin/setpriv"
 mkdir -p "$root" && cd "$root" && mkdir -p bin etc tmp var/run/postgresql var/lib/postgresql/data usr/share/nginx/html
 cp --parents -L $programs /bin/busybox $(ldd $programs /bin/busybox 2>/dev/null | grep -o ' /[^ :]*\\|\t/[^ :]*' | sort -u) .
 cp --parents -rL /usr/share/postgresql "\${bin%/*}"/lib/plpgsql.so "\${bin%/*}"/lib/dict_snowball.so /usr/share/zoneinfo/Etc .

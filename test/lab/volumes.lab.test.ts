@@ -28,7 +28,7 @@ for path in sorted([b"."] + [os.path.join(top, name) for top, folders, files in 
     s = os.lstat(path)
     content = hashlib.sha256(open(path, "rb").read(4000000)).hexdigest() if stat.S_ISREG(s.st_mode) else stat.S_ISLNK(s.st_mode) and os.readlink(path)
     attributes = sorted((name, os.getxattr(path, name)) for name in os.listxattr(path, follow_symlinks=False))
-    print(path, oct(s.st_mode), s.st_uid, s.st_gid, s.st_nlink, s.st_mtime_ns, stat.S_ISREG(s.st_mode) and (s.st_size, s.st_blocks < 9999), content, attributes)'`
+    print(path, oct(s.st_mode), s.st_uid, s.st_gid, s.st_nlink, int(s.st_mtime), stat.S_ISREG(s.st_mode) and (s.st_size, s.st_blocks < 9999), content, attributes)'`
 
 describe.skipIf(reason !== undefined)("an application's data on a real swarm", () => {
   let site: Site
@@ -37,9 +37,10 @@ describe.skipIf(reason !== undefined)("an application's data on a real swarm", (
   /** The last row that the database had acknowledged when the last backup began, and a checksum up to it. */
   let backedUp: { readonly last: number; readonly sum: string }
   let acknowledged = 0
+  let databaseHost = 'w1'
 
   const ask = async (sql: string): Promise<string | undefined> => {
-    const address = site.lab.host('m1').address
+    const address = site.lab.host(databaseHost).address
     const { code, out } = await command([
       'psql',
       `postgres://shop@${address}/shop?connect_timeout=2`,
@@ -80,7 +81,7 @@ describe.skipIf(reason !== undefined)("an application's data on a real swarm", (
     await insertRow()
     backedUp = { last: acknowledged, sum: await sumUpTo(acknowledged) }
     expect(await beside(insertRow, type('backup', 'create', site.file, '--yes'))).toMatch(
-      /in the backup: volume shop_uploads \(9 files\), volume shop_orders \([\d,]+ rows\)/,
+      /in the backup: volume shop_orders \([\d,]+ rows\), volume shop_uploads \(9 files\)/,
     )
   }
 
@@ -98,10 +99,10 @@ describe.skipIf(reason !== undefined)("an application's data on a real swarm", (
   }
 
   async function followStatus(): Promise<string> {
-    const { out } = await site.run(['status', site.file])
+    const { out, err } = await site.run(['status', site.file])
     console.info(out)
     expect(out).toContain('DATA LOST')
-    return restore(...(/^next: runbook (restore .*)$/m.exec(out)?.[1] ?? '').split(' '))
+    return restore(...(/^next: runbook (restore .*)$/m.exec(out + err)?.[1] ?? '').split(' '))
   }
 
   async function replaceMachines(...names: string[]): Promise<void> {
@@ -123,7 +124,13 @@ describe.skipIf(reason !== undefined)("an application's data on a real swarm", (
       S3_SECRET: minio.secretKey,
     })
     site.set('backup.encrypt', { recipients: [await identityToRecipient(identity)], identity: 'file:key' })
-    editCompose(site, '    secrets: [db_password]', "    ports: ['5432:5432']\n    secrets: [db_password]")
+    // The lab has no routing mesh.
+    editCompose(
+      site,
+      '    secrets: [db_password]',
+      '    ports: [{ target: 5432, published: 5432, mode: host }]\n    secrets: [db_password]',
+    )
+    editCompose(site, "['8000:80']", '[{ target: 80, published: 8000, mode: host }]')
     await loadShopImages(site)
     await type('apply', site.file, '--yes')
     const create =
@@ -158,7 +165,7 @@ describe.skipIf(reason !== undefined)("an application's data on a real swarm", (
   test('a dump that fails half way makes no set, and a killed copy is resumed with its service', async () => {
     site.set('stacks.shop.volumes.orders.dump', 'pg_dump -U shop shop | head -n 100; exit 3')
     const failed = await site.run(['backup', 'create', site.file, '--yes'])
-    expect([failed.code, failed.err]).toEqual([15, expect.stringContaining('the dump command ended with 3')])
+    expect([failed.code, failed.out]).toEqual([15, expect.stringContaining('the dump command ended with 3')])
     site.set('stacks.shop.volumes.orders.dump', 'pg_dump -U shop shop')
     site.set('stacks.shop.volumes.uploads.stop', true)
     expect(
@@ -169,7 +176,7 @@ describe.skipIf(reason !== undefined)("an application's data on a real swarm", (
       ).code,
     ).toBeUndefined()
     expect((await site.run(['status', site.file])).out).toContain('Nobody can use web')
-    await type('resume', '--yes')
+    await type('resume')
     expect(await site.lab.host('w2').must('curl -s 127.0.0.1:8000')).toBe('hello')
     expect(await type('plan', site.file)).toContain('no changes')
   })
@@ -194,6 +201,7 @@ describe.skipIf(reason !== undefined)("an application's data on a real swarm", (
     editCompose(site, 'node.hostname == w1', 'node.hostname == m1')
     expect((await site.run(['apply', site.file, '--yes'])).code).toBe(12)
     await backUp()
+    databaseHost = 'm1'
     await restore('restore', site.file, '--volume', 'shop_orders', '--to', 'm1')
     await backUp()
     await replaceMachines('m1')

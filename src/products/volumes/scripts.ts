@@ -167,15 +167,15 @@ exit 1`
 
 /**
  * Arguments: volume, and 'stopped' if nothing may use it. Prints it as a tar archive, and counts what is no folder.
- * tar ends with 1 if a file has changed meanwhile, and says which.
+ * Times are kept in whole seconds, since fractions would cost 1 kB for each file. tar ends with 1 if a file has changed meanwhile, and says which.
  */
 export const copyScript = `${VOLUMES}
 find_volume "$1" || fail "there is no volume $1 on this host"
 [ -z "$2" ] || await_unused "$1"
 {
   tally=$({
-    tar --create --format=posix --pax-option=delete=atime,delete=ctime --numeric-owner --sparse --xattrs --xattrs-include='*' \\
-      --verbose --index-file=/dev/fd/4 --directory "$data" . 4>&1 >&3
+    tar --create --format=posix --pax-option=delete=atime,delete=ctime,delete=mtime --numeric-owner --sparse \\
+      --xattrs --xattrs-include='*' --blocking-factor=128 --verbose --index-file=/dev/fd/4 --directory "$data" . 4>&1 >&3
     echo "$?/"
   } | awk '!/\\/$/ { files++ } { last = $0 } END { print last files + 0 }')
 } 3>&1
@@ -185,8 +185,8 @@ const DUMP_END = 'runbook-dump-ends-here-5b1f0c7e'
 
 /**
  * Shell functions that run the user's commands in `$container`. A pipeline fails with any of its parts, where the image has bash.
- * `print_dump COMMAND` fails unless the command has ended well and all its output has come. Docker drops the last bytes of an
- * `exec` whose reader is slow, and still reports success, so a mark and padding follow the output.
+ * `print_dump COMMAND` fails unless the command has ended well and all its output has come. Once an `exec` has ended, the
+ * engine waits only two seconds for a slow reader (moby's daemon/monitor.go). So a mark and padding follow the output.
  */
 const IN_CONTAINER = `${VOLUMES}
 run_user='if command -v bash >/dev/null; then bash -o pipefail -c "$1"; else sh -c "$1"; fi'
