@@ -268,7 +268,7 @@ describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private i
     writeFileSync(join(site.directory, 'drill.yml'), describeDrill(`http://${m1.address}:8001/`))
     const said = await site.done('drill', 'run', 'drill.yml', '--mode', 'live', '--yes')
     console.info(said)
-    expect(said).toMatch(/RTO url +met[^]*RTO url .* [1-9]\d* of \d+ tries failed/)
+    expect(said).toMatch(/RTO url +met[^]*RTO url .* [1-9]\d* of \d+ requests failed/)
   })
 
   test('a service that has left the file stays until --prune, and its volume always', async () => {

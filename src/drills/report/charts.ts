@@ -76,7 +76,7 @@ export function renderCanaryChart(report: DrillReport, events: readonly Event[],
     const failed = attempts.filter(attempt => attempt.ok === false).length
     return `<text x="4" y="${y + 20}">${service}</text><text class="small" x="4" y="${y + 34}">${failed} of ${attempts.length} failed</text>${ticks.join('')}<line class="base" x1="${scale.left}" x2="${scale.right}" y1="${y + 30.5}" y2="${y + 30.5}"/>`
   })
-  return renderTimeChart('Tries of clients over time', report, scale, height, rows)
+  return renderTimeChart('Client requests over time', report, scale, height, rows)
 }
 
 export function renderQuorumChart(report: DrillReport, events: readonly Event[], width: number): string {

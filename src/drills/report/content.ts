@@ -47,12 +47,12 @@ export function describeDrillCircumstances(report: DrillReport): string {
 export function describeDrillResult(report: DrillReport): string {
   if (report.outcome !== 'done')
     return `${report.outcome}${report.outcomeDetail === undefined ? '' : `: ${report.outcomeDetail}`}`
-  if (report.objectives.length === 0) return 'carried out, without objectives'
-  if (report.passed === true) return 'carried out, every objective met'
-  if (report.passed === false) return 'carried out, objectives missed'
+  if (report.objectives.length === 0) return 'completed, without objectives'
+  if (report.passed === true) return 'completed, every objective met'
+  if (report.passed === false) return 'completed, objectives missed'
   return report.faults.some(fault => fault.early)
-    ? 'carried out; the fault was undone before the recovery finished'
-    : 'carried out; an objective could not be measured'
+    ? 'completed; the fault was undone before the recovery finished'
+    : 'completed; an objective could not be measured'
 }
 
 /** Says how to read the figures of a drill with several fault phases. Returns nothing for any other drill. */
@@ -60,13 +60,13 @@ export function explainSeveralFaults(phases: readonly { readonly kind: string }[
   const count = phases.filter(({ kind }) => kind === 'fault').length
   if (count < 2) return []
   return [
-    `the figures and objectives span ${count} fault phases: all count from the first fault, so RTO and redundancy include any healthy time between the faults, and detection, decision and RPO are those of the first; to measure each fault, give it a drill of its own`,
+    `the figures and objectives span ${count} fault phases: all count from the first fault. RTO and redundancy include any healthy time between the faults; detection, decision and RPO refer to the first fault. To measure each fault, give it a drill of its own`,
   ]
 }
 
 const milestoneMeanings = [
   'fault',
-  'first failed try',
+  'first failed request',
   'noticed',
   'declared',
   'recovery began',
@@ -74,8 +74,6 @@ const milestoneMeanings = [
   'full redundancy',
   'failback done',
 ]
-
-export const milestoneLegend = milestoneMeanings.map((what, i) => `T${i} ${what}`).join(', ')
 
 /** Lists the milestones that a drill reached, such as T0 (fault injected) and T2 (fault noticed). */
 export function listMilestones({ figures }: DrillReport) {
@@ -96,16 +94,18 @@ function countWrites({ of }: DataLossMetrics, count: number): string {
   return of === 'images' ? pluralize(count, 'image') : pluralize(count, 'repository', 'repositories')
 }
 
-/** Formats an objective's measurement. An RPO says on how many writes it rests, since that may be a single one. */
+/** Formats an objective's measurement. An RPO says how many writes it is based on, since that may be a single one. */
 export function formatMeasurement({ objective, seconds }: ObjectiveResult, { figures }: DrillReport): string {
   const loss = figures.losses.find(({ of }) => objective === `RPO ${of}`)
-  return `${formatSeconds(seconds)}${loss ? `; rests on ${countWrites(loss, loss.before)} from before the fault` : ''}`
+  return `${formatSeconds(seconds)}${loss ? `; based on ${countWrites(loss, loss.before)} from before the fault` : ''}`
 }
 
 export function buildMetricRows({ figures }: DrillReport): readonly (readonly [string, string, string])[] {
+  const hadOutage = figures.services.some(service => service.firstFailedAt !== undefined)
+  const workEnd = hadOutage ? 'clients were served' : 'all members were back'
   return [
     ...figures.services.map(service => {
-      const failed = `${service.failed} of ${service.tries} tries failed${service.unknown > 0 ? `, ${service.unknown} unknown` : ''}; outage ${formatSeconds(service.outageSeconds)} in all`
+      const failed = `${service.failed} of ${service.tries} requests failed${service.unknown > 0 ? `, ${service.unknown} unknown` : ''}; outage ${formatSeconds(service.outageSeconds)} in total`
       return [
         `RTO ${service.service}`,
         service.rtoSeconds === 0 ? 'no outage' : formatSeconds(service.rtoSeconds),
@@ -126,13 +126,17 @@ export function buildMetricRows({ figures }: DrillReport): readonly (readonly [s
           [
             'RPO data',
             formatSeconds(figures.dataRpoSeconds),
-            'from the backup to the fault; what was written between is lost',
+            'from the backup to the fault; anything written in between is lost',
           ] as const,
         ]),
-    ['detection', formatSeconds(figures.detectionSeconds), 'T2 - T0'],
-    ['decision', formatSeconds(figures.decisionSeconds), 'T3 - T2'],
-    ['work', formatSeconds(figures.workSeconds), 'T5 (or T6, when nothing was out) - T4'],
-    ['without spare', formatSeconds(figures.withoutSpareSeconds), 'T6 - T5 (or T0, when nothing was out)'],
-    ['redundancy', formatSeconds(figures.redundancySeconds), 'T6 - T0'],
+    ['detection', formatSeconds(figures.detectionSeconds), 'from the fault until it was noticed'],
+    ['decision', formatSeconds(figures.decisionSeconds), 'from then until the decision to recover'],
+    ['work', formatSeconds(figures.workSeconds), `from the start of the recovery until ${workEnd}`],
+    [
+      'without spare',
+      formatSeconds(figures.withoutSpareSeconds),
+      'serving clients, but with members missing',
+    ],
+    ['redundancy', formatSeconds(figures.redundancySeconds), 'from the fault until all members were back'],
   ]
 }

@@ -7,7 +7,6 @@ import {
   describeDrillResult,
   formatDrillHeadline,
   formatSeconds,
-  milestoneLegend,
 } from './content.ts'
 import { type Paint, wrapText } from '../../views/layout.ts'
 import { countLostWrites, getRpoSeconds, getRtoSeconds } from '../engine/metrics.ts'
@@ -17,7 +16,7 @@ export function renderDrillSummary(unescapedReport: DrillReport, paint: Paint): 
   const report = escapeStringsDeep(unescapedReport)
   const labelWidth = Math.max(...report.objectives.map(result => result.objective.length), 14)
   const objectives = report.objectives.map(result => {
-    const line = `  ${result.objective.padEnd(labelWidth)}  ${formatObjectiveStatus(result.met).padEnd(8)}  ${formatSeconds(result.seconds)} of ${formatSeconds(result.targetSeconds)}`
+    const line = `  ${result.objective.padEnd(labelWidth)}  ${formatObjectiveStatus(result.met).padEnd(8)}  ${formatSeconds(result.seconds)}, target ${formatSeconds(result.targetSeconds)}`
     if (result.met === null) return paint.yellow(line)
     return result.met ? paint.green(line) : paint.red(line)
   })
@@ -34,7 +33,6 @@ export function renderDrillSummary(unescapedReport: DrillReport, paint: Paint): 
     ...(objectives.length > 0 ? ['Objectives', ...objectives] : []),
     'Measured',
     ...figures,
-    ...wrapText(`  ${milestoneLegend}`, paint.columns, '  ').map(line => paint.dim(line)),
     ...(findings.length > 0 ? ['Findings', ...findings] : []),
     '',
   ].join('\n')
@@ -54,7 +52,7 @@ export function renderDrillJunit(report: DrillReport): string {
       seconds: seconds ?? 0,
       failure:
         met === false
-          ? `${formatSeconds(seconds)}, and ${formatSeconds(targetSeconds)} were allowed`
+          ? `${formatSeconds(seconds)}; the target was ${formatSeconds(targetSeconds)}`
           : undefined,
       skipped: met === null ? 'could not be measured' : undefined,
     })),

@@ -14,7 +14,7 @@ export function renderDrillHtml(report: DrillReport, events: readonly Event[]): 
     quorum: (width: number) => renderQuorumChart(report, events, width),
     topology: (width: number) => renderTopologyChart(report, width),
   }
-  const provenance: Section = { title: 'Where this comes from', blocks: [buildProvenanceTable(report)] }
+  const provenance: Section = { title: 'Provenance', blocks: [buildProvenanceTable(report)] }
   const parts = [...buildDrillOutline(report), provenance].map(({ title, chart, blocks }) => {
     const body = `${chart === undefined ? '' : renderAtBothWidths(charts[chart])}${blocks.map(renderBlock).join('')}`
     return body === '' ? '' : `<section><h2>${escapeMarkup(title)}</h2>${body}</section>`

@@ -15,7 +15,7 @@ export function createDrillLogger(write: (text: string) => void): (event: Event)
     const log = (text: string): void => write(`${event.at.slice(11, 19)} ${escapeToOneLine(text)}\n`)
     switch (event.kind) {
       case 'drill-started':
-        return log(`drill ${event.drill} ${event.resumed ? 'goes on' : 'begins'} (${event.mode})`)
+        return log(`drill ${event.drill} ${event.resumed ? 'resumes' : 'begins'} (${event.mode})`)
       case 'guard':
         return log(
           `guard ${event.guard}: ${event.ok === null ? 'unknown' : event.ok ? 'ok' : 'NO'} (${event.detail})`,
@@ -40,7 +40,7 @@ export function createDrillLogger(write: (text: string) => void): (event: Event)
         return
       case 'fault':
         return log(
-          `   fault ${event.fault} on ${event.host}: ${event.state}${event.state === 'undone' ? ` by ${event.by}` : ''}${event.off ? ', and what it took away stays off: a recovery went on without it' : ''}`,
+          `   fault ${event.fault} on ${event.host}: ${event.state}${event.state === 'undone' ? ` by ${event.by}` : ''}${event.off ? ', but the member stays off, because a recovery continued without it' : ''}`,
         )
       case 'canary': {
         if (event.ok === null) return

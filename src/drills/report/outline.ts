@@ -56,22 +56,25 @@ export function buildDrillOutline(report: DrillReport): readonly Section[] {
     detail,
   ])
   const earlier = shortcomings?.map(({ what, owner, due }) => [what, owner, due])
-  const controls = report.controls.map(control => [control, 'supports evidence for'])
+  const controls = report.controls.map(control => [control, 'this report is supporting evidence'])
   const sections = [
     section(
-      'Objectives, set beforehand, and what was measured',
+      'Objectives and results',
       objectives.length === 0
         ? 'The drill has no objectives.'
-        : table(['objective', 'allowed', 'measured', ''], objectives),
+        : table(['objective', 'target', 'measured', ''], objectives),
     ),
     section('Figures', table(['', '', ''], buildMetricRows(report))),
-    { ...section('Moments', table(['', 'what', 'when'], moments)), chart: 'timeline' },
+    { ...section('Timeline', table(['', 'what', 'when'], moments)), chart: 'timeline' },
     { ...section('What clients saw'), chart: 'canary' },
     { ...section('Members that were up, and the quorum'), chart: 'quorum' },
     { ...section('The cluster'), chart: 'topology' },
     buildPhaseSection(report.phases),
     buildStepSection(report.phases),
-    section('Faults', faults.length === 0 ? 'None.' : table(['fault', 'host', 'on', 'undone', 'by'], faults)),
+    section(
+      'Faults',
+      faults.length === 0 ? 'None.' : table(['fault', 'host', 'injected', 'undone', 'undone by'], faults),
+    ),
     section('Before and after', table(['group', 'before', 'after'], quorums)),
     guards.length > 0 && section('Guards', table(['guard', '', ''], guards)),
     section('Findings', findings.length === 0 ? 'None.' : { items: findings }),
@@ -103,7 +106,7 @@ export function buildProvenanceTable(report: DrillReport): Table {
   return table(['', ''], rows)
 }
 
-const CONTROLS_DISCLAIMER = 'A report supports evidence; whether a control is met is for its auditor to say.'
+const CONTROLS_DISCLAIMER = 'Only an auditor can decide whether a control is met.'
 
 const section = (title: string, ...blocks: readonly Block[]): Section => ({ title, blocks })
 const table = (head: Table['head'], rows: Table['rows']): Table => ({ head, rows })
@@ -132,11 +135,19 @@ function buildPhaseSection(phases: readonly ReportPhase[]): Section {
   return section(`Phases${sum('plannedSeconds') > 0 ? totals : ''}`, table(head, rows))
 }
 
+const describeStepState = (state: string): string => (state === 'held already' ? 'already done' : state)
+
 function buildStepSection(phases: readonly ReportPhase[]): Section {
   const steps = phases.flatMap(phase => phase.steps.map(step => ({ ...step, phase: phase.id })))
   const counts = ['executed', 'held already', 'failed', 'not executed'].map(
-    state => `${steps.filter(step => step.state === state).length} ${state}`,
+    state => `${steps.filter(step => step.state === state).length} ${describeStepState(state)}`,
   )
-  const rows = steps.map(step => [step.phase, step.title, step.host, step.state, formatElapsed(step.seconds)])
+  const rows = steps.map(step => [
+    step.phase,
+    step.title,
+    step.host,
+    describeStepState(step.state),
+    formatElapsed(step.seconds),
+  ])
   return section(`Steps: ${counts.join(', ')}`, table(['phase', 'step', 'host', 'state', 'took'], rows))
 }

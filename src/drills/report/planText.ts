@@ -129,7 +129,7 @@ function findPointOfNoReturn(
     )
     const isIrreversible = (step: Step): boolean => cannotBeUndone(step) && runningStepIds.has(step.id)
     const irreversible = plans.get(phase.id)?.steps.find(isIrreversible)
-    if (irreversible) return { phase: phase.id, why: `nothing undoes: ${irreversible.title}` }
+    if (irreversible) return { phase: phase.id, why: `this cannot be undone: ${irreversible.title}` }
   }
   return undefined
 }
@@ -144,7 +144,7 @@ function describePhase(phase: Phase): readonly string[] {
       return [
         phase.by === 'human'
           ? `somebody says: ${phase.prompt}`
-          : `by the drill's own clients and groups, within ${formatDuration(phase.timeoutSeconds)}`,
+          : `by the drill's test clients and quorum checks, within ${formatDuration(phase.timeoutSeconds)}`,
       ]
     case 'declare':
       return [
@@ -156,11 +156,11 @@ function describePhase(phase: Phase): readonly string[] {
         ...(phase.undoFaults ? ['the faults are undone first'] : []),
         phase.recipe === 'undo'
           ? `the faults are undone${phase.hosts.length === 0 ? '' : ` on ${phase.hosts.join(', ')}`}`
-          : `${phase.recipe === 'apply' ? 'the playbook is made true again' : `as runbook recover ${phase.recipe}`}${phase.hosts.length === 0 ? '' : ` --without ${phase.hosts.join(',')}`}`,
+          : `${phase.recipe === 'apply' ? 'as runbook apply' : `as runbook recover ${phase.recipe}`}${phase.hosts.length === 0 ? '' : ` --without ${phase.hosts.join(',')}`}`,
       ]
     case 'verify':
       return [
-        `every service healthy, every group ${phase.groups === 'full' ? 'full' : 'with a quorum'}, within ${formatDuration(phase.withinSeconds)}, and for ${formatDuration(phase.soakSeconds)}`,
+        `every service healthy, every group ${phase.groups === 'full' ? 'complete' : 'with a quorum'}, within ${formatDuration(phase.withinSeconds)}, and stable for ${formatDuration(phase.soakSeconds)}`,
       ]
     case 'manual':
       return [`${phase.assignee ?? 'somebody'}: ${phase.prompt}`]
@@ -173,16 +173,16 @@ function describeFault({ do: kind, hosts, undoAfterSeconds }: FaultSpec): string
 
 export function renderDrillPlan(unescapedReport: DrillPlanReport, paint: Paint): string {
   const report = escapeStringsDeep(unescapedReport)
-  const planned = report.plannedSeconds > 0 ? `, ${formatDuration(report.plannedSeconds)} on paper` : ''
+  const planned = report.plannedSeconds > 0 ? `, ${formatDuration(report.plannedSeconds)} planned` : ''
   const lines = [
     `${paint.bold(report.title)} (${report.name})`,
-    `${pluralize(report.actions, 'action')}, ${pluralize(report.checkpoints, 'checkpoint')}${planned}; carried out on simulated hosts to make this plan, no host was asked`,
+    `${pluralize(report.actions, 'action')}, ${pluralize(report.checkpoints, 'checkpoint')}${planned}; this plan comes from a simulation, and no host was contacted`,
     '',
   ]
   for (const [i, phase] of report.phases.entries()) {
     const took = phase.seconds === null ? 'not reached' : `about ${formatDuration(phase.seconds)}`
     const plannedText =
-      phase.plannedSeconds === undefined ? '' : `, ${formatDuration(phase.plannedSeconds)} on paper`
+      phase.plannedSeconds === undefined ? '' : `, ${formatDuration(phase.plannedSeconds)} planned`
     lines.push(
       `${String(i + 1).padStart(2)}  ${paint.bold(`${phase.id}: ${phase.title}`)}  ${paint.dim(`${took}${plannedText}`)}`,
     )
@@ -190,14 +190,14 @@ export function renderDrillPlan(unescapedReport: DrillPlanReport, paint: Paint):
     const running = phase.steps.filter(step => step.runs)
     lines.push(...running.map(step => `      - ${step.title}  ${paint.dim(step.id)}`))
     const unchangedCount = phase.steps.length - running.length
-    if (unchangedCount > 0) lines.push(paint.dim(`      ${pluralize(unchangedCount, 'step')} already so`))
+    if (unchangedCount > 0) lines.push(paint.dim(`      ${pluralize(unchangedCount, 'step')} already done`))
     if (phase.checkpoint !== undefined) lines.push(paint.yellow(`    == checkpoint: ${phase.checkpoint}`))
     if (report.noReturn?.phase === phase.id)
-      lines.push(paint.red(`    == no way back from here: ${report.noReturn.why}`))
+      lines.push(paint.red(`    == point of no return: ${report.noReturn.why}`))
   }
   const names = [...new Set(report.phases.flatMap(phase => Object.keys(phase.groups)))]
   if (names.length > 0) {
-    lines.push('', 'Quorum timeline (up/members at the end of a phase; low: meanwhile)')
+    lines.push('', 'Quorum timeline (up/members at the end of a phase; low: the minimum during it)')
     const rows = report.phases
       .filter(phase => Object.keys(phase.groups).length > 0)
       .map(phase => [
@@ -212,7 +212,7 @@ export function renderDrillPlan(unescapedReport: DrillPlanReport, paint: Paint):
   }
   const services = report.expected.services.map(
     metrics =>
-      `${metrics.service} ${metrics.rtoSeconds === 0 ? 'goes on' : `out for ${formatSeconds(metrics.rtoSeconds)}`}`,
+      `${metrics.service} ${metrics.rtoSeconds === 0 ? 'keeps working' : `down for ${formatSeconds(metrics.rtoSeconds)}`}`,
   )
   if (services.length > 0) lines.push('', `On simulated hosts: ${services.join(', ')}`)
   lines.push(...explainSeveralFaults(report.phases).map(note => paint.yellow(`Note: ${note}`)))

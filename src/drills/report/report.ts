@@ -153,7 +153,7 @@ export function buildDrillReport(
       after: formatUpCountsByQuorum(snapshots.at(-1)?.groups),
     },
     findings: [
-      ...(source.note === undefined ? [] : [`the journal is not whole: ${source.note}`]),
+      ...(source.note === undefined ? [] : [`the journal is incomplete: ${source.note}`]),
       ...listFindings(events, objectives, phases, faults, figures),
     ],
     hosts: Object.fromEntries(
@@ -266,26 +266,26 @@ function listFindings(
   for (const { objective, targetSeconds, seconds, met } of objectives) {
     const measured = seconds === null ? 'never reached' : formatSeconds(seconds)
     if (met === false)
-      findings.push(`${objective} was ${measured}, and ${formatSeconds(targetSeconds)} were allowed`)
+      findings.push(`${objective} was ${measured}; the target was ${formatSeconds(targetSeconds)}`)
     if (met === null) findings.push(`${objective} could not be measured`)
   }
   for (const { of, lost } of losses)
-    if (lost.length > 0) findings.push(`${lost.length} of the written ${of} are lost`)
+    if (lost.length > 0) findings.push(`${lost.length} of the test writes (${of}) were lost`)
   for (const { id, outcome, detail } of phases)
     if (outcome !== 'done')
       findings.push(`phase ${id}: ${outcome}${detail === undefined ? '' : `: ${detail}`}`)
   for (const { id, kind, startedAt, seconds } of phases)
     if (kind === 'fault' && startedAt !== undefined && seconds === undefined)
-      findings.push(`phase ${id} has no end on record: what it breaks may be broken still`)
+      findings.push(`phase ${id} has no recorded end: its faults may still be active`)
   for (const { id, seconds, plannedSeconds } of phases)
     if (seconds !== undefined && plannedSeconds !== undefined && seconds > plannedSeconds)
       findings.push(
-        `phase ${id} took ${formatSeconds(seconds)}, and ${formatSeconds(plannedSeconds)} were planned`,
+        `phase ${id} took ${formatSeconds(seconds)}; the plan allowed ${formatSeconds(plannedSeconds)}`,
       )
   for (const { fault, host, undone: undoEvent, by, early } of faults) {
     const subject = `the fault ${fault} on ${host}`
     const undoneBy = by === 'timer' ? 'its timer' : 'a person'
-    if (undoEvent === undefined) findings.push(`${subject} is not known to be undone`)
+    if (undoEvent === undefined) findings.push(`${subject} may still be active`)
     else if (early) findings.push(`${subject} was undone by ${undoneBy} before the recovery had ended`)
   }
   for (const [i, event] of events.entries()) {

@@ -19,7 +19,7 @@ it("lists a folder's runs and drills with their plans, and judges no drill that 
   const runs = await read('Runs')
   expect(runs.map(({ state }) => state)).toEqual(['done', 'done'])
   expect(runs[1]?.texts[0]?.text).toMatch(/^changed: /m)
-  expect((await read('Drills'))[0]?.state).toMatch(/^carried out/)
+  expect((await read('Drills'))[0]?.state).toMatch(/^completed/)
 
   const journal = join(folders.drillsDir, readdirSync(folders.drillsDir)[0] ?? '', 'journal.jsonl')
   writeFileSync(journal, `${readFileSync(journal, 'utf8').split('\n').slice(0, 5).join('\n')}\n`)

@@ -108,7 +108,7 @@ it('asks one question at a time, and proposes the person whose role it is', asyn
   expect(asked[0]).toMatch(/Who got paged\?\nanswer: $/)
 })
 
-it('ends with durations as in the table, the meaning of T0, and one path', async () => {
+it('ends with durations as in the table, what each measures, and one path', async () => {
   let printed = ''
   const print = (text: string) => void (printed += text)
   const file = writeDrill('objectives: { rto: { redundancy: 1m } }')
@@ -116,8 +116,8 @@ it('ends with durations as in the table, the meaning of T0, and one path', async
     { file, yes: false, drillsDir: 'drills' },
     { ...captureIo(folder).io, out: print, err: print },
   )
-  expect(printed).toMatch(/RTO redundancy was \dm \d\ds, and 1m 00s were allowed/)
-  expect(printed).toMatch(/T0 fault, T1 first failed try/)
+  expect(printed).toMatch(/RTO redundancy was \dm \d\ds; the target was 1m 00s/)
+  expect(printed).toMatch(/detection .* from the fault until it was noticed/)
   expect(printed).toMatch(/\nreport: drills\/[^/]+\/report\.html\n[^/]*$/)
 })
 

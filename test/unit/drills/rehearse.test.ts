@@ -81,8 +81,8 @@ describe('the catalogue of drills, rehearsed', () => {
   it('the case of dockerpac/dr: 14 actions and 5 checkpoints, 320 minutes on paper, in the plan and in the run', async () => {
     let out = ''
     await drillPlan({ file: 'dc-loss.yml', json: false }, { ...io, out: text => void (out += text) })
-    expect(out).toContain('14 actions, 5 checkpoints, 5h 20m on paper')
-    expect(out).toContain('== no way back from here')
+    expect(out).toContain('14 actions, 5 checkpoints, 5h 20m planned')
+    expect(out).toContain('== point of no return')
     expect(out.match(/== checkpoint: /g)).toHaveLength(5)
     expect(out).toMatch(/after +swarm raft +UCP etcd +UCP auth store +DTR database/)
   })
@@ -207,7 +207,7 @@ describe('the report of a drill', () => {
     const html = renderDrillHtml(report, events)
     expect(html).not.toMatch(/<script|https?:\/\/(?!www\.w3\.org\/2000\/svg)|<link|<img|url\(/)
     expect(html.match(/<svg /g)).toHaveLength(8) // Four charts, each wide and narrow.
-    expect(html).toContain('supports evidence for')
+    expect(html).toContain('this report is supporting evidence')
     expect(html.toLowerCase()).not.toContain('compliant')
     expect(renderDrillMarkdown(report)).toContain(
       '# Rehearsal: Loss \\<script\\>alert(1)\\</script\\> & "more"',
@@ -274,7 +274,7 @@ describe('the report of a drill', () => {
     }
     const report = buildDrillReport(source, cut)
     expect(report).toMatchObject({ outcome: 'not ended', passed: false })
-    expect(report.findings.join('\n')).toMatch(/is not known to be undone/)
+    expect(report.findings.join('\n')).toMatch(/may still be active/)
     expect(report.findings.join('\n')).toMatch(/phase recover: not executed/)
   })
 

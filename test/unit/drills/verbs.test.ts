@@ -163,7 +163,7 @@ describe('the verbs of drills', () => {
     expect(told).toMatch(/journal\.jsonl: the last record was cut short \(\d+ bytes\) and is left out\n/)
     drillReportVerb({ ...report, drillsDir: cut }, io)
     expect(takeOutput()).toMatch(
-      /- the journal is not whole: the last record was cut short[^]*- phase fault has no end on record: what it breaks may be broken still/,
+      /- the journal is incomplete: the last record was cut short[^]*- phase fault has no recorded end: its faults may still be active/,
     )
     left(10)
     expect(() => drillReportVerb({ ...report, drillsDir: cut }, io)).toThrow('there is nothing to report')
