@@ -23,7 +23,7 @@ export const backupVerb = defineVerb({
     set: {
       preferred: 'backup',
       describe:
-        'Name of the backup to create (by default the time) or to verify (by default the newest complete one). --set NAME=VALUE overrides a variable',
+        'Name of the backup to create (by default a timestamp) or to verify (by default the one that restore would use). --set NAME=VALUE overrides a variable',
     },
   },
   requiredArguments: 'create, verify or list, and a playbook',
@@ -33,17 +33,20 @@ export const backupVerb = defineVerb({
 export const restoreVerb = defineVerb({
   usage: 'restore <file>',
   description:
-    "Bring back what is lost, or one volume, from a backup. You must type the cluster's name to confirm",
+    "Restore the lost parts of a cluster, or one volume, from a backup. You must type the cluster's name to confirm",
   positionals: { file: { describe: 'The playbook' } },
   flags: ['set', 'volume', 'to', 'dry-run', 'commands', 'yes-name', ...runFlags],
   flagOverrides: {
     set: {
       preferred: 'backup',
       describe:
-        'Name of the backup; by default the newest complete one. --set NAME=VALUE overrides a variable',
+        'Name of the backup; by default the newest complete one that is not marked as showing a loss. --set NAME=VALUE overrides a variable',
     },
-    to: { describe: 'With --volume: the host that gets it; by default its own, or else one that fits' },
-    'yes-name': { describe: 'The name of the cluster to rebuild, instead of typing it' },
+    to: {
+      describe:
+        'With --volume: the host to restore it on; by default its own node, or else another suitable one',
+    },
+    'yes-name': { describe: "Confirm without a prompt, by giving the cluster's name" },
   },
   requiredArguments: 'a playbook',
   load: async () => (await import('./verbs/restore.ts')).restore,

@@ -29,12 +29,12 @@ const FIRST_STEPS: readonly Row[] = [
   ['runbook new', 'write a first playbook, runbook.yml'],
   ['runbook plan', 'show what would change; touches nothing'],
   ['runbook apply', 'show the plan, ask, and carry it out'],
-  ['runbook demo', 'watch all of it on simulated hosts'],
+  ['runbook demo', 'watch a demonstration on simulated hosts'],
 ]
 
 const MORE_HELP: readonly Row[] = [
   ['runbook help COMMAND', 'its arguments and flags'],
-  ['runbook help all', 'what each command does, and the flags that all take'],
+  ['runbook help all', 'what each command does, and the flags common to all'],
   ['runbook explain TOPIC', 'an error code, an exit code, or a key of a playbook'],
 ]
 
@@ -167,7 +167,7 @@ export function listOtherSpellings(command: Command): readonly string[] {
   const jsonFlag = findJsonFlag(command)
   const hasJson = listFlags(command).some(([name]) => name === jsonFlag)
   const sentences = [
-    ...(command.entry.alias === undefined ? [] : [`Also typed as \`runbook ${command.entry.alias}\``]),
+    ...(command.entry.alias === undefined ? [] : [`Alias: \`runbook ${command.entry.alias}\``]),
     ...(hasJson ? ['Prints JSON with --json or --format json'] : []),
   ]
   return sentences.length === 0 ? [] : [sentences.join('. ')]

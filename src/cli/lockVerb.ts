@@ -10,7 +10,7 @@ export const lockVerb = defineVerb({
     },
     release: { description: 'End a freeze', ignores: ['ttl', 'allow', 'json'] },
     break: {
-      description: 'End the lock of a run by force; needs --reason',
+      description: "Forcibly remove a run's lock; needs --reason",
       ignores: ['ttl', 'allow', 'json'],
     },
   },

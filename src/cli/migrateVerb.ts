@@ -8,7 +8,7 @@ const withAllFlags: VerbEntry = {
   usage: 'migrate <file>',
   description:
     'Migrate images, settings and clients from DTR to another registry. Can also copy images from any registry into the open-source registry',
-  positionals: { file: { describe: "DTR's playbook; with --from, that of the open registry" } },
+  positionals: { file: { describe: "DTR's playbook; with --from, the open registry's" } },
   flags: [
     'to',
     'from',
@@ -44,11 +44,12 @@ const withAllFlags: VerbEntry = {
   ],
   flagOverrides: {
     from: {
-      describe: 'The URL of the old registry; only repositories below its path are copied, without that path',
+      describe:
+        'The URL of the old registry; if it has a path, only the repositories below it are copied, and the path is stripped',
     },
     only: {
       describe:
-        "Copy only these repositories or images (team/app,'ops/*',team/web@sha256:…); without *, the registry need not list them",
+        "Copy only these repositories or images (team/app,'ops/*',team/web@sha256:…); names without * also work if the registry cannot list its repositories",
     },
     out: {
       describe: 'With --to: write a playbook that moves the workloads to the new registry',
@@ -88,7 +89,7 @@ const subcommands: readonly VerbEntry[] = [
   {
     ...withAllFlags,
     usage: 'copy <file>',
-    description: 'Copy the images to the new registry while clients go on pushing; may be repeated',
+    description: 'Copy the images to the new registry while clients keep pushing; may be repeated',
     flags: listFlagsExcept(...FOR_SWITCHING, ...FOR_CLIENTS, ...FOR_PLANS),
     load: loadWith(() => ({})),
   },
@@ -116,10 +117,10 @@ const subcommands: readonly VerbEntry[] = [
   {
     ...withAllFlags,
     usage: 'settings <what> <file>',
-    description: "Bring DTR's rights and policies to Harbor, through a file that you review",
+    description: "Transfer DTR's permissions and policies to Harbor, through a file that you review",
     actions: {
       export: {
-        description: "Write DTR's rights and policies to a file, in Harbor's terms",
+        description: "Write DTR's permissions and policies to a file, translated for Harbor",
         ignores: ['dry-run', 'yes'],
       },
       import: {

@@ -3,7 +3,7 @@ import { defineVerb } from './verbEntry.ts'
 export const newVerb = defineVerb({
   usage: 'new [kind]',
   description:
-    'Write a first playbook or drill, and validate it. Asks for what the flags do not say; without a terminal it takes the defaults',
+    'Write a first playbook or drill, and validate it. Prompts for values that no flag gives; without a terminal it uses the defaults',
   positionals: {
     kind: {
       describe: 'UCP with DTR, the open-source registry, a plain swarm, your own steps, or a drill',
@@ -31,7 +31,7 @@ export const newVerb = defineVerb({
     name: { describe: 'The name of the cluster or drill' },
     playbook: { describe: 'The playbook that the drill is for' },
     out: { describe: 'The file to write; by default runbook.yml, or drill.yml for a drill' },
-    yes: { describe: 'Ask nothing, and take the defaults' },
+    yes: { describe: 'Use the defaults instead of prompting' },
   },
   load: async () => (await import('./verbs/new.ts')).writeFirstFile,
 })

@@ -8,8 +8,8 @@ export const rollbackVerb = defineVerb({
   positionals: { run: { describe: 'The id of the run; by default the newest' } },
   flags: ['yes', 'commands', 'stack', 'to', 'playbook', 'dry-run', ...runFlags, 'set'],
   flagOverrides: {
-    stack: { describe: 'Return this stack to a release that the swarm keeps; needs no run folder' },
-    to: { describe: "With --stack: the release's number; by default the one before the last" },
+    stack: { describe: 'Roll this stack back to a release stored in the swarm; needs no run folder' },
+    to: { describe: "With --stack: the release's number; by default the previous release" },
     playbook: { describe: 'With --stack: the playbook' },
     'dry-run': { describe: 'With --stack: show the plan and stop' },
   },

@@ -13,7 +13,7 @@ export const sandboxVerb = defineVerb({
     defineVerb({
       usage: 'up [file]',
       description:
-        'Make the folder sandbox/ with a copy of a playbook, and simulate its hosts; or start it again',
+        'Create the folder sandbox/ with a copy of a playbook, and simulate its hosts. Restarts an existing sandbox',
       positionals: {
         file: { describe: 'The playbook; by default runbook.yml, or else an example with nine hosts' },
       },
@@ -39,7 +39,7 @@ export const sandboxVerb = defineVerb({
     }),
     defineVerb({
       usage: 'repair [names..]',
-      description: 'Switch on what is off, and start stopped engines. What was wiped stays lost',
+      description: 'Switch hosts and storage back on, and start stopped engines. Wiped data stays lost',
       positionals: { names: { describe: 'Hosts, sites or storage; by default all' } },
       flags: [],
       load: async () => (await load()).sandboxRepair,
@@ -61,7 +61,7 @@ export const sandboxVerb = defineVerb({
     defineVerb({
       usage: 'data <volume> [rows..]',
       description:
-        'Add rows to a volume through its service, as a client does, and list all. Exits with 15 if no task serves it',
+        'Add rows to a volume through its service, as a client does, and list all its rows. Exits with 15 if no task serves it',
       positionals: {
         volume: { describe: 'The volume, such as shop_orders' },
         rows: { describe: 'The rows to add' },

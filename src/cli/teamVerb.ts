@@ -1,6 +1,6 @@
 import { defineVerb } from './verbEntry.ts'
 
-const change = { change: { describe: 'Its id, as `runbook team list` shows it' } }
+const change = { change: { describe: 'The id of the change, as `runbook team list` shows it' } }
 
 export const teamVerb = defineVerb({
   usage: 'team',
@@ -16,7 +16,7 @@ export const teamVerb = defineVerb({
       flags: ['database', 'approvals-from'],
       flagOverrides: {
         'approvals-from': {
-          describe: 'Read approvals.yml and team.yml from this branch; by default as committed here (HEAD)',
+          describe: 'Read approvals.yml and team.yml from this branch; by default from HEAD',
         },
       },
       load: async () => (await import('./verbs/teamStart.ts')).start,
@@ -25,7 +25,7 @@ export const teamVerb = defineVerb({
       usage: 'request <file>',
       description:
         'Request a change to the hosts. A worker process plans the change, and applies it once it is approved',
-      positionals: { file: { describe: 'The playbook, as the workers have it in their folder' } },
+      positionals: { file: { describe: "The playbook's path in the workers' folder" } },
       flags: ['prune', 'without', 'only', 'wait', 'as', 'database'],
       requiredArguments: 'a playbook',
       load: async () => (await import('./verbs/team.ts')).request,
@@ -64,7 +64,7 @@ export const teamVerb = defineVerb({
       usage: 'page',
       description: 'Write or serve a read-only HTML page of clusters, changes, runs, drills and schedules',
       flags: ['out', 'listen', 'runs-dir', 'drills-dir', 'database'],
-      flagOverrides: { out: { describe: 'The HTML file to write; stdout without' } },
+      flagOverrides: { out: { describe: 'The HTML file to write; by default stdout' } },
       load: async () => (await import('./verbs/teamPage.ts')).page,
     }),
   ],

@@ -38,7 +38,7 @@ export const verbTable: readonly VerbEntry[] = [
     description: 'Check playbooks and drills without contacting any host',
     positionals: {
       file: { describe: 'A playbook, a drill, or a folder of them' },
-      more: { describe: 'More of them' },
+      more: { describe: 'Further playbooks, drills or folders' },
     },
     flags: ['json', 'set'],
     requiredArguments: 'a playbook',
@@ -77,7 +77,10 @@ export const verbTable: readonly VerbEntry[] = [
       defineVerb({
         usage: 'diff <before> <after>',
         description: 'Compare two saved plans step by step',
-        positionals: { before: savedPlan, after: { describe: 'Another' } },
+        positionals: {
+          before: { describe: 'The older saved plan' },
+          after: { describe: 'The newer saved plan' },
+        },
         flags: ['format', 'detailed-exitcode'],
         flagOverrides: { format: { choices: ['text', 'md', 'json'] } },
         requiredArguments: 'two saved plans',
@@ -111,7 +114,7 @@ export const verbTable: readonly VerbEntry[] = [
   defineVerb({
     usage: 'graph <file>',
     description: 'Draw the cluster as Mermaid or SVG',
-    positionals: { file: { describe: 'The playbook, or a saved plan, whose changes are marked' } },
+    positionals: { file: { describe: 'The playbook, or a saved plan to highlight its changes' } },
     flags: ['format', 'set'],
     flagOverrides: {
       format: { describe: 'The format of the picture', choices: ['mermaid', 'svg'], default: 'mermaid' },
@@ -177,7 +180,7 @@ export const verbTable: readonly VerbEntry[] = [
     description:
       'Convert a file from another tool, and report how each line was converted. Ansible playbooks, Ansible inventories and launchpad.yaml (v1.1 to v1.6) become playbooks. Chaos Toolkit experiments become drills',
     positionals: {
-      file: { describe: 'The file of Mirantis Launchpad, the playbook or inventory, or the experiment' },
+      file: { describe: 'A Launchpad file, an Ansible playbook or inventory, or a Chaos Toolkit experiment' },
     },
     flags: ['out', 'force', 'inventory', 'vault-vars', 'playbook', 'verbose'],
     flagOverrides: {
@@ -218,8 +221,13 @@ export const verbTable: readonly VerbEntry[] = [
     positionals: playbook,
     flags: ['out', 'after', 'from', 'set'],
     flagOverrides: {
-      out: { describe: 'The folder; by default the one under `bundle`, else `bundle` beside the playbook' },
-      after: { describe: 'The playbook that is applied now: adds every version needed to upgrade from it' },
+      out: {
+        describe:
+          "The folder to write; by default the playbook's `bundle` setting, or else bundle/ next to the playbook",
+      },
+      after: {
+        describe: 'The currently applied playbook; also downloads every version needed to upgrade from it',
+      },
       from: {
         preferred: 'snapshot',
         describe: 'Like --after, but reads the current versions from a snapshot that inspect wrote',
@@ -254,7 +262,7 @@ export const verbTable: readonly VerbEntry[] = [
       'set',
     ],
     flagOverrides: {
-      'dry-run': { describe: 'Show the plan and stop; takes the flags of `runbook plan` too' },
+      'dry-run': { describe: 'Show the plan and stop; also accepts the flags of `runbook plan`' },
     },
     requiredArguments: 'a playbook or a saved plan',
     load: async () => (await import('./verbs/apply.ts')).apply,
@@ -262,7 +270,7 @@ export const verbTable: readonly VerbEntry[] = [
   defineVerb({
     usage: 'resume [run] [step]',
     description: 'Continue a run that was stopped, failed or killed',
-    positionals: { ...runId, step: { describe: 'With --assume: which step' } },
+    positionals: { ...runId, step: { describe: 'With --assume: the step that is in doubt' } },
     flags: [...runFlags, 'commands', 'from-host', 'assume', 'answer', 'replan', 'yes', 'on-failure'],
     flagOverrides: {
       replan: { describe: 'Continue with a new plan, made from the current state of the hosts' },
@@ -274,7 +282,7 @@ export const verbTable: readonly VerbEntry[] = [
     usage: 'abort [run] [step]',
     description:
       'Kill the commands that a run is executing on its hosts. Nothing is undone, so the interrupted steps may be half done (in doubt)',
-    positionals: { ...runId, step: { describe: 'Only the command of this step; by default all' } },
+    positionals: { ...runId, step: { describe: "Kill only this step's command; by default all" } },
     flags: ['runs-dir', 'reason', 'yes'],
     load: async () => (await import('./verbs/abort.ts')).abort,
   }),
@@ -307,12 +315,12 @@ export const verbTable: readonly VerbEntry[] = [
     ],
     flagOverrides: {
       out: savePlan,
-      'yes-name': { describe: 'As --yes, but only if the cluster has this name' },
+      'yes-name': { describe: 'Like --yes, but only if the cluster has this name' },
       without: {
         describe:
           'Declare these hosts or sites lost (d3,w1): they are not contacted, and are removed from the cluster',
       },
-      plan: { describe: 'Only if the plan is still this saved one' },
+      plan: { describe: 'Run only if the current plan matches this saved plan' },
     },
     requiredArguments: 'a recipe and a playbook, or a playbook',
     load: async () => (await import('./verbs/recover.ts')).recover,
@@ -353,7 +361,7 @@ export const verbTable: readonly VerbEntry[] = [
   defineVerb({
     usage: 'history [file]',
     description: "List past runs, from this folder or from the audit logs on a playbook's hosts",
-    positionals: { file: { describe: 'The playbook, to ask its hosts' } },
+    positionals: { file: { describe: "The playbook whose hosts' audit logs are read" } },
     flags: ['runs-dir', 'stack', 'json', 'set'],
     flagOverrides: {
       stack: { describe: "List only this stack's releases" },
@@ -364,13 +372,13 @@ export const verbTable: readonly VerbEntry[] = [
   defineVerb({
     usage: 'status <file>',
     description:
-      'Say whether clients are served, whether their data is there, and what to do. Exit codes: 0 healthy, 18 degraded, 20 quorum lost, 11 a host is unreachable',
+      'Show whether the cluster serves its clients, whether their data is there, and what to do. Exit codes: 0 healthy, 18 needs attention, 20 quorum lost, 11 a host is unreachable',
     positionals: playbook,
     flags: ['verbose', 'watch', 'every', 'check', 'format', 'json', 'drills-dir', 'set'],
     flagOverrides: {
       verbose: { describe: 'Also show versions, quorums, every host, drift and findings' },
       format: {
-        describe: "The output format; prometheus is for the node exporter's text files",
+        describe: "The output format; prometheus is for the node exporter's textfile collector",
         choices: ['text', 'json', 'prometheus'],
       },
     },
@@ -395,14 +403,16 @@ export const verbTable: readonly VerbEntry[] = [
   defineVerb({
     usage: 'examples [folder]',
     description: 'Write the example playbooks and the schemas into a folder',
-    positionals: { folder: { describe: 'Gets playbooks/ and schemas/ (default: the current folder)' } },
+    positionals: {
+      folder: { describe: 'Where to write playbooks/ and schemas/; by default the current folder' },
+    },
     flags: [],
     load: async () => (await import('./verbs/examples.ts')).examples,
   }),
   defineVerb({
     usage: 'schema <what>',
     description: 'Print a JSON Schema',
-    positionals: { what: { describe: 'Which one', choices: schemaNames } },
+    positionals: { what: { describe: 'The schema', choices: schemaNames } },
     flags: [],
     requiredArguments: `one of ${schemaNames.join(', ')}`,
     load: async () => (await import('./verbs/schema.ts')).schema,
