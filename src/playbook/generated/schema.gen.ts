@@ -1833,7 +1833,7 @@ export interface BackupSection {
    */
   swarmHost?: string
   /**
-   * Host of the replica whose metadata is archived, always the same one. Default: the first under `dtr.replicas`.
+   * Host of the replica whose metadata is archived. Default: the first healthy one under `dtr.replicas`.
    */
   replica?: string
   /**
