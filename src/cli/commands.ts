@@ -19,9 +19,28 @@ export async function runCommand(
   version: string,
   set: readonly string[] = [],
 ): Promise<number> {
+  const matched = await parseCommandLine(typedWords, version)
+  if (matched === undefined) return exits.ok
+  const { entry, args } = matched
+  const verb = await entry.load()
+  const io = createProcessIo(args['color'] as boolean | undefined, args['input'] === false)
+  rememberSetOptions(args, set)
+  return verb(args as never, { ...io, set })
+}
+
+interface MatchedCommand {
+  readonly entry: VerbEntry
+  readonly args: { readonly [name: string]: unknown }
+}
+
+/** Returns undefined if yargs has answered by itself, as for --version. @throws Quit if the line is wrong */
+export async function parseCommandLine(
+  typedWords: readonly string[],
+  version: string,
+): Promise<MatchedCommand | undefined> {
   const argv = normalizeSpellings(typedWords)
   rejectAmbiguousFlags(argv)
-  let runMatchedCommand: (() => Promise<number>) | undefined
+  let matched: MatchedCommand | undefined
   const addCommand = (parent: Argv, entry: VerbEntry, typed = entry.usage): Argv =>
     parent.command(
       typed,
@@ -37,13 +56,8 @@ export async function runCommand(
         if (entry.usage.endsWith('..]')) builder.parserConfiguration({ 'duplicate-arguments-array': true })
         return builder.options(Object.fromEntries(listFlags({ entry })))
       },
-      parsed => {
-        runMatchedCommand = async () => {
-          const verb = await entry.load()
-          const io = createProcessIo(parsed['color'] as boolean | undefined, parsed['input'] === false)
-          rememberSetOptions(parsed, set)
-          return verb(parsed as never, { ...io, set })
-        }
+      args => {
+        matched = { entry, args }
         throw COMMAND_MATCHED
       },
     )
@@ -80,5 +94,5 @@ export async function runCommand(
   } catch (error) {
     if (error !== COMMAND_MATCHED) throw error
   }
-  return runMatchedCommand === undefined ? exits.ok : runMatchedCommand()
+  return matched
 }
