@@ -1,5 +1,6 @@
-import { readFileSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { listBlocks } from './manual.ts'
 import { shipped } from './shipped.ts'
 
 /**
@@ -7,12 +8,11 @@ import { shipped } from './shipped.ts'
  * Returns the page's commands.
  */
 export function writePageExample(folder: string): readonly string[] {
-  const page = readFileSync(join(import.meta.dirname, '../../docs/terraform-and-ansible.md'), 'utf8')
   const commands: string[] = []
-  for (const [, block = ''] of page.matchAll(/^```\w+\n([^]*?)^```$/gm)) {
-    const [, name] = /^# (\w+\.\w+)$/m.exec(block) ?? []
-    if (name === undefined) commands.push(...block.trimEnd().split('\n'))
-    else writeFileSync(join(folder, name), block, { mode: block.startsWith('#!') ? 0o755 : 0o644 })
+  for (const { language, text, file } of listBlocks('docs/terraform-and-ansible.md')) {
+    if (file !== undefined)
+      writeFileSync(join(folder, file), text, { mode: text.startsWith('#!') ? 0o755 : 0o644 })
+    else if (language === 'sh') commands.push(...text.trimEnd().split('\n'))
   }
   const program = `#!/bin/sh\nexec '${process.execPath}' '${shipped}' "$@"\n`
   writeFileSync(join(folder, 'runbook'), program, { mode: 0o755 })
