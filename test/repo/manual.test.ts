@@ -1,0 +1,145 @@
+import { spawnSync } from 'node:child_process'
+import { Ajv2020 } from 'ajv/dist/2020.js'
+import { describe, expect, it } from 'vitest'
+import { parse } from 'yaml'
+import { findPackageRoot } from '../../src/adapters/terminal/package.ts'
+import { findJsonFlag } from '../../src/cli/spellings.ts'
+import {
+  type Command,
+  listCommandsBelow,
+  listFlags,
+  listSpellings,
+  splitCommandLine,
+  takesFileFlag,
+} from '../../src/cli/typedCommand.ts'
+import { parseApprovalRules } from '../../src/workflow/approvals/approvalRules.ts'
+import { listBlocks, listPages, readPage } from '../support/manual.ts'
+
+const blocks = listPages().flatMap(page => listBlocks(page).map(block => ({ page, ...block })))
+
+describe('YAML', () => {
+  const ajv = new Ajv2020({ allErrors: true, discriminator: true, strict: false, code: { optimize: false } })
+  const validators = ['playbook', 'drill', 'team'].map(name =>
+    ajv.compile(JSON.parse(readPage(`schemas/${name}.schema.json`)) as object),
+  )
+
+  /** Validates a file or fragment by the schema that fits best. A fragment may lack sections, and their required keys. */
+  function listErrors(text: string): readonly string[] {
+    const value = parse(text.replaceAll('[ … ]', '[{ name: Any, command: "true" }]')) as object
+    if ('approvals' in value) return (parseApprovalRules(text.replaceAll('…', ''), 'approvals.yml'), [])
+    const isFragment = !/^(?:runbook|drill|team): 1/m.test(text)
+    const results = validators.map(validate => {
+      void validate(Array.isArray(value) ? { steps: value } : value)
+      return (validate.errors ?? [])
+        .filter(({ keyword }) => keyword !== 'if')
+        .filter(({ keyword, instancePath }) => {
+          const isSection = /^(?:\/\w+|\/stacks\/\w+)?$/.test(instancePath)
+          return !(isFragment && isSection && keyword === 'required')
+        })
+        .map(({ instancePath, message, params }) => `${instancePath} ${message} ${JSON.stringify(params)}`)
+    })
+    return results.reduce((best, errors) => (errors.length < best.length ? errors : best))
+  }
+
+  it.each([
+    'swarm: { manager: [m1] }',
+    '- { name: Site, file: { content: hello } }',
+    'runbook: 1\nname: shop',
+    'objectives: { rto: soon }',
+  ])('finds the mistake in %j', text => {
+    expect(listErrors(text)).not.toEqual([])
+  })
+
+  it('validates in each block that no `<!-- yaml: TOOL -->` marks as that of another tool', () => {
+    const own = blocks.filter(({ language, marker }) => language === 'yaml' && !marker.startsWith('yaml: '))
+    expect(own.length).toBeGreaterThan(30)
+    expect(own.flatMap(({ page, text }) => listErrors(text).map(error => `${page}: ${error}`))).toEqual([])
+  })
+})
+
+describe('commands and flags', () => {
+  const GLOBAL_FLAGS = ['--help', '--version', '--no-input', '--no-color', '--debug']
+  /** Flags of other programs that the manual names without their program. */
+  const FOREIGN_FLAGS = `--cache-to --diff --force-new-cluster --repository --start-at-task --target --unix-socket`
+  const listBelow = (parent?: Command): readonly Command[] =>
+    listCommandsBelow(parent).flatMap(command => [command, ...listBelow(command)])
+  const listAcceptedFlags = (command: Command): readonly string[] => [
+    ...listFlags(command).flatMap(([name, flag]) => listSpellings(name, flag)),
+    ...(takesFileFlag(command.entry) ? ['-f', '--file'] : []),
+    ...(findJsonFlag(command) ? ['--json', '--format'] : []),
+    ...GLOBAL_FLAGS,
+  ]
+  const allFlags = new Set([...listBelow().flatMap(listAcceptedFlags), ...FOREIGN_FLAGS.split(' ')])
+
+  /** Checks `runbook COMMAND …`, `COMMAND … --flag` and `--flag`. Returns the words that do not exist. */
+  function listUnknownWords(code: string): readonly string[] {
+    const [, line] = /(?:^|\$ |\$\(|&& |exec |next: )runbook ([a-z-].*)/.exec(code) ?? []
+    const [typed = ''] = (line ?? code).split(/ {2}| [#>|&]|[;)]/)
+    const words = (typed.match(/'[^']*'|\S+/g) ?? []).filter(word => word !== '…')
+    const command = splitCommandLine(words)
+    const flags = (command?.parts.flatMap(part => part.words) ?? words).flatMap(
+      word => /^--?[a-z][a-z-]*/.exec(word) ?? [],
+    )
+    if (/^--[a-z]/.test(typed)) return flags.filter(flag => !allFlags.has(flag))
+    if (command === undefined) return line === undefined || words[0] === 'help' ? [] : [typed]
+    const operand = command.parts.find(({ flag }) => flag === undefined)?.value ?? ''
+    const needsSubcommand = listCommandsBelow(command).length > 0 && !command.entry.positionals?.['file']
+    const needsAction = command.entry.actions !== undefined && command.action === undefined
+    const wrongChoices = command.parts.filter(({ flag, value = '' }) => {
+      const choices = listFlags(command).find(([name]) => name === flag)?.[1].choices
+      return /^[a-z]/.test(value) && choices?.includes(value) === false && value !== 'json'
+    })
+    return [
+      ...((needsSubcommand || needsAction) && /^[a-z]+$/.test(operand) ? [operand] : []),
+      ...flags.filter(flag => !listAcceptedFlags(command).includes(flag)),
+      ...wrongChoices.map(part => part.words.join(' ')),
+    ]
+  }
+
+  it.each([
+    ['runbook deploy site.yml', 'deploy site.yml'],
+    ['runbook lock thaw', 'thaw'],
+    ['runbook team approves CHANGE', 'approves'],
+    ['$ runbook plan --yes  # comment', '--yes'],
+    ['apply --offline', '--offline'],
+    ['runbook graph --format png', '--format png'],
+    ['--no-such-flag', '--no-such-flag'],
+  ])('finds the mistake in %j', (code, word) => {
+    expect(listUnknownWords(code)).toContain(word)
+  })
+
+  it('exist wherever a page names them', () => {
+    const unknown = listPages().flatMap(page => {
+      const prose = readPage(page).replaceAll(/^```[^]*?^```$/gm, '')
+      const shell = blocks.filter(block => block.page === page && ['sh', 'console'].includes(block.language))
+      const codes = [
+        ...[...prose.matchAll(/`([^`]+)`|^ {4,}(runbook .*)/gm)].map(([, span, line]) => span ?? line ?? ''),
+        ...shell.flatMap(({ text }) => text.match(/^(?:\$ |.*(?:&&|exec) )?runbook .*/gm) ?? []),
+      ]
+      return codes.flatMap(code =>
+        listUnknownWords(code.replaceAll('\n', ' ')).map(word => `${page}: '${word}' in '${code}'`),
+      )
+    })
+    expect(unknown).toEqual([])
+  })
+})
+
+describe('screens', () => {
+  it('have a marker that says how they are made, except in the tutorial, which is typed as a whole', () => {
+    const unmarked = blocks
+      .filter(
+        ({ page, language }) => page !== 'docs/tutorial.md' && ['text', 'console', ''].includes(language),
+      )
+      .filter(({ marker }) => !marker.startsWith('screen:'))
+    expect(unmarked.map(({ page, text }) => `${page}: ${text.split('\n')[0]}`)).toEqual([])
+  })
+
+  it('are what the simulator prints: run `npm run screens`', () => {
+    const { status, stdout, stderr } = spawnSync(
+      process.execPath,
+      ['scripts/runBundled.mjs', 'scripts/screens.ts', '--check'],
+      { cwd: findPackageRoot(), encoding: 'utf8' },
+    )
+    expect({ status, output: stdout + stderr }).toEqual({ status: 0, output: '' })
+  })
+})
