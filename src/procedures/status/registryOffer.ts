@@ -14,6 +14,7 @@ import { describeStorage, storageStatus } from '../../products/storage/status.ts
 import { describeRefusedPushes, NO_REQUEST_WORKS, offerRegistry } from './dtrOffer.ts'
 import { buildRegistryStatusRows } from './registry.ts'
 import { NOT_INSTALLED } from './swarmOffer.ts'
+import { planRegistryBackup } from '../backup/openRegistry.ts'
 
 export function listRegistryOffers(topology: Topology): readonly Offer[] {
   const { registry } = topology
@@ -69,7 +70,8 @@ export function listImageHoldings(topology: Topology): readonly Holding[] {
     if (!tags?.length) return tags ? 'absent' : 'unknown'
     return listBrokenTags({ tags }).length > 0 && !acceptsLostImages(topology) ? 'lost' : 'there'
   }
-  const kind = topology.backup?.images?.kind
+  const { kind } =
+    (topology.backup && (planRegistryBackup(topology, new Map()) ?? topology.backup).images) ?? {}
   const inBackup = kind === undefined ? 'no' : kind === 'copy' ? kind : 'elsewhere'
   return [{ name: 'images', inBackup, lostWith: ['images', 'openRegistry'], judge }]
 }

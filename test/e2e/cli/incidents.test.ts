@@ -1,3 +1,5 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { type Connect, Unreachable } from '../../../src/hosts/session.ts'
 import { readEngineState } from '../../../src/models/state/docker.ts'
@@ -88,9 +90,20 @@ it('ends a run that has failed for want of a quorum with the remedy, and not wit
 it("names a stack's volume, which no backup has, in the backup, its check and status", async () => {
   const site = await operateInstalled('stack', 'backup: { to: { directory: backups } }\n')
   onTestFinished(site.close)
+  const path = join(site.folder, 'stack.yml')
+  writeFileSync(path, readFileSync(path, 'utf8').replace('cache: { disposable: true }', '{}'))
   for (const command of ['backup create stack.yml --yes', 'backup verify stack.yml'])
     expect((await site.type(`runbook ${command}`)).text).toContain('not in the backup: volume shop_cache')
   expect((await site.type('runbook status stack.yml')).text).toMatch(
     /backup does NOT cover volume shop_cache/,
   )
+})
+
+it("counts the open registry's images as backed up, which they are by default", async () => {
+  const site = await operateInstalled('registry-ha', 'backup: { to: { directory: backups } }\n')
+  onTestFinished(site.close)
+  expect((await site.type('runbook backup create registry-ha.yml --yes')).text).toMatch(
+    /^(?!.*not in the backup).*done/,
+  )
+  expect((await site.type('runbook status registry-ha.yml')).text).toMatch(/^(?!.*NOT cover).*verified/)
 })
