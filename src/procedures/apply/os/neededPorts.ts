@@ -3,6 +3,7 @@ import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { listPools } from '../../../products/balancer/pools.ts'
 import { listUcpPorts } from '../../../products/ports.ts'
+import { SWARM_DEFAULTS } from '../../../products/swarm/facts.ts'
 
 /** Ports that a host's firewall must leave open, written like `443/tcp`, or `vrrp` for keepalived. */
 export interface NeededPorts {
@@ -15,7 +16,7 @@ export interface NeededPorts {
 }
 
 /** Ports that swarm nodes use among each other [docs.docker.com/engine/swarm/swarm-tutorial]. */
-const SWARM_NODE_PORTS = ['7946/tcp', '7946/udp', '4789/udp']
+const SWARM_NODE_PORTS = ['7946/tcp', '7946/udp']
 
 /** UCP's ports that only the node itself connects to. */
 const UCP_LOCAL_PORTS = [6444, 9099, 10248, 12378]
@@ -42,6 +43,7 @@ function listPortsNeededBetweenSwarmNodes(topology: Topology): readonly NeededPo
     const ports = [
       ...(role === 'manager' ? [tcp(SWARM_MANAGER_PORT)] : []),
       ...SWARM_NODE_PORTS,
+      `${topology.swarm?.dataPathPort ?? SWARM_DEFAULTS.dataPathPort}/udp`,
       ...ucpPorts.filter(port => !UCP_LOCAL_PORTS.includes(port)).map(tcp),
     ]
     return peer === undefined ? [] : [{ host, from: peer, ports, use: 'the swarm' }]

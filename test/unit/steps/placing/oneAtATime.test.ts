@@ -295,6 +295,12 @@ describe('the firewall after the plan', () => {
     expect(said).toContain('RB1277 m2 the firewall does not block ports that Docker publishes')
   })
 
+  it("cuts off the swarm's own data path port", async () => {
+    const edit = (text: string) => text.replace('\nswarm:\n', '\nswarm:\n  dataPathPort: 7789\n')
+    const { said } = await planSteps('swarm-ha', [enable, open('198.51.100.0/24')], { edit, isBare: true })
+    expect(said).toContain('the firewall blocks 7789/udp')
+  })
+
   it('lets the swarm through if a step opens its ports', async () => {
     expect((await planSteps('swarm-ha', [enable, open('198.51.100.0/24')])).said).not.toContain('RB1230')
   })
