@@ -61,7 +61,7 @@ const withAllFlags: VerbEntry = {
 }
 
 const CHOOSING: readonly FlagName[] = ['cutover', 'back', 'clients', 'export-settings', 'import-settings']
-const FOR_SWITCHING: readonly FlagName[] = ['keep-name', 'quiet-time', 'prefer-old', 'prefer-new']
+const FOR_SWITCHING: readonly FlagName[] = ['keep-name', 'quiet-time']
 const FOR_PLANS: readonly FlagName[] = ['commands', 'output', 'verbose', 'lock-timeout', 'despite-freeze']
 const FOR_CLIENTS: readonly FlagName[] = ['since', 'kubectl-on', 'out', 'force']
 const SELECTION: readonly FlagName[] = ['to', 'map', 'only', 'except']
