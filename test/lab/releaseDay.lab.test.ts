@@ -173,7 +173,8 @@ class Pipeline {
       const plan = isPlanned ? firstPlan + text : text
       const isExcused =
         answers.flat().some(one => one.startsWith('late')) || /healthy tasks:|away meanwhile/.test(plan)
-      if (lowest < (answers[0]?.length ?? 0) && !isExcused)
+      // A start-first update has a surplus task for a while, whose end is no loss.
+      if (lowest < Math.min(answers[0]?.length ?? 0, REPLICAS) && !isExcused)
         wrong.push(`lowers the healthy tasks to ${lowest} unsaid`)
       const line = `${this.stack} ${tag} ${verb}: exit ${code ?? 'none'} after ${((endedMs - startedMs) / 1000).toFixed(0)} s, serves ${served.join(' ') || 'nothing'}`
       console.info(wrong.length === 0 ? line : `WRONG ${line}: ${wrong.join(', ')}\n${text}`)
