@@ -128,13 +128,14 @@ class Pipeline {
     return { code, text: (out + err).replaceAll(/\s+/g, ' '), answers, startedMs, endedMs: Date.now() }
   }
 
-  /** Answers when the swarm first knew that a task of the release had failed or had no place, from `sinceMs` on. */
+  /** Answers when the swarm first knew that a task of the release had failed or had no place. Tasks from before `sinceMs` do not count. */
   async findFirstTroubleMs(tag: string, sinceMs: number): Promise<number> {
     const tasks = await askEngine<readonly Task[]>(this.manager, '/tasks')
     const times = tasks
       .filter(({ Spec, Status }) => Spec.ContainerSpec.Env?.includes(`RELEASE=${tag}`) && Status.Err)
+      .filter(({ CreatedAt }) => Date.parse(CreatedAt) >= sinceMs)
       .map(({ CreatedAt, Status }) => Date.parse(Status.State === 'pending' ? CreatedAt : Status.Timestamp))
-    return times.filter(ms => ms >= sinceMs).sort((a, b) => a - b)[0] ?? 0
+    return times.sort((a, b) => a - b)[0] ?? 0
   }
 
   /** Releases, types a further command, and answers what was wrong. */
