@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { get } from 'node:http'
+import { loadavg } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, describe, expect, test } from 'vitest'
@@ -151,6 +152,7 @@ class Pipeline {
       firstPlan ||= text
       const served = await this.ask()
       const wrong: string[] = []
+      let cause = ''
       const isIdle = verb === 'rollback' && /changed nothing|nothing that can be undone/.test(text)
       const expected = verb === 'rollback' ? before : tag
       if (verb === 'rollback' || kind === 'good') {
@@ -163,6 +165,7 @@ class Pipeline {
         // A command that deploys again is a new attempt, whose own tasks count.
         const knownMs = await this.findFirstTroubleMs(tag, /failed: Deploy stack/.test(text) ? startedMs : 0)
         const seconds = (endedMs - Math.max(startedMs, knownMs)) / 1000
+        cause = `, cause after ${seconds.toFixed(0)} s`
         if (!CAUSES[kind].test(text)) wrong.push('does not name the cause')
         if (seconds > MAX_SECONDS_TO_CAUSE) wrong.push(`names the cause after ${seconds.toFixed(0)} s`)
       }
@@ -177,7 +180,7 @@ class Pipeline {
       // A start-first update has a surplus task for a while, whose end is no loss.
       if (lowest < Math.min(answers[0]?.length ?? 0, REPLICAS) && !isExcused)
         wrong.push(`lowers the healthy tasks to ${lowest} unsaid`)
-      const line = `${this.stack} ${tag} ${verb}: exit ${code ?? 'none'} after ${((endedMs - startedMs) / 1000).toFixed(0)} s, serves ${served.join(' ') || 'nothing'}`
+      const line = `${this.stack} ${tag} ${verb}: exit ${code ?? 'none'} after ${((endedMs - startedMs) / 1000).toFixed(0)} s, serves ${served.join(' ') || 'nothing'}${cause}, load ${loadavg()[0]?.toFixed(1) ?? ''}`
       console.info(wrong.length === 0 ? line : `WRONG ${line}: ${wrong.join(', ')}\n${text}`)
       faults.push(...wrong.map(fault => `${tag}: ${verb} ${fault}`))
     }
