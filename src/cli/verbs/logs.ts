@@ -1,4 +1,7 @@
+import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { exits, Quit } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import { handleInterrupts } from '../../adapters/terminal/signals.ts'
@@ -42,6 +45,7 @@ export async function logs(args: LogsArgs, io: Io): Promise<number> {
   const mostLines = args.tail ?? (args.since === undefined ? DEFAULT_LINES : MOST_LINES)
   if (!Number.isInteger(mostLines) || mostLines < 1)
     throw new Quit('usage', '--tail takes a whole number of 1 or more')
+  requirePlaybookLast(args, io)
   const { topology, folder } = await loadValidPlaybook(args.file, io)
   const { source, hosts } = selectTarget(args, topology)
   const { world, sessions } = await openHostSessions(topology, folder, io, undefined, 'look')
@@ -80,6 +84,16 @@ export async function logs(args: LogsArgs, io: Io): Promise<number> {
     process.stdout.off('error', abort)
     await sessions.closeAll()
   }
+}
+
+/** Refuses `logs FILE WHAT`. A stack's name may also be that of a folder, so the file's ending decides. */
+function requirePlaybookLast({ what, file }: LogsArgs, { cwd }: Io): void {
+  if (!/\.(ya?ml|json)$/.test(what) || !existsSync(resolve(cwd, what))) return
+  throw new Quit(
+    'invalid',
+    `logs takes the service, stack or product first, and then the playbook ${what}`,
+    formatCommand({ verb: 'logs', subject: file, file: what }),
+  )
 }
 
 function selectTarget({ what, limit }: LogsArgs, topology: Topology): LogTarget {

@@ -41,6 +41,13 @@ it('reads a product on one host', async () => {
   expect((await site.type('runbook logs shop_wbe stack.yml')).text).toContain("did you mean 'shop_web'?")
 })
 
+it('gives the right order if the playbook comes first', async () => {
+  expect(await site.type('runbook logs stack.yml shop_web')).toMatchObject({
+    code: exits.invalid,
+    text: expect.stringContaining('runbook logs shop_web stack.yml') as string,
+  })
+})
+
 it('names a host that does not answer, and prints the lines of the others', async () => {
   Reflect.deleteProperty(site.simulation.hosts, 'w1')
   const { code, text } = await site.type('runbook logs shop_web stack.yml')
