@@ -9,6 +9,7 @@ import type { Advice, ReportedFinding } from '../../views/status.ts'
 import { adviseRollbackOfRelease } from './brokenRelease.ts'
 import { foreseeRepair } from './foresee.ts'
 import type { Look } from './look.ts'
+import { adviseOnStoppedRun } from './unfinishedRun.ts'
 
 export interface Counsel {
   /** Most urgent first. Empty if there is nothing to do. */
@@ -59,7 +60,12 @@ export async function advise(look: Look, knownErrors: readonly ReportedFinding[]
   // The errors of a cluster that is stopped or emptied say no more than that.
   const isCauseKnown = advised.length > 0 && (diagnosis.isAsleep || diagnosis.data.is !== 'intact')
   const errors = isCauseKnown ? [] : [...refusals, ...knownErrors]
-  const toAdvice = (remedy: Remedy): Advice => describeRemedy(remedy, diagnosis, look)
+  const resume =
+    advised[0]?.verb === 'apply'
+      ? await adviseOnStoppedRun({ ...look, ...look.connection }, look.io)
+      : undefined
+  const toAdvice = (remedy: Remedy): Advice =>
+    resume && remedy.repair?.(diagnosis).verb === 'apply' ? resume : describeRemedy(remedy, diagnosis, look)
   const context = { topology: playbook.topology, facts, lost: diagnosis.silent }
   const fitting = findApplicableRecoveryRecipes(context, diagnosis).map(({ name }) => name)
   return {

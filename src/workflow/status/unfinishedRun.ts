@@ -24,7 +24,7 @@ import { drillFaultsFact } from '../../procedures/faults/facts.ts'
 import { deriveLeaseStateFromStatus, type HostLease } from '../../run/leaseState.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import type { StatusReport } from '../../views/status.ts'
+import type { Advice, StatusReport } from '../../views/status.ts'
 import { fetchRun } from '../runs/fetchRun.ts'
 import { hasHolderExited, isExecId } from '../runs/lock.ts'
 import { findLostData, type SurveyedPlaybook } from '../runs/lostData.ts'
@@ -41,9 +41,12 @@ import { getWithoutAndOnlyFlagValues } from '../survey/onlyFlag.ts'
 import type { Survey } from '../survey/survey.ts'
 import { findEditedSteps, readFolderSigns, readHostSigns, findChangedFile } from '../runs/runSigns.ts'
 
-interface RunLook extends SurveyedPlaybook, RunConnection {
+interface StoppedRunLook extends SurveyedPlaybook, RunConnection {
   readonly diagnosis: Diagnosis
-  readonly tryNewPlan: TryNewPlan | undefined
+  readonly tryNewPlan?: TryNewPlan | undefined
+}
+
+interface RunLook extends StoppedRunLook {
   /** Tells whether the cluster does not work until a recovery has run. A run that waits for a host is then given up. */
   readonly isRecoveryDue: () => Promise<boolean>
 }
@@ -96,6 +99,25 @@ export async function readRunState(look: RunLook, io: Io): Promise<UnfinishedRun
   }
   const say = `${RUN_ADVICE[state.is]}: ${state.why}.${state.is === 'resumable' ? '' : describeChoices(state, address)}`
   return { say: sanitizeOutput(say), next: adviseOnRun(state, address), report }
+}
+
+/** Advises to resume the playbook's last `apply` if it was stopped on request. Such a run has released its hosts, so only its folder shows it. */
+export async function adviseOnStoppedRun(look: StoppedRunLook, io: Io): Promise<Advice | undefined> {
+  try {
+    const run = loadRun(resolve(io.cwd, RUNS_DIR), undefined)
+    const { playbook, by, inputs } = run.origin
+    const isApply = playbook === look.playbook.path && by === undefined && inputs !== undefined
+    if (!isApply || replayJournal(run).outcome !== 'stopped') return undefined
+    if (await hasPlaybookChanged(run, { ...io, err: () => undefined })) return undefined
+    const state = judgeRun(await readSignsOfRun(run, look, io))
+    const next = state.is === 'resumable' && adviseOnRun(state, { id: run.at.id, file: look.playbook.file })
+    return next
+      ? { say: `resume run ${run.at.id}, which was stopped`, next: [formatCommand(next)] }
+      : undefined
+  } catch (error) {
+    if (error instanceof Quit || error instanceof Unreachable) return undefined
+    throw error
+  }
 }
 
 const RUN_ADVICE: { readonly [state in RunState['is']]: string } = {
@@ -153,7 +175,7 @@ async function readSignsOfCopy(host: string, look: RunLook, io: Io): Promise<Run
 }
 
 /** Reads the signs that `resume` reads, and those for which it does not refuse: the run was given up, or would not get further. */
-async function readSignsOfRun(run: StoredRun, look: RunLook, io: Io): Promise<RunSigns> {
+async function readSignsOfRun(run: StoredRun, look: StoppedRunLook, io: Io): Promise<RunSigns> {
   const quiet = { ...io, err: () => undefined }
   const isEdited = await hasPlaybookChanged(run, quiet)
   const wasResumed = run.past.events.filter(({ kind }) => kind === 'run-started').length > 1

@@ -4,7 +4,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { type Connect, Unreachable } from '../../../src/hosts/session.ts'
 import { readEngineState } from '../../../src/models/state/docker.ts'
 import { getSimulatedDtr, simulateReplicaCrash } from '../../../src/models/state/dtr.ts'
-import { type Operated, operateInstalled } from './operated.ts'
+import { operate, type Operated, operateInstalled } from './operated.ts'
 
 async function install(name: string, spoil?: (connect: Connect) => Connect): Promise<Operated> {
   const site = await operateInstalled(name, '', spoil)
@@ -106,4 +106,24 @@ it("counts the open registry's images as backed up, which they are by default", 
     /^(?!.*not in the backup).*done/,
   )
   expect((await site.type('runbook status registry-ha.yml')).text).toMatch(/^(?!.*NOT cover).*verified/)
+})
+
+it('advises to resume a run that Ctrl-C has stopped, as that run did, until it is given up', async () => {
+  const site = await operate('stack', '', connect => async host => {
+    const session = await connect(host)
+    return {
+      ...session,
+      exec(line, options) {
+        if (options.job.includes('swarm.init')) process.emit('SIGINT', 'SIGINT')
+        return session.exec(line, options)
+      },
+    }
+  })
+  const { next } = await site.type('runbook apply stack.yml --yes')
+  expect(next).toEqual([expect.stringMatching(/^runbook resume /)])
+  const status = await site.type('runbook status stack.yml')
+  expect([status.next, status.text]).toEqual([next, expect.stringContaining('was stopped')])
+  await site.type('runbook abandon --yes')
+  expect((await site.type('runbook status stack.yml')).next).toContain('runbook apply stack.yml')
+  await site.close()
 })
