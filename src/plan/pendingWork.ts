@@ -38,7 +38,10 @@ export function comparePendingWork(
     const [old, fresh] = [before.get(id), now.get(id)]
     if (isUndone(id)) return 'undone'
     if (!old || !fresh) return old ? 'dropped' : 'added'
-    if (serializeWork(old.step, approved) !== serializeWork(fresh.step, current)) return 'changed'
+    // A note may cease to apply by itself, such as one on an update that the hosts have finished meanwhile.
+    const hasNewNote = fresh.step.notes?.some(note => !old.step.notes?.includes(note)) === true
+    const serialize = ({ notes: _notes, ...step }: Step, plan: Plan): string => serializeWork(step, plan)
+    if (hasNewNote || serialize(old.step, approved) !== serialize(fresh.step, current)) return 'changed'
     const isOrderKept =
       [...fresh.after].every(earlier => old.after.has(earlier) || !before.has(earlier)) &&
       (old.step.beside ?? []).every(other => !now.has(other) || fresh.step.beside?.includes(other))
