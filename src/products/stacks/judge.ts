@@ -84,15 +84,16 @@ const WATCH_MS = 5_000
 const NEW_SERVICE_WATCH_MS = 15_000
 /** A new service may crash a few times while it waits for another, since a swarm starts them in no order. */
 const MAX_CRASHES = 3
-/** Two crashes are a loop already if they have taken this long, since the third would keep a release waiting. */
+/** Two or more crashes are a loop already if they have taken this long, since another would keep a release waiting. */
 const SLOW_LOOP_MS = 20_000
 /** A task that lives longer has come up, so its successor need not outlive it to count as healthy. */
 const EARLY_CRASH_MS = 60_000
 /** Older crashes are no part of a crash loop. */
 const CRASH_MEMORY_MS = 900_000
-/** Time that a busy node may need beyond a task's grace period to stop it. */
-const STOP_DELAY_MS = 30_000
+/** Longest time for which a task that is stopping holds back the report of a failure. */
+const MAX_STOP_WAIT_MS = 20_000
 const DEFAULT_STOP_NANOSECONDS = 10e9
+const MEETS_NO_CONSTRAINTS = /\(scheduling constraints not satisfied on \d+ nodes?\)/
 
 export const isReady = ({ state }: Pick<Verdict, 'state'>): boolean =>
   state === 'running' || state === 'finished'
@@ -128,7 +129,7 @@ export function judgeService(service: Service, all: readonly Task[], circumstanc
     const imageless = crashes.find(lacksImage)
     const loop = ailing.find(slot => isCrashLoop(slot, circumstances))?.allCrashes[0]
     // The swarm may have begun to replace the next task before it paused. Until that has stopped, the damage is not known.
-    if (isPaused && tasks.some(task => isStopping(spec, task, circumstances))) return { state: 'starting' }
+    if (isPaused && tasks.some(task => isStopping(task, circumstances))) return { state: 'starting' }
     if (isPaused && crash) return fail('failing', 'has failed, and the swarm has paused its update', crash)
     if (isPaused && ailing.length === 0)
       return { state: 'failing', failure: { reason: `is updated in part, and can go on: ${message}` } }
@@ -256,8 +257,8 @@ const getLongestEarlyLifeMs = (crashes: readonly Task[]): number =>
 
 /** A slow loop that a deployment of the same spec has not ended counts again from its first crash since. */
 function isCrashLoop({ allCrashes, crashes }: Slot, { deployedMs }: Circumstances): boolean {
-  const [lastMs = 0, earlierMs] = listEarlyLivesMs(allCrashes)
-  const isSlowLoop = earlierMs !== undefined && lastMs + earlierMs > SLOW_LOOP_MS
+  const livesMs = listEarlyLivesMs(allCrashes)
+  const isSlowLoop = livesMs.length > 1 && livesMs.reduce((sum, ms) => sum + ms) > SLOW_LOOP_MS
   return (
     crashes.length >= MAX_CRASHES || (isSlowLoop && Date.parse(allCrashes[0]?.UpdatedAt ?? '') >= deployedMs)
   )
@@ -296,15 +297,15 @@ function getStopMs({ TaskTemplate }: ServiceSpec): number {
   return Number(TaskTemplate.ContainerSpec['StopGracePeriod'] ?? DEFAULT_STOP_NANOSECONDS) / 1e6
 }
 
-/** A task on a node that is down stays `running`, so there is a limit. */
-function isStopping(spec: ServiceSpec, task: Task, { nowMs }: Circumstances): boolean {
-  const isOverdue = nowMs - Date.parse(task.UpdatedAt) > getStopMs(spec) + STOP_DELAY_MS
+/** A task may have a long grace period, and on a node that is down it stays `running`, so there is a limit. */
+function isStopping(task: Task, { nowMs }: Circumstances): boolean {
+  const isOverdue = nowMs - Date.parse(task.UpdatedAt) > MAX_STOP_WAIT_MS
   return task.DesiredState === 'shutdown' && task.Status.State === 'running' && !isOverdue
 }
 
 /**
  * Finds a task of the present spec that has no node. Older ones are about to be replaced.
- * A task that is stopping may still hold the port or the memory that its successor needs.
+ * A task that is stopping may still hold the port or the memory that its successor needs, but it makes no node meet a constraint.
  */
 function findUnplacedTask(
   spec: ServiceSpec,
@@ -315,8 +316,14 @@ function findUnplacedTask(
     if (isLive(task)) return Date.parse(task.CreatedAt)
     return Date.parse(task.UpdatedAt) + (task.Status.State === 'running' ? getStopMs(spec) : 0)
   })
-  if (nowMs < Math.max(deployedMs, ...changes) + WATCH_MS) return undefined
+  const isOverdue = ({ CreatedAt, Status }: Task): boolean => {
+    const sinceMs = MEETS_NO_CONSTRAINTS.test(Status.Err ?? '') ? [Date.parse(CreatedAt)] : changes
+    return nowMs >= Math.max(deployedMs, ...sinceMs) + WATCH_MS
+  }
   return tasks
     .filter(task => isLive(task) && hasTemplateOf(spec, task) && hasPlacementOf(spec, task))
-    .find(({ DesiredState, Status }) => DesiredState !== 'ready' && Status.State === 'pending' && Status.Err)
+    .filter(
+      ({ DesiredState, Status }) => DesiredState !== 'ready' && Status.State === 'pending' && Status.Err,
+    )
+    .find(isOverdue)
 }

@@ -147,10 +147,15 @@ function parseStackTasks(exit: Exit, args: Json | undefined): Required<StackTask
     return { name, spec: service?.Spec, ...verdict }
   })
   type Named = (typeof verdicts)[number]
-  // A service may crash until another one is up.
-  const isAnyStarting = verdicts.some(({ state }) => state === 'starting')
-  const getFailure = ({ state, failure }: Named) =>
-    state === 'crash-looping' && isAnyStarting ? undefined : failure
+  // A service may crash until another one is up, so only a task that began after that counts.
+  const mayHaveLacked = (other: Named, { CreatedAt }: Task): boolean =>
+    other.state === 'starting' ||
+    (other.state === 'running' &&
+      other.running.some(({ UpdatedAt }) => Date.parse(UpdatedAt) > Date.parse(CreatedAt)))
+  const getFailure = ({ state, failure }: Named) => {
+    const crash = state === 'crash-looping' && failure?.task
+    return crash && verdicts.some(other => mayHaveLacked(other, crash)) ? undefined : failure
+  }
   const findFirst = (get: (one: Named) => Failure | undefined) =>
     verdicts.flatMap(one => {
       const { reason, task } = get(one) ?? {}

@@ -149,3 +149,30 @@ it('a release is not failed by a task of the release before that has no place', 
     judgePending({ Spec: { ...createSpec().TaskTemplate, Placement: { Constraints: ['node.id == x'] } } }),
   ).toBe('starting')
 })
+
+it('a retry of a server that crashes after 3 s fails at its next crash', () => {
+  const row: Sketch[] = [
+    ['shutdown/failed', 30, 26],
+    ['shutdown/failed', 26, 17],
+  ]
+  const judgeRetry = (...sketches: Sketch[]) =>
+    judge(createSpec(), [...row, ...sketches], {}, NOW_MS - 12_000).state
+  expect(judgeRetry(['running/running', 17, 2])).toBe('starting')
+  expect(judgeRetry(['shutdown/failed', 17, 8], ['running/running', 8, 2])).toBe('crash-looping')
+})
+
+it('a task whose constraints no node meets does not wait for other tasks to stop', () => {
+  const judgePending = (why: string) =>
+    judge(createSpec(), [
+      ['running/pending', 20, 20, { Status: { State: 'pending', Err: `no suitable node (${why})` } }],
+      ['shutdown/running', 90, 1],
+    ]).state
+  expect(judgePending('scheduling constraints not satisfied on 3 nodes')).toBe('unplaceable')
+  expect(judgePending('host-mode port already in use on 3 nodes')).toBe('starting')
+})
+
+it('a long grace period does not hold back the failure of a paused update', () => {
+  const spec = createSpec('any', { Mode: { Replicated: { Replicas: 2 } } }, { StopGracePeriod: 120e9 })
+  const stopping: Sketch = ['shutdown/running', 900, 25, { Slot: 2 }]
+  expect(judge(spec, [['shutdown/failed', 30, 25], stopping], PAUSED).state).toBe('failing')
+})

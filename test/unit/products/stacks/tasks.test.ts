@@ -55,6 +55,14 @@ it('a service that keeps crashing fails, but not while another is starting', () 
   })
 })
 
+it('a service that has crashed while another came up gets one more try', () => {
+  const answer = judge(['crash', 'dns'], recorded => {
+    for (const task of recorded.tasks)
+      if (task.ServiceID === findDns(recorded)?.ID) Object.assign(task, { UpdatedAt: '2026-12-27T01:23:07Z' })
+  })
+  expect(answer).toMatchObject({ settled: false, failure: '', services: { dns: { ready: true } } })
+})
+
 it('a task without a node fails, and its logs are not asked for', () => {
   const answer = judge(['dns'], recorded =>
     changeDnsTask(recorded, { State: 'pending', Err: 'no suitable node' }),
