@@ -193,6 +193,8 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
     }
     return exit(0)
   },
+  // A simulated update takes no time, so none jams.
+  unjam: () => exit(0),
   revive: ({ swarm, simulation, env }) => {
     for (const [services, name] of findServices(swarm, env['REVIVALS'])) {
       const spec = services[name]?.spec

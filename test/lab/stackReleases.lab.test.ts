@@ -29,6 +29,17 @@ const WEB = `
     healthcheck: { test: [CMD, test, -e, /tmp/up], interval: 2s, retries: 2 }
     stop_grace_period: 1s
     deploy: { replicas: 3, update_config: { monitor: 2s } }`
+/** Has one spare place, which an update fills for a few seconds at a time. The migration fails meanwhile if the release ends in `x`. */
+const CROWDED = `${WEB.replace('touch', 'sleep 4; touch')
+  .replace('retries: 2', 'start_period: 30s')
+  .replace(
+    'update_config: {',
+    'placement: { max_replicas_per_node: 4 }, update_config: { order: start-first, failure_action: rollback,',
+  )}
+  migrate:
+    image: busybox:1
+    command: [sh, -c, 'case \${TAG} in *x) exit 5 ;; esac']
+    deploy: { restart_policy: { condition: none } }`
 const SERVER = `
     image: busybox:1
     command: [sh, -c, 'trap "exit 0" TERM; httpd -f -p 80 & wait']`
@@ -189,6 +200,29 @@ describe.skipIf(reason !== undefined)('releases that go wrong, on real swarms', 
       expect(lowest).toBe(healthy)
     },
   )
+
+  // The swarm takes the slots in random order, so a plain update would jam in about two runs of three.
+  test('a rollback and a new release get through in the middle of a start-first update', async () => {
+    const lone = loneShops[2] ?? shop
+    const breakOffRelease = async (tag: string): Promise<void> => {
+      await lone.releaseBroken(tag)
+      const count = `docker inspect $(docker ps -q) | grep -c '"RELEASE=${tag}"'`
+      await until('the last new task', 90_000, async () =>
+        (await lone.manager.exec(count)).out.trim() === '3' ? true : undefined,
+      )
+    }
+    await lone.replaceServices(CROWDED)
+    await lone.release('good1')
+    await breakOffRelease('good2x')
+    await lone.site.done('rollback', '--yes')
+    expect(await lone.listReleases()).toBe('good1 good1 good1')
+    expect(await lone.manager.must('docker service inspect -f {{.Spec.UpdateConfig}} shop_web')).toMatch(
+      / rollback .* start-first/,
+    )
+    await breakOffRelease('good3x')
+    expect(await lone.countLowest(() => lone.release('good4'))).toBe(3)
+    expect(await lone.listReleases()).toBe('good4 good4 good4')
+  })
 
   test('a drain deploys nothing, so the release before it can be rolled back, and an older one is refused', async () => {
     await shop.replaceServices(WEB)

@@ -2,7 +2,7 @@
 // The rules follow swarmkit's `manager/orchestrator`: restart/restart.go, update/updater.go, and jobs/.
 import { canonicalJson } from '../../plan/canonical.ts'
 import { groupByKey } from '../../plan/collections.ts'
-import { meetsConstraints, type PlacementNode } from './compose/placement.ts'
+import { getTasksPerNode, meetsConstraints, type PlacementNode } from './compose/placement.ts'
 import type { ServiceSpec } from './compose/spec.ts'
 
 export interface Service {
@@ -66,12 +66,25 @@ export interface Verdict {
   readonly isTroubled: boolean
   /** True while older tasks serve and a new one is not healthy. Each further update would stop one more of the older ones. */
   readonly isStalled: boolean
+  /** True while the swarm updates the service or rolls it back, and no new task has failed. */
+  readonly isMoving: boolean
+  /**
+   * True if the new tasks are sound, but the swarm does not finish the update: a surplus task of `start-first` stays and may hold
+   * the last place, or a passing clash of host ports has paused it.
+   */
+  readonly isJammed: boolean
+  /** True if a `start-first` update could jam now: slots hold two places, or the swarm restarts tasks that it is about to replace. */
+  readonly mayJam: boolean
+  /** What a deployment does first: wait for the end of the swarm's update, or revert the service to the spec of its older tasks. */
+  readonly beforeUpdate?: 'wait' | 'revert' | undefined
 }
 
 /** A replica of the service, or its place on one node, with the task that fills it in this release. */
 interface Slot {
   readonly state: 'running' | 'finished' | 'starting' | 'abandoned' | 'outdated'
   readonly task: Task | undefined
+  /** True if another task beside `task` has a place, or waits for one with the present spec. */
+  readonly hasSurplus: boolean
   /** The crashes in a row that came last, the newest first. */
   readonly allCrashes: readonly Task[]
   /** Those of `allCrashes` whose tasks began after the last deployment. */
@@ -118,14 +131,33 @@ export function judgeService(service: Service, all: readonly Task[], circumstanc
   const isReplaceable = (task: Task): boolean =>
     !hasTemplateOf(spec, task) || ((isUpdating || isPaused) && !hasPlacementOf(spec, task))
   const older = isComplete ? [] : live.filter(task => isUp(task) && isReplaceable(task))
+  const renewed = running.filter(task => !older.includes(task))
+  const unplaced = findUnplacedTask(spec, tasks, circumstances)
+  const hasEnded = crashes.length + abandoned.length > 0
+  const isStalled = older.length > 0 && ailing.length > 0
+  const isMoving = (isUpdating || older.length > 0) && !isPaused && !hasEnded && !unplaced
+  // The swarm updates the slots in random order, and waits for each new task without a limit.
+  const isBlocked =
+    slots.some(({ state, hasSurplus }) => state === 'running' && hasSurplus) &&
+    (unplaced !== undefined || (!isMoving && live.every(isUp)))
+  const crashed = slots.filter(slot => slot.crashes.length > 0)
+  const isPausedInVain = crashed.length > 0 && crashed.every(hasOnlyClashed)
+  const isJammed = !isDone && !hasEnded && (isPaused ? isPausedInVain && ailing.length === 0 : isBlocked)
 
+  const choosePreparation = (): Verdict['beforeUpdate'] => {
+    const isReplacing = isMoving && older.length + ailing.length > 0
+    if (isReplacing && update === 'rollback_started') return 'wait'
+    if (isStalled && renewed.length === 0) return 'revert'
+    // A slot with an old and a new task holds two places, and the next update would need a third.
+    if (!mayRunOutOfPlaces(spec) || older.length === 0) return undefined
+    return isReplacing ? 'wait' : live.length > wanted ? 'revert' : undefined
+  }
   const findTrouble = (): Pick<Verdict, 'state' | 'failure'> => {
     const fail = (state: ServiceState, what: string, task: Task) => ({
       state,
       failure: { reason: `${what}: ${describeEnd(spec, task)}`, task },
     })
-    const [crash] = [...crashes, ...abandoned]
-    const unplaced = findUnplacedTask(spec, tasks, circumstances)
+    const [crash] = [...ailing.flatMap(slot => (hasOnlyClashed(slot) ? [] : slot.crashes)), ...abandoned]
     const imageless = crashes.find(lacksImage)
     const loop = ailing.find(slot => isCrashLoop(slot, circumstances))?.allCrashes[0]
     // The swarm may have begun to replace the next task before it paused. Until that has stopped, the damage is not known.
@@ -137,6 +169,8 @@ export function judgeService(service: Service, all: readonly Task[], circumstanc
     if (imageless) return fail('failing', 'cannot get its image', imageless)
     if (loop) return fail('crash-looping', 'keeps failing', loop)
     if (abandoned[0]) return fail('failing', 'has stopped, and the swarm does not restart it', abandoned[0])
+    if (isJammed)
+      return { state: 'failing', failure: { reason: 'has surplus tasks, which the swarm does not stop' } }
     return { state: 'starting' }
   }
   const undone = tasks.find(task => isOfRelease(task, circumstances) && isCrash(spec, task, circumstances))
@@ -151,14 +185,18 @@ export function judgeService(service: Service, all: readonly Task[], circumstanc
       : undefined,
     wanted,
     finished: finished.length,
-    running: running.filter(task => !older.includes(task)),
+    running: renewed,
     older,
     live,
     abandoned: isDone ? [] : abandoned,
     error: isDone ? undefined : erring && describeEnd(spec, erring),
     isSteady: isDone && slots.every(slot => hasBeenWatched(service, slot, circumstances)),
-    isTroubled: !isDone && (isPaused || crashes.length + abandoned.length > 0),
-    isStalled: older.length > 0 && ailing.length > 0,
+    isTroubled: !isDone && (isPaused || hasEnded || isJammed),
+    isStalled,
+    isMoving,
+    isJammed,
+    mayJam: hasEnded || (mayRunOutOfPlaces(spec) && older.length > 0),
+    beforeUpdate: choosePreparation(),
   }
 }
 
@@ -178,7 +216,11 @@ function groupBySlot(spec: ServiceSpec, tasks: readonly Task[], { nodes }: Circu
 /** @param tasks the newest first */
 function judgeSlot(spec: ServiceSpec, tasks: readonly Task[], circumstances: Circumstances): Slot {
   const live = tasks.filter(isLive)
-  const task = (live.length > 0 ? live : tasks.slice(0, 1)).find(one => hasTemplateOf(spec, one))
+  const current = (live.length > 0 ? live : tasks.slice(0, 1)).filter(one => hasTemplateOf(spec, one))
+  const task = current.find(isUp) ?? current[0]
+  const hasSurplus = live.some(
+    one => one !== task && (one.Status.State !== 'pending' || current.includes(one)),
+  )
   const ended = tasks.filter(one => !isLive(one))
   const rowEnd = ended.findIndex(one => !hasTemplateOf(spec, one) || !isCrash(spec, one, circumstances))
   const allCrashes = ended.slice(0, rowEnd < 0 ? undefined : rowEnd)
@@ -191,7 +233,7 @@ function judgeSlot(spec: ServiceSpec, tasks: readonly Task[], circumstances: Cir
       ? 'running'
       : 'starting'
   }
-  return { state: judge(), task, allCrashes, crashes }
+  return { state: judge(), task, hasSurplus, allCrashes, crashes }
 }
 
 const ENDED_STATES = ['complete', 'failed', 'rejected', 'shutdown', 'orphaned']
@@ -204,6 +246,12 @@ const lacksImage = ({ Status }: Task): boolean =>
   Status.State === 'rejected' && /No such image|pull|resolve reference/i.test(Status.Err ?? '')
 
 export const isJob = ({ Mode }: ServiceSpec): boolean => (Mode.ReplicatedJob ?? Mode.GlobalJob) !== undefined
+
+export const startsFirst = ({ UpdateConfig }: ServiceSpec): boolean => UpdateConfig?.Order === 'start-first'
+
+/** True if an update needs spare places, and a host port or `max_replicas_per_node` limits them. */
+export const mayRunOutOfPlaces = (spec: ServiceSpec): boolean =>
+  startsFirst(spec) && getTasksPerNode(spec) !== undefined
 
 function readRestartPolicy({ TaskTemplate }: ServiceSpec) {
   const { Condition = 'any', MaxAttempts = 0 } = TaskTemplate.RestartPolicy ?? {}
@@ -243,6 +291,10 @@ function isCrash(spec: ServiceSpec, task: Task, { nowMs }: Circumstances): boole
     isRecent && (state === 'failed' || state === 'rejected' || (state === 'complete' && !mayFinish(spec)))
   )
 }
+
+/** The swarm takes a host port for free as soon as it evicts a task, whose container may still run. The next try then succeeds. */
+const hasOnlyClashed = ({ crashes }: Slot): boolean =>
+  crashes.length === 1 && /port is already allocated/.test(crashes[0]?.Status.Err ?? '')
 
 const getUptimeMs = ({ UpdatedAt }: Task, { nowMs }: Circumstances): number => nowMs - Date.parse(UpdatedAt)
 

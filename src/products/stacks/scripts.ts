@@ -112,6 +112,7 @@ wait`
  * Shell functions for a service's spec as the swarm stores it. `read_service NAME` sets `$spec`, `$version` and `$update`.
  * `revert_spec TASK` then turns `$spec` into the spec that this task runs with. `post_spec PATH` sends `$spec`.
  * `keep_number KEY` copies a number from `$spec` to `$saved`, and `keep_replicas` the replicas of a service in `$SCALED`.
+ * `post_update_config MEMBERS` sends `$spec` for the service `$name` with that `UpdateConfig`, if it has another.
  * Quotes within JSON strings are escaped, so no value can pass for one of the keys at which the texts are cut.
  */
 export const SPECS = `cut_text() { printf '%s\\n' "$1" | sed "$2"; }
@@ -131,6 +132,12 @@ post_spec() {
   answer=$(printf %s "$spec" | api --header 'Content-Type: application/json' --data-binary @- "http://localhost/services/$1") || return
   case $answer in '{"message"'*) echo "Error response from daemon: $name: $answer" >&2; return 1 ;; esac
 }
+cut_update_config() { cut_text "$1" 's/.*"UpdateConfig":{//; s/}.*//'; }
+set_update_config() { cut_text "$1" 's/"UpdateConfig":{[^}]*/"UpdateConfig":{'"$2/"; }
+post_update_config() {
+  [ "$(cut_update_config "$spec")" != "$1" ] || return 0
+  spec=$(set_update_config "$spec" "$1") && post_spec "$name/update?version=$version"
+}
 keep_number() {
   number=$(cut_text "$spec" "/$1/!d; s/.*$1\\([0-9]*\\).*/\\1/")
   [ -z "$number" ] || saved=$(cut_text "$saved" "s/$1[0-9]*/$1$number/")
@@ -148,7 +155,7 @@ export const KEPT_RELEASES = 10
  * - `list_records STACK` sets `$configs`, their `$titles` and the `$last` number.
  * - `end_release STACK OUTCOME RUN` ends the last release, with standard input as the text. Only its own run undoes a done one.
  */
-const RECORDS = `list_records() {
+export const RECORDS = `list_records() {
   configs=$(api --fail "http://localhost/configs?$(filter "${RELEASE_LABEL}=$1")") || return
   titles=$(printf %s "$configs" | grep -o '"Name":"[^"]*' | cut -d '"' -f 4)
   last=$(echo "$titles" | sed 's/.*_release_//; s/_.*//' | sort -n | tail -n 1)
@@ -241,25 +248,7 @@ open_note "$1"
 rm -f -- "\${note%/*}"/*/unfinished`
 
 /** Gives the swarm time to begin an update, so that the old tasks do not pass for the new ones. */
-const LET_UPDATE_BEGIN = 'sleep 1'
-
-/**
- * Gives each service in `$REVERTS` the spec of its healthy tasks, and waits until that update ends. A swarm updates tasks in any
- * order, so a second broken release would otherwise stop a healthy task while the first still keeps one down.
- * The deployment goes on if the earlier release does not come up either, since it may be the repair.
- */
-export const revertScript = `${API}
-${SPECS}
-for revert in $REVERTS; do
-  name=\${revert%=*}
-  read_service "$name" && revert_spec "\${revert#*=}" && post_spec "$name/update?version=$version" || exit
-  echo "Returning $name to the release that last ran"
-  ${LET_UPDATE_BEGIN}
-done
-deadline=$(($(date +%s) + 300))
-for revert in $REVERTS; do
-  while read_service "\${revert%=*}" && [ "$update" = updating ] && [ "$(date +%s)" -lt $deadline ]; do sleep 1; done
-done`
+export const LET_UPDATE_BEGIN = 'sleep 1'
 
 /**
  * Starts new tasks for those of the services in `$REVIVALS` that the swarm has given up, and leaves the others running.
@@ -284,32 +273,6 @@ for name in $REVIVALS; do
   echo "Started the ended tasks of $name again"
 done`
 
-/** Arguments: undo record, stack, its folder. A paused update to the saved spec stays paused, since it would stop one more task. */
-export const undoScript = `${API}
-${UNDO_RECORD_FUNCTIONS}
-${SPECS}
-${RECORDS}
-open_note "$1"
-[ -d "$note" ] || { echo "the undo record $note is gone" >&2; exit 1; }
-names=$(list_names service "${STACK_LABEL}=$2") || exit
-mkdir -p -- "$3" && date +%s >"$3/deployed" || exit
-end_release "$2" undone "$(cat "$note/run")" </dev/null
-for name in $names; do [ -e "$note/$name.json" ] || docker service rm "$name" || exit; done
-for file in "$note"/*.json; do
-  [ -e "$file" ] || exec docker stack rm "$2"
-  name=$(basename "$file" .json)
-  saved=$(cat "$file") || exit
-  path=create
-  if echo "$names" | grep -qxF "$name"; then
-    read_service "$name" || exit
-    keep_replicas
-    [ "$update" != paused ] || [ "$spec" != "$saved" ] || continue
-    path=$name/update?version=$version
-  fi
-  spec=$saved && post_spec "$path" || exit
-done
-${LET_UPDATE_BEGIN}`
-
 /**
  * Arguments: stack, its folder, a kept release, then the services that get their specs of that release. Those in `$REMOVED` go
  * first, which frees their ports. `ForceUpdate` stays, since another value would restart the tasks of an unchanged service.
@@ -333,11 +296,6 @@ for name; do
   spec=$saved && post_spec "$path" || exit
 done
 ${LET_UPDATE_BEGIN}`
-
-/** Argument: undo record. */
-export const dropNoteScript = `${UNDO_RECORD_FUNCTIONS}
-open_note "$1"
-rm -rf -- "\${note%/*}"`
 
 /**
  * Arguments: stack, id, name, the Compose file that gets the secret's present name, key, then flags. Creates the next generation

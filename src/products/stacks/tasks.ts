@@ -37,8 +37,10 @@ export type Progress = {
   readonly error?: string
   /** True if the swarm does not restart a task that has ended. */
   readonly isAbandoned?: true
-  /** True while older tasks serve and a new one is not healthy. */
+  /** True while older tasks serve and a new one has failed or has no place. */
   readonly isStalled?: true
+  /** True while the swarm updates the service or rolls it back, and no new task has failed. */
+  readonly isMoving?: true
   /** True if the service goes back to the spec of its older tasks before it is deployed again. */
   readonly needsRevert?: true
   /** The nodes on which a task runs that the swarm may not restart. */
@@ -68,6 +70,12 @@ type StackTasks = Partial<Release> & {
   readonly unready?: string
   /** For scripts: `SERVICE=TASK` for each service that needs a revert, with one of its older tasks. */
   readonly reverts?: string
+  /** For scripts: the services whose update must end before the next. */
+  readonly busy?: string
+  /** For scripts: the services that an undo updates with stop-first, so that they do not jam. */
+  readonly crowded?: string
+  /** For scripts: the services whose update the swarm does not finish, each with `=pending` if a task has no place. */
+  readonly jams?: string
   /** For scripts: the services with a task that the swarm gave up before the last deployment. */
   readonly revivals?: string
 }
@@ -127,7 +135,8 @@ export const releaseFact: Fact<Release> = {
 
 const GONE: Verdict = {
   ...{ state: 'failing', failure: { reason: 'is not there' }, wanted: 1, finished: 0 },
-  ...{ running: [], older: [], live: [], abandoned: [], isSteady: false, isTroubled: true, isStalled: false },
+  ...{ running: [], older: [], live: [], abandoned: [], isSteady: false, isTroubled: true },
+  ...{ isStalled: false, isMoving: false, isJammed: false, mayJam: false },
 }
 
 function parseStackTasks(exit: Exit, args: Json | undefined): Required<StackTasks> | null | undefined {
@@ -174,21 +183,29 @@ function parseStackTasks(exit: Exit, args: Json | undefined): Required<StackTask
     settled: failure !== undefined || verdicts.every(({ isSteady }) => isSteady),
     failure: failure ? `${(hasLogs && failure.task?.ID) || '-'} ${failure.text}` : '',
     obstacle: findFirst(getFailure)?.text ?? '',
-    mayRetry: isTroubled && !verdicts.some(one => one.isStalled),
+    mayRetry: isTroubled && !verdicts.some(isHeldUp),
     isUnfinished: mark === 'unfinished' && !verdicts.some(one => one.rollback),
     unready: listNames(one => !isReady(one)),
     reverts: listNames(needsRevert, ({ older }) => `=${older[0]?.ID ?? ''}`),
+    busy: listNames(one => one.beforeUpdate === 'wait'),
+    crowded: listNames(one => one.mayJam),
+    jams: listNames(
+      one => one.isJammed,
+      ({ state }) => (state === 'unplaceable' ? '=pending' : ''),
+    ),
     revivals: listNames(
       one => !one.isStalled && one.abandoned.some(task => Date.parse(task.CreatedAt) < deployedMs),
     ),
   }
 }
 
-/** A revert would replace the healthy tasks of the present spec, so there must be none. */
-const needsRevert = ({ isStalled, running }: Verdict): boolean => isStalled && running.length === 0
+const needsRevert = ({ beforeUpdate }: Verdict): boolean => beforeUpdate === 'revert'
+
+/** True if the new tasks of a stalled update are at fault, so that the same spec would only stop more of the older ones. */
+const isHeldUp = ({ isStalled, isMoving, isJammed }: Verdict): boolean => isStalled && !isMoving && !isJammed
 
 function toProgress(verdict: Verdict, spec: Service['Spec'] | undefined): Progress {
-  const { state, wanted, running, finished, older, error, live, abandoned, isStalled } = verdict
+  const { state, wanted, running, finished, older, error, live, abandoned, isMoving } = verdict
   const isFragile = spec !== undefined && !isJob(spec) && !isAlwaysRestarted(spec)
   const tasks = live.map(task => ({
     node: task.NodeID ?? '',
@@ -198,7 +215,8 @@ function toProgress(verdict: Verdict, spec: Service['Spec'] | undefined): Progre
     ...{ state, ready: isReady(verdict), wanted, running: running.length, finished, older: older.length },
     ...(error !== undefined && { error }),
     ...(abandoned.length > 0 && { isAbandoned: true }),
-    ...(isStalled && { isStalled }),
+    ...(isHeldUp(verdict) && { isStalled: true }),
+    ...(isMoving && { isMoving }),
     ...(needsRevert(verdict) && { needsRevert: true }),
     ...(isFragile && { fragileOn: [...running, ...older].map(task => task.NodeID ?? '') }),
     ...(tasks.length > 0 && { tasks }),

@@ -4,6 +4,7 @@ import type { StackSpec } from '../../playbook/stacks.ts'
 import { stackScriptOp } from './deployOps.ts'
 import { reportScript } from './scripts.ts'
 import { buildReadyCheck, type tasksQuery } from './tasks.ts'
+import { unjamScript } from './undoScripts.ts'
 
 type TasksQuery = ReturnType<typeof tasksQuery>
 
@@ -23,11 +24,23 @@ export function buildWaitStep({ name, timeoutSeconds }: StackSpec, query: TasksQ
   }
 }
 
-/** Waits until a release's tasks run or a service has failed, and then fails with that task's error and last lines. */
-export function buildReleaseWaitOps({ name, timeoutSeconds }: StackSpec, query: TasksQuery): readonly Op[] {
+function buildSettleOp({ timeoutSeconds }: StackSpec, query: TasksQuery): Op {
+  return { await: [{ ...query, is: { settled: true } }], withinSeconds: timeoutSeconds }
+}
+
+/** Waits until a release's tasks run or cannot, and then finishes the updates that are jammed. */
+export function buildUnjamOps(spec: StackSpec, query: TasksQuery): readonly Op[] {
   return [
-    { await: [{ ...query, is: { settled: true } }], withinSeconds: timeoutSeconds },
-    stackScriptOp(reportScript, 'report', [name], {
+    buildSettleOp(spec, query),
+    stackScriptOp(unjamScript, 'unjam', [], { env: { JAMS: { fact: query, pick: 'jams' } } }),
+  ]
+}
+
+/** Waits until a release's tasks run or a service has failed, and then fails with that task's error and last lines. */
+export function buildReleaseWaitOps(spec: StackSpec, query: TasksQuery): readonly Op[] {
+  return [
+    buildSettleOp(spec, query),
+    stackScriptOp(reportScript, 'report', [spec.name], {
       stdin: { join: [{ fact: query, pick: 'failure' }, '\n'] },
     }),
   ]

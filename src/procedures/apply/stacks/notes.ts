@@ -1,6 +1,6 @@
 import { withDigest } from '../../../products/stacks/comparable.ts'
 import { describeRestart } from '../../../products/stacks/compose/compareServices.ts'
-import { hasHealthCheck, isJob } from '../../../products/stacks/judge.ts'
+import { hasHealthCheck, isJob, mayRunOutOfPlaces, startsFirst } from '../../../products/stacks/judge.ts'
 import type { ServiceSurvey, StackSurvey } from './survey.ts'
 
 /** Returns the lines in which a plan says what a deployment changes. */
@@ -31,24 +31,38 @@ export function describeServices(services: readonly ServiceSurvey[]): readonly s
     ...services.flatMap(({ name, progress }) =>
       progress?.needsRevert ? `${name}: first returns to the release that last ran` : [],
     ),
+    ...services.flatMap(describeMotion),
     ...services.flatMap(describeService),
   ]
+}
+
+const MAY_DIP = '  healthy tasks: may be fewer meanwhile'
+
+function describeMotion({ name, progress }: ServiceSurvey): readonly string[] {
+  return progress?.isMoving ? [`${name}: the swarm has not finished its last update`, MAY_DIP] : []
 }
 
 export const describeRemoval = (name: string): string => `${name}: is removed; its volumes stay`
 
 /** Says how an update lowers the number of healthy tasks. A swarm may stop the next ones before it sees the first fail. */
-function describeDip({ wanted: { spec }, difference, isEvicting }: ServiceSurvey): readonly string[] {
+function describeDip({
+  wanted: { spec },
+  difference,
+  progress,
+  isEvicting,
+}: ServiceSurvey): readonly string[] {
   if (!difference || difference.restarts === false || difference.away || isJob(spec)) return []
   if (isEvicting) return ['  healthy tasks: those on nodes that no longer fit may all stop at once']
   const { atOnce } = difference
-  if (spec.UpdateConfig?.Order !== 'start-first')
+  if (!startsFirst(spec))
     return [
       `  healthy tasks: ${atOnce} fewer meanwhile, and ${2 * atOnce} or more fewer if the new ones fail`,
     ]
-  return hasHealthCheck(spec)
-    ? []
-    : ['  healthy tasks: fewer if the new ones fail, since no health check holds the old ones']
+  if (!hasHealthCheck(spec))
+    return ['  healthy tasks: fewer if the new ones fail, since no health check holds the old ones']
+  return progress?.ready === false && mayRunOutOfPlaces(spec)
+    ? ['  healthy tasks: fewer if those of the last update hold the spare places']
+    : []
 }
 
 export function describeService(service: ServiceSurvey): readonly string[] {
@@ -68,8 +82,8 @@ export function describeService(service: ServiceSurvey): readonly string[] {
       ...describeDip(service),
     ]
   if (isUntold) return [`${name}: could not tell whether its tag has moved`]
-  if (progress?.ready !== false) return []
-  if (progress.older) return [`${name}: its unfinished update goes on, and replaces its older tasks`]
+  if (progress?.ready !== false || progress.isMoving) return []
+  if (progress.older) return [`${name}: its unfinished update goes on, and replaces its older tasks`, MAY_DIP]
   return [
     `${name}: unchanged, but ${progress.isAbandoned ? 'its ended tasks start again' : 'not all its tasks run'}`,
   ]
@@ -82,7 +96,8 @@ export function describeUnfinishedRelease(services: readonly ServiceSurvey[]): r
     ...stalled.map(
       ({ name }) => `${name}: its new tasks are not healthy, and those of the release before still serve`,
     ),
-    'an earlier run has deployed these specs, so nothing is deployed and no task stops',
+    ...services.flatMap(describeMotion),
+    'an earlier run has deployed these specs, so this step deploys nothing and stops no task',
   ]
 }
 

@@ -4,19 +4,20 @@ import { mapValues } from '../../../plan/collections.ts'
 import type { Change, Check, HostName, Op, Step, Value } from '../../../plan/step.ts'
 import type { StackSpec } from '../../../playbook/stacks.ts'
 import { type ComparableService, withDigest } from '../../../products/stacks/comparable.ts'
+import { getTasksPerNode } from '../../../products/stacks/compose/placement.ts'
 import { getStackFolder } from '../../../products/stacks/declared.ts'
 import { stackScriptOp } from '../../../products/stacks/deployOps.ts'
+import { startsFirst } from '../../../products/stacks/judge.ts'
 import { buildBeginOp, type Release, type ReleaseContent } from '../../../products/stacks/releases.ts'
-import {
-  dropNoteScript,
-  finishScript,
-  noteScript,
-  revertScript,
-  reviveScript,
-  undoScript,
-} from '../../../products/stacks/scripts.ts'
+import { finishScript, noteScript, reviveScript } from '../../../products/stacks/scripts.ts'
 import { buildReleaseCheck, tasksQuery } from '../../../products/stacks/tasks.ts'
-import { buildReleaseWaitOps, buildWaitStep, stackStepDefaults } from '../../../products/stacks/wait.ts'
+import { dropNoteScript, revertScript, undoScript } from '../../../products/stacks/undoScripts.ts'
+import {
+  buildReleaseWaitOps,
+  buildUnjamOps,
+  buildWaitStep,
+  stackStepDefaults,
+} from '../../../products/stacks/wait.ts'
 import { nameUndoRecord, undoableFact } from '../../../steps/kinds/undoRecord.ts'
 import { describeUnfinishedRelease } from './notes.ts'
 import type { ServiceSurvey, StackSurvey } from './survey.ts'
@@ -87,11 +88,12 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
   const images = services.map(
     ({ name, wanted }) => [name, withDigest(wanted).TaskTemplate.ContainerSpec.Image] as const,
   )
-  const pick = (member: 'reverts' | 'revivals'): Value => ({ fact: query, pick: member })
+  const pick = (member: 'reverts' | 'busy' | 'revivals'): Value => ({ fact: query, pick: member })
   const recordArgs = [undoRecord, spec.name, { run: 'id' }] as const
   const buildNoteOp = (UNREADY: Value) =>
     stackScriptOp(noteScript, 'note', recordArgs, { env: { UNREADY, REVERTS: pick('reverts') } })
   const finishOps = [...buildReleaseWaitOps(spec, query), stackScriptOp(finishScript, 'finish', recordArgs)]
+  const mayJam = services.some(({ wanted }) => startsFirst(wanted.spec) || getTasksPerNode(wanted.spec))
   const finished = buildReleaseCheck(query, { ready: true, isUnfinished: false })
   const common = {
     requires: [{ ...query, is: {} }],
@@ -117,9 +119,10 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
         fingerprint: fingerprintSpecs(services),
         ...rollout.values,
       }),
-      stackScriptOp(revertScript, 'revert', [], { env: { REVERTS: pick('reverts') } }),
+      stackScriptOp(revertScript, 'revert', [], { env: { REVERTS: pick('reverts'), BUSY: pick('busy') } }),
       ...rollout.ops,
       stackScriptOp(reviveScript, 'revive', [], { env: { REVIVALS: pick('revivals') } }),
+      ...(mayJam ? buildUnjamOps(spec, query) : []),
       ...finishOps,
     ],
     goal: [
@@ -154,12 +157,14 @@ function listInTitle(names: readonly string[]): string {
 
 function buildUndo({ spec, manager, before }: Rollout, undoRecord: string): Change {
   const awaited = spec.selected?.filter(name => Object.hasOwn(before, name))
+  const query = tasksQuery(spec.name, manager, awaited)
   return {
     run: [
       stackScriptOp(undoScript, 'undo', [undoRecord, spec.name, getStackFolder(spec.name)], {
-        env: { SCALED: listScaledServices(spec) },
+        env: { SCALED: listScaledServices(spec), CROWDED: { fact: query, pick: 'crowded' } },
       }),
-      ...buildReleaseWaitOps(spec, tasksQuery(spec.name, manager, awaited)),
+      ...buildUnjamOps(spec, query),
+      ...buildReleaseWaitOps(spec, query),
       stackScriptOp(dropNoteScript, 'drop-note', [undoRecord]),
     ],
     goal: [{ fact: undoableFact.name, host: manager, args: { note: undoRecord }, is: false }],

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import type { ServiceSpec } from '../../../../src/products/stacks/compose/spec.ts'
 import { judgeService, type Service, type Task } from '../../../../src/products/stacks/judge.ts'
 
@@ -169,6 +169,74 @@ it('a task whose constraints no node meets does not wait for other tasks to stop
     ]).state
   expect(judgePending('scheduling constraints not satisfied on 3 nodes')).toBe('unplaceable')
   expect(judgePending('host-mode port already in use on 3 nodes')).toBe('starting')
+})
+
+describe('two replicas with start-first and a host port', () => {
+  const spec = createSpec('any', {
+    Mode: { Replicated: { Replicas: 2 } },
+    UpdateConfig: { Order: 'start-first' },
+    EndpointSpec: { Ports: [{ Protocol: 'tcp', PublishMode: 'host', PublishedPort: 80 }] },
+  })
+  const Spec = { ContainerSpec: { Image: 'old' } }
+  const Status = { State: 'pending', Err: 'no suitable node (host-mode port already in use on 3 nodes)' }
+  const TASKS: { readonly [word: string]: Sketch } = {
+    old: ['running/running', 90, 80, { Spec }],
+    new: ['running/running', 30, 20],
+    starting: ['running/starting', 10, 10],
+    pending: ['running/pending', 10, 10, { Status }],
+    crashed: ['shutdown/failed', 12, 10],
+  }
+  /** @param slots the tasks of each slot, such as `old new | old` */
+  function judgeSlots(slots: string, State: string, more: Partial<ServiceSpec> = {}) {
+    const sketches = slots.split(' | ').flatMap((words, index) =>
+      words.split(' ').map((word): Sketch => {
+        const [states = '', created = 0, changed = 0, members] = TASKS[word] ?? []
+        return [states, created, changed, { ...members, Slot: index + 1 }]
+      }),
+    )
+    return judge({ ...spec, ...more }, sketches, { UpdateStatus: { State } })
+  }
+
+  it.each([
+    ['old pending | old new', 'updating', 'unplaceable', true],
+    ['new new | new pending', 'updating', 'unplaceable', true],
+    ['new new | new', 'completed', 'failing', true],
+    ['old pending | old', 'updating', 'unplaceable', false],
+    ['old pending | old old', 'updating', 'unplaceable', false],
+    ['new | old new', 'updating', 'starting', false],
+  ])('%s, %s: %s, jammed: %s', (slots, update, state, isJammed) => {
+    expect(judgeSlots(slots, update)).toMatchObject({ state, isJammed })
+  })
+
+  it.each([
+    ['new | old starting', true],
+    ['crashed starting | new', true],
+    ['new | starting', false],
+  ])('%s: an undo could jam: %s', (slots, mayJam) => {
+    expect(judgeSlots(slots, 'updating').mayJam).toBe(mayJam)
+  })
+
+  it.each([
+    ['old starting | old', 'updating', 'revert', 'revert'],
+    ['new | old starting', 'updating', 'wait', undefined],
+    ['new | old crashed starting', 'paused', 'revert', undefined],
+    ['starting | old', 'rollback_started', 'wait', 'wait'],
+    ['new | new', 'updating', undefined, undefined],
+  ])('%s, %s: before the next update %s, and without the port %s', (slots, update, withPort, without) => {
+    expect(judgeSlots(slots, update).beforeUpdate).toBe(withPort)
+    expect(judgeSlots(slots, update, { EndpointSpec: {} }).beforeUpdate).toBe(without)
+  })
+})
+
+it('a task whose host port was not free yet gets a second try, and the update that it has paused goes on', () => {
+  const spec = createSpec('any', { Mode: { Replicated: { Replicas: 2 } } })
+  const Status = { State: 'failed', Err: 'Bind for 0.0.0.0:80 failed: port is already allocated' }
+  const older: Sketch = ['running/running', 90, 80, { Slot: 2, Spec: { ContainerSpec: { Image: 'old' } } }]
+  const judgeAfterClash = (...sketches: Sketch[]) =>
+    judge(spec, [['shutdown/failed', 20, 19, { Status }], older, ...sketches], PAUSED)
+  expect(judgeAfterClash(['ready/ready', 19, 19]).state).toBe('starting')
+  expect(judgeAfterClash(['running/running', 19, 10]).isJammed).toBe(true)
+  expect(judgeAfterClash(['shutdown/failed', 19, 13, { Status }]).state).toBe('failing')
 })
 
 it('a long grace period does not hold back the failure of a paused update', () => {

@@ -63,6 +63,18 @@ it('a service that has crashed while another came up gets one more try', () => {
   expect(answer).toMatchObject({ settled: false, failure: '', services: { dns: { ready: true } } })
 })
 
+it('a failed service is tried again while the swarm still updates another', () => {
+  const answer = judge(['crash', 'dns'], recorded => {
+    const dns = findDns(recorded)
+    Object.assign(dns?.Spec.TaskTemplate.ContainerSpec ?? {}, { User: 'other' })
+    Object.assign(dns ?? {}, { UpdateStatus: { State: 'updating' } })
+    const successor = { ServiceID: dns?.ID ?? '', Slot: 1, Spec: dns?.Spec.TaskTemplate }
+    const times = { CreatedAt: '2026-12-27T01:23:07Z', UpdatedAt: '2026-12-27T01:23:07Z' }
+    recorded.tasks.push({ ...successor, ...times, DesiredState: 'running', Status: { State: 'starting' } })
+  })
+  expect(answer).toMatchObject({ mayRetry: true, services: { dns: { isMoving: true, older: 1 } } })
+})
+
 it('a task without a node fails, and its logs are not asked for', () => {
   const answer = judge(['dns'], recorded =>
     changeDnsTask(recorded, { State: 'pending', Err: 'no suitable node' }),
