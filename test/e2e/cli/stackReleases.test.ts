@@ -112,6 +112,15 @@ it('a paused release goes on once its new task has recovered', async () => {
   expect(listRunning()).toBe('crash crash crash')
 })
 
+it('status advises the rollback of a release that was done and crashes soon after', async () => {
+  await deploy()
+  const run = await release('2')
+  site.simulation.shared['images'] = { 'web:2': 'crashing' }
+  expect((await site.type('runbook status days.yml')).next).toEqual([`runbook rollback ${run}`])
+  expect((await site.type(`runbook rollback ${run} --yes`)).code).toBe(0)
+  expect(listRunning()).toBe('good good good')
+})
+
 it('a rollback whose record a later release has replaced is refused', async () => {
   await deploy()
   const second = await release('2')

@@ -60,6 +60,9 @@ export function identifySpecs(services: readonly ServiceSurvey[]) {
 export const fingerprintSpecs = (services: readonly ServiceSurvey[]): string =>
   digest(identifySpecs(services)).slice(0, 12)
 
+export const nameDeployStep = ({ name }: StackSpec, manager: HostName): string =>
+  `stack.deploy@${manager}:${name}`
+
 /** Lists the full names of the services whose replicas are left to an autoscaler, for scripts. */
 export function listScaledServices({ name, keep }: StackSpec): string {
   return (keep?.replicas ?? []).map(service => `${name}_${service}`).join(' ')
@@ -105,7 +108,7 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
   const deployStep: Step = {
     ...stackStepDefaults,
     ...common,
-    id: `stack.deploy@${manager}:${spec.name}`,
+    id: nameDeployStep(spec, manager),
     kind: 'stack.deploy',
     title: `${rollout.title}${listInTitle([...rollout.changed, ...removed])}`,
     ...(notes.length > 0 && { notes }),
