@@ -44,6 +44,8 @@ export interface Fact<Answer extends Json = Json> {
   readonly scope: 'host' | 'cluster'
   /** The answer changes by itself, like a clock or free disk space, so it is left out of the plan's digest. */
   readonly volatile?: true
+  /** True if the answer may flip within seconds while the hosts retry something. A fresh plan is not refused for that. */
+  readonly flickers?: true
   /** True if the command returns immediately and so needs no timeout. A timeout would cost the host two extra processes. */
   readonly quick?: true
   /** Time limit of a query that does much work. Defaults to 30 seconds. */

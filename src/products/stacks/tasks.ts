@@ -90,6 +90,7 @@ export const tasksFact: Fact<StackTasks> = {
     "How far a stack's tasks are, read on a manager, args {stack, services}: null on a host that is no manager, or {services: {name: {state, ready, wanted, running, finished, older, error, …}}, ready, settled, failure, …}. state: running, finished, starting, failing, crash-looping or unplaceable. ready: all tasks have their service's present spec, and are healthy or have finished. failure: why the last deployment has failed. settled: it has failed, or the tasks have run for their `monitor` time.",
   scope: 'cluster',
   volatile: true,
+  flickers: true,
   probe(args) {
     const stack = requireStringArg(args, 'stack')
     const undoRecords = dirname(nameUndoRecord('stack', stack, null))
@@ -113,6 +114,7 @@ export const readyFact: Fact<boolean> = {
   subject: describeSubject,
   about: 'The member `ready` of `stack.tasks`, with the same args.',
   scope: 'cluster',
+  flickers: true,
   probe: args => tasksFact.probe(args),
   parse(exit, args) {
     const answer = parseStackTasks(exit, args)
@@ -126,6 +128,7 @@ export const releaseFact: Fact<Release> = {
   about:
     "The state of a stack's last deployment, with the args of `stack.tasks`: {ready, mayRetry, isUnfinished}. mayRetry: deploying the same specs again may help a service, and stops no healthy task. isUnfinished: no run has seen the deployment come up.",
   scope: 'cluster',
+  flickers: true,
   probe: args => tasksFact.probe(args),
   parse(exit, args) {
     const answer = parseStackTasks(exit, args)

@@ -282,7 +282,8 @@ export async function lockAndRun(
     ...(onFailure && { onFailure }),
     lockTimeout,
     despiteFreeze,
-    async requireStillFits(facts) {
+    async requireStillFits(current) {
+      const facts = keepFlickeringAnswers(current, job)
       const recompiled = compilePlan(topology, playbook, planProducts, facts)
       const currentPlan = planWithoutHosts(recompiled, plan.without?.hosts ?? [], facts).plan
       // Only the answers to its own queries tell which steps of the new plan have nothing to do.
@@ -306,4 +307,15 @@ export async function lockAndRun(
       )
     },
   })
+}
+
+/** Age up to which a plan's answer is as good as a new one, if that answer flickers. */
+const FRESH_PLAN_MS = 60_000
+
+/** Otherwise a fresh plan would be refused by chance, again and again, for as long as the hosts retry. */
+function keepFlickeringAnswers(current: Facts, { observed, world }: JournaledRun): Facts {
+  if (world.clock.now() - (observed.before?.atMs ?? 0) > FRESH_PLAN_MS) return current
+  const keys = new Set(observed.refs.filter(ref => world.facts.get(ref.fact)?.flickers).map(factKey))
+  const flickering = [...observed.facts].filter(([key]) => keys.has(key) && current.has(key))
+  return new Map([...current, ...flickering])
 }

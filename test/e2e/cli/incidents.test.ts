@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { type Connect, Unreachable } from '../../../src/hosts/session.ts'
-import { readEngineState } from '../../../src/models/state/docker.ts'
+import { getSwarms, readEngineState } from '../../../src/models/state/docker.ts'
 import { getSimulatedDtr, simulateReplicaCrash } from '../../../src/models/state/dtr.ts'
 import { operate, type Operated, operateInstalled } from './operated.ts'
 
@@ -126,4 +126,32 @@ it('advises to resume a run that Ctrl-C has stopped, as that run did, until it i
   await site.type('runbook abandon --yes')
   expect((await site.type('runbook status stack.yml')).next).toContain('runbook apply stack.yml')
   await site.close()
+})
+
+it('deploys although a task that the swarm keeps replacing has changed its state since the plan', async () => {
+  let onLock = (): void => undefined
+  const site = await install('stack', connect => async host => {
+    const session = await connect(host)
+    const lease = session.lease?.bind(session)
+    if (!lease) return session
+    return {
+      ...session,
+      lease(act) {
+        if (act.verb === 'take') onLock()
+        return lease(act)
+      },
+    }
+  })
+  const web = Object.values(getSwarms(site.simulation))[0]?.stacks?.['shop']?.services['shop_web']
+  onLock = () => void Object.assign(web ?? {}, { changedMs: site.simulation.clockMs })
+  const compose = join(site.folder, 'files/shop/compose.yml')
+  writeFileSync(
+    compose,
+    readFileSync(compose, 'utf8').replace(
+      'replicas: 2',
+      'replicas: 2\n      placement: { max_replicas_per_node: 2 }',
+    ),
+  )
+  const { code, text } = await site.type('runbook apply stack.yml --yes --set tag=2')
+  expect(code, text).toBe(0)
 })
