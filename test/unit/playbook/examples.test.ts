@@ -9,7 +9,7 @@ const names = readdirSync(folder).filter(name => name.endsWith('.yml'))
 const load = (name: string) => loadPlaybook(folder + name, checkPlaybookRules)
 
 describe('the worked examples', () => {
-  it('are the five that are promised, one of own steps, the open registry, a swarm without UCP, and a stack', () => {
+  it('are the five that are promised, one of own steps, the open registry, a swarm without UCP, a stack, and volumes', () => {
     expect(names.sort()).toEqual([
       'dtr-5-s3.yml',
       'dtr-ha.yml',
@@ -20,12 +20,16 @@ describe('the worked examples', () => {
       'stack.yml',
       'steps.yml',
       'swarm-ha.yml',
+      'volumes.yml',
     ])
   })
 
-  it.each(names)('%s has neither error nor warning, and tells editors its schema', name => {
+  it.each(names)('%s has no error and no unexpected warning, and tells editors its schema', name => {
     const { diagnostics, topology } = load(name)
-    expect(diagnostics.filter(({ severity }) => severity !== 'note')).toEqual([])
+    expect(diagnostics.filter(({ severity }) => severity !== 'note').map(({ code }) => code)).toEqual(
+      // An example cannot bring the user's key for backups, so who copies it must be warned. It also has one manager.
+      name === 'volumes.yml' ? ['RB0523', 'RB0524'] : [],
+    )
     expect(topology).toBeDefined()
     expect(readFileSync(folder + name, 'utf8').split('\n')[0]).toBe(
       '# yaml-language-server: $schema=../schemas/playbook.schema.json',
