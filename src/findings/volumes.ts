@@ -18,7 +18,7 @@ export const volumePages = {
     title: 'A service may start on a node without its data',
     why: 'A local volume lies on one node, and the swarm does not know which. After a release, a crash or a reboot it may start the service on any node that fits, and Docker creates an empty volume there.',
     fix: "Add the constraint that the warning names, which restarts nothing. If the data is not worth keeping, write `disposable: true` under the stack's `volumes`.",
-    sources: ['https://docs.docker.com/engine/swarm/services/#data-volumes'],
+    sources: ['https://docs.docker.com/engine/swarm/services/'],
   },
   RB1442: {
     severity: 'error',

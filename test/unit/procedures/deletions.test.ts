@@ -160,6 +160,7 @@ const restores: readonly (readonly [RecipeName, string, readonly string[]])[] = 
   ['ucp-total-loss', 'dtr-ha', ['w1']],
   ['swarm-total-loss', 'swarm-ha', ['w1']],
   ['registry-total-loss', 'registry-ha', []],
+  ['volume-loss', 'volumes', ['m1', 'w2']],
 ]
 
 describe('a step that loses data says so', () => {
@@ -184,7 +185,9 @@ describe('a step that loses data says so', () => {
     for (const host of survivors) rest.hosts[host] = made.hosts[host] ?? expect.fail(host)
     rest.clockMs += 300_000
     const { seen } = await play(cluster, await cluster.look(rest, restoring(made), [], topology), rest)
-    expect(seen.plan.steps.map(({ kind }) => kind).join(), recipe).toContain('restore.')
+    expect(seen.plan.steps.map(({ kind }) => kind).join(), recipe).toContain(
+      recipe === 'volume-loss' ? 'volume.restore' : 'restore.',
+    )
   })
 
   it.each(['dtr-ha', 'swarm-ha', 'registry-ha'])('in the reset of %s', async playbook => {
