@@ -4,7 +4,7 @@ import { meetsConstraints } from '../products/stacks/compose/placement.ts'
 import type { ServiceSpec } from '../products/stacks/compose/spec.ts'
 import type { Task } from '../products/stacks/judge.ts'
 import type { Simulation } from '../twin/simulation.ts'
-import { isNodeUp, type SimulatedSwarm } from './state/docker.ts'
+import { getSwarms, isNodeUp, type SimulatedSwarm } from './state/docker.ts'
 import type { SimulatedImages, SimulatedService } from './state/stacks.ts'
 
 const TASKS_START_AFTER_MS = 8_000
@@ -22,6 +22,17 @@ const getBehaviour = (spec: ServiceSpec, simulation: Simulation): string =>
   getImages(simulation)[spec.TaskTemplate.ContainerSpec.Image] ?? ''
 const isSame = (a: object, b: object): boolean => canonicalJson(a) === canonicalJson(b)
 
+/** True if only the placement changes, and the tasks' nodes still fit. A swarm then restarts none (swarmkit's `IsTaskDirty`). */
+function keepsTasks(old: SimulatedService, spec: ServiceSpec, simulation: Simulation): boolean {
+  const Placement = spec.TaskTemplate.Placement ?? {}
+  const placed = { ...old.spec, TaskTemplate: { ...old.spec.TaskTemplate, Placement } }
+  if (old.kept || old.endedOn || old.update || !isSame(placed, spec)) return false
+  return Object.values(getSwarms(simulation)).every(swarm => {
+    const listNodes = (one: ServiceSpec) => listTasks({ ...old, spec: one }, swarm, simulation).map(task => task.NodeID)
+    return isSame(listNodes(old.spec), listNodes(spec))
+  })
+}
+
 /**
  * Gives a service a spec. As on a real swarm, any update clears a pause, also one with the same spec, and goes on until a new task
  * ends. A real swarm takes the outdated tasks in any order; here the healthy ones come first, which is the worst case.
@@ -36,6 +47,7 @@ export function updateService(
   const isRepeat = isSame(old.spec, spec)
   if (isRepeat && old.kept === undefined)
     return { spec, changedMs: old.changedMs ?? 0, ...(old.endedOn && { endedOn: old.endedOn }) }
+  if (keepsTasks(old, spec, simulation)) return { spec, changedMs: old.changedMs ?? 0 }
   const { FailureAction = 'pause', Order, Parallelism = 1 } = spec.UpdateConfig ?? {}
   const behaviour = getBehaviour(spec, simulation)
   const isEnding = behaviour in ERRORS || behaviour === 'ending'

@@ -152,13 +152,14 @@ const managerScripts: { readonly [name: string]: (call: Call, swarm: SimulatedSw
     })
     return exitWithLines([nodes, configs, ...ofStacks].map(answer => JSON.stringify(answer)))
   },
-  record: ({ simulation, stdin = '' }, { stacks = {} }) => {
+  record: ({ simulation, stdin = '' }, swarm) => {
+    const stacks = (swarm.stacks ??= {})
     createUsedVolumes(simulation)
     for (const [name = '', stackName = '', host = '', born, ...rest] of stdin
       .split('\n')
       .map(line => line.split(' '))) {
       for (const { homes = {} } of Object.values(stacks)) Reflect.deleteProperty(homes, name)
-      const stack = stacks[stackName]
+      const stack = stackName && (stacks[stackName] ??= { services: {}, objects: {} })
       const home = {
         host,
         rest: rest.join(' '),
