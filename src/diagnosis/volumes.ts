@@ -78,3 +78,25 @@ function describeLoss({ decision }: Volume, record: Home, copy: Copy | null | un
 export function locateVolumes(topology: Topology, facts: Facts) {
   return listTrackedVolumes(topology).map(volume => ({ volume, ...locateVolume(topology, facts, volume) }))
 }
+
+interface MissingVolume {
+  readonly volume: Volume
+  /** The host on which it lay, if the swarm has a record. */
+  readonly host: HostName | undefined
+  readonly why: string
+}
+
+/** Lists the volumes that a working swarm has lost, or has on no node. Only a backup tells the latter from a new volume. */
+export function listMissingVolumes(topology: Topology, facts: Facts): readonly MissingVolume[] {
+  if (!readVolumeUses(topology, facts)) return []
+  return locateVolumes(topology, facts).flatMap((located): MissingVolume | [] => {
+    const { volume } = located
+    if (located.is === 'lost') return { volume, host: located.host, why: located.why }
+    const haveAllAnswered = listNodeHosts(topology).every(
+      host => findCopy(topology, facts, volume, host) !== undefined,
+    )
+    return located.is === 'none' && haveAllAnswered && isBackedUp(volume.decision)
+      ? { volume, host: undefined, why: 'is on no node' }
+      : []
+  })
+}

@@ -28,7 +28,8 @@ function keepsTasks(old: SimulatedService, spec: ServiceSpec, simulation: Simula
   const placed = { ...old.spec, TaskTemplate: { ...old.spec.TaskTemplate, Placement } }
   if (old.kept || old.endedOn || old.update || !isSame(placed, spec)) return false
   return Object.values(getSwarms(simulation)).every(swarm => {
-    const listNodes = (one: ServiceSpec) => listTasks({ ...old, spec: one }, swarm, simulation).map(task => task.NodeID)
+    const listNodes = (one: ServiceSpec) =>
+      listTasks({ ...old, spec: one }, swarm, simulation).map(task => task.NodeID)
     return isSame(listNodes(old.spec), listNodes(spec))
   })
 }

@@ -14,6 +14,7 @@ import {
 import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
 import { withRunningUcpVersion, withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
+import { listMissingVolumes } from '../../diagnosis/volumes.ts'
 import { createFinding } from '../../findings/finding.ts'
 import { chainSteps, filterStepsByKind, filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -21,6 +22,7 @@ import type { KindName } from '../../plan/names.gen.ts'
 import type { Check, HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { buildStopEngineOp, swarmObjectsQuery } from '../../products/docker/forceNewCluster.ts'
+import { isBackedUp } from '../../products/volumes/declared.ts'
 import { ensureEnginesRunning } from '../apply/docker/converge.ts'
 import { deleteDroppedReplicasAtStart } from '../apply/docker/droppedReplicas.ts'
 import { planDtrSteps } from '../apply/dtr/converge.ts'
@@ -28,6 +30,7 @@ import { convergeSwarm } from '../apply/swarm/converge.ts'
 import { buildRemoveDeadNodeSteps } from '../apply/swarm/depart.ts'
 import { buildLeaveStaleSwarmOp, buildRejoinManagerStep } from '../apply/swarm/forceNewCluster.ts'
 import { convergeUcp } from '../apply/ucp/converge.ts'
+import { listVolumeQueries } from '../apply/volumes/converge.ts'
 import { reuseApplySteps, hostSetupKinds, dtrMembershipKinds } from './applySteps.ts'
 import { defineRecoveryRecipe, type RecipePart } from './defineRecipe.ts'
 import { buildDtrRepairPart } from './majorityLoss.ts'
@@ -55,6 +58,17 @@ function planEngineStarts(lost: readonly HostName[]): StepPlanner {
 function findHostsThatWaitForDtr(topology: Topology, facts: Facts): readonly HostName[] {
   const isListed = assessDtr({ topology, facts, lost: [] })?.membership.database === 'listed'
   return isListed ? [] : findDroppedReplicasAtRest(topology, facts).map(({ host }) => host)
+}
+
+/** Lists the plain workers that only `restore` may let join, since a service would start there with an empty volume. */
+function listWorkersWithLostVolume(topology: Topology, facts: Facts): readonly HostName[] {
+  const needed = [
+    ...(getClusterSpec(topology)?.managers ?? []),
+    ...(topology.dtr?.replicas ?? []).map(({ host }) => host),
+  ]
+  return listMissingVolumes(topology, facts).flatMap(({ volume, host }) =>
+    host && isBackedUp(volume.decision) && !needed.includes(host) ? host : [],
+  )
 }
 
 /** Rejoins the removed managers one at a time, then all other nodes that are missing from the swarm. */
@@ -92,7 +106,10 @@ function planNodeRejoin(lost: readonly HostName[]): StepPlanner {
       wasGivenUp(facts, hostname) ? [] : hostname,
     )
     const joinKinds: readonly KindName[] = [`${section}.joinManager`, `${section}.joinWorker`]
-    const waiting = findHostsThatWaitForDtr(topology, facts)
+    const waiting = [
+      ...findHostsThatWaitForDtr(topology, facts),
+      ...listWorkersWithLostVolume(topology, facts),
+    ]
     const joinSteps = filterStepsKeepingDependencies(
       clusterSteps,
       ({ kind, host }) => joinKinds.includes(kind) && !waiting.includes(host),
@@ -149,8 +166,9 @@ function adaptRecoveryPartToSiteRejoin(part: RecipePart, lost: readonly HostName
   return {
     ...part,
     play: planRejoin,
-    listQueries: topology => [
+    listQueries: (topology, facts) => [
       ...(part.listQueries?.(topology) ?? []),
+      ...(getOwnSpec(topology) ? listVolumeQueries(withoutLostHosts(topology, lost), facts) : []),
       ...(getOwnSpec(topology)?.managers.map(swarmObjectsQuery) ?? []),
     ],
     findings(topology, facts) {

@@ -13,7 +13,7 @@ import { classifyVersionChange } from '../../products/docker/versions.ts'
 import { dtrReplicaQuery } from '../../products/dtr/queries.ts'
 import { ucpNodeQuery } from '../../products/ucp/facts.ts'
 import { findNodesToClear } from './leaveLostSwarm.ts'
-import { hasDtrSurvived, hasUcpSurvived } from './scope.ts'
+import { hasDtrSurvived, hasUcpSurvived, isSwarmKeptForVolumes } from './scope.ts'
 
 export function listRestoreQueries(topology: Topology): readonly FactRef[] {
   const spec = getClusterSpec(topology)
@@ -29,14 +29,15 @@ export function listRestoreQueries(topology: Topology): readonly FactRef[] {
 export function checkSwarmRestore(topology: Topology, set: BackupSet, facts: Facts): readonly Finding[] {
   const mismatches = checkPlaybookFitsBackup(topology, set, facts)
   const isOtherKind = set.parts.includes('ucp') !== (topology.ucp !== undefined)
-  return isOtherKind || restoresOnlyDtr(topology, facts, set)
+  return isOtherKind || keepsCluster(topology, facts, set)
     ? mismatches
     : [...mismatches, ...checkRunningCluster(topology, set, facts)]
 }
 
-function restoresOnlyDtr(topology: Topology, facts: Facts, set: BackupSet): boolean {
+function keepsCluster(topology: Topology, facts: Facts, set: BackupSet): boolean {
   return (
-    set.dtr !== undefined && hasUcpSurvived(topology, facts, set) && !hasDtrSurvived(topology, facts, set)
+    isSwarmKeptForVolumes(topology, facts, set) ||
+    (set.dtr !== undefined && hasUcpSurvived(topology, facts, set) && !hasDtrSurvived(topology, facts, set))
   )
 }
 
@@ -47,7 +48,7 @@ export function checkPlaybookFitsBackup(
   facts: Facts,
 ): readonly Finding[] {
   const { ucp, storage, hosts } = topology
-  const restoresCluster = !restoresOnlyDtr(topology, facts, set)
+  const restoresCluster = !keepsCluster(topology, facts, set)
   const dtr =
     !hasUcpSurvived(topology, facts, set) && hasDtrSurvived(topology, facts, set) ? undefined : topology.dtr
   const findings: Finding[] = []

@@ -47,7 +47,7 @@ import {
   factsWithoutReplicas,
   leaveOutOutdatedManagers,
 } from './replaceOutdated.ts'
-import { describeCommandsAfterRestore, hasUcpSurvived, mustPostponeDtr } from './scope.ts'
+import { describeCommandsAfterRestore, hasUcpSurvived, hasClusterSurvived, mustPostponeDtr } from './scope.ts'
 import {
   type RestoreSource,
   buildAttachNfsExportSteps,
@@ -149,13 +149,13 @@ function adaptClusterToRestore(product: Product, source: RestoreSource): Product
       stopServicesFirst(
         context,
         source,
-        hasUcpSurvived(context.topology, context.facts, source.set)
+        hasClusterSurvived(context.topology, context.facts, source.set)
           ? converge({ ...context, topology: withRunningUcpVersion(context.topology, context.facts) })
           : putManagersFirst(context, restore),
       ),
     ),
     findings(topology, facts) {
-      const adapted = hasUcpSurvived(topology, facts, source.set)
+      const adapted = hasClusterSurvived(topology, facts, source.set)
         ? withRunningUcpVersion(topology, facts)
         : putBackedUpManagerAndReplicaFirst(topology, source)
       return product

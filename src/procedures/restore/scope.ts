@@ -1,13 +1,16 @@
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { mayHaveReplicaAtRest, readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { diagnoseHost } from '../../diagnosis/hosts.ts'
 import { findReplicasOlderThanBackup } from '../../diagnosis/outdatedReplicas.ts'
 import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
 import { getUcpVersion } from '../../diagnosis/ucpNodes.ts'
+import { listMissingVolumes } from '../../diagnosis/volumes.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/set.ts'
 import { getSwarmField } from '../../products/docker/engineState.ts'
 import { asDtrTopology, dtrReplicaQuery, interruptedRunQuery } from '../../products/dtr/queries.ts'
+import { nameHolding } from '../../products/volumes/declared.ts'
 
 /** A restore brings back only the part that is lost. The other part may have changed in any way since the backup. */
 
@@ -20,6 +23,26 @@ export function hasUcpSurvived({ ucp }: Topology, facts: Facts, set: BackupSet):
       getUcpVersion(host, facts) !== undefined,
   )
 }
+
+/** True if the restore is for a volume, in a swarm that works without the manager or the UCP of the backup. */
+export function isSwarmKeptForVolumes(topology: Topology, facts: Facts, set: BackupSet): boolean {
+  const survivors = (getClusterSpec(topology)?.managers ?? []).filter(
+    host =>
+      getSwarmField(facts, host, 'clusterId') === set.swarm.clusterId && diagnoseHost(facts, host).seesLeader,
+  )
+  const isKept = topology.ucp
+    ? hasUcpSurvived(topology, facts, set)
+    : survivors.length > 0 && !survivors.includes(set.swarm.host)
+  return (
+    isKept &&
+    listMissingVolumes(topology, facts).some(({ volume }) =>
+      set.data?.some(({ name }) => name === nameHolding(volume)),
+    )
+  )
+}
+
+export const hasClusterSurvived = (topology: Topology, facts: Facts, set: BackupSet): boolean =>
+  hasUcpSurvived(topology, facts, set) || isSwarmKeptForVolumes(topology, facts, set)
 
 /** True if a host has a DTR replica that the restore must keep. */
 export function hasDtrSurvived(topology: Topology, facts: Facts, set: BackupSet): boolean {

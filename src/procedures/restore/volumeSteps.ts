@@ -99,7 +99,9 @@ function buildRestoreStep(
       ...(part.how === 'dump' ? [`loaded by: ${volume.decision?.load ?? ''}`] : []),
       ...(isReplacing ? [`what ${host} has now ${SET_ASIDE} volume ${name}.before-TIME`] : []),
       ...('copy' in located && located.host !== host
-        ? [`what was written since the backup stays on ${located.host}, unused`]
+        ? [
+            `what ${located.host} has, with all that was written since the backup, ${SET_ASIDE} an unused volume`,
+          ]
         : []),
     ],
     section: 'Restore',

@@ -27,7 +27,8 @@ export function chooseVolumeTargets(topology: Topology, facts: Facts, source: Re
   const { set, data = [], only } = source
   const targets: VolumeTarget[] = []
   const findings: Finding[] = []
-  for (const located of locateVolumes(topology, facts)) {
+  const volumes = locateVolumes(topology, facts)
+  for (const located of volumes) {
     const { volume } = located
     const part = data.find(({ name }) => name === nameHolding(volume))
     if (only ? !only.volumes.includes(volume.name) : !part || !isMissing(topology, facts, located, part))
@@ -48,11 +49,26 @@ export function chooseVolumeTargets(topology: Topology, facts: Facts, source: Re
     const host =
       preferred.find(name => places.includes(name ?? '')) ??
       (isBeforeFirstQuery(facts) ? topology.docker.hosts[0] : undefined)
+    const left = volumes.find(
+      other =>
+        other.is === 'home' &&
+        other.copy?.isFilled &&
+        other.host !== host &&
+        only?.volumes.includes(other.volume.name) === false &&
+        other.volume.users.some(({ spec }) => volume.users.some(user => user.spec.Name === spec.Name)),
+    )
+    const deployed = readVolumeUses(topology, facts)?.services
+    const dumper = findDumpingUser(volume)?.spec.Name ?? ''
     if (!part) refuse(`set ${set.set} does not have it`, '`runbook backup list FILE` shows the sets that do')
     else if (part.how === 'dump' && (!volume.decision?.load || !findDumpingUser(volume)))
       refuse(
         'the set has a dump of it',
         "write 'dump' and 'load' for it, as the playbook in the set's papers.tar has them",
+      )
+    else if (part.how === 'dump' && only && deployed && !deployed[dumper])
+      refuse(
+        `service ${dumper}, which loads its dump, is not deployed`,
+        '`runbook status FILE` says how to bring it back',
       )
     else if (host === undefined)
       refuse(
@@ -60,6 +76,11 @@ export function chooseVolumeTargets(topology: Topology, facts: Facts, source: Re
         places.length > 0
           ? `choose one of ${places.join(', ')}, or change the constraints in the Compose file`
           : 'change the constraints in the Compose file, or bring a node that meets them',
+      )
+    else if (left)
+      refuse(
+        `on ${host} its service would lack the data of volume ${left.volume.name}`,
+        `restore both, with --volume ${[...(only?.volumes ?? []), left.volume.name].join()}, or declare ${left.volume.key} \`disposable\``,
       )
     else targets.push({ located, volume, part, host })
   }

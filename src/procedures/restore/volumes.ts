@@ -1,7 +1,7 @@
 // How volumes change the products of a restore.
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { Context, Product } from '../../compile/product.ts'
-import { locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
+import { listHostsWithData, locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { getOwn } from '../../plan/collections.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
@@ -16,6 +16,7 @@ import { tasksQuery } from '../../products/stacks/tasks.ts'
 import { buildWaitStep } from '../../products/stacks/wait.ts'
 import { volumeScriptOp } from '../../products/volumes/ops.ts'
 import { barScript } from '../../products/volumes/scripts.ts'
+import { listPlannedNodes } from '../apply/stacks/placement.ts'
 import { pickStackManager, surveyStacks } from '../apply/stacks/survey.ts'
 import { listVolumeQueries } from '../apply/volumes/converge.ts'
 import { fitsNode } from '../apply/volumes/placement.ts'
@@ -92,7 +93,17 @@ export function stopServicesFirst(
   return [{ ...stop, needs: swarm ? [swarm.id] : after }, ...rest]
 }
 
-/** Lists the stacks that a restore does not deploy: their data fits the release that they have, and a deployment would start them. */
+/** Lists the services whose constraints in the playbook lead away from the nodes that still have their data. */
+function listPartedUsers(topology: Topology, facts: Facts) {
+  const nodes = listPlannedNodes(topology, facts, pickStackManager(topology, facts)) ?? []
+  return locateVolumes(topology, facts).flatMap(located => {
+    const hosts = 'host' in located ? [located.host] : listHostsWithData(topology, facts, located.volume)
+    const homes = nodes.filter(({ name }) => hosts.includes(name))
+    return located.volume.users.filter(user => homes.length > 0 && !homes.some(node => fitsNode(user, node)))
+  })
+}
+
+/** Lists the stacks that a restore does not deploy, since that would start them before their data is back, or on a node without it. */
 export function listStacksKeepingRelease(
   topology: Topology,
   facts: Facts,
@@ -100,7 +111,8 @@ export function listStacksKeepingRelease(
 ): readonly StackSpec[] {
   if (isBeforeFirstQuery(facts)) return []
   const running = lookUpAnswer(allServicesQuery(pickStackManager(topology, facts)), facts)
-  const users = chooseVolumeTargets(topology, facts, source).targets.flatMap(({ volume }) => volume.users)
+  const { targets } = chooseVolumeTargets(topology, facts, source)
+  const users = [...targets.flatMap(({ volume }) => volume.users), ...listPartedUsers(topology, facts)]
   return (topology.stacks ?? []).filter(
     ({ name }) =>
       users.some(({ stack }) => stack.name === name) &&

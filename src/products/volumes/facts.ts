@@ -53,6 +53,10 @@ type Uses = {
   }
   /** The services that runbook has stopped, and not yet released. */
   readonly held: readonly string[]
+  /** The deployed services: their constraints, and their named volumes by path. */
+  readonly services?: {
+    readonly [name: string]: { readonly constraints: readonly string[]; readonly mounts: Texts }
+  }
   /** For the script: the homes of the volumes that are in use on one node, and have no record. */
   readonly unrecorded: string
 }
@@ -104,11 +108,18 @@ function parseHome({ CreatedAt, Spec }: ApiConfig): Home {
 
 const isHeld = ({ Labels }: ServiceSpec): boolean => Labels?.[HELD_LABEL] !== undefined
 
+export function describeService({ TaskTemplate: { Placement, ContainerSpec } }: ServiceSpec) {
+  const mounts = (ContainerSpec.Mounts ?? []).flatMap(({ Type, Source, Target }) =>
+    Type === 'volume' && Source ? [[Target ?? '', Source] as const] : [],
+  )
+  return { constraints: Placement?.Constraints ?? [], mounts: Object.fromEntries(mounts) }
+}
+
 export const usesFact: Fact<Uses> = {
   name: 'volume.uses',
   subject: () => "the swarm's record of the volumes",
   about:
-    "Where the stacks' volumes lie and are used, read on a manager, args {volumes, stacks}: null on a host that is no manager, or {volumes: {name: {home, runsOn}}, held, unrecorded}. home: the swarm's record, as null or {host, since, born, wasFilled, restore}. held: the services that runbook has stopped.",
+    "Where the stacks' volumes lie and are used, read on a manager, args {volumes, stacks}: null on a host that is no manager, or {volumes: {name: {home, runsOn}}, held, services, unrecorded}. home: the swarm's record, as null or {host, since, born, wasFilled, restore}. held: the services that runbook has stopped.",
   scope: 'cluster',
   probe: args => scriptCommand(usesScript, 'runbook-volume-uses', (args as UsesArgs).stacks),
   parse(exit, args) {
@@ -125,6 +136,7 @@ export const usesFact: Fact<Uses> = {
     return {
       volumes: Object.fromEntries(volumes.map(({ name, home, runsOn }) => [name, { home, runsOn }])),
       held: swarm.services.flatMap(({ Spec }) => (isHeld(Spec) ? Spec.Name : [])).sort(),
+      services: Object.fromEntries(swarm.services.map(({ Spec }) => [Spec.Name, describeService(Spec)])),
       unrecorded: volumes
         .map(({ name, stack, home, runsOn }) =>
           !home && runsOn.length === 1 ? `${name} ${stack} ${runsOn.join()}\n` : '',

@@ -90,6 +90,7 @@ export function pauseServices(topology: Topology, pause: Pause): readonly Step[]
     needs: [],
     takes: { p50Seconds: 10, p90Seconds: 60 },
   }
+  const afterwards = [{ ...query, is: { isReleased: false } }]
   const stop: Step = {
     ...common,
     id: `volume.stop@${manager}:${name}`,
@@ -97,7 +98,7 @@ export function pauseServices(topology: Topology, pause: Pause): readonly Step[]
     title: `Stop ${names.join(', ')}`,
     run: [buildHoldOp(manager, services)],
     goal: [{ ...query, is: { isStopped: true } }],
-    afterwards: [{ ...query, is: { isReleased: false } }],
+    afterwards,
     onlyFor: steps.flatMap(({ goal }) => goal),
     withinSeconds: 600,
     risk: 'interrupts',
@@ -118,6 +119,7 @@ export function pauseServices(topology: Topology, pause: Pause): readonly Step[]
     withinSeconds: 10,
     ...(group === undefined ? { undo: NO_UNDO } : { cleanup: { group, part: 'always' } }),
   }
-  const body = steps.length === 0 ? [] : [stop, ...steps]
+  // A service that is not deployed yet counts as stopped, and is held by a later step.
+  const body = steps.length === 0 ? [] : [stop, ...steps.map(step => ({ ...step, afterwards }))]
   return [...body.map(step => (group === undefined ? step : { ...step, within: [group] })), start]
 }

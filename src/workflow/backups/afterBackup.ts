@@ -17,7 +17,7 @@ import { type Store, StoreError } from '../../run/store.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import type { Connection } from '../survey/hostSessions.ts'
 import { createLoss, readNotedLoss, writeLossNote } from '../survey/knownLoss.ts'
-import { listAssessedSets, readInventory, saveAssessment } from './assessedSets.ts'
+import { type AssessedSet, listAssessedSets, readInventory, saveAssessment } from './assessedSets.ts'
 import { openBackups, type OpenBackups, quitOnStoreError } from './backups.ts'
 import { withHostsAfterRun } from './registryHosts.ts'
 
@@ -45,7 +45,12 @@ export async function concludeBackup(
     if (created.data.length > 0) io.err(`in the backup: ${created.data.map(describeDataPart).join(', ')}\n`)
     io.err(describeDataOutsideBackups(playbook.topology, created.set))
     const isMarked = created.assessment?.marked !== undefined
-    io.err(`next: ${formatCommand({ verb: isMarked ? 'status' : 'backup list', file })}\n`)
+    // `status` does not know of data that has only shrunk.
+    const isUnknownToStatus = created.isMarkedForData && !created.data.some(({ doubt }) => doubt)
+    const next = isUnknownToStatus
+      ? ({ verb: 'explain', subject: DATA_LOST } as const)
+      : ({ verb: isMarked ? 'status' : 'backup list', file } as const)
+    io.err(`next: ${formatCommand(next)}\n`)
   } finally {
     await sessions.closeAll()
   }
@@ -56,7 +61,7 @@ async function assessNewSets(
   { store, spec, playbook: { topology } }: OpenBackups,
   connection: Connection,
   io: Io,
-): Promise<readonly SetSummary[]> {
+): Promise<readonly AssessedSet[]> {
   const known = await readNotedLoss(topology, connection)
   const sets = await listAssessedSets(store, topology, known.loss !== undefined).catch((error: unknown) => {
     // Only pruning has to list the store, so a key without that right is enough for a backup.

@@ -4,6 +4,7 @@ import { isAccepted } from '../../compile/accept.ts'
 import { acceptsLostImages, isProvedWhole } from '../../diagnosis/imageLoss.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { listHoldings } from '../../procedures/catalog/offers.ts'
 import {
   ASSESSMENT_FILE,
   assessData,
@@ -32,7 +33,7 @@ export async function readInventory(
 }
 
 /** A set that was assessed just now, with the names of some of its lost tags. */
-interface AssessedSet extends SetSummary {
+export interface AssessedSet extends SetSummary {
   readonly isNewlyAssessed?: true
   readonly examples?: string
   /** True if the mark is for an application's data, and the images show no loss. */
@@ -72,11 +73,19 @@ function markLostData(
   topology: Topology,
 ): AssessedSet {
   const { set, data, assessment } = summary
-  if (data.length === 0 || assessment?.marked !== undefined) return summary
+  if (assessment?.marked !== undefined) return summary
   const sound = olderSets.filter(
     older => older.set?.cluster === set?.cluster && older.missing.length === 0 && !older.assessment?.marked,
   )
-  const marked = isAccepted(topology, DATA_LOST) ? undefined : assessData(data, sound)
+  const [last] = sound
+  const has = (parts: SetSummary['data'] = [], name: string) => parts.some(part => part.name === name)
+  const lacking = listHoldings(topology).find(
+    ({ name, isDataPart }) => isDataPart && has(last?.data, name) && !has(data, name),
+  )
+  if (data.length === 0 && !lacking) return summary
+  const reason =
+    lacking && last ? `it lacks ${lacking.name}, which set ${last.name} has` : assessData(data, sound)
+  const marked = isAccepted(topology, DATA_LOST) ? undefined : reason
   return {
     ...summary,
     assessment: { format: 'runbook.assessment/1', ...assessment, ...(marked !== undefined && { marked }) },

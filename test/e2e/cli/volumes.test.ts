@@ -1,4 +1,4 @@
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import * as damage from '../../../src/models/faults/damage.ts'
@@ -117,7 +117,88 @@ describe('a plan', () => {
   })
 })
 
+describe('a volume with another name in the Compose file', () => {
+  it('is refused, and keeps its data as the refusal says', async () => {
+    await openShop()
+    edit(COMPOSE, /orders:/g, 'sales:')
+    edit('volumes.yml', 'orders:\n', 'sales:\n')
+    const refused = await run('apply FILE --yes')
+    expect([refused.code, refused.text]).toEqual([12, expect.stringMatching(/RB1448.*`name: shop_orders`/)])
+    edit(COMPOSE, '  sales:\n', '  sales: { name: shop_orders }\n')
+    await succeed('apply FILE --yes')
+    expect(listOrders()).toEqual(ROWS)
+  })
+})
+
+describe('a lost volume', () => {
+  it('refuses apply while the backup store cannot be read', async () => {
+    await openShop()
+    await succeed('backup create FILE --yes')
+    const store = join(site.folder, 'backups')
+    renameSync(store, `${store}.away`)
+    writeFileSync(store, '')
+    site.reinstall(['w1'])
+    expect((await run('apply FILE --yes')).code).toBe(12)
+    expect((await run('status FILE')).text).toContain('Make the backup store readable')
+    rmSync(store)
+    renameSync(`${store}.away`, store)
+    await followStatus()
+    expect(listOrders()).toEqual(ROWS)
+  })
+
+  it('comes back from the newest set, although that is marked for another volume', async () => {
+    await openShop()
+    addAndListRows(site.simulation, 'shop_uploads', ROWS)
+    await succeed('backup create FILE --yes --set first')
+    Object.assign(readEngineState(site.simulation, 'w2').volumes['shop_uploads'] ?? {}, {
+      files: { setup: '' },
+    })
+    listOrders('late')
+    expect((await run('backup create FILE --yes --set second')).next).toEqual(['runbook explain RB1443'])
+    site.reinstall(['w1'])
+    await followStatus()
+    expect(listOrders()).toEqual([...ROWS, 'late'])
+  })
+
+  it('whose restore has failed is started by no other command, and a new plan brings it back', async () => {
+    let isFailing = true
+    await openShop(connect => async host => {
+      const session = await connect(host)
+      return {
+        ...session,
+        exec: (line, options) =>
+          isFailing && line.argv[3] === 'runbook-volume-load'
+            ? Promise.resolve(exit(3, '', 'psql: out of memory\n'))
+            : session.exec(line, options),
+      }
+    })
+    await succeed('backup create FILE --yes')
+    site.reinstall(['w1'])
+    expect((await run('restore FILE')).code).toBe(15)
+    for (const command of ['apply FILE --yes', 'apply FILE --yes --only shop']) {
+      const { code, text } = await run(command)
+      expect(code, text).toBe(12)
+    }
+    expect(openVolumeAsClient(site.simulation, 'shop_orders')).toBeUndefined()
+    isFailing = false
+    await succeed('resume --replan')
+    expect(listOrders()).toEqual(ROWS)
+    expect(await succeed('plan FILE')).toContain('no changes')
+  })
+})
+
 describe('a backup', () => {
+  it('that lacks a volume of the last set is marked, and prunes nothing', async () => {
+    await openShop()
+    edit('volumes.yml', 'backup:\n', 'backup:\n  keep: 1\n')
+    await succeed('backup create FILE --yes --set good')
+    damage.powerOff(site.simulation, 'w1')
+    addToPlaybook('accept: [{ code: RB1445, reason: w1 is being repaired }]\n')
+    const text = await succeed('backup create FILE --yes')
+    expect(text).toContain('is marked, because it lacks volume shop_orders, which set good has')
+    expect(text).not.toContain('removed')
+  })
+
   it('names each volume that it lacks, in every command', async () => {
     await openShop()
     edit('volumes.yml', '      uploads: { copy: true }\n', '')
@@ -219,6 +300,53 @@ describe('a restore', () => {
     site.reinstall(['m1'])
     expect(await followStatus()).toContain('stays as it is: volume shop_orders')
     expect(listOrders()).toEqual([...ROWS, 'late'])
+  })
+
+  it('of the managers deploys no constraint that leads away from the data', async () => {
+    await openShop()
+    await succeed('backup create FILE --yes')
+    edit(COMPOSE, 'node.hostname == w1', 'node.hostname == w2')
+    site.reinstall(['m1'])
+    await followStatus()
+    expect(listOrders()).toEqual(ROWS)
+  })
+
+  it('moves no service away from its other volume, and says which rows stay behind', async () => {
+    await openShop()
+    untieDatabase()
+    edit(COMPOSE, "postgresql/data']", "postgresql/data', 'log:/log']")
+    edit(COMPOSE, '  orders:\n', '  orders:\n  log:\n')
+    addToPlaybook('      log: { copy: true }\n')
+    await succeed('apply FILE --yes')
+    addAndListRows(site.simulation, 'shop_log', ['entry'])
+    await succeed('backup create FILE --yes')
+    const refused = await run('restore FILE --volume orders --to w2')
+    expect([refused.code, refused.text]).toEqual([
+      12,
+      expect.stringContaining('--volume shop_orders,shop_log'),
+    ])
+    expect(await succeed('restore FILE --volume shop_orders,shop_log --to w2')).toContain(
+      'is replaced: what w1 has, with all that was written since the backup',
+    )
+    expect([listOrders(), addAndListRows(site.simulation, 'shop_log', [])]).toEqual([ROWS, ['entry']])
+  })
+
+  it('of one set works twice, for a volume that two stacks share', async () => {
+    await openShop()
+    const reader = `{ image: alpine, volumes: ['uploads:/in'], deploy: { placement: { constraints: [node.hostname == w2] } } }`
+    writeFileSync(
+      join(site.folder, 'scan.yml'),
+      `version: '3.8'\nservices: { scan: ${reader} }\nvolumes: { uploads: { external: true, name: shop_uploads } }\n`,
+    )
+    addToPlaybook('  virus: { files: [scan.yml] }\n')
+    await succeed('apply FILE --yes')
+    await succeed('backup create FILE --yes')
+    for (const file of ['second', 'third']) {
+      addAndListRows(site.simulation, 'shop_uploads', [file])
+      expect(await succeed('restore FILE --volume shop_uploads')).toContain('Stop shop_web, virus_scan')
+      expect(addAndListRows(site.simulation, 'shop_uploads', [])).toEqual(['photo'])
+    }
+    expect(await succeed('plan FILE')).toContain('no changes')
   })
 
   it('onto another node is advised only if the silent one will not come back', async () => {

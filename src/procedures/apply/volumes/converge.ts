@@ -1,5 +1,5 @@
 import type { StepPlanner } from '../../../compile/product.ts'
-import { listNodeHosts } from '../../../diagnosis/volumes.ts'
+import { listNodeHosts, readVolumeUses } from '../../../diagnosis/volumes.ts'
 import { chainSteps } from '../../../plan/dependencies.ts'
 import type { Facts } from '../../../plan/fact.ts'
 import type { FactRef, Step } from '../../../plan/step.ts'
@@ -14,7 +14,10 @@ import { foreseeVolumes } from './placement.ts'
 /** A plan for stacks alone asks no worker, and goes by the tasks. */
 export function listVolumeQueries(topology: Topology, facts: Facts = new Map()): readonly FactRef[] {
   if (listTrackedVolumes(topology).length === 0) return []
-  const nodes = topology.only?.stacks ? [] : listNodeHosts(topology)
+  // A node that has left the playbook's lists goes on running its tasks until it is pruned.
+  const inUse = Object.values(readVolumeUses(topology, facts)?.volumes ?? {}).flatMap(({ runsOn }) => runsOn)
+  const known = [...listNodeHosts(topology), ...inUse.filter(host => Object.hasOwn(topology.hosts, host))]
+  const nodes = topology.only?.stacks ? [] : [...new Set(known)]
   return [
     usesQuery(topology, pickStackManager(topology, facts)),
     ...nodes.map(host => copiesQuery(topology, host)),
@@ -62,11 +65,16 @@ export function withRecordOfVolumes(planStacks: StepPlanner): StepPlanner {
     const outlooks = foreseeVolumes(topology, facts)
     const isDue =
       outlooks.some(({ located }) => !located.record) && !outlooks.some(({ isGivenUp }) => isGivenUp)
+    // `docker stack rm` takes the records along, and leaves the volumes.
+    const unused = outlooks.flatMap(({ located: { volume, record, runsOn }, staysOn }) =>
+      staysOn && !record && runsOn.length === 0 ? `${volume.name} ${volume.stack.name} ${staysOn}\n` : [],
+    )
     return planStacks(context).map(step => {
       if (!isDue || step.kind !== 'stack.deploy') return step
       const record = buildRecordOp(step.host, { fact: usesQuery(topology, step.host), pick: 'unrecorded' })
+      const before = [record, ...(unused.length > 0 ? [buildRecordOp(step.host, unused.join(''))] : [])]
       // The first op saves what a rollback needs.
-      return { ...step, run: [...step.run.toSpliced(1, 0, record), record] }
+      return { ...step, run: [...step.run.toSpliced(1, 0, ...before), record] }
     })
   }
 }

@@ -1,7 +1,7 @@
 // Tells whether a plan may part, or surely parts, a service from the data in its volume.
 import { isAccepted } from '../../../compile/accept.ts'
 import { findOutdatedEngineHosts } from '../../../diagnosis/outdatedEngines.ts'
-import { listHostsWithData, locateVolumes } from '../../../diagnosis/volumes.ts'
+import { listHostsWithData, locateVolumes, readVolumeUses } from '../../../diagnosis/volumes.ts'
 import { createFinding, type Finding } from '../../../findings/finding.ts'
 import { DATA_LOST } from '../../../findings/volumes.ts'
 import type { Facts } from '../../../plan/fact.ts'
@@ -9,11 +9,13 @@ import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { meetsConstraints, type PlacementNode } from '../../../products/stacks/compose/placement.ts'
 import { getVolumePath, isBackedUp, type VolumeUser } from '../../../products/volumes/declared.ts'
+import { describeService } from '../../../products/volumes/facts.ts'
 import { listPlannedNodes } from '../stacks/placement.ts'
 import { pickStackManager } from '../stacks/survey.ts'
 
 type Located = ReturnType<typeof locateVolumes>[number]
 type PlannedNode = NonNullable<ReturnType<typeof listPlannedNodes>>[number]
+type Uses = ReturnType<typeof readVolumeUses>
 
 interface VolumeOutlook {
   readonly located: Located
@@ -36,6 +38,7 @@ export function foreseeVolumes(topology: Topology, facts: Facts): readonly Volum
   const nodes = listPlannedNodes(topology, facts, pickStackManager(topology, facts)) ?? []
   const upgraded =
     topology.docker.install && !topology.only?.stacks ? findOutdatedEngineHosts(topology, facts) : []
+  const uses = readVolumeUses(topology, facts)
   return volumes.map(located => {
     const { volume } = located
     const home = 'copy' in located ? located.host : undefined
@@ -45,9 +48,12 @@ export function foreseeVolumes(topology: Topology, facts: Facts): readonly Volum
     )
     const places = roamer ? listPlaces(roamer).map(({ name }) => name) : []
     const loss =
-      reportTrouble(located, roamer !== undefined) ?? reportParting(located, roamer, nodes, upgraded)
+      reportTrouble(located, roamer !== undefined) ?? reportParting(located, roamer, nodes, upgraded, uses)
     const finding =
-      loss ?? (roamer && warnOfMove(located, roamer, places, listHostsWithData(topology, facts, volume)))
+      loss ??
+      reportRenaming(located, uses) ??
+      reportBlindStart(located, uses) ??
+      (roamer && warnOfMove(located, roamer, places, listHostsWithData(topology, facts, volume)))
     const isGivenUp = loss !== undefined && isAccepted(topology, loss.code)
     const staysOn = isGivenUp || (located.is === 'stranded' && roamer) ? undefined : home
     return { located, finding, staysOn, isGivenUp }
@@ -74,7 +80,34 @@ function reportTrouble(located: Located, mayRoam: boolean): Finding | undefined 
     }
   if (located.is !== 'stranded' || !mayRoam) return undefined
   const message = `the data of volume ${volume.name} lies on ${located.host}, but its service runs on ${runsOn.join(', ')}`
-  return createFinding('RB1444', path, message, adviseConstraint(located.host))
+  const finding = createFinding('RB1444', path, message, adviseConstraint(located.host))
+  return isBackedUp(volume.decision) && located.copy ? finding : { ...finding, severity: 'warning' }
+}
+
+/** Reports a new volume that takes the place of another in a service. */
+function reportRenaming({ volume, is }: Located, uses: Uses): Finding | undefined {
+  return (is === 'none' ? volume.users : []).flatMap(({ key, spec }) =>
+    Object.entries(describeService(spec).mounts).flatMap(([path, name]) => {
+      const old = uses?.services?.[spec.Name]?.mounts[path]
+      if (name !== volume.name || old === undefined || old === name) return []
+      const finding = createFinding(
+        'RB1448',
+        getVolumePath(volume),
+        `service ${key} would get the empty volume ${name} at ${path}, in place of ${old}`,
+        `to keep the data, write \`name: ${old}\` under volumes.${volume.key} in the Compose file`,
+      )
+      return isBackedUp(volume.decision) ? finding : { ...finding, severity: 'warning' as const }
+    }),
+  )[0]
+}
+
+/** Reports a service that an unfinished run has stopped, if the plan cannot see its volume. */
+function reportBlindStart(located: Located, uses: Uses): Finding | undefined {
+  const { volume } = located
+  const held = volume.users.find(({ spec }) => uses?.held.includes(spec.Name))
+  if (!held || located.is !== 'home' || located.copy || located.runsOn.length > 0) return undefined
+  const message = `a backup or restore has stopped service ${held.key}, and this plan cannot see whether ${located.host} has volume ${volume.name}`
+  return createFinding('RB1449', getVolumePath(volume), message, '`runbook status FILE` says how to go on')
 }
 
 /** @param roamer a service of the volume that another node can take */
@@ -83,6 +116,7 @@ function reportParting(
   roamer: VolumeUser | undefined,
   nodes: readonly PlannedNode[],
   upgraded: readonly HostName[],
+  uses: Uses,
 ): Finding | undefined {
   if (located.is !== 'home' || located.copy?.isFilled === false) return undefined
   const { volume, host, runsOn, copy } = located
@@ -96,10 +130,30 @@ function reportParting(
     : upgraded.includes(host)
       ? 'is drained for its upgrade'
       : node.closed !== 'is paused' && node.closed
+  // Nodes are drained before the stacks are deployed, so the constraints that are in force count too.
+  const mayMoveNow = ({ spec }: VolumeUser): boolean =>
+    nodes.some(
+      other =>
+        other !== node &&
+        !other.closed &&
+        meetsConstraints({ hostname: other.name, ...other }, uses?.services?.[spec.Name]?.constraints) !==
+          false,
+    )
+  const untied =
+    fitsNode(user, node) &&
+    runsOn.includes(host) &&
+    volume.users.find(one => uses?.services?.[one.spec.Name] && mayMoveNow(one))
+  if (!isLeaving && !roamer && cause && untied)
+    return createFinding(
+      'RB1442',
+      getVolumePath(volume),
+      `service ${untied.key} would leave volume ${volume.name} behind: ${host} ${cause} before the new constraint is deployed`,
+      `deploy the constraint first: \`runbook apply FILE --only ${untied.stack.name}\``,
+    )
   if (!isLeaving && !(roamer && cause)) return undefined
   const target = nodes.find(other => other !== node && !other.closed && fitsNode(user, other))?.name ?? 'HOST'
   const move = isBackedUp(volume.decision)
-    ? `move the data first: \`runbook backup create FILE\`, then \`runbook restore FILE --volume ${volume.name} --to ${target}\``
+    ? `move the data first, while no client writes: \`runbook backup create FILE\`, then \`runbook restore FILE --volume ${volume.name} --to ${target}\``
     : `give the volume a decision under stacks.${volume.stack.name}.volumes: with \`copy\` or \`dump\` it can be moved, with \`disposable\` it is left behind`
   return createFinding(
     'RB1442',
