@@ -7,6 +7,7 @@ import { getSimulatedStore, setSimulatedStore } from '../../../src/models/state/
 import { getSimulatedUcp } from '../../../src/models/state/ucp.ts'
 import { listBackedUpData, REPOSITORY } from './judge/data.ts'
 import { backupsFolder, type Site } from './site.ts'
+import { deleteVolume, rescheduleTask } from './volumes.ts'
 import * as simulated from '../../../src/models/faults/damage.ts'
 
 /** Something that happens to a host or to the storage. Does nothing where there is nothing to damage. */
@@ -60,6 +61,8 @@ export const hostDamage: { readonly [event: string]: Damage } = {
   },
   'replace-disk': replaceDisk,
   stop: stopService,
+  'delete-volume': deleteVolume,
+  reschedule: rescheduleTask,
   'delete-file': ({ simulation }, host, path) =>
     Reflect.deleteProperty(simulation.hosts[host]?.files ?? {}, path),
   'stop-replica'(site, host) {

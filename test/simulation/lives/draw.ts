@@ -3,6 +3,7 @@ import { listOutages } from './damage.ts'
 import { stackSets } from './kinds.ts'
 import { listRuns, listUsedHosts, type Site } from './site.ts'
 import { mishapKinds } from './terminal.ts'
+import { listVolumeChoices } from './volumes.ts'
 
 /** Draws the next event of a life. @param random returns numbers from 0 to below 1 */
 export function drawEvent(site: Site, random: () => number): string {
@@ -35,9 +36,9 @@ export function drawEvent(site: Site, random: () => number): string {
     [18, true, `set ${key} ${JSON.stringify(pick(values))}`],
     [2, kind.ownSteps, `own-steps ${pick([1, 2, 3])}`],
     [2, kind.rotated.length, `rotate ${pick(kind.rotated)}`],
-    [6, hasEngines, `set stacks ${JSON.stringify(hasEngines && pick(stackSets))}`],
+    [6, hasEngines && !playbook.stacks?.store, `set stacks ${JSON.stringify(hasEngines && pick(stackSets))}`],
     [2, playbook.stacks?.shop, 'rotate SHOP_API_TOKEN'],
-    [2, playbook.stacks?.shop, 'remove-stack'],
+    [2, playbook.stacks?.shop ?? playbook.stacks?.store, 'remove-stack'],
     [12, true, `next-run ${pick(mishapKinds)} ${pickSmall(25)} ${pickSmall(12)}`],
     [2, true, `days-pass ${pick([1, 40, 400])}`],
     [4, true, `power-off ${host}`],
@@ -56,6 +57,7 @@ export function drawEvent(site: Site, random: () => number): string {
     [1, playbook.storage, 'storage-down'],
     [1, playbook.storage, 'storage-full'],
     [0.5, playbook.ucp, 'expire-certificates'],
+    ...listVolumeChoices(site, pick),
   ]
   const possible = choices.filter(([, condition]) => condition)
   let rest = random() * possible.reduce((sum, [weight]) => sum + weight, 0)

@@ -1,4 +1,5 @@
 import type { CheckedKey } from './judge/declared.ts'
+import { volumesKind } from './volumes.ts'
 
 /** Values that a key of the playbook is set to in lives. `null` removes the key. */
 type Edits = { readonly [key in CheckedKey]?: readonly unknown[] }
@@ -163,4 +164,5 @@ export const kinds: readonly Kind[] = [
     rotated: ['APP_PASSWORD'],
     drills: [],
   },
+  volumesKind,
 ]

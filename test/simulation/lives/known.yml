@@ -567,3 +567,21 @@ no balancer is recovered for a port that no member has yet:
 the plan says that clients are switched to all new members:
   - 'registry-ha: replace-disk r3; set registry.hosts ["r3","r4"]'
   - apply 0 RB1058 registry.member@r3
+a volume is restored although the manager of its backup is wiped too:
+  - 'volumes: replace-disk m3; replace-disk w1'
+  - restore 0 swarm.join@m3 volume.restore@w1; never restore.swarm
+a new constraint is deployed before an upgrade drains the node with the data:
+  - 'volumes: set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; set stacks.store.variables.UPLOADS_ON "node.hostname == w2"; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}'
+  - apply --only 0 stack.deploy; apply 0 docker.upgrade@w2
+a stack that was removed by hand does not come back beside its data unnoticed:
+  - 'volumes: remove-stack; set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; apply'
+  - apply 15; apply 12 RB1444
+the loss of a volume is noticed although its stack was removed by hand:
+  - 'volumes: remove-stack; delete-volume w2 store_uploads'
+  - restore 0 stack.deploy volume.restore@w2
+a volume is backed up and watched on a node that has left the playbook:
+  - 'volumes: set swarm.workers ["w2","w3"]; apply; backup create; delete-volume w1 store_orders; apply; set swarm.workers ["w1","w2","w3"]'
+  - backup create 0 backup.data@w1; apply 12 RB1443
+a recovery lets no node join on which a service would start without its volume:
+  - 'volumes: power-off m3; follow-advice; replace-disk w1'
+  - recover site-rejoin 0 swarm.rejoin@m3; restore 0 swarm.join@w1 volume.restore@w1

@@ -8,6 +8,7 @@ import { forgetUploadsLostTo } from './judge/copies.ts'
 import { isBackupFresh } from './judge/data.ts'
 import { listLeftovers } from './judge/declared.ts'
 import { DeadEnd, followAdvice, typeCommand } from './judge/operator.ts'
+import { noteOrderedRestores } from './judge/rows.ts'
 import type { Kind } from './kinds.ts'
 import {
   backupsFolder,
@@ -113,8 +114,9 @@ async function playEvent(terminal: Terminal, event: string): Promise<void> {
   const { site, witness, story } = terminal
   const [name = '', first = ''] = event.split(' ')
   story.push({ line: `event ${event}` })
+  noteOrderedRestores(site, `runbook ${event}`, true)
   if (name === 'follow-advice') await attend(terminal)
-  else if (['apply', 'backup', 'collect', 'reset'].includes(name))
+  else if (['apply', 'backup', 'collect', 'reset', 'restore'].includes(name))
     await typeCommand(terminal, `runbook ${event} ${fileOf(site)}`)
   else if (name === 'rollback') await terminal.type('runbook rollback')
   else if (name === 'drill') await runDrill(terminal, first)

@@ -38,8 +38,11 @@ export function playNamedLife(name: string): Promise<Life> {
   return playLife(findKind(kind), (_, index) => events[index], expectations?.split('; '))
 }
 
+/** Distance between the random seeds of one kind. It is fixed, so that a new kind changes no other life. */
+const SEED_STRIDE = 4
+
 function drawLife(kind: Kind, seed: number, leastEvents: number, mostEvents: number): Promise<Life> {
-  const draw = random(seed * kinds.length + kinds.indexOf(kind))
+  const draw = random(seed * SEED_STRIDE + kinds.indexOf(kind))
   const length = leastEvents + Math.floor(draw() * (mostEvents - leastEvents + 1))
   return playLife(kind, (site, index) => (index < length ? drawEvent(site, draw) : undefined))
 }

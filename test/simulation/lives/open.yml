@@ -5,3 +5,7 @@
   - a second swarm on hosts without a role is reported
 'given up: apply leaves a dropped replica running':
   - a stopped host outside the swarm does not block the repair of DTR
+'served: the plan did not say that stack.deploy interrupts the rows of a volume':
+  - the loss of a volume is noticed although its stack was removed by hand
+'served: the plan did not say that volume.restore interrupts the file server':
+  - the loss of a volume is noticed although its stack was removed by hand

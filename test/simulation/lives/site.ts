@@ -14,6 +14,7 @@ import { parse, stringify } from 'yaml'
 import { createBareHost } from '../../../src/os/bareHost.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import type { Kind } from './kinds.ts'
+import type { VolumeName } from './volumes.ts'
 
 /** The keys of a playbook that lives read. They are read from the YAML, independently of the program. */
 export interface Playbook {
@@ -56,7 +57,10 @@ export interface Playbook {
   }
   readonly storage?: { readonly url: string; readonly options?: string }
   readonly backup?: { readonly keep: number; readonly maxAgeHours?: number }
-  readonly stacks?: { readonly shop?: { readonly variables: { readonly TAG: string } } }
+  readonly stacks?: {
+    readonly shop?: { readonly variables: { readonly TAG: string } }
+    readonly store?: { readonly variables: { readonly [name in 'TAG' | 'ORDERS_ON' | 'UPLOADS_ON']: string } }
+  }
   readonly steps?: readonly object[]
   readonly vars?: {
     readonly release: number
@@ -95,6 +99,12 @@ export interface Site {
   readonly damagedStores: Set<string>
   /** Names of the images, or of a swarm's configs, whose upload was acknowledged. */
   acknowledged: string[]
+  /** The rows of each volume that are owed to the client; undefined from the loss of all until the cluster is well. */
+  rows: { [volume in VolumeName]?: string[] | undefined }
+  /** True for a volume whose service lacked rows when it last answered. */
+  readonly lacksRows: { [volume in VolumeName]?: boolean }
+  /** The volumes that were ordered back to a backup since the cluster was last well. */
+  readonly takenBack: Set<VolumeName>
   /** True from an event that destroys the last copy of an upload, until a person accepts the loss. */
   hasFinalLoss: boolean
   /** The uploads in each complete backup set, and whether images were lost when it was made. */
@@ -108,6 +118,7 @@ export const root = join(import.meta.dirname, '../../..')
 export const folder = mkdtempSync(join(existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'runbook-lives-'))
 process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
 cpSync(join(root, 'playbooks/files'), join(folder, 'files'), { recursive: true })
+cpSync(join(root, 'test/simulation/lives/store.yml'), join(folder, 'files/store.yml'))
 for (const product of ['registry', 'dtr', 'ucp']) chmodSync(join(folder, `files/${product}-key.pem`), 0o600)
 
 export const runsFolder = join(folder, '.runbook/runs')
@@ -141,6 +152,9 @@ export function createSite(kind: Kind): Site {
     poweredOffMs: {},
     damagedStores: new Set(),
     acknowledged: [],
+    rows: { store_orders: [], store_uploads: [] },
+    lacksRows: {},
+    takenBack: new Set(),
     hasFinalLoss: false,
     backups: {},
   }

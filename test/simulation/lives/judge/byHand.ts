@@ -3,6 +3,7 @@ import { getSimulatedUcp } from '../../../../src/models/state/ucp.ts'
 import { forceLeave, hasTwoSwarms } from './copies.ts'
 import { activateNode, renewCertificates, restoreSnapshot } from '../damage.ts'
 import { fitPlaybookToBackup, isOutsideWorkingSwarm } from './data.ts'
+import { findEditsToReachRows } from './rows.ts'
 import { savePlaybook, type Site, withKey } from '../site.ts'
 
 /** Something that the program asks a person to do. `act` returns false unless the disks show that it is needed. */
@@ -17,6 +18,15 @@ const requests: readonly Request[] = [
     answer: 'ends a drain that was not intended',
     pattern: /docker node update --availability active (\w+)/g,
     act: activateNode,
+  },
+  {
+    answer: 'ties a service to an active node with its rows',
+    pattern: /node\.hostname == \w+/g,
+    act(site) {
+      const edits = Object.entries(findEditsToReachRows(site) || {})
+      for (const [key, value] of edits) savePlaybook(site, withKey(site.playbook, key, value))
+      return edits.length > 0
+    },
   },
   {
     answer: 'renews a certificate',

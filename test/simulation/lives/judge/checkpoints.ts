@@ -7,6 +7,7 @@ import { listDamagedBackupFiles } from './data.ts'
 import { listDifferences } from './declared.ts'
 import { listUnmetExpectations } from './expectations.ts'
 import { DeadEnd, typeCommand } from './operator.ts'
+import { oweServedRows } from './rows.ts'
 import { atEnd, whenWell } from './rules.ts'
 
 /** Judges the hosts, the backups and a second apply, after `status` has reported no work. Returns true if the apply succeeds. */
@@ -26,6 +27,7 @@ export async function judgeWellCluster(terminal: Terminal): Promise<boolean> {
   witness.hadMishap &&= witness.isDamaged
   witness.traffic.isPaused = false
   site.wellPlaybook = site.playbook
+  oweServedRows(site)
   witness.keepRecords()
   return screen.code === exits.ok
 }

@@ -23,11 +23,15 @@ import { registryPaths } from '../../../../src/products/registry/paths.ts'
 import type { MutableJson } from '../../../../src/twin/simulation.ts'
 import type { Site } from '../site.ts'
 import { findWorkingSwarm, REPOSITORY } from './data.ts'
+import { askVolumeServices } from './rows.ts'
 
 /** The client's requests to the simulated cluster. A request is served only if every server that it may reach serves it. */
 
-/** A pull of the newest image, a push (to a plain swarm: of a config), and a request to the stack's web server. */
-export const REQUESTS = ['pull', 'push', 'visit'] as const
+/**
+ * A pull of the newest image, a push (to a plain swarm: of a config), and a request to the stack's web server.
+ * With volumes: a query of the database, a download from the file server, and a lookup, which is refused if either answers without a row that is owed.
+ */
+export const REQUESTS = ['pull', 'push', 'visit', 'query', 'download', 'lookup'] as const
 export type Request = (typeof REQUESTS)[number]
 
 /** A replica of DTR, or a member of the open registry, as a client sees it. */
@@ -140,6 +144,7 @@ export function listRefusedRequests(site: Site): readonly Request[] {
     pull: !servers || (canLogIn(servers) && acknowledged.slice(-1).every(name => isOnAll(servers, name))),
     push: servers ? canPush(servers) : !playbook.swarm || findWorkingSwarm(site) !== undefined,
     visit: !playbook.stacks?.shop || isShopServed(site),
+    ...askVolumeServices(site),
   }
   return REQUESTS.filter(request => !isServed[request])
 }

@@ -11,6 +11,7 @@ import {
   readUploadsInSet,
   REPOSITORY,
 } from './data.ts'
+import { forgetRowsLostTo, lacksOwedRows } from './rows.ts'
 import type { Site } from '../site.ts'
 
 /** Decides which acknowledged uploads the program still owes: all but those whose last copy an event has destroyed. */
@@ -44,7 +45,7 @@ function listUploadsOnDisks(site: Site): readonly string[] {
 /** Runs damage. An upload whose last copy on a disk it destroys is still owed if a backup has it and the loss was not intended. */
 export function forgetUploadsLostTo<T>(site: Site, damage: () => T, { isIntended = false } = {}): T {
   const [before, holdersBefore] = [listUploadsOnDisks(site), listDataHosts(site)]
-  const result = damage()
+  const result = forgetRowsLostTo(site, damage, isIntended)
   const [after, holders] = [new Set(listUploadsOnDisks(site)), listDataHosts(site)]
   const lost = before.filter(name => !after.has(name))
   const backedUp = lost.length > 0 && !isIntended ? listBackedUpData(site) : []
@@ -67,7 +68,7 @@ export function noteBackups(site: Site): void {
     )
     const tags = Object.values(getSimulatedDtr(site.simulation)?.tags ?? {})
     const showsLoss = !site.playbook.swarm && (lacksImage || tags.some(({ stores }) => stores.length === 0))
-    site.backups[set] = { uploads, showsLoss }
+    site.backups[set] = { uploads, showsLoss: showsLoss || lacksOwedRows(site, set) }
   }
 }
 

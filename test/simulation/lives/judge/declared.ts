@@ -21,6 +21,7 @@ import { sha256 } from '../../../../src/models/ucp/bootstrapper.ts'
 import { getSimulatedUcp, readTomlSetting } from '../../../../src/models/state/ucp.ts'
 import { readSimulatedHostState } from '../../../../src/steps/kinds/simulatedState.ts'
 import { findWorkingSwarm, isBackupFresh, listCompleteSets } from './data.ts'
+import { hasStore } from './rows.ts'
 import { folder, listManagers, listNodes, listStepHosts, type Site } from '../site.ts'
 
 /** Compares the simulated hosts with the playbook, key by key. Lives can only edit keys that have a check here. */
@@ -131,6 +132,10 @@ const checks = {
   'swarm.dataPathPort': ({ swarm, runningSwarm }) =>
     swarm?.dataPathPort === undefined || swarm.dataPathPort === (runningSwarm?.dataPathPort ?? 4789),
   stacks: hasShop,
+  'stacks.store.variables.TAG': ({ site }) => hasStore(site),
+  'stacks.store.variables.ORDERS_ON': ({ site }) => hasStore(site),
+  'stacks.store.variables.UPLOADS_ON': ({ site }) => hasStore(site),
+  'stacks.store.volumes.uploads.stop': ({ site }) => hasStore(site),
 
   'ucp.version': ({ ucp, runningUcp }) => ucp?.version === runningUcp?.version,
   'ucp.managers': ({ ucp, hasRole }) => (ucp?.managers ?? []).every(host => hasRole(host, 'manager')),

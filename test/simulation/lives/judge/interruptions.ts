@@ -2,14 +2,18 @@ import type { Step } from '../../../../src/plan/step.ts'
 import { stepDescriber } from '../../../../src/procedures/catalog/describeStep.ts'
 import { type Request, REQUESTS } from './client.ts'
 
+/** No plan can announce that a service answers without its rows. */
+const ALL = REQUESTS.filter(request => request !== 'lookup')
+const OF_STACKS = ['visit', 'query', 'download'] as const
+
 /**
  * The requests that a step may interrupt, by its kind, if the plan has announced it. A kind that is missing here announces
  * nothing that the client would expect to notice, such as "connections to UCP".
  */
 export const interruptible: { readonly [kind: string]: readonly Request[] } = {
-  'backup.swarm': REQUESTS,
-  'docker.leave': REQUESTS,
-  'docker.upgrade': REQUESTS,
+  'backup.swarm': ALL,
+  'docker.leave': ALL,
+  'docker.upgrade': ALL,
   'dtr.balanceLogins': ['pull', 'push'],
   'dtr.login': ['pull', 'push'],
   'dtr.reconfigure': ['pull', 'push'],
@@ -19,14 +23,15 @@ export const interruptible: { readonly [kind: string]: readonly Request[] } = {
   'registry.close': ['push'],
   'registry.member': ['pull', 'push'],
   'registry.remove': ['pull', 'push'],
-  'stack.deploy': ['visit'],
-  'step.service': REQUESTS,
-  'swarm.drain': ['visit'],
-  'swarm.node': ['visit'],
-  'swarm.rejoin': ['visit'],
-  'ucp.drain': ['visit'],
-  'ucp.rejoin': REQUESTS,
+  'stack.deploy': OF_STACKS,
+  'step.service': ALL,
+  'swarm.drain': OF_STACKS,
+  'swarm.node': OF_STACKS,
+  'swarm.rejoin': OF_STACKS,
+  'ucp.drain': OF_STACKS,
+  'ucp.rejoin': ALL,
   'ucp.upgrade': ['pull', 'push'],
+  'volume.stop': ['query', 'download'],
 }
 
 /** Lists the requests that a step may interrupt. They are none unless the plan lists the step under "interrupts". */

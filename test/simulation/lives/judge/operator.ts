@@ -9,6 +9,7 @@ import { listMissingData } from './client.ts'
 import { listDataHosts } from './data.ts'
 import { listDifferences } from './declared.ts'
 import { answerPermittedRefusal } from './refusals.ts'
+import { hasStore } from './rows.ts'
 import { atRefusal, atStatus, MOST_CHANGES } from './rules.ts'
 import { fileOf, listUsedHosts, savePlaybook, type Site, withKey } from '../site.ts'
 import { describeEnding, findVerb } from '../story.ts'
@@ -167,7 +168,7 @@ function listAdvice(screen: Screen): readonly string[] {
 
 /** A command that changes hosts, up to where the prose goes on. */
 const COMMAND_IN_TEXT =
-  /runbook (?:apply|resume|recover(?: [a-z]+(?:-[a-z]+)+)?|restore|abandon|backup create)(?: (?:--(?:without|set|from-host) [\w,-]+|--[a-z-]+|\S+\.yml|\d{8}-[\w-]+))+/g
+  /runbook (?:apply|resume|recover(?: [a-z]+(?:-[a-z]+)+)?|restore|abandon|backup create)(?: (?:--(?:without|set|from-host|volume|to) [\w,-]+|--[a-z-]+|\S+\.yml|\d{8}-[\w-]+))+/g
 
 /** Answers a question that only a person can answer. Returns the answer's name, or undefined if none was asked. */
 async function answerAsPerson(
@@ -194,6 +195,9 @@ async function answerAsPerson(
     await terminal.type(`${lockBreak} 'no command runs any more'`)
     return 'breaks the lock of a lost run'
   }
+  const [deployment] = /runbook apply \S+\.yml --only store/.exec(text) ?? []
+  if (deployment !== undefined && !hasStore(site) && (await terminal.type(deployment)).effects > 0)
+    return 'deploys a constraint before its node is drained'
   const reason = answerPermittedRefusal(
     site,
     screens.flatMap(({ errors }) => errors),

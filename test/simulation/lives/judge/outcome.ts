@@ -10,6 +10,7 @@ import { listDifferences, listLeftovers } from './declared.ts'
 import { listDroppedReplicas } from './members.ts'
 import { listUndoneWork } from './promises.ts'
 import { isRefusalPermitted } from './refusals.ts'
+import { noteOrderedRestores } from './rows.ts'
 import { afterCommandLine } from './rules.ts'
 import type { Witness } from './witness.ts'
 
@@ -53,6 +54,7 @@ export function watchCommandLine(
   // The other commands are about the cluster as it runs, which an edit that awaits its `apply` does not describe.
   const isRoutine =
     ['apply', 'backup create'].includes(verb) || (before.isUntouched && /^(collect|drill|reset)/.test(verb))
+  noteOrderedRestores(site, command, false)
   // A person may have changed the hosts or the playbook since the last command line.
   witness.traffic.requestAfter(undefined)
   witness.traffic.endInterruptions()
@@ -69,7 +71,7 @@ export function watchCommandLine(
       code === exits.ok &&
       (wasDamaged || listDifferences(site).length + listLeftovers(site).length > 0)
     const isOwnWork = effects > 0 && !hadMishap
-    const interruptions = witness.traffic.endInterruptions()
+    const interruptions = witness.traffic.endInterruptions().filter(request => request !== 'lookup')
     const isTakenBack = verb === 'rollback' && code === exits.ok
     witness.judge(afterCommandLine, {
       ...{ verb, code, hasOutage, ending: describeEnding(screen), wasInterleaved },

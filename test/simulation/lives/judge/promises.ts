@@ -16,7 +16,7 @@ export interface Before {
 export function listUndoneWork(site: Site, command: string, before: Before): readonly string[] {
   const { simulation, playbook } = site
   const [, verb] = command.split(' ')
-  if (/ --(dry-run|without)\b/.test(command)) return []
+  if (/ --(dry-run|without|only)\b/.test(command)) return []
   if (verb === 'apply')
     return [
       ...listDifferences(site),

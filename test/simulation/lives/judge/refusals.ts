@@ -21,6 +21,7 @@ import {
   REPOSITORY,
 } from './data.ts'
 import { listLeftovers } from './declared.ts'
+import { findEditsToReachRows, hasStore } from './rows.ts'
 import {
   type Certificates,
   folder,
@@ -227,6 +228,10 @@ const permittedRefusals: { readonly [reason: string]: PermittedRefusal } = {
       )
     },
   },
+  'the playbook keeps a service from its rows, or from any node': {
+    codes: 'RB1442 RB1444 RB1446',
+    findEdits: findEditsToReachRows,
+  },
   // The others are answered by a command, and not by an edit.
   'an irreversible change needs a recent backup': {
     codes: 'RB0830 RB0869 RB0882',
@@ -255,6 +260,10 @@ const permittedRefusals: { readonly [reason: string]: PermittedRefusal } = {
         const { swarm, node = '' } = readEngineState(simulation, host)
         return getSwarms(simulation)[swarm ?? '']?.struck?.includes(node)
       }) && {},
+  },
+  'a constraint has to be deployed before its node is drained': {
+    codes: 'RB1442',
+    findEdits: site => !hasStore(site) && {},
   },
   'a former balancer has to be pruned first': {
     codes: 'RB0639',

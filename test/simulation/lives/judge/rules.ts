@@ -25,7 +25,14 @@ const LONGEST_WAIT_SECONDS = 300
 const SMALLEST_TOLERANT_GROUP = 3
 
 const REFUSED: readonly number[] = [exits.invalid, exits.refused, exits.stale, exits.usage]
-const SERVICES = { pull: 'the registry', push: 'uploads', visit: 'the stack' } as const
+const SERVICES = {
+  pull: 'the registry',
+  push: 'uploads',
+  visit: 'the stack',
+  query: 'the database',
+  download: 'the file server',
+  lookup: 'the rows of a volume',
+} as const
 const first = (faults: readonly string[], prefix = ''): string | false =>
   faults.length > 0 && `${prefix}${faults[0]}`
 
@@ -112,9 +119,9 @@ export const atStatus: Rules<Status> = {
       'status names ',
     )
   },
-  data: ({ kind, saysAllIsWell, missingUploads }) =>
+  data: ({ kind, saysAllIsWell, missingUploads, refused }) =>
     saysAllIsWell &&
-    missingUploads.length > 0 &&
+    (missingUploads.length > 0 || refused.includes('lookup')) &&
     `status says that all is well, but ${kind} has lost uploads of which the damage left a copy`,
 }
 

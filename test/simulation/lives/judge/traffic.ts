@@ -1,5 +1,6 @@
 import type { Site } from '../site.ts'
 import { listRefusedRequests, type Request, uploadData } from './client.ts'
+import { writeRows } from './rows.ts'
 
 /** A command on a host, as the cause of what the client notices. */
 export interface Cause {
@@ -85,6 +86,7 @@ export class Traffic {
     for (const request of interrupted) refused.set(request, cause)
     if (interrupted.length > 0 || refused.size < earlier) this.onChange(now, interrupted, cause)
     this.requestedMs = site.simulation.clockMs
+    if (mayUpload && !this.isPaused) writeRows(site)
     const isUploadDue = !this.isPaused && this.requestedMs - this.uploadedMs >= UPLOAD_EVERY_MS
     if (!mayUpload || !isUploadDue || now.includes('push')) return
     this.uploadedMs = this.requestedMs

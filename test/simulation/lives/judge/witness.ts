@@ -11,6 +11,7 @@ import { forgetUploadsLostTo } from './copies.ts'
 import { listDataHosts } from './data.ts'
 import { listAnnouncedRequests } from './interruptions.ts'
 import { listDroppedReplicas, listMajorities } from './members.ts'
+import { forgetRowsTakenBack, mayMisplaceService } from './rows.ts'
 import { afterEffect, atHostCommand, atInterruption, type Rules } from './rules.ts'
 import { type Cause, Traffic } from './traffic.ts'
 
@@ -154,10 +155,18 @@ export class Witness {
       hasSucceededBefore: !!step && completedAt !== undefined && !this.isDamagedSince(step, completedAt),
       installsBeside: installed ? listDataHosts(this.site)[installed] : [],
     })
+    if (script === 'runbook-volume-swap') forgetRowsTakenBack(this.site, id)
     const orderedBy = isReset ? 'reset' : script === 'runbook-drill-strike' ? 'drill' : undefined
     // A drill shows no plans.
     const announced = step && !isDrill ? listAnnouncedRequests(step) : []
-    return { run, step, op: Number(op), cause: { step: kind, announced }, orderedBy }
+    const risked = mayMisplaceService(this.site, kind) ? (['lookup'] as const) : []
+    return {
+      run,
+      step,
+      op: Number(op),
+      cause: { step: kind, announced: [...announced, ...risked] },
+      orderedBy,
+    }
   }
 
   /** Calls an effect of a job, and judges what it does to the majorities and to the client. */
@@ -178,6 +187,8 @@ export class Witness {
   }
 
   endJob({ run, step, op }: Job, code: number | undefined): void {
+    // A pause that was cut short begins anew.
+    if (step?.kind === 'volume.stop' || step?.kind === 'volume.start') return
     if (code === 0 && step?.run.slice(op + 1).every(later => 'await' in later))
       this.completed.set(`${run} ${step.id}`, this.damaged.length)
   }
