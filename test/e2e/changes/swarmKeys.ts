@@ -32,6 +32,9 @@ export const plainSwarm: {
   },
 }
 
+const CACHE = 'stacks.shop.volumes.cache'
+const backups = { silent: 'what `backup create` does' }
+
 export const swarmWithStack: typeof plainSwarm = {
   as: all(
     plainSwarm.as,
@@ -60,6 +63,14 @@ export const swarmWithStack: typeof plainSwarm = {
       ['web'],
       { silent: 'what a later plan leaves alone' },
     ],
+    'stacks.*.volumes.*.copy': [CACHE, { copy: true }, backups],
+    'stacks.*.volumes.*.dump': [CACHE, { dump: 'a', load: 'b' }, backups],
+    'stacks.*.volumes.*.elsewhere': [CACHE, { elsewhere: 'nightly snapshots of the NAS' }, backups],
+    'stacks.*.volumes.*.disposable': [CACHE, { disposable: true }, backups],
+    'stacks.*.volumes.*.stop': [CACHE, { disposable: true, stop: true }, 'RB1440'],
+    'stacks.*.volumes.*.load': [CACHE, { copy: true, load: 'b' }, 'RB1440'],
+    'stacks.*.volumes.*.count': [CACHE, { copy: true, count: 'c' }, 'RB1440'],
+    'stacks.*.volumes.*.service': [CACHE, { dump: 'a', load: 'b', service: 'nobody' }, 'RB1440'],
     'stacks.*.timeoutSeconds': ['stacks.shop.timeoutSeconds', 60, { silent: 'how long something may take' }],
   },
 }

@@ -137,8 +137,8 @@
 - name: a set with one archive that differs from its verified checksum is offered as complete for restore
   area: restore
   blind: true
-  right: parts.some(({ part, record }) => record && listed.get(
-  wrong: parts.length > 0 && parts.every(({ part, record }) => record && listed.get(
+  right: '[...records].some(([file, { sha256 }]) => listed.get('
+  wrong: 'records.size > 0 && [...records].every(([file, { sha256 }]) => listed.get('
   test: sets.test.ts
   title: if a single archive differs from its verified checksum
 
