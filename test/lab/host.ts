@@ -19,7 +19,7 @@ import {
   switchName,
 } from './layout.ts'
 import type { ProcessId } from './process.ts'
-import { alive, readProcessId, removeGroup, setFreezer, signal } from './process.ts'
+import { alive, hasCgroupV2, hasOnlyCgroupV2, readProcessId, removeGroup, setFreezer, signal } from './process.ts'
 import { chooseManager } from './rpmHosts.ts'
 import { diskOf, installStorageClient } from './storage.ts'
 
@@ -49,6 +49,7 @@ export async function makeDisk(
   host: HostSpec,
   root: string,
   seed: string | undefined,
+  prefersCgroupV2 = false,
 ): Promise<void> {
   const directory = hostDirectory(of, host.name)
   if (existsSync(join(directory, 'boot.env'))) return
@@ -113,6 +114,7 @@ export async function makeDisk(
     PORT: portName(of, host),
     ROOT: root,
     DISK: diskOf(of),
+    CGROUP_VERSION: hasOnlyCgroupV2 || (prefersCgroupV2 && hasCgroupV2) ? '2' : '1',
   }
   writeFileSync(
     join(directory, 'boot.env'),
@@ -149,7 +151,7 @@ export async function powerOn(of: Layout, host: HostSpec): Promise<void> {
     Promise.resolve(supervisorOf(of, host) === undefined ? true : undefined),
   )
   const log = openSync(join(directory, 'boot.log'), 'a')
-  const argv = [join(scripts, 'supervise.sh'), directory, join(scripts, 'boot.sh')]
+  const argv = [join(scripts, 'supervise.sh'), directory]
   const child = spawn('setsid', ['--fork', 'sh', ...argv], { stdio: ['ignore', log, log] })
   await new Promise((resolve, reject) => {
     child.once('exit', resolve)

@@ -36,8 +36,8 @@ export async function prepareMachine(): Promise<void> {
   }
   if (process.getuid?.() !== 0) throw new MachineCannot('needs root, to make namespaces and mounts')
   const mounts = readFileSync('/proc/mounts', 'utf8')
-  if (!/ cgroup rw/.test(mounts))
-    throw new MachineCannot('needs writable cgroup v1 hierarchies under /sys/fs/cgroup')
+  if (!/ \/sys\/fs\/cgroup( cgroup2|\/pids cgroup) rw/.test(mounts))
+    throw new MachineCannot('needs writable control groups, version 1 or 2, under /sys/fs/cgroup')
   if (!readFileSync('/proc/filesystems', 'utf8').includes('overlay'))
     throw new MachineCannot('needs overlayfs')
   if (!existsSync('/dev/fuse')) throw new MachineCannot('needs /dev/fuse, for the shared storage')

@@ -48,9 +48,20 @@ export function signal(id: ProcessId, name: NodeJS.Signals | number): boolean {
   }
 }
 
-/** Every cgroup hierarchy of this machine, v1 and unified. */
+const CGROUP_ROOT = '/sys/fs/cgroup'
+
+/** True if this machine mounts only version 2 of control groups, whose one hierarchy has all controllers. */
+export const hasOnlyCgroupV2 = existsSync(join(CGROUP_ROOT, 'cgroup.controllers'))
+
+/** True if this machine mounts version 2 of control groups, alone or beside version 1. */
+export const hasCgroupV2 = hasOnlyCgroupV2 || existsSync(join(CGROUP_ROOT, 'unified/cgroup.controllers'))
+
+/** Returns the folder of a control group in the hierarchy that has this controller. */
+export const groupPath = (controller: 'pids' | 'freezer', group: string): string =>
+  join(CGROUP_ROOT, hasOnlyCgroupV2 ? '' : controller, group)
+
 function hierarchies(): readonly string[] {
-  return readdirSync('/sys/fs/cgroup').map(name => join('/sys/fs/cgroup', name))
+  return hasOnlyCgroupV2 ? [CGROUP_ROOT] : readdirSync(CGROUP_ROOT).map(name => join(CGROUP_ROOT, name))
 }
 
 function walk(directory: string): string[] {
@@ -62,7 +73,7 @@ function walk(directory: string): string[] {
 
 /** The processes in a cgroup and below: exactly the lab's own, also when its state files are lost. */
 export function membersOf(group: string): readonly number[] {
-  return walk(join('/sys/fs/cgroup/pids', group)).flatMap(directory => {
+  return walk(groupPath('pids', group)).flatMap(directory => {
     try {
       return readFileSync(join(directory, 'cgroup.procs'), 'utf8').split('\n').filter(Boolean).map(Number)
     } catch {
@@ -71,17 +82,19 @@ export function membersOf(group: string): readonly number[] {
   })
 }
 
-/** FROZEN stops every process of the group where it stands; a frozen process does not even die of SIGKILL. */
+/** FROZEN stops every process of the group where it stands. With version 1, a frozen process does not even die of SIGKILL. */
 export function setFreezer(group: string, state: 'FROZEN' | 'THAWED'): void {
-  const path = join('/sys/fs/cgroup/freezer', group, 'freezer.state')
-  if (existsSync(path)) writeFileSync(path, state)
+  writeFreezer(groupPath('freezer', group), state)
+}
+
+function writeFreezer(directory: string, state: 'FROZEN' | 'THAWED'): void {
+  const path = join(directory, hasOnlyCgroupV2 ? 'cgroup.freeze' : 'freezer.state')
+  if (existsSync(path)) writeFileSync(path, hasOnlyCgroupV2 ? String(Number(state === 'FROZEN')) : state)
 }
 
 /** Ends every process of the group and removes the group from all hierarchies. */
 export async function removeGroup(group: string): Promise<void> {
-  for (const directory of walk(join('/sys/fs/cgroup/freezer', group)).reverse()) {
-    writeFileSync(join(directory, 'freezer.state'), 'THAWED')
-  }
+  for (const directory of walk(groupPath('freezer', group)).reverse()) writeFreezer(directory, 'THAWED')
   for (let round = 0; round < 100; round++) {
     const members = membersOf(group)
     for (const pid of members) {

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { command, must } from './command.ts'
 import type { HostSpec, Layout } from './layout.ts'
 import { address, gateway, machineAddress, portName, subnet, switchName, ucpName } from './layout.ts'
-import { membersOf } from './process.ts'
+import { groupPath, membersOf } from './process.ts'
 
 const instancesPath = '/proc/sys/fs/inotify/max_user_instances'
 
@@ -48,7 +48,7 @@ export async function raiseNameServer(of: Layout): Promise<void> {
     'mkdir -p "$0" && echo 0 >"$0/cgroup.procs" && exec setsid --fork "$@" </dev/null >/dev/null 2>&1'
   const server = [process.execPath, join(import.meta.dirname, 'host/nameServer.mjs')]
   const record = `${ucpName}=${address(of, balancer)}`
-  await inSwitch(of, ['sh', '-c', start, `/sys/fs/cgroup/pids/${group}`, ...server, gateway(of), record])
+  await inSwitch(of, ['sh', '-c', start, groupPath('pids', group), ...server, gateway(of), record])
 }
 
 /** Takes the switch away, the guard route last. Works on whatever is left of it. */

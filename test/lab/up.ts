@@ -21,6 +21,8 @@ export interface UpOptions {
   readonly images?: boolean
   /** The version that engines of Debian 12 give as theirs. Default: `enterprise` on hosts with the stand-in images. */
   readonly engine?: 'enterprise' | 'debian'
+  /** Gives the hosts only version 2 of control groups, also on a machine that mounts both. Version 1 has the controllers there, so containers get no limits. */
+  readonly prefersCgroupV2?: boolean
   readonly say?: (text: string) => void
 }
 
@@ -70,7 +72,7 @@ export async function raiseLab(options: UpOptions = {}): Promise<Layout> {
       await raiseStorage(of)
       return { root, roots, seed: options.images === false ? undefined : await imageSeed(of, root, say) }
     })
-    await Promise.all(of.hosts.map(host => makeDisk(of, host, roots.get(host.release) ?? root, seed)))
+    await Promise.all(of.hosts.map(host => makeDisk(of, host, roots.get(host.release) ?? root, seed, options.prefersCgroupV2)))
     if ((options.engine ?? (seed === undefined ? 'debian' : 'enterprise')) === 'enterprise')
       for (const host of of.hosts) if (host.release === 'bookworm') renumberEngine(of, host, root)
     writeKnownHosts(of)

@@ -1,5 +1,5 @@
 #!/bin/sh
-# First process of a host's namespaces. Builds what a machine's kernel and firmware would, then becomes its init.
+# Builds what a machine's kernel and firmware would, then becomes the host's init.
 # $1 is the host's directory; boot.env in it says who the host is.
 set -eu
 dir=$1
@@ -47,16 +47,20 @@ cat /proc/sys/kernel/random/uuid > "$dir/boot_id"
 mount --bind "$dir/boot_id" "$new/proc/sys/kernel/random/boot_id"
 
 mount -t sysfs sysfs "$new/sys"
-mount -t tmpfs -o mode=755 tmpfs "$new/sys/fs/cgroup"
-while IFS=: read -r number controllers path; do
-  case $controllers in
-  '') name=unified ; type=cgroup2 ; options=rw ;;
-  name=*) name=${controllers#name=} ; type=cgroup ; options=none,$controllers ;;
-  *) name=$controllers ; type=cgroup ; options=$controllers ;;
-  esac
-  mkdir "$new/sys/fs/cgroup/$name"
-  mount -t "$type" -o "$options" cgroup "$new/sys/fs/cgroup/$name"
-done < /proc/self/cgroup
+if [ "$CGROUP_VERSION" = 2 ]; then
+  mount -t cgroup2 cgroup2 "$new/sys/fs/cgroup"
+else
+  mount -t tmpfs -o mode=755 tmpfs "$new/sys/fs/cgroup"
+  while IFS=: read -r number controllers path; do
+    case $controllers in
+    '') name=unified ; type=cgroup2 ; options=rw ;;
+    name=*) name=${controllers#name=} ; type=cgroup ; options=none,$controllers ;;
+    *) name=$controllers ; type=cgroup ; options=$controllers ;;
+    esac
+    mkdir "$new/sys/fs/cgroup/$name"
+    mount -t "$type" -o "$options" cgroup "$new/sys/fs/cgroup/$name"
+  done < /proc/self/cgroup
+fi
 
 mount -t tmpfs -o mode=755 tmpfs "$new/dev"
 node() { mknod -m 666 "$new/dev/$1" c "$2" "$3"; }
