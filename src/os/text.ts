@@ -69,12 +69,6 @@ export function isProgramMissing(exit: Exit, program: string): boolean {
   return exit.code === COMMAND_NOT_FOUND || (exit.code !== 0 && notFoundMessage.test(exit.stderr))
 }
 
-/** True if a docker command failed because the host is not a swarm manager or has no Docker. */
-export function isNotSwarmManager(exit: Exit): boolean {
-  if (isProgramMissing(exit, 'docker')) return true
-  return /This node is not (a swarm manager|part of a swarm)/.test(exit.stderr)
-}
-
 export function formatJsonValue(value: Json | undefined): string {
   return value === undefined ? '' : typeof value === 'string' ? value : JSON.stringify(value)
 }

@@ -9,6 +9,8 @@ export interface Exit {
   readonly code: number | undefined
   readonly stdout: string
   readonly stderr: string
+  /** The HTTP status of the failed request, if a shortcut answered in place of the command. */
+  readonly httpStatus?: number
   /** True if the command timed out and was killed. Its exit code is then 124. */
   readonly timedOut?: true
   /** True if the user aborted the command. It was killed, so it has no exit code. */

@@ -1,3 +1,4 @@
+import { getMessagePattern, hasMessage } from './dockerMessages.ts'
 import { serviceErrorHints } from './serviceErrorHints.ts'
 
 /** A pattern in the output of a failed command, and the explanation to show for it. */
@@ -15,6 +16,10 @@ export const errorHints: readonly ErrorHint[] = [
   {
     pattern: /live-restore.* incompatible with swarm mode/,
     hint: 'Docker cannot be in a swarm with live-restore: remove "live-restore" from /etc/docker/daemon.json and --live-restore from its unit, then restart Docker',
+  },
+  {
+    pattern: getMessagePattern('nftablesInSwarm'),
+    hint: 'Docker cannot be in a swarm with its nftables backend: remove "firewall-backend" from /etc/docker/daemon.json and --firewall-backend from its unit, then restart Docker',
   },
   {
     pattern: /error creating vxlan interface.*file exists/i,
@@ -87,7 +92,7 @@ export const errorHints: readonly ErrorHint[] = [
     hint: 'another program uses that port: `ss -lntp` on the host shows which',
   },
   {
-    pattern: /permission denied while trying to connect to the Docker daemon socket/,
+    pattern: getMessagePattern('socketDenied'),
     hint: 'the user is not in the docker group, or SELinux denies the container access to the Docker socket',
   },
   {
@@ -141,7 +146,7 @@ export const errorHints: readonly ErrorHint[] = [
     hint: "the host does not trust the server's TLS certificate: the certificate's CA is not installed on the host, or a different server answered",
   },
   {
-    pattern: /Cannot connect to the Docker daemon|Is the docker daemon running/,
+    pattern: getMessagePattern('engineDown'),
     hint: 'Docker Engine is not running on the host: `systemctl status docker` and `journalctl -u docker` show why',
   },
   {
@@ -153,7 +158,7 @@ export const errorHints: readonly ErrorHint[] = [
     hint: 'the registry refused the login: check the user name and password, and that `docker login` was run on the host',
   },
   {
-    pattern: /manifest (unknown|for .* not found)|pull access denied|repository does not exist/,
+    pattern: getMessagePattern('notInRegistry'),
     hint: 'the image is not in that repository, or pulling it needs a login',
   },
   {
@@ -194,5 +199,6 @@ export function findHintForErrorOutput(lines: readonly string[]): string | undef
 
 /** True if the swarm has refused an update because the object had changed since the client read it, as by a node's heartbeat. */
 export function isSwarmUpdateConflict(lastLines: readonly string[]): boolean {
-  return /^Error response from daemon: .*update out of sequence/.test(lastLines.at(-1) ?? '')
+  const line = lastLines.at(-1) ?? ''
+  return line.startsWith('Error response from daemon: ') && hasMessage('updateConflict', line)
 }

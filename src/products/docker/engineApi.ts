@@ -84,7 +84,7 @@ export function isFromKnownEngine(response: HttpResponse): boolean {
 function toDockerCliError({ status, body }: HttpResponse): Exit | undefined {
   const message = getProperty(parseJson(body), 'message')
   if (typeof message !== 'string' || ![404, 500, 503].includes(status)) return undefined
-  return { code: 1, stdout: '', stderr: `Error response from daemon: ${message}\n` }
+  return { code: 1, stdout: '', stderr: `Error response from daemon: ${message}\n`, httpStatus: status }
 }
 
 export function filterParameter(filters: { readonly [key: string]: readonly string[] }): string {

@@ -1,15 +1,12 @@
 import { isProgramMissing, getProperty, objectOrEmpty, parseJson, requireStringArg } from '../../os/text.ts'
-import { factQuery, type Exit, type Fact } from '../../plan/fact.ts'
+import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { HostName, Json } from '../../plan/step.ts'
 import { isVersionAtLeast, coversVersion } from '../../plan/version.ts'
 import { versionShortcut, wakeOnContainerEvent } from './engineApi.ts'
 import { UNKNOWN_VERSION } from './localEngine.ts'
+import { hasMessage, isObjectMissing } from '../dockerMessages.ts'
 import { inspectContainerViaApi, listContainersViaApi, inspectVolumeViaApi } from './shortcuts.ts'
 import { swarmFacts } from './swarmFacts.ts'
-
-function isDaemonUnreachable(exit: Exit): boolean {
-  return /Cannot connect to the Docker daemon|[Ff]ailed to connect to the docker API/.test(exit.stderr)
-}
 
 export type Engine = {
   /** Version of the Docker daemon, or of the docker CLI while the daemon is stopped. */
@@ -41,7 +38,7 @@ export const engineFact: Fact<Engine> = {
         coversVersion(wanted, version.replace(/[+~].*$/, '')),
     })
     if (exit.code === 0 && typeof server === 'string' && server !== '') return toEngine(server, true)
-    if (isDaemonUnreachable(exit) && typeof client === 'string' && client !== '')
+    if (hasMessage('engineDown', exit.stderr) && typeof client === 'string' && client !== '')
       return toEngine(client, false)
     return undefined
   },
@@ -124,8 +121,6 @@ function parseContainerStatus(status: string): Pick<Container, 'up' | 'health'> 
   }
 }
 
-const MISSING_OBJECT = /No such (container|volume)/i
-
 type Labels = { readonly [name: string]: Json }
 
 export const containerFact: Fact<{
@@ -147,7 +142,7 @@ export const containerFact: Fact<{
     wake: wakeOnContainerEvent(requireStringArg(args, 'name')),
   }),
   parse(exit) {
-    if (isProgramMissing(exit, 'docker') || (exit.code === 1 && MISSING_OBJECT.test(exit.stderr))) return null
+    if (isObjectMissing('noContainer', exit)) return null
     const inspected = parseJson(exit.stdout)
     const state = getProperty(inspected, 'state')
     const image = getProperty(inspected, 'image')
@@ -170,7 +165,7 @@ export const volumeFact: Fact<{
     shortcut: inspectVolumeViaApi(requireStringArg(args, 'name')),
   }),
   parse(exit) {
-    if (isProgramMissing(exit, 'docker') || (exit.code === 1 && MISSING_OBJECT.test(exit.stderr))) return null
+    if (isObjectMissing('noVolume', exit)) return null
     const inspected = parseJson(exit.stdout)
     const driver = getProperty(inspected, 'Driver')
     const mountpoint = getProperty(inspected, 'Mountpoint')

@@ -1,9 +1,10 @@
 import { execOp } from '../../os/steps.ts'
-import { isNotSwarmManager, parseJson, requireStringArg } from '../../os/text.ts'
+import { parseJson, requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import { markerAbsentCheck, SET_MARKER_FOLDER } from '../../plan/markers.ts'
 import type { Check, Command, HostName, Op } from '../../plan/step.ts'
 import { getNestedField } from './engineApi.ts'
+import { isNotSwarmManager } from '../dockerMessages.ts'
 import { nodeListFact, swarmStateFact } from './swarmFacts.ts'
 
 /** Docker commands used to recover from quorum loss, with sources. A test compares the scripts with this list. */

@@ -1,6 +1,5 @@
 import {
   isProgramMissing,
-  isNotSwarmManager,
   getProperty,
   objectOrEmpty,
   parseJson,
@@ -11,6 +10,7 @@ import {
 import { factQuery, type Exit, type Fact } from '../../plan/fact.ts'
 import type { HostName, Json, Value, Check } from '../../plan/step.ts'
 import { WAKE_ON_NODE_EVENT, getNestedField } from './engineApi.ts'
+import { isNotSwarmManager, isObjectMissing } from '../dockerMessages.ts'
 import { type Node, classifyNodeState } from './nodeState.ts'
 import {
   listConfigNamesViaApi,
@@ -272,7 +272,7 @@ export const nodeTasksFact: Fact<{ readonly running: number }> = {
   }),
   parse(exit, args) {
     if (isNotSwarmManager(exit)) return null
-    if (/No such node|node \S+ not found/i.test(exit.stderr)) return { running: 0 }
+    if (isObjectMissing('noNode', exit)) return { running: 0 }
     if (exit.code !== 0 || requireStringArg(args, 'id') === '') return undefined
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     if (lines.some(line => !/^[^|]+\|[A-Z][a-z]+/.test(line))) return undefined
@@ -290,7 +290,7 @@ export const nodeLabelsFact: Fact<{ readonly labels: { readonly [name: string]: 
     ...(requireStringArg(args, 'name') === 'self' && { shortcut: ownLabelsShortcut }),
   }),
   parse(exit) {
-    if (isNotSwarmManager(exit) || exit.stderr.includes('No such node')) return null
+    if (isNotSwarmManager(exit) || isObjectMissing('noNode', exit)) return null
     const labels = parseJson(exit.stdout.trim())
     if (exit.code !== 0 || labels === undefined) return undefined
     return { labels: objectOrEmpty(labels) }

@@ -1,6 +1,6 @@
-import { isNotSwarmManager } from '../../os/text.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { Command, HostName, Op, Value } from '../../plan/step.ts'
+import { isNotSwarmManager } from '../dockerMessages.ts'
 
 export const unlockKeyFact: Fact<{ readonly key: string }> = {
   name: 'docker.unlockkey',

@@ -1,8 +1,11 @@
 import { isProgramMissing, requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
+import { getMessagePattern } from '../dockerMessages.ts'
 import { listScript } from './scripts.ts'
 import { inspectListedImagesViaApi } from './shortcuts.ts'
+
+const MISSING_IMAGE = new RegExp(`${getMessagePattern('noImage').source}: (\\S+)`)
 
 /** Whether a host has all images that a UCP or DTR installer lists. */
 export const releaseImagesFact: Fact<{ readonly complete: boolean; readonly missing: readonly string[] }> = {
@@ -18,7 +21,7 @@ export const releaseImagesFact: Fact<{ readonly complete: boolean; readonly miss
   parse(exit) {
     const errors = exit.stderr.split('\n').filter(line => line.trim() !== '')
     if (exit.code === 3 || isProgramMissing(exit, 'docker')) return null
-    const missing = errors.flatMap(line => /No such image: (\S+)/i.exec(line)?.[1] ?? [])
+    const missing = errors.flatMap(line => MISSING_IMAGE.exec(line)?.[1] ?? [])
     const [head = '', ...present] = exit.stdout.trimEnd().split('\n')
     const count = Number(/^listed=(\d+)$/.exec(head)?.[1])
     // Return "unknown" unless Docker reported every image of the release as either present or missing.

@@ -1,3 +1,5 @@
+import { getMessagePattern } from '../dockerMessages.ts'
+
 /**
  * Shell code that sets `$list` to the file that caches which images the UCP or DTR installer $1 needs.
  * Reading this file is faster than asking the installer.
@@ -19,7 +21,7 @@ names=$(printf '%s\\n' "$said" | tr -d '\\r' | grep -E '^[^ =]+/[^ =]+:[^ /=]+$'
 /** Shell code that sets `$missing` to the images in `$names` that the host lacks. If Docker fails, all images count as missing. */
 const FIND_MISSING_IMAGES = `missing=
 said=$(docker image inspect --format there $names 2>&1 >/dev/null) ||
-  missing=$(printf '%s\\n' "$said" | sed -n 's/.*[Nn]o such image: *//p' | grep .) || missing=$names`
+  missing=$(printf '%s\\n' "$said" | sed -n 's/.*${getMessagePattern('noImage').source}: *//p' | grep .) || missing=$names`
 
 const SAVE_IMAGE_LIST = `mkdir -p "$lists" && printf '%s\\n' "$names" >"$list.new" && mv -f "$list.new" "$list"`
 

@@ -2,6 +2,7 @@ import { dirname } from 'node:path'
 import { APT } from '../../os/apt.ts'
 import { HAS_APT } from '../../os/rpm.ts'
 import type { Op, Value } from '../../plan/step.ts'
+import { getMessagePattern } from '../dockerMessages.ts'
 import { loadedCopyPath, managedFiles, registryPaths, REGISTRY_UNIT } from './paths.ts'
 
 const folder = dirname(registryPaths.config)
@@ -67,7 +68,7 @@ mkdir -p ${folder} && echo "$id $found" >${registryPaths.image}.new && mv -f ${r
 
 /** Prints the recorded registry version of IMAGE. Exit 3: the image is missing or its version has not been recorded. */
 export const pulledScript = `command -v docker >/dev/null || exit 3
-said=$(docker image inspect --format '{{.Id}}' "$1" 2>&1) || { case $said in *'No such image'*) exit 3 ;; *) exit 1 ;; esac; }
+said=$(docker image inspect --format '{{.Id}}' "$1" 2>&1) || { printf %s "$said" | grep -qE '${getMessagePattern('noImage').source}' && exit 3; exit 1; }
 [ -e ${registryPaths.image} ] || exit 3
 read -r id version <${registryPaths.image} || exit 1
 [ "$id" = "$said" ] || exit 3

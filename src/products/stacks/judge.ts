@@ -3,6 +3,7 @@
 import { canonicalJson } from '../../plan/canonical.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import { getTasksPerNode, meetsConstraints, type PlacementNode } from './compose/placement.ts'
+import { hasMessage } from '../dockerMessages.ts'
 import type { ServiceSpec } from './compose/spec.ts'
 
 export interface Service {
@@ -243,7 +244,7 @@ const isLive = ({ DesiredState, Status }: Task): boolean =>
 const isUp = ({ DesiredState, Status }: Task): boolean =>
   DesiredState === 'running' && Status.State === 'running'
 const lacksImage = ({ Status }: Task): boolean =>
-  Status.State === 'rejected' && /No such image|pull|resolve reference/i.test(Status.Err ?? '')
+  Status.State === 'rejected' && hasMessage('pullFailed', Status.Err ?? '')
 
 export const isJob = ({ Mode }: ServiceSpec): boolean => (Mode.ReplicatedJob ?? Mode.GlobalJob) !== undefined
 

@@ -6,6 +6,7 @@ import { canonicalJson } from '../../plan/canonical.ts'
 import { type Fact, factQuery } from '../../plan/fact.ts'
 import type { HostName, Json } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
+import { hasMessage } from '../dockerMessages.ts'
 import { changeReplicas, type ComparableService, toComparableService } from './comparable.ts'
 import { compareValues } from './compose/service.ts'
 import type { ServiceSpec, Texts } from './compose/spec.ts'
@@ -39,7 +40,8 @@ export const keptReleaseFact: Fact<KeptRelease> = {
     const [services = [], networks = []] = answers
     const lines = exit.stdout.split('\n')
     const record = parseJson(lines[4] ?? '')
-    if (getProperty(record, 'Spec') === undefined) return /not found/.test(lines[4] ?? '') ? null : undefined
+    if (getProperty(record, 'Spec') === undefined)
+      return hasMessage('noConfig', lines[4] ?? '') ? null : undefined
     const specs = readRecord(record as unknown as ApiConfig)
       .split('\n')
       .filter(Boolean)

@@ -1,11 +1,12 @@
 import { scriptCommand } from '../../os/scriptCall.ts'
-import { getProperty, isNotSwarmManager, parseJson, requireStringArg, stringOrEmpty } from '../../os/text.ts'
+import { getProperty, parseJson, requireStringArg, stringOrEmpty } from '../../os/text.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import { getOwn } from '../../plan/collections.ts'
 import { type Exit, type Fact, factQuery, type TypedQuery } from '../../plan/fact.ts'
 import type { HostName, Json, Value } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { isNotSwarmManager } from '../dockerMessages.ts'
 import {
   changeContainer,
   changeReplicas,

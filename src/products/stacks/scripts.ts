@@ -2,6 +2,7 @@
 import { BINARY_MARK } from '../../plan/exactFile.ts'
 import { UNDO_RECORD_FUNCTIONS } from '../../steps/kinds/undoRecord.ts'
 import { SOCKET_CURL } from '../docker/engineApi.ts'
+import { getMessagePattern } from '../dockerMessages.ts'
 import { STACK_LABEL } from './compose/spec.ts'
 
 /** The label of the secrets and configs that runbook has created. Its value is the playbook's name. */
@@ -370,7 +371,7 @@ deploy() {
 for try in $(seq 15); do
   said=$(deploy "$exports" "$client" --host unix:///var/run/docker.sock --config "$config" stack deploy "$@" 2>&1)
   code=$?
-  [ $code != 0 ] && printf '%s\\n' "$said" | tail -n 1 | grep -qE 'network .* not found|update out of sequence' || break
+  [ $code != 0 ] && printf '%s\\n' "$said" | tail -n 1 | grep -qE '${getMessagePattern('noNetwork').source}|${getMessagePattern('updateConflict').source}' || break
   sleep 2
 done
 printf '%s\\n' "$said"

@@ -2,7 +2,6 @@ import {
   parseCaResponse,
   parseKeyValueLines,
   isProgramMissing,
-  isNotSwarmManager,
   getProperty,
   parseJson,
   requirePasswordSecretArg,
@@ -14,6 +13,7 @@ import type { HostName, Json, Value } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { UcpSpec } from '../../playbook/topology.ts'
 import { wakeOnContainerEvent } from '../docker/engineApi.ts'
+import { isNotSwarmManager, isObjectMissing } from '../dockerMessages.ts'
 import { REFUSED_PASSWORD_ADVICE } from '../errorHints.ts'
 import { buildGetConfigCommand } from './commands.ts'
 import { parseLicenseExpiryMs } from './license.ts'
@@ -48,8 +48,7 @@ export const ucpNodeFact: Fact<{ readonly version: string; readonly image: strin
     wake: wakeOnContainerEvent('ucp-proxy'),
   }),
   parse(exit) {
-    if (isProgramMissing(exit, 'docker') || (exit.code === 1 && /No such container/i.test(exit.stderr)))
-      return null
+    if (isObjectMissing('noContainer', exit)) return null
     const image = exit.stdout.trim()
     const version = /:(\d+\.\d+\.\d+[^@\s]*)(@|$)/.exec(image)?.[1]
     return exit.code === 0 && version !== undefined ? { version, image } : undefined
@@ -164,7 +163,7 @@ export const certificateFilesFact: Fact<{
   scope: 'cluster',
   probe: () => ({ argv: ['sh', '-c', LIST_CERTIFICATES_SCRIPT, 'runbook-ucp-certificates'] }),
   parse(exit) {
-    if (isProgramMissing(exit, 'docker') || /No such volume|no such volume/.test(exit.stderr)) return null
+    if (isObjectMissing('noVolume', exit)) return null
     const fields = parseKeyValueLines(exit.stdout)
     if (exit.code !== 0 || fields.get('end') !== '1') return undefined
     return {

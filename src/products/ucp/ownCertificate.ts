@@ -1,7 +1,8 @@
-import { parseKeyValueLines, isProgramMissing, requireStringArg } from '../../os/text.ts'
+import { parseKeyValueLines, requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Check, Command, HostName } from '../../plan/step.ts'
 import type { CertificateSpec, UcpSpec } from '../../playbook/topology.ts'
+import { isObjectMissing } from '../dockerMessages.ts'
 import { REQUIRE_OPENSSL } from './scripts.ts'
 
 /** Prints the digests of UCP's certificate files, and whether the controller on port $1 serves that certificate. */
@@ -49,8 +50,7 @@ export const ownCertificateFact: Fact<{
     argv: ['sh', '-c', READ_CERTIFICATE_SCRIPT, 'runbook-ucp-owncertificate', requireStringArg(args, 'port')],
   }),
   parse(exit) {
-    if (exit.code !== 3 && (isProgramMissing(exit, 'docker') || /[Nn]o such volume/.test(exit.stderr)))
-      return null
+    if (exit.code !== 3 && isObjectMissing('noVolume', exit)) return null
     const fields = parseKeyValueLines(exit.stdout)
     if (exit.code !== 0 || fields.get('end') !== '1') return undefined
     const served = fields.get('served') ?? 'none'

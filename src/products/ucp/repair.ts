@@ -1,6 +1,7 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { Command, HostName, Value } from '../../plan/step.ts'
 import { LEAVE_STALE_SWARM_SCRIPT } from '../docker/forceNewCluster.ts'
+import { hasMessage } from '../dockerMessages.ts'
 import { UNLOCK_FUNCTION } from '../docker/unlock.ts'
 import { CLEANUP_SCRIPT } from './scripts.ts'
 
@@ -122,7 +123,8 @@ export const etcdHealthFact: Fact = {
   probe: () => ({ argv: ['sh', '-c', ETCD_HEALTH, 'runbook-ucp-etcd-health'] }),
   parse({ code, stdout, stderr }) {
     const output = `${stdout}\n${stderr}`
-    if (/No such container|is not running/.test(output) || code === 127) return null
+    if (hasMessage('noContainer', output) || hasMessage('containerStopped', output) || code === 127)
+      return null
     if (code === 0 && /^cluster is healthy\s*$|^\S+ is healthy: /m.test(output)) return { healthy: true }
     return /^cluster is (unhealthy|unavailable|degraded)|^\S+ is unhealthy: /m.test(output) ||
       /cluster may be unhealthy|etcd cluster is unavailable|deadline exceeded/.test(output)

@@ -1,0 +1,110 @@
+// Every message of Docker that a decision depends on. Docker's client gives only words, and they change between versions.
+import { isProgramMissing } from '../os/text.ts'
+import type { Exit } from '../plan/fact.ts'
+
+interface Wording {
+  /** An extended regular expression, so that `grep -E` reads it too. */
+  readonly pattern: string
+  readonly versions: string
+  /** The file of moby/moby, or of the named project, that has the words. */
+  readonly source: string
+}
+
+const WORDINGS = {
+  engineDown: [
+    { pattern: 'Cannot connect to the Docker daemon', versions: 'all', source: 'client/errors.go' },
+    {
+      pattern: '[Ff]ailed to connect to the docker API',
+      versions: 'client from 29',
+      source: 'client/request.go',
+    },
+  ],
+  socketDenied: [
+    {
+      pattern: 'permission denied while trying to connect to the Docker daemon',
+      versions: 'client up to 28',
+      source: 'client/request.go',
+    },
+    {
+      pattern: 'permission denied while trying to connect to the docker API',
+      versions: 'client from 29',
+      source: 'client/request.go',
+    },
+  ],
+  notManager: [
+    {
+      pattern: 'This node is not (a swarm manager|part of a swarm)',
+      versions: 'all',
+      source: 'daemon/cluster/errors.go',
+    },
+  ],
+  noContainer: [{ pattern: '[Nn]o such container', versions: 'all', source: 'daemon/errors.go' }],
+  containerStopped: [{ pattern: 'is not running', versions: 'all', source: 'daemon/errors.go' }],
+  noVolume: [
+    { pattern: '[Nn]o such volume', versions: 'all', source: 'daemon/volume/service/errors.go' },
+    { pattern: 'volume [^ ]+ not found', versions: 'managers from 23', source: 'daemon/cluster/helpers.go' },
+  ],
+  noNode: [
+    { pattern: '[Nn]o such node', versions: 'client up to 20.10', source: 'client/errors.go' },
+    { pattern: 'node [^ ]+ not found', versions: 'all', source: 'daemon/cluster/helpers.go' },
+  ],
+  noConfig: [{ pattern: 'config .*not found', versions: 'all', source: 'daemon/cluster/helpers.go' }],
+  noNetwork: [{ pattern: 'network .* not found', versions: 'all', source: 'daemon/cluster/helpers.go' }],
+  noImage: [{ pattern: '[Nn]o such image', versions: 'all', source: 'daemon/images/image.go' }],
+  notInRegistry: [
+    {
+      pattern: 'manifest (unknown|for .* not found)|pull access denied|repository does not exist',
+      versions: 'all',
+      source: 'daemon/internal/distribution/errors.go',
+    },
+    {
+      pattern: 'failed to resolve reference .*: not found',
+      versions: 'containerd image store',
+      source: 'containerd: client/pull.go',
+    },
+  ],
+  pullFailed: [
+    {
+      pattern: '[Nn]o such image|[Pp]ull',
+      versions: 'all',
+      source: 'daemon/cluster/executor/container/controller.go',
+    },
+    {
+      pattern: 'failed to resolve reference',
+      versions: 'containerd image store',
+      source: 'containerd: client/pull.go',
+    },
+  ],
+  updateConflict: [
+    { pattern: 'update out of sequence', versions: 'all', source: 'swarmkit: manager/state/store/memory.go' },
+  ],
+  nftablesInSwarm: [
+    {
+      pattern: 'firewall-backend=nftables is incompatible with swarm mode',
+      versions: 'from 29',
+      source: 'daemon/config/config_linux.go',
+    },
+  ],
+} satisfies { readonly [meaning: string]: readonly Wording[] }
+
+type Meaning = keyof typeof WORDINGS
+
+/** Returns the pattern that matches a message in the words of every version. */
+export function getMessagePattern(meaning: Meaning): RegExp {
+  return new RegExp(WORDINGS[meaning].map(({ pattern }) => pattern).join('|'))
+}
+
+export function hasMessage(meaning: Meaning, text: string): boolean {
+  return getMessagePattern(meaning).test(text)
+}
+
+/** True if the object that a command asked for does not exist, or the host has no Docker. The API's status counts before any words. */
+export function isObjectMissing(meaning: 'noContainer' | 'noVolume' | 'noNode', exit: Exit): boolean {
+  if (exit.httpStatus !== undefined) return exit.httpStatus === 404
+  return isProgramMissing(exit, 'docker') || (exit.code !== 0 && hasMessage(meaning, exit.stderr))
+}
+
+/** True if the host is not a swarm manager or has no Docker. The API's status 503 does not tell: a locked manager gives it too. */
+export function isNotSwarmManager(exit: Exit): boolean {
+  return isProgramMissing(exit, 'docker') || hasMessage('notManager', exit.stderr)
+}
