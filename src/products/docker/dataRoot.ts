@@ -9,37 +9,47 @@ root=\${root:-/var/lib/docker}`
 
 export const ROOM_SCRIPT_NAME = 'runbook-docker-room'
 
-/** Prints the block size, the free blocks, all and free inodes, and the folder. A file system without a limit has 0 inodes. */
+/**
+ * Prints the block size, the free blocks, all and free inodes, and the folder: for the engine, and for containerd, which from Engine 29
+ * on also keeps the images and containers. A file system without a limit has 0 inodes.
+ */
 const ROOM_SCRIPT = `${SET_DATA_ROOT}
-stat -f -c '%S %a %c %d %n' "$root"`
+store=$(sed -n "s/^root *= *[\\"']\\([^\\"']*\\).*/\\1/p" /etc/containerd/config.toml 2>/dev/null)
+set -- "\${store:-/var/lib/containerd}"
+[ -d "$1" ] || shift
+stat -f -c '%S %a %c %d %n' "$root" "$@"`
 
 /** Free disk space below which a disk counts as full, because databases and logs can no longer write. */
 export const DISK_FULL_MB = 200
 const MIN_FREE_INODES = 1_000
 
-export const dataRootFact: Fact<{
-  readonly path: string
-  readonly freeMb: number
-  readonly freeInodes?: number
-}> = {
+type Room = { readonly path: string; readonly freeMb: number; readonly freeInodes?: number }
+
+const isFull = ({ freeMb, freeInodes = Infinity }: Room): boolean =>
+  freeMb < DISK_FULL_MB || freeInodes < MIN_FREE_INODES
+
+export const dataRootFact: Fact<Room> = {
   name: 'docker.room',
   about:
-    "The engine's data folder, and the room on its disk: {path, freeMb, freeInodes?}. Used only by `status`.",
+    "The engine's data folder, or containerd's if only that is full, and the room on its disk: {path, freeMb, freeInodes?}. Used only by `status`.",
   scope: 'host',
   volatile: true,
   probe: () => scriptCommand(ROOM_SCRIPT, ROOM_SCRIPT_NAME, []),
   parse({ code, stdout }) {
-    const [, size, blocks, inodes, freeInodes, path] = /^(\d+) (\d+) (\d+) (\d+) (.+)\n$/.exec(stdout) ?? []
-    if (code !== 0 || path === undefined) return undefined
-    const freeMb = Math.floor((Number(size) * Number(blocks)) / 2 ** 20)
-    return { path, freeMb, ...(inodes !== '0' && { freeInodes: Number(freeInodes) }) }
+    const rooms = [...stdout.matchAll(/^(\d+) (\d+) (\d+) (\d+) (.+)\n/gm)].map(
+      ([, size, blocks, inodes, freeInodes, path = '']): Room => ({
+        path,
+        freeMb: Math.floor((Number(size) * Number(blocks)) / 2 ** 20),
+        ...(inodes !== '0' && { freeInodes: Number(freeInodes) }),
+      }),
+    )
+    return code === 0 ? (rooms.find(isFull) ?? rooms[0]) : undefined
   },
 }
 
 export function describeFullDataRoot(host: HostName, facts: Facts): string | undefined {
   const room = lookUpAnswer(factQuery(dataRootFact, host), facts)
-  if (!room) return undefined
-  const { path, freeMb, freeInodes = Infinity } = room
-  if (freeMb >= DISK_FULL_MB && freeInodes >= MIN_FREE_INODES) return undefined
+  if (!room || !isFull(room)) return undefined
+  const { path, freeMb, freeInodes = 0 } = room
   return `the disk of ${path} is full: ${freeMb < DISK_FULL_MB ? `${freeMb} MB` : `${freeInodes} inodes`} free`
 }

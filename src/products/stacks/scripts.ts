@@ -2,6 +2,7 @@
 import { BINARY_MARK } from '../../plan/exactFile.ts'
 import { UNDO_RECORD_FUNCTIONS } from '../../steps/kinds/undoRecord.ts'
 import { SOCKET_CURL } from '../docker/engineApi.ts'
+import { IS_LOCAL_IMAGE } from '../docker/localImage.ts'
 import { getMessagePattern } from '../dockerMessages.ts'
 import { STACK_LABEL } from './compose/spec.ts'
 
@@ -87,6 +88,7 @@ api "http://localhost/secrets?$(filter "${OWNER_LABEL}=$1")"`
  * An image that no registry gives is `local` if it was built or loaded on this host.
  */
 export const imagesScript = `${API}
+${IS_LOCAL_IMAGE}
 set -f
 api http://localhost/_ping >/dev/null || exit
 look_up() {
@@ -94,12 +96,7 @@ look_up() {
     api --config - --max-time 20 --write-out '\\t' $(printf 'http://localhost/distribution/%s/json ' $2) 2>&1 |
     tr '\\n\\t' ' \\n' | for image in $2; do
     read -r answer || exit
-    case $answer in *'"Descriptor"'*) ;; *)
-      case $(api "http://localhost/images/$image/json" | grep -oE '"RepoDigests":(null|[^]]*)') in
-      '' | *"\\"\${image%:*}@"*) ;;
-      *) answer=local ;;
-      esac ;;
-    esac
+    case $answer in *'"Descriptor"'*) ;; *) ! is_local "$image" || answer=local ;; esac
     printf '%s %.600s\\n' "$image" "$answer"
   done
 }
