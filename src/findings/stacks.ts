@@ -13,7 +13,7 @@ export const stackRulesPages = {
   RB1302: {
     severity: 'error',
     title: 'Docker would refuse a Compose file',
-    why: "`docker stack deploy` reads version 3 of the Compose format, and takes less than `docker compose`. The file is read as the client of the playbook's `docker.version` reads it.",
+    why: "`docker stack deploy` reads version 3 of the Compose format, and takes less than `docker compose`. The file is read as the client of the playbook's `docker.version` reads it. What only a later client takes is left to the plan (RB1402), unless the playbook installs `docker.io`, which brings its own client.",
     fix: 'Change the line that the message names.',
     sources: [STACK_DEPLOY],
   },
@@ -54,6 +54,15 @@ export const stackRulesPages = {
 
 /** The pages about the state of stacks. */
 export const stackPages = {
+  RB1402: {
+    means: 'realHostsOnly',
+    severity: 'error',
+    blocks: ['apply'],
+    title: "Docker's client on the manager refuses a Compose file",
+    why: "The client reads the Compose files, and its version need not be the engine's. Jobs, for example, need client 23 or later. Where the manager has no client yet, the plan assumes the engine's version, and only warns.",
+    fix: 'Change the line that the message names, or install a later client on the managers.',
+    sources: [STACK_DEPLOY],
+  },
   RB1311: {
     severity: 'warning',
     acceptable: true,

@@ -1,6 +1,7 @@
 // The scripts for stacks, on simulated hosts.
 import { dirname, join } from 'node:path'
 import type { CommandLine } from '../hosts/session.ts'
+import { getOsState } from '../os/bareHost.ts'
 import { exit, exitWithLines } from '../os/exit.ts'
 import { parseScriptCall } from '../os/scriptCall.ts'
 import { canonicalJson, digest } from '../plan/canonical.ts'
@@ -312,7 +313,7 @@ function deployStack({ swarm, env, files, args, host, simulation }: Call): Exit 
     variables: Object.fromEntries(variables),
     readFile: path => files[join(directory, path)]?.content,
     directory,
-    client: getEngineVersion(simulation, host) ?? '',
+    client: getOsState(simulation, host).client ?? getEngineVersion(simulation, host) ?? '',
   })
   if ('problems' in reading)
     return exit(1, '', reading.problems.map(({ message }) => `${message}\n`).join(''))

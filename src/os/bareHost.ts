@@ -21,6 +21,8 @@ export interface OsState {
   archive: { [name: string]: { version: string; unit?: string } }
   /** Packages that the simulated host cannot install. Any other package name is assumed to exist. */
   lacks?: string[]
+  /** The version of Docker's client, if it is not the engine's. */
+  client?: string
   /** Simulated output of the script that detects package managers. If unset, every package manager is accepted. */
   packaging?: string
   /** Simulated output of the script that lists the host's firewall rules. If unset, the host has no rules. */

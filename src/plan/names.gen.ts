@@ -179,6 +179,7 @@ export type FactName =
   | 'backup.sets'
   | 'backup.stored'
   | 'docker.asleep'
+  | 'docker.client'
   | 'docker.config'
   | 'docker.container'
   | 'docker.containers'

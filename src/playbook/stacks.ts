@@ -25,6 +25,8 @@ export interface StackSpec {
   readonly volumes?: ByName<VolumeDecision>
   /** The services to deploy, if `--only` names some. */
   readonly selected?: readonly string[]
+  /** The version of Docker's client on the manager that deploys, once that is known. */
+  readonly client?: string
   /** Set by `status`: a value that came by `--set` or by a return to a release is no drift. */
   readonly keepsReleasedValues?: true
   /** Set by `status` if the stack's secrets cannot be read. Their contents then count as unchanged. */

@@ -58,6 +58,8 @@ const simulateDockerCli: CommandModel = ({ argv: [, ...args], stdin }, host, sim
   if (version === undefined) return commandNotFound('docker')
   const isUp = isEngineUp(simulation, host)
   const command = args[0] === 'container' && args[1] !== 'run' ? args.slice(1) : args
+  if (command[0] === '--version')
+    return exit(0, `Docker version ${getOsState(simulation, host).client ?? version}, build 99e3ed8\n`)
   if (command[0] === 'version') return simulateDockerVersion(version, isUp)
   if (command[0] === 'info')
     return isUp

@@ -7,6 +7,7 @@ import { dockerModel } from '../../models/docker/model.ts'
 import { lookUpAnswer, type Facts, factQuery } from '../../plan/fact.ts'
 import type { HostName, FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { clientFact } from '../../products/docker/client.ts'
 import { dataRootFact, describeFullDataRoot } from '../../products/docker/dataRoot.ts'
 import { nodeDowntimeFact } from '../../products/docker/downtime.ts'
 import { engineRunningCheck } from '../../products/docker/engine.ts'
@@ -38,6 +39,7 @@ export const docker: Product = {
     unlockKeyFact,
     stoppedEngineFact,
     dataRootFact,
+    clientFact,
     nodeDowntimeFact,
   ],
   listPlanningQueries: topology => [

@@ -7,6 +7,7 @@ import { EXACT_FILE } from '../../plan/exactFile.ts'
 import type { Value } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { LATEST_CLIENT, mayHaveLaterClient } from '../docker/client.ts'
 import {
   changeContainer,
   type ComparableService,
@@ -70,8 +71,9 @@ export const splitAtPlaceholders = (text: string): readonly string[] => text.spl
 
 const readings = new WeakMap<StackSpec, ReturnType<typeof readStack>>()
 
+/** Reads the files as the manager's client does. While that is unknown: as the engine's own client, or else as the latest. */
 export function readComposeFiles({ docker }: Topology, spec: StackSpec): ReturnType<typeof readStack> {
-  return getOrCompute(readings, spec, () =>
+  const readAs = (client: string) =>
     readStack({
       name: spec.name,
       files: spec.files,
@@ -84,9 +86,14 @@ export function readComposeFiles({ docker }: Topology, spec: StackSpec): ReturnT
         return named && ('text' in named ? named.text : refuse(`env_file: ${named.unusable}`))
       },
       directory: getComposeFolder(spec.name),
-      client: docker.version,
-    }),
-  )
+      client,
+    })
+  return getOrCompute(readings, spec, () => {
+    const reading = readAs(spec.client ?? docker.version)
+    if ('stack' in reading || spec.client !== undefined || !mayHaveLaterClient(docker)) return reading
+    const later = readAs(LATEST_CLIENT)
+    return 'stack' in later ? later : reading
+  })
 }
 
 export function findNamedFile({ namedFiles }: StackSpec, path: string | undefined) {

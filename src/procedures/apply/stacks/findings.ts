@@ -5,6 +5,7 @@ import type { Topology } from '../../../playbook/topology.ts'
 import { allServicesQuery } from '../../../products/stacks/allServices.ts'
 import { absentQuery } from '../../../products/stacks/external.ts'
 import { formerStacksQuery } from '../../../products/stacks/liveStack.ts'
+import { checkClient } from './client.ts'
 import { checkStepsBack, noteReleasedValues } from './keptValues.ts'
 import {
   checkHostPorts,
@@ -54,6 +55,7 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
     ),
     ...checkHostPorts(stacks),
     ...stacks.flatMap(stack => [
+      ...checkClient(topology, facts, manager, stack.written),
       ...checkIgnoredChanges(stack),
       ...checkSparePlaces(stack),
       ...checkAgainstReleases(stack),

@@ -2,6 +2,7 @@ import { getClusterSpec } from '../../../compile/clusterSpec.ts'
 import type { Facts } from '../../../plan/fact.ts'
 import type { FactRef } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
+import { clientQuery } from '../../../products/docker/client.ts'
 import { swarmNodesQuery, swarmQuery } from '../../../products/docker/swarmFacts.ts'
 import { allServicesQuery } from '../../../products/stacks/allServices.ts'
 import { absentQuery } from '../../../products/stacks/external.ts'
@@ -20,6 +21,7 @@ export function listStackQueries(topology: Topology, facts: Facts = new Map()): 
         ? [swarmQuery(host), swarmNodesQuery(host)]
         : [formerStacksQuery(topology, host)]),
       nodesQuery(host),
+      clientQuery(host),
       ...[absentQuery(topology, host) ?? []].flat(),
     ]),
     allServicesQuery(primary),

@@ -18,6 +18,7 @@ import { imagesQuery } from '../../../products/stacks/images.ts'
 import { servicesQuery } from '../../../products/stacks/liveStack.ts'
 import { findPresentRelease, releasesQuery } from '../../../products/stacks/releases.ts'
 import { type Progress, tasksQuery } from '../../../products/stacks/tasks.ts'
+import { adaptToClient } from './client.ts'
 import { resolveStack } from './keptValues.ts'
 import { listPlannedNodes } from './placement.ts'
 
@@ -71,7 +72,7 @@ export function surveyStack(topology: Topology, facts: Facts, written: StackSpec
   const manager = pickStackManager(topology, facts)
   const releases = lookUpAnswer(releasesQuery(written.name, manager), facts)
   const present = findPresentRelease(releases)
-  const spec = resolveStack(topology, written, present)
+  const spec = resolveStack(topology, adaptToClient(topology, facts, manager, written), present)
   const declared = readDeclaredStack(topology, spec)
   const names = declared.services.map(({ name }) => name)
   const queries = {

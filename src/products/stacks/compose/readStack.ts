@@ -109,15 +109,19 @@ const FORBIDDEN: { readonly [key: string]: string } = {
   ),
 }
 
+/** Returns a client's version as a number: 20.1 for 20.10, and 29.03 for 29.3. */
+export function toClientNumber(version: string): number {
+  const [major = 0, minor = 0] = version.match(/\d+/g)?.map(Number) ?? []
+  return major + minor / 100
+}
+
 export function readStack(source: StackSource): Reading {
-  const [major, minor = 0] = source.client?.match(/\d+/g)?.map(Number) ?? []
-  if (major !== undefined) return readAsClient(source, major + minor / 100)
+  if (source.client) return readAsClient(source, toClientNumber(source.client))
   const newer = readAsClient(source, 28)
   const older = 'stack' in newer ? newer : readAsClient(source, 27)
   return 'stack' in older ? older : newer
 }
 
-/** @param client the version of Docker's client as a number: 20.1 for 20.10, and 29.03 for 29.3 */
 function readAsClient(source: StackSource, client: number): Reading {
   const parsed: (ParsedYaml & { readonly path: string })[] = []
   const [services, unset] = [new Map<string, Service>(), new Set<string>()]

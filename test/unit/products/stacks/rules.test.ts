@@ -2,7 +2,8 @@ import { expect, it } from 'vitest'
 import { readPlaybook } from '../../../../src/playbook/read.ts'
 import { checkStacks } from '../../../../src/products/stacks/rules.ts'
 
-const SWARM = "docker: { version: '20.10' }\nswarm: { managers: [m1] }"
+const SWARM =
+  "docker: { version: '20.10', install: { manager: apt, packages: [docker.io] } }\nswarm: { managers: [m1] }"
 
 function check(compose: string, keys = '', cluster = SWARM): string {
   const files: { readonly [name: string]: Buffer | 'too big' } = {
