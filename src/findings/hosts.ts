@@ -200,6 +200,14 @@ export const hostsPages = {
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/install/system-requirements.md',
     ],
   },
+  RB1401: {
+    title: "The host's release of Debian has another Docker Engine than the playbook wants",
+    severity: 'warning',
+    acceptable: true,
+    why: 'The package `docker.io` has one version in each release of Debian: 20.10 in Debian 11 and 12, and 26.1 in Debian 13. If apt offers another version than `docker.version`, the step fails before it installs anything.',
+    fix: 'Set `docker.version` to the version of the package. Accept the finding if the host gets `docker.io` from another source.',
+    sources: ['https://packages.debian.org/docker.io'],
+  },
   RB1231: {
     title: 'A host lacks the package manager that the playbook names',
     severity: 'error',

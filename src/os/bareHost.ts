@@ -1,3 +1,4 @@
+import { isVersionAtLeast } from '../plan/version.ts'
 import type { Topology } from '../playbook/topology.ts'
 import type { Simulation, SimulatedHost } from '../twin/simulation.ts'
 
@@ -33,6 +34,8 @@ export interface OsState {
 export type BareHostOptions = Partial<OsState> & {
   /** Version of a Docker Engine that is already installed and running. */
   readonly engine?: string
+  /** Version of the engine's packages, on a system that is newer than the default. */
+  readonly offeredEngine?: string
 }
 
 export function createBareHost(
@@ -40,7 +43,7 @@ export function createBareHost(
   address: string,
   options: BareHostOptions = {},
 ): SimulatedHost {
-  const { engine, ...overrides } = options
+  const { engine, offeredEngine, ...overrides } = options
   const os: OsState = {
     hostname,
     address,
@@ -61,11 +64,12 @@ export function createBareHost(
       ...(engine !== undefined && { docker: { active: true, enabled: true } }),
     },
     archive: {
-      'docker-ee': { version: '5:19.03.15~3-0~ubuntu-bionic', unit: 'docker' },
+      'docker-ee': { version: offeredEngine ?? '5:19.03.15~3-0~ubuntu-bionic', unit: 'docker' },
       'docker-ee-cli': { version: '5:19.03.15~3-0~ubuntu-bionic' },
-      'docker-ce': { version: '5:19.03.15~3-0~ubuntu-bionic', unit: 'docker' },
+      'docker-ce': { version: offeredEngine ?? '5:19.03.15~3-0~ubuntu-bionic', unit: 'docker' },
       'docker-ce-cli': { version: '5:19.03.15~3-0~ubuntu-bionic' },
-      'docker.io': { version: '20.10.24', unit: 'docker' },
+      'docker.io': { version: offeredEngine ?? '20.10.24', unit: 'docker' },
+      'docker-cli': { version: '26.1.5' },
       'containerd.io': { version: '1.4.13-1' },
       containerd: { version: '1.6.20' },
       haproxy: { version: '1.8.8-1ubuntu0.13', unit: 'haproxy' },
@@ -89,12 +93,12 @@ export function createBareSimulation(
   overridesByHost: { readonly [host: string]: BareHostOptions } = {},
 ): Simulation {
   const preinstalledEngine = topology.docker.install ? {} : { engine: padVersion(topology.docker.version) }
+  const { version } = topology.docker
+  const offeredEngine = isVersionAtLeast(version, '21') ? { offeredEngine: padVersion(version) } : {}
   const hosts = Object.values(topology.hosts).map(({ name, address }) => {
     const engine = topology.docker.hosts.includes(name) ? preinstalledEngine : {}
-    return [
-      name,
-      createBareHost(name, address, { ...engine, ...overridesByHost['*'], ...overridesByHost[name] }),
-    ] as const
+    const overrides = { ...overridesByHost['*'], ...overridesByHost[name] }
+    return [name, createBareHost(name, address, { ...engine, ...offeredEngine, ...overrides })] as const
   })
   return { clockMs: 0, hosts: Object.fromEntries(hosts), shared: {} }
 }

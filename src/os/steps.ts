@@ -90,14 +90,18 @@ export function enableAndStartOps(unit: string, startTimeoutSeconds: number): re
   ]
 }
 
+const APT_GET: readonly string[] = ['sh', '-c', aptScript, 'runbook-apt']
+
 /**
  * Installs packages non-interactively from the configured repositories.
  * @param mayRemoveConflicts off by default, because installing Docker could remove the containerd that Kubernetes uses
+ * @param aptInstall the script that takes the arguments of `apt-get install`
  */
 export function installPackagesOps(
   manager: PackageManager,
   packages: readonly string[],
   mayRemoveConflicts = false,
+  aptInstall = APT_GET,
 ): readonly Op[] {
   if (manager !== 'apt') {
     const install =
@@ -106,14 +110,14 @@ export function installPackagesOps(
         : [manager, '--assumeyes', '--quiet', 'install']
     return [execOp([...install, ...packages], 1200)]
   }
-  const apt = (...args: readonly string[]): Command => ({
-    argv: ['sh', '-c', aptScript, 'runbook-apt', '--quiet', ...args],
+  const apt = (script: readonly string[], ...args: readonly string[]): Command => ({
+    argv: [...script, '--quiet', ...args],
     env: { DEBIAN_FRONTEND: 'noninteractive' },
   })
   const flags = ['--yes', '-o', 'Dpkg::Options::=--force-confold', '--no-install-recommends']
   if (!mayRemoveConflicts) flags.push('--no-remove')
   return [
-    { exec: apt('update'), timeoutSeconds: 600 },
-    { exec: apt(...flags, 'install', ...packages), timeoutSeconds: 1200 },
+    { exec: apt(APT_GET, 'update'), timeoutSeconds: 600 },
+    { exec: apt(aptInstall, ...flags, 'install', ...packages), timeoutSeconds: 1200 },
   ]
 }

@@ -2,6 +2,7 @@ import { getOsState } from '../../os/bareHost.ts'
 import { exit, exitWithLines } from '../../os/exit.ts'
 import type { Exit } from '../../plan/fact.ts'
 import { ROOM_SCRIPT_NAME } from '../../products/docker/dataRoot.ts'
+import { DEBIAN_INSTALL_SCRIPT_NAME } from '../../products/docker/debian.ts'
 import { DOWNTIME_SCRIPT_NAME } from '../../products/docker/downtime.ts'
 import { INSTALL_SCRIPT_NAME } from '../../products/docker/packages.ts'
 import type { Simulation, CommandModel, PendingCommand } from '../../twin/simulation.ts'
@@ -84,6 +85,8 @@ const simulateDockerScript: CommandModel = ({ argv, env, stdin }, host, simulati
   if (scriptName === ROOM_SCRIPT_NAME)
     return exit(0, `${2 ** 20} ${getOsState(simulation, host).freeDiskMb} 0 0 /var/lib/docker\n`)
   if (scriptName === INSTALL_SCRIPT_NAME) return simulatePackageInstall(args, host, simulation, runNested)
+  if (scriptName === DEBIAN_INSTALL_SCRIPT_NAME)
+    return runNested?.({ argv: ['sh', '-c', '', 'runbook-apt', ...args.slice(2)], env })
   if (scriptName === 'runbook-docker-halt') return simulateStopDockerScript(host, simulation)
   if (getEngineVersion(simulation, host) === undefined) return commandNotFound('docker')
   if (scriptName === 'runbook-docker-give-up-join') return simulateCancelJoin(host, simulation)

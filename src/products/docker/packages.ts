@@ -2,6 +2,7 @@ import { APT } from '../../os/apt.ts'
 import { installPackagesOps, execOp } from '../../os/steps.ts'
 import type { Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { DEBIAN_INSTALL_SCRIPT, DEBIAN_INSTALL_SCRIPT_NAME, isDebianEnginePackage } from './debian.ts'
 import { buildAddPackageRepositoryOps } from './engine.ts'
 
 /**
@@ -45,12 +46,20 @@ export function buildEnginePackageOps(
   mayRemoveConflicts = false,
 ): EnginePackages {
   const bundled = bundle?.packages.filter(({ engine }) => engine === version) ?? []
-  if (bundled.length === 0)
+  if (bundled.length === 0) {
+    const debianPackage = install.packages.find(isDebianEnginePackage)
+    // An upgrade may go beyond its version, and a pinned package is checked with the playbook.
+    const required = debianPackage === 'docker.io' && !mayRemoveConflicts ? version : ''
+    const aptInstall =
+      debianPackage === undefined
+        ? undefined
+        : ['sh', '-c', DEBIAN_INSTALL_SCRIPT, DEBIAN_INSTALL_SCRIPT_NAME, required, debianPackage]
     return {
       send: [],
       source: buildAddPackageRepositoryOps(install),
-      install: installPackagesOps(install.manager, install.packages, mayRemoveConflicts),
+      install: installPackagesOps(install.manager, install.packages, mayRemoveConflicts, aptInstall),
     }
+  }
   const folder = `/var/lib/runbook/packages/engine-${version}`
   const baseName = (file: string): string => file.slice(file.lastIndexOf('/') + 1)
   const scriptArgs = [install.manager, folder, mayRemoveConflicts ? 'no' : 'yes']

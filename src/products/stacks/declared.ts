@@ -7,7 +7,7 @@ import { EXACT_FILE } from '../../plan/exactFile.ts'
 import type { Value } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { LATEST_CLIENT, mayHaveLaterClient } from '../docker/client.ts'
+import { assumeClient, LATEST_CLIENT, mayHaveLaterClient } from '../docker/client.ts'
 import {
   changeContainer,
   type ComparableService,
@@ -89,7 +89,7 @@ export function readComposeFiles({ docker }: Topology, spec: StackSpec): ReturnT
       client,
     })
   return getOrCompute(readings, spec, () => {
-    const reading = readAs(spec.client ?? docker.version)
+    const reading = readAs(spec.client ?? assumeClient(docker))
     if ('stack' in reading || spec.client !== undefined || !mayHaveLaterClient(docker)) return reading
     const later = readAs(LATEST_CLIENT)
     return 'stack' in later ? later : reading

@@ -83,7 +83,7 @@ function wantsUpgrade({ state, upgrade }: PackageSpec): boolean {
 }
 
 /** Docker Engine packages, which `upgrade` skips because `docker.version` controls them. */
-const ENGINE_PACKAGES = /^(docker-(ee|ce)|docker\.|moby-engine|containerd)/
+const ENGINE_PACKAGES = /^(docker-(ee|ce|cli)|docker\.|moby-engine|containerd)/
 
 function readUpgrades(host: HostName, facts: Facts): AvailableUpgrades {
   const query = factQuery(upgradesFact, host)

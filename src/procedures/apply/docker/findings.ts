@@ -1,10 +1,12 @@
 import { isActiveNode } from '../../../diagnosis/hosts.ts'
 import { type Finding, createFinding } from '../../../findings/finding.ts'
+import { machineQuery } from '../../../os/facts.ts'
 import { serviceRunningCheck } from '../../../os/steps.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
-import { isVersionAtLeast } from '../../../plan/version.ts'
+import { coversVersion, isVersionAtLeast } from '../../../plan/version.ts'
 import type { Topology } from '../../../playbook/topology.ts'
+import { DEBIAN_ENGINES } from '../../../products/docker/debian.ts'
 import { engineQuery } from '../../../products/docker/engineState.ts'
 import { classifyVersionChange } from '../../../products/docker/versions.ts'
 import { listStepEntries } from '../../../steps/entries.ts'
@@ -18,6 +20,7 @@ export function checkEngines(topology: Topology, facts: Facts): readonly Finding
   for (const host of topology.docker.hosts) {
     const engine = lookUpAnswer(engineQuery(topology, host), facts)
     if (engine === null && !topology.docker.install) findings.push(reportMissingEngine(host))
+    if (engine === null) findings.push(...checkDebianEngine(topology, facts, host))
     if (!engine) continue
     findings.push(...checkEngineUnit(topology, facts, host))
     const { version } = engine
@@ -38,6 +41,24 @@ export function checkEngines(topology: Topology, facts: Facts): readonly Finding
     ...checkPackagesMatchRunningEngine(topology, firstHostByVersion),
     ...checkOverlayAddressSpace(topology, facts),
   ]
+}
+
+/** Warns if the host's release of Debian has another `docker.io` than the playbook wants. */
+function checkDebianEngine({ docker }: Topology, facts: Facts, host: HostName): readonly Finding[] {
+  const machine = lookUpAnswer(machineQuery(host), facts)
+  const isFromDebian =
+    machine?.distribution === 'debian' &&
+    docker.install?.source === undefined &&
+    docker.install?.packages.includes('docker.io')
+  const offered = DEBIAN_ENGINES.find(({ release }) => isFromDebian && release === machine.release)
+  if (
+    !offered ||
+    coversVersion(docker.version, offered.version) ||
+    coversVersion(offered.version, docker.version)
+  )
+    return []
+  const message = `Debian ${offered.release} has Docker Engine ${offered.version} in docker.io, and the playbook wants ${docker.version}`
+  return [createFinding('RB1401', VERSION_PATH, message, `set docker.version to '${offered.version}'`, host)]
 }
 
 /** Reports an installed engine that runbook could not start or enable, unless an own step gets there first. */

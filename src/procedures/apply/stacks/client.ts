@@ -7,14 +7,14 @@ import type { HostName } from '../../../plan/step.ts'
 import { compareVersions } from '../../../plan/version.ts'
 import type { StackSpec } from '../../../playbook/stacks.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { clientQuery } from '../../../products/docker/client.ts'
+import { assumeClient, clientQuery } from '../../../products/docker/client.ts'
 import { toClientNumber } from '../../../products/stacks/compose/readStack.ts'
 import { readComposeFiles } from '../../../products/stacks/declared.ts'
 
 /** Returns the version of the client that will deploy, if the manager has told. An upgrade of the engine brings a client at least as new. */
 function findClientVersion(topology: Topology, facts: Facts, manager: HostName): string | undefined {
   const client = lookUpAnswer(clientQuery(manager), facts)?.version
-  const engine = topology.docker.version
+  const engine = assumeClient(topology.docker)
   const isReplaced =
     client &&
     findOutdatedEngineHosts(topology, facts).includes(manager) &&
@@ -57,13 +57,13 @@ export function checkClient(
   spec: StackSpec,
 ): readonly Finding[] {
   const known = findClientVersion(topology, facts, manager)
-  const client = known ?? topology.docker.version
+  const client = known ?? assumeClient(topology.docker)
   const reading = readComposeFiles(topology, withClient(topology, spec, client))
   return ('problems' in reading ? reading.problems : []).map(({ file, line, message }) => {
     const subject = known
       ? `Docker's client ${client} on ${manager} refuses`
       : `a client of the engine's version ${client} would refuse`
-    const help = `change that line, or install a later client on the managers`
+    const help = 'change that line, or install a later client on the managers'
     const finding = createFinding(
       'RB1402',
       ['stacks', spec.name, 'files'],
