@@ -10,6 +10,13 @@ export const caveatPages = {
     why: 'The host does not have it, and no earlier step of the plan is likely to make it. The run would stop at this step.',
     fix: 'Correct the name, or make it in an earlier step. `line` and `block` make a missing file with `create: true`. A `when` leaves out the hosts that do not have it.',
   },
+  RB1400: {
+    severity: 'warning',
+    acceptable: true,
+    title: "A `firewall` step opens its ports in another zone than that of the host's address",
+    why: "Without `zone`, firewalld gets the rule in the zone of the default route's interface, which often faces the internet. The host's address is in another zone. So the ports stay closed to the other hosts, and may open to everybody else.",
+    fix: 'Write `zone` in the step. To close what an earlier run has opened, add a step with the same ports, that zone and `state: absent`.',
+  },
   RB1271: {
     severity: 'warning',
     acceptable: true,

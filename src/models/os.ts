@@ -18,6 +18,7 @@ export const osModel: CommandModel = (line, host, simulation, within) => {
   if (scriptName === 'runbook-os-cgroups') return exit(0, 'v1\n')
   if (scriptName === 'runbook-os-packaging') return exit(0, `${os.packaging ?? ''}end\n`)
   if (scriptName === 'runbook-os-firewall') return exit(0, `${os.firewallRules ?? ''}end\n`)
+  if (scriptName === 'runbook-os-zones') return exit(0, 'none\n')
   const scriptArg = args[3] ?? ''
   if (scriptName === START_SCRIPT_NAME) return within?.({ ...line, argv: ['systemctl', 'start', scriptArg] })
   if (scriptName === 'runbook-os-file') return simulateStat(simulation, host, scriptArg)

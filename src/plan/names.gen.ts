@@ -267,6 +267,7 @@ export type FactName =
   | 'os.package'
   | 'os.packaging'
   | 'os.service'
+  | 'os.zones'
   | 'registry.account'
   | 'registry.belongs'
   | 'registry.client'

@@ -219,6 +219,7 @@ export interface FirewallSpec {
   readonly from?: Interpolated
   readonly state: 'open' | 'absent'
   readonly backend?: 'ufw' | 'firewalld' | 'nftables'
+  readonly zone?: string
   readonly enable: boolean
 }
 

@@ -383,6 +383,10 @@ export type FirewallAction =
        */
       backend?: 'ufw' | 'firewalld' | 'nftables'
       /**
+       * The zone to change in firewalld; other firewalls ignore it. Default: the zone of the default route's interface.
+       */
+      zone?: string
+      /**
        * Also switch ufw or firewalld on, which blocks every port without a rule. `ports` must include the SSH port.
        */
       enable?: boolean
@@ -944,7 +948,7 @@ export interface RoleSpec {
  */
 export interface DockerSection {
   /**
-   * Engine version as `docker version` prints it. '19.03' accepts any 19.03.x. Quote it, or YAML reads a number.
+   * Engine version as `docker version` prints it. '19.03' accepts any 19.03.x, and '29' any 29.x. Quote it, or YAML reads a number.
    */
   version: string
   install?: EngineInstall
@@ -1573,7 +1577,7 @@ export interface FrontendSpec {
    */
   name: string
   /**
-   * Port that clients use.
+   * Port that clients use. If another product has 443 at the same address, the default is 8443 for UCP, and 5000 for the open registry beside DTR.
    */
   port?: number
   /**

@@ -5,6 +5,7 @@ import { osModel } from '../../models/os.ts'
 import { osFacts } from '../../os/facts.ts'
 import { listenerFact, listenerModel } from '../../os/listener.ts'
 import { firewallFact } from '../../products/firewall/fact.ts'
+import { zonesFact } from '../../products/firewall/zones.ts'
 import { cgroupsFact } from '../apply/os/cgroups.ts'
 import { listOsPreflightQueries, checkOperatingSystems } from '../apply/os/findings.ts'
 import { packagingFact } from '../apply/os/packaging.ts'
@@ -15,7 +16,7 @@ export const os: Product = {
   ...emptyProduct,
   name: 'os',
   wanted: () => true,
-  facts: [...osFacts, listenerFact, cgroupsFact, packagingFact, firewallFact],
+  facts: [...osFacts, listenerFact, cgroupsFact, packagingFact, firewallFact, zonesFact],
   listPlanningQueries: listOsPreflightQueries,
   findings: (topology, facts) => [
     ...checkOperatingSystems(topology, facts),

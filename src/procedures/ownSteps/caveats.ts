@@ -9,7 +9,7 @@ import { listActions, listStepEntries } from '../../steps/entries.ts'
 import { STEP_KINDS } from '../../steps/kinds/kindTable.ts'
 import type { StepKind } from '../../steps/kinds/stepKind.ts'
 import { expandSteps } from './expand.ts'
-import { foreseeFirewall, listFirewallQueries } from './firewalls.ts'
+import { foreseeFirewall, foreseeZone, listFirewallQueries } from './firewalls.ts'
 import { listPendingSteps } from './pendingSteps.ts'
 
 export function listCaveatQueries(topology: Topology): readonly FactRef[] {
@@ -34,12 +34,14 @@ export function reportCaveats(topology: Topology, facts: Facts, steps: readonly 
       if (action === undefined) return []
       const kind: StepKind<ActionSpec> = STEP_KINDS[action.kind]
       const outlook = { step, facts, listPendingSteps: () => listPendingOn(step.host) }
-      return [...(kind.foresee?.(action, outlook) ?? []), ...foreseeFirewall(topology, outlook)].map(
-        ({ code, message, help, isMinor }): Finding => ({
-          ...createFinding(code, path, message, help, step.host),
-          ...(isMinor && { severity: 'note' }),
-        }),
-      )
+      return [
+        ...(kind.foresee?.(action, outlook) ?? []),
+        ...foreseeZone(topology, outlook),
+        ...foreseeFirewall(topology, outlook),
+      ].map(({ code, message, help, isMinor }): Finding => ({
+        ...createFinding(code, path, message, help, step.host),
+        ...(isMinor && { severity: 'note' }),
+      }))
     }),
   )
 }

@@ -7,10 +7,17 @@ import { type Facts, lookUpAnswer, factQuery } from '../../plan/fact.ts'
 import type { Step, HostName, FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { isAddressInNetwork } from '../../products/firewall/rules.ts'
+import { findZone, zonesQuery } from '../../products/firewall/zones.ts'
 import { type Outlook, type Caveat, isPending } from '../../steps/kinds/caveat.ts'
 import { type FirewallState, firewallFact } from '../../steps/kinds/firewall.ts'
 import { type RemainingRulesArgs, remainingRulesFact, coversPort } from '../../steps/kinds/remainingRules.ts'
-import { mergePortRanges, allowVrrp } from '../apply/os/closedPorts.ts'
+import {
+  adviseAllowingVrrp,
+  findOtherZone,
+  formatFirewallAction,
+  isZoneOfConnection,
+  mergePortRanges,
+} from '../apply/os/closedPorts.ts'
 import { listNeededPorts, type NeededPorts } from '../apply/os/neededPorts.ts'
 import { type ExpandedEntry, expandSteps } from './expand.ts'
 
@@ -55,7 +62,13 @@ function findTightening(step: Step): Tightening | undefined {
   const without = isDeleting ? listRules([step]).map(({ port }) => port) : []
   // A rule for one source promises that the port is closed to others, which may not hold beside Docker.
   return isDeleting || read('from') !== ''
-    ? { backend: read('backend'), from: read('from'), without, isEnabling: false }
+    ? {
+        backend: read('backend'),
+        from: read('from'),
+        without,
+        isEnabling: false,
+        ...(read('zone') && { zone: read('zone') }),
+      }
     : undefined
 }
 
@@ -65,6 +78,7 @@ function listRules(steps: readonly Step[]) {
     .map(({ args, is }) => ({
       port: requireStringArg(args, 'port'),
       from: stringOrEmpty(getProperty(args, 'from')),
+      zone: stringOrEmpty(getProperty(args, 'zone')) || undefined,
       isOpen: getProperty(is, 'open') === true,
     }))
 }
@@ -79,19 +93,36 @@ function listPortsNeededOn(topology: Topology, host: HostName): readonly NeededP
 function buildRemainingRulesQuery(
   topology: Topology,
   host: HostName,
-  { backend, from, without }: Tightening,
+  { isEnabling: _, ...rules }: Tightening,
 ) {
   const needed = listPortsNeededOn(topology, host).flatMap(({ ports }) => ports)
-  return factQuery(remainingRulesFact, host, { backend, from, without, needed: [...new Set(needed)] })
+  return factQuery(remainingRulesFact, host, { ...rules, needed: [...new Set(needed)] })
 }
 
 export function listFirewallQueries(topology: Topology): readonly FactRef[] {
   return expandSteps(topology, new Map()).selectedEntries.flatMap(({ steps }) =>
     steps.flatMap(step => {
       const tightening = findTightening(step)
-      return tightening ? [buildRemainingRulesQuery(topology, step.host, tightening)] : []
+      return [
+        ...(tightening ? [buildRemainingRulesQuery(topology, step.host, tightening)] : []),
+        ...(step.kind === 'step.firewall' ? [zonesQuery(step.host)] : []),
+      ]
     }),
   )
+}
+
+/** Warns of a step that names no zone, and so opens its ports in another zone than that of the host's address. */
+export function foreseeZone(topology: Topology, outlook: Outlook): readonly Caveat[] {
+  const { step, facts } = outlook
+  const rules = listRules([step]).filter(({ isOpen, zone }) => isOpen && zone === undefined)
+  const zones = rules.length > 0 && lookUpAnswer(zonesQuery(step.host), facts)
+  if (!zones) return []
+  const address = topology.hosts[step.host]?.address ?? step.host
+  const zone = findZone(zones, address, rules[0]?.from.split('/')[0])
+  if (zone === zones.routeZone) return []
+  const message = `firewalld gets ${rules.map(({ port }) => port).join(', ')} in zone ${zones.routeZone}, that of the default route, but connections to ${address} arrive in zone ${zone}`
+  const help = `write 'zone: ${zone}' beside 'ports', or 'zone: ${zones.routeZone}' if that is meant. A step with 'state: absent' removes what an earlier run has opened there`
+  return [{ code: 'RB1400', message, help }]
 }
 
 /** Judges a host's firewall as it will be after the plan: which ports of the products it blocks, and which it cannot block. */
@@ -104,29 +135,41 @@ export function foreseeFirewall(topology: Topology, outlook: Outlook): readonly 
   // A step whose ports depend on the host's answers was not known when the queries were sent.
   const answer = lookUpAnswer(buildRemainingRulesQuery(topology, host, tightening), facts)
   const rules = listRules(listPendingSteps()).filter(({ isOpen }) => isOpen)
-  const isAffected = (port: string): boolean =>
+  const addressOf = (peer: HostName | undefined) => topology.hosts[peer ?? '']?.address
+  // Clients may arrive in any zone.
+  const reaches = (peer: HostName | undefined, zone: string | undefined): boolean =>
+    peer === undefined || isZoneOfConnection(topology, facts, host, addressOf(peer), zone)
+  const isAffected = (peer: HostName | undefined, port: string): boolean =>
     isEnabling
       ? answer?.active !== true
-      : answer?.active !== false && without.some(range => coversPort(range, port))
+      : answer?.active !== false &&
+        reaches(peer, tightening.zone) &&
+        without.some(range => coversPort(range, port))
   const isOpenedTo = (peer: HostName | undefined, port: string): boolean =>
     rules.some(
       rule =>
         coversPort(rule.port, port) &&
-        (rule.from === '' || isAddressInNetwork(topology.hosts[peer ?? '']?.address, rule.from) !== false),
+        reaches(peer, rule.zone) &&
+        (rule.from === '' || isAddressInNetwork(addressOf(peer), rule.from) !== false),
     )
   const backend =
     [tightening.backend, answer?.backend].find(name => name === 'firewalld' || name === 'nftables') ?? 'ufw'
   const blocked = listPortsNeededOn(topology, host).flatMap((need): readonly Caveat[] => {
     const ports = mergePortRanges(
       need.ports.filter(
-        port => isAffected(port) && answer?.blocked.includes(port) !== false && !isOpenedTo(need.from, port),
+        port =>
+          isAffected(need.from, port) &&
+          answer?.blocked.includes(port) !== false &&
+          !isOpenedTo(need.from, port),
       ),
     )
     if (ports.length === 0) return []
     const message = `after this step the firewall blocks ${ports.join(', ')}, and so cuts off ${need.use}. Open connections last, so that may show only at the next restart`
+    const zone =
+      need.from === undefined ? tightening.zone : findOtherZone(topology, facts, host, addressOf(need.from))
     const help = ports.includes('vrrp')
-      ? allowVrrp[backend]
-      : `add an earlier step, with 'from: NETWORK' to let only that network in: firewall: { ports: [${ports.join(', ')}] }`
+      ? adviseAllowingVrrp(backend, zone)
+      : `add an earlier step, with 'from: NETWORK' to let only that network in: ${formatFirewallAction(ports, zone)}`
     return [{ code: 'RB1230', message, help }]
   })
   if (answer?.docker !== true && !topology.docker.hosts.includes(host)) return blocked

@@ -7,12 +7,19 @@ import type { Packet } from './rules.ts'
 /**
  * Prints the firewall rules that can drop incoming packets and, if there are any, the host's IP addresses and default route.
  * Skips the NAT tables, which can be very large. Argument: `iptables` or `ip6tables`.
+ * firewalld on Debian 13 comes without `nft`, so its own Python module reads the rules there.
  */
 const PROBE = `PATH=$PATH:/usr/sbin:/sbin
 filters=
 if command -v "$1-save" >/dev/null; then
   saved=$("$1-save") || exit
   case $saved in *':INPUT DROP'* | *'-A INPUT'*) filters=$(printf '%s\\n' "$saved" | sed -n '/^[*]filter/,/^COMMIT/p') ;; esac
+fi
+if ! command -v nft >/dev/null && command -v firewall-cmd >/dev/null; then
+  nft() { /usr/bin/python3 -c 'import sys, nftables
+library = nftables.Nftables()
+library.set_json_output("-j" in sys.argv)
+print(library.cmd(" ".join(word for word in sys.argv[1:] if word != "-j"))[1].strip())' "$@"; }
 fi
 if command -v nft >/dev/null; then
   filters=$filters$(nft list tables 2>/dev/null | while read -r word family name; do

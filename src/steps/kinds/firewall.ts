@@ -28,12 +28,12 @@ export type FirewallState = {
 export const firewallFact: Fact<FirewallState> = {
   name: 'step.firewall',
   about:
-    "The host's firewall, and whether it has a rule that allows args {port, from?, backend?}: {backend, active, rule, open}. `open` is also true under a rate limit for that port, and on a host without a firewall.",
+    "The host's firewall, and whether it has a rule that allows args {port, from?, backend?, zone?}: {backend, active, rule, open}. `open` is also true under a rate limit for that port, and on a host without a firewall.",
   scope: 'host',
   probe: args => ({
     argv: [
       ...['sh', '-c', CHECK_SCRIPT, CHECK_SCRIPT_NAME],
-      ...['backend', 'from', 'port'].map(name => formatJsonValue(getProperty(args, name) ?? '')),
+      ...['backend', 'from', 'port', 'zone'].map(name => formatJsonValue(getProperty(args, name) ?? '')),
     ],
   }),
   parse({ code, stdout }, args) {
@@ -57,7 +57,7 @@ interface PortRange {
 
 function draftFirewallStep(spec: FirewallSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const { host, read, slug } = context
-  const { backend, enable } = spec
+  const { backend, enable, zone = '' } = spec
   const ranges = read
     .list(spec.ports.map(String), [...keyPath, 'ports'])
     .map(text => parsePortRange(text, [...keyPath, 'ports']))
@@ -72,16 +72,23 @@ function draftFirewallStep(spec: FirewallSpec, context: HostContext, keyPath: Ke
   if (enable) requireSafeEnable(spec, ranges, sshPort, [...keyPath, 'enable'])
   const ports = [...new Set(ranges.map(formatPortRange))]
   const scriptArgs = [backend ?? '', from ?? '', isOpening ? 'add' : 'remove', enable ? 'yes' : 'no']
-  const undoRecord = nameUndoRecord(slug, 'firewall', [...scriptArgs, ...ports])
+  const undoRecord = nameUndoRecord(slug, 'firewall', [...scriptArgs, ...ports, ...(zone ? [zone] : [])])
   return {
     goal: ports.map(port => ({
       fact: firewallFact.name,
       host,
-      args: { port, ...(from !== undefined && { from }), ...(backend !== undefined && { backend }) },
+      args: {
+        port,
+        ...(from !== undefined && { from }),
+        ...(backend !== undefined && { backend }),
+        ...(zone && { zone }),
+      },
       is: isOpening ? { open: true, ...(enable && { active: true }) } : { rule: false },
     })),
-    run: [scriptOp(buildSetScript(sshPort), SET_SCRIPT_NAME, [...scriptArgs, undoRecord, ...ports], 300)],
-    undo: buildRollbackFromUndoRecord(host, undoRecord, buildRestoreScript(sshPort), [
+    run: [
+      scriptOp(buildSetScript(sshPort, zone), SET_SCRIPT_NAME, [...scriptArgs, undoRecord, ...ports], 300),
+    ],
+    undo: buildRollbackFromUndoRecord(host, undoRecord, buildRestoreScript(sshPort, zone), [
       from ?? '',
       isOpening ? 'remove' : 'add',
     ]),
@@ -102,6 +109,13 @@ function requireSafeEnable(
       keyPath,
       "'enable' needs 'state: open' and ufw or firewalld",
       "delete 'enable'; a 'service' step starts nftables with the host's own rules",
+    )
+  // While firewalld is off, nothing tells in which zone SSH will arrive.
+  if (spec.zone !== undefined)
+    throw invalidKeys(
+      keyPath,
+      "'enable' does not go with 'zone'",
+      'switch the firewall on in a later step of its own',
     )
   if (!ranges.some(({ first, last, protocol }) => protocol === 'tcp' && first <= sshPort && sshPort <= last))
     throw new StepError(

@@ -73,11 +73,11 @@ ufw_verdicts() {
 }`
 
 /**
- * firewalld keeps live and permanent rules apart, and merges a new range with the ports inside it. The functions use the zone
- * of the default route. While firewalld is off, the permanent rules stand for both.
+ * firewalld keeps live and permanent rules apart, and merges a new range with the ports inside it. The functions use `$zone`.
+ * While firewalld is off, the permanent rules stand for both.
  */
 const FIREWALLD = `firewalld_call() {
-  if [ $active = no ]; then firewall-offline-cmd "$2"
+  if [ $active = no ]; then firewall-offline-cmd \${zone:+"--zone=$zone"} "$2"
   elif [ "$1" = live ]; then firewall-cmd --zone="$zone" "$2"
   else firewall-cmd --permanent --zone="$zone" "$2"; fi </dev/null
 }

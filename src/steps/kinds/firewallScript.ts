@@ -1,7 +1,8 @@
+import { quote } from '../../plan/quote.ts'
 import { BACKEND_FUNCTIONS } from './firewallBackends.ts'
 import { UNDO_RECORD_FUNCTIONS } from './undoRecord.ts'
 
-/** Shell code that detects the host's firewall: `$backend` is the active one, else an installed one, else `none`. */
+/** Shell code that detects the host's firewall: `$backend` is the active one, else an installed one, else `none`. Sets an empty `$zone` while firewalld runs. */
 const DETECT_BACKEND = `export LC_ALL=C PATH="$PATH:/usr/sbin:/sbin"
 is_installed() { case $1 in ufw) command -v ufw ;; firewalld) command -v firewall-cmd ;; *) command -v nft ;; esac >/dev/null; }
 is_active() {
@@ -18,7 +19,7 @@ if [ $active = no ]; then
   found=none
   for candidate in \${backend:-firewalld ufw}; do if is_installed "$candidate"; then found=$candidate; fi; done
   backend=$found
-elif [ "$backend" = firewalld ]; then
+elif [ "$backend" = firewalld ] && [ -z "$zone" ]; then
   device=$(awk '$2 == "00000000" { print $1; exit }' /proc/net/route)
   zone=$(firewall-cmd --get-zone-of-interface="\${device:-lo}" 2>/dev/null) || zone=$(firewall-cmd --get-default-zone) || exit 3
 fi`
@@ -53,8 +54,8 @@ require_way_in() {
 
 const FUNCTIONS = [DETECT_BACKEND, BACKEND_FUNCTIONS].join('\n')
 
-/** Prints the name of the host's firewall, whether it is active, and the state of its rule for the port in $3. */
-export const CHECK_SCRIPT = `backend=$1 from=$2 note=''
+/** Prints the name of the host's firewall, whether it is active, and the state of its rule for the port in $3. $4 may name a zone. */
+export const CHECK_SCRIPT = `backend=$1 from=$2 zone=\${4:-} note=''
 ${FUNCTIONS}
 state=no
 [ "$backend" = none ] || state=$("\${backend}_state" "$3") || exit
@@ -64,8 +65,8 @@ echo "$backend $active $state"`
  * Prints the name of the firewall, whether it is active, whether the host has Docker, and those of the ports in $3 that no rule
  * allows from anywhere. The rules for the further arguments are left out. firewalld's service `docker-swarm` has the swarm's ports.
  */
-export const REMAINING_SCRIPT = `backend=$1 from=$2 needed=$3 note='' docker=no
-shift 3
+export const REMAINING_SCRIPT = `backend=$1 from=$2 needed=$3 zone=$4 note='' docker=no
+shift 4
 ${FUNCTIONS}
 ! command -v docker >/dev/null || docker=yes
 echo "$backend $active $docker"
@@ -79,7 +80,8 @@ done`
 /** Builds the script that adds or removes rules, records them for a rollback, and then enables the firewall if asked to. */
 export const buildSetScript = (
   sshPort: number,
-): string => `backend=$1 from=$2 change=$3 enable=$4 wanted=$1 ssh_port=${sshPort}
+  zone: string,
+): string => `zone=${quote(zone)} backend=$1 from=$2 change=$3 enable=$4 wanted=$1 ssh_port=${sshPort}
 ${UNDO_RECORD_FUNCTIONS}
 ${FUNCTIONS}
 ${SSH_FUNCTIONS}
@@ -115,7 +117,8 @@ end_note`
  */
 export const buildRestoreScript = (
   sshPort: number,
-): string => `backend=$(cat "$note/backend") from=$1 ssh_port=${sshPort} || exit
+  zone: string,
+): string => `zone=${quote(zone)} backend=$(cat "$note/backend") from=$1 ssh_port=${sshPort} || exit
 if [ -e "$note/enabled" ]; then
   if [ "$backend" = ufw ]; then ufw disable; else systemctl disable --now firewalld; fi || exit
 fi

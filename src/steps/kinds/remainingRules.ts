@@ -12,6 +12,7 @@ export type RemainingRulesArgs = {
   readonly without: readonly string[]
   readonly from: string
   readonly needed: readonly string[]
+  readonly zone?: string
 }
 
 export const remainingRulesFact: Fact<{
@@ -22,12 +23,12 @@ export const remainingRulesFact: Fact<{
 }> = {
   name: 'step.remaining',
   about:
-    'The ports of args {needed} that no rule of the firewall allows, active or not, once those for args {without, from} are gone: {backend, active, docker, blocked}. docker: whether the host has Docker. Used only for findings.',
+    'The ports of args {needed} that no rule of the firewall allows, active or not, once those for args {without, from, zone?} are gone: {backend, active, docker, blocked}. docker: whether the host has Docker. Used only for findings.',
   scope: 'host',
   volatile: true,
   probe(args) {
-    const { backend, from, without, needed } = args as RemainingRulesArgs
-    return scriptCommand(REMAINING_SCRIPT, SCRIPT_NAME, [backend, from, needed.join(' '), ...without])
+    const { backend, from, without, needed, zone = '' } = args as RemainingRulesArgs
+    return scriptCommand(REMAINING_SCRIPT, SCRIPT_NAME, [backend, from, needed.join(' '), zone, ...without])
   },
   parse({ code, stdout }) {
     const [backend, active, docker, ...blocked] = stdout.trim().split(/\s+/)
@@ -39,7 +40,7 @@ export const remainingRulesFact: Fact<{
 export const simulateRemainingRules: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name !== SCRIPT_NAME) return undefined
-  const [backend = '', from = '', needed = '', ...without] = script.args
+  const [backend = '', from = '', needed = '', , ...without] = script.args
   const { firewall = {} } = readSimulatedHostState(simulation, host)
   const rules = Object.keys(firewall).filter(
     rule => firewall[rule] && !without.some(port => rule === `${port} ${from}`),

@@ -92,6 +92,7 @@ export const everyday: {
     'steps[].firewall.from': ['steps.18.firewall.from', '192.0.2.0/24', 'step.firewall'],
     'steps[].firewall.state': ['steps.18.firewall.state', 'absent', 'step.firewall'],
     'steps[].firewall.backend': ['steps.18.firewall.backend', 'ufw', { silent: 'the host uses that one' }],
+    'steps[].firewall.zone': ['steps.18.firewall.zone', 'internal', { silent: 'only firewalld has zones' }],
     'steps[].firewall.enable': ['steps.18.firewall.enable', true, 'step.firewall'],
     'steps[].packageSource.architectures': [
       'steps.12.packageSource.architectures',

@@ -1,9 +1,11 @@
 import type { Finding } from '../../../findings/finding.ts'
 import { getOrCompute } from '../../../plan/cached.ts'
+import { groupByKey } from '../../../plan/collections.ts'
 import { factQuery, lookUpAnswer, type Facts } from '../../../plan/fact.ts'
-import type { HostName } from '../../../plan/step.ts'
+import type { FactRef, HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { type ClosedPort, firewallFact } from '../../../products/firewall/fact.ts'
+import { findZone, zonesQuery } from '../../../products/firewall/zones.ts'
 import { listStepEntries } from '../../../steps/entries.ts'
 import { coversPort } from '../../../steps/kinds/remainingRules.ts'
 import { listNeededPorts } from './neededPorts.ts'
@@ -21,63 +23,109 @@ export function listFirewallQueries(topology: Topology) {
   )
 }
 
+/** Asks for the zones of the hosts on which firewalld closes a needed port. */
+export function listZoneQueries(topology: Topology, facts: Facts): readonly FactRef[] {
+  return listFirewallQueries(topology).flatMap(query =>
+    lookUpAnswer(query, facts)?.closed.some(({ by }) => by === 'firewalld') ? zonesQuery(query.host) : [],
+  )
+}
+
+/** Returns the zone of firewalld that judges a connection to a host, unless a `firewall` step changes that zone anyway. */
+export function findOtherZone(
+  topology: Topology,
+  facts: Facts,
+  host: HostName,
+  source?: string,
+): string | undefined {
+  const zones = lookUpAnswer(zonesQuery(host), facts)
+  const zone = zones && findZone(zones, topology.hosts[host]?.address ?? host, source)
+  return zone && zone !== zones.routeZone ? zone : undefined
+}
+
+/** True if a `firewall` step that names `stepZone`, or none, changes the rules for a connection to a host. */
+export function isZoneOfConnection(
+  topology: Topology,
+  facts: Facts,
+  host: HostName,
+  source: string | undefined,
+  stepZone: string | undefined,
+): boolean {
+  const zones = lookUpAnswer(zonesQuery(host), facts)
+  return (
+    !zones ||
+    (stepZone ?? zones.routeZone) === (findOtherZone(topology, facts, host, source) ?? zones.routeZone)
+  )
+}
+
+export function formatFirewallAction(ports: readonly string[], zone: string | undefined): string {
+  return `firewall: { ports: [${ports.join(', ')}]${zone === undefined ? '' : `, zone: ${zone}`} }`
+}
+
 /** Reports closed ports that no `firewall` step of the playbook opens. Hosts with the same ports are reported together. */
 export function findClosedPorts(topology: Topology, facts: Facts): readonly Finding[] {
-  const groups = new Map<string, { by: ClosedPort['by']; ports: readonly string[]; hosts: HostName[] }>()
+  const groups = new Map<
+    string,
+    { by: ClosedPort['by']; zone: string | undefined; ports: readonly string[]; hosts: HostName[] }
+  >()
   for (const query of listFirewallQueries(topology)) {
     const { host } = query
-    const closed = (lookUpAnswer(query, facts)?.closed ?? []).filter(
-      ({ port }) => !isPortOpenedByPlaybook(topology, host, port),
-    )
-    const closedPorts = closed.filter(({ port }) => port !== 'vrrp')
-    for (const part of [closedPorts, closed.filter(({ port }) => port === 'vrrp')]) {
-      const by = part[0]?.by
-      if (by === undefined) continue
+    const closed = (lookUpAnswer(query, facts)?.closed ?? [])
+      .filter(one => !isPortOpenedByPlaybook(topology, facts, host, one))
+      .map(one => ({ ...one, zone: findOtherZone(topology, facts, host, one.from) }))
+    for (const part of groupByKey(closed, ({ port, zone }) => `${port === 'vrrp'} ${zone}`).values()) {
+      const { by = 'iptables', zone } = part[0] ?? {}
       const ports = mergePortRanges(part.map(({ port }) => port))
-      getOrCompute(groups, `${by} ${ports.join()}`, () => ({ by, ports, hosts: [] })).hosts.push(host)
+      getOrCompute(groups, `${by} ${zone} ${ports.join()}`, () => ({
+        by,
+        zone,
+        ports,
+        hosts: [],
+      })).hosts.push(host)
     }
   }
-  return [...groups.values()].map(({ by, ports, hosts }) => {
+  return [...groups.values()].map(({ by, zone, ports, hosts }) => {
     const [first = ''] = hosts
     const isVrrp = ports[0] === 'vrrp'
     const subject = isVrrp ? 'VRRP, by which the balancers agree on who has their address' : ports.join(', ')
-    const step = `{ name: Open ports on ${first}, hosts: [${hosts.join(', ')}], before: ${findFirstProduct(topology)}, firewall: { ports: [${ports.join(', ')}] } }`
+    const step = `{ name: Open ports on ${first}${zone ? ` in zone ${zone}` : ''}, hosts: [${hosts.join(', ')}], before: ${findFirstProduct(topology)}, ${formatFirewallAction(ports, zone)} }`
     const help = isVrrp
-      ? allowVrrp[by]
+      ? adviseAllowingVrrp(by, zone)
       : by === 'iptables'
         ? "add rules that accept these ports to the chain INPUT, and to the host's saved rules"
         : `add under 'steps', with 'from: NETWORK' beside 'ports' to let only that network in: ${step}`
-    const message = `${by} on ${hosts.join(', ')} blocks ${subject}`
-    return {
-      code: 'RB1230',
-      severity: 'warning',
-      path: ['hosts', first],
-      host: first,
-      message,
-      help,
-    }
+    const message = `${by} on ${hosts.join(', ')} blocks ${subject}${zone ? ` in zone ${zone}` : ''}`
+    return { code: 'RB1230', severity: 'warning', path: ['hosts', first], host: first, message, help }
   })
 }
 
-export const allowVrrp = {
-  firewalld: 'run there: firewall-cmd --add-protocol=vrrp && firewall-cmd --permanent --add-protocol=vrrp',
-  ufw: 'run there, for each other balancer: ufw allow from ADDRESS',
-  nftables: "add 'meta l4proto vrrp accept' to the input chain in the host's nftables.conf, and load it",
-  iptables: 'run there, and save the rule: iptables -I INPUT -p 112 -j ACCEPT',
+export function adviseAllowingVrrp(firewall: ClosedPort['by'], zone: string | undefined): string {
+  const option = `${zone === undefined ? '' : `--zone=${zone} `}--add-protocol=vrrp`
+  return {
+    firewalld: `run there: firewall-cmd ${option} && firewall-cmd --permanent ${option}`,
+    ufw: 'run there, for each other balancer: ufw allow from ADDRESS',
+    nftables: "add 'meta l4proto vrrp accept' to the input chain in the host's nftables.conf, and load it",
+    iptables: 'run there, and save the rule: iptables -I INPUT -p 112 -j ACCEPT',
+  }[firewall]
 }
 
 function findFirstProduct({ docker, registry }: Topology): string {
   return docker.hosts.length > 0 ? 'docker' : registry ? 'registry' : 'loadBalancer'
 }
 
-function isPortOpenedByPlaybook({ steps = [] }: Topology, host: HostName, port: string): boolean {
-  return listStepEntries(steps).some(
+function isPortOpenedByPlaybook(
+  topology: Topology,
+  facts: Facts,
+  host: HostName,
+  { port, from }: ClosedPort,
+): boolean {
+  return listStepEntries(topology.steps ?? []).some(
     ({ spec }) =>
       spec.hosts.includes(host) &&
       spec.actions.some(
         action =>
           action.kind === 'firewall' &&
           action.state === 'open' &&
+          isZoneOfConnection(topology, facts, host, from, action.zone) &&
           action.ports.some(range => coversPort(String(range), port)),
       ),
   )

@@ -7,13 +7,13 @@ import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
 import type { FactRef, HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { listCgroupQueries, checkCgroupSupport } from './cgroups.ts'
-import { listFirewallQueries, findClosedPorts } from './closedPorts.ts'
+import { listFirewallQueries, findClosedPorts, listZoneQueries } from './closedPorts.ts'
 import { listPackagingQueries, findPackagingProblems } from './packaging.ts'
 
 const MAX_CLOCK_SKEW_SECONDS = 1
 const ENGINE_DATA_PATH = '/var'
 
-export function listOsPreflightQueries(topology: Topology): readonly FactRef[] {
+export function listOsPreflightQueries(topology: Topology, facts: Facts = new Map()): readonly FactRef[] {
   const hosts = usedHosts(topology)
   const comparesClocks = hosts.length > 1 && getClusterSpec(topology) !== undefined
   const engineHosts = new Set(topology.docker.hosts)
@@ -27,6 +27,7 @@ export function listOsPreflightQueries(topology: Topology): readonly FactRef[] {
     ...listCgroupQueries(topology),
     ...listPackagingQueries(topology),
     ...listFirewallQueries(topology),
+    ...listZoneQueries(topology, facts),
   ]
 }
 

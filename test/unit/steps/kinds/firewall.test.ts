@@ -20,6 +20,7 @@ it('writes ports and networks as firewalls print them', () => {
 
 it.each<[string, Partial<FirewallSpec>]>([
   ['RB0924 steps.0.firewall.enable', { enable: true, ports: [80, '22/udp'] }],
+  ['steps.0.firewall.enable', { enable: true, ports: [22], zone: 'internal' }],
   ['RB0907 steps.0.firewall.ports', { ports: ['http'] }],
   ['RB0907 steps.0.firewall.ports', { ports: [65_536] }],
   ['RB0907 steps.0.firewall.from', { from: '192.0.2.1/24' }],

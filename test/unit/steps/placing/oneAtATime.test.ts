@@ -314,6 +314,15 @@ describe('the firewall after the plan', () => {
     expect(said.match(/RB1230 .*?,/g)).toEqual(['RB1230 m1 after this step the firewall blocks 2377/tcp,'])
   })
 
+  it("lacks the rule for a balancer's port that a step deletes", async () => {
+    const firewall = { active: true, '443/tcp ': true }
+    const steps = [{ name: 'Close', firewall: { ports: [443], state: 'absent' } }]
+    const { said } = await planSteps('registry-ha', steps, {
+      meanwhile: simulation => Object.assign(getMutableSimulatedHostState(simulation, 'lb1'), { firewall }),
+    })
+    expect(said).toMatch(/RB1230 lb1 .* 443\/tcp, and so cuts off the clients/)
+  })
+
   it('cuts off clients and the shared address on balancers', async () => {
     const { said } = await planSteps('registry-ha', [enable])
     expect(said).toMatch(/lb1 .* 443\/tcp, and so cuts off the clients/)
