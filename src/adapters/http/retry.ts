@@ -69,7 +69,7 @@ interface ResponseHead {
 }
 
 /** GitHub reports a rate limit with 403 as well as 429: https://docs.github.com/en/rest/using-the-rest-api/rate-limits-for-the-rest-api */
-function isRateLimited({ status, headers }: ResponseHead): boolean {
+export function isRateLimited({ status, headers }: ResponseHead): boolean {
   const hasLimitHeaders = headers.has('retry-after') || headers.get('x-ratelimit-remaining') === '0'
   return status === 429 || (status === 403 && hasLimitHeaders)
 }

@@ -1,5 +1,5 @@
 import { createProxyFetch } from '../../adapters/http/proxy.ts'
-import { sendWithRetries } from '../../adapters/http/retry.ts'
+import { isRateLimited, sendWithRetries } from '../../adapters/http/retry.ts'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import { digest } from '../../plan/canonical.ts'
 import type { Clock } from '../../run/world.ts'
@@ -95,7 +95,7 @@ export type CallApi = (
 
 /** Thrown if the CI job has no API token or the token lacks permission, as in pull requests from forks. */
 export class NotAllowed extends Quit {}
-/** Thrown if the outcome of a request is unknown, after a timeout or a server error. */
+/** Thrown if a request got no verdict: after a timeout, a server error, or a rate limit that has outlasted the retries. */
 export class Unanswered extends Quit {}
 
 const TIMEOUT_MS = 30_000
@@ -130,16 +130,22 @@ export function createApiClient(
       })
       return { status: response.status, headers: response.headers, text: await response.text() }
     }
-    const { status, text } = await sendWithRetries(
-      clock,
-      { isRepeatable, waitMs: TOTAL_RETRY_WAIT_MS },
-      send,
-    ).catch((error: unknown) => {
-      throw createError(
-        error instanceof Error ? `${error.message}${formatRootCauseSuffix(error)}` : String(error),
-        Unanswered,
+    const response = await sendWithRetries(clock, { isRepeatable, waitMs: TOTAL_RETRY_WAIT_MS }, send).catch(
+      (error: unknown) => {
+        throw createError(
+          error instanceof Error ? `${error.message}${formatRootCauseSuffix(error)}` : String(error),
+          Unanswered,
+        )
+      },
+    )
+    const { status, text } = response
+    // GitHub's secondary limits may come without headers.
+    if (isRateLimited(response) || (status === 403 && /rate limit/i.test(text)))
+      throw new Unanswered(
+        'unreachable',
+        `${method} ${url}: the rate limit is reached: ${status} ${text.slice(0, 300)}`,
+        'run the job again later; until then the pull request may show an earlier plan',
       )
-    })
     if (status < 200 || status > 299) {
       const kind = status === 403 ? NotAllowed : status >= 500 ? Unanswered : Quit
       throw createError(`${status} ${text.slice(0, 300)}`, kind)

@@ -10,6 +10,7 @@ import {
   getField,
   getTimeField,
   type JsonObject,
+  NotAllowed,
   type PullRequest,
   type Review,
   toReviewAccount,
@@ -20,6 +21,14 @@ import {
 } from './forge.ts'
 
 const LEVELS = { error: 'failure', warning: 'warning', note: 'notice' } as const
+
+/** Returns the URL of the API for that of the website. GitHub Enterprise Server has it on its own host, the cloud on another. */
+export function getGithubApiUrl(website: string): string {
+  const { hostname, origin } = new URL(website)
+  return hostname === 'github.com' || hostname.endsWith('.ghe.com')
+    ? `https://api.${hostname}`
+    : `${origin}/api/v3`
+}
 
 /** Creates a GitHub client (REST API 2022-11-28) that uses issue comments and check runs. */
 export function createGithubForge(job: CiJob): Forge {
@@ -51,6 +60,11 @@ export function createGithubForge(job: CiJob): Forge {
     readBranchTip: async branch =>
       getStringField(await callApi('GET', `${base}/branches/${encodeURIComponent(branch)}`), 'commit', 'sha'),
     async check({ name, state, title, summary, annotations }) {
+      if (/^(ghp|github_pat)_/.test(token))
+        throw new NotAllowed(
+          'unreachable',
+          'GITHUB_TOKEN is a personal token, and GitHub takes checks only from an app, such as GitHub Actions',
+        )
       await callApi('POST', `${base}/check-runs`, {
         name,
         head_sha: requireHeadSha(env),

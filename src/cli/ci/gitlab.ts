@@ -91,13 +91,15 @@ async function findMergeRequest(
   branch: string,
 ): Promise<PullRequest | undefined> {
   const list = (path: string) => readAllPages(callApi, `${base}/${path}`)
-  const request = (await list(`repository/commits/${commit}/merge_requests`)).find(
-    ({ state, target_branch, merge_commit_sha, squash_commit_sha, sha }) =>
-      target_branch === branch &&
-      (state === 'merged' || state === 'opened') &&
-      // Fall back to the head commit, because a fast-forward merge creates no merge commit.
-      (merge_commit_sha ?? squash_commit_sha ?? sha) === commit,
+  const requests = (await list(`repository/commits/${commit}/merge_requests`)).filter(
+    ({ state, target_branch }) => target_branch === branch && (state === 'merged' || state === 'opened'),
   )
+  // A fast-forward creates no merge commit. If GitLab has rebased first, the request names the resulting commit nowhere.
+  const request =
+    requests.find(
+      ({ merge_commit_sha, squash_commit_sha, sha }) =>
+        (merge_commit_sha ?? squash_commit_sha ?? sha) === commit,
+    ) ?? requests.find(({ state, merge_commit_sha }) => state === 'merged' && !merge_commit_sha)
   if (request === undefined) return undefined
   const number = getStringField(request, 'iid')
   const head = getStringField(request, 'sha')

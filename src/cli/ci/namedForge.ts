@@ -3,6 +3,7 @@ import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { ReviewingForge } from '../../workflow/approvals/approvalRules.ts'
 import { resolveCommit } from '../../workflow/approvals/git.ts'
+import { getGithubApiUrl } from './github.ts'
 
 /** Flags that name the forge in a CI service that is not the forge's own, such as Jenkins. */
 export interface ForgeFlags {
@@ -53,7 +54,7 @@ const forges: { readonly [name in Required<ForgeFlags>['forge']]: ForgeDescripti
     token: /^GITHUB_TOKEN$/,
     getVariables: job => ({
       ...getActionsVariables(job),
-      ...(job.origin !== 'https://github.com' && { GITHUB_API_URL: `${job.origin}/api/v3` }),
+      GITHUB_API_URL: getGithubApiUrl(job.origin),
     }),
   },
   gitlab: {

@@ -3,7 +3,12 @@ import { createAzureForge } from './azure.ts'
 import { createBitbucketForge } from './bitbucket.ts'
 import type { Forge, CiJob } from './forge.ts'
 import { createGiteaForge } from './gitea.ts'
-import { createGithubForge, isGithubForkOrDependabotPullRequest, getGithubPullRequestHead } from './github.ts'
+import {
+  createGithubForge,
+  getGithubApiUrl,
+  isGithubForkOrDependabotPullRequest,
+  getGithubPullRequestHead,
+} from './github.ts'
 import { createGitlabForge } from './gitlab.ts'
 
 export function detectForge(job: CiJob): Forge {
@@ -34,12 +39,9 @@ function detectAzurePipelinesForge({ env, clock }: CiJob): Forge {
   const name = env['BUILD_REPOSITORY_NAME'] ?? ''
   const provider = env['BUILD_REPOSITORY_PROVIDER']?.toLowerCase() ?? ''
   if (provider.startsWith('github')) {
-    // GitHub Enterprise Server has its API on its own host, so derive the API URL from the repository's URL.
     const address = env['BUILD_REPOSITORY_URI'] ?? ''
     const apiUrl =
-      provider === 'github' || !URL.canParse(address)
-        ? {}
-        : { GITHUB_API_URL: `${new URL(address).origin}/api/v3` }
+      provider === 'github' || !URL.canParse(address) ? {} : { GITHUB_API_URL: getGithubApiUrl(address) }
     const repository = {
       GITHUB_REPOSITORY: name,
       GITHUB_REF: `refs/pull/${number ?? ''}/merge`,

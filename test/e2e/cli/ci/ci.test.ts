@@ -81,6 +81,7 @@ describe('--forge, --repo and --pr', () => {
       'https://example.com/api/v1/repos/o/r/issues/7/',
     ],
     ['github', 'https://github.com/o/r', 'GITHUB_TOKEN', 'https://api.github.com/repos/o/r/issues/7/'],
+    ['github', 'https://acme.ghe.com/o/r', 'GITHUB_TOKEN', 'https://api.acme.ghe.com/repos/o/r/issues/7/'],
     ['github', 'https://example.com/o/r', 'GITHUB_TOKEN', 'https://example.com/api/v3/repos/o/r/issues/7/'],
     [
       'gitlab',
@@ -252,6 +253,30 @@ describe.each(forges)('%s', forge => {
       exit: 'usage',
       message: expect.stringContaining(token) as string,
     })
+  })
+})
+
+describe('GitHub', () => {
+  const env = environments.github('http://127.0.0.1:1')
+  const answerWith = (body: string, headers = {}): void => {
+    const fetch = vi
+      .spyOn(globalThis, 'fetch')
+      .mockImplementation(() => Promise.resolve(new Response(body, { status: 403, headers })))
+    onTestFinished(() => fetch.mockRestore())
+  }
+
+  it.each([
+    ['API rate limit exceeded', { 'x-ratelimit-remaining': '0', 'x-ratelimit-reset': '9999999999' }],
+    ['You have exceeded a secondary rate limit', {}],
+  ])('fails the job with "%s", since an earlier plan may still be shown', async (message, headers) => {
+    answerWith(JSON.stringify({ message }), headers)
+    await expect(run('comment', write('bare.json', bare), env)).rejects.toThrow('the rate limit is reached')
+  })
+
+  it('takes no check from a personal token, and the job says so', async () => {
+    answerWith('{"message":"You must authenticate via a GitHub App."}')
+    expect(await run('check', write('bare.json', bare), { ...env, GITHUB_TOKEN: 'ghp_x' })).toBe(0)
+    expect(out + err).toContain('GITHUB_TOKEN is a personal token')
   })
 })
 

@@ -10,6 +10,8 @@ interface History {
   target: string
   base: string
   mergedAs?: string
+  /** True if GitLab has rebased and fast-forwarded, and so made no merge commit. */
+  isFastForward?: true
   /** The target branch's last commit, if that is not the merge. */
   tip?: string
   /** The person whose token the jobs use, in place of the bot's. */
@@ -137,7 +139,7 @@ function gitlab(history: History): Routes {
         author: user(AUTHOR),
         target_branch: history.target,
         sha: headOf(history),
-        merge_commit_sha: history.mergedAs ?? null,
+        merge_commit_sha: (!history.isFastForward && history.mergedAs) || null,
         squash_commit_sha: null,
       }
       return page(isOfCommit(history, path) ? [found] : [], path)

@@ -133,6 +133,13 @@ async function open(forge: StandInForge, { folder, base, head: merged } = usual,
   }
 }
 
+it('reviews at GitLab count after a rebase and a fast-forward', async () => {
+  const pull = await open('gitlab')
+  pull.history.isFastForward = true
+  pull.approveBy('ann', 'bob')
+  expect(await pull.apply()).toContain('is approved by ann, bob')
+})
+
 describe.each(forges)('reviews at %s', forge => {
   it('approve the plan in the comment, until one is withdrawn', async () => {
     const pull = await open(forge)
