@@ -48,6 +48,13 @@ export function explainMasterFailure(exit: MasterExit): Unreachable {
   }
   const wasDropped = /kex_exchange_identification|Connection (closed|reset) by/.test(errorText)
   if (wasDropped && !/debug1: Authenticating to/.test(log)) return droppedBeforeBannerError(host, where, log)
+  // PAM hangs up on an account that has expired or may not log in, after it has sent its reason.
+  if (wasDropped)
+    return unreachable(
+      'connect',
+      `the connection broke during the login: ${lastLines}`,
+      CONNECT_HELP.brokenLogin,
+    )
   const configAdvice = helpForSshConfigError(errorText)
   if (configAdvice !== undefined)
     return unreachable('connect', `ssh does not start: ${lastLines}`, configAdvice)

@@ -120,7 +120,7 @@ export const CONNECT_HELP = {
     "The server accepts none of the built-in SSH client's algorithms; it may require post-quantum key exchange. In the playbook, set ssh.transport: openssh.",
   slowLogin: "Check the host's name service and PAM; a login that waits for DNS is the usual cause.",
   brokenLogin:
-    "Try again. If it stays so, the server's log says why it hung up (an account that is locked, a login that crashes).",
+    "Try again. If it stays so, the server's log says why it hung up (an account that has expired or is locked, a login that crashes).",
   turnedAway:
     'The SSH server limits how many may log in at once (MaxStartups), or its log says why it hung up. Try again.',
   penalty:
