@@ -14,6 +14,7 @@ import {
   expectedAttributes,
 } from './paths.ts'
 import { foreseeWrite, mountedFact } from './replacedFiles.ts'
+import { keepLabel } from './selinuxLabel.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 import { simulateExtraction, validateArchiveMember, draftExtraction, unpackedFact } from './unpack.ts'
 
@@ -39,6 +40,7 @@ elif [ -n "$sha256" ] && [ "\${sum%% *}" != "$sha256" ]; then
 fi
 [ -n "$path" ] || exit 0
 if [ -d "$path" ]; then echo "$path is a folder" >&2; exit 1; fi
+${keepLabel('$path', '$part')}
 chmod "$mode" "$part" && mv -f -- "$part" "$path"`
 
 /** Returns the operation that downloads a URL to `tempPath`, and moves the file to `path` unless that is empty. */

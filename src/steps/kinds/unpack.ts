@@ -12,6 +12,7 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Check, Op } from '../../plan/step.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
 import type { FileTarget } from './paths.ts'
+import { keepLabel } from './selinuxLabel.ts'
 
 const CHECK_SCRIPT_NAME = 'runbook-step-unpacked'
 const EXTRACT_SCRIPT_NAME = 'runbook-step-unpack'
@@ -69,6 +70,7 @@ if [ -d "$new" ]; then
 else
   names=\${path##*/}
   if [ -d "$path" ]; then echo "$path is a folder" >&2; exit 1; fi
+  ${keepLabel('$path', '$new')}
   mv -f -- "$new" "$path" && cd -- "\${path%/*}/" || exit
 fi
 { printf '%s\\n' "$from" && printf '%s\\n' "$names" | files; } >"$record" && rm -f -- "$part"`

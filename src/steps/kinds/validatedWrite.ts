@@ -5,6 +5,7 @@ import type { Op, Value } from '../../plan/step.ts'
 import type { CommandLine } from '../../playbook/steps.ts'
 import { invalidKeys, type KeyPath } from '../errors.ts'
 import { buildCommand } from '../language/commandLine.ts'
+import { keepLabel } from './selinuxLabel.ts'
 import type { HostContext } from './stepKind.ts'
 
 export const VALIDATE_SECONDS = 30
@@ -21,10 +22,11 @@ rm -f -- "$part"
 echo "the old file stays as it was: $1 refuses the new text" >&2
 exit 1`
 
-/** Moves a validated file into place and keeps the old owner. Arguments: temporary file, destination. */
+/** Moves a validated file into place and keeps the old owner and label. Arguments: temporary file, destination. */
 const REPLACE_SCRIPT = `part=$1 path=$2
 if [ -d "$path" ]; then echo "$path is a folder" >&2; exit 1; fi
 if [ -f "$path" ]; then mode=$(stat -c %a "$part") && chown --reference="$path" "$part" 2>/dev/null; chmod "$mode" "$part"; fi
+${keepLabel('$path', '$part')}
 mv -f -- "$part" "$path" && dd if=/dev/null of="$path" conv=notrunc,fsync 2>/dev/null`
 
 /** Returns the temporary path for validation. The leading dot hides the file from programs that load a whole folder. */
