@@ -11,6 +11,13 @@ export const openRegistryPages = {
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/set-up-high-availability.md',
     ],
   },
+  RB1403: {
+    title: 'Version 3 of the registry cannot read manifests of schema 1',
+    severity: 'warning',
+    acceptable: true,
+    why: 'Docker before 1.10 wrote manifests of schema 1, and a migration from DTR copies them as they are. Version 2 of the registry serves them, and version 3 does not. Their files stay in the storage.',
+    fix: 'In the storage, `find docker/registry/v2/blobs -name data -size -1024k -exec grep -l fsLayers {} +` lists such manifests. Pull each image with Docker 25 or older and push it again, which converts it and changes its digest. Accept the finding if there are none.',
+  },
   RB0871: {
     title: 'A host cannot read the shared storage',
     severity: 'warning',

@@ -1,7 +1,8 @@
-import type { Finding } from '../../../findings/finding.ts'
+import { createFinding, type Finding } from '../../../findings/finding.ts'
 import { listenerQuery, describeListener } from '../../../os/listener.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
+import { isVersionAtLeast } from '../../../plan/version.ts'
 import type { RegistrySpec, Topology } from '../../../playbook/topology.ts'
 import { accountQuery } from '../../../products/registry/account.ts'
 import { registryMemberQuery, getUrlScheme, buildUsersMatchCheck } from '../../../products/registry/facts.ts'
@@ -29,6 +30,7 @@ export function listRegistryFindings(topology: Topology, facts: Facts): readonly
       ...reportTakenRegistryPort(spec, facts, host),
       ...reportUidSharedWithUser(spec, facts, host),
     ]),
+    ...reportLossOfSchema1(spec, facts),
     ...findImagesLeftBehind(topology, spec, facts, order),
     ...findImagesOnEarlierMembers(topology, spec, facts),
     ...describeInterruptions(topology, spec, facts, order).map((message): Finding => ({
@@ -38,6 +40,17 @@ export function listRegistryFindings(topology: Topology, facts: Facts): readonly
       message,
     })),
   ]
+}
+
+function reportLossOfSchema1(spec: RegistrySpec, facts: Facts): readonly Finding[] {
+  const versions = spec.hosts.flatMap(
+    host => lookUpAnswer(registryMemberQuery(spec, host), facts)?.version ?? [],
+  )
+  const old = versions.find(version => !isVersionAtLeast(version, '3'))
+  if (old === undefined || !isVersionAtLeast(spec.version, '3')) return []
+  const message = `registry ${spec.version} cannot read manifests of schema 1, which ${old} accepts: such images can no longer be pulled`
+  const help = 'pull and push them again before the upgrade; `runbook explain RB1403` shows how to find them'
+  return [createFinding('RB1403', ['registry', 'version'], message, help)]
 }
 
 function reportReadOnlyRegistry(spec: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {

@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { listRegistryFindings } from '../../../../src/procedures/apply/registry/findings.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { collectFindings, listRequiredFacts } from '../../../../src/compile/compile.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
@@ -34,6 +35,16 @@ describe('a registry in containers, on pretended hosts', () => {
       ...registry.hosts.map(() => ['ok', '2.8.0']),
       ['ok', 'https://198.51.100.7:443: both work'],
     ])
+  })
+
+  it('warns that version 3 cannot read schema 1', async () => {
+    const listCodes = async (version: string) => {
+      const topology = { ...inContainer, registry: { ...registry, version, image: `registry:${version}` } }
+      const facts = await look(topology, stageOf(topology, whole))
+      return listRegistryFindings(topology, facts).map(({ code }) => code)
+    }
+    expect(await listCodes('3')).toContain('RB1403')
+    expect(await listCodes('2.8')).not.toContain('RB1403')
   })
 
   it('goes to the next version member by member, with its image there before', async () => {
