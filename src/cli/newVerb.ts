@@ -20,6 +20,7 @@ export const newVerb = defineVerb({
     'virtual-ip',
     'nfs',
     'domain',
+    'docker',
     'user',
     'playbook',
     'scenario',

@@ -58,18 +58,30 @@ export function buildLoadBalancerSpec(
       : buildVirtualIpSpec(section.address, section.hosts, hosts)
   // Listen on `::` if the virtual IP is IPv6, because the load balancer's default wildcard covers only IPv4.
   const wildcardBind = address?.ip.includes(':') ? '::' : '*'
+  const resolve = (
+    frontend: DtrFrontendSpec,
+    sparePort: number,
+    others: readonly (DtrFrontendSpec | undefined)[],
+  ): Frontend => {
+    const { name, bind = wildcardBind, servedBy } = frontend
+    const isHttpsTaken = others.some(
+      other =>
+        other !== undefined &&
+        (other.port ?? 443) === 443 &&
+        (section.kind === 'external' ? other.name === name : (other.bind ?? wildcardBind) === bind),
+    )
+    const port = frontend.port ?? (isHttpsTaken ? sparePort : 443)
+    return { bind, name, port, ...(servedBy && { servedBy }) }
+  }
+  // A registry's port is part of the name of every image, so UCP makes way.
+  const { ucp, dtr, registry } = section
   const frontends = {
-    ...(section.ucp !== undefined && { ucp: resolveFrontend(section.ucp, wildcardBind) }),
-    ...(section.dtr !== undefined && { dtr: resolveFrontend(section.dtr, wildcardBind) }),
-    ...(section.registry !== undefined && { registry: resolveFrontend(section.registry, wildcardBind) }),
+    ...(ucp !== undefined && { ucp: resolve(ucp, 8443, [dtr, registry]) }),
+    ...(dtr !== undefined && { dtr: resolve(dtr, 443, []) }),
+    ...(registry !== undefined && { registry: resolve(registry, 5000, [dtr]) }),
   }
   if (section.kind !== 'external')
     return { kind: section.kind, hosts: section.hosts, ...(address && { address }), ...frontends }
   const { host, add, remove, list } = section
   return { kind: 'external', host, add, remove, list, ...frontends }
-}
-
-function resolveFrontend(frontend: DtrFrontendSpec, defaultBind: string): Frontend {
-  const { name, port = 443, bind = defaultBind, servedBy } = frontend
-  return { bind, name, port, ...(servedBy && { servedBy }) }
 }

@@ -1,5 +1,6 @@
 import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
 import { type Ask, buildAddressQuestion, buildKeyQuestion } from './questions.ts'
+import { askVersions, DTR_OFFERS, SWARM_OFFERS } from './versions.ts'
 
 type Hosts = { readonly [name: string]: string }
 
@@ -26,7 +27,7 @@ const REGISTRY_FLAGS = ['replicas', 'balancers', 'virtualIp', 'nfs', 'domain']
 export const PLAYBOOK_KINDS = {
   dtr: {
     about: 'Docker Enterprise: UCP (MKE) with the registry DTR (MSR)',
-    flags: ['managers', 'workers', ...REGISTRY_FLAGS],
+    flags: ['managers', 'workers', 'docker', ...REGISTRY_FLAGS],
     askParts: askDtr,
   },
   registry: {
@@ -34,7 +35,11 @@ export const PLAYBOOK_KINDS = {
     flags: REGISTRY_FLAGS,
     askParts: askRegistry,
   },
-  swarm: { about: 'a swarm of plain Docker Engines', flags: ['managers', 'workers'], askParts: askSwarm },
+  swarm: {
+    about: 'a swarm of plain Docker Engines',
+    flags: ['managers', 'workers', 'docker'],
+    askParts: askSwarm,
+  },
   steps: {
     about: 'your own steps on any servers: packages, files, services',
     flags: ['hosts'],
@@ -71,24 +76,16 @@ async function askDtr(ask: Ask): Promise<Parts> {
   const domain = await askDomain(ask)
   const names = { ucp: { name: `ucp.${domain}`, port: 8443 }, dtr: { name: `dtr.${domain}`, port: 443 } }
   const balancer = await askBalancer(names, ask)
-  const install = {
-    manager: 'apt',
-    packages: ['docker-ee=5:19.03.5~3-0~ubuntu-bionic'],
-    source: 'deb [arch=amd64] https://packages.example.com/docker-ee bionic stable-19.03',
-  }
+  const offer = await askVersions(DTR_OFFERS, ask)
   const sections = [
-    formatSection(
-      'docker',
-      { version: '19.03', install },
-      'TODO name your package source, or delete `install` if Docker is there',
-    ),
+    formatSection('docker', { version: offer.docker, install: offer.install }, offer.todo),
     formatSection(
       'ucp',
-      { version: '3.2.6', ...listNodes(managers, workers), adminPassword: 'env:UCP_ADMIN_PASSWORD' },
+      { version: offer.ucp, ...listNodes(managers, workers), adminPassword: 'env:UCP_ADMIN_PASSWORD' },
       'TODO choose the versions of Docker, UCP and DTR, and add `license: FILE`',
     ),
     formatSection('dtr', {
-      version: '2.7.6',
+      version: offer.dtr,
       externalUrl: `https://${names.dtr.name}`,
       replicas: Object.keys(replicas),
     }),
@@ -116,11 +113,13 @@ async function askRegistry(ask: Ask): Promise<Parts> {
 async function askSwarm(ask: Ask): Promise<Parts> {
   const managers = await askHosts('managers', ask)
   const workers = await askHosts('workers', ask)
-  const docker = { version: '20.10', install: { manager: 'apt', packages: ['docker.io'] } }
-  const todo = "TODO name the version of your distribution's package"
+  const { docker: version, install, todo } = await askVersions(SWARM_OFFERS, ask)
   return {
     hosts: { ...managers, ...workers },
-    sections: [formatSection('docker', docker, todo), formatSection('swarm', listNodes(managers, workers))],
+    sections: [
+      formatSection('docker', { version, install }, todo),
+      formatSection('swarm', listNodes(managers, workers)),
+    ],
   }
 }
 

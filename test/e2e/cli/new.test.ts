@@ -23,6 +23,9 @@ it.each([
   'new registry',
   'new registry --replicas 192.0.2.1,192.0.2.2 --balancers 2 --nfs nfs://192.0.2.9/images',
   'new swarm',
+  'new swarm --docker 26.1',
+  'new swarm --docker 29',
+  'new dtr --docker 29',
   'new steps --hosts a.example.com',
 ])('`%s` writes a playbook that can be planned', async line => {
   expect(await run(line), shown.out).toBe(0)
@@ -31,7 +34,16 @@ it.each([
 })
 
 it('asks for what the flags do not say, and again after a wrong answer', async () => {
-  const answers = ['cluster', '3', 'My Swarm', 'site', '192.0.2.300', '192.0.2.1, 192.0.2.2 192.0.2.3', '']
+  const answers = [
+    'cluster',
+    '3',
+    'My Swarm',
+    'site',
+    '192.0.2.300',
+    '192.0.2.1, 192.0.2.2 192.0.2.3',
+    '',
+    '',
+  ]
   shown = captureIo(folder, {
     interactive: true,
     question: () => Promise.resolve(answers.shift() ?? 'too many'),
@@ -43,6 +55,31 @@ it('asks for what the flags do not say, and again after a wrong answer', async (
 })
 
 it.each([
+  ['dtr', /'29'[^]*3\.9\.7[^]*2\.10\.0/, /'19\.03'[^]*3\.2\.6[^]*2\.7\.6/, '--docker 29'],
+  ['swarm', /'26\.1'/, /'20\.10'/, '--docker 26.1'],
+])('offers a supported %s first, and keeps its defaults for scripts', async (kind, offered, kept, flag) => {
+  const clock = { ...shown.io.clock, now: () => Date.parse('2027-01-01') }
+  shown = captureIo(folder, { interactive: true, question: () => Promise.resolve(''), clock })
+  expect(await run(`new ${kind}`)).toBe(0)
+  expect(read('runbook.yml')).toMatch(offered)
+  expect(shown.out + shown.err).not.toMatch(/RB0818|RB04/)
+  expect(await run(`new ${kind} --yes --force`)).toBe(0)
+  expect(read('runbook.yml')).toMatch(kept)
+  expect(shown.err).toContain(flag)
+})
+
+it('gives UCP another port where both frontends have the short form', async () => {
+  await run('new')
+  writeFileSync(
+    join(folder, 'runbook.yml'),
+    read('runbook.yml').replaceAll(/\{ name: (\S+), port: \d+ \}/g, '$1'),
+  )
+  expect(await run('plan runbook.yml --offline'), shown.out).toBe(0)
+  expect(shown.out).toContain('ucp.example.com:8443')
+})
+
+it.each([
+  ['new swarm --docker 19.03', "--docker cannot be '19.03'"],
   ['new --managers 0', "--managers cannot be '0'"],
   ['new --managers 12', "--managers cannot be '12'"],
   ['new --nfs /export', "--nfs cannot be '/export'"],

@@ -1,0 +1,78 @@
+// The versions that `runbook new` offers, those that have support first.
+import type { Ask } from './questions.ts'
+
+interface Offer {
+  readonly docker: string
+  readonly about: string
+  readonly install: object
+  readonly todo?: string
+}
+
+const DEBIAN_PACKAGE = { manager: 'apt', packages: ['docker.io'] }
+const NAME_SOURCE = 'TODO name your package source, or delete `install` if Docker is there'
+
+export const SWARM_OFFERS: readonly Offer[] = [
+  { docker: '26.1', about: 'the package of Debian 13', install: DEBIAN_PACKAGE },
+  {
+    docker: '29',
+    about: "Docker's own packages",
+    install: {
+      manager: 'apt',
+      packages: ['docker-ce', 'docker-ce-cli', 'containerd.io'],
+      source: 'deb [arch=amd64] https://download.docker.com/linux/debian trixie stable',
+    },
+    todo: 'TODO check the package source, and add its key to `install` as `key: FILE`',
+  },
+  {
+    docker: '20.10',
+    about: 'the package of Debian 12',
+    install: DEBIAN_PACKAGE,
+    todo: "TODO name the version of your distribution's package",
+  },
+]
+
+export const DTR_OFFERS: readonly (Offer & { readonly ucp: string; readonly dtr: string })[] = [
+  {
+    docker: '29',
+    ucp: '3.9.7',
+    dtr: '2.10.0',
+    about: 'with MKE 3.9 and MSR 2.10',
+    install: {
+      manager: 'apt',
+      packages: ['docker-ee', 'docker-ee-cli', 'containerd.io'],
+      source: 'deb [arch=amd64] https://packages.example.com/docker-ee noble stable-29',
+    },
+    todo: NAME_SOURCE,
+  },
+  {
+    docker: '19.03',
+    ucp: '3.2.6',
+    dtr: '2.7.6',
+    about: 'with UCP 3.2 and DTR 2.7, whose support has ended',
+    install: {
+      manager: 'apt',
+      packages: ['docker-ee=5:19.03.5~3-0~ubuntu-bionic'],
+      source: 'deb [arch=amd64] https://packages.example.com/docker-ee bionic stable-19.03',
+    },
+    todo: NAME_SOURCE,
+  },
+]
+
+/** Asks for one of the offers. Where nobody is asked, the last one stays the default, since scripts rely on it. */
+export async function askVersions<One extends Offer>(offers: readonly One[], ask: Ask): Promise<One> {
+  const versions = offers.map(({ docker }) => docker)
+  const others = offers.slice(0, -1).map(({ docker, about }) => `--docker ${docker} (${about})`)
+  const oldest = versions.at(-1) ?? ''
+  const answer = await ask('docker', {
+    intro: offers.map(({ docker, about }) => `  ${docker.padEnd(5)}  ${about}\n`).join(''),
+    text: 'Docker Engine',
+    fallback: versions[0] ?? '',
+    unattended: {
+      answer: oldest,
+      note: `Docker Engine ${oldest} is the default without questions; for a newer one, give ${others.join(' or ')}`,
+    },
+    expected: `one of ${versions.join(', ')}`,
+    accepts: typed => versions.includes(typed),
+  })
+  return offers[versions.indexOf(answer)] as One
+}
