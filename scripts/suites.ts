@@ -19,6 +19,7 @@ const longLabFiles = {
   container: ['registryContainer'],
   migrate: ['migrateAnywhere'],
   swarm: ['swarm'],
+  today: ['today'],
   stacks: ['stacks', 'stackReleases'],
   pipelines: ['stackPipelines'],
   volumes: ['volumes'],

@@ -14,7 +14,7 @@ concurrency:
 
 jobs:
   all:
-    # The lab needs cgroup v1. On GitHub's own runners its suites run no test, so the job fails, and they stop it after 6 hours.
+    # GitHub's own runners stop a job after 6 hours, which is too short for the extended suites.
     runs-on: ${{ vars.LAB_RUNNER || 'ubuntu-latest' }}
     timeout-minutes: 1380
     container:

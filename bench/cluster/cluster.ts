@@ -118,7 +118,12 @@ type Result = Omit<Timed, 'round'> & { readonly parts: readonly Part[] }
 /** @param registry the registry to pull images from, or undefined if the hosts already have the images */
 async function buildCluster(side: Side, directory: string, registry: Registry | undefined): Promise<Result> {
   mkdirSync(directory, { recursive: true })
-  const lab = await labUp({ hosts, images: registry === undefined, engine: 'enterprise' })
+  const lab = await labUp({
+    hosts,
+    release: 'bookworm',
+    images: registry === undefined,
+    engine: 'enterprise',
+  })
   const shut = await registry?.open(lab, BYTES_PER_SECOND)
   try {
     if (registry) await Promise.all(lab.hosts.map(host => useRegistry(lab, host)))

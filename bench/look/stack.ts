@@ -34,7 +34,7 @@ export async function benchStack(directory: string, rounds: number): Promise<Sec
     { title: 'every service changes', flags: ['--set', 'tag=2'], restarts: SERVICES, values: [] as number[] },
   ]
   const invalid: string[] = []
-  const site = await raiseExample('stack.yml', { spare })
+  const site = await raiseExample('stack.yml', { spare, release: 'bookworm' })
   try {
     say(`deploying ${SERVICES} services`)
     const images = await serveShopImages(site.lab, secrets.PULL_TOKEN)

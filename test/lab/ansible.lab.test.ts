@@ -85,7 +85,7 @@ describe.skipIf(reason !== undefined)('an imported task leaves a host as Ansible
   beforeAll(async () => {
     await loadStepTools()
     await labDown()
-    const lab = await labUp({ hosts: ['a1'], images: false })
+    const lab = await labUp({ hosts: ['a1'], release: 'bookworm', images: false })
     const host = lab.host('a1')
     await host.must(`mkdir -p ${LIBRARIES}; ${writeFile('/usr/lib/systemd/system/ours.service', UNIT)}`)
     const libraries = ['ansible', 'jinja2', 'markupsafe', 'packaging', 'resolvelib', 'yaml']

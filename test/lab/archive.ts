@@ -71,3 +71,12 @@ systemctl unmask docker-registry
 for name in docker-registry haproxy; do ! getent passwd $name || userdel $name; done
 cp /var/lib/lab/archive/*.deb .`,
   )
+
+/** Takes Docker Engine and every client from a host of Debian 13, and puts Debian's packages of them into its archive. */
+export const removeEngine = (host: LabHost): Promise<void> =>
+  changeArchive(
+    host,
+    `dpkg --purge docker.io docker-cli
+rm -f /usr/local/bin/docker
+cp /var/lib/lab/engine/*.deb .`,
+  )

@@ -44,7 +44,7 @@ describe.skipIf(reason !== undefined)(`edits of a Compose file on a real swarm, 
   let before: Map<string, Observed>
   beforeAll(async () => {
     await labDown()
-    lab = await labUp({ hosts: [otherClient === undefined ? 'm1' : 'm1@trixie'], images: false })
+    lab = await labUp({ hosts: [otherClient === undefined ? 'm1@bookworm' : 'm1'], images: false })
     host = lab.host('m1')
     await prepareHost(host, otherClient)
     await host.must(`docker swarm init --advertise-addr ${host.address} --task-history-limit 1`)

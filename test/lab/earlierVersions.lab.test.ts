@@ -83,7 +83,7 @@ describe.skipIf(reason !== undefined).for(Object.keys(registryChanges))(
 
     test('with the open registry is brought up to date, and no pull fails', async () => {
       // The releases need plain secrets, and the registry's account on the hosts.
-      site = await raiseExample('registry-ha.yml', { unused: true })
+      site = await raiseExample('registry-ha.yml', { unused: true, release: 'bookworm' })
       Object.assign(site.env, {
         REGISTRY_SECRET: 'f'.repeat(64),
         ALICE_PASSWORD: 'alice-1',

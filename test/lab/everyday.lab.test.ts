@@ -24,7 +24,7 @@ describe.skipIf(reason !== undefined)('everyday playbooks on real hosts', () => 
   const sites: Site[] = []
   beforeAll(async () => {
     await labDown()
-    lab = await labUp({ hosts: ['w1', 'w2', 'w3@trixie', 'lb1'], images: false })
+    lab = await labUp({ hosts: ['w1', 'w2', 'w3@trixie', 'lb1'], release: 'bookworm', images: false })
     const root = await rootFileSystem(lab.layout, 'bookworm', () => undefined)
     await offerFromDebian(
       lab.hosts.filter(({ name }) => name !== 'w3'),

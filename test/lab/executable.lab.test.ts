@@ -39,7 +39,7 @@ describe.skipIf(reason !== undefined)('the single executable', () => {
     cpSync(executable, join(root, 'usr/bin/runbook'))
     mkdirSync(join(root, 'work'))
     await labDown()
-    lab = await labUp({ hosts: ['w1'], images: false })
+    lab = await labUp({ hosts: ['w1'], release: 'bookworm', images: false })
     site = await placeExample(lab, 'everyday/people.yml')
   })
   afterAll(async () => {

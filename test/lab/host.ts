@@ -1,5 +1,14 @@
 import { spawn } from 'node:child_process'
-import { chmodSync, closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  closeSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { request } from 'node:http'
 import { connect } from 'node:net'
 import { join } from 'node:path'
@@ -19,7 +28,15 @@ import {
   switchName,
 } from './layout.ts'
 import type { ProcessId } from './process.ts'
-import { alive, hasCgroupV2, hasOnlyCgroupV2, readProcessId, removeGroup, setFreezer, signal } from './process.ts'
+import {
+  alive,
+  hasCgroupV2,
+  hasOnlyCgroupV2,
+  readProcessId,
+  removeGroup,
+  setFreezer,
+  signal,
+} from './process.ts'
 import { chooseManager } from './rpmHosts.ts'
 import { diskOf, installStorageClient } from './storage.ts'
 
@@ -97,6 +114,9 @@ export async function makeDisk(
     put(`${home}/.ssh/authorized_keys`, publicKey, 0o600)
     await must(['chown', '-R', owner, join(upper, home)])
   }
+  // A host cannot load kernel modules, and Debian 13 would count as degraded for it.
+  if (host.release === 'trixie')
+    symlinkSync('/dev/null', join(upper, 'etc/systemd/system/systemd-modules-load.service'))
   installStorageClient(of, host)
   if (isRpmManager(host.release)) await chooseManager(upper, host.release)
   if (seed !== undefined) {

@@ -24,7 +24,8 @@ describe.skipIf(reason !== undefined)('hosts of the lab', () => {
       const seen = await host.exec(
         'hostname; systemctl is-system-running --wait; docker version --format "{{.Server.Version}}"',
       )
-      expect(seen.out).toBe(`${host.name}\nrunning\n20.10.24+dfsg1\n`)
+      const engine = lab.layout.hosts[0]?.release === 'trixie' ? '26.1.5' : '20.10.24'
+      expect(seen.out).toBe(`${host.name}\nrunning\n${engine}+dfsg1\n`)
     }
     const ids = await Promise.all(
       lab.hosts.map(host => host.exec('docker info --format "{{.ID}}"; cat /etc/machine-id')),
@@ -120,7 +121,11 @@ describe.skipIf(reason !== undefined)('hosts of the lab', () => {
     await labDown()
     await labDown()
     const left = await Promise.all([
-      must(['sh', '-c', `ls -d /sys/fs/cgroup/*/${layout.prefix} 2>/dev/null || true`]),
+      must([
+        'sh',
+        '-c',
+        `ls -d /sys/fs/cgroup/${layout.prefix} /sys/fs/cgroup/*/${layout.prefix} 2>/dev/null || true`,
+      ]),
       must(['sh', '-c', `ip netns list | grep -w ${layout.prefix}sw || true`]),
       must(['sh', '-c', `ip route show | grep '^unreachable ${subnet(layout)}' || true`]),
       must(['sh', '-c', `ip -br link | grep '^${layout.prefix}0' || true`]),

@@ -14,16 +14,17 @@ import { cable, heal, lose, networkState, partition } from './switch.ts'
 import { currentLayout, lowerLab, raiseLab } from './up.ts'
 
 const usage = `usage: npm run lab -- COMMAND
-  up [HOST ...] [--no-images] [--release RELEASE]
-                                     bring the lab up (default: ${defaultHosts.join(' ')});
-                                     RELEASE: bullseye, bookworm or trixie, of one host as in lb1@trixie
+  up [HOST ...] [--enterprise] [--release RELEASE]
+                                     bring the lab up (default: ${defaultHosts.join(' ')}) with Debian 13;
+                                     --enterprise: Debian 12 with the stand-ins for UCP and DTR;
+                                     RELEASE: bullseye, bookworm or trixie, of one host as in lb1@bookworm
   down                               take it away; the cache stays
   status                             hosts, addresses, on or off
   ssh HOST[/USER] [COMMAND ...]      users: root, ops (group docker), adm (sudo by password), deploy
   kill|start|stop|reboot HOST ...    power cut, switch on, orderly shutdown, orderly reboot
   freeze|thaw HOST ...               every process stands still
   net show|heal|partition A B|loss HOST SHARE|cable HOST in|out
-  playbook DIR                       write a playbook for this lab, and its license, into a directory
+  playbook DIR                       write a playbook for an --enterprise lab, and its license, into a directory
   logs HOST [LINES]                  the journal, or the boot log of a host that did not come up
 exit codes: 0 done, 1 failed, 2 usage, ${String(cannotExitCode)} this machine cannot carry a lab (reason printed)`
 
@@ -43,12 +44,11 @@ async function up(words: readonly string[]): Promise<void> {
   const at = words.indexOf('--release')
   const release = at < 0 ? undefined : (words[at + 1] ?? '')
   const named = words.filter((word, i) => !word.startsWith('--') && (at < 0 || i !== at + 1))
-  const plain = named.length === 0 && release !== undefined ? defaultHosts : named
-  const hosts = plain.map(host => (release === undefined || host.includes('@') ? host : `${host}@${release}`))
   const began = Date.now()
   const of = await raiseLab({
-    ...(hosts.length === 0 ? {} : { hosts }),
-    images: !words.includes('--no-images'),
+    ...(named.length === 0 ? {} : { hosts: named }),
+    release,
+    images: words.includes('--enterprise'),
     say,
   })
   say(`up after ${((Date.now() - began) / 1000).toFixed(1)} s`)

@@ -9,7 +9,7 @@ export interface HostSpec {
   readonly release: DebianRelease | RpmManager
 }
 
-/** Debian 11, 12 and 13. A later systemd wants control groups that this lab does not have. */
+/** Debian 11, 12 and 13. */
 export type DebianRelease = 'bullseye' | 'bookworm' | 'trixie'
 
 /** Debian 12 with this package manager in place of apt: see rpmHosts.ts. Such a host starts without Docker Engine and NFS client. */
@@ -51,8 +51,12 @@ const repository = join(import.meta.dirname, '..', '..')
  * The layout asked for by the environment: RUNBOOK_LAB_DIR (default `.lab` in the checkout), RUNBOOK_LAB_PREFIX
  * (default `lab`), RUNBOOK_LAB_NETWORK (default 77).
  * @param wanted hosts, each NAME or NAME@RELEASE
+ * @param release that of the hosts that name none. Default: RUNBOOK_LAB_RELEASE, else Debian 13
  */
-export function layout(wanted: readonly string[] = defaultHosts): Layout {
+export function layout(
+  wanted: readonly string[] = defaultHosts,
+  release = process.env['RUNBOOK_LAB_RELEASE'] ?? 'trixie',
+): Layout {
   const names = wanted.map(each => each.replace(/@.*/, ''))
   const directory = process.env['RUNBOOK_LAB_DIR'] ?? join(repository, '.lab')
   const prefix = process.env['RUNBOOK_LAB_PREFIX'] ?? 'lab'
@@ -71,7 +75,7 @@ export function layout(wanted: readonly string[] = defaultHosts): Layout {
     hosts: names.map((name, position) => ({
       name,
       index: position + 1,
-      release: releaseOf(wanted[position] ?? name),
+      release: parseRelease(wanted[position]?.split('@')[1] ?? release),
       ...(name === server
         ? { storage: 'server' as const }
         : name.startsWith('d')
@@ -82,17 +86,15 @@ export function layout(wanted: readonly string[] = defaultHosts): Layout {
 }
 
 /** @throws when there is no such release */
-function releaseOf(spelled: string): HostSpec['release'] {
-  const [, wanted = 'bookworm'] = spelled.split('@')
+function parseRelease(wanted: string): HostSpec['release'] {
   const releases = ['bullseye', 'bookworm', 'trixie', 'dnf', 'zypper'] as const
   const release = releases.find(name => name === wanted)
-  if (release === undefined) throw new Error(`${spelled}: expected one of ${releases.join(', ')}`)
+  if (release === undefined) throw new Error(`release ${wanted}: expected one of ${releases.join(', ')}`)
   return release
 }
 
-/** The host as `layout` takes it: NAME, or NAME@RELEASE. */
-export const spelled = ({ name, release }: HostSpec): string =>
-  release === 'bookworm' ? name : `${name}@${release}`
+/** The host as `layout` takes it. */
+export const spelled = ({ name, release }: HostSpec): string => `${name}@${release}`
 
 export const address = (of: Layout, host: HostSpec): string =>
   `10.${String(of.network)}.1.${String(host.index)}`

@@ -21,7 +21,7 @@ describe.skipIf(reason !== undefined)('the library on real hosts', () => {
   const sites: Site[] = []
   beforeAll(async () => {
     await labDown()
-    lab = await labUp({ hosts: ['w1', 'w2', 'lb1'], images: false })
+    lab = await labUp({ hosts: ['w1', 'w2', 'lb1'], release: 'bookworm', images: false })
     await offerFromDebian(
       lab.hosts,
       await rootFileSystem(lab.layout, 'bookworm', () => undefined),

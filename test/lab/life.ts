@@ -129,7 +129,7 @@ if (reason !== undefined) {
   process.exit(cannotExitCode)
 }
 try {
-  const site = await raiseExample('registry-ha.yml')
+  const site = await raiseExample('registry-ha.yml', { release: 'bookworm' })
   const client = new RegistryClient(site, Number(values.rate))
   try {
     site.set('backup', { to: { directory: 'backups' }, keep: 1 })

@@ -28,7 +28,8 @@ EXPORT { Export_Id = 1; Path = /var/lib/docker/export; Pseudo = /export; Access_
 `
   beforeAll(async () => {
     await labDown()
-    lab = await labUp({ hosts: ['d1', 'd2', 'lb1'], images: false })
+    // The server of Debian 13 wants a capability (PR_SET_IO_FLUSHER) that a sandboxed machine may lack.
+    lab = await labUp({ hosts: ['d1', 'd2', 'lb1'], release: 'bookworm', images: false })
     const lb1 = lab.host('lb1')
     server = lb1.address
     target = { kind: 'nfs', server, export: '/var/lib/docker/export', options: '' }

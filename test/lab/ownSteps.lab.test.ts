@@ -43,7 +43,7 @@ describe.skipIf(reason !== undefined)('own steps on a swarm behind two balancers
   let managers: readonly LabHost[]
   stopAtFirstFailure()
   beforeAll(async () => {
-    site = await raiseExample('registry-ha.yml', { quick: true })
+    site = await raiseExample('registry-ha.yml', { quick: true, release: 'bookworm' })
     managers = MANAGERS.map(name => site.lab.host(name))
     const root = await rootFileSystem(site.lab.layout, 'bookworm', () => undefined)
     await offerFromDebian(managers, root, ['ufw'])

@@ -16,7 +16,7 @@ if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab
 
 const members = ['r1', 'r2', 'r3']
 /** Docker's own client runs on c1, which the playbook does not know. */
-const options = { spare: ['c1'] }
+const options = { spare: ['c1'], release: 'bookworm' } as const
 
 /** Adds the host's own package once more as an older one, so that there is something to upgrade. */
 const OLDER_VERSION = `dpkg-deb -R docker-registry_*.deb old

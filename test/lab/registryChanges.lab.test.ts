@@ -11,7 +11,7 @@ import { raiseExample, raiseHosts, type Site } from './shipped.ts'
 const reason = await whyNoLab()
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
 
-const hosts = { spare: ['r4'] }
+const hosts = { spare: ['r4'], release: 'bookworm' } as const
 
 describe.skipIf(reason !== undefined)('registry-ha.yml as it ships, through the changes of its life', () => {
   let site: Site

@@ -22,7 +22,7 @@ describe.skipIf(reason !== undefined)('the open registry in containers on real h
   let tokens: TokenServer
   beforeAll(async () => {
     // The lab's Debian 13 has an engine, but not Docker's client.
-    site = await raiseExample('registry-ha.yml', { spare: ['c1'], quick: true })
+    site = await raiseExample('registry-ha.yml', { spare: ['c1'], quick: true, release: 'bookworm' })
     lab = site.lab
     await Promise.all(
       members.map(host =>

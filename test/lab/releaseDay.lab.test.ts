@@ -210,7 +210,12 @@ describe.skipIf(reason !== undefined)(`random releases on a real swarm, SEED=${s
     `${releaseCount} releases, each followed by resume, apply or rollback`,
     { timeout: 7_200_000 },
     async () => {
-      const lab = await raiseHosts('stack.yml', { spare: MANAGERS.slice(1), without: ['w1'], unused: true })
+      const lab = await raiseHosts('stack.yml', {
+        spare: MANAGERS.slice(1),
+        without: ['w1'],
+        unused: true,
+        release: 'bookworm',
+      })
       await Promise.all(lab.hosts.map(host => host.must(IMPORT_BUSYBOX)))
       for (const index of MANAGERS.keys()) pipelines.push(await openPipeline(lab, index))
       const faults = await Promise.all(

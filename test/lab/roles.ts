@@ -56,7 +56,7 @@ const ANSIBLE_SETTINGS = { ANSIBLE_PIPELINING: '1', ANSIBLE_NOCOLOR: '1', ANSIBL
 /** Both tools get a new host with the same name and address, so that facts are the same. */
 async function raiseHost(work: string, settings: Settings): Promise<{ lab: Lab; host: LabHost }> {
   await labDown()
-  const lab = await labUp({ hosts: ['h1'], images: false })
+  const lab = await labUp({ hosts: ['h1'], release: 'bookworm', images: false })
   const host = lab.host('h1')
   const archive = join(work, 'archive')
   if (!existsSync(archive)) {

@@ -4,7 +4,10 @@ import { dirname, join } from 'node:path'
 import { command, must } from './command.ts'
 import type { DebianRelease, Layout } from './layout.ts'
 
-const customize = join(import.meta.dirname, 'host', 'customize.sh')
+const listHooks = (release: DebianRelease): readonly string[] =>
+  [...(release === 'trixie' ? ['trixie.sh'] : []), 'customize.sh'].map(name =>
+    join(import.meta.dirname, 'host', name),
+  )
 
 /** What every host has. Docker Engine is 20.10.5 in Debian 11, 20.10.24 in 12 and 26.1.5 in 13. */
 const packages = [
@@ -43,12 +46,19 @@ const packages = [
   ...['nfs-common', 'nfs-ganesha-vfs', 'libnfs-utils', 'rpcbind'],
 ]
 
+/** From Debian 13 on, Docker's client is a package of its own. */
+const listPackages = (release: DebianRelease): string =>
+  [...packages, ...(release === 'trixie' ? ['docker-cli'] : [])].join(',')
+
 /** No host needs them. */
 const leftOut = ['man', 'locale'].map(name => `'path-exclude=/usr/share/${name}/*'`)
 
 /** Names one root by all that goes into it, so that a changed recipe makes a new one. */
-export const rootKey = (): string =>
-  createHash('sha256').update(packages.join(',')).update(readFileSync(customize)).digest('hex').slice(0, 12)
+export function rootKey(release: DebianRelease = 'bookworm'): string {
+  const hash = createHash('sha256').update(listPackages(release))
+  for (const hook of listHooks(release)) hash.update(readFileSync(hook))
+  return hash.digest('hex').slice(0, 12)
+}
 
 /** Where this machine gets its own packages from; empty where that is no mirror of Debian. */
 export async function ownMirror(): Promise<readonly string[]> {
@@ -65,7 +75,7 @@ export async function rootFileSystem(
   release: DebianRelease,
   say: (text: string) => void,
 ): Promise<string> {
-  const path = join(of.cacheDirectory, `root-${release}-${rootKey()}`)
+  const path = join(of.cacheDirectory, `root-${release}-${rootKey(release)}`)
   if (existsSync(path)) return path
   mkdirSync(of.cacheDirectory, { recursive: true })
   const making = `${path}.new`
@@ -73,7 +83,8 @@ export async function rootFileSystem(
   say(`making the root file system of ${release} with mmdebstrap`)
   await must([
     'mmdebstrap',
-    ...['--mode=root', '--variant=apt', `--include=${packages.join(',')}`, `--customize-hook=${customize}`],
+    ...['--mode=root', '--variant=apt', `--include=${listPackages(release)}`],
+    ...listHooks(release).map(hook => `--customize-hook=${hook}`),
     // As an option, mmdebstrap would unpack the first packages through a slow filter of its own.
     `--essential-hook=printf '%s\\n' ${leftOut.join(' ')} force-unsafe-io >"$1/etc/dpkg/dpkg.cfg.d/lab"`,
     ...['--aptopt=Acquire::Languages "none"', release, making, ...(await ownMirror())],

@@ -4,12 +4,13 @@ import { basename, dirname, join } from 'node:path'
 import { type Document, parseDocument } from 'yaml'
 import { makePlain } from './archive.ts'
 import { must } from './command.ts'
-import { hostDirectory, spelled } from './layout.ts'
+import { type DebianRelease, hostDirectory, spelled } from './layout.ts'
 import { removeTree } from './root.ts'
 import { diskOf } from './storage.ts'
 import { giveEarlierLives } from './earlierLife.ts'
 import { copyExampleFiles, fillExample, readExample, valuesOf } from './example.ts'
 import { type Lab, labDown, labUp } from './harness.ts'
+import { debianEngine } from './laterEngine.ts'
 import { type PlaceOptions, valuesFor } from './playbook.ts'
 import { outputOf, type RunbookEnd, runIn, type RunOptions } from './run.ts'
 import { exampleSecrets, issueCertificates } from './secrets.ts'
@@ -44,9 +45,26 @@ export async function placeExample(lab: Lab, example: string, options: PlaceOpti
   const path = join(copy, example)
   const filled = fillExample(example, valuesFor(lab, options))
   for (const host of options.without ?? []) filled.deleteIn(['hosts', host])
+  // The examples of a plain swarm name the engine of Debian 13.
+  if (filled.has('swarm') && lab.layout.hosts[0]?.release === 'bookworm')
+    filled.setIn(['docker', 'version'], debianEngine.version)
   writeFileSync(path, String(filled))
   if (filled.has('registry')) await issueCertificates(join(copy, 'files'))
 
+  return openSite(lab, path, copy)
+}
+
+/** Has `runbook new` write a playbook for a lab that is up, and adds only the lab's keys to it. */
+export async function placeNewPlaybook(lab: Lab, words: readonly string[]): Promise<Site> {
+  const folder = mkdtempSync(join(tmpdir(), 'runbook-lab-'))
+  const site = openSite(lab, join(folder, 'runbook.yml'), folder)
+  await site.done('new', ...words, '--yes')
+  for (const [key, value] of Object.entries(valuesFor(lab, {}).login)) site.set(`ssh.${key}`, value)
+  return site
+}
+
+/** @param copy the folder that `discard` deletes */
+function openSite(lab: Lab, path: string, copy: string): Site {
   const edit = (change: (document: Document) => void): void => {
     const document = parseDocument(readFileSync(path, 'utf8'))
     change(document)
@@ -64,7 +82,7 @@ export async function placeExample(lab: Lab, example: string, options: PlaceOpti
     },
     remove: keys => {
       edit(document => {
-        if (!document.deleteIn(keys.split('.'))) throw new Error(`${example} has no ${keys}`)
+        if (!document.deleteIn(keys.split('.'))) throw new Error(`${basename(path)} has no ${keys}`)
       })
     },
     addHost: (name, more) => {
@@ -80,16 +98,18 @@ export async function placeExample(lab: Lab, example: string, options: PlaceOpti
 }
 
 export interface HostOptions {
-  /** More hosts than the example has, NAME or NAME@trixie: spare machines, a client. */
+  /** More hosts than the example has, NAME or NAME@RELEASE: spare machines, a client. */
   readonly spare?: readonly string[]
   readonly without?: readonly string[]
-  /** Only Debian 12, and no host of its own for the NFS server. */
+  /** Default: Debian 12 for an example with UCP, else Debian 13. */
+  readonly release?: DebianRelease
+  /** Only one release, and no host of its own for the NFS server. */
   readonly quick?: boolean
   /** No host has had an earlier life. */
   readonly unused?: boolean
 }
 
-/** Hosts that run Debian 13. Its engine is 26.1, so no host of a swarm is among them. */
+/** Hosts that run Debian 13 whatever the others run, so that releases are mixed. */
 const onDebian13: Readonly<Record<string, readonly string[]>> = {
   'registry-ha.yml': ['r3', 'lb2'],
   'dtr-ha.yml': ['lb1'],
@@ -110,6 +130,7 @@ export async function raiseHosts(example: string, options: HostOptions = {}): Pr
       ...spare,
       ...(storage?.kind === 'nfs' && !quick ? ['nfs'] : []),
     ],
+    release: options.release,
     images: ucp !== undefined,
   })
   if (registry) {

@@ -47,7 +47,7 @@ describe.skipIf(reason !== undefined)("a pipeline's day on a real swarm", () => 
   const hash = (content: string | Buffer): string => createHash('sha256').update(content).digest('hex')
 
   beforeAll(async () => {
-    site = await raiseExample('stack.yml', { unused: true })
+    site = await raiseExample('stack.yml', { unused: true, release: 'bookworm' })
     m1 = site.lab.host('m1')
     site.env['PULL_TOKEN'] = hardSecrets[0]
     images = await serveShopImages(site.lab, hardSecrets[0])

@@ -157,7 +157,7 @@ describe.skipIf(reason !== undefined)('releases that go wrong, on real swarms', 
   let shop: Shop
   const loneShops: Shop[] = []
   beforeAll(async () => {
-    lab = await raiseHosts('stack.yml', { spare: LONE_MANAGERS, unused: true })
+    lab = await raiseHosts('stack.yml', { spare: LONE_MANAGERS, unused: true, release: 'bookworm' })
     await Promise.all(lab.hosts.map(host => host.must(IMPORT_BUSYBOX)))
     shop = new Shop(await placeExample(lab, 'stack.yml'), lab.host('m1'))
     for (const name of LONE_MANAGERS) {

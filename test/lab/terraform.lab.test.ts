@@ -24,7 +24,7 @@ describe.skipIf(reason !== undefined)(
     stopAtFirstFailure()
     beforeAll(async () => {
       await labDown()
-      lab = await labUp({ hosts: ['m1', 'w1', 'w2'], images: false })
+      lab = await labUp({ hosts: ['m1', 'w1', 'w2'], release: 'bookworm', images: false })
       folder = mkdtempSync(join(tmpdir(), 'runbook-terraform-'))
       commands = writePageExample(folder)
       editPlaybook(['ssh', 'identityFile'], lab.keyPath)

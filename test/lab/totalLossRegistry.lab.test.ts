@@ -53,7 +53,7 @@ describe.skipIf(reason !== undefined).each(['a folder', 'MinIO'])(
     }
 
     beforeAll(async () => {
-      site = await raiseExample(example, { quick: true })
+      site = await raiseExample(example, { quick: true, release: 'bookworm' })
       site.set('backup', { to: { directory: 'backups' } })
       if (storage !== 'MinIO') return
       minio = await startMinio(machineAddress(site.lab.layout), ['images', 'snapshots'])

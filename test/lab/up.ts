@@ -1,9 +1,10 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { makeKeys, writeKnownHosts } from './access.ts'
+import { fetchCurrentClient, modernizeEngine } from './currentEngine.ts'
 import { initOf, makeDisk, powerCut, powerOn, ready } from './host.ts'
 import { imageSeed } from './images.ts'
-import type { Layout } from './layout.ts'
+import type { HostSpec, Layout } from './layout.ts'
 import { isRpmManager, layout, sharedLock, spelled } from './layout.ts'
 import { locked } from './lock.ts'
 import { prepareMachine } from './machine.ts'
@@ -15,8 +16,10 @@ import { lowerStorage, raiseStorage } from './storage.ts'
 import { lowerSwitch, raiseNameServer, raiseSwitch } from './switch.ts'
 
 export interface UpOptions {
-  /** Host names, NAME@trixie for another release than Debian 12; default the nine of `defaultHosts`. Names beginning with d mount the shared storage. */
+  /** Hosts, each NAME or NAME@RELEASE; default the nine of `defaultHosts`. Names beginning with d mount the shared storage. */
   readonly hosts?: readonly string[]
+  /** The release of the hosts that name none. Default: Debian 12 with the stand-in images, since the old UCP needs its engine, else Debian 13. */
+  readonly release?: string | undefined
   /** Hosts with no stand-in images: quicker, for tests that need ssh and Docker only. */
   readonly images?: boolean
   /** The version that engines of Debian 12 give as theirs. Default: `enterprise` on hosts with the stand-in images. */
@@ -43,7 +46,8 @@ export function currentLayout(): Layout | undefined {
  * @throws MachineCannot when this machine cannot carry a lab
  */
 export async function raiseLab(options: UpOptions = {}): Promise<Layout> {
-  const of = layout(options.hosts)
+  const { images = true } = options
+  const of = layout(options.hosts, options.release ?? (images ? 'bookworm' : undefined))
   const say = options.say ?? (() => undefined)
   return locked(lockPath(of), async () => {
     const standing = currentLayout()
@@ -54,27 +58,33 @@ export async function raiseLab(options: UpOptions = {}): Promise<Layout> {
     }
     await prepareMachine()
     mkdirSync(of.runDirectory, { recursive: true })
-    const { root, roots, seed } = await locked(sharedLock(of), async () => {
-      // Images are made from Debian 12, whatever the hosts are.
-      const root = await rootFileSystem(of, 'bookworm', say)
-      const roots = new Map([['bookworm', root]])
-      for (const { release } of of.hosts)
-        if (!roots.has(release))
-          roots.set(
-            release,
-            await (isRpmManager(release)
-              ? rpmRootFileSystem(of, root, say)
-              : rootFileSystem(of, release, say)),
-          )
+    const modernHosts = images ? [] : of.hosts.filter(host => host.release === 'trixie')
+    const { roots, seed, client } = await locked(sharedLock(of), async () => {
+      const makeDebian12 = () => rootFileSystem(of, 'bookworm', say)
+      const roots = new Map<string, string>()
+      for (const release of new Set(of.hosts.map(host => host.release)))
+        roots.set(
+          release,
+          await (isRpmManager(release)
+            ? rpmRootFileSystem(of, await makeDebian12(), say)
+            : rootFileSystem(of, release, say)),
+        )
       await raiseSwitch(of)
       await raiseNameServer(of)
       await makeKeys(of)
       await raiseStorage(of)
-      return { root, roots, seed: options.images === false ? undefined : await imageSeed(of, root, say) }
+      return {
+        roots,
+        // Images are made from Debian 12, whatever the hosts are.
+        seed: images ? await imageSeed(of, await makeDebian12(), say) : undefined,
+        client: modernHosts.length > 0 ? await fetchCurrentClient(of, say) : undefined,
+      }
     })
-    await Promise.all(of.hosts.map(host => makeDisk(of, host, roots.get(host.release) ?? root, seed, options.prefersCgroupV2)))
-    if ((options.engine ?? (seed === undefined ? 'debian' : 'enterprise')) === 'enterprise')
-      for (const host of of.hosts) if (host.release === 'bookworm') renumberEngine(of, host, root)
+    const rootOf = (host: HostSpec): string => roots.get(host.release) ?? ''
+    await Promise.all(of.hosts.map(host => makeDisk(of, host, rootOf(host), seed, options.prefersCgroupV2)))
+    for (const host of modernHosts) modernizeEngine(of, host, client)
+    if ((options.engine ?? (images ? 'enterprise' : 'debian')) === 'enterprise')
+      for (const host of of.hosts) if (host.release === 'bookworm') renumberEngine(of, host, rootOf(host))
     writeKnownHosts(of)
     writeFileSync(statePath(of), JSON.stringify({ hosts: of.hosts.map(spelled) }))
     say(`switching on ${names(of)}`)

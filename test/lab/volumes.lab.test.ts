@@ -114,7 +114,7 @@ describe.skipIf(reason !== undefined)("an application's data on a real swarm", (
   }
 
   beforeAll(async () => {
-    site = await raiseExample('volumes.yml', { unused: true })
+    site = await raiseExample('volumes.yml', { unused: true, release: 'bookworm' })
     minio = await startMinio('127.0.0.1', ['backups'])
     const identity = await generateIdentity()
     writeFileSync(join(site.directory, 'key'), identity, { mode: 0o600 })

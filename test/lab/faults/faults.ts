@@ -86,7 +86,7 @@ async function steps(count: number, root: string): Promise<readonly Played[]> {
   const lanes = Math.min(Number(values.lanes), count)
   const pairs = Array.from({ length: lanes }, (_, i) => [`s${String(i)}a`, `s${String(i)}b`] as const)
   await labDown()
-  const lab = await labUp({ hosts: pairs.flat(), images: false })
+  const lab = await labUp({ hosts: pairs.flat(), release: 'bookworm', images: false })
   const all: Played[] = []
   let next = 0
   try {
