@@ -33,9 +33,9 @@ export const backupVerb = defineVerb({
 export const restoreVerb = defineVerb({
   usage: 'restore <file>',
   description:
-    "Restore the lost parts of a cluster, or one volume, from a backup. You must type the cluster's name to confirm",
+    "Restore the lost parts of a cluster, or one volume or service, from a backup. You must type the cluster's name to confirm",
   positionals: { file: { describe: 'The playbook' } },
-  flags: ['set', 'volume', 'to', 'dry-run', 'commands', 'yes-name', ...runFlags],
+  flags: ['set', 'volume', 'to', 'service', 'dry-run', 'commands', 'yes-name', ...runFlags],
   flagOverrides: {
     set: {
       preferred: 'backup',

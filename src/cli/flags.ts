@@ -164,6 +164,7 @@ export const flags = {
     "The new registry: the playbook of an open registry, or a URL. The URL's path becomes a prefix of every repository",
   ),
   volume: stringFlag('Restore only this volume, or several separated by commas, even if it is not lost'),
+  service: stringFlag('Restore only this one of `services`, even if its data is not lost'),
   cutover: booleanFlag('Copy the last images, then switch the clients to the new registry'),
   back: booleanFlag(
     'Switch the clients back to the old registry, and copy back what was pushed since the cutover',

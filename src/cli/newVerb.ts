@@ -6,8 +6,9 @@ export const newVerb = defineVerb({
     'Write a first playbook or drill, and validate it. Prompts for values that no flag gives; without a terminal it uses the defaults',
   positionals: {
     kind: {
-      describe: 'UCP with DTR, the open-source registry, a plain swarm, your own steps, or a drill',
-      choices: ['dtr', 'registry', 'swarm', 'steps', 'drill'],
+      describe:
+        'UCP with DTR, the open-source registry, a plain swarm, your own steps, a service with a quorum, or a drill',
+      choices: ['dtr', 'registry', 'swarm', 'steps', 'service', 'drill'],
     },
   },
   flags: [

@@ -1,6 +1,9 @@
 import type { Check, HostName, Op } from '../plan/step.ts'
 
-/** The systemd units and packages without which a part of a product is down. Units are named without `.service`. */
+/**
+ * The systemd units and packages without which a part of a product is down. Units are named without `.service`.
+ * In `boundTo` and `packages`, a final asterisk stands for any ending.
+ */
 export interface Foundation {
   /** The unit whose start brings the product back. */
   readonly unit: string
@@ -12,11 +15,23 @@ export interface Foundation {
   readonly packages: readonly string[]
 }
 
+/** Members that stand in for each other, such as 'the swarm managers'. */
+interface Group {
+  readonly name: string
+  /** The members that must be up. Absent if the group has no quorum. */
+  readonly needs?: 'majority' | number
+  /**
+   * True if own steps configure the members. A host then goes through all its outages before the next host begins, and the
+   * steps that make a restart due wait for their host's turn. So a bad setting reaches one host only.
+   */
+  readonly isSetUpByOwnSteps?: true
+}
+
 /** A product's service on one host, with the checks that it works. Plans use these to guard a playbook's own steps. */
 export interface Member {
   readonly host: HostName
-  /** The members that stand in for each other, such as 'the swarm managers'. Absent if nobody relies on the others. */
-  readonly group?: { readonly name: string; readonly needsMajority: boolean }
+  /** Absent if nobody relies on the other members. */
+  readonly group?: Group
   readonly livesOn: Foundation
   readonly running: Check
   /** Checks that the quorum calculation assumes to pass while the member is down. */
@@ -32,4 +47,14 @@ export interface Member {
   readonly up?: readonly Check[]
   /** Checks that the load balancers send it clients. */
   readonly inService?: readonly Check[]
+  /** How long the member may take to pass these checks. */
+  readonly returnSeconds?: number
+  /** True if the member leads its group, and so goes down last. */
+  readonly isLeader?: boolean
+  /** Operations that pass the lead on, if the member has it when it is about to go down. */
+  readonly handOver?: readonly Op[]
+  /** True if the member is down, and its group works without it. A step that starts it comes first, and waits for `up`. */
+  readonly isMissed?: boolean
+  /** Says why the member's state is not understood. No other member may go down before a step has brought this one back. */
+  readonly doubt?: { readonly text: string; readonly help: string }
 }

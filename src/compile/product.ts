@@ -47,11 +47,13 @@ export interface Product {
   readonly name: string
   /** True if the playbook uses this product. */
   wanted(topology: Topology): boolean
+  /** True if the playbook's own steps install the product. Those without `before` or `after` run before its steps. */
+  readonly followsOwnSteps?: true
   readonly facts: readonly Fact[]
   /** Returns extra host queries that planning needs, beyond those in the steps' own checks. `facts`: the answers so far. */
   listPlanningQueries(topology: Topology, facts?: Facts): readonly FactRef[]
   readonly plays: { readonly converge: StepPlanner; readonly [name: string]: StepPlanner }
-  /** Returns the groups that must keep a majority, such as swarm managers. Includes members that the playbook does not list. */
+  /** Returns the groups that must keep a quorum, such as swarm managers. Includes members that the playbook does not list. */
   quorums(topology: Topology, facts: Facts): readonly Quorum[]
   /** Returns groups of redundant members that need no majority, such as load balancers. Drills check that all of them are up. */
   readonly listRedundantGroups?: (topology: Topology) => readonly Quorum[]
@@ -68,7 +70,7 @@ export interface Product {
   healthy(topology: Topology): readonly Check[]
   status(topology: Topology, facts: Facts): readonly StatusRow[]
   /** Returns the product's overall health for `runbook status`. If omitted, only the product's detail rows are shown. */
-  readonly health?: (topology: Topology, facts: Facts) => ProductHealth
+  readonly health?: (topology: Topology, facts: Facts) => ProductHealth | readonly ProductHealth[]
   /** Returns extra host queries for `runbook status`. Plans exclude them, because answers such as ages change over time. */
   readonly listStatusQueries?: (topology: Topology, facts: Facts) => readonly FactRef[]
   /** Returns the status queries that a healthy cluster will need. They are sent with the plan's queries, to save a round. */
@@ -86,7 +88,6 @@ export interface Product {
   readonly listUnselectedHandlers?: (topology: Topology, facts: Facts) => readonly ChangeHandler[]
 }
 
-export interface ProductSteps {
-  readonly name: string
+export interface ProductSteps extends Pick<Product, 'name' | 'followsOwnSteps'> {
   readonly steps: readonly Step[]
 }

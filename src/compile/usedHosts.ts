@@ -26,7 +26,7 @@ export function listSpareHosts(topology: Topology): HostName[] {
 }
 
 function groupHostsByUse(topology: Topology) {
-  const { hosts, docker, registry, roles, steps = [], loadBalancer, backup, absent } = topology
+  const { hosts, docker, registry, roles, steps = [], services = [], loadBalancer, backup, absent } = topology
   const hostsWithRole = new Set([
     ...docker.hosts,
     ...(registry?.hosts ?? []),
@@ -35,7 +35,7 @@ function groupHostsByUse(topology: Topology) {
     ...(backup !== undefined && 'host' in backup.store ? [backup.store.host] : []),
     ...(backup?.images?.kind === 'snapshot' ? [backup.images.host] : []),
     ...(absent?.nodes ?? []),
-    ...steps.flatMap(step => step.hosts),
+    ...[...steps, ...services].flatMap(section => section.hosts),
   ])
   const jumpHosts = new Set(Object.values(hosts).flatMap(({ jump }) => jump ?? []))
   return { hostsWithRole, jumpHosts, allHosts: Object.keys(hosts) }

@@ -5,6 +5,7 @@ import type { Topology } from '../playbook/topology.ts'
 import { type BackupRecord, backupSetsFact } from '../products/backupSets/facts.ts'
 import { engineQuery, getSwarmField } from '../products/docker/engineState.ts'
 import { asDtrTopology } from '../products/dtr/queries.ts'
+import { listHostsWithServiceData } from '../products/ownServices/data.ts'
 import { readDtrMembership } from './dtrMembers.ts'
 import { listSwarmNodes } from './swarmNodes.ts'
 import { getUcpVersion } from './ucpNodes.ts'
@@ -26,11 +27,11 @@ export type BackupFreshness =
 /** Maximum backup age if the playbook has no `backup` section. */
 const DEFAULT_MAX_AGE_SECONDS = 24 * 3600
 
-/** Queries every manager or registry member for its backup records, since any host may have missed a backup. */
+/** Queries every manager, or else every member, for its backup records, since any host may have missed a backup. */
 export function listBackupRecordQueries(topology: Topology) {
-  return (getClusterSpec(topology)?.managers ?? topology.registry?.hosts ?? []).map(host =>
-    factQuery(backupSetsFact, host),
-  )
+  const hosts =
+    getClusterSpec(topology)?.managers ?? topology.registry?.hosts ?? listHostsWithServiceData(topology)
+  return hosts.map(host => factQuery(backupSetsFact, host))
 }
 
 /** Queries the other hosts if the plan prunes, since the managers that are about to leave may have the only records. */

@@ -22,6 +22,7 @@ import {
   findLockedManagers,
 } from './lostMembers.ts'
 import { findNodesToRemove } from './nodesToRemove.ts'
+import { listServicesWithoutQuorum } from './ownServices.ts'
 import { type RecoveryContext, isSiteLost } from './recoveryContext.ts'
 import { diagnoseOpenRegistry, withoutUninstalledRegistryHosts } from './registry.ts'
 import { findEnginesToStart, isClusterAsleep } from './sleepingCluster.ts'
@@ -94,6 +95,7 @@ export function diagnose(look: RecoveryContext, surroundings: Surroundings): Dia
       one.is === 'stranded' ? { name: one.volume.name, host: one.host } : [],
     )[0],
     isVolumeLost: volumes.some(({ is }) => is === 'lost'),
+    servicesWithoutQuorum: listServicesWithoutQuorum(context),
     backup: diagnoseBackup(context),
   }
 }

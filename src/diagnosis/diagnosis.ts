@@ -13,7 +13,7 @@ export type DataState =
   | {
       readonly is: 'lost'
       /** 'images': the registry runs, but its users' images cannot be pulled. */
-      readonly part: 'cluster' | 'dtr' | 'openRegistry' | 'images' | 'volume'
+      readonly part: 'cluster' | 'dtr' | 'openRegistry' | 'images' | 'volume' | 'service'
       readonly recipe?: RecipeName
       /** True if nobody has seen the storage, which may still have the images. */
       readonly isUnseen?: true
@@ -66,6 +66,8 @@ export interface Diagnosis {
   readonly balancer: BalancerState
   /** True if all balancers in front of DTR are silent. */
   readonly isDtrCutOff: boolean
+  /** The declared services that are not known to have their quorum, each with the user's own procedure for that. */
+  readonly servicesWithoutQuorum: readonly { readonly name: string; readonly whenLost?: string }[]
   readonly data: DataState
   /** A volume whose service runs on another node than its data. */
   readonly strandedVolume: { readonly name: string; readonly host: HostName } | undefined

@@ -20,5 +20,6 @@ export type RecipeName =
   | 'registry-storage-loss'
   | 'registry-total-loss'
   | 'volume-loss'
+  | 'service-loss'
   | 'dc-loss'
   | 'site-rejoin'

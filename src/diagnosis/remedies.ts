@@ -71,7 +71,7 @@ const bringDataBack: Omit<Remedy, 'when'> = {
     if ('help' in data.wayBack) return data.wayBack.help
     if (data.part === 'volume')
       return `restore the volume from backup set ${data.wayBack.set}. What was written since is lost`
-    return data.part === 'cluster' || data.part === 'dtr'
+    return ['cluster', 'dtr', 'service'].includes(data.part)
       ? `restore backup set ${data.wayBack.set}. Do not apply: that would install anew, without the data`
       : `check that the right storage is mounted. If it is, restore the images of backup set ${data.wayBack.set}; newer tags stay`
   },
@@ -225,6 +225,7 @@ const remedies: readonly Remedy[] = [
 
   // `apply` would let a service go on without its data.
   { ...bringDataBack, when: d => getLostPart(d) === 'volume' && !isVolumeUnseen(d), isLast: 'ifAdvised' },
+  { ...bringDataBack, when: d => getLostPart(d) === 'service' },
   {
     when: d => d.isVolumeLost && d.data.is === 'intact',
     repair: () => ({ verb: 'explain', code: DATA_LOST }),
@@ -237,6 +238,18 @@ const remedies: readonly Remedy[] = [
   },
 
   applyPlaybook,
+  {
+    when: d => d.servicesWithoutQuorum.length > 0,
+    say: d =>
+      d.servicesWithoutQuorum
+        .map(({ name, whenLost }) =>
+          whenLost === undefined
+            ? `repair ${name} as its own manual says; runbook knows no way to`
+            : `follow your procedure for ${name}: ${whenLost}`,
+        )
+        .join('; '),
+    givesUp: true,
+  },
 
   // Losses that `apply` repairs too, unless their host is silent or the playbook is refused.
   { ...giveUpSite, when: d => d.nodes.isSiteLost && (d.dtr !== 'unknown' || d.mayDtrLackQuorum) },

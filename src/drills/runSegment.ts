@@ -3,7 +3,7 @@ import { localUserName } from '../hosts/login/localUser.ts'
 import type { Phase } from '../plan/drill.ts'
 import { listPlanQueries } from '../plan/refs.ts'
 import type { HostName, Plan } from '../plan/step.ts'
-import { buildCanaries, buildUrlCanary } from '../procedures/faults/canaries.ts'
+import { buildCanaries, buildClientCanary, buildUrlCanary } from '../procedures/faults/canaries.ts'
 import type { DrillOutcome } from '../run/drillEvent.ts'
 import type { Event } from '../run/event.ts'
 import { createRedact } from '../run/redact.ts'
@@ -61,6 +61,7 @@ export async function runDrillSegment(
     sessions,
     canaries: buildCanaries(playbook.topology, from),
     urlCanary: url === undefined ? undefined : buildUrlCanary(url, from),
+    clientCanary: buildClientCanary(playbook.topology, drill.canaries),
     quorums: listQuorumsToMonitor(playbook.topology),
     past: job.past,
     emit: job.emit,

@@ -9,6 +9,7 @@ import { dtrPages } from './dtr.ts'
 import { hostsPages } from './hosts.ts'
 import { openRegistryPages } from './openRegistry.ts'
 import { operationsPages } from './operations.ts'
+import { ownServicePages, ownServiceRulesPages } from './ownServices.ts'
 import { ownStepsPages } from './ownSteps.ts'
 import type { Page } from './page.ts'
 import { recoveryPages } from './recovery.ts'
@@ -30,6 +31,7 @@ export const rulePages = {
   ...balancerRulesPages,
   ...stackRulesPages,
   ...volumeRulesPages,
+  ...ownServiceRulesPages,
 }
 /** The pages of the findings that depend on the state of the hosts, which offline validation cannot predict. */
 export const hostPages = {
@@ -43,6 +45,7 @@ export const hostPages = {
   ...recoveryPages,
   ...stackPages,
   ...volumePages,
+  ...ownServicePages,
 }
 
 const pages = {

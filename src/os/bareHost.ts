@@ -1,6 +1,7 @@
 import { isVersionAtLeast } from '../plan/version.ts'
 import type { Topology } from '../playbook/topology.ts'
 import type { Simulation, SimulatedHost } from '../twin/simulation.ts'
+import { listDeclaredUnits } from './declaredUnits.ts'
 
 /** Operating system state of a simulated host, stored in `state.os`. */
 export interface OsState {
@@ -100,7 +101,14 @@ export function createBareSimulation(
     const overrides = { ...overridesByHost['*'], ...overridesByHost[name] }
     return [name, createBareHost(name, address, { ...engine, ...offeredEngine, ...overrides })] as const
   })
-  return { clockMs: 0, hosts: Object.fromEntries(hosts), shared: {} }
+  const simulation = { clockMs: 0, hosts: Object.fromEntries(hosts), shared: {} }
+  for (const [host] of hosts)
+    for (const { unit, package: name } of listDeclaredUnits(topology, host)) {
+      const { archive, services } = getOsState(simulation, host)
+      if (name === undefined) services[unit] ??= { active: true, enabled: true }
+      else archive[name] ??= { version: '1.0', unit }
+    }
+  return simulation
 }
 
 function padVersion(version: string): string {

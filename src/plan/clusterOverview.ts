@@ -5,6 +5,8 @@ export interface ClusterOverview {
   readonly cluster: string
   /** The declared products, each with its version. */
   readonly software: readonly string[]
+  /** The hosts of each service that the playbook declares. */
+  readonly services?: { readonly [name: string]: readonly HostName[] }
   readonly balancer?: {
     readonly kind: string
     /** Empty for an external balancer. */

@@ -12,13 +12,13 @@ import type { Exit } from './fact.ts'
 export const drillModes = ['tabletop', 'readiness', 'rehearse', 'isolated', 'live'] as const
 export type DrillMode = (typeof drillModes)[number]
 
-/** The services whose availability a drill measures, by sending test requests repeatedly: the registry's, and an application's URL. */
-export const drillServices = ['pull', 'push', 'metadata', 'url'] as const
+/** The services whose availability a drill measures, by sending test requests repeatedly: the registry's, an application's URL, and a declared service's client. */
+export const drillServices = ['pull', 'push', 'metadata', 'url', 'read', 'write'] as const
 export type Service = (typeof drillServices)[number]
 
 /** Returns how many successes in a row mean that a service is back. Writes are tested less often, so one is enough. */
 export function countSuccessesNeeded(service: Service, goodRun: number): number {
-  return service === 'pull' || service === 'url' ? goodRun : 1
+  return ['pull', 'url', 'read'].includes(service) ? goodRun : 1
 }
 
 export const faultKinds = [
@@ -35,6 +35,7 @@ export const faultKinds = [
   'skew-clock',
   'lose-data',
   'lose-images',
+  'lose-service',
 ] as const
 export type FaultKind = (typeof faultKinds)[number]
 
@@ -49,6 +50,8 @@ export interface FaultSpec {
   readonly match?: string
   /** For 'stop-service': the systemd unit. */
   readonly unit?: string
+  /** For 'lose-service': the declared service. */
+  readonly service?: string
   /** For the 'fill-disk' fault: a folder on the file system that is filled until `leaveMb` megabytes remain. */
   readonly path?: string
   readonly leaveMb?: number
@@ -172,6 +175,8 @@ export interface Drill extends DrillRecords {
     readonly everySeconds: { readonly [service in Service]?: number }
     /** The address that the service `url` requests. */
     readonly url?: string
+    /** The declared service whose client `read` and `write` use, and the member on which it runs. */
+    readonly service?: { readonly name: string; readonly host: HostName }
   }
   readonly phases: readonly Phase[]
 }
@@ -202,6 +207,9 @@ export interface Canaries {
   readonly find: (tag: string, digest: string) => CanaryRequest
   readonly findMetadata: (name: string) => CanaryRequest
 }
+
+/** The test requests of a declared service's client. `find` asks for what `write` has stored. */
+export type ClientCanary = (action: 'read' | 'write' | 'find', key: string) => CanaryRequest
 
 /** Digests of the drill file and the playbook, recorded in the journal. */
 export interface DrillIdentity {

@@ -66,6 +66,8 @@ export interface Fact<Answer extends Json = Json> {
   listCauseQueries?(hosts: readonly HostName[]): readonly FactRef[]
   /** True if a failing precondition on this fact shows work that a step may have left running, and that ends by itself. */
   readonly showsWork?: true
+  /** True if a step that ends by waiting for this fact is not done before that wait has passed, even if its goal holds. */
+  readonly provesStep?: true
   /** True if the answer can be wrong for some seconds after a change elsewhere. A failing precondition then gets time to pass. */
   readonly lags?: true
   probe(args: Json | undefined): Probe

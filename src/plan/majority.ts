@@ -38,6 +38,7 @@ export function findBrokenQuorums(
     if (marginBefore.members === 0 || marginDuring.spare >= 0 || marginDuring.spare >= marginBefore.spare)
       return []
     if (
+      marginBefore.members <= 2 &&
       marginBefore.spare === 0 &&
       marginBefore.up === marginBefore.members &&
       marginDuring.up === marginBefore.up - 1

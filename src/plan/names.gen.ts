@@ -30,6 +30,7 @@ export interface KindNames {
   'drill.fillDisk': true
   'drill.loseData': true
   'drill.loseImages': true
+  'drill.loseService': true
   'drill.partition': true
   'drill.skewClock': true
   'drill.slowStorage': true
@@ -92,6 +93,10 @@ export interface KindNames {
   'restore.snapshot': true
   'restore.swarm': true
   'restore.ucp': true
+  'service.clear': true
+  'service.load': true
+  'service.start': true
+  'service.wait': true
   'stack.deploy': true
   'stack.prune': true
   'stack.remove': true
@@ -281,6 +286,9 @@ export type FactName =
   | 'registry.upstream'
   | 'registry.used'
   | 'registry.users'
+  | 'service.data'
+  | 'service.health'
+  | 'service.reply'
   | 'stack.absent'
   | 'stack.allServices'
   | 'stack.former'

@@ -12,6 +12,12 @@ export interface Margin {
   readonly spare: number
   /** Number of members whose state is unknown. They do not count as up. */
   readonly untold?: number
+  /** Set if the quorum needs this number of members, and not a majority. */
+  readonly needs?: number
+}
+
+export function countNeededMembers({ needs }: Pick<Quorum, 'needs'>, members: number): number {
+  return needs ?? Math.floor(members / 2) + 1
 }
 
 const NONE: ReadonlySet<string> = new Set()
@@ -35,9 +41,11 @@ export function countQuorum(quorum: Quorum, facts: Facts, predictedKeys = NONE):
     members += 1
     if (isKnown && checkHolds(voter.up, facts)) up += 1
     else if (!isKnown || isPossiblyTrue(voter.up, facts, predictedKeys)) untold += 1
+    else if (voter.untold && checkHolds(voter.untold, facts)) untold += 1
   }
-  const spare = members === 0 ? 0 : up - (Math.floor(members / 2) + 1)
-  return { up, members, spare, ...(untold > 0 && { untold }) }
+  const spare = members === 0 ? 0 : up - countNeededMembers(quorum, members)
+  const { needs } = quorum
+  return { up, members, spare, ...(untold > 0 && { untold }), ...(needs !== undefined && { needs }) }
 }
 
 function isPossiblyTrue(check: Check, facts: Facts, predictedKeys: ReadonlySet<string>): boolean {

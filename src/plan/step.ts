@@ -313,11 +313,15 @@ export interface Voter {
   readonly name: string
   readonly member: Check
   readonly up: Check
+  /** Passes if the host has answered that it cannot tell whether the member is up. */
+  readonly untold?: Check
 }
 
-/** A group that works while more than half of its members are up. */
+/** A group that works while enough of its members are up. */
 export interface Quorum {
   readonly name: string
+  /** Number of members that must be up. Defaults to more than half of them. */
+  readonly needs?: number
   readonly voters: readonly Voter[]
   /** Intended members that the group does not count, and whose hosts do not answer. A plan without a host finds its id here. */
   readonly outsiders?: readonly Voter[]

@@ -2,6 +2,7 @@ import { checkHolds, isObject } from './check.ts'
 import { groupByKey, visitNestedObjects } from './collections.ts'
 import { factKey, type Facts } from './fact.ts'
 import { comesFromPlaybook } from './only.ts'
+import { countNeededMembers } from './quorum.ts'
 import type { Check, HostName, Plan, Quorum, Step, StepId } from './step.ts'
 
 /** A cluster that has no majority without the excluded hosts, together with a planned step that would affect its members. */
@@ -192,7 +193,7 @@ function findEndangeredQuorum(
   const remainingCount = quorum.voters.filter(
     ({ member, up: check }) => !excluded.includes(member.host) && !excluded.includes(check.host),
   ).length
-  if (remainingCount === voterCount || remainingCount >= Math.floor(voterCount / 2) + 1) return []
+  if (remainingCount === voterCount || remainingCount >= countNeededMembers(quorum, voterCount)) return []
   const quorumFactKeys = new Set(
     quorum.voters.flatMap(({ member, up: check }) => [factKey(member), factKey(check)]),
   )

@@ -193,7 +193,9 @@ function reportUnusedHosts(
   const usedHosts = new Set([
     ...references.map(({ host }) => host),
     ...Object.values(playbook.hosts).map(({ jump }) => jump),
-    ...(playbook.steps ?? []).flatMap(step => step.hosts ?? []),
+    ...[...(playbook.steps ?? []), ...Object.values(playbook.services ?? {})].flatMap(
+      ({ hosts = [] }) => hosts,
+    ),
   ])
   const help = `name it under '${swarm === undefined ? 'ucp' : 'swarm'}.workers', say what it is for in its 'roles', or delete it`
   for (const [name, { roles }] of Object.entries(playbook.hosts))

@@ -19,7 +19,7 @@ import {
 } from './resolveProducts.ts'
 import { resolveRegistry } from './resolveRegistry.ts'
 import { resolveStacks } from './resolveStacks.ts'
-import { resolveSteps } from './resolveSteps.ts'
+import { resolveStepsAndServices } from './resolveSteps.ts'
 import { resolveSupport } from './resolveSupport.ts'
 import { Sources } from './sources.ts'
 import type { FactSpec } from './steps.ts'
@@ -72,6 +72,13 @@ export function resolvePlaybook(
   const { steps, absent, facts, bundleStore, stacks } = playbook
   const { vars, hostVars, placeOf } = resolveValues(playbook, { roles, sources, given, report })
   const pinText = (file: string, path: Path): LocalFile => pin(file, 'text', path)
+  const { steps: ownSteps, services } = resolveStepsAndServices(
+    playbook,
+    roles,
+    { read, sources, given },
+    pinText,
+    report,
+  )
   const topology: Topology = {
     name: playbook.name,
     hosts: Object.fromEntries(
@@ -107,9 +114,8 @@ export function resolvePlaybook(
     ...(facts !== undefined && {
       facts: Object.fromEntries(Object.entries(facts).map(([name, fact]) => [name, buildFactSpec(fact)])),
     }),
-    ...(steps !== undefined && {
-      steps: resolveSteps(playbook, roles, { read, sources, given }, pinText, report),
-    }),
+    ...(steps !== undefined && { steps: ownSteps }),
+    ...(services.length > 0 && { services }),
   }
   return { topology, findings, placeOf }
 }

@@ -10,6 +10,7 @@ import type { OwnStep, Playbook } from './generated/schema.gen.ts'
 import { formatInlineYaml } from './inlineYaml.ts'
 import { inspectLocalFile } from './localFile.ts'
 import { findExistingFilesByFillingPathTemplate } from './matchingFiles.ts'
+import { mergeOwnServices, type OwnServiceSpec, resolveOwnService } from './ownServices.ts'
 import type { Path } from './placed.ts'
 import type { ReportFinding } from './problem.ts'
 import { suggestHost } from './references.ts'
@@ -30,15 +31,17 @@ interface StepContext extends LocalFileAccess {
   readonly report: ReportFinding
   /** Number of steps resolved so far. Files that include each other several times multiply it. */
   readonly resolved: { count: number }
+  /** The services of the step files so far. */
+  readonly services: OwnServiceSpec[]
 }
 
-export function resolveSteps(
+export function resolveStepsAndServices(
   playbook: Playbook,
   roles: StepContext['roles'],
   { read, sources, given }: ResolveContext,
   pin: (file: string, path: Path) => LocalFile,
   report: ReportFinding,
-): readonly StepSpec[] {
+): { readonly steps: readonly StepSpec[]; readonly services: readonly OwnServiceSpec[] } {
   const { steps = [], hosts } = playbook
   const text = (file: string, path: Path): { pinned: LocalFile; text: string } => {
     const pinned = pin(file, path)
@@ -95,14 +98,31 @@ export function resolveSteps(
     tree,
     folder: '',
     resolved: { count: 0 },
+    services: [],
   }
-  return steps.flatMap((step, i) => {
+  const specs = steps.flatMap((step, i) => {
     if (context.resolved.count > MAX_STEPS) return []
     const spec = resolveStep(step, ['steps', i], { hosts: hostNames, within: [] }, context)
     if (context.resolved.count <= MAX_STEPS) return [spec]
     const message = `with the files that '${spec.name}' uses, the playbook passes the limit of ${MAX_STEPS} steps`
     report('RB0932', ['steps', i], message, 'include them less often')
     return []
+  })
+  const services = resolveServices(playbook.services, [], hostNames, context)
+  return { steps: specs, services: mergeOwnServices(services, context.services) }
+}
+
+/** @param hosts the hosts on which the steps beside these services may run */
+function resolveServices(
+  sections: Playbook['services'] = {},
+  parentPath: Path,
+  hosts: readonly HostName[],
+  context: StepContext,
+): readonly OwnServiceSpec[] {
+  return Object.entries(sections).map(([name, section]) => {
+    const path = [...parentPath, 'services', name]
+    const named = section.hosts && expandHostsAndRoles(section.hosts, [...path, 'hosts'], context)
+    return resolveOwnService(name, section, path, named?.filter(host => hosts.includes(host)) ?? hosts)
   })
 }
 
@@ -137,6 +157,7 @@ function resolveStep(
     step.hosts === undefined ? inherited.hosts : expandHostsAndRoles(step.hosts, [...path, 'hosts'], context)
   const groupHosts = new Set(inherited.hosts)
   const hosts = wanted.filter(host => groupHosts.has(host))
+  context.services.push(...resolveServices(used?.services, path, hosts, context))
   const here = { ...(before !== undefined && { before }), ...(after !== undefined && { after }), hosts }
   const { literalActions: written, expressionActions: whole } = splitLiteralAndExpressionActions(step)
   for (const { kind, keys } of whole)

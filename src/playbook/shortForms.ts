@@ -13,10 +13,14 @@ export const SHORT_MAPS: { readonly [definition: string]: string } = {
   groupAction: 'name',
   commandAction: 'shell',
   pauseAction: 'message',
+  serviceClient: 'read',
 }
 
 /** Keys, after their definition, whose list may be written as its only item: `hosts: web`. */
-export const SHORT_LISTS = ['host.roles', 'step.hosts', 'step.onChange', 'packageAction.names']
+export const SHORT_LISTS = [
+  ...['host.roles', 'step.hosts', 'step.onChange', 'packageAction.names'],
+  ...['ownService.hosts', 'ownService.unit', 'ownService.packages'],
+]
 
 /** An action that is one expression gets its keys when the plan is made. */
 export const WHOLE_EXPRESSION = /^\$\{\{[^]*\}\}$/

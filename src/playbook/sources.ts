@@ -92,7 +92,7 @@ export class Sources {
       .filter(
         ({ at }) =>
           at.every((key, i) => path[i] === key) &&
-          ['steps', 'vars', 'varsFiles'].includes(String(path[at.length])),
+          ['steps', 'services', 'vars', 'varsFiles'].includes(String(path[at.length])),
       )
       .sort((a, b) => b.at.length - a.at.length)
     return nearest && { path: path.slice(nearest.at.length), source: nearest.source }

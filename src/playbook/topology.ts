@@ -1,4 +1,5 @@
 import type { Host, HostName, Json, PlanSelection, StoreAddress } from '../plan/step.ts'
+import type { OwnServiceSpec } from './ownServices.ts'
 import type { StackSelection, StackSpec } from './stacks.ts'
 import type { FactSpec, StepSpec } from './steps.ts'
 
@@ -19,6 +20,7 @@ export interface Topology {
   readonly storage: StorageSpec
   readonly loadBalancer?: LoadBalancerSpec
   readonly stacks?: readonly StackSpec[]
+  readonly services?: readonly OwnServiceSpec[]
   readonly backup?: BackupSpec
   readonly bundle?: BundleSpec
   /** DTR replicas and swarm nodes that the playbook marks for removal. */

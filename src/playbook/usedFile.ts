@@ -3,7 +3,7 @@ import { getPage, type Code } from '../findings/registry.ts'
 import { suggestName } from '../plan/nearest.ts'
 import type { NamedValues } from '../plan/valuesByFile.ts'
 import { createDiagnostic } from './diagnostic.ts'
-import type { OwnStep } from './generated/schema.gen.ts'
+import type { OwnServices, OwnStep } from './generated/schema.gen.ts'
 import { findKeyRange, type Path } from './placed.ts'
 import type { LocalFileAccess } from './resolveActions.ts'
 import { describeSchemaErrors, MINIMAL_PLAYBOOK } from './shape.ts'
@@ -19,6 +19,7 @@ export interface UsedFile {
   /** Parameters with their defaults. Null marks a required parameter. */
   readonly vars: NamedValues
   readonly steps: readonly OwnStep[]
+  readonly services: OwnServices
 }
 
 /** Derives a step name from the name of a step file: 'node-exporter.steps.yml' becomes 'node-exporter'. */
@@ -52,7 +53,7 @@ export function loadStepFile(
   sources.mount(path, source)
   const content = validateStepFile(file, source, sources)
   if (content === undefined) return undefined
-  const { steps } = content
+  const { steps, services } = content
   const vars = mergeLayers(loadSectionLayers(content, path, { sources, report }, dirname(file)))
   for (const name of Object.keys(passedVars))
     if (!Object.hasOwn(vars, name)) {
@@ -62,19 +63,19 @@ export function loadStepFile(
   const missing = Object.keys(vars).filter(name => vars[name] === null && !Object.hasOwn(passedVars, name))
   for (const name of missing) report('RB0226', here, `${file} needs '${name}'`, "add it under 'with'")
   // An error has already been reported for each missing parameter. Set them to '', so that their uses cause no further errors.
-  return { file, vars: { ...vars, ...Object.fromEntries(missing.map(name => [name, ''])) }, steps }
+  return { file, vars: { ...vars, ...Object.fromEntries(missing.map(name => [name, ''])) }, steps, services }
 }
 
-const STEP_FILE_KEYS = ['vars', 'varsFiles', 'steps']
+const STEP_FILE_KEYS = ['vars', 'varsFiles', 'steps', 'services']
 
-/** Validates a step file by wrapping its `vars` and `steps` in a minimal playbook. */
+/** Validates a step file by wrapping its sections in a minimal playbook. */
 function validateStepFile(
   file: string,
   source: Source,
   sources: Sources,
-): (VariableSection & Pick<UsedFile, 'steps'>) | undefined {
+): (VariableSection & Pick<UsedFile, 'steps' | 'services'>) | undefined {
   const root = expandShortForms(source.root)
-  const value = root.value as VariableSection & { readonly steps?: readonly OwnStep[] }
+  const value = root.value as VariableSection & Partial<Pick<UsedFile, 'steps' | 'services'>>
   const report = (code: Code, message: string, help: string, range = { start: 0, end: 1 }): void => {
     sources.diagnostics.push(
       createDiagnostic(source, range, { code, severity: getPage(code).severity, message, help }),
@@ -92,12 +93,12 @@ function validateStepFile(
         suggestName(key, STEP_FILE_KEYS, 'keys here'),
         findKeyRange(root, [], key),
       )
-  const { vars = {}, varsFiles = [], steps } = value
-  const wrapper = { ...MINIMAL_PLAYBOOK, vars, varsFiles, steps }
-  if (validate(wrapper)) return { vars, varsFiles, steps }
+  const { vars = {}, varsFiles = [], steps, services = {} } = value
+  const content = { vars, varsFiles, steps, services }
+  if (validate({ ...MINIMAL_PLAYBOOK, ...content })) return content
   const { problems, hasValidTypes } = describeSchemaErrors(validate.errors ?? [], root, source.source)
   for (const { code, message, help, range } of problems) report(code, message, help ?? '', range)
-  return hasValidTypes ? { vars, varsFiles, steps } : undefined
+  return hasValidTypes ? content : undefined
 }
 
 /** Wraps the functions that read local files, so that paths are relative to the step file in which they appear. */

@@ -50,7 +50,8 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     const mayStillRun = isLongCommand(step.run[open ?? -1])
     const idleChecks = before.touched && !mayStillRun ? listIdleChecks(step, context) : []
     const hasLeftoverWork = !(await doAllChecksPass(idleChecks, context))
-    if (!mayStillRun && !hasLeftoverWork && isGoalKnownToHold(step, cache)) {
+    const lacksProof = before.touched && findFinalProof(step, context) !== undefined
+    if (!mayStillRun && !hasLeftoverWork && !lacksProof && isGoalKnownToHold(step, cache)) {
       recordSkipped()
       return
     }
@@ -79,7 +80,7 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     )
     const isGoalMet = goalHolds(step, cache)
     const isUnneeded = !isMidStep && onlyFor?.every(check => checkHolds(check, cache.latest())) === true
-    if (!hasLeftoverWork && ((isGoalMet && !mayStillRun) || isUnneeded)) {
+    if (!hasLeftoverWork && ((isGoalMet && !mayStillRun && !lacksProof) || isUnneeded)) {
       recordSkipped()
       return
     }
@@ -88,8 +89,10 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     if (hasLeftoverWork) await awaitLeftoverWork(step, context)
     const hasComeTrue = hasLeftoverWork
       ? goalHolds(step, cache)
-      : !isMidStep && !before.touched && (await waitForChecksToSelfRecover(step, context))
+      : (isGoalMet && !mayStillRun) ||
+        (!isMidStep && !before.touched && (await waitForChecksToSelfRecover(step, context)))
     if (hasComeTrue) {
+      if (lacksProof) await awaitFinalProof(step, context)
       recordSkipped()
       return
     }
@@ -115,10 +118,28 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
       await awaitLeftoverWork(step, context)
       if (!(await doAllChecksPass(step.goal, context))) throw error
     })
+    await awaitFinalProof(step, context)
     record({ kind: 'step-done', step: step.id, how: 'changed' })
   } catch (error) {
     record({ kind: 'step-failed', step: step.id, failure: toFailure(error, step) })
   }
+}
+
+/** Returns the step's last operation, if that waits for a fact which proves the step. */
+function findFinalProof({ run }: Step, { world }: StepContext): Extract<Op, { await: unknown }> | undefined {
+  const last = run.at(-1)
+  return last && 'await' in last && last.await.some(({ fact }) => world.facts.get(fact)?.provesStep)
+    ? last
+    : undefined
+}
+
+/** Makes up for that wait where the goal alone has ended a step: after an interruption, a failure or a lost connection. */
+async function awaitFinalProof(step: Step, context: StepContext): Promise<void> {
+  const { await: checks = [], withinSeconds = 0 } = findFinalProof(step, context) ?? {}
+  if (context.cache.isFresh(checks) && checks.every(check => checkHolds(check, context.cache.latest())))
+    return
+  const failure = await waitUntil(step, checks, withinSeconds, context)
+  if (failure) throw new StepFailed(failure)
 }
 
 /** Waits for a helper that a command of the step has left at work. Until its end, the desired state proves nothing. */

@@ -17,6 +17,7 @@ import {
 } from './estimate.ts'
 import { summarizePath } from './criticalPath.ts'
 import { formatMinutes, pluralize } from './layout.ts'
+import { nameQuorum } from './quorumText.ts'
 import { findStepForecast, getStepPosition } from './stepLookup.ts'
 import type { PlanReport } from './text.ts'
 import { compareSeverity } from './lists.ts'
@@ -253,7 +254,7 @@ function describeStepRiskToQuorum(report: PlanReport, step: Step): string | unde
     if (before === undefined || before.members === 0 || during.spare >= before.spare || during.spare > 0)
       continue
     return during.spare < 0
-      ? `${name} ${isMajorityLost(during) ? 'loses' : 'may lose'} its majority`
+      ? `${name} ${isMajorityLost(during) ? 'loses' : 'may lose'} its ${nameQuorum(during)}`
       : `${name} has no spare member (${during.up}/${during.members})`
   }
   return undefined

@@ -37,18 +37,21 @@ type PicturedHost = Pick<Host, 'name' | 'roles' | 'site'>
 const MAX_SINGLE_HOSTS = 20
 const MAX_NAME_LENGTH = 60
 
-/** Groups the hosts by site, or by their roles if there are no sites. Records of older versions have no `overview`. */
+/** Groups the hosts by site, or by their roles and services if there are no sites. Records of older versions have no `overview`. */
 export function buildPicture(
   hosts: readonly PicturedHost[],
   overview: ClusterOverview | undefined,
   marks: Marks = new Map(),
 ): Picture {
-  const { balancer, storage } = overview ?? {}
+  const { balancer, storage, services = {} } = overview ?? {}
   const isBalancer = ({ name }: PicturedHost): boolean => balancer?.hosts.includes(name) === true
   const members = hosts.filter(host => !isBalancer(host) || host.roles.length > 1)
   const hasSites = members.some(({ site }) => site !== undefined)
   const listSite = ({ site }: PicturedHost) => (site === undefined ? [] : [`site ${site}`])
-  const listRoles = ({ roles }: PicturedHost) => (roles.length === 0 ? [] : [roles.join(', ')])
+  const listRoles = ({ name, roles }: PicturedHost) => {
+    const all = new Set([...roles, ...Object.keys(services).filter(one => services[one]?.includes(name))])
+    return all.size === 0 ? [] : [[...all].join(', ')]
+  }
   const listZone = hasSites ? listSite : listRoles
   const rest = members.some(host => listZone(host).length > 0) ? 'other hosts' : 'hosts'
   const getZone = (host: PicturedHost): string => listZone(host)[0] ?? rest

@@ -25,5 +25,9 @@ export function isMajorityUnknown(margin: Margin): boolean {
 export function describeQuorumFailureTolerance(quorum: Margin): string {
   if (quorum.members === 0) return 'does not exist'
   if (isMajorityUnknown(quorum)) return `state unknown for ${quorum.untold ?? 0}`
-  return isMajorityLost(quorum) ? 'majority is lost' : `can lose ${quorum.spare}`
+  return isMajorityLost(quorum) ? `${nameQuorum(quorum)} is lost` : `can lose ${quorum.spare}`
+}
+
+export function nameQuorum({ needs }: Margin): string {
+  return needs === undefined ? 'majority' : 'quorum'
 }

@@ -60,7 +60,7 @@ function renderProductHealth(health: readonly ProductHealth[], paint: Paint): re
 }
 
 function formatRunningVersusDesiredVersion(versions: readonly string[], desired: string): string {
-  if (versions.length === 0) return `wants ${desired}`
+  if (versions.length === 0) return desired && `wants ${desired}`
   const mixed = versions.length > 1 ? ' (mixed)' : ''
   const isDesired = versions.every(version => version === desired || version.startsWith(`${desired}.`))
   return `${versions.join(', ')}${mixed}${isDesired ? '' : `, wants ${desired}`}`

@@ -95,6 +95,8 @@ export function listCompleteSetsBestFirst<Summary extends SetSummary>(
 ): readonly Summary[] {
   const isFromPlaybookHosts = ({ set: backup }: SetSummary): boolean => {
     const { registry, storage, hosts } = topology
+    if (backup?.addresses)
+      return Object.values(hosts).some(({ address }) => backup.addresses?.includes(address))
     if (backup?.swarm.host !== '') return hosts[backup?.swarm.host ?? '']?.address === backup?.swarm.address
     return isSameRegistry(backup, { externalUrl: registry?.externalUrl ?? '', storage: nameStorage(storage) })
   }

@@ -2,6 +2,7 @@ import { Quit } from '../../adapters/terminal/exit.ts'
 import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { type Ask, askChoice, buildKeyQuestion } from './questions.ts'
+import { describeServiceLoss, findServiceToLose, writeServiceDrill } from './serviceDrill.ts'
 import { findVolumeToLose, writeVolumeDrill } from './volumeDrill.ts'
 
 /** A failure to practise. Its name is that of the recipe that recovers from it. */
@@ -55,22 +56,26 @@ function listScenarios({ dtr, ucp, registry, loadBalancer }: Topology): readonly
 /** Asks for a drill on this cluster, and returns its text. `cluster` is the path of the playbook, as seen from the drill. */
 export async function askDrill(topology: Topology, cluster: string, ask: Ask): Promise<string> {
   const [scenarios, volume] = [listScenarios(topology), findVolumeToLose(topology)]
-  if (scenarios.length === 0 && !volume)
+  const service = findServiceToLose(topology)
+  if (scenarios.length === 0 && !volume && !service)
     throw new Quit(
       'usage',
-      `${topology.name} has no registry with a spare replica, a spare manager or a load balancer, and no backed-up volume that is tied to a worker, so there is no failure to practise`,
+      `${topology.name} has no registry with a spare replica, a spare manager or a load balancer, and no backed-up volume that is tied to a worker, nor a backed-up service with a folder and a client, so there is no failure to practise`,
       'add replicas to the playbook, or name another one with --playbook',
     )
   const chosen = await askChoice(
     ask,
     'scenario',
     'Which failure do you want to practise?',
-    [...scenarios, ...(volume ? [{ name: 'volume-loss', title: volume.title }] : [])].map(
-      ({ name, title }) => [name, title],
-    ),
+    [
+      ...scenarios,
+      ...(volume ? [{ name: 'volume-loss', title: volume.title }] : []),
+      ...(service ? [{ name: 'service-loss', title: describeServiceLoss(service) }] : []),
+    ].map(({ name, title }) => [name, title]),
   )
   const name = await ask('name', buildKeyQuestion('Name', chosen, 'name', "small letters, digits and '-'"))
   if (volume && chosen === 'volume-loss') return writeVolumeDrill(volume, name, cluster)
+  if (service && chosen === 'service-loss') return writeServiceDrill(service, name, cluster)
   const { title, hosts, fault, givesUp } = scenarios.find(({ name }) => name === chosen) as Scenario
   const recovery = givesUp
     ? `  - declare:

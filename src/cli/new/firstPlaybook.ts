@@ -45,6 +45,11 @@ export const PLAYBOOK_KINDS = {
     flags: ['hosts'],
     askParts: askSteps,
   },
+  service: {
+    about: 'a service with a quorum that your own steps install, such as etcd',
+    flags: ['hosts'],
+    askParts: askService,
+  },
 }
 
 /** Asks for a playbook of this kind, and returns its text. */
@@ -135,8 +140,38 @@ steps:
   return { hosts: await askHosts('hosts', ask), sections: [steps] }
 }
 
-async function askHosts(flag: keyof typeof GROUPS, ask: Ask, prefix = GROUPS[flag].prefix): Promise<Hosts> {
-  const { text, offset, count, least } = GROUPS[flag]
+async function askService(ask: Ask): Promise<Parts> {
+  const service = `# TODO replace etcd with your service; \`runbook explain services\` lists the keys
+services:
+  etcd:
+    unit: etcd
+    needs: majority
+    healthy: etcdctl endpoint health
+
+steps:
+  - name: Settings
+    file:
+      path: /etc/default/etcd
+      content: |
+        ETCD_NAME=\${{ host.name }}
+        ETCD_LISTEN_PEER_URLS=http://0.0.0.0:2380
+        ETCD_INITIAL_ADVERTISE_PEER_URLS=http://\${{ host.address }}:2380
+        ETCD_INITIAL_CLUSTER=\${{ hosts.map(h, h.name + "=http://" + h.address + ":2380").join(",") }}
+  - name: Packages
+    package: [etcd-server, etcd-client]
+  - name: Service
+    service: { name: etcd, state: restarted }
+    onChange: Settings`
+  return { hosts: await askHosts('hosts', ask, 'e', 3), sections: [service] }
+}
+
+async function askHosts(
+  flag: keyof typeof GROUPS,
+  ask: Ask,
+  prefix = GROUPS[flag].prefix,
+  count = GROUPS[flag].count,
+): Promise<Hosts> {
+  const { text, offset, least } = GROUPS[flag]
   const listAddresses = (answer: string): readonly string[] =>
     /^\d$/.test(answer)
       ? Array.from({ length: Number(answer) }, (_, i) => `${EXAMPLE_NETWORK}${offset + i + 1}`)

@@ -104,7 +104,10 @@ async function repeatCommand(
           set: by.set,
           trustsArchives: common.dryRun,
           ...confirmation,
-          ...(by.only && { ...by.only, volume: by.only.volumes.join() }),
+          ...(by.only && {
+            ...by.only,
+            ...(by.only.volumes.length > 0 && { volume: by.only.volumes.join() }),
+          }),
         },
         io,
       )

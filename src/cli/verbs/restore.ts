@@ -5,6 +5,7 @@ import { suggestName } from '../../plan/nearest.ts'
 import { productsForRestore } from '../../procedures/restore/products.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
 import { summarizeRestore } from '../../procedures/restore/summary.ts'
+import { listBackedUpServices } from '../../products/ownServices/data.ts'
 import { listTrackedVolumes } from '../../products/volumes/declared.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { formatUtcTime, wrapText } from '../../views/layout.ts'
@@ -25,6 +26,7 @@ export interface RestoreArgs extends RunArgs {
   /** The volumes to restore alone, separated by commas. */
   readonly volume?: string
   readonly to?: string
+  readonly service?: string
   /** The cluster's name, given to confirm without a prompt. */
   readonly yesName?: string
   /** Skips reading the archives, for a dry run that only asks whether the plan is accepted. */
@@ -79,12 +81,28 @@ async function openVerifiedBackupSet(
 ): Promise<{ readonly playbook: ValidPlaybook; readonly restoreSource: RestoreSource }> {
   const backups = await openBackups(args.file, io)
   try {
-    const only = parseVolumeFlags(args, backups.playbook)
+    const only = parseServiceFlag(args, backups.playbook) ?? parseVolumeFlags(args, backups.playbook)
     const source = await verifyBackupForRestore(backups, args.set, line => io.err(`${line}\n`), args)
     return { playbook: backups.playbook, restoreSource: { ...source, ...(only && { only }) } }
   } finally {
     await backups.sessions.closeAll()
   }
+}
+
+function parseServiceFlag(
+  { service, volume, to }: RestoreArgs,
+  { topology }: ValidPlaybook,
+): RestoreSource['only'] {
+  if (service === undefined) return undefined
+  if (volume ?? to)
+    throw new Quit('usage', '--service does not go with --volume or --to', 'restore one after the other')
+  const names = listBackedUpServices(topology).map(({ name }) => name)
+  if (names.includes(service)) return { volumes: [], service }
+  throw new Quit(
+    'usage',
+    `--service: no backup has a service '${service}'`,
+    suggestName(service, names, 'services with data'),
+  )
 }
 
 /** Resolves `--volume`, which takes Docker's names or the keys of the Compose files, and `--to`. */

@@ -1,4 +1,4 @@
-import type { Canaries, CanaryRequest, CanaryResult, Drill, Service } from '../../plan/drill.ts'
+import type { Canaries, CanaryRequest, CanaryResult, ClientCanary, Drill, Service } from '../../plan/drill.ts'
 import { Fenced } from '../../hosts/agent/lease.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import { resolveCommandPlaceholders } from '../../run/bind.ts'
@@ -13,6 +13,7 @@ export interface CanaryContext {
   /** Undefined on a cluster without a registry. */
   readonly canaries: Canaries | undefined
   readonly urlCanary: CanaryRequest | undefined
+  readonly clientCanary?: ClientCanary | undefined
   readonly world: World
   readonly sessions: Sessions
   readonly record: (event: DrillEvent) => void
@@ -65,6 +66,7 @@ export function startCanaries(
   let digest = before.written.find(write => write.service === 'push')?.digest
   const buildRequest = (service: Service, tag: string): CanaryRequest | undefined => {
     if (service === 'url') return urlCanary
+    if (service === 'read' || service === 'write') return context.clientCanary?.(service, tag)
     if (service !== 'pull') return canaries?.[service](tag)
     return digest === undefined ? undefined : canaries?.pull(digest)
   }
@@ -74,7 +76,7 @@ export function startCanaries(
     while (!isStopped()) {
       const startedMs = clock.now()
       const tag = `drill-${id}-${seq}`.toLowerCase()
-      const isWrite = service === 'push' || service === 'metadata'
+      const isWrite = ['push', 'metadata', 'write'].includes(service)
       const line = buildRequest(service, tag)
       if (line !== undefined) {
         const writeJob = isWrite ? `${id}.canary-${service}.${seq}` : undefined
@@ -102,7 +104,7 @@ export function startCanaries(
     }
   }
   const { everySeconds } = drill.canaries
-  const loops = (['push', 'pull', 'metadata', 'url'] as const).flatMap(service => {
+  const loops = (['push', 'pull', 'metadata', 'url', 'read', 'write'] as const).flatMap(service => {
     const intervalSeconds = everySeconds[service]
     return intervalSeconds === undefined ? [] : [loop(service, intervalSeconds).catch(fail)]
   })

@@ -1,4 +1,4 @@
-import type { Canaries, CanaryRequest, Drill, DrillIdentity, Phase } from '../../plan/drill.ts'
+import type { Canaries, CanaryRequest, ClientCanary, Drill, DrillIdentity, Phase } from '../../plan/drill.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName, Json, Plan, Quorum, StepId } from '../../plan/step.ts'
 import type { DrillEvent, PhaseOutcome } from '../../run/drillEvent.ts'
@@ -34,6 +34,7 @@ export interface DrillContext {
   readonly sessions: Sessions
   readonly canaries: Canaries | undefined
   readonly urlCanary: CanaryRequest | undefined
+  readonly clientCanary?: ClientCanary | undefined
   readonly quorums: readonly Quorum[]
   readonly past: readonly Event[]
   readonly emit: (event: Event) => void

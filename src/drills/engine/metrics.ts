@@ -22,7 +22,7 @@ export interface ServiceMetrics {
 
 /** Data that the registry acknowledged to the test clients but later lost. */
 export interface DataLossMetrics {
-  readonly of: 'images' | 'metadata'
+  readonly of: 'images' | 'metadata' | 'data'
   /** Number of test writes to the registry before the fault was injected. */
   readonly before: number
   readonly after: number
@@ -95,6 +95,7 @@ export function computeDrillMetrics(events: readonly Event[], drill: Drill): Dri
     losses: [
       computeDataLoss(events, 'push', 'images', faultAt),
       computeDataLoss(events, 'metadata', 'metadata', faultAt),
+      computeDataLoss(events, 'write', 'data', faultAt),
     ].filter(loss => loss.before + loss.after > 0),
     ...(dataRpoSeconds !== null && { dataRpoSeconds }),
     detectionSeconds: secondsBetween(faultAt, detectedAt),
@@ -121,7 +122,10 @@ function findFaultStartTime(
 /** Returns when the drill began to back up applications' data, if it has restored such data since. Steps' ids are KIND@HOST. */
 function findTimeOfRestoredData(events: readonly Event[]): string | undefined {
   const isRestored = events.some(
-    event => event.kind === 'step-done' && event.how === 'changed' && event.step.includes('volume.restore@'),
+    event =>
+      event.kind === 'step-done' &&
+      event.how === 'changed' &&
+      /(volume\.restore|service\.load)@/.test(event.step),
   )
   return events.find(
     event => isRestored && event.kind === 'step-started' && event.step.includes('backup.data@'),
@@ -326,8 +330,8 @@ export function getRtoSeconds({ services }: DrillMetrics, service: string): numb
 }
 
 export function getRpoSeconds({ losses, dataRpoSeconds }: DrillMetrics, dataKind: string): number | null {
-  if (dataKind === 'data') return dataRpoSeconds ?? null
-  return losses.find(loss => loss.of === dataKind)?.rpoSeconds ?? null
+  const measured = losses.find(loss => loss.of === dataKind)
+  return measured ? measured.rpoSeconds : dataKind === 'data' ? (dataRpoSeconds ?? null) : null
 }
 
 export function countLostWrites({ losses }: DrillMetrics): number {

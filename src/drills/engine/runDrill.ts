@@ -38,6 +38,7 @@ export async function runDrill(setup: DrillContext): Promise<DrillOutcome> {
     drill,
     canaries: setup.canaries,
     urlCanary: setup.urlCanary,
+    clientCanary: setup.clientCanary,
     world,
     sessions,
     record,

@@ -38,7 +38,7 @@ export function computeDrillState(events: readonly Event[]): DrillState {
   const done = new Set<string>()
   const faults = new Map<string, HostName>()
   const off = new Set<HostName>()
-  const next = { pull: 0, push: 0, metadata: 0, url: 0 }
+  const next = { pull: 0, push: 0, metadata: 0, url: 0, read: 0, write: 0 }
   const written: CanaryWrite[] = []
   const found = new Set<string>()
   let startedAt: string | undefined

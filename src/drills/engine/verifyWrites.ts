@@ -3,18 +3,19 @@ import type { DrillState } from './state.ts'
 
 const MAX_PARALLEL_CHECKS = 4
 
-/** Checks which of the drill's test writes still exist in the registry, skipping those that were already checked. */
+/** Checks which of the drill's test writes still exist, skipping those that were already checked. */
 export async function verifyCanaryWrites(
   context: CanaryContext,
   { written, found }: DrillState,
 ): Promise<void> {
-  const { canaries, record } = context
-  if (canaries === undefined) return
+  const { canaries, clientCanary, record } = context
   const unchecked = written.filter(write => !found.has(`${write.service} ${write.tag}`))
   const queue = unchecked.values()
   const checkQueued = async (): Promise<void> => {
     for (const { service, tag, digest } of queue) {
-      const line = service === 'push' ? canaries.find(tag, digest) : canaries.findMetadata(tag)
+      const inRegistry = service === 'push' ? canaries?.find(tag, digest) : canaries?.findMetadata(tag)
+      const line = service === 'write' ? clientCanary?.('find', tag) : inRegistry
+      if (!line) continue
       let result = await runCanaryOnce(line, context)
       // Retry twice after an error, but not after a definite "absent" from the registry.
       for (let retry = 0; retry < 2 && result?.ok !== true && result?.detail !== 'absent'; retry += 1)

@@ -1,6 +1,6 @@
 import { factKey, type Facts } from '../../plan/fact.ts'
 import { type AbortRule, countSuccessesNeeded, type Drill, type Service } from '../../plan/drill.ts'
-import { computeQuorumMargins } from '../../plan/quorum.ts'
+import { countNeededMembers, computeQuorumMargins } from '../../plan/quorum.ts'
 import { uniqueQueries } from '../../plan/refs.ts'
 import type { HostName, Quorum } from '../../plan/step.ts'
 import type { DrillEvent } from '../../run/drillEvent.ts'
@@ -119,8 +119,12 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
       )
     },
     groupsHaveMajority: () => {
-      const groups = Object.values(currentCounts)
-      return groups.length > 0 && groups.every(({ up, members }) => up > members / 2)
+      const groups = Object.entries(currentCounts)
+      const findQuorum = (name: string) => quorums.find(quorum => quorum.name === name) ?? {}
+      return (
+        groups.length > 0 &&
+        groups.every(([name, { up, members }]) => up >= countNeededMembers(findQuorum(name), members))
+      )
     },
     findTriggeredAbortRule: nowMs =>
       drill.abortWhen.find(rule => {

@@ -13,6 +13,7 @@ import { suggestName } from '../../plan/nearest.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { DrillFile, Fault, Hosts } from '../../playbook/generated/drill.gen.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { resolveServiceClient } from './ownServices.ts'
 import { listQuorumsToMonitor, matchQuorumNames } from './quorums.ts'
 import { listOffers } from '../../procedures/catalog/offers.ts'
 
@@ -58,7 +59,14 @@ export function resolveDrill(
   }
   const phases = resolvePhases(file, hostsOf, recipes, report)
   const { canaries = {}, objectives = {}, guards = {}, roles = {} } = file
-  const from = canaries.from ?? chooseTestClientHost(topology, phases)
+  const client = resolveServiceClient(file, topology, phases)
+  findings.push(...client.findings)
+  const hasRegistry = listOffers(topology).some(({ testClients }) => testClients?.includes('pull'))
+  const hasOutsideClients = hasRegistry || canaries.url !== undefined
+  const from =
+    canaries.from ??
+    (hasOutsideClients ? undefined : client.service?.host) ??
+    chooseTestClientHost(topology, phases)
   if (!Object.hasOwn(topology.hosts, from))
     report(
       'RB0950',
@@ -66,20 +74,22 @@ export function resolveDrill(
       `'${from}' is not a host of ${topology.name}`,
       suggestName(from, Object.keys(topology.hosts), 'hosts'),
     )
-  if (phases.some(phase => phase.kind === 'fault' && phase.faults.some(fault => fault.hosts.includes(from))))
+  if (
+    (hasOutsideClients || !client.service) &&
+    phases.some(phase => phase.kind === 'fault' && phase.faults.some(fault => fault.hosts.includes(from)))
+  )
     report(
       'RB0956',
       ['canaries'],
       `the drill's test clients run on host ${from}, but the drill breaks that host, so they may report an outage while the registry still works`,
       "set 'canaries.from' to a host that the drill does not break",
     )
-  const hasRegistry = listOffers(topology).some(({ testClients }) => testClients?.includes('pull'))
-  if (!hasRegistry && canaries.url === undefined)
+  if (!hasOutsideClients && canaries.service === undefined)
     report(
       'RB0957',
       ['cluster'],
       `${topology.name} has no registry, so the drill has nothing to measure`,
-      "name a playbook with 'dtr' or 'registry', or set 'canaries.url'",
+      "name a playbook with 'dtr' or 'registry', or set 'canaries.url' or 'canaries.service'",
     )
   const everySeconds = parseDurations({
     ...(hasRegistry && {
@@ -88,9 +98,9 @@ export function resolveDrill(
       metadata: canaries.metadata,
     }),
     ...(canaries.url !== undefined && { url: canaries.urlEvery ?? '2s' }),
+    ...client.every,
   })
-  if (hasRegistry || canaries.url !== undefined)
-    checkServicesAreTested(file, everySeconds, hasRegistry, report)
+  if (hasOutsideClients || client.service) checkServicesAreTested(file, everySeconds, hasRegistry, report)
   const { excluded = [], ...people } = roles
   const { redundancy, ...rto } = objectives.rto ?? {}
   const drill: Drill = {
@@ -117,6 +127,7 @@ export function resolveDrill(
       goodRun: canaries.goodRun ?? 3,
       everySeconds,
       ...(canaries.url !== undefined && { url: canaries.url }),
+      ...(client.service && { service: client.service }),
     },
     phases,
   }
@@ -169,7 +180,13 @@ function checkServicesAreTested(
     const registryHelp = hasRegistry
       ? "set 'canaries.metadata' to an interval, such as 60s"
       : 'remove it, since the cluster has no registry'
-    const help = service === 'url' ? "set 'canaries.url'" : registryHelp
+    const clientHelp = `set 'canaries.service' to a service with 'client.${service}'`
+    const help =
+      service === 'url'
+        ? "set 'canaries.url'"
+        : service === 'read' || service === 'write'
+          ? clientHelp
+          : registryHelp
     report('RB0949', path, `the drill does not test ${service}, so ${effect}`, help)
   }
   for (const [i, { canary }] of (guards?.abortWhen ?? []).entries())
@@ -360,6 +377,7 @@ function resolveFault(fault: Fault, path: Path, hostsOf: SelectHosts, report: Re
     undoAfterSeconds: parseDurationSeconds(fault.undoAfter ?? '2h'),
     ...(fault.do === 'stop-containers' && { match: fault.match ?? 'dtr-' }),
     ...(fault.do === 'stop-service' && { unit: fault.unit ?? 'docker-registry' }),
+    ...(fault.do === 'lose-service' && { service: fault.service ?? '' }),
     ...(fault.do === 'fill-disk' && { path: fault.path ?? '/var', leaveMb: fault.leaveMb ?? 50 }),
     ...(fault.do === 'slow-storage' && { byMilliseconds: fault.byMs ?? 500 }),
     ...(fault.do === 'skew-clock' && { bySeconds: parseDurationSeconds(fault.by ?? '10m') }),

@@ -37,7 +37,8 @@ export function describeDrillCircumstances(report: DrillReport): string {
   const { startedAt, endedAt, by, overview, mode, tool } = report
   const duration = formatDuration((Date.parse(endedAt) - Date.parse(startedAt)) / 1000)
   const when = startedAt === '' ? '' : ` on ${formatUtcTime(startedAt)} for ${duration}`
-  const cluster = overview ? ` Cluster ${overview.cluster}, declared as ${overview.software.join(', ')}.` : ''
+  const software = overview?.software.length ? `, declared as ${overview.software.join(', ')}` : ''
+  const cluster = overview ? ` Cluster ${overview.cluster}${software}.` : ''
   const isSandboxTest =
     report.title.startsWith(SANDBOX_TITLE_PREFIX) && (mode === 'live' || mode === 'isolated')
   const setting = isSandboxTest ? 'practice in a sandbox, on simulated hosts' : modeDescriptions[mode]
@@ -91,6 +92,7 @@ export function listMilestones({ figures }: DrillReport) {
 }
 
 function countWrites({ of }: DataLossMetrics, count: number): string {
+  if (of === 'data') return pluralize(count, 'write')
   return of === 'images' ? pluralize(count, 'image') : pluralize(count, 'repository', 'repositories')
 }
 
@@ -120,7 +122,7 @@ export function buildMetricRows({ figures }: DrillReport): readonly (readonly [s
       const counts = `${loss.before} written before the fault, ${loss.after} after it; ${loss.lost.length} lost${loss.unknown > 0 ? `, ${loss.unknown} unknown` : ''}`
       return [`RPO ${loss.of}`, value, counts] as const
     }),
-    ...(figures.dataRpoSeconds === undefined
+    ...(figures.dataRpoSeconds === undefined || figures.losses.some(({ of }) => of === 'data')
       ? []
       : [
           [

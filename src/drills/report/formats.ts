@@ -91,6 +91,11 @@ export function renderDrillCsv(report: DrillReport): string {
     ...(figures.services.some(({ service }) => service === 'url') && {
       rto_url_s: getRtoSeconds(figures, 'url'),
     }),
+    ...(figures.services.some(({ service }) => service === 'read') && {
+      rto_read_s: getRtoSeconds(figures, 'read'),
+      rto_write_s: getRtoSeconds(figures, 'write'),
+      rpo_data_s: getRpoSeconds(figures, 'data'),
+    }),
   }
   return `${Object.keys(columns).join(',')}\n${Object.values(columns).map(formatCsvCell).join(',')}\n`
 }

@@ -12,6 +12,7 @@ import {
   readEngineState,
 } from '../state/docker.ts'
 import { noteRunningReplicas, noteStoppedReplica } from '../state/dtr.ts'
+import { setServiceData } from '../state/ownServices.ts'
 import { resolveFolderStore } from '../state/registry.ts'
 import { updateSharedIpHeldSinceTimes } from '../state/sharedAddress.ts'
 import { updateStorageHost, setSimulatedStore, getSimulatedStore } from '../state/storage.ts'
@@ -164,6 +165,9 @@ function injectFault(
       unit.active = false
       return [args[0] ?? '']
     }
+    case 'lose-service':
+      setServiceData(simulation, host, args[0] ?? '', args[1] ?? '', false)
+      return [...args]
     case 'partition':
       setHostNetworkPartitioned(simulation, host, true)
       recordWhenHostStoppedResponding(simulation, host)
@@ -276,6 +280,9 @@ function undoFault(simulation: Simulation, host: string, fault: SimulatedFault, 
     case 'stop-balancer':
     case 'stop-service':
       for (const name of saved.map(String)) Object.assign(os.services[name] ?? {}, { active: true })
+      break
+    case 'lose-service':
+      setServiceData(simulation, host, saved[0] as string, saved[1] as string, true)
       break
     case 'partition':
       setHostNetworkPartitioned(simulation, host, false)

@@ -86,6 +86,14 @@ export interface DrillFile {
        */
       url?: string
       /**
+       * Until `client.read` of `canaries.service` passes again.
+       */
+      read?: string
+      /**
+       * Until its `client.write` passes again.
+       */
+      write?: string
+      /**
        * Until every group has all its members again.
        */
       redundancy?: string
@@ -103,7 +111,7 @@ export interface DrillFile {
        */
       metadata?: string
       /**
-       * For an application's data that is restored from the drill's own backup.
+       * For what `canaries.service` is written, or else for data that is restored from the drill's own backup.
        */
       data?: string
     }
@@ -156,7 +164,7 @@ export interface DrillFile {
       /**
        * This service fails.
        */
-      canary?: 'pull' | 'push' | 'metadata' | 'url'
+      canary?: 'pull' | 'push' | 'metadata' | 'url' | 'read' | 'write'
       /**
        * How long this must last.
        */
@@ -199,6 +207,14 @@ export interface DrillFile {
      * How often to request `url`.
      */
     urlEvery?: string
+    /**
+     * One of the playbook's `services`. Its `client` runs on a member, with 5 s for each command.
+     */
+    service?: string
+    /**
+     * How often that client reads and writes.
+     */
+    serviceEvery?: string
   }
   /**
    * The phases, in order.
@@ -475,6 +491,7 @@ export interface Fault {
     | 'skew-clock'
     | 'lose-data'
     | 'lose-images'
+    | 'lose-service'
   on: Hosts
   from?: Hosts
   /**
@@ -505,6 +522,10 @@ export interface Fault {
    * skew-clock: how far to set the clock forward.
    */
   by?: string
+  /**
+   * lose-service: one of the playbook's `services`.
+   */
+  service?: string
 }
 /**
  * Hosts of the playbook, by name, role or site, or a combination of these.

@@ -754,6 +754,7 @@ export interface Playbook {
   storage?: StorageSection
   loadBalancer?: LoadBalancerSection
   stacks?: Stacks
+  services?: OwnServices
   /**
    * Offline bundle: a folder, relative to the playbook, with the images of UCP and DTR and the packages of the engine. `runbook bundle` makes it where there is internet. Hosts then get everything from this machine and pull nothing. With `bundleStore` the folder needs only `bundle.json`: `runbook bundle` puts the files into that bucket, and `apply` brings what the folder lacks.
    */
@@ -1780,6 +1781,126 @@ export interface StackKeep {
    * Items: A service of the Compose files.
    */
   replicas?: string[]
+}
+/**
+ * Services that your own steps install, by name. Steps that restart, upgrade or reboot their members go one member at a time, and are refused if they would cost the quorum.
+ */
+export interface OwnServices {
+  [k: string]: OwnServiceSection
+}
+/**
+ * One service: where its members run, how many it needs, and how to ask them. Its commands run on each member's host.
+ */
+export interface OwnServiceSection {
+  /**
+   * Hosts or roles of the members. Default: all hosts, or in a file of steps those of the step that uses it. A single one needs no list.
+   *
+   * @minItems 1
+   *
+   * Items: Name of a host or role.
+   */
+  hosts?: string[]
+  /**
+   * The systemd units of a member. Default: the name of the service. A single one needs no list.
+   *
+   * @minItems 1
+   *
+   * Items: Name of a unit.
+   */
+  unit?: string[]
+  /**
+   * The packages whose upgrade restarts a member. A final `*` stands for any ending. Default: all whose names begin with the name of a unit. A single one needs no list.
+   *
+   * @minItems 1
+   *
+   * Items: Name of a package.
+   */
+  packages?: string[]
+  /**
+   * How many members must be healthy: `majority`, `one` or a number. With `each`, every host is a service of its own, called NAME-HOST.
+   */
+  needs?: string | number
+  /**
+   * Ends with 0 if this member is healthy. It only reads, and has 10 seconds. A text for `sh`. May contain `${{ … }}`.
+   */
+  healthy: string
+  /**
+   * Ends with 0 if this member leads. The leader goes down last. It only reads, and has 10 seconds. A text for `sh`. May contain `${{ … }}`.
+   */
+  leader?: string
+  /**
+   * Makes another member the leader. Runs on the leader before it goes down. A text for `sh`. May contain `${{ … }}`.
+   */
+  handOver?: string
+  client?: ServiceClient
+  data?: ServiceData
+  /**
+   * Environment variables of all commands. May contain secrets.
+   */
+  env?: {
+    /**
+     * A value. May contain `${{ … }}`.
+     */
+    [k: string]: string
+  }
+  /**
+   * How long a member may take to become healthy, or to hand over.
+   */
+  withinSeconds?: number
+  /**
+   * Your own procedure for a lost quorum, such as a link or a command. `status` names it, and never runs it.
+   */
+  whenLost?: string
+}
+/**
+ * How a client uses the service, for `status` and drills. A text alone is `read`.
+ */
+export interface ServiceClient {
+  /**
+   * Ends with 0 if the service answers. With `write`, it prints the value of `$KEY`, or nothing if there is none. It only reads, and has 10 seconds. A text for `sh`. May contain `${{ … }}`.
+   */
+  read: string
+  /**
+   * Stores any value under `$KEY`. Only drills run it, to measure lost writes. A text for `sh`. May contain `${{ … }}`.
+   */
+  write?: string
+}
+/**
+ * How `backup create` saves the service's data. Write one of `copy`, `dump`, `elsewhere` and `disposable`.
+ */
+export interface ServiceData {
+  /**
+   * The folder with the data. It is archived on one member, and a restore unpacks it on all. May contain `${{ … }}`.
+   */
+  copy?: string
+  /**
+   * With `copy`: stop that member meanwhile.
+   */
+  stop?: true
+  /**
+   * Prints the data of a healthy member, or writes it to the file `$DUMP`. A text for `sh`. May contain `${{ … }}`.
+   */
+  dump?: string
+  /**
+   * Reads a dump from its input, or from the file `$DUMP`. Without `folder` it runs once, while the service is healthy. A text for `sh`. May contain `${{ … }}`.
+   */
+  load?: string
+  /**
+   * With `dump`: the folder with the data. A restore then stops all members, empties this folder and runs `load` on each. May contain `${{ … }}`.
+   */
+  folder?: string
+  /**
+   * With `dump`: prints a number, such as that of the rows, by which a shrunken backup or a failed load is noticed. A text for `sh`. May contain `${{ … }}`.
+   */
+  count?: string
+  /**
+   * Where the data is backed up instead.
+   */
+  elsewhere?: string
+  /**
+   * The data is not worth a backup.
+   */
+  disposable?: true
 }
 /**
  * A bucket in Amazon S3 or a compatible store.

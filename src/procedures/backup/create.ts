@@ -112,7 +112,7 @@ function describeConfigBackup(
   const { manager, ucp, folder, dtrSource, openRegistry, swarmHost } = backup
   if (swarmHost === undefined)
     return {
-      title: 'Save the playbook, the certificate and the users',
+      title: `Save the playbook${openRegistry ? ', the certificate and the users' : ''}`,
       requires: openRegistry ? [openRegistry.acceptsPushes] : [],
       script: ['sh', '-c', ARCHIVE_REGISTRY_CONFIG, 'runbook-backup-open-papers', folder],
     }

@@ -5,6 +5,7 @@ import { listDroppedManagers } from '../../diagnosis/outdatedManagers.ts'
 import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import { getUcpVersion } from '../../diagnosis/ucpNodes.ts'
+import { machineQuery } from '../../os/facts.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { BackupSpec, ReplicaSpec, Topology, UcpSpec } from '../../playbook/topology.ts'
@@ -23,8 +24,10 @@ import {
   accessRegistryMember,
   type RegistryAccess,
 } from '../../products/inventory/facts.ts'
+import { listHostsWithServiceData } from '../../products/ownServices/data.ts'
 import { allServicesQuery } from '../../products/stacks/allServices.ts'
 import type { DataBackup } from './data.ts'
+import { planServiceBackup } from './ownServices.ts'
 import { planVolumeBackup } from './volumes.ts'
 import { type RegistryBackup, planRegistryBackup, listReachableRegistryHosts } from './openRegistry.ts'
 
@@ -35,7 +38,7 @@ export interface BackupContext {
   readonly spec: BackupSpec
   /** UCP's settings; undefined if the swarm has no UCP. */
   readonly ucp?: UcpSpec
-  /** The hosts that keep a record of the finished backup: the swarm managers, or else the registry hosts. */
+  /** The hosts that keep a record of the finished backup: the swarm managers, or else the members of the registry or of the services. */
   readonly managers: readonly HostName[]
   readonly dtrSource?: DtrTopology & { readonly replica: ReplicaSpec; readonly version: string }
   readonly openRegistry?: RegistryBackup
@@ -72,7 +75,9 @@ export function createBackupContext(
 /** Adds the applications' data to a backup, and the images that they run with. */
 function addApplications(backup: BackupContext): BackupContext {
   const { topology, facts, spec, folder, set, manager } = backup
-  const data = [planVolumeBackup].map(plan => plan(topology, facts, { spec, name: set.set, folder, manager }))
+  const data = [planVolumeBackup, planServiceBackup].map(plan =>
+    plan(topology, facts, { spec, name: set.set, folder, manager }),
+  )
   const parts = data.flatMap(({ parts }) => parts)
   const images = (lookUpAnswer(allServicesQuery(manager), facts) ?? []).flatMap(({ name, stack, image }) =>
     topology.stacks?.some(declared => declared.name === stack) ? [[name, image] as const] : [],
@@ -91,8 +96,15 @@ function chooseBackupSources(topology: Topology, facts: Facts, name: string): Ba
   const openRegistry = planRegistryBackup(topology, facts)
   const common = { topology, facts, spec, folder: `${spec.spool}/${name}` }
   if (!cluster) {
-    if (!openRegistry) return undefined
-    const set = buildRegistryOnlyBackupSet(name, topology, openRegistry)
+    const set = buildSetWithoutSwarm(name, topology, openRegistry)
+    if (!openRegistry) {
+      const hosts = listHostsWithServiceData(topology)
+      const answering = hosts.filter(host => lookUpAnswer(machineQuery(host), facts))
+      const managers = answering.length > 0 ? answering : hosts
+      const [manager] = managers
+      const addresses = hosts.map(host => topology.hosts[host]?.address ?? '')
+      return manager === undefined ? undefined : { ...common, managers, manager, set: { ...set, addresses } }
+    }
     return {
       ...common,
       openRegistry,
@@ -155,17 +167,16 @@ function readDtrStorage(topology: Topology, facts: Facts): StorageSettings | und
   return query && lookUpAnswer(query, facts)?.storage
 }
 
-function buildRegistryOnlyBackupSet(name: string, topology: Topology, registry: RegistryBackup): BackupSet {
+function buildSetWithoutSwarm(name: string, topology: Topology, registry?: RegistryBackup): BackupSet {
   return {
     format: 'runbook.backup/1',
     set: name,
     cluster: topology.name,
-    parts: registry.images.kind === 'copy' ? ['papers', 'images'] : ['papers'],
+    parts: registry?.images.kind === 'copy' ? ['papers', 'images'] : ['papers'],
     versions: { engine: '', ucp: '', dtr: '' },
     swarm: { host: '', address: '', clusterId: '' },
     ucp: { encrypted: false },
-    registry: registry.description,
-    images: registry.images,
+    ...(registry && { registry: registry.description, images: registry.images }),
   }
 }
 

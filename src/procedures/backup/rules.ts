@@ -25,7 +25,7 @@ export function checkBackupSpec(topology: Topology): readonly Finding[] {
     findings.push(createFinding('RB0522', ['backup', 'passphrase'], message, help))
   }
   if (backup.store.age === undefined) {
-    const message = 'the backups will contain unencrypted private keys'
+    const message = `the backups will contain unencrypted ${(managers ?? topology.registry) ? 'private keys' : 'data'}`
     findings.push(createFinding('RB0523', ['backup'], message, "add 'encrypt: {recipients, identity}'"))
   }
   if (managers && managers.length < 3) {

@@ -1,6 +1,7 @@
 import type { ClusterOverview } from '../../plan/clusterOverview.ts'
 import type { StorageSpec, Topology } from '../../playbook/topology.ts'
 import { isMainPool, listPools, MIGRATED_POOL } from '../../products/balancer/pools.ts'
+import { listOwnServices } from '../../products/ownServices/declared.ts'
 import { replicaHosts } from '../../products/storage/target.ts'
 
 export function buildClusterOverview(topology: Topology): ClusterOverview {
@@ -15,10 +16,14 @@ export function buildClusterOverview(topology: Topology): ClusterOverview {
       // After a migration, the servers are hosts of another playbook.
       backends: pool.name === MIGRATED_POOL ? [] : pool.servers.map(({ host }) => host),
     }))
+  const services = listOwnServices(topology).map(
+    one => [one.name, one.members.map(({ host }) => host)] as const,
+  )
   const balancerHosts = topology.roles['loadBalancer'] ?? []
   return {
     cluster: name,
     software,
+    ...(services.length > 0 && { services: Object.fromEntries(services) }),
     ...(loadBalancer && { balancer: { kind: loadBalancer.kind, hosts: balancerHosts, frontends } }),
     ...(storage.kind !== 'local' && {
       storage: { kind: storage.kind, location: getLocation(storage), users: replicaHosts(topology) },

@@ -3,6 +3,7 @@ import type { KindName } from '../../plan/names.gen.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import type { Command, Step } from '../../plan/step.ts'
 import { unwrapExternalBalancerCommand } from '../../products/balancer/facts.ts'
+import { listAskedCommands } from '../../products/ownServices/facts.ts'
 import { listFactCommands } from '../../steps/language/factCommands.ts'
 import { describeGoal, listPlaybookStepCommands } from '../ownSteps/describe.ts'
 import { isRemoval } from '../removals.ts'
@@ -28,7 +29,7 @@ export const stepDescriber: StepDescriber = {
     comesFromPlaybook(step)
       ? listPlaybookStepCommands(step)
       : listSnapshotAndBalancerCommands(step).map(command => ({ label: '$', command })),
-  factCommands: listFactCommands,
+  factCommands: (plan, facts) => [...listFactCommands(plan, facts), ...listAskedCommands(facts)],
   goalLines: (step, facts, diffed) =>
     comesFromPlaybook(step) || KINDS_WITH_VISIBLE_GOAL.includes(step.kind)
       ? describeGoal(step, facts, diffed)

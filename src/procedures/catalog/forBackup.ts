@@ -3,6 +3,7 @@ import { disableProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { reportsNoSwarm, isEngineStopped, diagnoseHost } from '../../diagnosis/hosts.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
+import { machineQuery } from '../../os/facts.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
@@ -10,6 +11,7 @@ import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { buildArchiveUploadedCheck } from '../../products/backupSets/facts.ts'
 import { archiveFileName } from '../../products/backupSets/set.ts'
 import { dtrPingQuery, getReplicaRunState } from '../../products/dtr/queries.ts'
+import { listHostsWithServiceData } from '../../products/ownServices/data.ts'
 import { allServicesQuery } from '../../products/stacks/allServices.ts'
 import { ucpPingQuery } from '../../products/ucp/facts.ts'
 import { pickStackManager } from '../apply/stacks/survey.ts'
@@ -20,8 +22,8 @@ import { checkRegistryBackup, planRegistryBackup } from '../backup/openRegistry.
 import { createBackupContext } from '../backup/plan.ts'
 import { products } from './products.ts'
 
-/** The products whose quorum is checked before a backup, because the backup briefly stops Docker on one swarm manager. */
-const quorumProducts = ['docker', 'ucp', 'swarm', 'dtr']
+/** The products whose quorum is checked before a backup, because the backup briefly stops one of their members. */
+const quorumProducts = ['docker', 'ucp', 'swarm', 'dtr', 'services']
 
 /**
  * Returns the product plugins (Docker, UCP, DTR…) that `runbook backup create` uses. They install nothing.
@@ -89,6 +91,7 @@ function listQueriesOfBackedUpProducts(topology: Topology): readonly FactRef[] {
   return products
     .filter(product => names.includes(product.name) && product.wanted(topology))
     .flatMap(product => product.listPlanningQueries(topology))
+    .concat(listHostsWithServiceData(topology).map(machineQuery))
 }
 
 /** Reports that there is nothing to back up if every manager says that it belongs to no swarm. */

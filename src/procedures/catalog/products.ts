@@ -12,6 +12,7 @@ import { images, imagesAhead } from './images.ts'
 import { inventory } from './inventory.ts'
 import { migration } from './migrate.ts'
 import { os } from './os.ts'
+import { ownServices } from './ownServices.ts'
 import { registry } from './registry.ts'
 import { stacks } from './stacks.ts'
 import { storage } from './storage.ts'
@@ -39,6 +40,7 @@ const builtInProducts: readonly Product[] = [
   volumes,
   backup,
   migration,
+  ownServices,
 ]
 
 /** All product plugins (Docker, UCP, DTR…) in dependency order, followed by the plugin for the playbook's custom steps. */

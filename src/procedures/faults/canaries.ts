@@ -1,7 +1,10 @@
-import type { Canaries, CanaryRequest, CanaryResult } from '../../plan/drill.ts'
+import { scriptCommand } from '../../os/scriptCall.ts'
+import type { Canaries, CanaryRequest, CanaryResult, ClientCanary, Drill } from '../../plan/drill.ts'
 import type { Exit } from '../../plan/fact.ts'
 import type { HostName, Value } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { listOwnServices } from '../../products/ownServices/declared.ts'
+import { CLIENT_SCRIPT_NAME, describeGroup } from '../../products/ownServices/facts.ts'
 import { curlLoginConfig } from '../../products/curlLogin.ts'
 import { chooseTestAccount } from '../../products/registry/facts.ts'
 import { canaryScript, openCanaryScript } from './canaryScript.ts'
@@ -80,6 +83,29 @@ export function buildUrlCanary(url: string, from: HostName): CanaryRequest {
     command: { argv: ['sh', '-c', script, 'runbook-drill-url', url] },
     timeoutSeconds: TIMEOUT_SECONDS,
     read: parseCanaryResult,
+  }
+}
+
+/** Runs the command $1, whose output may hold secrets. For `find` in $2, no output means that the key is absent. */
+const CLIENT_SCRIPT = `value=$(timeout -k 1 ${URL_TIMEOUT_SECONDS} sh -c "$1" 2>/dev/null </dev/null) || exit 1
+[ "$2" != find ] || [ -n "$value" ] || { echo absent; exit 3; }`
+
+export function buildClientCanary(
+  topology: Topology,
+  { service: tested }: Drill['canaries'],
+): ClientCanary | undefined {
+  const service = listOwnServices(topology).find(({ name }) => name === tested?.name)
+  const member = service?.members.find(({ host }) => host === tested?.host)
+  if (!service || !member) return undefined
+  return (action, KEY) => {
+    const args = [
+      member.commands[action === 'write' ? 'client.write' : 'client.read'] ?? '',
+      action,
+      service.name,
+      describeGroup(service),
+    ]
+    const command = { ...scriptCommand(CLIENT_SCRIPT, CLIENT_SCRIPT_NAME, args), env: { ...member.env, KEY } }
+    return { host: member.host, command, timeoutSeconds: TIMEOUT_SECONDS, read: parseCanaryResult }
   }
 }
 

@@ -3,6 +3,8 @@ import type { FaultKind, FaultSpec } from '../../plan/drill.ts'
 import type { Check, HostName, Step, Change } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listPools } from '../../products/balancer/pools.ts'
+import { getDataFolder } from '../../products/ownServices/data.ts'
+import { listOwnServices } from '../../products/ownServices/declared.ts'
 import { getStorageFolder } from '../../products/registry/config.ts'
 import { s3EndpointUrl } from '../../products/storage/target.ts'
 import { injectFaultScript, undoScript } from './scripts.ts'
@@ -23,6 +25,7 @@ const faultTitles: { readonly [kind in FaultKind]: (fault: FaultSpec, host: Host
   'skew-clock': ({ bySeconds = 0 }, host) => `Put the clock of ${host} ${bySeconds} s forward`,
   'lose-data': (_, host) => `Lose all containers and volumes of ${host}, and its place in the swarm`,
   'lose-images': (_, host) => `Lose all images of the open registry, through ${host}`,
+  'lose-service': ({ service = '' }, host) => `Stop ${service} on ${host}, and lose its data`,
 }
 
 const stepKinds = {
@@ -39,6 +42,7 @@ const stepKinds = {
   'skew-clock': { kind: 'drill.skewClock' },
   'lose-data': { kind: 'drill.loseData' },
   'lose-images': { kind: 'drill.loseImages' },
+  'lose-service': { kind: 'drill.loseService' },
 } as const satisfies { readonly [kind in FaultKind]: { readonly kind: string } }
 
 /** Folder in which UCP keeps a user-supplied controller certificate. */
@@ -135,6 +139,11 @@ function buildFaultArgs(fault: FaultSpec, host: HostName, topology: Topology): r
       return [CONTROLLER_CERTIFICATES, 'docker restart ucp-controller']
     case 'lose-images':
       return [getStorageFolder(topology.storage) ?? '', String(topology.registry?.uid ?? 0)]
+    case 'lose-service': {
+      const { members = [], units = [] } =
+        listOwnServices(topology).find(({ name }) => name === fault.service) ?? {}
+      return [members.filter(member => member.host === host).map(getDataFolder)[0] ?? '', units.join(' ')]
+    }
     case 'skew-clock':
       return [String(fault.bySeconds ?? 0)]
     case 'stop-engine':

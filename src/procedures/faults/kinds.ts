@@ -90,6 +90,12 @@ export const drillKindPages: readonly KindPage[] = [
     'A fault has `do: lose-images`, on one member. Use it to test a restore from a backup, after `stop-service` on all members.',
     'Moves the images aside in the storage that all members share, into `.runbook-fault-ID`. Undone by moving them back, together with what was pushed meanwhile, unless a restore has begun: then the old images stay there until somebody deletes them.',
   ),
+  buildFaultPage(
+    'drill.loseService',
+    'Lose the data of a declared service',
+    'A fault has `do: lose-service`. Use it on all members to test a restore from a backup.',
+    "Stops the member's units, and moves what its data folder has into `FOLDER.runbook-fault-ID`. Undone by moving it back and starting the units, unless the folder has new data: then the old data stays there until somebody deletes it.",
+  ),
   {
     kind: 'drill.undo',
     title: 'Undo a fault',

@@ -195,6 +195,21 @@ END
       as mkdir "$aside" || return
       for one in "$at"/.runbook-restore-* "$at/docker"; do [ ! -e "$one" ] || as mv "$one" "$aside/" || return; done
     } ;;
+  lose-service)
+    at=$1 units=$2 aside=$1.runbook-fault-$id
+    [ -d "$at" ] || refuse "there is no folder '$at'"
+    cat >"$dir/undo" <<END
+if [ -e '$aside/lost' ]; then
+  [ -z "\\$(ls -A '$at' | grep -vx lost+found)" ] || exit 0
+  rm -f '$aside/lost'
+fi
+[ ! -d '$aside/data' ] || { find '$aside/data' -mindepth 1 -maxdepth 1 -exec mv -t '$at' {} + && rmdir '$aside/data' '$aside'; } || exit
+systemctl start --no-block $units
+END
+    strike() {
+      systemctl stop $units && mkdir -p "$aside/data" || return
+      find "$at/" -mindepth 1 -maxdepth 1 ! -name lost+found -exec mv -t "$aside/data" {} + && : >"$aside/lost"
+    } ;;
   *) refuse "there is no fault $kind" ;;
 esac
 # For a member that others go on without: what is off stays off, unless somebody has taken it in again by then.

@@ -15,8 +15,15 @@ function computeBatchSize(countOrPercentage: StepSpec['atOnce'], hostCount: numb
   return Math.max(1, Math.floor((hostCount * Number.parseInt(countOrPercentage, 10)) / 100))
 }
 
+/** Returns a number that is lower for hosts whose turn comes earlier. */
+export type RankHosts = (hosts: readonly HostName[]) => number
+
 /** Orders steps so that each batch of hosts finishes a whole group before the next batch starts. */
-export function orderByBatch(expanded: readonly ExpandedEntry[], depth = 0): readonly ExpandedEntry[] {
+export function orderByBatch(
+  expanded: readonly ExpandedEntry[],
+  rank: RankHosts,
+  depth = 0,
+): readonly ExpandedEntry[] {
   const groupedEntries: { readonly group: StepSpec | undefined; readonly inside: ExpandedEntry[] }[] = []
   for (const entry of expanded) {
     const group = entry.groups[depth]
@@ -26,16 +33,16 @@ export function orderByBatch(expanded: readonly ExpandedEntry[], depth = 0): rea
   }
   return groupedEntries.flatMap(({ group, inside }) => {
     if (group === undefined) return inside
-    if (group.atOnce === undefined) return orderByBatch(inside, depth + 1)
-    const batchByHost = new Map(
-      splitIntoBatches(group).flatMap((batch, i) => batch.map(host => [host, i] as const)),
-    )
-    return splitIntoBatches(group).flatMap((_, batchIndex) =>
+    if (group.atOnce === undefined) return orderByBatch(inside, rank, depth + 1)
+    const batches = splitIntoBatches(group).toSorted((a, b) => rank(a) - rank(b))
+    const batchByHost = new Map(batches.flatMap((batch, i) => batch.map(host => [host, i] as const)))
+    return batches.flatMap((_, batchIndex) =>
       orderByBatch(
         inside.map(entry => ({
           ...entry,
           steps: entry.steps.filter(({ host }) => batchByHost.get(host) === batchIndex),
         })),
+        rank,
         depth + 1,
       ),
     )

@@ -6,6 +6,7 @@ import { inferHandlerVerb, PENDING_MARKERS_FACT, stripHandlerBookkeeping } from 
 import type { FactName } from '../../plan/names.gen.ts'
 import type { Check, Command, Json, Step } from '../../plan/step.ts'
 import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
+import { readHandOverCommand } from '../../products/ownServices/handOver.ts'
 import { upgradesFact } from '../../steps/kinds/availableUpgrades.ts'
 import { commandFact } from '../../steps/kinds/command.ts'
 import { versionsFact } from '../../steps/kinds/upgrade.ts'
@@ -17,11 +18,14 @@ import { listUserDrainCommands } from './drain.ts'
 type LabelledCommands = ReturnType<StepDescriber['playbookCommands']>
 
 export function listPlaybookStepCommands(step: Step): LabelledCommands {
-  const commands = listOpsBeforeRejoin(step).flatMap(op => ('exec' in op ? [op.exec] : []))
+  const handOvers = step.run.flatMap(op => readHandOverCommand(op) ?? [])
+  const run = step.run.filter(op => readHandOverCommand(op) === undefined)
+  const commands = listOpsBeforeRejoin({ ...step, run }).flatMap(op => ('exec' in op ? [op.exec] : []))
   const goalCommands = step.goal.flatMap(({ fact, args }) =>
     fact === commandFact.name && isObject(args) ? [{ argv: args['argv'] as readonly string[] }] : [],
   )
   return [
+    ...handOvers.map(command => ({ label: 'a leader first hands over by', command })),
     ...extractFileValidationCommands(step, commands).map(command => ({ label: 'validated by', command })),
     ...listUserWrittenCommands(step, commands).map(command => ({ label: '$', command })),
     ...goalCommands.map(command => ({ label: 'checked by', command })),
@@ -30,7 +34,8 @@ export function listPlaybookStepCommands(step: Step): LabelledCommands {
 
 /** A `command` step waits only for members of a group. What follows the wait after its command brings those back. */
 function listOpsBeforeRejoin({ kind, run }: Step): Step['run'] {
-  const end = kind === 'step.command' ? run.findIndex((op, i) => i > 0 && 'await' in op) : -1
+  const start = run.findIndex(op => 'exec' in op)
+  const end = kind === 'step.command' ? run.findIndex((op, i) => i > start && 'await' in op) : -1
   return end < 0 ? run : run.slice(0, end)
 }
 

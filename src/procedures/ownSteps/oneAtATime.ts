@@ -6,7 +6,7 @@ import type { Member } from '../../compile/member.ts'
 import type { Product } from '../../compile/product.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { buildStartOp } from '../../os/unitScripts.ts'
-import { updateFactsAsIfChecksPass } from '../../plan/assumeChecks.ts'
+import { factsAfterChecksPass, updateFactsAsIfChecksPass } from '../../plan/assumeChecks.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
 import { checkHolds } from '../../plan/check.ts'
@@ -14,12 +14,14 @@ import { groupByKey } from '../../plan/collections.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import { sortByDependencies } from '../../plan/order.ts'
+import { countNeededMembers } from '../../plan/quorum.ts'
 import type { Check, Op, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { ExpandedEntry } from './expand.ts'
 import { findOutages, type Outage, type Surroundings } from './outages.ts'
 import { listPendingSteps } from './pendingSteps.ts'
 import { findReachable, type Placement } from './place.ts'
+import { holdCausesUntilTheirTurn, type ListAncestors, sortOutages } from './turns.ts'
 
 const PEERS_SECONDS = 300
 const RETURN_SECONDS = 900
@@ -71,45 +73,100 @@ export function takeMembersDownOneAtATime(
       ]
     }),
   )
-  const ofGroups = outages.filter(({ members }) => [...members].some(({ group }) => group !== undefined))
-  const overlaps = chainOutages(ofGroups, listAncestors, (id, need) => {
-    update(id, ({ needs }) => ({ needs: [...needs, need] }))
-  })
+  const ofGroups = sortOutages(
+    outages.filter(({ members }) => [...members].some(({ group }) => group !== undefined)),
+    listAncestors,
+  )
+  const addNeed = (id: StepId, need: StepId): void => update(id, ({ needs }) => ({ needs: [...needs, need] }))
+  const overlaps = chainOutages(ofGroups, listAncestors, addNeed)
+  holdCausesUntilTheirTurn(ofGroups, sorted, listAncestors, addNeed)
   for (const outage of outages) {
     const members = [...outage.members]
     const during = dropDuplicates(members.flatMap(({ down = [] }) => down))
-    const pace = overlaps.get(outage)?.length === 0 && outage.last ? ', one at a time' : ''
+    const isAlone = overlaps.get(outage)?.length === 0 && outage.last !== undefined
     const interrupts = dropDuplicates(
-      members.map(({ group, livesOn }) => (group ? group.name + pace : `what runs on ${livesOn.unit}`)),
+      members.map(({ group, livesOn }) =>
+        group ? group.name + (isAlone ? describePace(group, outage) : '') : `what runs on ${livesOn.unit}`,
+      ),
     )
     for (const { id } of outage.causes)
       update(id, ({ risk }) => ({ during, interrupts, risk: risk === 'none' ? 'interrupts' : risk }))
   }
   // A playbook that drains hosts, by `drain` or by commands on the balancers, decides itself when they get clients again.
   const commandHosts = new Set(steps.filter(({ kind }) => kind === 'step.command').map(({ host }) => host))
+  const returned = new Set<string>()
   const findings = ofGroups.flatMap(outage => {
     const { first, last } = outage
     const entry = entries.get(first.id)
     const isDrained = entry?.groups.some(({ drain = false }) => drain !== false) === true
     const others = overlaps.get(outage) ?? []
     const isWrapped = canWrap(outage, entry)
-    const waits = planWaits(outage, others, isWrapped, ({ host }) => !isDrained && !commandHosts.has(host))
+    const waits = planWaits(
+      outage,
+      others,
+      returned,
+      isWrapped,
+      ({ host }) => !isDrained && !commandHosts.has(host),
+    )
+    const doubts = entry && outage.mayRun() ? reportDoubtfulPeers(outage, returned, entry) : []
+    for (const member of outage.members)
+      if (member.isMissed && last && outage.mayRun()) returned.add(identifyMember(member))
     for (const { withOwnSecret: { wrap } = {} } of isWrapped ? outage.members : [])
       if (wrap)
         update(first.id, ({ run, undo }) => ({
           run: wrap(run),
           ...(undo && { undo: { ...undo, run: wrap(undo.run) } }),
         }))
-    update(first.id, ({ run, during }) => ({
-      run: [...waits.before, ...run],
+    const handOver = dropDuplicates([...outage.members].flatMap(member => member.handOver ?? []))
+    update(first.id, ({ run, undo, during }) => ({
+      run: [...waits.before, ...handOver, ...(handOver.length > 0 ? waits.before : []), ...run],
+      ...(undo && first === last && { undo: { ...undo, run: [...handOver, ...undo.run] } }),
       ...(first !== last && during.length > 0 && { afterwards: during }),
     }))
     if (last) update(last.id, step => addReturn(step, outage, waits.after))
     if (!entry) return []
-    const lockedOut = isWrapped ? [] : reportLockedOut(outage, entry).filter(() => mayRun(first))
-    return [...reportGroupsLeftEmpty(outage, others, ofGroups, entry), ...lockedOut]
+    const lockedOut = isWrapped ? [] : reportLockedOut(outage, entry).filter(outage.mayRun)
+    return [...reportGroupsLeftEmpty(outage, others, ofGroups, entry), ...lockedOut, ...doubts]
   })
-  return { steps: [...byId.values()], findings }
+  return { steps: [...byId.values()], findings: dropDuplicates(findings) }
+}
+
+const identifyMember = ({ group, host }: Member): string => `${group?.name ?? ''}@${host}`
+
+function describePace(group: NonNullable<Member['group']>, outage: Outage): string {
+  if (!group.isSetUpByOwnSteps) return ', one at a time'
+  const peers = listPeers(outage, []).find(one => one.group.name === group.name)?.all ?? []
+  if (
+    !peers.some(
+      ({ running, isMissed }) => isMissed === true || checkHolds(running, outage.surroundings.expected),
+    )
+  )
+    return ''
+  const leader = [...peers, ...outage.members].find(one => one.group?.name === group.name && one.isLeader)
+  return `, one at a time, each healthy before the next${leader ? `, the leader ${leader.host} last` : ''}`
+}
+
+/**
+ * Refuses to take a member down beside one whose state is not understood. That one may be the first victim of the same change.
+ * @param returned the missed members that earlier steps bring back
+ */
+function reportDoubtfulPeers(
+  outage: Outage,
+  returned: ReadonlySet<string>,
+  { path, name }: ExpandedEntry,
+): readonly Finding[] {
+  return listPeers(outage, []).flatMap(({ group, all }) => {
+    if ([...outage.members].some(member => member.group?.name === group.name && member.isMissed)) return []
+    const { doubt } = all.find(peer => peer.doubt && !returned.has(identifyMember(peer))) ?? {}
+    return doubt
+      ? createFinding(
+          'RB1423',
+          path,
+          `'${name}' takes a member of ${group.name} down, but ${doubt.text}`,
+          doubt.help,
+        )
+      : []
+  })
 }
 
 /** True if the outage begins and ends within a command that outlives it, and whose input is free for a secret. */
@@ -152,7 +209,7 @@ function predictSurroundings(
  */
 function chainOutages(
   outages: readonly Outage[],
-  listAncestors: (id: StepId) => ReadonlySet<StepId>,
+  listAncestors: ListAncestors,
   addNeed: (id: StepId, need: StepId) => void,
 ): ReadonlyMap<Outage, readonly Outage[]> {
   const overlaps = new Map(outages.map(outage => [outage, [] as Outage[]]))
@@ -193,20 +250,30 @@ const countHosts = (members: readonly Member[]): number => new Set(members.map((
 
 /**
  * Plans the waits around an outage. The one before it also covers a member that failed since planning, or whose return a killed
- * run did not see. Only what passed before is waited for, and nothing in a group that the plan leaves without a majority.
+ * run did not see. Only what passed before is waited for, and the missed members that the plan brings back. Nothing is
+ * waited for in a group that the plan leaves without a quorum.
  */
 function planWaits(
   outage: Outage,
   others: readonly Outage[],
+  returned: ReadonlySet<string>,
   isWrapped: boolean,
   sendsClients: (inService: Check) => boolean,
 ): { readonly before: readonly Op[]; readonly after: readonly Op[] } {
   const peers = listPeers(outage, others)
-  const isMajorityLost = peers.some(
-    ({ group, all, staying }) => group.needsMajority && 2 * (countHosts(staying) + 1) <= countHosts(all) + 1,
+  const isQuorumLost = peers.some(
+    ({ group: { needs = 0 }, all, staying }) =>
+      countHosts(staying) + 1 < (needs === 'majority' ? countNeededMembers({}, countHosts(all) + 1) : needs),
   )
-  if (isMajorityLost) return { before: [], after: [] }
-  const { expected } = outage.surroundings
+  if (isQuorumLost) return { before: [], after: [] }
+  const comingBack = [
+    ...[...outage.members].filter(({ isMissed }) => isMissed),
+    ...peers.flatMap(({ staying }) => staying).filter(peer => returned.has(identifyMember(peer))),
+  ]
+  const expected = factsAfterChecksPass(
+    outage.surroundings.expected,
+    comingBack.flatMap(({ running, up = [] }) => [running, ...up]),
+  )
   const downHosts = others.map(({ first }) => first.host).filter(host => host !== outage.first.host)
   const waitUntil = (checks: readonly Check[], withinSeconds: number): readonly Op[] => {
     const passing = checks.filter(check => checkHolds(check, expected) && !downHosts.includes(check.host))
@@ -214,20 +281,22 @@ function planWaits(
   }
   const listBackChecks = ({ up = [], inService = [] }: Member) => [...up, ...inService.filter(sendsClients)]
   const members = [...outage.members].filter(({ running }) => checkHolds(running, expected))
+  const limit = (fallback: number): number =>
+    Math.max(...[...outage.members].map(({ returnSeconds = fallback }) => returnSeconds))
   return {
     before: waitUntil(
       peers.flatMap(({ staying }) => staying).flatMap(peer => [peer.running, ...listBackChecks(peer)]),
-      PEERS_SECONDS,
+      limit(PEERS_SECONDS),
     ),
     after: [
       ...waitUntil(
         members.map(({ running }) => running),
-        RETURN_SECONDS,
+        limit(RETURN_SECONDS),
       ),
       ...dropDuplicates(
         members.flatMap(({ rejoin = [], withOwnSecret }) => (withOwnSecret && isWrapped ? [] : rejoin)),
       ),
-      ...waitUntil(members.flatMap(listBackChecks), RETURN_SECONDS),
+      ...waitUntil(members.flatMap(listBackChecks), limit(RETURN_SECONDS)),
     ],
   }
 }
@@ -239,14 +308,16 @@ function addReturn(
   waits: readonly Op[],
 ): Partial<Step> {
   const { id, kind, run, undo, takes } = step
-  const up = [...members]
-    .flatMap(member => member.up ?? [])
-    .filter(check => checkHolds(check, surroundings.expected))
+  const up = [...members].flatMap(({ up: checks = [], isMissed }) =>
+    checks.filter(
+      check => isMissed === true || (id !== first.id && checkHolds(check, surroundings.expected)),
+    ),
+  )
   // The rollback of a restart leaves a stopped unit stopped. A member that the run has made fail must come back, though.
   const units = kind === 'step.service' ? dropDuplicates([...members].map(({ livesOn }) => livesOn.unit)) : []
   const starts = units.map(unit => buildStartOp(unit, 300))
   return {
-    ...(id !== first.id && up.length > 0 && { afterwards: dropDuplicates(up) }),
+    ...(up.length > 0 && { afterwards: dropDuplicates(up) }),
     ...(waits.length > 0 && {
       run: [...run, ...waits],
       takes: { p50Seconds: takes.p50Seconds + 10, p90Seconds: takes.p90Seconds + 60 },
@@ -255,7 +326,7 @@ function addReturn(
   }
 }
 
-/** Warns at the outage that takes the last member of a group down. A group with a majority is refused earlier, by RB0868. */
+/** Warns at the outage that takes the last member of a group down. A group with a quorum is refused earlier, by RB0868. */
 function reportGroupsLeftEmpty(
   outage: Outage,
   others: readonly Outage[],
@@ -264,7 +335,7 @@ function reportGroupsLeftEmpty(
 ): readonly Finding[] {
   const earlier = others.filter(other => inOrder.indexOf(other) < inOrder.indexOf(outage))
   return listPeers(outage, earlier)
-    .filter(({ group, all, staying }) => !group.needsMajority && all.length > 0 && staying.length === 0)
+    .filter(({ group, all, staying }) => group.needs === undefined && all.length > 0 && staying.length === 0)
     .map(({ group }) =>
       createFinding(
         'RB1251',
@@ -275,6 +346,6 @@ function reportGroupsLeftEmpty(
     )
 }
 
-function dropDuplicates<Item extends Check | Op | string>(items: readonly Item[]): readonly Item[] {
+function dropDuplicates<Item extends Check | Op | Finding | string>(items: readonly Item[]): readonly Item[] {
   return [...new Map(items.map(item => [canonicalJson(item), item])).values()]
 }

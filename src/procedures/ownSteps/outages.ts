@@ -4,6 +4,7 @@ import { checkHolds, contradictsExpectedJson } from '../../plan/check.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import { getMember } from '../../plan/effects.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
+import { matchesAnyName } from '../../plan/namePatterns.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { Disruption, UnitEffect } from '../../steps/kinds/disruptions.ts'
 import type { ExpandedEntry } from './expand.ts'
@@ -25,6 +26,7 @@ export interface DisruptingStep {
 /** The time for which members on one host are down: a single step, or all from a stop to the next start. */
 export interface Outage {
   readonly first: Step
+  readonly mayRun: () => boolean
   readonly surroundings: Surroundings
   readonly members: Set<Member>
   /** The steps that take a member down. */
@@ -48,6 +50,7 @@ export function findOutages(steps: readonly DisruptingStep[]): readonly Outage[]
     const { outage, stopped }: Ongoing = ongoing.get(step.host) ?? {
       outage: {
         first: step,
+        mayRun,
         surroundings: disrupting.surroundings(),
         members: new Set<Member>(),
         causes: [],
@@ -55,13 +58,10 @@ export function findOutages(steps: readonly DisruptingStep[]): readonly Outage[]
       stopped: new Map<string, UnitEffect>(),
     }
     const { expected, membersByHost } = outage.surroundings
-    const members = (membersByHost.get(step.host) ?? []).filter(
-      ({ running }) => !contradictsExpectedJson(running.is, expected.get(factKey(running))),
-    )
     for (const disruption of disruptions)
-      for (const member of members) {
+      for (const member of membersByHost.get(step.host) ?? []) {
         const { unit } = member.livesOn
-        const effect = findEffect(disruption, member.livesOn, expected)
+        const effect = findEffectOnMember(disruption, disrupting, member, steps, expected)
         const isStop = effect === 'stop' || effect === 'disable'
         if (effect === undefined || (isStop && !mayRun())) continue
         if (isStop) stopped.set(unit, stopped.get(unit) === 'disable' ? 'disable' : effect)
@@ -80,6 +80,38 @@ export function findOutages(steps: readonly DisruptingStep[]): readonly Outage[]
     }
   }
   return outages
+}
+
+/** A member that does not run is left alone, unless its group misses it. The step that brings it back counts as a restart. */
+function findEffectOnMember(
+  disruption: Disruption,
+  step: DisruptingStep,
+  { host, livesOn, running, isMissed }: Member,
+  steps: readonly DisruptingStep[],
+  expected: Facts,
+): UnitEffect | undefined {
+  const effect = findEffect(disruption, livesOn, expected)
+  if (!contradictsExpectedJson(running.is, expected.get(factKey(running)))) return effect
+  if (!isMissed || (effect !== 'start' && effect !== 'restart') || !step.mayRun()) return undefined
+  // A new member is often started before its settings are written, and can join only after the restart that follows them.
+  const restartsMember = (later: DisruptingStep): boolean =>
+    later.step.host === host &&
+    later.disruptions.some(one => one.on !== 'host' && findEffect(one, livesOn, expected) === 'restart') &&
+    later.mayRun()
+  return effect === 'start' && steps.slice(steps.indexOf(step) + 1).some(restartsMember)
+    ? undefined
+    : 'restart'
+}
+
+/** True if the last of the steps that start or stop a member's unit stops it. */
+export function isLeftStopped(entries: readonly ExpandedEntry[], { host, livesOn }: Member): boolean {
+  const last = entries
+    .flatMap(({ steps, disruptions }) =>
+      steps.flatMap(step => (step.host === host && !step.cleanup ? (disruptions?.get(step.id) ?? []) : [])),
+    )
+    .map(disruption => findEffect(disruption, livesOn, new Map()))
+    .findLast(effect => effect !== undefined && effect !== 'try-restart')
+  return last === 'stop' || last === 'disable'
 }
 
 /**
@@ -111,11 +143,11 @@ function findEffect(
   if (on === 'host') return effect
   if ('package' in on) {
     const isAny = on.package === '*' && livesOn.packages.length > 0
-    if (!isAny && !livesOn.packages.includes(on.package)) return undefined
+    if (!isAny && !matchesAnyName(livesOn.packages, on.package)) return undefined
     if (unless === undefined || !facts.has(factKey(unless))) return 'try-restart'
     return checkHolds(unless, facts) ? undefined : effect
   }
   if (on.unit === livesOn.unit) return effect !== 'reload' ? effect : livesOn.reloads ? 'start' : 'restart'
-  if (effect === 'start' || livesOn.boundTo?.includes(on.unit) !== true) return undefined
+  if (effect === 'start' || !matchesAnyName(livesOn.boundTo ?? [], on.unit)) return undefined
   return effect === 'stop' || effect === 'disable' ? 'stop' : 'try-restart'
 }

@@ -5,7 +5,7 @@ import { getOrCompute } from '../../plan/cached.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
 import { createBarrierStep } from './barrier.ts'
-import { orderByBatch } from './batches.ts'
+import { orderByBatch, type RankHosts } from './batches.ts'
 import type { ExpandedEntry } from './expand.ts'
 
 export interface Placement {
@@ -17,7 +17,7 @@ export interface Placement {
  * Inserts the user's steps among the built-in steps, by adding dependencies. Below, X is a product, such as UCP, or a step kind.
  * - A step with `before: X` runs just before X, once everything that X depends on is done.
  * - A step with `after: X` runs just after X, before anything that depends on X.
- * - A step with neither key runs last.
+ * - A step with neither key runs last, but before the products that own steps install.
  * Steps at the same position keep their playbook order.
  * If two consecutive steps run on different hosts, the second waits until the first has finished on all its hosts.
  * @param kinds returns every step kind that a plan of this playbook can contain
@@ -26,10 +26,14 @@ export function insertPlaybookSteps(
   products: readonly ProductSteps[],
   expanded: readonly ExpandedEntry[],
   kinds: () => ReadonlySet<string>,
+  rank: RankHosts = () => 0,
 ): Placement {
   const findings: Finding[] = []
   const productSteps = products.flatMap(({ steps }) => steps)
   const graph = new StepGraph(productSteps)
+  const following = new Set(
+    products.flatMap(({ followsOwnSteps, steps }) => (followsOwnSteps ? idsOf(steps) : [])),
+  )
   const windowOf = (key: 'after' | 'before', anchorName: string): InsertionWindow | 'unknown' | 'none' => {
     const index = products.findIndex(({ name }) => name === anchorName)
     if (index >= 0) return findNeighbourStepsForInsertion(key, index, products)
@@ -66,7 +70,10 @@ export function insertPlaybookSteps(
     findings.push(...problems)
     if (problems.length > 0) continue
     const after = windows.after.after ?? windows.before.after
-    const before = windows.before.before ?? windows.after.before
+    const before =
+      isPlacedLast(group) && following.size > 0
+        ? [...following]
+        : (windows.before.before ?? windows.after.before)
     if (after !== undefined && before !== undefined && graph.runsBefore(before, after)) {
       const [earlier = '', later = ''] = [first.spec.before, first.spec.after]
       const message = `'${later}' itself comes after '${earlier}', so nothing can come after the one and before the other`
@@ -74,9 +81,10 @@ export function insertPlaybookSteps(
       findings.push(...reportOnGroup('RB0911', 'before', message, help))
       continue
     }
-    insertGroup(group, graph, after, before)
+    insertGroup(orderByBatch(group, rank), graph, after, before)
   }
-  return { steps: graph.steps(), findings }
+  const steps = graph.steps().toSorted((a, b) => Number(following.has(a.id)) - Number(following.has(b.id)))
+  return { steps, findings }
 }
 
 /** If linking two sets of steps directly needs more dependencies than this, one intermediate step is inserted between them instead. */
@@ -118,7 +126,7 @@ function insertGroup(
   after: readonly StepId[] | undefined,
   before: readonly StepId[] | undefined,
 ): void {
-  const group = orderByBatch(expanded).filter(({ steps }) => steps.length > 0)
+  const group = expanded.filter(({ steps }) => steps.length > 0)
   const last = group.at(-1)
   if (last === undefined) return
   const entry =

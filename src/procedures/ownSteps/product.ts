@@ -13,6 +13,7 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { playbookStepFacts, playbookStepKindPages } from '../../steps/kinds/kindTable.ts'
 import { hasStepTools } from '../../steps/language/interpreters.ts'
+import type { RankHosts } from './batches.ts'
 import { listCaveatQueries, reportCaveats } from './caveats.ts'
 import { decidedFact, listQueriesNeededToBuildSteps, expandSteps } from './expand.ts'
 import { linkRuntimeFacts } from './knownAfter.ts'
@@ -24,6 +25,7 @@ import {
 } from './orphanedMarkers.ts'
 import { insertPlaybookSteps, type Placement } from './place.ts'
 import { checkStepsAgainstFacts, validatePlaybookSteps } from './rules.ts'
+import { rankMembers } from './turns.ts'
 import { listUnselectedHandlers } from './unselectedHandlers.ts'
 
 /** Gives the playbook's `steps:` the same interface as the installers of Docker or UCP. Await `loadStepTools()` before use. */
@@ -83,7 +85,9 @@ function insertUserStepsAmongBuiltInSteps(
 ): GuardedPlacement {
   const { selectedEntries: expanded } = expandSteps(topology, facts)
   const listStepKinds = (): ReadonlySet<string> => listBuiltInStepKinds(topology, products)
-  const { steps, findings } = insertPlaybookSteps(stepsByProduct, expanded, listStepKinds)
+  const members = products.flatMap(one => (one.followsOwnSteps && one.listMembers?.(topology, facts)) ?? [])
+  const rank: RankHosts = hosts => rankMembers(members.filter(({ host }) => hosts.includes(host)))
+  const { steps, findings } = insertPlaybookSteps(stepsByProduct, expanded, listStepKinds, rank)
   const linked = linkRuntimeFacts(steps, expanded, stepsByProduct, topology, listStepKinds)
   const guarded = takeMembersDownOneAtATime(linked.steps, expanded, topology, facts, products)
   return { steps: guarded.steps, findings: [...findings, ...linked.findings], outages: guarded.findings }

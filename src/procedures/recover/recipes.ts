@@ -18,6 +18,7 @@ import { siteLoss } from './siteLoss.ts'
 import { siteRejoin } from './siteRejoin.ts'
 import { storageLoss } from './storageLoss.ts'
 import { managersTotalLoss, openRegistryTotalLoss, dtrTotalLoss, swarmTotalLoss } from './totalLoss.ts'
+import { serviceLoss } from './serviceLoss.ts'
 import { volumeLoss } from './volumeLoss.ts'
 
 /** All recovery procedures, ordered from the smallest loss to the largest. */
@@ -44,6 +45,7 @@ export const recipes: readonly Recipe[] = [
   openRegistryStorageLoss,
   openRegistryTotalLoss,
   volumeLoss,
+  serviceLoss,
 ]
 
 export function findRecipeByName(name: string): Recipe | undefined {
@@ -59,19 +61,22 @@ export function listRecoveryRecipesForTopology({
   ucp,
   registry,
   stacks,
+  services,
 }: Topology): readonly Recipe[] {
-  if (registry && !swarm && !ucp) return [balancerLoss, ...openRegistryRecipes]
+  if (!swarm && !ucp && (registry ?? services))
+    return [...(registry ? [balancerLoss, ...openRegistryRecipes] : []), ...(services ? [serviceLoss] : [])]
   const unfit = [
     ...(swarm ? ucpRecipes : plainSwarmRecipes),
     ...(registry ? [] : openRegistryRecipes),
     ...(stacks ? [] : [volumeLoss]),
+    ...(services ? [] : [serviceLoss]),
   ]
   return recipes.filter(recipe => !unfit.includes(recipe))
 }
 
 /** True if the recipe works through a swarm manager, and every manager of the playbook is lost. */
 export function lacksManager(recipe: Recipe, { topology, lost }: Omit<RecoveryContext, 'facts'>): boolean {
-  const needsManager = ![powerCut, balancerLoss, ...openRegistryRecipes].includes(recipe)
+  const needsManager = ![powerCut, balancerLoss, serviceLoss, ...openRegistryRecipes].includes(recipe)
   return needsManager && getClusterSpec(topology)?.managers.every(host => lost.includes(host)) === true
 }
 

@@ -57,6 +57,7 @@ export function checkRegistryRestore(
 ): readonly Finding[] {
   const { images, cluster, set, registry, parts } = source.set
   const isRegistryOnly = !parts.includes('swarm')
+  if (source.set.addresses) return []
   if (isRegistryOnly && (!topology.registry || getClusterSpec(topology))) {
     const message = `set ${set} is of an open registry alone, and the playbook declares ${topology.registry ? 'a swarm too' : 'none'}`
     const help = 'restore with the playbook stored in the backup set (papers.tar)'

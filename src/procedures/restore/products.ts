@@ -42,6 +42,7 @@ import { checkSwarmRestore, listRestoreQueries } from './findings.ts'
 import { buildLeaveLostSwarmStep, findNodesToClear, isWorkerOfBackedUpManager } from './leaveLostSwarm.ts'
 import { putManagersFirst, findStoppedWorkers } from './managersFirst.ts'
 import { listImageRestoreQueries, checkRegistryRestore, withImageRestoreStep } from './openImages.ts'
+import { withServiceRestore } from './ownServices.ts'
 import {
   deleteOutdatedReplicasFirst,
   factsWithoutReplicas,
@@ -78,11 +79,12 @@ const ADAPTERS = new Map<string, (product: Product, source: RestoreSource) => Pr
 
 /** Returns the product definitions for `runbook restore`: those of `apply`, with install steps replaced by restore steps. */
 export function productsForRestore(source: RestoreSource): readonly Product[] {
+  if (source.only?.service !== undefined) return withServiceRestore(products.map(disableProduct), source)
   if (source.only)
     return products.map(product =>
       product === volumes ? adaptVolumesToRestore(product, source) : disableProduct(product),
     )
-  return products
+  return withServiceRestore(products, source)
     .map(keepFindingsForRestore)
     .map(product => ADAPTERS.get(product.name)?.(product, source) ?? product)
     .map(product => leaveOutOutdatedManagers(product, source.set))

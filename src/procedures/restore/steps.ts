@@ -50,8 +50,8 @@ export interface RestoreSource {
   /** The checksum that was recorded for each archive of the backup. */
   readonly sha256: { readonly [part in PartName]?: string }
   readonly data?: readonly StoredDataPart[]
-  /** The volumes to restore alone, whether they are lost or not, and the host that gets them. */
-  readonly only?: { readonly volumes: readonly string[]; readonly to?: HostName }
+  /** The volumes or the service to restore alone, whether they are lost or not, and the host that gets the volumes. */
+  readonly only?: { readonly volumes: readonly string[]; readonly to?: HostName; readonly service?: string }
   readonly imagesMb?: number
   readonly passphrase?: { readonly secret: string }
   /** Folder on the hosts that holds the backup's archives during the restore. */
@@ -60,6 +60,9 @@ export interface RestoreSource {
 
 /** The words by which a step's note tells of data that it replaces, and keeps. The summary of a restore repeats that note. */
 export const SET_ASIDE = 'is set aside as'
+
+/** The same for data that is not kept. */
+export const OVERWRITTEN = 'is overwritten'
 
 export function restoreFolderOf({ spool, set }: RestoreSource): string {
   return `${spool}/restore-${set.set}`

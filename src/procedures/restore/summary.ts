@@ -5,7 +5,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import type { PartName } from '../../products/backupSets/set.ts'
 import { listDataOutsideBackups } from '../catalog/offers.ts'
-import { type RestoreSource, SET_ASIDE } from './steps.ts'
+import { OVERWRITTEN, type RestoreSource, SET_ASIDE } from './steps.ts'
 
 /** The parts of a set that users know, each with the steps that restore it. */
 const PARTS: readonly {
@@ -42,7 +42,9 @@ export function summarizeRestore(
   const list = (isListed: boolean) =>
     inSet.flatMap(({ name, isRestored }) => (isRestored === isListed ? name : [])).join('; ')
   const deletions = pending.flatMap(step => listDeletions(step).map(data => `${data} (${step.host})`))
-  const setAside = pending.flatMap(({ notes = [] }) => notes.filter(note => note.includes(SET_ASIDE)))
+  const setAside = pending.flatMap(({ notes = [] }) =>
+    notes.filter(note => note.includes(SET_ASIDE) || note.endsWith(OVERWRITTEN)),
+  )
   const missing = [
     ...(images?.kind === 'elsewhere' ? [`the images (${images.where})`] : []),
     ...listDataOutsideBackups(topology, set),

@@ -61,6 +61,8 @@ export interface BackupSet {
   /** How the images are backed up; absent without a registry or without `backup.images`. */
   readonly images?: NonNullable<BackupSpec['images']>
   readonly data?: readonly DataPart[]
+  /** The addresses of the services' members, in a set with neither swarm nor registry. */
+  readonly addresses?: readonly string[]
   /** The images that the stacks ran with, by service. */
   readonly services?: { readonly [service: string]: string }
 }
@@ -73,9 +75,9 @@ export interface StoredDataPart extends DataPart {
 }
 
 /** Returns an id of the cluster that was backed up, or '' if the backup has none. Two clusters may have the same name. */
-export function clusterIdentityOf({ swarm, registry }: BackupSet): string {
+export function clusterIdentityOf({ swarm, registry, addresses }: BackupSet): string {
   if (swarm.clusterId !== '') return swarm.clusterId
-  return registry ? `${registry.externalUrl} ${registry.storage}` : ''
+  return registry ? `${registry.externalUrl} ${registry.storage}` : (addresses?.join(' ') ?? '')
 }
 
 /** Returns the name under which a backup of the open-source registry records its storage. */

@@ -32,6 +32,8 @@ export interface LoopContext {
   readonly reportError: (path: KeyPath, error: StepError) => void
   /** Called for a loop list or condition that cannot be evaluated until a host has been queried. */
   readonly reportUndecided: (path: KeyPath, host: HostName, why: UndecidedError) => void
+  /** Called with the path of a `uses` step, and the variables that its file sees on each host. */
+  readonly onIncludedFile?: (path: KeyPath, scopes: ReadonlyMap<HostName, Scope>) => void
 }
 
 /** The current loop items: their labels for step names, and the variables in scope on each host. */
@@ -135,6 +137,7 @@ function enterIncludedFile(entry: StepEntry, frame: LoopFrame, loopContext: Loop
       else throw error
     }
   }
+  loopContext.onIncludedFile?.(path, scopes)
   const slug = buildSlugs([name]).get(name) ?? ''
   return { labels: [], items: frame.items, prefix: `${frame.prefix}${slug}.`, scopes }
 }

@@ -59,13 +59,14 @@ export async function openBackups(file: string, io: Io): Promise<OpenBackups> {
 export function requireBackupSpec({ topology, file }: Pick<ValidPlaybook, 'topology' | 'file'>): BackupSpec {
   const { backup, registry, dtr, storage } = topology
   const hasSwarm = getClusterSpec(topology) !== undefined
-  if (!hasSwarm && registry === undefined)
+  const hasServiceData = topology.services?.some(({ data }) => data?.copy ?? data?.dump) === true
+  if (!hasSwarm && registry === undefined && !hasServiceData)
     throw new Quit(
       'usage',
-      `${basename(file)} declares neither UCP nor a swarm nor a registry: there is nothing to back up`,
-      "a backup has only the data of these products; back up the files of the playbook's own steps with another tool",
+      `${basename(file)} declares neither UCP nor a swarm nor a registry nor a service with 'data': there is nothing to back up`,
+      'a backup has only the data of these; `runbook explain services` shows how to declare a service of your own',
     )
-  if (!hasSwarm && registry?.mirrorOf !== undefined)
+  if (!hasSwarm && registry?.mirrorOf !== undefined && !hasServiceData)
     throw new Quit(
       'usage',
       `a registry mirror cannot be backed up: it only caches the images of ${registry.mirrorOf.url}`,

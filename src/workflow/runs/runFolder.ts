@@ -63,7 +63,7 @@ export type PlanCommand =
   | {
       readonly verb: 'restore'
       readonly set: string
-      readonly only?: { readonly volumes: readonly string[]; readonly to?: string }
+      readonly only?: { readonly volumes: readonly string[]; readonly to?: string; readonly service?: string }
     }
   | {
       readonly verb: 'migrate'

@@ -91,7 +91,11 @@ export function listDrift({ plan, facts }: Pick<Survey, 'plan' | 'facts'>): Stat
     const step = steps.get(id)
     const followsDeployment = step?.kind === 'stack.wait' && after !== undefined
     const isAsWanted =
-      will === 'hold' || followsDeployment || changedBy !== undefined || because !== undefined
+      will === 'hold' ||
+      step?.kind === 'service.wait' ||
+      followsDeployment ||
+      changedBy !== undefined ||
+      because !== undefined
     return isAsWanted || step === undefined || step.opaque ? [] : [{ step: id, title: step.title, will }]
   })
 }

@@ -130,13 +130,13 @@ export async function loadWithAllRules(
     loadedTopology = topology
     return checkPlaybookRules(topology, checkFiles(topology))
   })
-  if (loadedTopology?.steps === undefined || loadedTopology.steps.length === 0) return loaded
+  if (!loadedTopology?.steps?.length && !loadedTopology?.services) return loaded
   const [{ loadInterpretersForPlaybook: loadToolsFor }, { products }] = await Promise.all([
     import('../../steps/language/interpreters.ts'),
     import('../../procedures/catalog/products.ts'),
   ])
   await loadToolsFor(loadedTopology)
-  const customStepProducts = products.filter(product => product.place)
+  const customStepProducts = products.filter(product => product.place ?? product.followsOwnSteps)
   return loaded.recheckWithRules(topology =>
     checkPlaybookRules(topology, [
       ...checkFiles(topology),

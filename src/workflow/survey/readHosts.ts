@@ -14,6 +14,7 @@ import { connectWorld, indexFactDefinitions } from './connect.ts'
 import { excludeHosts } from './excludeHosts.ts'
 import type { Connection } from './hostSessions.ts'
 import { readKnownLoss } from './knownLoss.ts'
+import { addLostServiceFinding } from './lostServices.ts'
 import { addLostVolumeFinding } from './lostVolumes.ts'
 import type { ValidPlaybook } from './load.ts'
 import { addPlaybookFindings } from './playbookFindings.ts'
@@ -121,7 +122,12 @@ export async function guardPlan(
       : guarded
   const checked =
     hasAllProducts && purpose === 'apply'
-      ? await addLostVolumeFinding(playbook, withLoss, connection, io)
+      ? await addLostServiceFinding(
+          playbook,
+          await addLostVolumeFinding(playbook, withLoss, connection, io),
+          connection,
+          io,
+        )
       : withLoss
   // Insert the playbook's path into the commands that the help texts suggest, so that they can be copied and run.
   const findings = checked.findings.map(finding =>

@@ -1,6 +1,7 @@
 import { all, certificates, drop, type Edit, set } from './changes.ts'
 import { everyday } from './everydayKeys.ts'
 import { registryKeys } from './registryKeys.ts'
+import { serviceKeys } from './serviceKeys.ts'
 import { plainSwarm, swarmWithStack } from './swarmKeys.ts'
 
 /** A change of one key on a cluster that stands: the place in the playbook, the new value, and what becomes of it. */
@@ -546,4 +547,5 @@ export const clusters: {
   'a swarm without UCP': plainSwarm,
   'a swarm with a stack': swarmWithStack,
   registry: registryKeys,
+  'a declared service': serviceKeys,
 }

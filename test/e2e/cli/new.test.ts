@@ -26,6 +26,7 @@ it.each([
   'new swarm --docker 26.1',
   'new swarm --docker 29',
   'new dtr --docker 29',
+  'new service',
   'new steps --hosts a.example.com',
 ])('`%s` writes a playbook that can be planned', async line => {
   expect(await run(line), shown.out).toBe(0)

@@ -15,7 +15,7 @@ export function listBalancerMembers({ loadBalancer: spec }: Topology): readonly 
   return spec.hosts.flatMap((host): readonly Member[] => {
     const common = {
       host,
-      group: { name: 'the load balancers', needsMajority: false },
+      group: { name: 'the load balancers' },
       rejoin: spec.address
         ? [scriptOp('sleep "$1"', 'runbook-address-settle', [String(TAKEOVER_SECONDS)], 30)]
         : [],

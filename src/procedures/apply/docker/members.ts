@@ -57,7 +57,7 @@ function describeManager(
   managers: readonly HostName[],
 ): Role {
   return {
-    group: { name: 'the swarm managers', needsMajority: true },
+    group: { name: 'the swarm managers', needs: 'majority' },
     down: listExpectedOutagesDuringRestart(topology, host, true),
     ...planUnlock(topology, facts, host, managers),
     up: [
@@ -102,7 +102,7 @@ function describeReplica(topology: Topology, facts: Facts, host: HostName): read
   return (topology.dtr?.replicas ?? [])
     .filter(replica => replica.host === host)
     .map(replica => ({
-      group: { name: 'the DTR replicas', needsMajority: true },
+      group: { name: 'the DTR replicas', needs: 'majority' },
       down: listExpectedOutagesDuringRestart(topology, host, false),
       rejoin: buildStartReplicaAgainIfHealthyOps(topology, facts, host),
       up: [

@@ -342,7 +342,7 @@ it.each([
   const topology = playbook(['d1', 'd2', 'd3'])
   const { codes, seen } = await will(topology, found)
   expect(codes).toEqual(['RB0897'])
-  expect(dtr.health?.(topology, seen.facts).state).toBe('unknown')
+  expect(dtr.health?.(topology, seen.facts)).toMatchObject({ state: 'unknown' })
 })
 
 describe('a replica whose engine is off', () => {

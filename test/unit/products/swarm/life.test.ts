@@ -35,10 +35,10 @@ describe('a swarm without UCP, as status tells it', () => {
       'Swarm worker w2: ready',
     ])
     const short = await seen(off(await standing(plainSwarm()), 'm3'))
-    expect(short.health?.state).toBe('degraded')
+    expect(short.health).toMatchObject({ state: 'degraded' })
     expect(short.remedies).toContain('recover swarm-manager-loss')
     const lost = await seen(off(await standing(plainSwarm()), 'm2', 'm3'))
-    expect(lost.health?.state).toBe('lost')
+    expect(lost.health).toMatchObject({ state: 'lost' })
     expect(lost.remedies).toContain('recover swarm-quorum-loss')
     expect(lost.rows[0]).toMatchObject({ host: 'm1', state: 'degraded', detail: 'sees no leader' })
   })

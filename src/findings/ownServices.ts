@@ -1,0 +1,64 @@
+import type { HostPages, Pages } from './page.ts'
+
+export const ownServiceRulesPages = {
+  RB1420: {
+    severity: 'error',
+    title: 'A service is declared in a way that cannot work',
+    why: 'It needs more members than it has, shares its name with another service, has `handOver` without `leader`, or has `data` with keys that do not go together or a folder that is not its own.',
+    fix: 'Correct the key that the message names. `runbook explain services` lists all keys.',
+  },
+  RB1421: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'A service has no member to spare',
+    why: 'It needs all its members, so each restart interrupts it. Two members still go one after the other. With more, every restart is refused.',
+    fix: 'Add a member, or lower `needs`.',
+  },
+  RB1424: {
+    severity: 'warning',
+    acceptable: true,
+    title: "A step file's service is not guarded",
+    why: 'The members of a service must be known before any host is asked. Here `when`, `forEach` or `with` of the `uses` step depends on `machine` or `facts`.',
+    fix: "Choose the hosts by `hosts`, or declare the service under the playbook's own `services`.",
+  },
+} as const satisfies Pages
+
+export const ownServicePages = {
+  RB1422: {
+    severity: 'warning',
+    title: 'A command of a service gives no answer',
+    why: 'The command did not end within 10 seconds, was not found, printed its usage, or printed a secret. The member then counts as neither up nor down. Its output is never stored or shown.',
+    fix: 'Try the command on that host with `runbook exec`, and correct it.',
+  },
+  RB1423: {
+    severity: 'error',
+    blocks: ['apply', 'restore'],
+    acceptable: true,
+    title: 'A member would go down while another is not known to be healthy',
+    why: 'A member runs, but its health command fails or gives no answer. The command may be wrong, so that the quorum cannot be counted. Or an earlier run of the same change has broken that member, and would now break the next.',
+    fix: 'Correct the command, or repair the member. `--without HOST` leaves one member as it is. If the service is really down, stop its unit on all members: the next `apply` then starts them together.',
+  },
+  RB1425: {
+    severity: 'error',
+    blocks: ['apply'],
+    acceptable: true,
+    title: 'A service cannot be backed up',
+    why: 'None of its members is healthy, or a restore of it is unfinished. Only `backup create` reports this.',
+    fix: 'Run `runbook status FILE`. To make sets without the service meanwhile, accept this code.',
+  },
+  RB1426: {
+    severity: 'error',
+    blocks: ['restore'],
+    title: 'A service cannot be restored',
+    why: 'The set lacks its data, or has it in another form than `data` now says. Or `--service` names one that is not installed, and installs nothing.',
+    fix: "Choose another set, or use the playbook in the set's papers.tar. Without `--service`, a restore installs what is missing.",
+  },
+  RB1427: {
+    severity: 'error',
+    blocks: ['apply'],
+    acceptable: true,
+    title: "A service's data is lost, and a backup has it",
+    why: 'Fewer members than the service needs have its unit and something in its folder, or a restore of it is unfinished. `apply` would start it empty.',
+    fix: 'Run the restore that the message names. To begin anew, accept this code for one `apply`; after an unfinished restore, also delete /var/lib/runbook/restores/NAME on the members.',
+  },
+} as const satisfies HostPages

@@ -1,0 +1,37 @@
+import { matchesAnyName } from '../plan/namePatterns.ts'
+import type { ActionSpec, StepSpec } from '../playbook/steps.ts'
+import type { Topology } from '../playbook/topology.ts'
+
+/** A unit of a declared service on a simulated host. */
+export interface DeclaredUnit {
+  readonly unit: string
+  /** The package that brings the unit along. If absent, the playbook does not install the unit, so it is there already. */
+  readonly package?: string
+}
+
+/** Tells where a simulated host gets the units of its declared services from. A unit whose file a step writes is left out. */
+export function listDeclaredUnits(
+  { services = [], steps = [] }: Topology,
+  host: string,
+): readonly DeclaredUnit[] {
+  return services.flatMap(({ hosts, units, packages }) => {
+    if (!hosts.includes(host)) return []
+    const actions = listActionsOn(host, steps)
+    const installed = actions
+      .flatMap(action => (action.kind === 'package' ? action.names : []))
+      .map(name => name.replace(/=.*/, ''))
+      .filter(name => matchesAnyName(packages, name))
+    return units.flatMap((unit): DeclaredUnit | [] => {
+      if (actions.some(action => 'path' in action && action.path.endsWith(`/${unit}.service`))) return []
+      const name =
+        installed.find(one => one.startsWith(unit)) ?? (units.length === 1 ? installed[0] : undefined)
+      return { unit, ...(name !== undefined && { package: name }) }
+    })
+  })
+}
+
+function listActionsOn(host: string, steps: readonly StepSpec[]): readonly ActionSpec[] {
+  return steps.flatMap(step =>
+    step.hosts.includes(host) ? [...step.actions, ...listActionsOn(host, step.steps ?? [])] : [],
+  )
+}

@@ -1,0 +1,75 @@
+import type { HostName } from '../plan/step.ts'
+import type { OwnServiceSection } from './generated/schema.gen.ts'
+import type { Path } from './placed.ts'
+import type { Interpolated } from './steps.ts'
+
+/** The keys of a service that hold a command or a folder. A dot stands between a section and its key. */
+export type ServiceCommand =
+  | 'healthy'
+  | 'leader'
+  | 'handOver'
+  | `client.${'read' | 'write'}`
+  | `data.${'copy' | 'dump' | 'load' | 'folder' | 'count'}`
+
+/** A service under `services:` of the playbook or of a step file. Its expressions are not yet evaluated. */
+export interface OwnServiceSpec {
+  readonly name: string
+  /** The path of its key. For a step file, the path begins with that of the `uses` step. */
+  readonly path: Path
+  readonly hosts: readonly HostName[]
+  /** Names of the systemd units, without `.service`. */
+  readonly units: readonly string[]
+  /** Names of packages. A final asterisk stands for any ending. */
+  readonly packages: readonly string[]
+  readonly needs: 'majority' | 'each' | number
+  readonly commands: { readonly [key in ServiceCommand]?: Interpolated }
+  readonly env: { readonly [name: string]: Interpolated }
+  readonly withinSeconds: number
+  readonly whenLost?: string
+  readonly data?: NonNullable<OwnServiceSection['data']>
+}
+
+export function resolveOwnService(
+  name: string,
+  section: OwnServiceSection,
+  path: Path,
+  hosts: readonly HostName[],
+): OwnServiceSpec {
+  const { needs = 'majority', healthy, leader, handOver, client, env = {}, whenLost, data } = section
+  const units = (section.unit ?? [name]).map(unit => unit.replace(/\.service$/, ''))
+  const commands = {
+    ...{ healthy, leader, handOver, 'client.read': client?.read, 'client.write': client?.write },
+    ...{ 'data.copy': data?.copy, 'data.folder': data?.folder },
+    ...{ 'data.dump': data?.dump, 'data.load': data?.load, 'data.count': data?.count },
+  }
+  return {
+    name,
+    path,
+    hosts,
+    units,
+    packages: section.packages ?? units.map(unit => `${unit.replace(/@.*/, '')}*`),
+    needs: needs === 'one' ? 1 : (needs as OwnServiceSpec['needs']),
+    commands: Object.fromEntries(Object.entries(commands).filter(([, text]) => text !== undefined)),
+    env,
+    withinSeconds: section.withinSeconds ?? 120,
+    ...(whenLost !== undefined && { whenLost }),
+    ...(data && { data }),
+  }
+}
+
+/**
+ * Joins the playbook's services with those of its step files. The playbook's own replaces one of the same name. If a file
+ * is used twice, the later service gets the name of its first host appended.
+ */
+export function mergeOwnServices(
+  ofPlaybook: readonly OwnServiceSpec[],
+  ofFiles: readonly OwnServiceSpec[],
+): readonly OwnServiceSpec[] {
+  const kept = ofFiles.filter(({ name }) => !ofPlaybook.some(own => own.name === name))
+  const renamed = kept.map((spec, i) =>
+    spec.needs !== 'each' && kept.findIndex(({ name }) => name === spec.name) < i
+      ? { ...spec, name: `${spec.name}-${spec.hosts[0] ?? ''}` }
+      : spec,
+  )
+  return [...ofPlaybook, ...renamed]
+}

@@ -1,0 +1,73 @@
+import { findMissingData, listLeaders } from '../../diagnosis/ownServices.ts'
+import { createFinding } from '../../findings/finding.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { type Facts, isBeforeFirstQuery } from '../../plan/fact.ts'
+import type { Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import type { DataPart } from '../../products/backupSets/set.ts'
+import { buildDataCommand, listBackedUpServices, nameServiceData } from '../../products/ownServices/data.ts'
+import type { OwnService, ServiceMember } from '../../products/ownServices/declared.ts'
+import { buildHealthyCheck, healthQuery } from '../../products/ownServices/facts.ts'
+import { buildHandOverOps } from '../../products/ownServices/handOver.ts'
+import { buildCaptureStep, type DataBackup, type SetTarget } from './data.ts'
+
+/** Plans one copy or dump of each declared service. */
+export function planServiceBackup(topology: Topology, facts: Facts, target: SetTarget): DataBackup {
+  const choices = listBackedUpServices(topology).map(service => ({
+    service,
+    member: chooseSource(service, facts),
+  }))
+  const sources = choices.flatMap(({ service, member }) => (member ? { service, member } : []))
+  return {
+    parts: sources.map(({ service, member }) => describePart(service, member)),
+    steps: sources.map(({ service, member }) => buildServiceStep(target, service, member)),
+    findings: choices.flatMap(({ service, member }) => {
+      const message = `${service.name} cannot be backed up: it ${findMissingData(service, facts) ?? 'has no healthy member'}`
+      return member
+        ? []
+        : createFinding('RB1425', service.path, message, '`runbook status FILE` says what to do')
+    }),
+  }
+}
+
+/** The leader has the newest data, but is not to be stopped while another member will do. */
+function chooseSource(service: OwnService, facts: Facts): ServiceMember | undefined {
+  if (findMissingData(service, facts) !== undefined) return undefined
+  const healthy = service.members.filter(
+    member => isBeforeFirstQuery(facts) || checkHolds(buildHealthyCheck(service, member), facts),
+  )
+  const leaders = listLeaders(service, facts)
+  return healthy.find(({ host }) => leaders.includes(host) === !service.data?.stop) ?? healthy[0]
+}
+
+function describePart(service: OwnService, { host }: ServiceMember): DataPart {
+  const { copy, count } = service.data ?? {}
+  const part = { name: nameServiceData(service), host }
+  return copy === undefined
+    ? { ...part, file: `service-${service.name}.dump`, how: 'dump', unit: count ? 'rows' : 'bytes' }
+    : { ...part, file: `service-${service.name}.tar`, how: 'copy', unit: 'files' }
+}
+
+function buildServiceStep(target: SetTarget, service: OwnService, member: ServiceMember): Step {
+  const { 'data.dump': dump, 'data.count': count = '' } = member.commands
+  const stop = service.data?.stop ? 'stop' : ''
+  const command =
+    dump === undefined
+      ? buildDataCommand('copy', service, member, stop)
+      : buildDataCommand('dump', service, member, target.folder, dump, count)
+  const step = buildCaptureStep(target, describePart(service, member), command)
+  const healthy = [buildHealthyCheck(service, member)]
+  if (stop === '') return { ...step, requires: healthy, ...(dump !== undefined && { notes: [dump] }) }
+  return {
+    ...step,
+    title: `${step.title}, which is stopped meanwhile`,
+    during: [{ ...healthQuery(service, member), is: { healthy: false } }],
+    run: [
+      ...buildHandOverOps(service, member),
+      ...step.run,
+      { await: healthy, withinSeconds: service.withinSeconds },
+    ],
+    goal: [...step.goal, ...healthy],
+    risk: 'interrupts',
+  }
+}

@@ -1,0 +1,98 @@
+/** What `status` says of the declared services. */
+import type { Holding, Offer, Problem, Service } from '../../compile/offer.ts'
+import type { ProductHealth, StatusRow } from '../../compile/product.ts'
+import { diagnoseOwnService, findMissingData, listLeaders } from '../../diagnosis/ownServices.ts'
+import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { listBackedUpServices, nameServiceData } from '../../products/ownServices/data.ts'
+import { listOwnServices, type OwnService } from '../../products/ownServices/declared.ts'
+import { describeHealth, healthQuery, listReplyQueries } from '../../products/ownServices/facts.ts'
+import { describeUntold } from './members.ts'
+
+export function listServiceOffers(topology: Topology): readonly Offer[] {
+  return listOwnServices(topology).map(service => ({
+    name: service.name,
+    use: `use ${service.name}`,
+    judge: facts => judgeService(service, facts),
+  }))
+}
+
+function judgeService(service: OwnService, facts: Facts): Service {
+  const { is, up, members: of, spare } = diagnoseOwnService(service, facts)
+  if (is === 'absent') return { state: 'down', detail: 'not installed' }
+  const members = { noun: 'member', up, of, spare }
+  if (is === 'unknown') return { state: 'unknown', detail: 'could not tell', members }
+  if (is === 'lost') return { state: 'down', detail: of === 1 ? 'not healthy' : 'no quorum', members }
+  const leaders = listLeaders(service, facts)
+  const lead = leaders.length > 0 ? `, led by ${leaders.join(' and ')}` : ''
+  const replies = listReplyQueries(service, 'client.read').map(query => lookUpAnswer(query, facts))
+  if (replies.length === 0)
+    return { state: 'served', detail: `${of === 1 ? 'healthy' : 'has its quorum'}${lead}`, members }
+  if (replies.some(reply => reply?.passes)) return { state: 'served', detail: `answers${lead}`, members }
+  return replies.some(reply => reply?.passes === null)
+    ? { state: 'unknown', detail: 'could not tell', members }
+    : { state: 'down', detail: 'a client gets no answer', members }
+}
+
+export function listServiceHoldings(topology: Topology): readonly Holding[] {
+  return listOwnServices(topology).flatMap((service): Holding | [] => {
+    const { data } = service
+    const judge: Holding['judge'] = facts => {
+      if (findMissingData(service, facts) !== undefined) return 'absent'
+      return diagnoseOwnService(service, facts).up > 0 ? 'there' : 'unknown'
+    }
+    const holding = { name: nameServiceData(service), judge }
+    if (data?.disposable) return { ...holding, inBackup: 'disposable', excuse: 'disposable' }
+    if (data?.elsewhere !== undefined)
+      return { ...holding, inBackup: 'elsewhere', excuse: `elsewhere: ${data.elsewhere}` }
+    if (listBackedUpServices(topology).includes(service))
+      return { ...holding, inBackup: 'copy', isDataPart: true }
+    return (data ?? topology.backup) ? { ...holding, inBackup: 'no' } : []
+  })
+}
+
+const VERDICTS = { absent: 'not installed', lost: 'lost quorum' }
+
+export function listServiceHealth(topology: Topology, facts: Facts): readonly ProductHealth[] {
+  return listOwnServices(topology).map(service => {
+    const { is: state } = diagnoseOwnService(service, facts)
+    const verdict = state === 'absent' || state === 'lost' ? VERDICTS[state] : state
+    return { product: service.name, state, verdict: [verdict], versions: [], wanted: '' }
+  })
+}
+
+export function buildServiceStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
+  return listOwnServices(topology).flatMap(service =>
+    service.members.map((member): StatusRow => {
+      const health = lookUpAnswer(healthQuery(service, member), facts)
+      const untold = describeUntold(service, member, facts)
+      const row = { item: service.name, host: member.host, detail: untold ?? describeHealth(health) }
+      if (health === undefined || untold !== undefined) return { ...row, state: 'unknown' }
+      return { ...row, state: health === null ? 'absent' : health.healthy ? 'ok' : 'degraded' }
+    }),
+  )
+}
+
+export function listServiceProblems(topology: Topology, facts: Facts): readonly Problem[] {
+  const ofMembers = buildServiceStatusRows(topology, facts).flatMap(({ item, host = '', state, detail }) =>
+    state === 'ok' ? [] : { host, text: `${item} ${detail}` },
+  )
+  return [
+    ...listOwnServices(topology).flatMap(service => findServiceProblem(service, facts) ?? []),
+    ...ofMembers,
+  ]
+}
+
+function findServiceProblem(service: OwnService, facts: Facts): Problem | undefined {
+  const { name, needed, whenLost } = service
+  const { is, up, members } = diagnoseOwnService(service, facts)
+  const procedure = whenLost === undefined ? '' : `. Your procedure: ${whenLost}`
+  if (is === 'lost' && (members > 1 || procedure !== ''))
+    return {
+      text: `${name} has lost its quorum: ${up} of ${members} members are healthy, and it needs ${needed}${procedure}`,
+    }
+  const replies = listReplyQueries(service, 'client.read').map(query => lookUpAnswer(query, facts))
+  const { why } = replies.find(reply => reply?.why) ?? {}
+  const isClientRefused = up >= needed && why !== undefined && !replies.some(reply => reply?.passes)
+  return isClientRefused ? { text: `${name} is healthy, but 'client.read' ${why}` } : undefined
+}

@@ -1,0 +1,31 @@
+import { findMissingData } from '../../diagnosis/ownServices.ts'
+import { listBackedUpServices } from '../../products/ownServices/data.ts'
+import { ownServices } from '../catalog/ownServices.ts'
+import { defineRecoveryRecipe } from './defineRecipe.ts'
+import type { Recipe } from './recipe.ts'
+import { refuseRecovery } from './refusals.ts'
+
+/** The recovery procedure for the loss of a declared service's data. It has no steps of its own and refers to `runbook restore`. */
+export const serviceLoss: Recipe = defineRecoveryRecipe({
+  name: 'service-loss',
+  title: 'A service of your own has lost its data, which must be restored from a backup',
+  when: 'Fewer members than the service needs still have its data.',
+  ladder: [
+    "look for the members' old disks: with them, the data is newer than any backup",
+    'stop all members, put the data in place and start them together (`runbook restore`)',
+    'a new backup',
+  ],
+  source: "the service's `data` in the playbook",
+  restores: true,
+  applies: ({ topology, facts }) =>
+    listBackedUpServices(topology).some(service => findMissingData(service, facts))
+      ? []
+      : refuseRecovery('service-loss', 'no service is known to have lost its data', ['services']),
+  parts: () => [
+    {
+      productName: ownServices.name,
+      play: () => [],
+      listQueries: topology => ownServices.listPlanningQueries(topology),
+    },
+  ],
+})

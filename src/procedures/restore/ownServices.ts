@@ -1,0 +1,168 @@
+// Brings back the data of declared services. A service that is installed gets it before the playbook's own steps can start it empty.
+import { emptyProduct } from '../../compile/idle.ts'
+import type { Product } from '../../compile/product.ts'
+import { findMissingData, listLeaders } from '../../diagnosis/ownServices.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { stepDefaults } from '../../os/steps.ts'
+import { digest } from '../../plan/canonical.ts'
+import { chainSteps } from '../../plan/dependencies.ts'
+import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
+import type { Op, Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { describeDataPart } from '../../products/backupSets/assessment.ts'
+import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
+import type { StoredDataPart } from '../../products/backupSets/set.ts'
+import {
+  buildDataCommand,
+  dataQuery,
+  getDataFolder,
+  listBackedUpServices,
+  nameServiceData,
+} from '../../products/ownServices/data.ts'
+import type { OwnService, ServiceMember } from '../../products/ownServices/declared.ts'
+import { buildHealthyCheck, healthQuery } from '../../products/ownServices/facts.ts'
+import { ownServices } from '../catalog/ownServices.ts'
+import { OVERWRITTEN, restoreFolderOf, type RestoreSource, SET_ASIDE } from './steps.ts'
+
+/** Adds two products in front of that of the services: one before the playbook's own steps, and one after them. */
+export function withServiceRestore(products: readonly Product[], source: RestoreSource): readonly Product[] {
+  const buildProduct = (when: 'early' | 'late'): Product => ({
+    ...emptyProduct,
+    name: `service data, ${when}`,
+    wanted: topology => listBackedUpServices(topology).length > 0,
+    listPlanningQueries: topology => ownServices.listPlanningQueries(topology),
+    plays: {
+      converge: ({ topology, facts, after }) =>
+        chainSteps(
+          after,
+          chooseTargets(topology, facts, source).targets.flatMap(
+            ({ service, part }) => buildSteps(service, part, facts, source)[when],
+          ),
+        ),
+    },
+    ...(when === 'late' && {
+      followsOwnSteps: true,
+      findings: (topology, facts) => chooseTargets(topology, facts, source).findings,
+    }),
+  })
+  return products.flatMap(product =>
+    product.name === ownServices.name ? [buildProduct('early'), buildProduct('late'), product] : product,
+  )
+}
+
+const isInstalled = (service: OwnService, facts: Facts): boolean =>
+  service.members.every(member => lookUpAnswer(healthQuery(service, member), facts) !== null)
+
+/** Chooses the service that `--service` names, or else those that lack their data. */
+function chooseTargets(topology: Topology, facts: Facts, { set, data = [], only }: RestoreSource) {
+  const targets: { readonly service: OwnService; readonly part: StoredDataPart }[] = []
+  const findings: Finding[] = []
+  for (const service of listBackedUpServices(topology)) {
+    const part = data.find(({ name }) => name === nameServiceData(service))
+    const isMissing = isBeforeFirstQuery(facts) || findMissingData(service, facts) !== undefined
+    if (only ? only.service !== service.name : !part || !isMissing) continue
+    const refuse = (why: string, help: string) =>
+      findings.push(createFinding('RB1426', service.path, `${service.name} cannot be restored: ${why}`, help))
+    if (!part) refuse(`set ${set.set} does not have it`, '`runbook backup list FILE` shows the sets that do')
+    else if (set.cluster !== topology.name)
+      refuse(`set ${set.set} is of ${set.cluster}`, 'use the playbook that was backed up')
+    else if (service.data?.[part.how] === undefined)
+      refuse(`the set has a ${part.how} of it`, "write 'data' as the playbook in the set's papers.tar has it")
+    else if (only && !isInstalled(service, facts))
+      refuse('a member is not installed', 'restore without --service, or apply first')
+    else targets.push({ service, part })
+  }
+  return { targets, findings }
+}
+
+function buildSteps(service: OwnService, part: StoredDataPart, facts: Facts, source: RestoreSource) {
+  const { name, members, withinSeconds } = service
+  const leaders = listLeaders(service, facts)
+  const lead = (members.find(({ host }) => leaders.includes(host)) ?? members[0]) as ServiceMember
+  const isStopped = getDataFolder(lead) !== undefined
+  // The same set may be restored again, so the restores before this one are part of its id.
+  const earlier = members.map(member => lookUpAnswer(dataQuery(service, member), facts)?.restore?.id ?? '')
+  const id = digest([source.set.set, earlier]).slice(0, 12)
+  const file = `${restoreFolderOf(source)}/${part.file}`
+  const awaitHealth = { await: members.map(member => buildHealthyCheck(service, member)), withinSeconds }
+  const run = (
+    script: Parameters<typeof buildDataCommand>[0],
+    member: ServiceMember,
+    ...args: readonly string[]
+  ): Op => ({
+    exec: buildDataCommand(script, service, member, ...args),
+    on: member.host,
+    timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
+  })
+  const reaches = (stage: 'cleared' | 'loaded' | 'done', member: ServiceMember) => ({
+    ...dataQuery(service, member),
+    is: { restore: { id, [stage]: true } },
+  })
+  const buildStep = (
+    { host }: ServiceMember,
+    fields: Pick<Step, 'kind' | 'title' | 'run' | 'goal'> & Partial<Step>,
+  ): Step => ({
+    ...stepDefaults,
+    id: `${fields.kind}@${host}:${name}`,
+    section: 'Restore',
+    host,
+    needs: [],
+    withinSeconds: 10,
+    takes: { p50Seconds: 10, p90Seconds: 300 },
+    ...fields,
+  })
+  const clear = members.map(member => {
+    const [{ host }, folder = ''] = [member, getDataFolder(member)]
+    const isReplacing = isStopped && lookUpAnswer(dataQuery(service, member), facts)?.isFilled === true
+    return buildStep(member, {
+      kind: 'service.clear',
+      title: isStopped
+        ? `Stop ${name} on ${host}, and empty ${folder}`
+        : `Note on ${host} that ${name} is being restored`,
+      ...(isReplacing && { notes: [`what ${host} has now ${SET_ASIDE} ${folder}.before-TIME`] }),
+      run: [run('clear', member, id)],
+      goal: [reaches('cleared', member)],
+      ...(isStopped && { risk: 'interrupts' }),
+    })
+  })
+  const load = (isStopped ? members : [lead]).map(member => {
+    const { 'data.load': command = '' } = member.commands
+    const isOverwriting = !isStopped && isInstalled(service, facts)
+    return buildStep(member, {
+      kind: 'service.load',
+      title: `Restore ${describeDataPart(part)} on ${member.host}`,
+      notes: [
+        ...(command === '' ? [] : [`loaded by: ${command}`]),
+        ...(isOverwriting ? [`what ${name} has now ${OVERWRITTEN}`] : []),
+      ],
+      run: [
+        ...(isStopped ? [] : [awaitHealth]),
+        {
+          fetch: `${source.set.set}/${part.file}`,
+          to: file,
+          mode: '0600',
+          sha256: part.sha256,
+          store: source.store,
+          timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
+        },
+        run('load', member, id, file, command),
+      ],
+      goal: [reaches('loaded', member)],
+    })
+  })
+  const count = part.unit === 'rows' ? lead.commands['data.count'] : undefined
+  const start = buildStep(lead, {
+    kind: 'service.start',
+    title: isStopped ? `Start ${name} with the restored data` : `Check the restored data of ${name}`,
+    run: [
+      ...(isStopped ? members.map(member => run('start', member)) : []),
+      awaitHealth,
+      ...(count === undefined ? [] : [run('count', lead, count, String(part.count))]),
+      ...members.map(member => run('finish', member, id)),
+    ],
+    goal: members.map(member => reaches('done', member)),
+  })
+  return isStopped && isInstalled(service, facts)
+    ? { early: [...clear, ...load, start], late: [] }
+    : { early: clear, late: [...load, start] }
+}

@@ -1,0 +1,144 @@
+/** The data of a declared service: where it lies, and the scripts that save it and bring it back. */
+import { createScriptProbe, scriptCommand } from '../../os/scriptCall.ts'
+import { type Fact, factQuery } from '../../plan/fact.ts'
+import type { Command, HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { listOwnServices, type OwnService, type ServiceMember } from './declared.ts'
+
+/** Has one file for each service that a restore has touched: its id, and how far it came on this host. */
+export const RESTORES_DIR = '/var/lib/runbook/restores'
+
+export function listBackedUpServices(topology: Topology): readonly OwnService[] {
+  return topology.backup
+    ? listOwnServices(topology).filter(({ data }) => (data?.copy ?? data?.dump) !== undefined)
+    : []
+}
+
+export function listHostsWithServiceData(topology: Topology): readonly HostName[] {
+  return [
+    ...new Set(listBackedUpServices(topology).flatMap(({ members }) => members.map(({ host }) => host))),
+  ]
+}
+
+export const nameServiceData = ({ name }: OwnService): string => `service ${name}`
+
+export const getDataFolder = ({ commands }: ServiceMember): string | undefined =>
+  commands['data.copy'] ?? commands['data.folder']
+
+/** Every script gets the service's name, its folder or '', and its units. A pipeline of the user fails with any of its parts. */
+const FUNCTIONS = `name=$1 folder=$2 units=$3; shift 3
+fail() { echo "runbook: $*" >&2; exit 3; }
+run() { if command -v bash >/dev/null; then bash -o pipefail -c "$1"; else sh -c "$1"; fi; }
+note() { mkdir -p ${RESTORES_DIR} && echo "$*" >"${RESTORES_DIR}/.$name" && mv "${RESTORES_DIR}/.$name" "${RESTORES_DIR}/$name"; }
+list() { find "$folder/" -mindepth 1 -maxdepth 1 ! -name lost+found "$@"; }
+is_filled() { [ -d "$folder" ] && [ -n "$(list -print -quit)" ]; }
+count() {
+  rows=$(run "$1" </dev/null | tr -d ' \\t\\r\\n')
+  case $rows in '' | *[!0-9]*) fail "'count' of $name has printed no number" ;; esac
+}
+set_aside() {
+  for unit in $units; do [ "$(systemctl show --value -p LoadState "$unit")" = not-found ] || systemctl stop "$unit" || exit; done
+  is_filled || return 0
+  aside=$(mktemp -d "$folder.before-$(date -u +%Y%m%dT%H%M%SZ)-XXX") && list -exec mv -t "$aside" {} + || exit
+  echo "what $folder had is now in $aside"
+}`
+
+const SCRIPTS = {
+  look: `if [ -z "$folder" ] || is_filled; then echo filled; else echo empty; fi
+[ ! -e "${RESTORES_DIR}/$name" ] || cat "${RESTORES_DIR}/$name"`,
+  /** Argument: 'stop' or ''. tar ends with 1 if a file has changed meanwhile. */
+  copy: `[ -d "$folder" ] || fail "there is no folder $folder"
+if [ -n "$1" ]; then trap 'systemctl start $units >/dev/null 2>&1' EXIT; trap 'exit 1' HUP INT PIPE TERM; systemctl stop $units || exit; fi
+files=$(find "$folder/" ! -type d -printf . | wc -c)
+tar --create --format=posix --sparse --xattrs --xattrs-include='*' --directory "$folder" . || [ $? = 1 ] || exit 2
+echo "count $files" >&2`,
+  /** Arguments: a folder for the dump, `dump`, and `count` or ''. */
+  dump: `umask 077; mkdir -p "$1" && scratch=$(mktemp -d "$1/dump.XXXXXX") || exit
+trap 'rm -rf "$scratch"' EXIT; trap 'exit 1' HUP INT PIPE TERM
+[ -z "$3" ] || count "$3"
+export DUMP="$scratch/dump"
+case $2 in *'$DUMP'* | *'\${DUMP}'*) run "$2" >&2 && cat "$DUMP" ;; *) run "$2" ;; esac </dev/null || fail "'dump' of $name has failed"
+[ -z "$3" ] || echo "count $rows" >&2`,
+  /** Argument: the restore's id. */
+  clear: `note "$1" begun || exit
+[ -z "$folder" ] || set_aside
+note "$1" cleared`,
+  /** Arguments: the restore's id, the fetched file, and `load` or '' for an archive. tar maps owners by their names. */
+  load: `[ -z "$folder" ] || set_aside
+export DUMP="$2"
+if [ -n "$3" ]; then run "$3" <"$2" >/dev/null || fail "'load' of $name has failed"
+else mkdir -p "$folder" && tar --extract --file "$2" --directory "$folder" --same-permissions --xattrs --xattrs-include='*' || exit; fi
+sync; note "$1" loaded && rm -f "$2"`,
+  /** A unit may not count as started until other members run, so this only waits until it is starting. */
+  start: `systemctl reset-failed $units 2>/dev/null; systemctl start --no-block $units || exit
+for _ in $(seq 20); do systemctl is-active $units | grep -qx inactive || break; sleep 0.5; done`,
+  /** Arguments: `count`, and the backup's number. A busy service changes between count and dump, so only a loss of half fails. */
+  count: `count "$1"
+[ $((rows * 2)) -ge "$2" ] || fail "'count' of $name says $rows after the load, and the backup had $2"
+echo "$name: 'count' says $rows; the backup had $2"`,
+  /** Argument: the restore's id. */
+  finish: 'note "$1" done',
+}
+
+export const DATA_SCRIPT_PREFIX = 'runbook-service-data-'
+
+export function buildDataCommand(
+  script: keyof typeof SCRIPTS,
+  service: OwnService,
+  member: ServiceMember,
+  ...args: readonly string[]
+): Command {
+  const common = [service.name, getDataFolder(member) ?? '', service.units.join(' ')]
+  const usesEnv = ['dump', 'load', 'count'].includes(script) && Object.keys(member.env).length > 0
+  return {
+    ...scriptCommand(`${FUNCTIONS}\n${SCRIPTS[script]}`, `${DATA_SCRIPT_PREFIX}${script}`, [
+      ...common,
+      ...args,
+    ]),
+    ...(usesEnv && { env: member.env }),
+  }
+}
+
+const STAGES = ['begun', 'cleared', 'loaded', 'done']
+
+type Data = {
+  readonly isFilled: boolean
+  readonly restore?: {
+    readonly id: string
+    readonly cleared: boolean
+    readonly loaded: boolean
+    readonly done: boolean
+  }
+}
+
+export const dataFact: Fact<Data> = {
+  name: 'service.data',
+  about:
+    "The data of a declared service on a member, args {service, folder, units}: {isFilled, restore: {id, cleared, loaded, done}}. isFilled is true if no folder is declared. restore is the last one's progress here.",
+  scope: 'cluster',
+  probe: createScriptProbe(`${FUNCTIONS}\n${SCRIPTS.look}`, `${DATA_SCRIPT_PREFIX}look`, [
+    'service',
+    'folder',
+    'units',
+  ]),
+  parse({ code, stdout }) {
+    const [state, id, stage = ''] = stdout.trim().split(/\s+/)
+    if (code !== 0 || (state !== 'filled' && state !== 'empty')) return undefined
+    const reached = STAGES.indexOf(stage)
+    const restore = id !== undefined && {
+      id,
+      cleared: reached >= 1,
+      loaded: reached >= 2,
+      done: reached >= 3,
+    }
+    return { isFilled: state === 'filled', ...(restore && { restore }) }
+  },
+}
+
+export function dataQuery({ name, units }: OwnService, member: ServiceMember) {
+  return factQuery(dataFact, member.host, {
+    service: name,
+    folder: getDataFolder(member) ?? '',
+    units: units.join(' '),
+  })
+}

@@ -1,0 +1,138 @@
+/** Evaluates the playbook's `services:`, and those of its step files, for each member's host. */
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { getOrCompute } from '../../plan/cached.ts'
+import { mapValues } from '../../plan/collections.ts'
+import { countNeededMembers } from '../../plan/quorum.ts'
+import type { HostName, Value } from '../../plan/step.ts'
+import type { OwnServiceSpec } from '../../playbook/ownServices.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { type KeyPath, StepError, UndecidedError } from '../../steps/errors.ts'
+import { createLanguageWithFacts, type ExpressionLanguage } from '../../steps/language/expression.ts'
+import { HostScopes } from '../../steps/language/hostScopes.ts'
+import { expandLoops, selectExpressionLanguage } from '../../steps/language/loops.ts'
+import { getFactCelTypes, resolveHostFacts } from '../../steps/language/playbookFacts.ts'
+import { createValueReader } from '../../steps/language/reader.ts'
+import type { Scope } from '../../steps/language/scope.ts'
+
+export interface ServiceMember extends Pick<OwnServiceSpec, 'commands'> {
+  readonly host: HostName
+  readonly address: string
+  readonly env: { readonly [name: string]: Value }
+}
+
+export interface OwnService extends Omit<OwnServiceSpec, 'hosts' | 'commands' | 'env' | 'needs'> {
+  readonly needs: 'majority' | number
+  /** Number of members that must be healthy. */
+  readonly needed: number
+  readonly members: readonly ServiceMember[]
+}
+
+interface Declared {
+  readonly services: readonly OwnService[]
+  readonly findings: readonly Finding[]
+}
+
+const cache = new WeakMap<readonly OwnServiceSpec[], Declared>()
+
+export function listOwnServices(topology: Topology): readonly OwnService[] {
+  return readDeclaredServices(topology).services
+}
+
+/** A service with a wrong expression is left out, and has a finding. */
+export function readDeclaredServices(topology: Topology): Declared {
+  const { services: specs, vars = {}, hostVars = {} } = topology
+  if (!specs) return { services: [], findings: [] }
+  return getOrCompute(cache, specs, () => {
+    const language = createLanguageWithFacts(getFactCelTypes(topology), vars, ...Object.values(hostVars))
+    const findScopes = createScopeFinder(topology, language)
+    const findings: Finding[] = []
+    const services = specs.flatMap(spec => {
+      const scopes = findScopes(spec)
+      if (scopes === undefined) {
+        const message = `the members of ${spec.name} depend on what the hosts say, so nothing guards the service`
+        findings.push(
+          createFinding('RB1424', [...spec.path.slice(0, -2), 'uses'], message, "choose them by 'hosts'"),
+        )
+        return []
+      }
+      try {
+        return groupMembers(
+          spec,
+          scopes.map(scope => evaluateMember(spec, scope, language)),
+        )
+      } catch (error) {
+        findings.push(reportExpressionError(spec, error))
+        return []
+      }
+    })
+    return { services, findings }
+  })
+}
+
+/** Creates a function that returns the variables on each member's host, or undefined if only the hosts can tell them. */
+function createScopeFinder(topology: Topology, language: ExpressionLanguage) {
+  const hostScopes = new HostScopes(topology, new Map(), host => resolveHostFacts(topology, host, new Map()))
+  const scopesByFile = new Map<string, ReadonlyMap<HostName, Scope>>()
+  const undecided: KeyPath[] = []
+  try {
+    expandLoops(topology.services?.some(isFromStepFile) ? (topology.steps ?? []) : [], {
+      language,
+      scopeOf: host => hostScopes.of(host),
+      pathOf: (_, name) => ['vars', name],
+      reportError: () => undefined,
+      reportUndecided: path => undecided.push(path),
+      onIncludedFile: (path, scopes) =>
+        scopesByFile.set(path.join(), new Map([...scopes, ...(scopesByFile.get(path.join()) ?? [])])),
+    })
+  } catch (error) {
+    // The validation of the steps reports this error, and those that `reportError` gets.
+    if (!(error instanceof StepError)) throw error
+  }
+  return (spec: OwnServiceSpec): readonly Scope[] | undefined => {
+    if (!isFromStepFile(spec)) return spec.hosts.map(host => hostScopes.of(host))
+    const scopes = spec.hosts.flatMap(
+      host => scopesByFile.get(spec.path.slice(0, -2).join())?.get(host) ?? [],
+    )
+    const isUndecided = undecided.some(path => path.every((key, i) => key === spec.path[i]))
+    return isUndecided || scopes.some(({ later = [] }) => later.length > 0) ? undefined : scopes
+  }
+}
+
+const isFromStepFile = ({ path }: OwnServiceSpec): boolean => path[0] === 'steps'
+
+function evaluateMember(
+  { commands, env }: OwnServiceSpec,
+  scope: Scope,
+  language: ExpressionLanguage,
+): ServiceMember {
+  const read = createValueReader(selectExpressionLanguage(scope, language), scope)
+  return {
+    host: scope.host.name,
+    address: scope.host.address,
+    commands: mapValues(commands, (text, key) => read.text(text, key.split('.'))),
+    env: mapValues(env, (text, name) => read.value(text, ['env', name])),
+  }
+}
+
+function groupMembers(spec: OwnServiceSpec, members: readonly ServiceMember[]): readonly OwnService[] {
+  const { hosts: _, commands: __, env: ___, needs, ...common } = spec
+  if (needs === 'each')
+    return members.map(one => ({
+      ...common,
+      name: `${spec.name}-${one.host}`,
+      needs: 1,
+      needed: 1,
+      members: [one],
+    }))
+  const needed = needs === 'majority' ? countNeededMembers({}, members.length) : needs
+  return members.length === 0 ? [] : [{ ...common, needs, needed, members }]
+}
+
+function reportExpressionError({ name, path }: OwnServiceSpec, error: unknown): Finding {
+  if (error instanceof UndecidedError) {
+    const message = `the commands of ${name} cannot depend on 'machine' or 'facts'`
+    return createFinding('RB0904', path, message, 'let the command itself find out')
+  }
+  if (!(error instanceof StepError)) throw error
+  return createFinding(error.code, error.variablePath ?? [...path, ...error.path], error.message, error.help)
+}

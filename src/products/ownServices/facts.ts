@@ -1,0 +1,170 @@
+/** Runs the read-only commands of a declared service. Only exit codes are kept, since the output may hold secrets. */
+import { scriptCommand } from '../../os/scriptCall.ts'
+import { getProperty, noMasking, requireStringArg } from '../../os/text.ts'
+import { type Exit, type Fact, factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { Check, Command, HostName, Json } from '../../plan/step.ts'
+import type { ServiceCommand } from '../../playbook/ownServices.ts'
+import type { OwnService, ServiceMember } from './declared.ts'
+
+export const QUESTION_SECONDS = 10
+export const ASK_SCRIPT_NAME = 'runbook-service-ask'
+export const CLIENT_SCRIPT_NAME = 'runbook-service-client'
+
+/**
+ * Runs the command $1 if all units after $4 are active. Prints the end of its output, then a line with the units' state and
+ * the exit code. $2 to $4 describe the question to simulated hosts.
+ */
+const ASK_SCRIPT = `command=$1; shift 4
+for unit do
+  state=$(systemctl show --property=LoadState,ActiveState "$unit") || exit
+  case $state in
+  *=not-found*) echo absent; exit ;;
+  *=active* | *=reloading*) ;;
+  *=activating*) echo starting; exit ;;
+  *) echo stopped; exit ;;
+  esac
+done
+{ timeout -k 1 ${QUESTION_SECONDS} sh -c "$command" </dev/null; printf '\\nrunning %s\\n' $?; } 2>&1 | tail -c 8000`
+
+/** The result of a command. `passes` is null if it could not tell, and `why` completes "the command …". */
+type Reply = { readonly passes: boolean | null; readonly why?: string }
+
+type Health = {
+  readonly unit: 'running' | 'starting' | 'stopped'
+  readonly healthy: boolean | null
+  readonly why?: string
+}
+
+const TIMED_OUT = [124, 137]
+const CANNOT_RUN = [126, 127]
+const NOT_FOUND = /^sh: (?:(?:line )?\d+: )?([\w./+-]{1,80}): (?:command )?not found$/m
+const SYNTAX_ERROR = /^sh: .*syntax error/im
+/** Some programs end with 0 after a subcommand that they do not know, as `etcdctl endpoint helth` does. */
+const USAGE = /^\s*usage:|\b(?:unknown|unrecognized|invalid) (?:sub)?(?:command|flag|option)\b/im
+const HANGS = `did not end within ${QUESTION_SECONDS} s`
+
+function findWhyUntold(code: number, output: string, masked: (text: string) => string): string | undefined {
+  if (masked(output) !== output) return 'printed a secret; send its output to /dev/null'
+  if (TIMED_OUT.includes(code)) return HANGS
+  const missing = NOT_FOUND.exec(output)?.[1]
+  if (missing !== undefined) return `calls ${missing}, which was not found`
+  if (CANNOT_RUN.includes(code)) return `could not be run (exit code ${code})`
+  if (SYNTAX_ERROR.test(output)) return 'has a syntax error'
+  return USAGE.test(output) ? 'printed its usage, or that it does not know an argument' : undefined
+}
+
+function parseReply(
+  { code, stdout }: Exit,
+  masked = noMasking,
+): (Reply & Pick<Health, 'unit'>) | null | undefined {
+  const lines = stdout.trimEnd().split('\n')
+  const [unit, exitCode] = (code === 0 ? (lines.pop() ?? '') : '').split(' ')
+  if (unit === 'absent') return null
+  if (unit === 'stopped' || unit === 'starting') return { unit, passes: false }
+  if (unit !== 'running') return undefined
+  const why = findWhyUntold(Number(exitCode), lines.join('\n'), masked)
+  if (why !== undefined) return { unit, passes: null, why }
+  return exitCode === '0'
+    ? { unit, passes: true }
+    : { unit, passes: false, why: `ends with ${Number(exitCode)}` }
+}
+
+function buildAskCommand(args: Json | undefined): Command {
+  const words = ['command', 'key', 'service', 'group'].map(name => requireStringArg(args, name))
+  const env = getProperty(args, 'env') as Command['env']
+  return {
+    ...scriptCommand(ASK_SCRIPT, ASK_SCRIPT_NAME, [...words, ...requireStringArg(args, 'units').split(' ')]),
+    ...(env && { env }),
+  }
+}
+
+/** Lists the commands that were run for these answers, for the plan to show. */
+export function listAskedCommands(
+  facts: Facts,
+): readonly { readonly host: HostName; readonly command: Command }[] {
+  return [...facts.keys()].sort().flatMap(key => {
+    const [, host, args] = /^service\.(?:health|reply)@(\S+) (.*)$/s.exec(key) ?? []
+    if (host === undefined || args === undefined) return []
+    return { host, command: { argv: ['sh', '-c', requireStringArg(JSON.parse(args) as Json, 'command')] } }
+  })
+}
+
+/** Says what is wrong with a member, to follow the name of its service. */
+export function describeHealth(health: Health | null | undefined): string {
+  if (health === undefined) return 'could not be asked'
+  if (health === null) return 'is not installed: its unit does not exist'
+  if (health.unit !== 'running') return health.unit === 'stopped' ? 'is stopped' : 'is still starting'
+  if (health.healthy === true) return 'is healthy'
+  const verdict = health.healthy === null ? 'runs, but could not tell its health' : 'runs, but is not healthy'
+  return `${verdict}: 'healthy' ${health.why ?? 'fails'}`
+}
+
+const explainHealth = (health: Health | null, host: string): string =>
+  `the member on ${host} ${describeHealth(health)}`
+
+export const healthFact: Fact<Health> = {
+  name: 'service.health',
+  about:
+    "A member of a declared service, args {service, units, command, env}: null if a unit does not exist, or {unit: 'running'|'starting'|'stopped', healthy, why}. healthy is null if the command could not tell.",
+  scope: 'cluster',
+  subject: (args, host) => `${requireStringArg(args, 'service')} on ${host}`,
+  reason: explainHealth,
+  provesStep: true,
+  findDeadEnd(check, facts) {
+    const health = lookUpAnswer<Health>(check, facts)
+    if (health === undefined) return undefined
+    const isFinal =
+      health === null || health.unit === 'stopped' || (health.healthy === null && health.why !== HANGS)
+    return isFinal ? explainHealth(health, check.host) : undefined
+  },
+  probe: buildAskCommand,
+  parse(exit, _, masked) {
+    const reply = parseReply(exit, masked)
+    if (!reply) return reply
+    const { passes: healthy, ...rest } = reply
+    return { ...rest, healthy }
+  },
+}
+
+export const replyFact: Fact<Reply> = {
+  name: 'service.reply',
+  about:
+    'The result of `leader` or `client.read` of a declared service, args {service, key, units, command, env}: null if a unit does not exist, or {passes, why}. passes is null if the command could not tell.',
+  scope: 'cluster',
+  probe: buildAskCommand,
+  parse: (exit, _, masked) => parseReply(exit, masked),
+}
+
+/** Describes the members to simulated hosts: how many are needed, their units and their addresses. */
+export function describeGroup({ needed, units, members }: OwnService): string {
+  return JSON.stringify({ needed, units, addresses: members.map(({ address }) => address) })
+}
+
+function buildArgs(service: OwnService, member: ServiceMember, key: ServiceCommand): Json {
+  const env = { ...member.env, ...(key === 'client.read' && { KEY: 'runbook-status' }) }
+  return {
+    service: service.name,
+    key,
+    command: member.commands[key] ?? '',
+    units: service.units.join(' '),
+    group: describeGroup(service),
+    ...(Object.keys(env).length > 0 && { env }),
+  }
+}
+
+export function healthQuery(service: OwnService, member: ServiceMember) {
+  return factQuery(healthFact, member.host, buildArgs(service, member, 'healthy'))
+}
+
+export function buildHealthyCheck(service: OwnService, member: ServiceMember): Check {
+  return { ...healthQuery(service, member), is: { unit: 'running', healthy: true } }
+}
+
+/** Lists the queries of an optional command, one for each member. */
+export function listReplyQueries(service: OwnService, key: 'leader' | 'client.read') {
+  return service.members.flatMap(member =>
+    member.commands[key] === undefined
+      ? []
+      : factQuery(replyFact, member.host, buildArgs(service, member, key)),
+  )
+}

@@ -1,0 +1,54 @@
+import { listCompleteSetsBestFirst } from '../../adapters/stores/sets.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { isAccepted } from '../../compile/accept.ts'
+import { findMissingData } from '../../diagnosis/ownServices.ts'
+import { createFinding } from '../../findings/finding.ts'
+import { listBackedUpServices, nameServiceData } from '../../products/ownServices/data.ts'
+import type { Connection } from './hostSessions.ts'
+import type { ValidPlaybook } from './load.ts'
+import { listSets } from './restorable.ts'
+import type { Survey } from './survey.ts'
+
+/** Refuses to start a declared service without the data that a backup has. If no set has any, the service is new. */
+export async function addLostServiceFinding(
+  { topology, folder, file }: ValidPlaybook,
+  survey: Survey,
+  connection: Connection,
+  io: Io,
+): Promise<Survey> {
+  const { facts, findings, restorable: other } = survey
+  const missing = listBackedUpServices(topology).flatMap(service => {
+    const why = findMissingData(service, facts)
+    return why === undefined ? [] : { service, why }
+  })
+  if (
+    !topology.backup ||
+    missing.length === 0 ||
+    isAccepted(topology, 'RB1427') ||
+    (other && other.data.is !== 'intact')
+  )
+    return survey
+  const sets = await listSets(topology.backup.store, folder, connection, io)
+  const refuse = ({ service, why }: (typeof missing)[number], more: string, help: string) =>
+    createFinding('RB1427', service.path, `${service.name} ${why}, and ${more}`, help)
+  for (const lost of missing) {
+    if ('unreadable' in sets) {
+      const finding = refuse(
+        lost,
+        `the backup store cannot be read: ${sets.unreadable}`,
+        'make it readable, since it may have the data',
+      )
+      return { ...survey, restorable: { finding, data: { is: 'unknown' } }, findings: [finding, ...findings] }
+    }
+    const source = listCompleteSetsBestFirst(topology, sets).find(({ data }) =>
+      data.some(({ name, count }) => name === nameServiceData(lost.service) && count > 0),
+    )
+    if (!source) continue
+    const restore = formatCommand({ verb: 'restore', file, flags: { set: source.name } })
+    const finding = refuse(lost, `backup set ${source.name} has its data`, `\`${restore}\` brings it back`)
+    const data = { is: 'lost', part: 'service', wayBack: { set: source.name } } as const
+    return { ...survey, restorable: { finding, data, source }, findings: [finding, ...findings] }
+  }
+  return survey
+}
