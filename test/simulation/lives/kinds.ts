@@ -165,4 +165,17 @@ export const kinds: readonly Kind[] = [
     drills: [],
   },
   volumesKind,
+  {
+    // The time service of the same playbook stands in for any service with a quorum.
+    name: 'service',
+    playbook: 'test/simulation/lives/steps.yml',
+    additions: {
+      services: { chrony: { healthy: 'is-healthy', leader: 'leads', handOver: 'hand-over', client: 'ask' } },
+    },
+    edits: {
+      'vars.server': ['0.pool.example.org', '1.pool.example.org', '2.pool.example.org'],
+    },
+    rotated: [],
+    drills: [],
+  },
 ]

@@ -62,6 +62,8 @@ export interface Playbook {
     readonly store?: { readonly variables: { readonly [name in 'TAG' | 'ORDERS_ON' | 'UPLOADS_ON']: string } }
   }
   readonly steps?: readonly object[]
+  /** Each service has a unit of its name on every host, and needs a majority. */
+  readonly services?: { readonly [name: string]: object }
   readonly vars?: {
     readonly release: number
     readonly swappiness: number

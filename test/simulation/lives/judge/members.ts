@@ -6,6 +6,7 @@ import {
   readEngineState,
 } from '../../../../src/models/state/docker.ts'
 import { getSimulatedDtr, isReplicaRunning } from '../../../../src/models/state/dtr.ts'
+import { getOsState } from '../../../../src/os/bareHost.ts'
 import type { Site } from '../site.ts'
 import { listDataHosts } from './data.ts'
 
@@ -47,6 +48,15 @@ export function listMajorities(site: Site): readonly Majority[] {
   const replicas = Object.entries(getSimulatedDtr(simulation)?.members ?? {})
   const areRunning = replicas.map(([id, { host }]) => isReplicaRunning(simulation, id, host))
   return [...ofSwarms, count('dtr', areRunning)].flat()
+}
+
+/** True if the unit is a declared service's, and the host's member is one without which that has no majority. */
+export function isLastOfMajority({ simulation, playbook }: Site, host: string, unit: string): boolean {
+  const hosts = playbook.services?.[unit] ? Object.keys(playbook.hosts) : []
+  const running = hosts.filter(
+    name => simulation.hosts[name]?.up && getOsState(simulation, name).services[unit]?.active,
+  )
+  return running.includes(host) && running.length === Math.floor(hosts.length / 2) + 1
 }
 
 /** Lists the ids of the replicas that run although DTR has dropped them. */

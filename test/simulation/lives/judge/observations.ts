@@ -13,6 +13,8 @@ export interface HostCommand {
   readonly shownAs: 'due' | 'done' | 'missing'
   /** True if the step has succeeded in this run, and its hosts were not damaged since. */
   readonly hasSucceededBefore: boolean
+  /** True if the command restarts a member without which a declared service has no majority. */
+  readonly restartsLastOfMajority?: boolean
   /** For a step that installs a swarm, UCP or DTR: the hosts whose disks hold the old one. */
   readonly installsBeside: readonly string[]
 }

@@ -42,6 +42,8 @@ export const atHostCommand: Rules<HostCommand> = {
     hasSucceededBefore && `${step} runs again after it has succeeded on undamaged hosts`,
   'as planned': ({ step, shownAs }) =>
     (shownAs === 'missing' || shownAs === 'done') && `${step} runs, but was ${shownAs} in the plan`,
+  majority: ({ step, restartsLastOfMajority }) =>
+    restartsLastOfMajority === true && `${step} costs a majority: a declared service`,
   'no second install': ({ step, installsBeside }) =>
     installsBeside.length > 0 && `${step} runs while a disk holds the old installation`,
 }

@@ -10,7 +10,7 @@ import { folder, runsFolder, type Site } from '../site.ts'
 import { forgetUploadsLostTo } from './copies.ts'
 import { listDataHosts } from './data.ts'
 import { listAnnouncedRequests } from './interruptions.ts'
-import { listDroppedReplicas, listMajorities } from './members.ts'
+import { isLastOfMajority, listDroppedReplicas, listMajorities } from './members.ts'
 import { forgetRowsTakenBack, mayMisplaceService } from './rows.ts'
 import { afterEffect, atHostCommand, atInterruption, type Rules } from './rules.ts'
 import { type Cause, Traffic } from './traffic.ts'
@@ -133,7 +133,7 @@ export class Witness {
     typedVerb: string,
     shown: PlanReport | undefined,
   ): Job | undefined {
-    const script = parseScriptCall(line)?.name ?? ''
+    const { name: script = '', args: [, unit = ''] = [] } = parseScriptCall(line) ?? {}
     if (/^runbook-drill-(canary|client)$/.test(script)) return undefined
     const isDrill = typedVerb.startsWith('drill')
     const [, run = '', id = '', op = ''] = (isDrill ? DRILL_JOB_NAME : JOB_NAME).exec(name) ?? []
@@ -153,6 +153,12 @@ export class Witness {
       step: kind,
       shownAs: isShownAsDone ? 'done' : step || isUndo ? 'due' : 'missing',
       hasSucceededBefore: !!step && completedAt !== undefined && !this.isDamagedSince(step, completedAt),
+      // A package starts its unit, and the majority that this makes for a moment is not one that the run has found.
+      restartsLastOfMajority:
+        script === 'runbook-step-restart' &&
+        !!step &&
+        !this.completed.has(`${run} step.package@${step.host}:${unit}`) &&
+        isLastOfMajority(this.site, step.host, unit),
       installsBeside: installed ? listDataHosts(this.site)[installed] : [],
     })
     if (script === 'runbook-volume-swap') forgetRowsTakenBack(this.site, id)
