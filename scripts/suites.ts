@@ -29,6 +29,7 @@ const longLabFiles = {
   everyday: ['everyday'],
   library: ['library'],
   'own-steps': ['ownSteps'],
+  etcd: ['etcd'],
   ansible: ['ansible'],
   families: ['families', 'familiesRegistry'],
   advice: ['advice'],
