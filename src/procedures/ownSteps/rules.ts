@@ -200,7 +200,7 @@ export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readon
   const hostFindings = expanded.flatMap(({ path, steps }) =>
     steps.flatMap(({ goal, host }) =>
       goal.flatMap(check => [
-        ...checkUnitCanBeEnabled(check, path, host, facts),
+        ...checkUnitCanBeEnabled(check, path, host, facts, expanded),
         ...warnIfBranchCommitIsUnknown(check, path),
       ]),
     ),
@@ -234,11 +234,17 @@ function warnOfNewStepConflicts(withoutFacts: Expansion, withFacts: Expansion): 
     .map(finding => ({ ...finding, severity: 'warning' }))
 }
 
-function checkUnitCanBeEnabled(check: Check, path: KeyPath, host: string, facts: Facts): readonly Finding[] {
+function checkUnitCanBeEnabled(
+  check: Check,
+  path: KeyPath,
+  host: string,
+  facts: Facts,
+  expanded: readonly ExpandedEntry[],
+): readonly Finding[] {
   if (!isFact(check.fact, 'os.service') || getProperty(check.is, 'enabled') !== true) return []
   const unit = requireStringArg(check.args, 'name')
   const unitFileState = lookUpAnswer(factQuery(serviceFact, host, { name: unit }), facts)?.fixed
-  if (unitFileState === undefined) return []
+  if (unitFileState === undefined || isUnitFileWritten(unit, host, expanded)) return []
   // The usual advice is to write `enabled: false`. That is wrong for a unit generated from an init script,
   // because it would stop the service from starting at boot.
   const [reason, help] =
@@ -247,6 +253,15 @@ function checkUnitCanBeEnabled(check: Check, path: KeyPath, host: string, facts:
       : ['other units start it', "write 'enabled: false'"]
   const message = `${unit} is ${unitFileState} on ${host}: it cannot be enabled, ${reason}`
   return [{ ...createFinding('RB0915', [...path, 'service'], message, help), host }]
+}
+
+function isUnitFileWritten(unit: string, host: string, expanded: readonly ExpandedEntry[]): boolean {
+  const file = `/etc/systemd/system/${unit.includes('.') ? unit : `${unit}.service`}`
+  return expanded.some(({ steps }) =>
+    steps.some(
+      step => step.host === host && step.goal.some(({ args }) => getProperty(args, 'path') === file),
+    ),
+  )
 }
 
 /** Reports a step whose id, which is derived from its name, would be empty or the same as another step's id. */

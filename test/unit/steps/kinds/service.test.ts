@@ -64,6 +64,16 @@ describe('a service', () => {
     expect(checkStepsAgainstFacts(topology, (await stage.plan()).facts)[0]?.help).toMatch(
       /^write one for it; /,
     )
+    const unit = {
+      kind: 'file',
+      state: 'file',
+      path: '/etc/systemd/system/chrony.service',
+      content: '[Service]\n',
+    } as const
+    const withUnit = topologyOf([step(unit, { name: 'Unit' }), step(service('running', true))])
+    expect(
+      checkStepsAgainstFacts(withUnit, (await stageOf(withUnit, stage.simulation).plan()).facts),
+    ).toEqual([])
     getOsState(stage.simulation, 'm1').services['chrony'] = { active: false, enabled: false, fixed: 'static' }
     // A package may have brought the unit in the same run.
     expect((await stage.apply()).how).toEqual({ 'step.service@m1:try-it': 'fatal-line' })
