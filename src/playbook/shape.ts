@@ -103,7 +103,10 @@ const MISSING_DOCKER_ERROR: SchemaProblem = {
 }
 
 function declaresNothingToInstall(playbook: unknown): boolean {
-  return isObject(playbook) && !['docker', 'steps', 'ucp', 'dtr', 'registry'].some(key => key in playbook)
+  return (
+    isObject(playbook) &&
+    !['docker', 'steps', 'services', 'ucp', 'dtr', 'registry'].some(key => key in playbook)
+  )
 }
 
 /** Keeps one schema error per mistake. For example, a misspelt key is not also reported as a missing key. */
