@@ -15,7 +15,7 @@ export interface Flag {
 /** The flags that every command takes. */
 export const globalFlags = [
   { word: '--help', about: 'Show help for the command; also -h' },
-  { word: '--version', about: 'Show the version; also -V or `runbook version`' },
+  { word: '--version', about: 'Show the version; also -V' },
   { word: '--no-input', about: 'Never prompt; fail with exit code 19 or 64 instead' },
   { word: '--no-color', about: 'No colours, as with NO_COLOR; --color forces them' },
   { word: '--debug', about: 'Print a stack trace when runbook itself fails' },

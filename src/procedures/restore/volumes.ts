@@ -139,7 +139,7 @@ function warnOfOtherRelease(topology: Topology, facts: Facts, source: RestoreSou
     })
     if (differences.length === 0 || !(isKept || isSwarmLost)) return []
     const outcome = !isSwarmLost
-      ? 'it keeps the release that runs; `runbook rollback --stack` returns to an earlier one'
+      ? `it keeps the release that runs; \`runbook rollback --stack ${stack}\` returns to an earlier one`
       : isKept
         ? "it comes back with the backup's release; `runbook apply FILE` then deploys the playbook's"
         : "the restore deploys the playbook's release"
