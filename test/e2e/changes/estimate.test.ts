@@ -18,7 +18,7 @@ import { all, changes, ioIn, set, staged } from './changes.ts'
  * none for most, 4 minutes for an upgrade of any size. For these plans only the path is compared.
  */
 const OTHER_STEP_TIMES =
-  `registry-ha.yml swarm-ha.yml stack.yml shrink-5-to-3 remove-a-worker upgrade-ucp upgrade-ucp-in-waves upgrade-dtr
+  `registry-ha.yml swarm-ha.yml stack.yml volumes.yml shrink-5-to-3 remove-a-worker upgrade-ucp upgrade-ucp-in-waves upgrade-dtr
   upgrade-engines upgrade-in-turns renew-ucp-certificate replace-a-manager move-storage move-to-object-store share-an-address
   another-balancer back-to-haproxy own-steps upgrade-both`.split(/\s+/)
 

@@ -279,8 +279,8 @@
 
 - name: half of an even number of members is a majority
   area: quorums
-  right: up - (Math.floor(members / 2) + 1)
-  wrong: up - Math.ceil(members / 2)
+  right: needs ?? Math.floor(members / 2) + 1
+  wrong: needs ?? Math.ceil(members / 2)
   test: plan/quorum.test.ts
   title: four spare no more than three
 

@@ -13,7 +13,7 @@ const ofRepositories = ['RB0240', 'RB0241', 'RB0242', 'RB0243']
 it('every code has one page, which says why and what to do', () => {
   expect(new Set(codes).size).toBe(codes.length)
   for (const { code, title, why, fix } of all) {
-    expect(code).toMatch(/^RB(0[1-7]|10|13)\d\d$/)
+    expect(code).toMatch(/^RB(0[1-7]|10|13|14)\d\d$/)
     expect(title, code).toMatch(/^\S.{3,70}[^.]$/)
     expect(why, code).toMatch(/[.\])]$/)
     expect(fix, code).toMatch(/[.]$/)

@@ -91,7 +91,9 @@ describe('the schema of playbooks', () => {
     for (const [way, node] of all) {
       // A pattern is for texts, in place of which a map may stand.
       const texts = (node.examples ?? []).filter(example => typeof example !== 'object')
-      for (const example of node.pattern === undefined || /\/(atOnce|mayFail)$/.test(way) ? [] : texts) {
+      for (const example of node.pattern === undefined || /\/(atOnce|mayFail|needs)$/.test(way)
+        ? []
+        : texts) {
         expect(String(example), way).toMatch(new RegExp(node.pattern ?? ''))
       }
       for (const example of node.enum === undefined ? [] : (node.examples ?? []))
