@@ -31,8 +31,9 @@ export const rulePages = {
   ...balancerRulesPages,
   ...stackRulesPages,
   ...volumeRulesPages,
-  ...ownServiceRulesPages,
 }
+/** The pages of the rules that evaluate expressions, and are loaded only for a playbook that has some. */
+export const expressionRulePages = { ...ownStepsPages, ...ownServiceRulesPages }
 /** The pages of the findings that depend on the state of the hosts, which offline validation cannot predict. */
 export const hostPages = {
   ...hostsPages,
@@ -51,7 +52,7 @@ export const hostPages = {
 const pages = {
   ...readerPages,
   ...rulePages,
-  ...ownStepsPages,
+  ...expressionRulePages,
   ...hostPages,
   ...drillsPages,
   ...restorePages,

@@ -1,7 +1,6 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
-import { ownStepsPages } from '../../findings/ownSteps.ts'
-import { getPage, hostPages, isCode, rulePages } from '../../findings/registry.ts'
+import { expressionRulePages, getPage, hostPages, isCode, rulePages } from '../../findings/registry.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { checkBalancerSpec } from '../../products/balancer/rules.ts'
 import { checkDockerSpec } from '../../products/docker/rules.ts'
@@ -44,7 +43,7 @@ function checkAcceptances({ accepts = [] }: Topology, findings: readonly Finding
     const page = isCode(code) ? getPage(code) : undefined
     if (page?.acceptable !== true) {
       const message =
-        page && [rulePages, ownStepsPages, hostPages].some(pages => code in pages)
+        page && [rulePages, expressionRulePages, hostPages].some(pages => code in pages)
           ? `${code} (${page.title.toLowerCase()}) cannot be accepted`
           : `there is no rule ${code} that could be accepted`
       return [createFinding('RB0209', path, message, 'delete the entry')]
