@@ -94,7 +94,7 @@ describe.skipIf(whyMissing('ssh', 'ansible-inventory'))('runbook inventory', () 
       for (const { host, address, user, port } of routes)
         wanted[`p${i}.${host}`] = { ansible_host: address, ansible_user: user, ansible_port: port }
       // Ansible takes a second to start, so it reads all inventories at once, each with its own prefix for the hosts.
-      write(`all/${i}.yml`, text.replaceAll(/^( {4})(\S+):\n(?= +ansible_host)/gm, `$1p${i}.$2:\n`))
+      write(`all/${i}.yml`, text.replaceAll(/^( {4}"?)(\S+):\n(?= +ansible_host)/gm, `$1p${i}.$2:\n`))
     }
     const { _meta } = JSON.parse(run('ansible-inventory', '-i', 'all', '--list')) as Listed
     expect(_meta.hostvars).toMatchObject(wanted)
