@@ -103,7 +103,7 @@ async function copyBothWays({ lab, directory: folder, file }: Site, recipient: s
   const events = text.split('\n').flatMap(line => (line.startsWith('{') ? (JSON.parse(line) as Event) : []))
   const timeStep = (kind: string): number => {
     const times = events.flatMap(event =>
-      'step' in event && event.step?.startsWith(kind) ? Date.parse(event.at) : [],
+      'step' in event && event.step.startsWith(kind) ? Date.parse(event.at) : [],
     )
     return (Math.max(...times) - Math.min(...times)) / 1000
   }
