@@ -64,7 +64,7 @@ export function narrowed(
   return found
 }
 
-/** The same pattern, with one more character or group that may be left out, one more way at its end, or more signs at the end of a class. */
+/** The same pattern, with more characters or groups that may be left out, more ways at its end, or more signs at the end of a class. */
 function takesMore(was: unknown, is: unknown): boolean {
   if (typeof was !== 'string' || typeof is !== 'string') return false
   const more = [
@@ -72,7 +72,9 @@ function takesMore(was: unknown, is: unknown): boolean {
     ...is.matchAll(/\|[^()|]*$/g),
     ...is.matchAll(/(?<=\[[^^\]][^\]]*)[$+_]+(?=-?\])/g),
   ]
-  return more.some(({ 0: { length }, index }) => is.slice(0, index) + is.slice(index + length) === was)
+  return more
+    .map(({ 0: { length }, index }) => is.slice(0, index) + is.slice(index + length))
+    .some(less => less === was || (less.length > was.length && takesMore(was, less)))
 }
 
 function compared(
