@@ -70,11 +70,13 @@ export function withRecordOfVolumes(planStacks: StepPlanner): StepPlanner {
       staysOn && !record && runsOn.length === 0 ? `${volume.name} ${volume.stack.name} ${staysOn}\n` : [],
     )
     return planStacks(context).map(step => {
-      if (!isDue || step.kind !== 'stack.deploy') return step
+      // A resumed deployment is finished by the wait that follows it, which then has the deployment's undo.
+      if (!isDue || !['stack.deploy', 'stack.wait'].includes(step.kind) || !step.undo) return step
       const record = buildRecordOp(step.host, { fact: usesQuery(topology, step.host), pick: 'unrecorded' })
       const before = [record, ...(unused.length > 0 ? [buildRecordOp(step.host, unused.join(''))] : [])]
-      // The first op saves what a rollback needs.
-      return { ...step, run: [...step.run.toSpliced(1, 0, ...before), record] }
+      // The first op saves what a rollback needs, and the last one marks the release as finished.
+      const run = step.run.toSpliced(-1, 0, record)
+      return { ...step, run: step.kind === 'stack.deploy' ? run.toSpliced(1, 0, ...before) : run }
     })
   }
 }
