@@ -17,6 +17,7 @@ import type { RankHosts } from './batches.ts'
 import { listCaveatQueries, reportCaveats } from './caveats.ts'
 import { decidedFact, listQueriesNeededToBuildSteps, expandSteps } from './expand.ts'
 import { linkRuntimeFacts } from './knownAfter.ts'
+import { allowStartByPackage } from './newUnits.ts'
 import { takeMembersDownOneAtATime } from './oneAtATime.ts'
 import {
   listPendingHandlerQueries,
@@ -90,7 +91,11 @@ function insertUserStepsAmongBuiltInSteps(
   const { steps, findings } = insertPlaybookSteps(stepsByProduct, expanded, listStepKinds, rank)
   const linked = linkRuntimeFacts(steps, expanded, stepsByProduct, topology, listStepKinds)
   const guarded = takeMembersDownOneAtATime(linked.steps, expanded, topology, facts, products)
-  return { steps: guarded.steps, findings: [...findings, ...linked.findings], outages: guarded.findings }
+  return {
+    steps: guarded.steps.map(step => allowStartByPackage(step, topology, facts)),
+    findings: [...findings, ...linked.findings],
+    outages: guarded.findings,
+  }
 }
 
 /** Selects the findings that depend on the hosts. Validation has reported the others. */
