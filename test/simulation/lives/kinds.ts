@@ -127,6 +127,8 @@ export const kinds: readonly Kind[] = [
     additions: {
       ...spareManagers,
       'hosts.w3': spareHost(33, 'c'),
+      // The oldest engine, so that upgrades can be drawn.
+      'docker.version': '20.10',
       'swarm.nodes': {},
       'swarm.unlockKey': 'env:SWARM_KEY',
       backup,
