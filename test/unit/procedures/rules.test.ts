@@ -140,7 +140,7 @@ describe('one port of one address', () => {
     )
 
   it('is never shared by UCP and DTR', () => {
-    expect(balancer('{ name: ucp.example.com }', '{ name: dtr.example.com }')).toEqual(['RB0601'])
+    expect(balancer('{ name: ucp.example.com, port: 443 }', '{ name: dtr.example.com }')).toEqual(['RB0601'])
     expect(balancer('{ name: ucp.example.com, bind: 203.0.113.1 }', '{ name: dtr.example.com }')).toEqual([
       'RB0601',
     ])
