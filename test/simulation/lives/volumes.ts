@@ -15,6 +15,7 @@ export const volumesKind: Kind = {
   name: 'volumes',
   playbook: 'playbooks/volumes.yml',
   additions: {
+    'docker.version': '20.10',
     'hosts.m2': { address: '198.51.100.12' },
     'hosts.m3': { address: '198.51.100.13' },
     'hosts.w3': { address: '198.51.100.33' },
