@@ -22,7 +22,7 @@ describe.skipIf(reason !== undefined)('a declared service on real hosts', () => 
   let client: EtcdClient
   const raiseHosts = async (): Promise<void> => {
     await labDown()
-    lab = await labUp({ hosts: MEMBERS, images: false })
+    lab = await labUp({ hosts: MEMBERS, images: false, release: 'bookworm' })
     const root = await rootFileSystem(lab.layout, 'bookworm', () => undefined)
     await offerFromDebian(lab.hosts, root, ['etcd-server', 'etcd-client'])
   }
