@@ -14,6 +14,7 @@ import { basename, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build, transform } from 'esbuild'
 import { licenseSeparator, listBundledPackages, renderSbom } from './contents.mjs'
+import { LINK, linkByValue } from './linkChunks.mjs'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const outdir = join(root, 'dist')
@@ -75,9 +76,9 @@ const { metafile, outputFiles } = await build({
   plugins: [shellScripts],
 })
 // esbuild can split only ES modules, but V8's code cache works only for scripts. So each chunk becomes a CommonJS function.
-const head = '(function (exports, require, module, __filename, __dirname, __url) {"use strict";'
+const head = `(function (exports, require, module, __filename, __dirname, __url) {"use strict";var ${LINK}=require;`
 for (const { path, text } of outputFiles) {
-  const { code, map } = await transform(text, {
+  const { code, map } = await transform(linkByValue(text), {
     banner: head,
     footer: '})',
     // Only `--debug` reads the map: src/cli/sourceLines.ts.

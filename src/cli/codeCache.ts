@@ -33,12 +33,13 @@ export function createChunkLoader(folder: string, cacheFile: string | undefined)
   }
   const compiled = cacheFile === undefined ? new Map<string, Buffer>() : readCodeCache(cacheFile, hash)
   const loaded = new Map<string, { readonly module: { exports: unknown }; readonly script: Script }>()
+  const folderUrl = pathToFileURL(folder).href
   let isCacheStale = false
 
   const load = (name: string): unknown => {
     const existing = loaded.get(name)
     if (existing !== undefined) return existing.module.exports
-    const filename = join(folder, name)
+    const filename = `${folder}/${name}`
     const cachedData = compiled.get(name)
     const script = new Script(isSea() ? readEmbeddedChunk(name) : readBundleChunkSource(filename), {
       filename,
@@ -50,7 +51,7 @@ export function createChunkLoader(folder: string, cacheFile: string | undefined)
     const require = (id: string): unknown =>
       id.endsWith('.cjs') ? load(id.replace('./', '')) : nodeRequire(id)
     const run = script.runInThisContext() as (...args: readonly unknown[]) => void
-    run(module.exports, require, module, filename, folder, pathToFileURL(filename).href)
+    run(module.exports, require, module, filename, folder, `${folderUrl}/${name}`)
     return module.exports
   }
   return {
