@@ -51,10 +51,13 @@ export async function copyAllImages(
   const repositories = new Map<string, ListedRepository>()
   /** Images by digest, whose turn comes after the tags. */
   const queue: Image[] = []
-  const transfer = createImageTransfer(source, target, (names, reference) => {
+  const queueSubject = (names: RepositoryPair, reference: string): void => {
     const repository = repositories.get(names.source)
     if (repository) queue.push({ repository, reference, isExtra: true })
-  })
+  }
+  const wasEmpty = (names: RepositoryPair): boolean =>
+    request.keepNewer !== true && repositories.get(names.source)?.inTarget?.tags.size === 0
+  const transfer = createImageTransfer(source, target, queueSubject, wasEmpty)
   const pass = { ...sides, transfer, look, mayProbe }
   await warnOfReplications(pass)
   const tally = createTally(request, look, signal, () =>

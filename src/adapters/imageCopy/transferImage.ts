@@ -17,6 +17,8 @@ const PARALLEL_LAYERS = 3
 const MAX_UPLOAD_ATTEMPTS = 4
 /** Maximum number of uploaded layers to remember. A remembered layer is linked into other repositories, not sent again. */
 const MAX_CACHED_LAYERS = 50_000
+/** A repository without tags hardly ever has a blob. One of up to this size is sent there without asking first. */
+const MAX_UNASKED_BYTES = 32 * 1024
 const MAX_MANIFEST_DEPTH = 4
 const EMPTY_LAYER_ADVICE =
   'the image has an empty layer, which registry 2 cannot store in a bucket; registry 3 can'
@@ -45,11 +47,15 @@ export interface ImageTransfer {
   readonly sentBytes: () => number
 }
 
-/** @param onSubject gets the digest of each image that a copied manifest describes */
+/**
+ * @param onSubject gets the digest of each image that a copied manifest describes
+ * @param wasEmpty tells whether the target's repository had no tags when it was listed, and gets none from clients
+ */
 export function createImageTransfer(
   source: Registry,
   target: Registry,
   onSubject: (names: RepositoryPair, digest: string) => void,
+  wasEmpty: (names: RepositoryPair) => boolean,
 ): ImageTransfer {
   let sentBytes = 0
   const prepare = cacheByKey(target.repositories.prepare)
@@ -59,12 +65,14 @@ export function createImageTransfer(
 
   const copyBlob = async (names: RepositoryPair, part: Part): Promise<void> => {
     const repository = names.target
-    const { digest } = part
+    const { digest, bytes = Infinity } = part
+    const isWorthAsking = bytes > MAX_UNASKED_BYTES || !wasEmpty(names)
     const earlierTransfer = layerLocations.get(digest)
     const transfer = (async () => {
       // Another image may be uploading the same layer. Wait for that upload; `holder` is the repository that received it.
       const holder = await earlierTransfer
-      if (holder === repository || (await target.hasBlob(repository, digest))) return repository
+      if (holder === repository || (isWorthAsking && (await target.hasBlob(repository, digest))))
+        return repository
       if (holder !== undefined && (await target.mount(repository, digest, holder))) return repository
       await uploadBlob(names, part)
       return repository
@@ -156,7 +164,8 @@ export function createImageTransfer(
     if (target.repositories.vendor === 'Harbor' && isBuildCache(manifest)) throw createCacheError()
     await prepare(names.target)
     // If the target already has the manifest, it also has all the layers.
-    if ((await target.getDigest(names.target, digest)) === null) {
+    const isFirstArrival = depth === 0 && wasEmpty(names) && !addedManifests.has(`${names.target}@${digest}`)
+    if (isFirstArrival || (await target.getDigest(names.target, digest)) === null) {
       addedManifests.add(`${names.target}@${digest}`)
       await copyChildren(names, parts.manifests, depth + 1)
       await forEachConcurrently(parts.blobs, PARALLEL_LAYERS, part => copyBlob(names, part))

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { createImageCopier } from '../../../../src/adapters/imageCopy/copyImages.ts'
 import { createSteadyClock } from '../../../../src/adapters/terminal/steadyClock.ts'
@@ -166,6 +167,19 @@ describe.skipIf(missing !== undefined)('between real registries', () => {
     const done = await copy(from, to, 'd/a', { ...asDtr(from), except: [`d/a@${unwanted}`] })
     expect(done).toMatchObject({ images: 2, compared: 2, failed: [], left: [{ image: `d/a@${refused}` }] })
     expect([await young.isWhole('d/a', taken), await young.digest('d/a', unwanted)]).toEqual([true, null])
+  })
+
+  it('an empty repository is asked for neither manifests nor small blobs, but for large ones', async () => {
+    const large = randomBytes(100_000)
+    await old.push('d/new', '1', { layers: [randomBytes(3000), large] })
+    await young.blob('d/new', large)
+    const [from, to] = [await open(old), await open(young)]
+    expect((await copy(from, to, 'd/new')).bytes).toBeLessThan(large.length)
+    expect(to.seen.filter(line => line.startsWith('HEAD '))).toEqual([
+      `HEAD /v2/d/new/blobs/${digestOf(large)}`,
+      'HEAD /v2/d/new/manifests/1',
+    ])
+    expect(await young.isWhole('d/new', '1')).toBe(true)
   })
 
   it('a later pass asks for no tag that lists and ledger vouch for, and finds the one that has moved', async () => {
