@@ -19,6 +19,13 @@ export function compilePlan(
   products: readonly Product[],
   facts: Facts,
 ): Plan {
+  return completePlan(compileSteps(topology, products, facts), topology, playbook, products, facts)
+}
+
+/** The part of a plan that decides which facts it needs. */
+type PlanDraft = Pick<Plan, 'steps' | 'quorums'>
+
+export function compileSteps(topology: Topology, products: readonly Product[], facts: Facts): PlanDraft {
   const activeProducts = selectProducts(topology, products)
   const stepsByProduct = buildProductSteps(topology, products, facts)
   const customStepsProduct = activeProducts.find(product => product.place)
@@ -30,15 +37,27 @@ export function compilePlan(
     .flatMap(product => product.quorums(topology, facts))
     .map(quorum => (override === undefined ? quorum : { ...quorum, mayBreak: override.reason }))
   const ordered = sortByDependencies(steps)
-  const { name, hosts, only } = topology
+  const { only } = topology
   const selected = keepsProducts(only) ? ordered : filterStepsKeepingDependencies(ordered, comesFromPlaybook)
+  return { quorums, steps: selected.map(rateDeletions) }
+}
+
+/** Adds the hosts and the digests of the inputs. Planning takes several rounds, and only the last one needs these. */
+export function completePlan(
+  draft: PlanDraft,
+  topology: Topology,
+  playbook: Digest,
+  products: readonly Product[],
+  facts: Facts,
+): Plan {
+  const { name, hosts, only } = topology
+  const customStepsProduct = selectProducts(topology, products).find(product => product.place)
   return {
     format: 'runbook.plan/1',
     name,
     from: { playbook, facts: digest(Object.fromEntries(withoutVolatileOrSecretFacts(products, facts))) },
     hosts: Object.fromEntries(Object.entries(hosts).sort(([a], [b]) => (a < b ? -1 : 1))),
-    quorums,
-    steps: selected.map(rateDeletions),
+    ...draft,
     ...(only && {
       only: {
         chosen: only.chosen,
@@ -100,7 +119,7 @@ export function buildProductSteps(
 export function listRequiredFacts(
   topology: Topology,
   products: readonly Product[],
-  plan: Pick<Plan, 'steps' | 'quorums'>,
+  plan: PlanDraft,
   facts?: Facts,
 ): readonly FactRef[] {
   const wantedProducts = selectProducts(topology, products)

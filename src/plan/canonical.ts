@@ -8,11 +8,8 @@ import type { Digest, Json, Plan } from './step.ts'
  */
 export function canonicalJson(value: unknown): string {
   if (typeof value === 'string') return quoteJson(value)
-  if (Array.isArray(value)) {
-    let items = ''
-    for (const item of value) items += items === '' ? canonicalJson(item) : `,${canonicalJson(item)}`
-    return `[${items}]`
-  }
+  // `join` makes one flat string. Millions of concatenated pieces would all stay alive, and keep the garbage collector busy.
+  if (Array.isArray(value)) return `[${Array.from(value, canonicalJson).join(',')}]`
   if (typeof value === 'object' && value !== null) {
     const prototype: unknown = Object.getPrototypeOf(value)
     if (prototype !== Object.prototype && prototype !== null) throw createNotJsonError(value)

@@ -6,28 +6,33 @@ import type { Check, Json, Step } from './step.ts'
 /** The predicted effect of a step on a later check: none, unknown ('may'), it passes ('makes') or it fails ('breaks'). */
 export type Influence = 'none' | 'may' | 'makes' | 'breaks'
 
-/** Predicts whether a step's changes alter the result of a check that a later step makes on the same host. */
-export function predictEffectOnCheck(effects: Effects, check: Check, laterStep: Step): Influence {
+/**
+ * Returns a function that predicts whether a step's changes alter the result of a check that a later step makes on the same host.
+ * What depends on the check alone is worked out once, as a check is compared with every earlier step.
+ */
+export function createEffectPredictor(check: Check, laterStep: Step): (effects: Effects) => Influence {
   // Ignore a check for a pending `onChange` step, because other code predicts its result.
   // Ignore a precondition too: it can stop a step, but never makes a step necessary.
   if (check.fact === PENDING_MARKERS_FACT || laterStep.requires.some(({ fact }) => fact === check.fact))
-    return 'none'
-  const { touches } = effects
-  if (touches === undefined || touches.facts?.includes(check.fact) === true) return 'may'
+    return () => 'none'
   const argv = getMember(check.args, 'argv')
-  if (Array.isArray(argv))
-    return mayChangeCommandResult(effects, argv as readonly string[], laterStep) ? 'may' : 'none'
   const path = getCheckedPath(check)
   // A check with a path is normally about a file. The exception is a mount step, whose path is a mount point.
   const isFileCheck = path !== undefined && laterStep.touches?.paths?.includes(path) !== true
-  for (const result of isFileCheck ? effects.knownPathStates : []) {
-    const verdict = compareResult(result, path ?? '', check)
-    if (verdict !== 'none') return verdict
+  return effects => {
+    const { touches } = effects
+    if (touches === undefined || touches.facts?.includes(check.fact) === true) return 'may'
+    if (Array.isArray(argv))
+      return mayChangeCommandResult(effects, argv as readonly string[], laterStep) ? 'may' : 'none'
+    for (const result of isFileCheck ? effects.knownPathStates : []) {
+      const verdict = compareResult(result, path ?? '', check)
+      if (verdict !== 'none') return verdict
+    }
+    const mayChange = isFileCheck
+      ? mayStepChangeCheckedFile(effects, path, check)
+      : mayChangeSetting(effects, check, laterStep)
+    return mayChange || mayStepChangeCheckedPackageOrAccount(effects, check) ? 'may' : 'none'
   }
-  const mayChange = isFileCheck
-    ? mayStepChangeCheckedFile(effects, path, check)
-    : mayChangeSetting(effects, check, laterStep)
-  return mayChange || mayStepChangeCheckedPackageOrAccount(effects, check) ? 'may' : 'none'
 }
 
 /** True if the step may change the outcome of a read-only command. A command with unknown inputs depends on everything. */

@@ -35,17 +35,22 @@ export function canRunConcurrently(step: Step, other: Step): boolean {
 }
 
 export function listStepHosts(step: Step): readonly HostName[] {
-  const remoteHost = (op: Op): readonly HostName[] =>
-    'await' in op || 'ask' in op || op.on === undefined ? [] : [op.on]
-  return [step.host, ...step.run.flatMap(remoteHost)]
+  return [step.host, ...step.run.flatMap(op => getOpHost(op) ?? [])]
+}
+
+/** Returns the host that an op names in place of its step's host. */
+function getOpHost(op: Op): HostName | undefined {
+  return 'await' in op || 'ask' in op ? undefined : op.on
 }
 
 /** Lists what a running step locks: its hosts and its optional named lock (`lane`). Steps that only wait lock nothing. */
 export function listExclusiveResources(step: Step): readonly string[] {
   if (step.barrier) return []
-  const hosts = new Set(listStepHosts(step))
-  return [
-    ...[...hosts].map(host => `host ${host}`),
-    ...(step.lane === undefined ? [] : [`lane ${step.lane}`]),
-  ]
+  const resources = [`host ${step.host}`]
+  for (const op of step.run) {
+    const resource = `host ${getOpHost(op) ?? step.host}`
+    if (!resources.includes(resource)) resources.push(resource)
+  }
+  if (step.lane !== undefined) resources.push(`lane ${step.lane}`)
+  return resources
 }

@@ -3,7 +3,7 @@ import { canonicalJson } from './canonical.ts'
 import { contradictsExpectedJson, checkHolds } from './check.ts'
 import { type Effects, computeEffects, isPlaybookAction } from './effects.ts'
 import { factKey, type Facts } from './fact.ts'
-import { predictEffectOnCheck } from './influence.ts'
+import { createEffectPredictor } from './influence.ts'
 import { factsAfterChecksPass, updateFactsAsIfChecksPass } from './assumeChecks.ts'
 import { type Margin, computeQuorumMargins } from './quorum.ts'
 import type { Check, HostName, Json, Plan, Step, StepId } from './step.ts'
@@ -26,8 +26,16 @@ export interface StepForecast {
   readonly margins: { readonly [quorum: string]: Margin }
 }
 
+/** One command asks for the same forecast for its guards, its file diffs and its summary. */
+const forecastCache = new WeakMap<Plan, WeakMap<Facts, readonly StepForecast[]>>()
+
 /** Predicts which steps will run, by applying each step's expected result to a copy of the hosts' state, in order. */
 export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] {
+  const forecasts = getOrCompute(forecastCache, plan, () => new WeakMap())
+  return getOrCompute(forecasts, facts, () => forecastSteps(plan, facts))
+}
+
+function forecastSteps(plan: Plan, facts: Facts): readonly StepForecast[] {
   const expectedFacts = new Map(facts)
   const predictedFactKeys = new Set<string>()
   const guess = (checks: readonly Check[]): void => {
@@ -119,9 +127,10 @@ class EffectTracker {
     for (const check of step.goal) {
       const key = factKey(check)
       const effects = this.#effectsByHost.get(check.host) ?? []
+      const predictEffect = createEffectPredictor(check, step)
       let possibleCauses: StepId[] = []
       for (const effect of effects.slice(this.#changeCountWhenVerified.get(key) ?? 0)) {
-        const verdict = predictEffectOnCheck(effect, check, step)
+        const verdict = predictEffect(effect)
         if (verdict === 'may') possibleCauses.push(effect.step.id)
         if (verdict !== 'makes' && verdict !== 'breaks') continue
         possibleCauses = []

@@ -22,7 +22,9 @@ export function stopsRollback(step: Step): boolean {
 
 /** Lists the data that a step's commands delete. */
 export function listDeletions({ run }: Pick<Step, 'run'>): readonly string[] {
-  return [...new Set(run.flatMap(op => ('exec' in op ? (op.exec.deletes ?? []) : [])))]
+  const deletions = new Set<string>()
+  for (const op of run) if ('exec' in op && op.exec.deletes !== undefined) deletions.add(op.exec.deletes)
+  return [...deletions]
 }
 
 /** Rates a step irreversible if it deletes data. Every plan's steps pass through here. */

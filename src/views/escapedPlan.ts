@@ -1,3 +1,4 @@
+import { getOrCompute } from '../plan/cached.ts'
 import { escapeStringsDeep, escapeToOneLine } from '../plan/visible.ts'
 import type { PlanSelection, Plan, Step } from '../plan/step.ts'
 import type { PlanReport } from './text.ts'
@@ -39,7 +40,14 @@ function escapeStepLabels(step: Step): Step {
   return title === step.title && section === step.section ? step : { ...step, title, section }
 }
 
+/** The views cache their outline by report, so each of them must get the same copy. */
+const escapedReports = new WeakMap<PlanReport, PlanReport>()
+
 export function escapeReportForDisplay(report: PlanReport): PlanReport {
+  return getOrCompute(escapedReports, report, () => escapeReport(report))
+}
+
+function escapeReport(report: PlanReport): PlanReport {
   const { after, rehearsed, overview } = report
   return {
     ...report,

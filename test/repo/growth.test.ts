@@ -25,7 +25,7 @@ import { renderPlanHtml } from '../../src/views/html.ts'
 import { createLogView } from '../../src/views/lines.ts'
 import { renderPlanMarkdown } from '../../src/views/markdown.ts'
 import { renderPrintableRunbook } from '../../src/views/printableRunbook.ts'
-import { type PlanReport, renderPlanText } from '../../src/views/text.ts'
+import { type PlanReport, renderPlanHeader, renderPlanText } from '../../src/views/text.ts'
 import { operations } from '../support/operations.ts'
 
 /** The hot paths, in counts and not in seconds: four times as much to do is four times the work, not sixteen. */
@@ -175,6 +175,13 @@ it('more simulated hosts are asked without writing out all of them for each', as
 
 it('a plan of more steps is previewed with work that grows as they do', async () => {
   expect(await growth(size => forecastPlan(planOf(size, 8), new Map()), 100)).toBeLessThan(LINEAR)
+})
+
+it('a forecast is worked out once for the same plan and facts, and an outline once for the same report', async () => {
+  const report = reportOf(64)
+  expect(forecastPlan(report.plan, report.facts)).toBe(report.outlooks)
+  const first = await operations(() => renderPlanHeader(report))
+  expect(await operations(() => renderPlanHeader(report))).toBeLessThan(0.7 * first)
 })
 
 it('after a crash with more steps in doubt, what stands in the way of each is found with work that grows as they do', async () => {

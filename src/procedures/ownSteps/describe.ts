@@ -18,6 +18,8 @@ import { listUserDrainCommands } from './drain.ts'
 type LabelledCommands = ReturnType<StepDescriber['playbookCommands']>
 
 export function listPlaybookStepCommands(step: Step): LabelledCommands {
+  if (!step.run.some(op => 'exec' in op) && !step.goal.some(({ fact }) => fact === commandFact.name))
+    return []
   const handOvers = step.run.flatMap(op => readHandOverCommand(op) ?? [])
   const run = step.run.filter(op => readHandOverCommand(op) === undefined)
   const commands = listOpsBeforeRejoin({ ...step, run }).flatMap(op => ('exec' in op ? [op.exec] : []))

@@ -2,7 +2,7 @@ import type { Finding } from '../../findings/finding.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import { computeEffects } from '../../plan/effects.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
-import { predictEffectOnCheck } from '../../plan/influence.ts'
+import { createEffectPredictor } from '../../plan/influence.ts'
 import type { Check, Step } from '../../plan/step.ts'
 
 /** A way in which a step would fail, stay without effect, or do more than it says. The plan reports it as a finding. */
@@ -27,7 +27,7 @@ export function findsAsPlanned(check: Check, { step, listPendingSteps }: Outlook
   const mayChange = (earlier: Step): boolean =>
     earlier.touches === undefined ||
     earlier.touches.addsUnknown === true ||
-    computeEffects(earlier).some(([, effects]) => predictEffectOnCheck(effects, check, step) !== 'none')
+    computeEffects(earlier).some(([, effects]) => createEffectPredictor(check, step)(effects) !== 'none')
   return position >= 0 && !pending.slice(0, position).some(mayChange)
 }
 

@@ -21,7 +21,7 @@ import { addPlaybookFindings } from './playbookFindings.ts'
 import { addSafetyFindings } from './quorumGuard.ts'
 import { addLostDataFinding } from './restorable.ts'
 import { reportSlowHostsDuring } from './slowHosts.ts'
-import { compilePlanOffline, type Survey, surveyHosts } from './survey.ts'
+import { planForEmptyHosts, type Survey, surveyHosts } from './survey.ts'
 
 export interface HostsRead {
   readonly world: World
@@ -66,7 +66,10 @@ export async function readHosts(
 ): Promise<HostsRead> {
   const { topology, folder, without } = playbook
   const { hosts } = topology
-  const offlineSurvey = excludeHosts(compilePlanOffline(topology, playbook.digest, products), without)
+  const offlineSurvey = excludeHosts(
+    { ...planForEmptyHosts(topology, playbook.digest, products), findings: [] },
+    without,
+  )
   const definitions = indexFactDefinitions(products)
   const queries = offlineSurvey.refs.map(ref => definitions.get(ref.fact)?.probe(ref.args))
   const steps = access === 'change' ? offlineSurvey.plan.steps : []

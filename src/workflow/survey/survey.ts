@@ -1,4 +1,4 @@
-import { compilePlan, collectFindings, listRequiredFacts } from '../../compile/compile.ts'
+import { compileSteps, completePlan, collectFindings, listRequiredFacts } from '../../compile/compile.ts'
 import type { Product } from '../../compile/product.ts'
 import type { Finding } from '../../findings/finding.ts'
 import type { LeaseStatus } from '../../hosts/agent/lease.ts'
@@ -59,9 +59,10 @@ export async function surveyHosts(
   const leases = new Map<HostName, LeaseStatus>()
   const before: LeaseSnapshot = { atMs: world.clock.now(), leases }
   for (let round = 0; round < MAX_ROUNDS; round++) {
-    const plan = compilePlan(topology, playbook, products, facts)
-    const unread = listRequiredFacts(topology, products, plan, facts).filter(ref => !asked.has(factKey(ref)))
+    const draft = compileSteps(topology, products, facts)
+    const unread = listRequiredFacts(topology, products, draft, facts).filter(ref => !asked.has(factKey(ref)))
     if (unread.length === 0) {
+      const plan = completePlan(draft, topology, playbook, products, facts)
       const findings = collectFindings(topology, products, facts)
       return { plan, facts, refs: [...asked.values()], unreachable, findings, before, firstRound }
     }
@@ -96,14 +97,27 @@ export function compilePlanOffline(
   products: readonly Product[],
   knownFacts: Facts = new Map(),
 ): Survey {
+  const planned = planForEmptyHosts(topology, playbook, products, knownFacts)
+  return { ...planned, unreachable: new Map(), findings: collectFindings(topology, products) }
+}
+
+/** Compiles the plan for empty hosts and lists its queries, without looking for findings. */
+export function planForEmptyHosts(
+  topology: Topology,
+  playbook: Digest,
+  products: readonly Product[],
+  knownFacts: Facts = new Map(),
+): Pick<Survey, 'plan' | 'facts' | 'refs'> {
   let facts = knownFacts
   for (let round = 0; round < MAX_ROUNDS; round++) {
-    const plan = compilePlan(topology, playbook, products, facts)
-    const refs = listRequiredFacts(topology, products, plan)
+    const draft = compileSteps(topology, products, facts)
+    const refs = listRequiredFacts(topology, products, draft)
     const unread = refs.filter(ref => !facts.has(factKey(ref)))
     if (unread.length === 0)
-      return { plan, facts, refs, unreachable: new Map(), findings: collectFindings(topology, products) }
-    facts = new Map([...facts, ...unread.map(ref => [factKey(ref), null] as const)])
+      return { plan: completePlan(draft, topology, playbook, products, facts), facts, refs }
+    const extended = new Map(facts)
+    for (const ref of unread) extended.set(factKey(ref), null)
+    facts = extended
   }
   throw new Error(`the plan still needs more facts after ${MAX_ROUNDS} rounds of queries`)
 }

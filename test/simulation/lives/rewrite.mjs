@@ -20,7 +20,6 @@ const cachedFunctions = {
   'src/diagnosis/primaryManager.ts': { pickPrimaryManager: ['whileFactsLast', 1] },
   'src/procedures/upgrade/interleaved.ts': { findUpgradeOrder: ['whileFactsLast', 1] },
   'src/plan/fact.ts': { factKey: ['byQuery'] },
-  'src/plan/preview.ts': { forecastPlan: ['byArguments', 'identity', 'identity'] },
   'src/playbook/shape.ts': { validatePlaybookAgainstSchema: ['byArguments', 'identity', 'value'] },
   'src/playbook/yaml.ts': { parseYaml: ['byArguments', 'value'] },
   'src/run/observe.ts': { tryParseQueryOutput: ['byOutput'] },
@@ -29,7 +28,7 @@ const cachedFunctions = {
   'src/views/fileChange.ts': { buildPatchWithSecretsMasked: ['byArguments', 'value', 'value', 'value'] },
   'src/workflow/survey/connect.ts': { indexFactDefinitions: ['byArguments', 'identity'] },
   'src/workflow/survey/survey.ts': {
-    compilePlanOffline: ['byArguments', 'value', 'value', 'identity', 'facts'],
+    planForEmptyHosts: ['byArguments', 'value', 'value', 'identity', 'facts'],
   },
   'src/workflow/runs/durations.ts': { measureRun: ['byArguments', 'value', 'value', 'value'] },
   'src/adapters/terminal/package.ts': { readManifest: ['byArguments'] },
