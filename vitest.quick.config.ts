@@ -10,7 +10,7 @@ const slowFiles = {
   'e2e/changes': '*',
   'e2e/cli': `abort advice back backRegistry backupSilent bundle codeCache collect completion
     documents drillStop encodings engines examples exec explainPages facts freeze
-    hangingLogins hostsFrom importAnsible inventory incidents init journalFull knownLoss log lostImages mayFail mcp monitoring
+    hangingLogins hostsFrom importAnsible inventory incidents init journalFull knownLoss loadedCode log lostImages mayFail mcp monitoring
     migrateLastPush noInput only onlyProducts pins plainArgs process1 recover rehearse
     reset roundTrips sandbox setOptions spellings stackPlacement start update
     urlPasswords wake without`,

@@ -14,7 +14,7 @@ import { basename, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build, transform } from 'esbuild'
 import { licenseSeparator, listBundledPackages, renderSbom } from './contents.mjs'
-import { LINK, linkByValue } from './linkChunks.mjs'
+import { linkByValue, PROLOGUE } from './linkChunks.mjs'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const outdir = join(root, 'dist')
@@ -31,6 +31,19 @@ const shellScripts = {
       )
       return { contents, loader: 'ts' }
     })
+  },
+}
+
+const quickLoading = {
+  name: 'quick loading',
+  setup(build) {
+    // V8 parses a large JSON text faster than it builds the same value from a literal.
+    build.onLoad({ filter: /\.schema\.json$/ }, ({ path }) => {
+      const json = JSON.stringify(JSON.parse(readFileSync(path, 'utf8')))
+      return { contents: `export default JSON.parse(${JSON.stringify(json)})`, loader: 'js' }
+    })
+    // runbook uses no HTTP agent of ssh2, and they would load Node's HTTP and TLS for every login.
+    build.onLoad({ filter: /ssh2\/lib\/http-agents\.js$/ }, () => ({ contents: 'module.exports = {}' }))
   },
 }
 
@@ -73,10 +86,10 @@ const { metafile, outputFiles } = await build({
   write: false,
   sourcemap: 'inline',
   sourcesContent: false,
-  plugins: [shellScripts],
+  plugins: [shellScripts, quickLoading],
 })
 // esbuild can split only ES modules, but V8's code cache works only for scripts. So each chunk becomes a CommonJS function.
-const head = `(function (exports, require, module, __filename, __dirname, __url) {"use strict";var ${LINK}=require;`
+const head = `(function (exports, require, module, __filename, __dirname, __url) {"use strict";${PROLOGUE}`
 for (const { path, text } of outputFiles) {
   const { code, map } = await transform(linkByValue(text), {
     banner: head,

@@ -102,6 +102,8 @@ async function validator(of: string, schema: object): Promise<string> {
   const ajv = new Ajv2020({
     allErrors: true,
     discriminator: true,
+    // Each definition is one function, which is compiled only if the file uses it.
+    inlineRefs: false,
     strict: true,
     strictRequired: false,
     strictTypes: false,

@@ -1,8 +1,9 @@
-import { createInterface, type Interface } from 'node:readline/promises'
+import type { Interface } from 'node:readline/promises'
 import { createColors } from 'picocolors'
 import { Quit } from '../adapters/terminal/exit.ts'
 import { isInputDisabled, canPrompt } from '../adapters/terminal/interactive.ts'
 import type { Io } from '../adapters/terminal/io.ts'
+import { loadReadline } from '../adapters/terminal/nodeModules.ts'
 import { choosePager, showInPager } from '../adapters/terminal/pager.ts'
 import { findSandbox } from '../adapters/terminal/sandbox.ts'
 import { createSteadyClock } from '../adapters/terminal/steadyClock.ts'
@@ -23,7 +24,7 @@ export function createProcessIo(colour: boolean | undefined, noInput = false): I
 }
 
 function createStreamIo(colour: boolean | undefined, noInput: boolean): Io {
-  const { stdout, stderr, stdin } = process
+  const { stdout, stderr } = process
   const env = noInput ? { ...process.env, RUNBOOK_NO_INPUT: '1' } : process.env
   const isCi = (env['CI'] ?? '') !== '' && env['CI'] !== 'false'
   const isDumb = env['TERM'] === 'dumb'
@@ -73,7 +74,7 @@ function createStreamIo(colour: boolean | undefined, noInput: boolean): Io {
             ? `--no-input was given, and this would be asked: ${text}`
             : `nobody is there to answer: ${text}`,
         )
-      const reader = createInterface({ input: stdin, output: stderr })
+      const reader = loadReadline().promises.createInterface({ input: process.stdin, output: stderr })
       openPrompt = reader
       const cancelPrompt = new AbortController()
       // Abort the prompt on Ctrl-C or Ctrl-D, since readline would otherwise wait forever.

@@ -1,16 +1,21 @@
+// The expressions with Unicode classes stand inside functions, because making them would cost every start a millisecond or two.
+
 /** Invisible characters that can disguise text: controls, direction marks, joiners, lone surrogates and Unicode line separators. */
-const INVISIBLE =
+const matchInvisible = (): RegExp =>
   /[\0-\x08\x0B-\x1F\x7F-\x9F\p{Cs}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}\u2800\uFFF9-\uFFFB]/gu
 /** Fast path: almost all text is printable ASCII. */
 const PRINTABLE_ASCII = /^[\n\t -~]*$/
 /** Matches the start of a CI logging command, such as `::name …::` or `##vso[`. */
 const CI_COMMAND_START = /(?<!\S):(?=:[A-Za-z][\w-]*(?:\s[^\n]*?)?::)|(?<=#)#(?=(?:vso|teamcity)?\[[A-Za-z])/g
 
-/** Writing systems, such as Arabic, that need zero-width joiners between their letters. */
-const ENDS_IN_JOINING_LETTER =
-  /[\p{Script=Arabic}\p{Script=Syriac}\p{Script=Devanagari}\p{Script=Bengali}\p{Script=Gurmukhi}\p{Script=Gujarati}\p{Script=Oriya}\p{Script=Tamil}\p{Script=Telugu}\p{Script=Kannada}\p{Script=Malayalam}\p{Script=Sinhala}\p{Script=Khmer}\p{Script=Myanmar}]$/u
-/** Matches a trailing emoji, after which an invisible joiner or variation selector is legitimate. */
-const ENDS_IN_EMOJI = /(?:\p{Extended_Pictographic}|\p{Emoji_Modifier})\uFE0F?$/u
+/** True for the writing systems, such as Arabic, that need zero-width joiners between their letters. */
+const endsInJoiningLetter = (text: string): boolean =>
+  /[\p{Script=Arabic}\p{Script=Syriac}\p{Script=Devanagari}\p{Script=Bengali}\p{Script=Gurmukhi}\p{Script=Gujarati}\p{Script=Oriya}\p{Script=Tamil}\p{Script=Telugu}\p{Script=Kannada}\p{Script=Malayalam}\p{Script=Sinhala}\p{Script=Khmer}\p{Script=Myanmar}]$/u.test(
+    text,
+  )
+/** True for a trailing emoji, after which an invisible joiner or variation selector is legitimate. */
+const endsInEmoji = (text: string): boolean =>
+  /(?:\p{Extended_Pictographic}|\p{Emoji_Modifier})\uFE0F?$/u.test(text)
 
 const LETTER_JOINERS = ['\u200C', '\u200D']
 const EMOJI_JOINERS = ['\u200D', '\uFE0F']
@@ -22,15 +27,15 @@ export function replaceInvisibleCharsAndCiLogCommands(
 ): string {
   const withoutCiCommands = /::|##/.test(text) ? text.replace(CI_COMMAND_START, replace) : text
   if (PRINTABLE_ASCII.test(withoutCiCommands)) return withoutCiCommands
-  return withoutCiCommands.replace(INVISIBLE, (character: string, index: number) => {
+  return withoutCiCommands.replace(matchInvisible(), (character: string, index: number) => {
     const precedingText = withoutCiCommands.slice(Math.max(0, index - 3), index)
     return isNeededAfter(precedingText, character) ? character : replace(character)
   })
 }
 
 function isNeededAfter(text: string, invisibleCharacter: string): boolean {
-  if (LETTER_JOINERS.includes(invisibleCharacter) && ENDS_IN_JOINING_LETTER.test(text)) return true
-  return EMOJI_JOINERS.includes(invisibleCharacter) && ENDS_IN_EMOJI.test(text)
+  if (LETTER_JOINERS.includes(invisibleCharacter) && endsInJoiningLetter(text)) return true
+  return EMOJI_JOINERS.includes(invisibleCharacter) && endsInEmoji(text)
 }
 
 /** Shows invisible characters as `\x1b` or `<U+202E>`. For display only: never run or write the result. */

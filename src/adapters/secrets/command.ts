@@ -1,4 +1,4 @@
-import { spawnSync } from 'node:child_process'
+import { loadChildProcess } from '../terminal/nodeModules.ts'
 import { isInputDisabled, canPrompt } from '../terminal/interactive.ts'
 import type { SecretResult, SecretSources } from './secrets.ts'
 
@@ -22,7 +22,7 @@ export function readSecretCommand(text: string, { env, folder }: SecretSources):
     return {
       error: `'${program}' is not one of ${allowed.join(', ')}; allow it with ${EXTRA_COMMANDS_VARIABLE}=${program}`,
     }
-  const { status, stdout, stderr, error } = spawnSync(program, args, {
+  const { status, stdout, stderr, error } = loadChildProcess().spawnSync(program, args, {
     cwd: folder,
     env,
     stdio: [isInputDisabled(env) ? 'ignore' : 'inherit', 'pipe', 'pipe'],
@@ -53,7 +53,7 @@ export function promptForSecret(question: string, env: NodeJS.ProcessEnv): Secre
   if (!canPrompt(env))
     return { error: 'cannot prompt for it: stdin or stderr is not a terminal, or CI is set' }
   const script = `printf '%s: ' "$1" >&2; stty -echo; trap 'stty echo' EXIT; IFS= read -r answer; echo >&2; printf %s "$answer"`
-  const { status, stdout } = spawnSync('sh', ['-c', script, 'sh', question], {
+  const { status, stdout } = loadChildProcess().spawnSync('sh', ['-c', script, 'sh', question], {
     stdio: ['inherit', 'pipe', 'inherit'],
     encoding: 'utf8',
   })

@@ -3,7 +3,7 @@ export function isCi(env: NodeJS.ProcessEnv): boolean {
 }
 
 export function canPrompt(env: NodeJS.ProcessEnv): boolean {
-  return process.stdin.isTTY && process.stderr.isTTY && !isCi(env) && !isInputDisabled(env)
+  return !isCi(env) && !isInputDisabled(env) && process.stderr.isTTY && process.stdin.isTTY
 }
 
 /** True if `--no-input` or RUNBOOK_NO_INPUT forbids prompts, including those of child processes. */

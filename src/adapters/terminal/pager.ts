@@ -1,4 +1,4 @@
-import { spawnSync } from 'node:child_process'
+import { loadChildProcess } from './nodeModules.ts'
 
 /** Returns the pager command, or undefined if output should not be paged. */
 export function choosePager(env: NodeJS.ProcessEnv, isTerminal: boolean): string | undefined {
@@ -11,7 +11,7 @@ export function choosePager(env: NodeJS.ProcessEnv, isTerminal: boolean): string
 /** Shows text in a pager. Returns false if the pager is not installed. */
 export function showInPager(text: string, pager: string, env: NodeJS.ProcessEnv): boolean {
   const script = `command -v ${pager.split(' ')[0] ?? ''} >/dev/null || exit 127; exec ${pager}`
-  const result = spawnSync('sh', ['-c', script], {
+  const result = loadChildProcess().spawnSync('sh', ['-c', script], {
     input: text,
     stdio: ['pipe', 'inherit', 'inherit'],
     // These flags make `less` quit if the text fits, keep colours, and leave the text on the screen.

@@ -1,12 +1,12 @@
 // The wall around a sandbox. A process that starts in a sandbox's folder is sealed before its command runs: Node's own
 // functions for opening connections and starting programs then refuse everything that is not listed here. So a command
 // needs no knowledge of the sandbox to be harmless in it.
-import childProcess from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { Socket } from 'node:net'
 import { dirname, join, resolve } from 'node:path'
 import { escapeForDisplay } from '../../plan/visible.ts'
+import { loadChildProcess } from './nodeModules.ts'
 import { exits, Quit } from './exit.ts'
 
 export const SANDBOX_NOTE = 'runbook-sandbox.txt'
@@ -54,11 +54,11 @@ export function sealProcess(folder: string): void {
   if (wasSealed) return
   process.env['GIT_ALLOW_PROTOCOL'] = 'file'
   guardMethod(Socket.prototype, 'connect', describeConnection)
-  guardMethod(childProcess.ChildProcess.prototype, 'spawn', options =>
+  guardMethod(loadChildProcess().ChildProcess.prototype, 'spawn', options =>
     describeProgram((options as { readonly file: unknown }).file),
   )
   for (const name of ['spawnSync', 'execFileSync', 'execSync'])
-    guardMethod(childProcess, name, describeProgram)
+    guardMethod(loadChildProcess(), name, describeProgram)
   syncBuiltinESMExports()
 }
 

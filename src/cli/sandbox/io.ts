@@ -1,8 +1,8 @@
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { Socket } from 'node:net'
 import { isSea } from 'node:sea'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { loadChildProcess } from '../../adapters/terminal/nodeModules.ts'
 import { Quit } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { describeVersion } from '../../adapters/terminal/package.ts'
@@ -129,7 +129,7 @@ async function openServer(folder: string, tick: CommandCalls['tick']): Promise<S
 async function startServer(folder: string): Promise<Socket> {
   const program = isSea() ? [] : [...process.execArgv, process.argv[1] ?? '']
   const child = bypassSeal(() =>
-    spawn(process.execPath, [...program, 'sandbox', 'serve'], {
+    loadChildProcess().spawn(process.execPath, [...program, 'sandbox', 'serve'], {
       cwd: folder,
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe'],

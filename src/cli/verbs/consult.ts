@@ -3,10 +3,7 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { findBlockOfRun } from '../../diagnosis/remedies.ts'
 import { products } from '../../procedures/catalog/products.ts'
-import { renderShortStatus } from '../../views/statusScreen.ts'
 import { type ConsultRemedies, getRunAddress } from '../../workflow/runs/outdated.ts'
-import { lookAtCluster } from '../../workflow/status/look.ts'
-import { reportStatus } from '../../workflow/status/statusReport.ts'
 import { loadValidPlaybook } from '../../workflow/survey/load.ts'
 import { readHosts } from '../../workflow/survey/readHosts.ts'
 
@@ -16,6 +13,10 @@ export function createRemedyConsultant(io: Io): ConsultRemedies {
     const quiet = { ...io, err: () => undefined }
     const { file } = getRunAddress(run, io.cwd)
     const consult = async () => {
+      // Only a failed run needs these.
+      const { lookAtCluster } = await import('../../workflow/status/look.ts')
+      const { reportStatus } = await import('../../workflow/status/statusReport.ts')
+      const { renderShortStatus } = await import('../../views/statusScreen.ts')
       const playbook = await loadValidPlaybook(file, quiet)
       const hosts = await readHosts(playbook, products, 'look', quiet, { isUrgent: true })
       try {

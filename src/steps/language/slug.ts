@@ -17,10 +17,11 @@ export function buildSlugs(allNames: readonly string[]): ReadonlyMap<string, str
 }
 
 function buildAsciiSlugWithHashIfAmbiguous(name: string, collidesWithOtherName: boolean): string {
-  const [ascii, unicode] = [toAsciiSlug(name), toUnicodeSlug(name)]
+  const ascii = toAsciiSlug(name)
   // Add a hash only where needed, so that existing step ids stay the same.
-  if (ascii === unicode || (ascii !== '' && !collidesWithOtherName) || !/[\p{L}\p{N}]/u.test(unicode))
-    return ascii
+  if (ascii !== '' && !collidesWithOtherName) return ascii
+  const unicode = toUnicodeSlug(name)
+  if (ascii === unicode || !/[\p{L}\p{N}]/u.test(unicode)) return ascii
   const hash = createHash('sha256').update(unicode).digest('hex').slice(0, HASH_CHARS)
   return ascii === '' ? hash : `${ascii.slice(0, MAX_SLUG_CHARS - HASH_CHARS - 1).replace(/-$/, '')}-${hash}`
 }

@@ -1,7 +1,7 @@
 // Calls between a command and the sandbox's server, in both directions, as lines of JSON on a Unix socket.
 import { connect, type Socket } from 'node:net'
-import { createInterface } from 'node:readline'
 import { type ExitName, Quit } from '../../adapters/terminal/exit.ts'
+import { loadReadline } from '../../adapters/terminal/nodeModules.ts'
 import { withControlSocket } from '../../adapters/terminal/sandbox.ts'
 import { errorMessage } from '../../hosts/errors.ts'
 
@@ -49,7 +49,8 @@ export function exchangeCalls<Remote extends Handlers>(socket: Socket, handlers:
   socket.on('close', () => {
     for (const [id, settle] of waiting) settle({ id, error: SERVER_ENDED })
   })
-  createInterface({ input: socket })
+  loadReadline()
+    .createInterface({ input: socket })
     .on('error', () => undefined)
     .on('line', line => {
       const message = JSON.parse(line) as Message

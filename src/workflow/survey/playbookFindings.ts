@@ -1,5 +1,5 @@
 import { findingKey } from '../../procedures/ownSteps/duplicateFindings.ts'
-import { addCertificateFindings } from './certificates.ts'
+import { addCertificateFindings } from './certificateFindings.ts'
 import type { ValidPlaybook } from './load.ts'
 import type { Survey } from './survey.ts'
 

@@ -1,0 +1,56 @@
+import { listSecretReferences } from '../../adapters/secrets/secrets.ts'
+import { withoutUnjoinedMembers } from '../../diagnosis/lostMembers.ts'
+import type { Facts } from '../../plan/fact.ts'
+import { forecastPlan } from '../../plan/preview.ts'
+import type { Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { CERTIFICATE_SECTIONS, checkCustomCertificates } from './certificates.ts'
+import type { Survey } from './survey.ts'
+
+/**
+ * Checks the playbook's TLS certificates and adds the problems to `findings`. A problem blocks the run in two cases only:
+ * the plan installs the faulty certificate, or it adds a UCP manager that the certificate does not cover.
+ */
+export function addCertificateFindings<S extends Pick<Survey, 'plan' | 'facts' | 'findings'>>(
+  surveyed: S,
+  { topology, folder }: { readonly topology: Topology; readonly folder: string },
+  secret?: (reference: string) => string,
+): S {
+  const availableSecrets = new Set(secret === undefined ? [] : listSecretReferences(surveyed.plan.steps))
+  const lookUpSecret = (reference: string) =>
+    availableSecrets.has(reference) ? secret?.(reference) : undefined
+  const findings = checkCustomCertificates(topology, folder, lookUpSecret)
+  if (findings.length === 0) return surveyed
+  const forecasts = forecastPlan(surveyed.plan, surveyed.facts)
+  const pendingSteps = surveyed.plan.steps.filter((_, i) => forecasts[i]?.will !== 'hold')
+  const pendingText = JSON.stringify(pendingSteps)
+  const beforeJoins = checkCustomCertificates(
+    withoutJoiningManagers(topology, surveyed.facts, pendingSteps),
+    folder,
+    lookUpSecret,
+  )
+  const adjusted = findings.map(finding => {
+    const section = CERTIFICATE_SECTIONS.find(name => name === finding.path[0])
+    const spec = section && topology[section]?.certificates
+    const willBeInstalled = spec !== undefined && pendingText.includes(spec.cert.sha256)
+    const omitsNewManager = !beforeJoins.some(({ message }) => message === finding.message)
+    return finding.severity === 'error' && !willBeInstalled && !omitsNewManager
+      ? { ...finding, severity: 'warning' as const }
+      : finding
+  })
+  return { ...surveyed, findings: [...surveyed.findings, ...adjusted] }
+}
+
+/** Returns the topology without the UCP managers that join the cluster for the first time in these steps. */
+function withoutJoiningManagers(topology: Topology, facts: Facts, steps: readonly Step[]): Topology {
+  const { ucp } = topology
+  if (!ucp) return topology
+  const joined = withoutUnjoinedMembers({ topology, facts, lost: [] }).ucp?.managers ?? []
+  const isJoining = (manager: string): boolean =>
+    !joined.includes(manager) &&
+    steps.some(
+      ({ id, kind }) =>
+        (kind === 'ucp.joinManager' || kind === 'swarm.promote') && id.endsWith(`@${manager}`),
+    )
+  return { ...topology, ucp: { ...ucp, managers: ucp.managers.filter(manager => !isJoining(manager)) } }
+}
