@@ -90,22 +90,28 @@ async function runLane(
   return results
 }
 
-/** The lab's suites mostly wait for their hosts, so the others run beside them. */
+/** The lab's suites often wait for their hosts, so the others run beside them, after those that must run alone. */
 export async function runAllSuites(
   suites: readonly Suite[],
   round: Round,
 ): Promise<'green' | 'red' | 'interrupted'> {
   mkdirSync(round.folder, { recursive: true })
   const isLab = ({ id }: Suite): boolean => id.startsWith('lab/')
+  const alone = await runLane(
+    suites.filter(suite => suite.runsAlone),
+    round,
+  )
+  if (alone === undefined) return 'interrupted'
+  const rest = suites.filter(suite => !suite.runsAlone)
   const [others, lab] = await Promise.all([
     runLane(
-      suites.filter(suite => !isLab(suite)),
+      rest.filter(suite => !isLab(suite)),
       round,
     ),
-    runLane(suites.filter(isLab), round),
+    runLane(rest.filter(isLab), round),
   ])
   if (others === undefined || lab === undefined) return 'interrupted'
-  const red = [...others, ...lab].filter(result => !isGreen(result)).map(({ suite }) => suite)
+  const red = [...alone, ...others, ...lab].filter(result => !isGreen(result)).map(({ suite }) => suite)
   if (red.length > 0) round.print(`== failed, or ran no test: ${red.join(', ')}`)
   return red.length === 0 ? 'green' : 'red'
 }

@@ -7,6 +7,8 @@ export interface Suite {
   readonly command: string
   readonly env?: { readonly [name: string]: string }
   readonly needsBuild?: true
+  /** True if it fills the processors by itself, and its tests have time limits that a lab beside it would break. */
+  readonly runsAlone?: true
   /** Why `test:all` leaves it out. */
   readonly leftOut?: string
 }
@@ -20,7 +22,8 @@ const longLabFiles = {
   migrate: ['migrateAnywhere'],
   swarm: ['swarm'],
   today: ['today'],
-  stacks: ['stacks', 'stackReleases'],
+  stacks: ['stacks'],
+  'broken-releases': ['stackReleases'],
   pipelines: ['stackPipelines'],
   volumes: ['volumes'],
   'release-day': ['releaseDay'],
@@ -59,7 +62,7 @@ export const extendedIds: readonly string[] = Object.entries({
   sim: 'sweep-changes states memory team killed-drill',
   external: 'ansible ansible-projects',
   lab: `standins registry changes migrate compose library own-steps ansible families advice anyHost scale total-loss
-    autolock store releases paper drills faults life terraform pipelines release-day`,
+    autolock store releases paper drills faults life terraform pipelines release-day broken-releases`,
 }).flatMap(([group, names]) => names.split(/\s+/).map(name => `${group}/${name}`))
 
 const labTests = 'vitest run --config vitest.lab.config.ts'
@@ -70,7 +73,12 @@ const lives = 'npm run --silent lives --'
 export const suites: readonly Suite[] = [
   { id: 'check', command: 'npm run --silent check' },
   // `sim/faults` runs the long form of that folder.
-  { id: 'test', command: "vitest run --exclude 'test/simulation/faults/**'", env: { ALL_CHANGES: '1' } },
+  {
+    id: 'test',
+    command: "vitest run --exclude 'test/simulation/faults/**'",
+    env: { ALL_CHANGES: '1' },
+    runsAlone: true,
+  },
   { id: 'packed', command: '.ci/packed', needsBuild: true },
   { id: 'from-git', command: '.ci/from-git --tutorial' },
 

@@ -87,6 +87,12 @@ describe('test:all', () => {
     expect(lines.join('\n')).not.toContain('all is well')
   })
 
+  it('starts no lab while a suite runs that must be alone', async () => {
+    const alone = { ...fakeSuite('a', `sleep 0.3; echo a ended >>${folder}/calls`), runsAlone: true as const }
+    await run([fakeSuite('lab/b'), alone])
+    expect(readCalls()).toEqual(['a', 'a ended', 'lab/b'])
+  })
+
   it('goes on with the suite that was interrupted', async () => {
     const interruptOnce = `[ -e ${folder}/once ] || { touch ${folder}/once; kill -INT $PPID; exec sleep 20; }`
     const chosen = [fakeSuite('a'), fakeSuite('b', interruptOnce), fakeSuite('c')]
