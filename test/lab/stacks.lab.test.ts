@@ -269,6 +269,8 @@ describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private i
     const said = await site.done('drill', 'run', 'drill.yml', '--mode', 'live', '--yes')
     console.info(said)
     expect(said).toMatch(/RTO url +met[^]*RTO url .* [1-9]\d* of \d+ requests failed/)
+    // The drill ends with the first answer. Until the other tasks are back too, a plan would deploy the stack again.
+    await until('all tasks', 180_000, async () => ((await plan()).includes('no changes') ? true : undefined))
   })
 
   test('a service that has left the file stays until --prune, and its volume always', async () => {
